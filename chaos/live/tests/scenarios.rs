@@ -274,3 +274,8 @@ fn tls_lets_in_who_proves_itself_and_takes_new_certificates_while_running() -> a
 fn official_clients_of_other_languages_exchange_messages_in_clear_and_over_tls() -> anyhow::Result<()> {
     live::run("official_clients.py")
 }
+
+#[test]
+fn servers_are_compared_with_stock_clients_and_half_a_run_gives_no_figure() -> anyhow::Result<()> {
+    live::run("comparing.py")
+}
