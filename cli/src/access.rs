@@ -22,6 +22,7 @@ use crate::term;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use tls::ClientTlsOptions;
 
 const SERVICE_URL: &str = "pulsar://127.0.0.1:6650";
@@ -100,6 +101,11 @@ pub(crate) struct ServiceArgs {
 }
 
 impl ServiceArgs {
+    /// Whether the flags themselves say where to go.
+    pub(crate) fn names_a_server(&self) -> bool {
+        self.service_url.is_some() || self.door.context.is_some()
+    }
+
     /// Puts all sources together.
     ///
     /// # Errors
@@ -209,17 +215,23 @@ type MadeTls = OnceLock<Result<Arc<rustls::ClientConfig>, String>>;
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(crate) login: Login,
+    /// How long a server may take or answer nothing; `None` waits for a write as long as it takes.
+    pub(crate) patience: Option<Duration>,
     tls: Arc<(ClientTlsOptions, MadeTls)>,
 }
 
 impl Caller {
     pub(crate) fn new(login: Login, options: ClientTlsOptions) -> Self {
-        Self { login, tls: Arc::new((options, OnceLock::new())) }
+        Self { login, patience: None, tls: Arc::new((options, OnceLock::new())) }
     }
 
     /// Somebody with a token who needs no TLS, or trusts one authority.
     pub(crate) fn with_token(token: &str, trust: Option<PathBuf>) -> Self {
         Self::new(Login::token(token), ClientTlsOptions { trust, ..ClientTlsOptions::default() })
+    }
+
+    pub(crate) fn with_patience(self, patience: Duration) -> Self {
+        Self { patience: Some(patience), ..self }
     }
 
     /// Nobody, in clear.

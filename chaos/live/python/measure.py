@@ -1,7 +1,7 @@
 """Measures a release build beside what the disk allows, and keeps the raw data: `cargo xtask bench [FOLDER]`.
 
-Durability class: D2, one copy, written and synced before the receipt; with three nodes D3, two of three. Every leg of `meridian bench` measures
-the raw disk right before and after itself; a leg during which the disk drifted says so and counts for nothing.
+Durability class: D2, one copy, written and synced before the receipt; with three nodes D3, two of three. Loads and floors are those of
+`meridian bench` (docs/benchmarks.md).
 """
 
 import contextlib
@@ -77,24 +77,21 @@ def start_and_rest():
         note("idle_rss_mib", rss_mib(region))
 
 
-def latency():
-    with server("latency") as region:
-        rounds = bench("latency", region, "latency", "--rounds", "5", "--seconds", "6")["rounds"]
-        for name in ("p50", "p99"):
-            note(f"latency_ratio_{name}", middle(r[f"ratio_paced_{name}"] for r in rounds))
-            note(f"latency_ratio_loop_{name}", middle(r[f"ratio_loop_{name}"] for r in rounds))
+def rows(*chosen: str) -> None:
+    """The rows of `meridian bench all`, which starts its own servers."""
+    out = os.path.join(OUT, f"{'-'.join(chosen) or 'rows'}.json")
+    subprocess.run([BINARY, "bench", "all", "--disk", FOLDER, "--out", out, *(f"--rows={row}" for row in chosen)], check=True)
+    with open(out) as file:
+        for name, row in json.load(file)["rows"].items():
+            results[name] = {figure["figure"]: figure["medians"]["meridian"] for figure in row["figures"]}
 
 
-def publish():
-    with server("publish") as region:
-        rounds = bench("publish", region, "publish", "--rounds", "7", "--seconds", "4")["rounds"]
-        note("ratio_to_sink", middle(r["ratio_to_sink"] for r in rounds))
-        note("publish_mb_per_s", middle(r["mb_per_s"] for r in rounds))
-        note("server_cpu_s_per_gb", middle(r["server"]["cpu_s_per_gb"] for r in rounds))
-        note("written_per_payload", middle(r["server"]["written_per_payload"] for r in rounds))
-        single = bench("publish", region, "publish-unbatched", "--batch", "1", "--window", "1000", "--seconds", "4")
-        note("unbatched_mb_per_s", middle(r["mb_per_s"] for r in single["rounds"]))
-        note("unbatched_server_cpu_s_per_million", middle(r["server"]["cpu_s_per_million"] for r in single["rounds"]))
+def latency() -> None:
+    rows("latency")
+
+
+def publish() -> None:
+    rows("publish", "unbatched")
 
 
 @contextlib.contextmanager
@@ -271,7 +268,7 @@ def catch_up(east, west):
 
 def main():
     note("machine", {"cores": os.cpu_count(), "load_before": os.getloadavg(), "at": time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime())})
-    chosen = sys.argv[2:] or ["start_and_rest", "latency", "publish", "official_client", "topics", "recovery", "geo", "three_nodes"]
+    chosen = sys.argv[2:] or ["start_and_rest", "rows", "official_client", "topics", "recovery", "geo", "three_nodes"]
     for part in chosen:
         globals()[part]()
     with open(os.path.join(OUT, "summary.json"), "w") as file:

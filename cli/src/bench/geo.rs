@@ -1,70 +1,73 @@
 //! How late messages are in another region: published here at a fixed rate, read there.
 
-use super::report::Latencies;
-use crate::access::{Caller, ServiceUrl};
+use super::args::GeoArgs;
+use super::report::{Latencies, machine, tell};
+use super::rig::Rig;
+use super::sides::Target;
+use crate::access::ServiceUrl;
 use crate::client::{Batch, ClientError, Consumer, ConsumerOptions, Producer};
 use crate::clock;
+use crate::exit::Failure;
 use bytes::Bytes;
+use serde_json::json;
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
-/// The last messages must arrive within this.
-const DRAIN_MAX: Duration = Duration::from_secs(30);
-
-/// What to measure.
-#[derive(Clone, Debug)]
-pub(super) struct Plan {
-    pub(super) from: ServiceUrl,
-    pub(super) to: ServiceUrl,
-    pub(super) caller: Caller,
-    pub(super) topic: String,
-    pub(super) message_bytes: usize,
-    pub(super) rate: u32,
-    pub(super) lasting: Duration,
-}
-
-/// What came of it.
-#[derive(Debug)]
-pub(super) struct Outcome {
-    pub(super) published: u64,
-    pub(super) delivered: u64,
-    pub(super) lag: Latencies,
-}
-
-/// Publishes and reads at the same time.
+/// Publishes and reads at the same time, and tells the lag.
 ///
 /// # Errors
 /// When either side fails, or messages do not arrive.
-pub(super) async fn run(plan: &Plan) -> Result<Outcome, ClientError> {
+pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
+    let (rig, from) = (Rig::new(&args.common)?, Target::named_by(&args.common)?);
+    let to = Target { url: ServiceUrl::parse(&args.to_url)?, ..from.clone() };
+    rig.block_on(from.reach())?;
+    rig.block_on(to.reach())?;
     let options = ConsumerOptions {
-        topic: plan.topic.clone(),
+        topic: rig.topic.clone(),
         subscription: "bench".to_owned(),
         kind: SubType::Exclusive,
         from: InitialPosition::Earliest,
         durable: false,
         permits: 10_000,
     };
-    let mut producer = Producer::open(&plan.from, &plan.caller, &plan.topic, None).await?;
-    let consumer = Consumer::open(&plan.to, &plan.caller, &options).await?;
-    let wanted = u64::from(plan.rate) * plan.lasting.as_secs();
-    let (published, read) = tokio::join!(publish(&mut producer, plan, wanted), read(consumer, wanted));
-    let (delivered, lag) = read?;
-    Ok(Outcome { published: published?, delivered, lag })
+    let producer = rig.block_on(Producer::open(&from.url, &from.caller, &rig.topic, None));
+    let mut producer = producer.map_err(|error| from.failed("while a producer was made", error))?;
+    let consumer = rig.block_on(Consumer::open(&to.url, &to.caller, &options));
+    let consumer = consumer.map_err(|error| to.failed("while subscribing", error))?;
+    let wanted = u64::from(args.rate) * args.seconds;
+    // At a low rate nothing is owed between two messages.
+    let patience = rig.patience + Duration::from_secs(1) / args.rate;
+    let publishing = async {
+        publish(&mut producer, args, wanted, patience).await.map_err(|error| from.failed("while publishing", error))
+    };
+    let reading = async {
+        read(consumer, wanted, patience).await.map_err(|error| to.failed("to deliver what the other region got", error))
+    };
+    let (published, (delivered, lag)) = rig.block_on(async { tokio::try_join!(publishing, reading) })?;
+    let settings = json!({ "rate": args.rate, "message_bytes": args.message_size, "seconds": args.seconds });
+    let report = json!({
+        "scenario": "geo", "settings": settings, "published": published, "delivered": delivered,
+        "lag": lag.json(), "machine": machine(),
+    });
+    tell(&format!("{published} published, {delivered} read there: lag {}", lag.line()), &args.common.out, &report)
 }
 
 /// The moment of sending stands in the first eight bytes.
-async fn publish(producer: &mut Producer, plan: &Plan, wanted: u64) -> Result<u64, ClientError> {
-    let mut ticks = tokio::time::interval(Duration::from_secs(1) / plan.rate.max(1));
+async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, patience: Duration) -> Result<u64, ClientError> {
+    let mut ticks = tokio::time::interval(Duration::from_secs(1) / args.rate);
     // Late ticks are made up for: the load is open.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
     let mut sent = 0;
-    let mut confirmed = 0;
+    let (mut confirmed, mut heard) = (0, clock::now());
     while confirmed < wanted {
         tokio::select! {
-            done = producer.confirmed() => confirmed += done?,
+            done = tokio::time::timeout_at((heard + patience).into(), producer.confirmed()) => {
+                confirmed += done.map_err(|_| ClientError::Late(patience.as_secs()))??;
+                heard = clock::now();
+            }
             _ = ticks.tick(), if sent < wanted => {
-                let mut payload = vec![0x67; plan.message_bytes.max(8)];
+                let mut payload = vec![0x67; args.message_size.max(8)];
                 let at = clock::wall_us().to_be_bytes();
                 payload.iter_mut().zip(at).for_each(|(place, byte)| *place = byte);
                 let mut batch = Batch::default();
@@ -77,11 +80,11 @@ async fn publish(producer: &mut Producer, plan: &Plan, wanted: u64) -> Result<u6
     Ok(confirmed)
 }
 
-async fn read(mut consumer: Consumer, wanted: u64) -> Result<(u64, Latencies), ClientError> {
+async fn read(mut consumer: Consumer, wanted: u64, patience: Duration) -> Result<(u64, Latencies), ClientError> {
     let mut lag = Latencies::new();
     while lag.count() < wanted {
-        let next = tokio::time::timeout(DRAIN_MAX, consumer.next()).await;
-        let message = next.map_err(|_| ClientError::Late(DRAIN_MAX.as_secs()))??;
+        let next = tokio::time::timeout(patience, consumer.next()).await;
+        let message = next.map_err(|_| ClientError::Late(patience.as_secs()))??;
         if let Some(at) = message.payload.first_chunk::<8>() {
             let late_us = clock::wall_us().saturating_sub(u64::from_be_bytes(*at));
             lag.record(Duration::from_micros(late_us));

@@ -2,15 +2,18 @@
 //!
 //! **What**  [`disk_probe`] writes and syncs in a loop, [`paced_probe`] at a fixed rate; [`sink`] is four loopback connections
 //! into one writer that writes and syncs what is there. All use a file that was written before, because growing files cost
-//! several times as much.
+//! several times as much. [`loopback`] needs no disk.
 
-use super::report::{Latencies, mb_per_s};
-use crate::clock;
+use super::args::ProbeArgs;
+use super::report::{Latencies, machine, mb_per_s};
+use crate::exit::Failure;
+use crate::{clock, term};
+use rustix::fs::{Advice, OFlags, fadvise};
 use serde_json::{Value, json};
-use std::fs::File;
+use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,12 +21,77 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 /// Size of the file, in bytes; writes go round in it.
-const FILE_BYTES: u64 = 256 << 20;
+pub(super) const FILE_BYTES: u64 = 256 << 20;
 /// Most that the sink writes before a sync, in bytes.
 const GROUP_BYTES: usize = 4 << 20;
 /// One read of the sink from a socket, in bytes.
 const READ_BYTES: usize = 256 << 10;
 const SINK_CONNECTIONS: usize = 4;
+/// What one small message costs a raw file.
+pub(super) const SYNC_BYTES: usize = 4096;
+/// A probe of the disk lasts so long, unless its leg is short.
+pub(super) const PROBE_TIME: Duration = Duration::from_secs(1);
+/// When the probes before and after a leg differ by more than this share, the disk has drifted.
+const PROBE_DRIFT_MAX: f64 = 0.25;
+/// A paced probe ends so late at most, at a rate that the disk cannot follow.
+const PACED_DELAY_MAX: Duration = Duration::from_secs(10);
+/// What a block device asks of memory at most.
+const ALIGN: usize = 4096;
+
+/// `meridian bench probe`.
+pub(super) fn run(args: &ProbeArgs) -> Result<(), Failure> {
+    let failed = |error| Failure::io(format!("cannot write the probe in {}", args.disk.display()), error);
+    let mut file = ProbeFile::create(&args.disk).map_err(failed)?;
+    let probe = disk_probe(&mut file, args.size, PROBE_TIME).map_err(failed)?;
+    let sink = sink(&mut file, args.size, 2 * PROBE_TIME).map_err(failed)?;
+    term::say(&format!("disk, {} bytes per sync: {:.0} MB/s  {}", probe.size, probe.mb_per_s, probe.syncs.line()));
+    term::say(&format!("sink: {sink:.0} MB/s\n{}", machine()));
+    Ok(())
+}
+
+/// How long the disk is probed before and after a leg.
+pub(super) fn time_beside(leg: Duration) -> Duration {
+    PROBE_TIME.min(leg / 5)
+}
+
+/// Whether the disk stayed the same around a leg.
+pub(super) fn is_steady(before: &DiskProbe, after: &DiskProbe) -> bool {
+    let (low, high) = (before.mb_per_s.min(after.mb_per_s), before.mb_per_s.max(after.mb_per_s));
+    low >= high * (1.0 - PROBE_DRIFT_MAX)
+}
+
+/// Fills a file with so many bytes, in whole MiB, and syncs it.
+pub(super) fn write_through(file: &File, bytes: u64) -> io::Result<()> {
+    let block = vec![0x5a; 1 << 20];
+    (0..bytes).step_by(block.len()).try_for_each(|at| file.write_all_at(&block, at))?;
+    file.sync_all()
+}
+
+/// Drops a file from the page cache, which keeps what is not synced.
+pub(super) fn evict(file: &File) -> io::Result<()> {
+    file.sync_data()?;
+    Ok(fadvise(file, 0, None, Advice::DontNeed)?)
+}
+
+/// Opens a file past the page cache; [`io::ErrorKind::InvalidInput`] where the volume cannot do that.
+pub(super) fn open_direct(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
+    options.custom_flags(OFlags::DIRECT.bits().cast_signed()).open(path)
+}
+
+/// Memory for reading and writing past the page cache.
+#[derive(Debug)]
+pub(super) struct Aligned(Vec<u8>);
+
+impl Aligned {
+    pub(super) fn new(bytes: usize) -> Self {
+        Self(vec![0; bytes + ALIGN])
+    }
+
+    pub(super) fn bytes(&mut self) -> &mut [u8] {
+        let (start, bytes) = (self.0.as_ptr().align_offset(ALIGN), self.0.len() - ALIGN);
+        &mut self.0[start..start + bytes]
+    }
+}
 
 /// A file that was written once, and is removed at the end.
 #[derive(Debug)]
@@ -39,11 +107,7 @@ impl ProbeFile {
         std::fs::create_dir_all(dir)?;
         let path = dir.join(format!("meridian-bench-{}.probe", std::process::id()));
         let file = File::options().create(true).truncate(true).read(true).write(true).open(&path)?;
-        let block = vec![0x5a; 1 << 20];
-        for at in (0..FILE_BYTES).step_by(block.len()) {
-            file.write_all_at(&block, at)?;
-        }
-        file.sync_all()?;
+        write_through(&file, FILE_BYTES)?;
         Ok(Self { file, path, at: 0 })
     }
 
@@ -85,7 +149,7 @@ pub(super) fn disk_probe(file: &mut ProbeFile, size: usize, lasting: Duration) -
     let mut syncs = Latencies::new();
     let start = clock::now();
     let mut bytes = 0;
-    while start.elapsed() < lasting {
+    while bytes == 0 || start.elapsed() < lasting {
         let before = clock::now();
         file.write(&block)?;
         file.file.sync_data()?;
@@ -128,7 +192,7 @@ pub(super) fn paced_probe(file: &mut ProbeFile, size: usize, rate: f64, lasting:
     let pace = Duration::from_secs_f64(1.0 / rate.max(1.0));
     let start = clock::now();
     let mut due = start;
-    while due < start + lasting {
+    while due < start + lasting && start.elapsed() < lasting + PACED_DELAY_MAX {
         let wait = due.saturating_duration_since(clock::now());
         clock::rest(wait);
         let able = if wait.is_zero() { due } else { clock::now() };
@@ -210,6 +274,25 @@ fn write_what_is_there(
         bytes += u64::try_from(group).unwrap_or(u64::MAX);
     }
     Ok(bytes)
+}
+
+/// Megabytes per second of loopback connections together that carry `bytes` each, with a thread at every end.
+pub(super) fn loopback(connections: u32, bytes: u64) -> io::Result<f64> {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let pair = |_| Ok((TcpStream::connect(listener.local_addr()?)?, listener.accept()?.0));
+    let pairs = (0..connections).map(pair).collect::<io::Result<Vec<_>>>()?;
+    let (block, blocks) = (&vec![0x3c; READ_BYTES], bytes.div_ceil(READ_BYTES as u64));
+    let start = clock::now();
+    std::thread::scope(|scope| {
+        let mut ends = Vec::new();
+        for (mut from, mut to) in pairs {
+            let mut buffer = vec![0; READ_BYTES];
+            ends.push(scope.spawn(move || (0..blocks).try_for_each(|_| from.write_all(block))));
+            ends.push(scope.spawn(move || (0..blocks).try_for_each(|_| to.read_exact(&mut buffer))));
+        }
+        ends.into_iter().try_for_each(|end| end.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })?;
+    Ok(mb_per_s(u64::from(connections) * blocks * READ_BYTES as u64, start.elapsed()))
 }
 
 #[cfg(test)]

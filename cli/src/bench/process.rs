@@ -1,16 +1,26 @@
-//! What the processes of servers used, from /proc: CPU time, memory, bytes to the block device.
+//! What the processes of servers used, from /proc: CPU time, memory, bytes to and from the block device.
 
 use super::report::to_f64;
+use crate::clock;
+use crate::exit::Failure;
 use serde_json::{Value, json};
+use std::time::Duration;
 
 /// Linux counts CPU time in hundredths of a second, whatever the kernel's own tick.
 const TICKS_PER_SECOND: f64 = 100.0;
 
+/// Servers are at rest when they write less than so many bytes in this time.
+const REST_BYTES: u64 = 1 << 20;
+const REST_TIME: Duration = Duration::from_millis(200);
+/// Servers that somebody else keeps busy are measured as they are after so many looks.
+const REST_LOOKS_MAX: usize = 25;
+
 /// One look at processes, added up.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Usage {
     cpu_s: f64,
     rss_bytes: u64,
+    read_bytes: u64,
     written_bytes: u64,
 }
 
@@ -18,55 +28,76 @@ pub(super) struct Usage {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Used {
     pub(super) cpu_s: f64,
-    pub(super) written_bytes: u64,
+    read_bytes: u64,
+    written_bytes: u64,
     pub(super) rss_bytes: u64,
 }
 
+/// Runs a leg, and gives what the processes used meanwhile, if any are named.
+///
+/// # Errors
+/// That of the leg; and when a process has ended or stands still, though the others of its region answered everything.
+pub(super) fn during<T>(pids: &[u32], leg: impl FnOnce() -> Result<T, Failure>) -> Result<(T, Option<Used>), Failure> {
+    let before = Usage::of(pids)?;
+    let done = leg()?;
+    let now = Usage::of(pids)?;
+    let used = Used {
+        cpu_s: now.cpu_s - before.cpu_s,
+        read_bytes: now.read_bytes.saturating_sub(before.read_bytes),
+        written_bytes: now.written_bytes.saturating_sub(before.written_bytes),
+        rss_bytes: now.rss_bytes,
+    };
+    Ok((done, (!pids.is_empty()).then_some(used)))
+}
+
+/// Waits until servers have written what they write in the background: a floor that shares the disk with it is too low.
+pub(super) fn until_at_rest(pids: &[u32]) -> Result<(), Failure> {
+    for _ in 0..REST_LOOKS_MAX {
+        let before = Usage::of(pids)?;
+        clock::rest(REST_TIME);
+        if Usage::of(pids)?.written_bytes < before.written_bytes + REST_BYTES {
+            break;
+        }
+    }
+    Ok(())
+}
+
 impl Usage {
-    /// `None` when none is named, one of them does not exist, or it may not be looked at.
-    pub(super) fn of(pids: &[u32]) -> Option<Self> {
-        let (first, others) = pids.split_first()?;
-        others.iter().try_fold(Self::of_one(*first)?, |sum, pid| {
-            let one = Self::of_one(*pid)?;
-            Some(Self {
-                cpu_s: sum.cpu_s + one.cpu_s,
-                rss_bytes: sum.rss_bytes + one.rss_bytes,
-                written_bytes: sum.written_bytes + one.written_bytes,
-            })
-        })
-    }
-
-    fn of_one(pid: u32) -> Option<Self> {
-        let read = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).ok();
-        let status = read("status").unwrap_or_default();
-        let io = read("io").unwrap_or_default();
-        Some(Self {
-            cpu_s: cpu_seconds(&read("stat")?)?,
-            rss_bytes: field(&status, "VmRSS:").unwrap_or(0) * 1024,
-            written_bytes: field(&io, "write_bytes:").unwrap_or(0),
-        })
-    }
-
-    /// From this look to now.
-    pub(super) fn until_now(self, pids: &[u32]) -> Option<Used> {
-        let now = Self::of(pids)?;
-        Some(Used {
-            cpu_s: now.cpu_s - self.cpu_s,
-            written_bytes: now.written_bytes.saturating_sub(self.written_bytes),
-            rss_bytes: now.rss_bytes,
-        })
+    /// # Errors
+    /// When one of them does not run.
+    pub(super) fn of(pids: &[u32]) -> Result<Self, Failure> {
+        let mut sum = Self::default();
+        for pid in pids {
+            let read = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+            let (stat, status, io) = (read("stat"), read("status"), read("io"));
+            match stat.rsplit_once(") ").and_then(|(_, rest)| rest.chars().next()) {
+                None | Some('Z' | 'X') => return Err(Failure::refused(format!("process {pid} does not run"))),
+                Some('T') => return Err(Failure::refused(format!("process {pid} is stopped"))),
+                Some(_) => (),
+            }
+            sum.cpu_s += cpu_seconds(&stat).unwrap_or(f64::NAN);
+            sum.rss_bytes += field(&status, "VmRSS:").unwrap_or(0) * 1024;
+            sum.read_bytes += field(&io, "read_bytes:").unwrap_or(0);
+            sum.written_bytes += field(&io, "write_bytes:").unwrap_or(0);
+        }
+        Ok(sum)
     }
 }
 
 impl Used {
+    pub(super) fn cpu_s_per_gb(self, payload_bytes: u64) -> f64 {
+        self.cpu_s / (to_f64(payload_bytes) / 1e9)
+    }
+
     /// With ratios to the payload that was moved meanwhile.
     pub(super) fn json(self, payload_bytes: u64, messages: u64) -> Value {
         json!({
             "cpu_s": self.cpu_s,
-            "cpu_s_per_gb": self.cpu_s / (to_f64(payload_bytes) / 1e9),
+            "cpu_s_per_gb": self.cpu_s_per_gb(payload_bytes),
             "cpu_s_per_million": self.cpu_s / (to_f64(messages) / 1e6),
             "written_bytes": self.written_bytes,
             "written_per_payload": to_f64(self.written_bytes) / to_f64(payload_bytes.max(1)),
+            "read_per_payload": to_f64(self.read_bytes) / to_f64(payload_bytes.max(1)),
             "rss_bytes": self.rss_bytes,
         })
     }
@@ -100,6 +131,14 @@ mod tests {
         let me = std::process::id();
         let (one, two) = (Usage::of(&[me]).unwrap(), Usage::of(&[me, me]).unwrap());
         assert!(one.rss_bytes > 0 && two.rss_bytes > one.rss_bytes);
-        assert!(Usage::of(&[]).is_none());
+        assert!(during(&[], || Ok(())).unwrap().1.is_none());
+    }
+
+    #[test]
+    fn a_leg_fails_when_one_of_its_processes_ends() {
+        let mut other = std::process::Command::new("cat").stdin(std::process::Stdio::piped()).spawn().unwrap();
+        let pids = [std::process::id(), other.id()];
+        let failure = during(&pids, || Ok(other.wait().unwrap())).unwrap_err();
+        assert_eq!(failure.reason(), format!("process {} does not run", pids[1]));
     }
 }

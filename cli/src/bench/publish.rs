@@ -4,14 +4,21 @@
 //! - I1  at a fixed rate the delayed latency counts from when a message should have been sent, not from when there was room
 //!   for it; the plain latency, from when it was sent, stands beside it.
 
-use super::report::Latencies;
-use crate::access::{Caller, ServiceUrl};
+use super::args::{BLOCK_BYTES_MAX, Reading};
+use super::process::Used;
+use super::report::{Latencies, mb_per_s, to_f64};
+use super::sides::Target;
 use crate::client::{ClientError, Connection, Incoming};
 use crate::clock;
+use crate::exit::Failure;
 use base::Rng;
 use bytes::{Bytes, BytesMut};
+use serde_json::{Value, json};
 use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use wire::frame::encode_send_start;
 use wire::payload::{BatchBuilder, build_body};
@@ -19,16 +26,17 @@ use wire::pulsar::{CommandSend, MessageMetadata, SingleMessageMetadata};
 
 /// Different batches per connection: payloads that repeat too soon would flatter caches and compressing disks.
 const BODIES: usize = 16;
-/// A leg whose receipts take longer than this after the last message has failed.
-const DRAIN_MAX: Duration = Duration::from_secs(30);
+/// Memory for the batches of all connections, in bytes.
+const BODIES_BYTES_MAX: usize = 8 << 30;
+/// What a publisher for consumers has under way: so many bytes, in so many batches at most.
+const AHEAD_BYTES: usize = 8 << 20;
+const AHEAD_BATCHES_MAX: usize = 1000;
+/// The time of a load that something else ends.
+pub(super) const UNTIL_DONE: Duration = Duration::from_secs(365 * 86_400);
 
 /// What to publish.
-#[derive(Clone, Debug)]
-pub(super) struct Plan {
-    pub(super) url: ServiceUrl,
-    pub(super) caller: Caller,
-    /// Topic of connection `k` is `{topic}-{k}`.
-    pub(super) topic: String,
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Load {
     pub(super) connections: u32,
     pub(super) message_bytes: usize,
     /// 1 publishes single messages without a batch.
@@ -36,141 +44,236 @@ pub(super) struct Plan {
     /// Batches without a receipt, per connection.
     pub(super) window: usize,
     pub(super) lasting: Duration,
+    /// A connection ends early after so many.
+    pub(super) batches_max: u64,
     /// Messages per second over all connections; 0 as fast as the window allows.
     pub(super) rate: f64,
 }
 
-/// What came of it.
+impl Load {
+    pub(super) fn batched(lasting: Duration) -> Self {
+        Self { connections: 4, message_bytes: 1024, batch: 128, window: 32, lasting, batches_max: u64::MAX, rate: 0.0 }
+    }
+
+    /// Each message is a frame, and each frame a write.
+    pub(super) fn unbatched(lasting: Duration) -> Self {
+        Self { batch: 1, window: 1000, ..Self::batched(lasting) }
+    }
+
+    pub(super) fn paced(rate: f64, lasting: Duration) -> Self {
+        Self { connections: 1, window: 10_000, rate, ..Self::unbatched(lasting) }
+    }
+
+    /// So many MiB on one connection.
+    pub(super) fn to_be_read(reading: Reading, mib: u64) -> Result<Self, Failure> {
+        let Reading { message_size: message_bytes, batch, .. } = reading;
+        let load = Self { connections: 1, message_bytes, batch, ..Self::batched(UNTIL_DONE) }.checked()?;
+        Ok(Self { window: (AHEAD_BYTES / load.batch_bytes()).clamp(2, AHEAD_BATCHES_MAX), ..load.up_to(mib << 20) })
+    }
+
+    /// Ends with the batches that make so many bytes of payload full.
+    pub(super) fn up_to(self, bytes: u64) -> Self {
+        Self { batches_max: bytes.div_ceil(self.payload_bytes(u64::from(self.connections))), ..self }
+    }
+
+    /// # Errors
+    /// When numbers that make sense one by one make none together.
+    pub(super) fn checked(self) -> Result<Self, Failure> {
+        let (bytes, most) =
+            (self.batch_bytes(), BLOCK_BYTES_MAX.min(BODIES_BYTES_MAX / BODIES / self.connections as usize));
+        if bytes > most {
+            return Err(Failure::usage(format!(
+                "--message-size times --batch is {bytes} bytes, and {most} is the most on {} connections: lower one of them",
+                self.connections
+            )));
+        }
+        Ok(self)
+    }
+
+    pub(super) fn batch_bytes(self) -> usize {
+        self.message_bytes.saturating_mul(self.batch as usize)
+    }
+
+    pub(super) fn payload_bytes(self, batches: u64) -> u64 {
+        batches * self.batch_bytes() as u64
+    }
+
+    pub(super) fn json(self) -> Value {
+        let whole = self.lasting.subsec_nanos() == 0;
+        let seconds = if whole { json!(self.lasting.as_secs()) } else { json!(self.lasting.as_secs_f64()) };
+        json!({
+            "connections": self.connections, "message_bytes": self.message_bytes, "batch": self.batch,
+            "window": self.window, "seconds": seconds, "rate": self.rate,
+        })
+    }
+}
+
+/// What has got a receipt.
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) messages: u64,
     pub(super) payload_bytes: u64,
     pub(super) took: Duration,
-    pub(super) latencies: Both,
-}
-
-/// Latencies of the same messages from two beginnings.
-#[derive(Debug)]
-pub(super) struct Both {
-    /// From the send.
+    /// Latencies from the send.
     pub(super) sent: Latencies,
-    /// From the intended send.
+    /// Latencies from the intended send.
     pub(super) intended: Latencies,
 }
 
-impl Both {
+impl Outcome {
     fn new() -> Self {
-        Self { sent: Latencies::new(), intended: Latencies::new() }
+        Self { messages: 0, payload_bytes: 0, took: Duration::ZERO, sent: Latencies::new(), intended: Latencies::new() }
+    }
+
+    pub(super) fn mb_per_s(&self) -> f64 {
+        mb_per_s(self.payload_bytes, self.took)
+    }
+
+    /// Completes the raw data of a round.
+    pub(super) fn added_to(&self, mut raw: Value, used: Option<Used>) -> Value {
+        raw["mb_per_s"] = json!(self.mb_per_s());
+        raw["messages"] = json!(self.messages);
+        raw["payload_bytes"] = json!(self.payload_bytes);
+        raw["seconds"] = json!(self.took.as_secs_f64());
+        raw["latency_from_send"] = self.sent.json();
+        raw["latency_from_intended"] = self.intended.json();
+        raw["server"] = json!(used.map(|used| used.json(self.payload_bytes, self.messages)));
+        raw
     }
 }
 
-/// Runs one leg.
+/// Runs one leg. The topic of connection `k` is `{topic}-{k}`.
 ///
 /// # Errors
 /// The first error of any connection.
-pub(super) async fn run(plan: &Plan) -> Result<Outcome, ClientError> {
-    let mut legs = JoinSet::new();
+pub(super) async fn run(target: &Target, topic: &str, load: Load) -> Result<Outcome, Failure> {
     let mut ready = Vec::new();
-    for k in 0..plan.connections {
-        ready.push(Publisher::open(plan, k).await?);
+    for k in 0..load.connections {
+        ready.push(Publisher::open(target, &format!("{topic}-{k}"), load, u64::from(k) + 1).await?);
     }
     let start = clock::now();
-    for publisher in ready {
-        legs.spawn(publisher.run(start));
+    let mut sum = Outcome::new();
+    for outcome in joined(ready.into_iter().map(|publisher| publisher.run(start)).collect()).await? {
+        sum.messages += outcome.messages;
+        sum.payload_bytes += outcome.payload_bytes;
+        sum.took = sum.took.max(outcome.took);
+        sum.sent.add(&outcome.sent);
+        sum.intended.add(&outcome.intended);
     }
-    let mut outcome = Outcome { messages: 0, payload_bytes: 0, took: Duration::ZERO, latencies: Both::new() };
-    while let Some(done) = legs.join_next().await {
-        let (batches, ended, latencies) = done.map_err(|error| ClientError::Unsupported(error.to_string()))??;
-        let messages = batches * u64::from(plan.batch);
-        outcome.messages += messages;
-        outcome.payload_bytes += messages * u64::try_from(plan.message_bytes).unwrap_or(u64::MAX);
-        outcome.took = outcome.took.max(ended.duration_since(start));
-        outcome.latencies.sent.add(&latencies.sent);
-        outcome.latencies.intended.add(&latencies.intended);
-    }
-    Ok(outcome)
+    Ok(sum)
 }
 
-struct Publisher {
+/// What all tasks give; the first that fails ends the others.
+pub(super) async fn joined<T: 'static>(mut tasks: JoinSet<Result<T, Failure>>) -> Result<Vec<T>, Failure> {
+    let mut all = Vec::new();
+    while let Some(done) = tasks.join_next().await {
+        all.push(done.map_err(|error| Failure::io("a client failed", error))??);
+    }
+    Ok(all)
+}
+
+/// One producer on its own connection.
+pub(super) struct Publisher {
+    target: Target,
     connection: Connection,
     bodies: Vec<Bytes>,
-    batch: u32,
-    window: usize,
-    lasting: Duration,
-    /// Between two batches; `None` as fast as the window allows.
-    pace: Option<Duration>,
+    load: Load,
+    /// Each batch takes a permit of each.
+    rooms: Vec<Arc<Semaphore>>,
     /// When the batches without a receipt should have been sent, and were.
     pending: VecDeque<(Instant, Instant)>,
     sent: u64,
     head: BytesMut,
+    outcome: Outcome,
 }
 
 impl Publisher {
-    async fn open(plan: &Plan, k: u32) -> Result<Self, ClientError> {
-        let topic = format!("{}-{k}", plan.topic);
-        let mut connection = Connection::open_for_topic(&plan.url, &plan.caller, &topic).await?;
-        connection.create_producer(1, &topic, None).await?;
-        let pace = (plan.rate > 0.0)
-            .then(|| Duration::from_secs_f64(f64::from(plan.batch) * f64::from(plan.connections) / plan.rate));
-        let mut rng = Rng::new(u64::from(k) + 1);
-        let bodies = (0..BODIES).map(|_| body(plan, &mut rng)).collect();
+    /// Creates the producer, and with it the topic. `seed` chooses the payloads.
+    pub(super) async fn open(target: &Target, topic: &str, load: Load, seed: u64) -> Result<Self, Failure> {
+        let failed = |error| target.failed(&format!("while a producer of {topic} was made"), error);
+        let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await.map_err(failed)?;
+        connection.create_producer(1, topic, None).await.map_err(failed)?;
+        let mut rng = Rng::new(seed);
         Ok(Self {
+            target: target.clone(),
             connection,
-            bodies,
-            batch: plan.batch,
-            window: plan.window,
-            lasting: plan.lasting,
-            pace,
+            bodies: (0..BODIES).map(|_| body(load, &mut rng)).collect(),
+            load,
+            rooms: Vec::new(),
             pending: VecDeque::new(),
             sent: 0,
             head: BytesMut::with_capacity(64),
+            outcome: Outcome::new(),
         })
     }
 
-    async fn run(mut self, start: Instant) -> Result<(u64, Instant, Both), ClientError> {
-        let mut latencies = Both::new();
-        let end = start + self.lasting;
-        let mut ended = start;
+    pub(super) fn held_back_by(self, rooms: Vec<Arc<Semaphore>>) -> Self {
+        Self { rooms, ..self }
+    }
+
+    /// Publishes the load, one batch at least, and waits for all receipts.
+    pub(super) async fn run(self, start: Instant) -> Result<Outcome, Failure> {
+        self.run_until(start, &AtomicBool::new(false)).await
+    }
+
+    /// The same, but sends no more once `stop` is set.
+    pub(super) async fn run_until(mut self, start: Instant, stop: &AtomicBool) -> Result<Outcome, Failure> {
+        match self.publish(start, stop).await {
+            Ok(()) => Ok(self.outcome),
+            Err(error) => {
+                let when = format!("with {} of a producer's {} sends unanswered", self.pending.len(), self.sent);
+                Err(self.target.failed(&when, error))
+            }
+        }
+    }
+
+    async fn publish(&mut self, start: Instant, stop: &AtomicBool) -> Result<(), ClientError> {
+        let load = self.load;
+        let pace = (load.rate > 0.0).then(|| f64::from(load.batch) * f64::from(load.connections) / load.rate);
+        let end = start + load.lasting;
         loop {
-            let due = self.pace.map(|pace| start + pace.mul_f64(super::report::to_f64(self.sent)));
-            let over = due.unwrap_or_else(clock::now) >= end;
+            let now = clock::now();
+            let due = pace.map_or(now, |pace| start + Duration::from_secs_f64(pace * to_f64(self.sent)));
+            let over = self.sent > 0 && (due >= end || self.sent >= load.batches_max || stop.load(Ordering::Acquire));
             if over && self.pending.is_empty() {
-                return Ok((self.sent, ended, latencies));
+                return Ok(());
             }
-            let may_send = !over && self.pending.len() < self.window;
-            match due {
-                _ if !may_send => (),
-                None => {
-                    self.send(clock::now()).await?;
-                    continue;
+            let may_send = !over && self.pending.len() < load.window;
+            if may_send && due <= now {
+                if now.duration_since(due) > self.connection.patience() {
+                    let behind = self.connection.patience().as_secs();
+                    return Err(ClientError::Wrong(format!("it is more than {behind} s behind: lower --rate")));
                 }
-                Some(due) if due <= clock::now() => {
-                    self.send(due).await?; // I1
-                    continue;
-                }
-                Some(due) => {
-                    tokio::select! {
-                        () = tokio::time::sleep_until(due.into()) => continue,
-                        incoming = self.connection.next() => ended = self.take(incoming?, &mut latencies)?.unwrap_or(ended),
-                    }
-                    continue;
-                }
+                self.send(due).await?; // I1
+                continue;
             }
-            let incoming = tokio::time::timeout(DRAIN_MAX, self.connection.next()).await;
-            let incoming = incoming.map_err(|_| ClientError::Late(DRAIN_MAX.as_secs()))??;
-            ended = self.take(incoming, &mut latencies)?.unwrap_or(ended);
+            // A receipt is owed since its send or since the receipt before it, whichever is later.
+            let owed = self.pending.front().map_or(due, |(_, sent)| (*sent).max(start + self.outcome.took));
+            let incoming = if may_send {
+                tokio::select! {
+                    () = tokio::time::sleep_until(due.into()) => continue,
+                    incoming = self.connection.next_owed(owed) => incoming,
+                }
+            } else {
+                self.connection.next_owed(owed).await
+            };
+            self.take(incoming?, start)?;
         }
     }
 
     async fn send(&mut self, intended: Instant) -> Result<(), ClientError> {
+        for room in &self.rooms {
+            room.acquire().await.map_err(std::io::Error::other)?.forget();
+        }
         let index = usize::try_from(self.sent).unwrap_or(0) % BODIES;
         let body = self.bodies.get(index).cloned().unwrap_or_default();
-        let first = self.sent * u64::from(self.batch);
+        let batch = self.load.batch;
+        let first = self.sent * u64::from(batch);
         let command = CommandSend {
             producer_id: 1,
             sequence_id: first,
-            num_messages: i32::try_from(self.batch).ok(),
-            highest_sequence_id: (self.batch > 1).then(|| first + u64::from(self.batch) - 1),
+            num_messages: i32::try_from(batch).ok(),
+            highest_sequence_id: (batch > 1).then(|| first + u64::from(batch) - 1),
             ..CommandSend::default()
         };
         self.head.clear();
@@ -180,27 +283,30 @@ impl Publisher {
         self.connection.send_parts(&self.head, &body).await
     }
 
-    fn take(&mut self, incoming: Incoming, latencies: &mut Both) -> Result<Option<Instant>, ClientError> {
+    fn take(&mut self, incoming: Incoming, start: Instant) -> Result<(), ClientError> {
         match incoming {
             Incoming::Receipt { .. } => {
-                let now = clock::now();
                 if let Some((intended, sent)) = self.pending.pop_front() {
-                    latencies.intended.record(now.duration_since(intended));
-                    latencies.sent.record(now.duration_since(sent));
+                    let (now, outcome) = (clock::now(), &mut self.outcome);
+                    outcome.intended.record(now.duration_since(intended));
+                    outcome.sent.record(now.duration_since(sent));
+                    outcome.messages += u64::from(self.load.batch);
+                    outcome.payload_bytes += self.load.payload_bytes(1);
+                    outcome.took = now.duration_since(start);
                 }
-                Ok(Some(now))
+                Ok(())
             }
             Incoming::SendError { code, message, .. } => Err(ClientError::Refused { code, message }),
             Incoming::Closed => Err(ClientError::Ended),
-            Incoming::Message { .. } | Incoming::Other(_) => Ok(None),
+            Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
         }
     }
 }
 
 /// Checksum, metadata and payload; half of every message is random, as OpenMessaging Benchmark has it.
-fn body(plan: &Plan, rng: &mut Rng) -> Bytes {
+fn body(load: Load, rng: &mut Rng) -> Bytes {
     let mut payload = || {
-        let mut payload = vec![b'm'; plan.message_bytes];
+        let mut payload = vec![b'm'; load.message_bytes];
         for chunk in payload.chunks_mut(16) {
             let random = rng.next_u64().to_le_bytes();
             chunk.iter_mut().zip(random).for_each(|(place, byte)| *place = byte);
@@ -212,11 +318,11 @@ fn body(plan: &Plan, rng: &mut Rng) -> Bytes {
         publish_time: clock::wall_ms(),
         ..MessageMetadata::default()
     };
-    if plan.batch == 1 {
+    if load.batch == 1 {
         return build_body(&metadata, &payload());
     }
     let mut batch = BatchBuilder::default();
-    for _ in 0..plan.batch {
+    for _ in 0..load.batch {
         batch.push(SingleMessageMetadata::default(), &payload());
     }
     let metadata = MessageMetadata { num_messages_in_batch: i32::try_from(batch.messages()).ok(), ..metadata };

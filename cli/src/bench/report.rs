@@ -34,6 +34,11 @@ impl Latencies {
         self.0.value_at_quantile(quantile)
     }
 
+    /// These divided by `others`, at a quantile.
+    pub(super) fn over(&self, others: &Self, quantile: f64) -> f64 {
+        to_f64(self.at(quantile)) / to_f64(others.at(quantile).max(1))
+    }
+
     /// Quantiles for people, and every bucket for machines.
     pub(super) fn json(&self) -> Value {
         let buckets: Vec<[u64; 2]> =
@@ -71,6 +76,10 @@ pub(super) fn mb_per_s(bytes: u64, took: Duration) -> f64 {
     to_f64(bytes) / 1e6 / took.as_secs_f64().max(1e-9)
 }
 
+pub(super) fn mib(bytes: u64) -> f64 {
+    to_f64(bytes) / 1_048_576.0
+}
+
 /// The middle of some measurements.
 pub(super) fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
@@ -90,11 +99,12 @@ pub(super) fn machine() -> Value {
     json!({ "cores": cores, "loadavg": load.trim(), "at": crate::template::rfc3339(clock::wall_ms()) })
 }
 
-/// Writes the raw data.
+/// Prints the figures of a whole run and writes its raw data. No figure of a server leaves in another way.
 ///
 /// # Errors
 /// When the file cannot be written.
-pub(super) fn write(out: &Path, report: &Value) -> Result<(), Failure> {
+pub(super) fn tell(figures: &str, out: &Path, report: &Value) -> Result<(), Failure> {
+    term::say(figures);
     let text = serde_json::to_string_pretty(report).unwrap_or_default();
     std::fs::write(out, text).map_err(|error| Failure::io(format!("cannot write {}", out.display()), error))?;
     term::say(&format!("raw data: {}", out.display()));

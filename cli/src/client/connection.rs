@@ -10,7 +10,7 @@ use crate::stream::Stream;
 use bytes::{Buf, Bytes, BytesMut};
 use std::collections::VecDeque;
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use wire::commands;
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame, decode_command, encode_command};
@@ -65,6 +65,7 @@ pub(crate) struct Connection {
     last_request: u64,
     url: ServiceUrl,
     login: Login,
+    patience: Option<Duration>,
 }
 
 impl Connection {
@@ -73,15 +74,15 @@ impl Connection {
     /// # Errors
     /// [`ClientError`] of any kind: that of the last server.
     pub(crate) async fn open(url: &ServiceUrl, caller: &Caller) -> Result<Self, ClientError> {
-        let longest = if url.has_several() { NEXT_SERVER_AFTER } else { ANSWER_TIME_MAX };
-        let mut last = late();
+        let longest = if url.has_several() { NEXT_SERVER_AFTER } else { caller.patience.unwrap_or(ANSWER_TIME_MAX) };
+        let mut last = late(longest);
         for server in url.each() {
             match tokio::time::timeout(longest, Self::open_one(&server, caller)).await {
                 Ok(Ok(connection)) => return Ok(connection),
                 // The others would say the same.
                 Ok(Err(error @ (ClientError::Refused { .. } | ClientError::Unusable(_)))) => return Err(error),
                 Ok(Err(error)) => last = error,
-                Err(_) => last = ClientError::Late(longest.as_secs()),
+                Err(_) => last = late(longest),
             }
         }
         Err(last)
@@ -103,6 +104,7 @@ impl Connection {
             last_request: 0,
             url: url.clone(),
             login,
+            patience: caller.patience,
         };
         let connect = CommandConnect {
             client_version: client_version(),
@@ -210,6 +212,7 @@ impl Connection {
     /// [`ClientError::Refused`] when the answer is an error.
     pub(crate) async fn call(&mut self, request: &BaseCommand, request_id: u64) -> Result<Command, ClientError> {
         self.send(request).await?;
+        let longest = self.patience();
         let wait = async {
             loop {
                 match self.read_one().await? {
@@ -221,7 +224,7 @@ impl Connection {
                 }
             }
         };
-        tokio::time::timeout(ANSWER_TIME_MAX, wait).await.map_err(|_| late())?
+        tokio::time::timeout(longest, wait).await.map_err(|_| late(longest))?
     }
 
     pub(crate) async fn send(&mut self, command: &BaseCommand) -> Result<(), ClientError> {
@@ -230,15 +233,26 @@ impl Connection {
 
     /// Writes encoded frames.
     pub(crate) async fn send_bytes(&mut self, bytes: &[u8]) -> Result<(), ClientError> {
-        self.stream.write_all(bytes).await?;
-        Ok(self.stream.flush().await?)
+        self.write(bytes).await
     }
 
     /// Writes the two parts of a frame without copying them together.
     pub(crate) async fn send_parts(&mut self, head: &[u8], body: &Bytes) -> Result<(), ClientError> {
-        let mut frame = Buf::chain(head, body.clone());
-        self.stream.write_all_buf(&mut frame).await?;
-        Ok(self.stream.flush().await?)
+        self.write(Buf::chain(head, body.clone())).await
+    }
+
+    async fn write(&mut self, mut frames: impl Buf) -> Result<(), ClientError> {
+        let write = async {
+            self.stream.write_all_buf(&mut frames).await?;
+            Ok(self.stream.flush().await?)
+        };
+        let Some(longest) = self.patience else { return write.await };
+        tokio::time::timeout(longest, write).await.map_err(|_| ClientError::Blocked(longest.as_secs()))?
+    }
+
+    /// Longest wait for an answer.
+    pub(crate) fn patience(&self) -> Duration {
+        self.patience.unwrap_or(ANSWER_TIME_MAX)
     }
 
     /// Creates a producer and gives its name and the last sequence id that the server has of it, −1 for none.
@@ -268,6 +282,15 @@ impl Connection {
             Some(kept) => Ok(kept),
             None => self.read_one().await,
         }
+    }
+
+    /// As [`Self::next`], when the server has owed something `since` a moment.
+    ///
+    /// # Errors
+    /// Also [`ClientError::Late`].
+    pub(crate) async fn next_owed(&mut self, since: Instant) -> Result<Incoming, ClientError> {
+        let longest = self.patience();
+        tokio::time::timeout_at((since + longest).into(), self.next()).await.map_err(|_| late(longest))?
     }
 
     async fn read_one(&mut self) -> Result<Incoming, ClientError> {
@@ -373,6 +396,6 @@ pub(super) fn unexpected(what: &str) -> ClientError {
     }
 }
 
-fn late() -> ClientError {
-    ClientError::Late(ANSWER_TIME_MAX.as_secs())
+fn late(waited: Duration) -> ClientError {
+    ClientError::Late(waited.as_secs())
 }

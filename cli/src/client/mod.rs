@@ -42,6 +42,11 @@ pub(crate) enum ClientError {
     Unusable(String),
     #[error("no answer within {0} s")]
     Late(u64),
+    #[error("the server did not take what was sent within {0} s")]
+    Blocked(u64),
+    /// The server answers, but not as it must.
+    #[error("{0}")]
+    Wrong(String),
 }
 
 impl From<ClientError> for crate::exit::Failure {
@@ -50,10 +55,12 @@ impl From<ClientError> for crate::exit::Failure {
             ClientError::Refused { .. } => Self::refused(error),
             ClientError::Unsupported(what) => Self::unbuilt(&what),
             ClientError::Unusable(_) => Self::config(error),
-            ClientError::Unreachable { .. } | ClientError::Io(_) | ClientError::Ended | ClientError::Late(_) => {
-                Self::unreachable(error)
-            }
-            ClientError::Frame(_) | ClientError::Payload(_) => Self::refused(error),
+            ClientError::Unreachable { .. }
+            | ClientError::Io(_)
+            | ClientError::Ended
+            | ClientError::Late(_)
+            | ClientError::Blocked(_) => Self::unreachable(error),
+            ClientError::Frame(_) | ClientError::Payload(_) | ClientError::Wrong(_) => Self::refused(error),
         }
     }
 }

@@ -1,0 +1,121 @@
+//! A region that lives for one round: default settings, free loopback ports, its data in the scratch folder.
+
+use super::child::{self, Child};
+use super::process::until_at_rest;
+use super::rig::{self, Rig};
+use super::sides::Target;
+use crate::access::{Caller, ServiceUrl};
+use crate::clock;
+use crate::exit::Failure;
+use serde_json::json;
+use std::net::TcpListener;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+const REGION: &str = "bench";
+/// Founders know each other's ports before they listen. These lie below the ports that the system hands out meanwhile.
+const PEER_PORTS: Range<u16> = 10_000..21_000;
+
+#[derive(Debug)]
+pub(super) struct OwnRegion {
+    program: PathBuf,
+    folder: PathBuf,
+    /// One folder for each node.
+    places: Vec<PathBuf>,
+    nodes: Vec<Child>,
+    /// `host:port` of each node, for clients.
+    addresses: Vec<String>,
+    patience: Duration,
+}
+
+impl OwnRegion {
+    /// Starts `count` nodes and waits until they have made their first files.
+    pub(super) fn start(rig: &Rig, program: &Path, count: usize) -> Result<Self, Failure> {
+        let (program, folder) = (program.to_owned(), rig.scratch.join("region"));
+        let places = (0..count).map(|node| folder.join(format!("node-{node}"))).collect();
+        let mut region =
+            Self { program, folder, places, nodes: Vec::new(), addresses: Vec::new(), patience: rig.patience };
+        region.configure()?;
+        region.launch()?;
+        until_at_rest(&region.target()?.pids)?;
+        Ok(region)
+    }
+
+    /// `kill -9` of all nodes; their data stays.
+    pub(super) fn kill(&mut self) {
+        self.nodes.clear();
+        self.addresses.clear();
+    }
+
+    /// Starts all nodes and waits until they say that they are ready.
+    pub(super) fn launch(&mut self) -> Result<(), Failure> {
+        for place in &self.places {
+            let mut command = Command::new(&self.program);
+            command.args(["server", "--stop-with-stdin", "--config"]).arg(place.join("node.toml"));
+            self.nodes.push(Child::launch(&mut command, place)?);
+        }
+        for node in &self.nodes {
+            let said = node.until_ready()?;
+            let port = said.split(' ').find_map(|word| word.strip_prefix("pulsar=")?.rsplit(':').next());
+            let port = port.ok_or_else(|| Failure::refused(format!("a server is ready and names no port: {said}")))?;
+            self.addresses.push(format!("127.0.0.1:{port}"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn target(&self) -> Result<Target, Failure> {
+        Ok(Target {
+            url: ServiceUrl::parse(&self.addresses.join(","))?,
+            caller: Caller::nobody().with_patience(self.patience),
+            pids: self.nodes.iter().map(Child::pid).collect(),
+            data: Some(self.folder.clone()),
+        })
+    }
+
+    /// A line for each node.
+    pub(super) fn last_words(&self) -> String {
+        self.nodes.iter().map(Child::last_words).collect::<Vec<_>>().join("\n")
+    }
+
+    fn configure(&self) -> Result<(), Failure> {
+        let _uninterrupted = child::living();
+        let sections = if self.places.len() > 1 { self.founding()? } else { vec![String::new()] };
+        for (place, section) in self.places.iter().zip(sections) {
+            let data = json!(place.join("data").to_string_lossy());
+            let text = format!(
+                "[server]\ndata = {data}\nregion = \"{REGION}\"\nregion_number = 1\nbind = \"127.0.0.1\"\n\
+                 pulsar_port = 0\nhttp_port = 0\nquic_port = 0\n{section}"
+            );
+            let written = std::fs::create_dir_all(place).and_then(|()| std::fs::write(place.join("node.toml"), text));
+            written.map_err(|error| Failure::io(format!("cannot write in {}", place.display()), error))?;
+        }
+        Ok(())
+    }
+
+    /// The section `[node]` of each founder.
+    fn founding(&self) -> Result<Vec<String>, Failure> {
+        let identity = self.folder.join("identity");
+        let region = base::RegionName::parse(REGION).map_err(Failure::config)?;
+        server::create_identity(&identity, &region).map_err(|error| Failure::io("cannot make an identity", error))?;
+        let first = usize::try_from(clock::wall_us()).unwrap_or(0) % PEER_PORTS.len();
+        let ports = PEER_PORTS.cycle().skip(first).take(PEER_PORTS.len());
+        let ports: Vec<_> =
+            ports.filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).take(self.places.len()).collect();
+        if ports.len() < self.places.len() {
+            return Err(Failure::io("cannot start a region", format!("too few of the ports {PEER_PORTS:?} are free")));
+        }
+        let founders = json!(ports.iter().map(|port| format!("127.0.0.1:{port}")).collect::<Vec<_>>());
+        let identity = json!(identity.to_string_lossy());
+        let section = |port| format!("[node]\nfounders = {founders}\npeer_port = {port}\nidentity = {identity}\n");
+        Ok(ports.iter().map(section).collect())
+    }
+}
+
+impl Drop for OwnRegion {
+    fn drop(&mut self) {
+        self.kill();
+        rig::remove(&self.folder);
+    }
+}

@@ -1,0 +1,137 @@
+//! The floor of catching up: one thread reads the files of a backlog from front to back, with none of them in the page cache.
+//!
+//! **What**  Once through the page cache and once past it, because a server may do either. The files are left out of the page
+//! cache, so that the server finds them as the floor did. They are never written.
+
+use super::child;
+use super::probe::{Aligned, evict, open_direct, write_through};
+use super::report::mb_per_s;
+use crate::clock;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+/// One read, in bytes. Smaller files hold no backlog.
+const READ_BYTES: usize = 1 << 20;
+/// Times of files come from a clock that may be so far behind, in milliseconds.
+const FILE_CLOCK_LAG_MS: u64 = 20;
+
+/// The files of a backlog, oldest first.
+#[derive(Debug)]
+pub(super) struct Stored(Vec<PathBuf>);
+
+/// Megabytes per second.
+#[derive(Debug)]
+pub(super) struct RawRead {
+    pub(super) buffered: f64,
+    /// `None` where the volume cannot do that.
+    pub(super) direct: Option<f64>,
+    pub(super) bytes: u64,
+}
+
+impl Stored {
+    /// The large files below `folder` that were written from a moment on.
+    pub(super) fn written_since(folder: &Path, unix_ms: u64) -> io::Result<Self> {
+        let mut files = Vec::new();
+        find(folder, UNIX_EPOCH + Duration::from_millis(unix_ms.saturating_sub(FILE_CLOCK_LAG_MS)), &mut files)?;
+        if files.is_empty() {
+            let folder = folder.display();
+            return Err(io::Error::other(format!(
+                "no file in {folder} has got the backlog: name the server's data folder"
+            )));
+        }
+        files.sort();
+        Ok(Self(files.into_iter().map(|(_, path)| path).collect()))
+    }
+
+    /// A file of so many bytes, for a server whose own are not known.
+    pub(super) fn stand_in(folder: &Path, bytes: u64) -> io::Result<Self> {
+        let uninterrupted = child::living();
+        std::fs::create_dir_all(folder)?;
+        drop(uninterrupted);
+        let path = folder.join("backlog");
+        write_through(&File::create(&path)?, bytes)?;
+        Ok(Self(vec![path]))
+    }
+
+    /// Reads up to `wanted` bytes both ways.
+    pub(super) fn read_cold(&self, wanted: u64) -> io::Result<RawRead> {
+        self.evict()?;
+        let (bytes, buffered) = self.read(wanted, |path| File::open(path))?;
+        self.evict()?;
+        let direct = match self.read(wanted, |path| open_direct(File::options().read(true), path)) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => None,
+            read => Some(read?.1),
+        };
+        Ok(RawRead { buffered, direct, bytes })
+    }
+
+    fn evict(&self) -> io::Result<()> {
+        self.0.iter().try_for_each(|path| unless_gone(File::open(path))?.as_ref().map_or(Ok(()), evict))
+    }
+
+    fn read(&self, wanted: u64, open: impl Fn(&Path) -> io::Result<File>) -> io::Result<(u64, f64)> {
+        let mut memory = Aligned::new(READ_BYTES);
+        let buffer = memory.bytes();
+        let (mut bytes, mut took) = (0, Duration::ZERO);
+        for path in &self.0 {
+            let Some(mut file) = unless_gone(open(path))? else { continue };
+            let mut read = READ_BYTES;
+            while read == READ_BYTES && bytes < wanted {
+                let start = clock::now();
+                read = file.read(buffer)?;
+                // Room that a server has set aside is no backlog, and may be read without asking the disk.
+                if buffer.iter().take(read).all(|byte| *byte == 0) {
+                    break;
+                }
+                took += start.elapsed();
+                bytes += read as u64;
+            }
+        }
+        if bytes == 0 {
+            return Err(io::Error::other("the files hold no backlog: name the server's data folder"));
+        }
+        Ok((bytes, mb_per_s(bytes, took)))
+    }
+}
+
+fn find(folder: &Path, since: SystemTime, found: &mut Vec<(SystemTime, PathBuf)>) -> io::Result<()> {
+    for entry in unless_gone(std::fs::read_dir(folder))?.into_iter().flatten() {
+        let entry = entry?;
+        let Some(about) = unless_gone(entry.metadata())? else { continue };
+        if about.is_dir() {
+            find(&entry.path(), since, found)?;
+        } else if about.is_file() && about.len() >= READ_BYTES as u64 && about.modified()? >= since {
+            found.push((about.modified()?, entry.path()));
+        }
+    }
+    Ok(())
+}
+
+/// The server renames and removes files meanwhile.
+fn unless_gone<T>(done: io::Result<T>) -> io::Result<Option<T>> {
+    match done {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        done => done.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn older_files_and_room_that_is_set_aside_are_not_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let began = clock::wall_ms();
+        let [old, new] = ["old", "new"].map(|name| File::create(folder.path().join(name)).unwrap());
+        write_through(&old, 1 << 20).unwrap();
+        old.set_modified(UNIX_EPOCH).unwrap();
+        assert!(Stored::written_since(folder.path(), began).is_err());
+        write_through(&new, 2 << 20).unwrap();
+        new.set_len(8 << 20).unwrap();
+        let stored = Stored::written_since(folder.path(), began).unwrap();
+        assert_eq!(stored.read_cold(u64::MAX).unwrap().bytes, 2 << 20);
+    }
+}

@@ -1,0 +1,80 @@
+//! A row: a load beside its floor, and the figures that are told of it.
+
+use super::own::OwnRegion;
+use super::rig::Rig;
+use super::sides::Target;
+use crate::exit::Failure;
+use serde_json::Value;
+
+/// One round against a server, whoever has started it. It gives its raw data.
+type Round = Box<dyn Fn(&mut Rig, &Target) -> Result<Value, Failure>>;
+/// One round that ends and starts its server.
+type OwnRound = Box<dyn Fn(&Rig, &mut OwnRegion) -> Result<Value, Failure>>;
+
+pub(super) struct Row {
+    pub(super) name: &'static str,
+    pub(super) settings: Value,
+    pub(super) figures: &'static [Figure],
+    pub(super) measure: Measure,
+}
+
+/// A round, by what it needs.
+pub(super) enum Measure {
+    AnyServer(Round),
+    ThreeNodes(Round),
+    OwnNode(OwnRound),
+}
+
+/// A number of each round's raw data whose median is told.
+#[derive(Debug)]
+pub(super) struct Figure {
+    pub(super) label: &'static str,
+    /// Where it stands, as a JSON pointer.
+    pub(super) pointer: &'static str,
+    pub(super) goal: Option<Goal>,
+}
+
+#[derive(Clone, Copy, Debug, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Goal {
+    AtLeast(f64),
+    AtMost(f64),
+}
+
+impl Figure {
+    pub(super) const fn new(label: &'static str, pointer: &'static str) -> Self {
+        Self { label, pointer, goal: None }
+    }
+
+    pub(super) const fn at_least(self, bound: f64) -> Self {
+        Self { goal: Some(Goal::AtLeast(bound)), ..self }
+    }
+
+    pub(super) const fn at_most(self, bound: f64) -> Self {
+        Self { goal: Some(Goal::AtMost(bound)), ..self }
+    }
+
+    /// Its value in each round; `None` unless there are rounds and all have it.
+    pub(super) fn values(&self, rounds: &[Value]) -> Option<Vec<f64>> {
+        let values: Option<Vec<f64>> = rounds.iter().map(|round| round.pointer(self.pointer)?.as_f64()).collect();
+        values.filter(|values| !values.is_empty())
+    }
+}
+
+impl Goal {
+    pub(super) fn is_met_by(self, value: f64) -> bool {
+        match self {
+            Self::AtLeast(bound) => value >= bound,
+            Self::AtMost(bound) => value <= bound,
+        }
+    }
+}
+
+impl std::fmt::Display for Goal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::AtLeast(bound) => write!(f, "≥ {bound}"),
+            Self::AtMost(bound) => write!(f, "≤ {bound}"),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The rounds of one row: all sides in turn, and every second round the other way round, so that drift favours nobody.
+
+use super::args::Compared;
+use super::own::OwnRegion;
+use super::report::{machine, tell};
+use super::rig::Rig;
+use super::row::{Measure, Row};
+use super::sides::{self, Servers, Side};
+use super::table::{self, Measured};
+use crate::exit::Failure;
+use crate::term;
+use serde_json::Value;
+
+/// Measures one row on servers that run already, and tells it.
+///
+/// # Errors
+/// When a server, the disk or the report fails.
+pub(super) fn run_one(row: &Row, servers: &Compared, rounds: u32) -> Result<(), Failure> {
+    let mut rig = Rig::new(&servers.common)?;
+    let sides = sides::with_peers(vec![Side::named_by(servers)?], servers, &rig)?;
+    let measured = measure(&mut rig, row, &sides, rounds)?;
+    let raw = measured.json();
+    tell(&table::render(&[measured]), &servers.common.out, &raw)
+}
+
+/// Why a side cannot be measured in a row, if so.
+pub(super) fn obstacle(row: &Row, side: &Side) -> Option<&'static str> {
+    let Servers::Running(target) = &side.servers else { return None };
+    match row.measure {
+        Measure::AnyServer(_) => None,
+        Measure::ThreeNodes(_) => (target.url.each().count() < 3).then_some("it needs a URL that names three servers"),
+        Measure::OwnNode(_) => Some("it kills its server, and so needs one that is started for it"),
+    }
+}
+
+/// Runs all rounds. Standard error is told how far they are, without figures.
+///
+/// # Errors
+/// That of the first round that fails.
+pub(super) fn measure<'a>(
+    rig: &mut Rig,
+    row: &'a Row,
+    sides: &'a [Side],
+    rounds: u32,
+) -> Result<Measured<'a>, Failure> {
+    let mut measured = Measured { row, sides: sides.iter().map(|side| (side.name.as_str(), Vec::new())).collect() };
+    let mut turns = Vec::new();
+    for (side, (_, done)) in sides.iter().zip(&mut measured.sides) {
+        if let Some(why) = obstacle(row, side) {
+            term::error_line(&format!("{}, {}: left out: {why}", row.name, side.name));
+            continue;
+        }
+        // A server that compiles while it runs would be compared at its worst.
+        if sides.len() > 1 && matches!(side.servers, Servers::Running(_)) {
+            announced(rig, row, side, "warming up")?;
+        }
+        turns.push((side, done));
+    }
+    for round in 1..=rounds {
+        for (side, done) in &mut turns {
+            done.push(announced(rig, row, side, &format!("round {round} of {rounds}"))?);
+        }
+        turns.reverse();
+    }
+    Ok(measured)
+}
+
+fn announced(rig: &mut Rig, row: &Row, side: &Side, step: &str) -> Result<Value, Failure> {
+    let place = format!("{}, {}: {step}", row.name, side.name);
+    term::error_line(&place);
+    let mut raw =
+        round(rig, row, side).map_err(|failure| failure.hint(&format!("The run ends without figures ({place}).")))?;
+    raw["machine"] = machine();
+    Ok(raw)
+}
+
+fn round(rig: &mut Rig, row: &Row, side: &Side) -> Result<Value, Failure> {
+    match (&side.servers, &row.measure) {
+        (Servers::Running(target), Measure::AnyServer(round) | Measure::ThreeNodes(round)) => {
+            let raw = round(rig, target)?;
+            rig.block_on(target.still_answers()).map(|()| raw)
+        }
+        (Servers::Running(_), Measure::OwnNode(_)) => unreachable!("a side with an obstacle has no turn"),
+        (Servers::Own(program), measure) => {
+            let nodes = if matches!(measure, Measure::ThreeNodes(_)) { 3 } else { 1 };
+            let mut region = OwnRegion::start(rig, program, nodes)?;
+            let raw = match measure {
+                Measure::AnyServer(round) | Measure::ThreeNodes(round) => round(rig, &region.target()?),
+                Measure::OwnNode(round) => round(rig, &mut region),
+            };
+            raw.map_err(|failure| failure.hint(&region.last_words()))
+        }
+    }
+}
