@@ -206,7 +206,7 @@ pub(super) struct CatchUpArgs {
     /// MiB that are stored and read: several times the server's caches
     #[arg(long, value_name = "N", default_value_t = 1024, value_parser = mebibytes)]
     pub(super) backlog_mib: u64,
-    /// How long the publisher is measured alone
+    /// How long the publisher is measured alone, each of two times
     #[arg(long, value_name = "N", default_value = "2", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]

@@ -27,6 +27,7 @@ const FIGURES: &[Figure] = &[
     Figure::new("MB/s", "/mb_per_s"),
     Figure::new("raw read, buffered, MB/s", "/buffered_read_mb_per_s"),
     Figure::new("raw read, direct, MB/s", "/direct_read_mb_per_s"),
+    Figure::new("÷ the buffered raw read", "/ratio_to_buffered_read"),
     Figure::new("÷ the faster raw read", "/ratio_to_raw_read").at_least(0.6),
     Figure::new("CPU s per GB", "/server/cpu_s_per_gb"),
     Figure::new("clients, CPU s per GB", "/client_cpu_s_per_gb"),
@@ -46,9 +47,10 @@ pub(super) fn row(reading: Reading, backlog_mib: u64, alone: Duration) -> Result
     Ok(Row { name: "catch-up", settings, figures: FIGURES, measure })
 }
 
-/// Store, read raw, publish alone, read through the server while publishing.
+/// Publish alone, store, read raw, publish alone, read through the server while publishing.
 fn round(rig: &Rig, target: &Target, load: Load, permits: u32, alone: Duration) -> Result<Value, Failure> {
     let (topic, live, began_ms) = (rig.fresh_topic(), format!("{}-live", rig.topic), clock::wall_ms());
+    let first = publish_alone(target, &live, alone)?;
     let publisher = rig.block_on(Publisher::open(target, &topic, load, 1))?;
     rig.block_on(rig.block_on(Drain::open(target, &topic, SUBSCRIPTION))?.close())?;
     let Outcome { payload_bytes, messages, .. } = rig.block_on(publisher.run(clock::now()))?;
@@ -59,10 +61,9 @@ fn round(rig: &Rig, target: &Target, load: Load, permits: u32, alone: Duration) 
     };
     let raw = stored.and_then(|stored| stored.read_cold(payload_bytes));
     let raw = raw.map_err(|error| Failure::io("the raw read failed", error))?;
-    let ((), alone) = beside_publisher(target, &live, || {
-        clock::rest(alone);
-        Ok(())
-    })?;
+    let second = publish_alone(target, &live, alone)?;
+    // What storing and reading leave the machine to do must not pass for the publisher's usual lot.
+    let alone = std::cmp::min_by_key(&first, &second, |outcome| outcome.sent.at(0.99));
     // From the subscription on: a server may read ahead before it has permits.
     let read = || {
         let start = clock::now();
@@ -77,14 +78,24 @@ fn round(rig: &Rig, target: &Target, load: Load, permits: u32, alone: Duration) 
         "note": target.data.is_none().then_some(WITHOUT_FOLDER), "raw_read_bytes": raw.bytes,
         "buffered_read_mb_per_s": raw.buffered, "direct_read_mb_per_s": raw.direct,
         "mb_per_s": speed, "ratio_to_raw_read": speed / raw.buffered.max(raw.direct.unwrap_or(0.0)),
+        "ratio_to_buffered_read": speed / raw.buffered,
         "messages": messages, "payload_bytes": payload_bytes, "seconds": took.as_secs_f64(),
         "publisher_alone": alone.sent.json(), "publisher_meanwhile": meanwhile.sent.json(),
+        "publisher_alone_first": first.sent.json(), "publisher_alone_second": second.sent.json(),
         "publisher_alone_from_intended": alone.intended.json(),
         "publisher_meanwhile_from_intended": meanwhile.intended.json(),
         "ratio_p99": meanwhile.sent.over(&alone.sent, 0.99),
         "server": used.map(|used| used.json(payload_bytes, messages)),
         "client_cpu_s_per_gb": clients.map(|used| used.cpu_s_per_gb(payload_bytes)),
     }))
+}
+
+fn publish_alone(target: &Target, topic: &str, lasting: Duration) -> Result<Outcome, Failure> {
+    let rest = || {
+        clock::rest(lasting);
+        Ok(())
+    };
+    beside_publisher(target, topic, rest).map(|((), outcome)| outcome)
 }
 
 /// Publishes for as long as `work` takes, on a thread of its own: no receipt waits for the consumer's turn to end.

@@ -59,7 +59,6 @@ impl Stored {
     pub(super) fn read_cold(&self, wanted: u64) -> io::Result<RawRead> {
         self.evict()?;
         let (bytes, buffered) = self.read(wanted, |path| File::open(path))?;
-        self.evict()?;
         let direct = match self.read(wanted, |path| open_direct(File::options().read(true), path)) {
             Err(error) if error.kind() == io::ErrorKind::InvalidInput => None,
             read => Some(read?.1),
@@ -88,6 +87,8 @@ impl Stored {
                 took += start.elapsed();
                 bytes += read as u64;
             }
+            // File by file: a virtual machine that frees a gigabyte at once stalls while it hands that back to its host.
+            evict(&file)?;
         }
         if bytes == 0 {
             return Err(io::Error::other("the files hold no backlog: name the server's data folder"));
