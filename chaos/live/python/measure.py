@@ -1,7 +1,7 @@
 """Measures a release build beside what the disk allows, and keeps the raw data: `cargo xtask bench [FOLDER]`.
 
-Durability class: D2, one copy, written and synced before the receipt; with three nodes D3, two of three. Loads and floors are those of
-`meridian bench` (docs/benchmarks.md).
+Durability class: D2, one copy, written and synced before the receipt; with three nodes D3, two of three.
+Loads and floors are those of `meridian bench` (docs/benchmarks.md).
 """
 
 import contextlib
@@ -13,6 +13,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 
 import pulsar
 from cluster import Cluster
@@ -33,7 +34,8 @@ def note(name, value):
 
 
 def rss_mib(region, which="VmRSS"):
-    status = open(f"/proc/{region.process.pid}/status").read()
+    with open(f"/proc/{region.process.pid}/status") as file:
+        status = file.read()
     return round(int(status.split(f"{which}:")[1].split()[0]) / 1024, 1)
 
 
@@ -162,7 +164,9 @@ def topics_on_slow_disks():
 
 
 def compare_three(name, said, single, three):
-    ratio = lambda of: middle(of(b) / of(a) for a, b in zip(single, three))
+    def ratio(of: Callable[[dict], float]) -> float:
+        return middle(of(b) / of(a) for a, b in zip(single, three, strict=True))
+
     if name == "publish":
         note(f"{said}_publish_mb_per_s", middle(r["mb_per_s"] for r in three))
         note(f"{said}_publish_to_single", ratio(lambda r: r["mb_per_s"]))
@@ -171,7 +175,7 @@ def compare_three(name, said, single, three):
     else:
         for share in ("p50", "p99"):
             note(f"{said}_latency_ms_{share}", middle(r["latency_from_send"][share] / 1000 for r in three))
-            note(f"{said}_latency_{share}_to_single", ratio(lambda r: r["latency_from_send"][share]))
+            note(f"{said}_latency_{share}_to_single", ratio(lambda r, share=share: r["latency_from_send"][share]))
 
 
 def official_client():
@@ -243,7 +247,10 @@ def catch_up(east, west):
                                           max_pending_messages=20000)
         live = client.create_producer("persistent://acme/orders/live")
         producer.send(b"first")
-        backlog = lambda: east.stats(topic)["replication"]["west"]["replicationBacklog"]
+
+        def backlog() -> int:
+            return east.stats(topic)["replication"]["west"]["replicationBacklog"]
+
         until("the link works", lambda: backlog() == 0)
         west.freeze()
         body = os.urandom(64 << 10)
@@ -267,7 +274,8 @@ def catch_up(east, west):
 
 
 def main():
-    note("machine", {"cores": os.cpu_count(), "load_before": os.getloadavg(), "at": time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime())})
+    now = time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime())
+    note("machine", {"cores": os.cpu_count(), "load_before": os.getloadavg(), "at": now})
     chosen = sys.argv[2:] or ["start_and_rest", "rows", "official_client", "topics", "recovery", "geo", "three_nodes"]
     for part in chosen:
         globals()[part]()
