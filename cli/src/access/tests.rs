@@ -79,7 +79,7 @@ fn logins_are_understood_in_pulsars_words() {
     assert_eq!(basic.login.header().unwrap().unwrap(), "Basic YW5uOng6eQ==");
     assert_eq!(format!("{:?}", basic.login), "basic", "no secrets");
     for params in ["tlsCertFile:/c.pem,tlsKeyFile:/k.pem", r#"{"tlsCertFile":"/c.pem","tlsKeyFile":"/k.pem"}"#] {
-        let Caller { login, tls } = read(&class("Tls"), params).unwrap();
+        let Caller { login, tls, .. } = read(&class("Tls"), params).unwrap();
         assert_eq!((login, tls.0.key.clone()), (Login::Certificate, Some(PathBuf::from("/k.pem"))), "{params}");
     }
     let refused = read(&class("Athenz"), "").unwrap_err();
