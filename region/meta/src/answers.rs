@@ -1,5 +1,6 @@
 //! Answering another metadata node.
 
+use crate::canvass::testify;
 use crate::compass::LeaderAt;
 use crate::handle::HandleParts;
 use crate::office::{LEADER_ROOM_BYTES, log_bytes};
@@ -13,7 +14,8 @@ use crate::store::HEARTBEAT_MS;
 use base::NodeId;
 use meta_api::MetaResponse;
 use openraft::error::RaftError;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest};
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, VoteRequest};
+use openraft::{Snapshot, SnapshotMeta};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,13 +33,12 @@ const NOD_EVERY: Duration = Duration::from_millis(HEARTBEAT_MS);
 
 /// Hands another node's request to whoever answers it here.
 pub(crate) async fn answer(parts: &HandleParts, request: PeerRequest) -> Result<PeerResponse, PeerError> {
-    let raft = &parts.raft;
     match request {
         PeerRequest::Append(request) => while_nodding(parts, request.vote, append(parts, request)).await,
         PeerRequest::Vote(request) if parts.debt.forbids(request.last_log_id) => Err(failed(parts.node, OWES)),
-        PeerRequest::Vote(request) => {
-            let response = raft.vote(request).await;
-            response.map(PeerResponse::Vote).map_err(|error| failed(parts.node, error))
+        PeerRequest::Vote(request) => vote(parts, request).await,
+        PeerRequest::Testimony => {
+            testify(parts).await.map(PeerResponse::Testimony).ok_or_else(|| failed(parts.node, "it has stopped"))
         }
         PeerRequest::Snapshot(request) => snapshot(parts, request).await,
         PeerRequest::Piece(piece) => take_piece(parts, &piece).await,
@@ -57,6 +58,18 @@ pub(crate) async fn answer(parts: &HandleParts, request: PeerRequest) -> Result<
         PeerRequest::Membership => Ok(PeerResponse::Membership(parts.applied.read().membership.clone())),
         PeerRequest::HasRoom => Ok(PeerResponse::HasRoom(parts.office.room().ensure(LEADER_ROOM_BYTES).await)),
     }
+}
+
+/// Answers a candidate, without regard to the lease of a leader that is gone (`heir`).
+async fn vote(parts: &HandleParts, request: VoteRequest<u64>) -> Result<PeerResponse, PeerError> {
+    let term = request.vote.leader_id().term;
+    if testify(parts).await.is_some_and(|own| own.yields_to(term, request.last_log_id)) {
+        // Openraft has no call that ends a lease, but takes the greater term that comes with a snapshot, and installs none that
+        // covers nothing. A candidate's vote names no leader, and is granted only by raft's own comparison of the logs below.
+        let nothing = Snapshot { meta: SnapshotMeta::default(), snapshot: Box::default() };
+        parts.raft.install_full_snapshot(request.vote, nothing).await.map_err(|error| failed(parts.node, error))?;
+    }
+    parts.raft.vote(request).await.map(PeerResponse::Vote).map_err(|error| failed(parts.node, error))
 }
 
 /// Takes a part of a snapshot, if there is room for the whole. It says as much as a heartbeat: while a leader sends one, it says

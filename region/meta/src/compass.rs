@@ -93,6 +93,11 @@ impl Compass {
         let _ = tokio::time::timeout(RETRY_PAUSE, news).await;
     }
 
+    /// See [`crate::PeerTransport::has_hung_up`].
+    pub(crate) fn has_hung_up(&self, node: NodeId) -> bool {
+        self.courier.as_ref().is_some_and(|courier| courier.has_hung_up(node))
+    }
+
     /// Asks another node.
     ///
     /// # Errors

@@ -21,6 +21,7 @@
 
 mod answers;
 mod applied;
+mod canvass;
 mod compaction;
 mod compass;
 mod debt;
@@ -29,6 +30,7 @@ mod error;
 mod fatal;
 mod found_log;
 mod handle;
+mod heir;
 mod identity;
 mod log_store;
 mod mem_log;
@@ -54,6 +56,7 @@ mod write_queue;
 
 pub use error::{IoFailure, MetaFatal, OpenError};
 pub use handle::{MetaHandle, MetaMetrics};
+pub use heir::Testimony;
 pub use members::{MemberChange, MemberError};
 pub use options::{MetaOptions, Start};
 pub use parcels::Piece;

@@ -61,6 +61,10 @@ impl Courier {
         answer.unwrap_or_else(|_elapsed| Err(PeerError::unanswered(to, "it took too long")))
     }
 
+    pub(crate) fn has_hung_up(&self, node: NodeId) -> bool {
+        self.transport.has_hung_up(node)
+    }
+
     /// Sends a request in pieces of so many bytes.
     ///
     /// # Errors

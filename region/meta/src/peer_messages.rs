@@ -12,6 +12,7 @@
 //!
 //! **Tests**  `peer_messages/tests.rs`: golden bytes, round trips, every damaged byte refused.
 
+use crate::heir::Testimony;
 use crate::members::{MemberChange, MemberError};
 use crate::parcels::Piece;
 use crate::raft_types::{LogId, RaftTypes, StoredMembership, WriteBatch};
@@ -63,6 +64,8 @@ pub enum PeerRequest {
     Read(MetaRequest),
     /// A part of a larger request. The last one is answered like the whole.
     Piece(Piece),
+    /// Whether this node misses its leader, and how far its log goes.
+    Testimony,
 }
 
 /// The answer to the request of the same name, unless it says otherwise.
@@ -84,6 +87,7 @@ pub enum PeerResponse {
     Read(MetaResponse),
     /// To a piece that is not the last one.
     PieceTaken,
+    Testimony(Testimony),
 }
 
 /// What became of one write.

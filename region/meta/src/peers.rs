@@ -60,6 +60,12 @@ pub type PeerFuture<'a> = Pin<Box<dyn Future<Output = Result<PeerResponse, PeerE
 /// A dropped future means that nobody waits for the answer any more; the request may be dropped or delivered.
 pub trait PeerTransport: Send + Sync + 'static {
     fn exchange(&self, to: NodeId, request: PeerRequest) -> PeerFuture<'_>;
+
+    /// Whether it is certain that the node has no connection on which it could speak to this one. A transport that cannot tell
+    /// says no: then a dead leader's lease is waited out.
+    fn has_hung_up(&self, _node: NodeId) -> bool {
+        false
+    }
 }
 
 /// Makes openraft's connections out of the transport; without one nobody is reachable.

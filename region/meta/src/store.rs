@@ -129,6 +129,7 @@ async fn live(
     beside.spawn(reads.run());
     beside.spawn(members.run());
     beside.spawn(standing.run());
+    beside.spawn(crate::canvass::run(Arc::clone(&handle.parts)));
     if opened.send(Ok(handle)).is_ok() {
         tokio::select! {
             () = writes.run() => (),

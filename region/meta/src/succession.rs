@@ -1,4 +1,4 @@
-//! When a voter may stand for election because the leader's process is gone.
+//! When a voter may stand for election because the leader's process is gone, where the voters agree on no heir (`heir`).
 //!
 //! **What**  Raft's own timer counts from the leader's last word and ends at a random moment, so two voters may stand at once,
 //! split the votes and wait another timeout. A process that is known to be gone needs no such guess: its voters stand one

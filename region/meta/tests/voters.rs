@@ -4,9 +4,11 @@
 
 mod cluster;
 
+use base::NodeId;
 use cluster::{Cluster, must_put, put, value};
-use meta::Start;
+use meta::{Reached, Start};
 use meta_api::{MetaRequest, MetaResponse};
+use std::time::Duration;
 use tokio::task::JoinSet;
 
 #[tokio::test]
@@ -50,13 +52,48 @@ async fn a_write_that_meets_an_election_waits_for_its_end() {
     assert!(matches!(answer, MetaResponse::Committed { .. }), "{answer:?}");
 }
 
+/// What a follower's process says that reaches the other follower and takes the leader for dead.
+fn without(leader: NodeId, other: u64) -> Reached {
+    Reached { here: [NodeId(other)].into(), gone: [leader].into() }
+}
+
+#[tokio::test]
+async fn a_leader_that_most_voters_miss_is_replaced_within_its_lease_and_nothing_is_lost_if_it_lives() {
+    let cluster = Cluster::of_three().await;
+    let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+    must_put(&cluster.node(leader.0), "/before", "v").await;
+    for node in [one, two] {
+        assert_eq!(value(&cluster.node(node), "/before").await.as_deref(), Some("v"));
+    }
+    // Its heartbeats go on, so that its lease never runs out.
+    cluster.node(one).set_reached(without(leader, two));
+    cluster.node(two).set_reached(without(leader, one));
+    let replaced = tokio::time::timeout(Duration::from_secs(30), cluster.leader(one, Some(leader))).await;
+    must_put(&cluster.node(replaced.unwrap().0), "/after", "v").await;
+    for key in ["/before", "/after"] {
+        assert_eq!(value(&cluster.node(leader.0), key).await.as_deref(), Some("v"), "{key}");
+    }
+}
+
+#[tokio::test]
+async fn a_leader_that_one_voter_misses_stays() {
+    let cluster = Cluster::of_three().await;
+    let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+    let before = *cluster.node(leader.0).leadership().borrow();
+    cluster.node(two).set_reached(without(leader, one));
+    for round in 0..20 {
+        must_put(&cluster.node(two), "/key", &round.to_string()).await;
+    }
+    assert_eq!(*cluster.node(two).leadership().borrow(), before);
+}
+
 #[tokio::test]
 async fn without_a_quorum_requests_end_as_unavailable_and_say_what_they_know() {
     let mut cluster = Cluster::of_three().await;
     let leader = cluster.leader(1, None).await;
     let followers = cluster.followers().await;
     cluster.stop(leader).await;
-    cluster.stop(base::NodeId(followers[0])).await;
+    cluster.stop(NodeId(followers[0])).await;
     let last = cluster.node(followers[1]);
     let (write, read) = (last.request(put("/key", "v")), last.request(MetaRequest::Get { key: "/key".to_owned() }));
     let (write, read) = tokio::join!(write, read);

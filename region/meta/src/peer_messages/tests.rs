@@ -49,6 +49,7 @@ fn requests() -> Vec<PeerRequest> {
             total: 301,
             bytes: Bytes::from_static(b"p"),
         }),
+        PeerRequest::Testimony,
     ]
 }
 
@@ -70,6 +71,12 @@ fn responses() -> Vec<PeerResponse> {
         PeerResponse::HasRoom(true),
         PeerResponse::Read(MetaResponse::Value(None)),
         PeerResponse::PieceTaken,
+        PeerResponse::Testimony(Testimony {
+            term: 3,
+            misses: Some(NodeId(2)),
+            last_log: Some(log_id(4)),
+            could_lead: true,
+        }),
     ]
 }
 
@@ -133,7 +140,7 @@ fn a_message_above_the_limit_is_neither_made_nor_read() {
     assert!(matches!(refused, Err(PeerCodecError::TooLarge { .. })), "PeerMessages I1");
 }
 
-const GOLDEN_REQUESTS: [&str; 10] = [
+const GOLDEN_REQUESTS: [&str; 11] = [
     "01000302010003030205000302060101020101022f61070100022f610176030207020201010201020301020301030204ed5e788f",
     "0101040100010302043ea0839b",
     "0102030201010302040103020402010102010203010203017303030080ff012952c7f2",
@@ -144,8 +151,9 @@ const GOLDEN_REQUESTS: [&str; 10] = [
     "01074e8b0936",
     "010800022f6191b74d39",
     "0109090501030201ac02ad0201706262e204",
+    "010a9dc72189",
 ];
-const GOLDEN_RESPONSES: [&str; 11] = [
+const GOLDEN_RESPONSES: [&str; 12] = [
     "010003040100c7a24457",
     "01010401000100c3a1af12",
     "01020401007506784f",
@@ -157,4 +165,5 @@ const GOLDEN_RESPONSES: [&str; 11] = [
     "010901c8e9f8b9",
     "010a0000b78d1ce2",
     "010b9e444a7b",
+    "010c03010201030204014fe6418f",
 ];

@@ -86,6 +86,11 @@ struct Plug {
 }
 
 impl PeerTransport for Plug {
+    /// Whom a test calls gone is believed to be, also when it speaks.
+    fn has_hung_up(&self, _node: NodeId) -> bool {
+        true
+    }
+
     fn exchange(&self, to: NodeId, request: PeerRequest) -> PeerFuture<'_> {
         let is_cut = {
             let cut = self.board.cut.lock().unwrap();

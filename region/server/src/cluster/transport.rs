@@ -23,4 +23,8 @@ impl PeerTransport for MetaTransport {
             PeerResponse::decode(&answer).map_err(|error| PeerError::unanswered(to, error.to_string()))
         })
     }
+
+    fn has_hung_up(&self, node: NodeId) -> bool {
+        !self.0.callers().contains_key(&node)
+    }
 }

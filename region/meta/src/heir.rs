@@ -1,0 +1,102 @@
+//! Who follows a leader at once of whom a majority knows that its process is gone (ADR 0020).
+//!
+//! **What**  A leader's lease keeps one confused voter from deposing it. When most voters have seen its connections end, there is
+//! nobody to protect: they compare their logs, one of them stands, and the others vote although the lease has not run out.
+//!
+//! **Invariants**
+//! - I1  a voter stands only when a majority, itself among them, misses the same leader in the same term and holds no more of the log
+//!   than it does: what a minority believes raises no term.
+//! - I2  of voters that have heard the same testimonies at most one stands: of those that could lead the one with the longest log,
+//!   then with the greatest number. None does when a later term has begun.
+//! - I3  a voter gives up the lease only of a leader that it misses itself, and only for a candidate that can have its vote.
+//!
+//! **Not here**  Asking (`canvass`). What happens when no majority agrees (`succession`). Safety: votes are counted by raft, and no
+//! read relies on a lease (`read_queue`), so that wrong testimonies cost an election and nothing else.
+
+use crate::raft_types::LogId;
+use base::NodeId;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a voter says of its leader and of itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Testimony {
+    pub(crate) term: u64,
+    /// Its leader, if that one's process is gone.
+    pub(crate) misses: Option<NodeId>,
+    pub(crate) last_log: Option<LogId>,
+    /// Its log has room, and it holds all that it has promised.
+    pub(crate) could_lead: bool,
+}
+
+impl Testimony {
+    /// Whether the lease ends for a candidate of this term whose log ends here (I3).
+    pub(crate) fn yields_to(&self, term: u64, last_log: Option<LogId>) -> bool {
+        self.misses.is_some() && term > self.term && last_log >= self.last_log
+    }
+}
+
+/// Whether `me` stands now; `heard` has its own testimony too.
+pub(crate) fn is_heir(me: NodeId, heard: &BTreeMap<NodeId, Testimony>, voters: &BTreeSet<NodeId>) -> bool {
+    let Some(own) = heard.get(&me).filter(|own| own.misses.is_some()) else { return false };
+    let said = || heard.iter().filter(|(node, _)| voters.contains(node));
+    let first = said().filter(|(_, one)| one.could_lead).map(|(node, one)| (one.last_log, *node)).max();
+    let is_first = first == Some((own.last_log, me)) && said().all(|(_, one)| one.term <= own.term); // I2
+    let backs = |one: &Testimony| (one.term, one.misses) == (own.term, own.misses) && one.last_log <= own.last_log;
+    is_first && 2 * said().filter(|(_, one)| backs(one)).count() > voters.len() // I1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{LogId, Testimony, is_heir};
+    use base::NodeId;
+    use openraft::CommittedLeaderId;
+
+    /// Of a voter that misses node 1, the leader of term 5.
+    fn missing(index: u64) -> Testimony {
+        let last_log = Some(LogId::new(CommittedLeaderId::new(5, 1), index));
+        Testimony { term: 5, misses: Some(NodeId(1)), last_log, could_lead: true }
+    }
+
+    /// Who stands among voters 1 to `voters`, when nodes 2, 3, … say this.
+    fn heirs(voters: u64, said: &[Testimony]) -> Vec<u64> {
+        let heard = (2..).map(NodeId).zip(said.iter().copied()).collect();
+        let voters = (1..=voters).map(NodeId).collect();
+        (1..10).filter(|node| is_heir(NodeId(*node), &heard, &voters)).collect()
+    }
+
+    #[test]
+    fn i1_nobody_stands_on_the_word_of_a_minority() {
+        let content = Testimony { misses: None, ..missing(7) };
+        assert!(heirs(3, &[missing(7)]).is_empty(), "I1");
+        assert!(heirs(3, &[content, missing(7)]).is_empty(), "I1");
+        assert!(heirs(3, &[content, missing(7), missing(7)]).is_empty(), "I1: node 4 has no vote");
+        assert!(heirs(3, &[Testimony { term: 4, ..missing(7) }, missing(7)]).is_empty(), "I1: of another term");
+        assert!(heirs(5, &[content, content, missing(7), missing(7)]).is_empty(), "I1");
+        assert_eq!(heirs(5, &[content, missing(7), missing(7), missing(7)]), [5]);
+    }
+
+    #[test]
+    fn i2_the_longest_log_stands_and_of_equal_ones_the_greatest_number() {
+        assert_eq!(heirs(3, &[missing(8), missing(7)]), [2], "I2");
+        assert_eq!(heirs(3, &[missing(7), missing(7)]), [3], "I2");
+        let later = Testimony { term: 6, misses: None, ..missing(7) };
+        assert!(heirs(5, &[later, missing(7), missing(7), missing(7)]).is_empty(), "I2: an election is under way");
+    }
+
+    #[test]
+    fn i2_a_voter_that_could_not_lead_only_votes() {
+        let full = |index| Testimony { could_lead: false, ..missing(index) };
+        assert_eq!(heirs(3, &[missing(7), full(7)]), [2], "I2");
+        assert!(heirs(3, &[missing(7), full(8)]).is_empty(), "I1: it would refuse its vote");
+    }
+
+    #[test]
+    fn i3_a_lease_ends_only_for_a_leader_that_is_missed_and_a_candidate_that_can_win() {
+        let own = missing(7);
+        assert!(own.yields_to(6, own.last_log));
+        assert!(!Testimony { misses: None, ..own }.yields_to(6, own.last_log), "I3");
+        assert!(!own.yields_to(5, own.last_log), "I3");
+        assert!(!own.yields_to(6, missing(6).last_log), "I3");
+    }
+}
