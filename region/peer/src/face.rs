@@ -7,7 +7,7 @@ use crate::config::PeerLimits;
 use crate::event::FramePermit;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use tokio::sync::{OwnedMutexGuard, Semaphore, watch};
+use tokio::sync::{Notify, OwnedMutexGuard, Semaphore, watch};
 use tokio::time::Instant;
 
 /// `Heard` is told at most this often per node.
@@ -74,6 +74,10 @@ pub(crate) struct Face {
     pub(crate) bulk: Budget,
     pub(crate) control: Budget,
     arrived: Mutex<Option<Arrived>>,
+    /// The newest start of the node that has dialled this one.
+    incarnation: AtomicU64,
+    /// A newer one has: it listens again, so that whoever waits to dial it need not.
+    pub(crate) started_anew: Notify,
 }
 
 impl Face {
@@ -86,6 +90,8 @@ impl Face {
             bulk: Budget::new(limits.inbound_bytes_max),
             control: Budget::new(limits.control_inbound_bytes_max),
             arrived: Mutex::new(None),
+            incarnation: AtomicU64::new(0),
+            started_anew: Notify::new(),
         }
     }
 
@@ -110,6 +116,9 @@ impl Face {
         }
         let (stop, stopped) = watch::channel(());
         *arrived = Some(Arrived { order, cookie, address: address.to_owned(), stop });
+        if self.incarnation.fetch_max(order.0, Ordering::Relaxed) < order.0 {
+            self.started_anew.notify_one();
+        }
         Some(stopped)
     }
 
@@ -166,6 +175,16 @@ mod tests {
         face.expel(8);
         assert!(second.has_changed().is_err());
         assert_eq!(face.caller(), None);
+    }
+
+    #[test]
+    fn each_start_of_a_node_ends_one_wait_to_dial_it() {
+        let face = Face::new(&PeerLimits::standard());
+        let wakes = [(1, 1), (1, 2), (2, 1)].map(|order| {
+            face.arrive(order, 7, "a:1").unwrap();
+            std::pin::pin!(face.started_anew.notified()).enable()
+        });
+        assert_eq!(wakes, [true, false, true]);
     }
 
     #[test]

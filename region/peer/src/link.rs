@@ -212,6 +212,7 @@ impl Link {
         self.failures = self.failures.saturating_add(1);
         tokio::select! {
             () = tokio::time::sleep(pause) => (),
+            () = self.slot.face.started_anew.notified() => self.failures = 0,
             _ = self.address.changed() => self.failures = 0,
             _ = self.hello.changed() => self.failures = 0,
         }
