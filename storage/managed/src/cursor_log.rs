@@ -23,6 +23,7 @@ use crate::pending_ops::{Group, PendingOps, Waiter};
 use crate::roll::{Filled, Place, RECORD, Roll, SNAPSHOT};
 use crate::site::{Fx, Site, relay_all};
 use crate::store::RecordStore;
+use crate::summary::{SUMMARY_BYTES_MAX, last_place, summary};
 use crate::{Checkpoint, CursorId, SeededBug};
 use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, Position, RequestId, earliest};
 use bytes::Bytes;
@@ -192,10 +193,14 @@ impl CursorLog {
         self.seal_checkpoint(self.pending.checkpoint());
         let Phase::Open(writing) = &mut self.phase else { return Vec::new() };
         let (record, group) = self.pending.take_record(self.checkpoint.as_ref(), cursors);
-        self.written_bytes += record.len() as u64;
+        let entry = writing.writer.last_added().next();
+        let is_due = last_place(entry, site.options.summary_every) == Some(entry);
+        let head = if is_due { summary(cursors, self.checkpoint.as_ref()) } else { Some(Bytes::new()) };
+        // A summary that is too large counts as written: then the roll bounds what a replay has to read.
+        self.written_bytes += (record.len() + head.as_ref().map_or(SUMMARY_BYTES_MAX, Bytes::len)) as u64;
         let mut inner = Effects::new();
         // A refused add means that the writer was fenced: its event ends us, the group stays unanswered (I1).
-        let _ = writing.writer.add_entry(now, RECORD, EntryData::new(Bytes::new(), record), &mut inner);
+        let _ = writing.writer.add_entry(now, RECORD, EntryData::new(head.unwrap_or_default(), record), &mut inner);
         if site.options.seeded.has(SeededBug::CursorDoneBeforeDurable) {
             writing.group = Some(Group::default());
             let mut outcomes = vec![LogOutcome::Durable(group)];

@@ -6,7 +6,7 @@
 //!
 //! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads`
 //! → `readers`, `blocks`, `cache`; `cursor` → `cursor_set`, `cursor_record`, `pending_ops`,
-//! `cursor_log` → `roll`; `trim`, `discard`;
+//! `cursor_log` → `roll`, `summary`; `trim`, `discard`;
 //! `store` → `record`; `chain` and `site` are below all of them.
 //!
 //! **Not here**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), who owns a log (`cluster`), what entries
@@ -38,6 +38,7 @@ mod roll;
 mod seeded;
 mod site;
 mod store;
+mod summary;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod trim;

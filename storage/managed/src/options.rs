@@ -71,6 +71,8 @@ pub struct ManagedOptions {
     pub read_block_bytes: u32,
     /// The cursor ledger is replaced by a snapshot beyond this many bytes.
     pub cursor_log_bytes_max: u64,
+    /// One in so many of its records carries a summary, at which a replay begins; 0: none does.
+    pub summary_every: u32,
     /// Individually acknowledged ranges one cursor may hold; more are refused until the mark-delete moves.
     pub cursor_ranges_max: usize,
     /// Cursors (durable and volatile) of one managed ledger.
@@ -109,6 +111,7 @@ impl ManagedOptions {
             cache_bytes_max: 4 << 20,
             read_block_bytes: 1 << 20,
             cursor_log_bytes_max: 4 << 20,
+            summary_every: 32,
             cursor_ranges_max: 100_000,
             cursors_max: 10_000,
             pending_adds_max: 10_000,

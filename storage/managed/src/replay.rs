@@ -1,7 +1,8 @@
 //! Rebuilds the cursors from the closed cursor ledger.
 //!
 //! **Invariants**
-//! - I1  every record of the ledger is applied, in order; a damaged one ends the open rather than forget acks.
+//! - I1  the last summary and every record behind it are applied in order, without a summary all records;
+//!   a damaged one ends the open rather than forget acks.
 //!
 //! **Not here**  Recovering the ledger (`recover`), what operations do (`cursor_set`).
 
@@ -9,6 +10,7 @@ use crate::chain::Chain;
 use crate::cursor_record::{CursorOp, decode};
 use crate::cursor_set::CursorSet;
 use crate::site::{Fx, Site, relay_all};
+use crate::summary::last_place;
 use crate::{Checkpoint, CursorId, SeededBug};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now};
 use ledger::{LedgerMetadata, LedgerReader, ReaderEffects, ReaderEvent};
@@ -34,6 +36,8 @@ pub(crate) struct Replay {
     reader: LedgerReader,
     next: EntryId,
     last: EntryId,
+    /// The entry whose summary is to come first.
+    summary_at: Option<EntryId>,
     bytes_max: u32,
     attempts: u32,
     chain: Chain,
@@ -56,10 +60,12 @@ impl Replay {
             last = last.previous();
         }
         let reader = LedgerReader::new(site.machine_ids(), ledger, metadata, site.reader_options());
+        let summary_at = last_place(last, site.options.summary_every);
         let mut replay = Self {
             reader,
-            next: EntryId(0),
+            next: summary_at.unwrap_or(EntryId(0)),
             last,
+            summary_at,
             bytes_max: site.options.read_block_bytes,
             attempts: 0,
             chain,
@@ -130,8 +136,16 @@ impl Replay {
     fn apply(&mut self, records: Vec<(EntryId, EntryData)>) -> Result<(), String> {
         for (entry, data) in records {
             assert!(entry == self.next, "Replay I1: record {entry} follows {}", self.next);
+            let record = match self.summary_at.take() {
+                Some(_) if data.head.is_empty() => {
+                    self.next = EntryId(0);
+                    return Ok(());
+                }
+                Some(_) => &data.head,
+                None => &data.body,
+            };
             let damaged = |reason: String| format!("cursor ledger {} entry {entry}: {reason}", self.reader.ledger());
-            for op in decode(&data.body).map_err(|error| damaged(error.to_string()))? {
+            for op in decode(record).map_err(|error| damaged(error.to_string()))? {
                 match &op {
                     CursorOp::Create { id, .. } if !self.cursors.is_fresh(CursorId(*id)) => {
                         return Err(damaged(format!("cursor {id} is created twice")));

@@ -4,6 +4,8 @@
 //! - I1  one checkpoint is under way at a time.
 //! - I2  a checkpoint is due after [`ENTRIES`] entries or [`BYTES`] bytes, or [`IDLE`] after the first change that is not in one.
 //!   Where only deduplication needs it, the policies say after how many seconds, and the server after how many entries.
+//! - I3  in a region of several nodes it is due after [`TAKEOVER_ENTRIES`], or after as many entries as the last one had bytes if these are
+//!   more: producers wait for the replay of a takeover, and saving costs at most about a byte for each entry.
 
 use crate::env::SubId;
 use crate::topic::{Topic, TopicEnv};
@@ -14,6 +16,7 @@ use std::time::Duration;
 const ENTRIES: u64 = 20_000;
 /// However many the server's configuration allows: a restart must not take long.
 const ENTRIES_MAX: u64 = 100_000;
+const TAKEOVER_ENTRIES: u64 = 500;
 const BYTES: u64 = 64 << 20;
 const IDLE: Duration = Duration::from_secs(30);
 
@@ -25,6 +28,8 @@ pub(crate) struct Checkpointing {
     due: Option<Mono>,
     /// What is under way lacks something that no entry brought.
     changed: bool,
+    /// Of the last one.
+    bytes: u32,
 }
 
 impl Checkpointing {
@@ -35,6 +40,11 @@ impl Checkpointing {
             self.saved = (!std::mem::take(&mut self.changed)).then_some(position);
             self.under_way = None;
         }
+    }
+
+    /// After how many entries the next one is due where another node may take over (I3).
+    fn takeover_entries(&self) -> u64 {
+        TAKEOVER_ENTRIES.max(u64::from(self.bytes))
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -62,7 +72,8 @@ impl Topic {
 
     fn checkpoint_entries(&self, env: &TopicEnv<'_>) -> u64 {
         let wanted = u64::from(env.core.directory.defaults().deduplication_entries_interval);
-        if self.settings.policies.deduplication_enabled { wanted.clamp(1, ENTRIES_MAX) } else { ENTRIES }
+        let entries = if self.settings.policies.deduplication_enabled { wanted.clamp(1, ENTRIES_MAX) } else { ENTRIES };
+        if env.core.nodes > 1 { entries.min(self.checkpointing.takeover_entries()) } else { entries } // I3
     }
 
     /// How long a change may wait for a checkpoint; `None`: until there are enough of them.
@@ -117,6 +128,19 @@ impl Topic {
         self.checkpointing.due = None;
         self.trim_names();
         let checkpoint = Checkpoint { position, bytes: self.log.save() };
+        self.checkpointing.bytes = u32::try_from(checkpoint.bytes.len()).unwrap_or(u32::MAX);
         self.ledger.checkpoint(env.now, checkpoint, ctx, &mut self.ledger_fx);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Checkpointing;
+
+    #[test]
+    fn i3_a_small_state_is_saved_often_and_a_large_one_seldom() {
+        let entries =
+            [0, 80, 9_000].map(|bytes| Checkpointing { bytes, ..Checkpointing::default() }.takeover_entries());
+        assert_eq!(entries, [500, 500, 9_000], "I3");
     }
 }

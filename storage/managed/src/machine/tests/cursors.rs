@@ -1,12 +1,15 @@
 //! Cursor operations: one behaviour each.
 
-use super::rig::{Rig, options};
-use crate::testing::Executed;
-use crate::{AckSet, CursorError, CursorId, ManagedEffect, ManagedEvent, ManagedOptions};
-use base::{LedgerId, Position};
-use std::collections::BTreeMap;
+use super::rig::{KEY, Rig, options};
+use crate::summary::SUMMARY_BYTES_MAX;
+use crate::testing::{Answer, Executed};
+use crate::{
+    AckSet, Checkpoint, CursorError, CursorId, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, OpenMode,
+};
+use base::{LedgerId, OwnerId, Position};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use wire::bookie::BookieRequest;
+use wire::bookie::{BookieRequest, BookieResponse, ReadOutcome};
 
 #[test]
 fn single_cumulative_and_partial_acks_survive_a_crash() {
@@ -69,6 +72,56 @@ fn the_cursor_ledger_is_replaced_when_it_has_grown_and_the_old_one_goes() {
     assert!(positions.iter().step_by(2).all(|position| cursor.is_acked(*position)));
     assert!(positions.iter().skip(1).step_by(2).all(|position| !cursor.is_acked(*position)));
     assert_eq!(cursor.individually_acked().count(), 49);
+}
+
+/// An owner acknowledges every other of 200 entries one by one and dies; the next one must know of all. Tells how many entries
+/// it has read. Each has its own `summary_every`.
+fn read_at_takeover(writer: u32, reader: u32, checkpoint_bytes: usize) -> usize {
+    let with = |summary_every| ManagedOptions { summary_every, ledger_entries_max: 1000, ..options() };
+    let mut rig = Rig::new(with(writer));
+    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..200));
+    let checkpoint = Checkpoint { position: positions[0], bytes: vec![7; checkpoint_bytes].into() };
+    rig.log.checkpoint(rig.now, checkpoint.clone(), 0, &mut rig.fx);
+    rig.take();
+    for position in positions.iter().step_by(2) {
+        rig.ack(id, &[(*position, None)]).unwrap();
+    }
+    let (ledger, nodes, mut read) = (rig.log.cursor_ledger(), rig.storage.nodes(), BTreeSet::new());
+    rig.log =
+        ManagedLedger::open(OwnerId(2), KEY.into(), OpenMode::MustExist, with(reader), nodes, rig.now, &mut rig.fx);
+    while !rig.fx.is_empty() {
+        for effect in rig.fx.take() {
+            let answer = match rig.storage.execute(effect) {
+                Executed::Answer(answer) => answer,
+                Executed::Event(event) => {
+                    assert_eq!(event, ManagedEvent::Opened { checkpoint: Some(checkpoint.clone()) });
+                    continue;
+                }
+            };
+            if let Answer::Bookie { response: BookieResponse::Read { ledger: of, outcome, .. }, .. } = &answer
+                && let ReadOutcome::Entries(entries) = outcome
+                && Some(*of) == ledger
+            {
+                read.extend(entries.iter().map(|stored| stored.entry));
+            }
+            answer.deliver(rig.now, &mut rig.log, &mut rig.fx);
+        }
+    }
+    let cursor = rig.log.cursor(rig.by_name("s")).unwrap();
+    assert!(positions.chunks(2).all(|pair| cursor.is_acked(pair[0]) && !cursor.is_acked(pair[1])));
+    read.len()
+}
+
+#[test]
+fn a_takeover_reads_the_cursor_ledger_from_its_last_summary_on() {
+    assert_eq!(read_at_takeover(32, 32, 9), 6, "records 96 to 101");
+}
+
+#[test]
+fn all_records_are_read_where_either_owner_knows_no_summaries_or_the_state_is_too_large() {
+    assert_eq!(read_at_takeover(0, 32, 9), 102);
+    assert_eq!(read_at_takeover(32, 0, 9), 102);
+    assert_eq!(read_at_takeover(32, 32, SUMMARY_BYTES_MAX), 102);
 }
 
 #[test]

@@ -66,6 +66,7 @@ fn random_options(rng: &mut Rng, bug: Option<SeededBug>) -> ManagedOptions {
     ManagedOptions {
         ledger_entries_max: rng.range(2, 8),
         cursor_log_bytes_max: rng.range(60, 400),
+        summary_every: 3,
         cache_bytes_max: rng.below(3) * 700,
         read_block_bytes: 600,
         unsubscribed: Retention::NONE,
