@@ -25,7 +25,13 @@ fn note_cluster(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &str, val
 
 /// A node came, moved or went; this process ends when its own number was given to another start, or taken away.
 fn note_node(contacts: &Contacts, me: Me, key: &str, value: Option<&[u8]>) {
-    let Some(Key::Node(node)) = Key::parse(key) else { return };
+    let node = match Key::parse(key) {
+        Some(Key::Node(node)) => node,
+        Some(Key::Alive(node)) if value.is_none() => {
+            return tracing::info!("node {} is given up: the others take its topics over", node.0);
+        }
+        _ => return,
+    };
     let record = value.and_then(NodeRecord::decode);
     if node == me.node {
         match record {

@@ -97,6 +97,8 @@ pub(crate) async fn leadership(meta: MetaHandle, node: NodeHandle) {
         let meta::Leadership { leader, term, apart } = *leadership.borrow_and_update();
         if apart {
             tracing::warn!("no majority of the region's voters is within reach: topics are left to the other nodes");
+        } else if let Some(leader) = leader {
+            tracing::info!("node {} leads the metadata in term {term}", leader.0);
         }
         let input = Input::Leadership { leader, term, apart };
         if node.send(ShardInput::Node(input)).await.is_err() || leadership.changed().await.is_err() {
