@@ -84,6 +84,12 @@ pub(crate) struct Chaos {
     /// How often each fault is done, however long it takes; `--minutes` then says nothing.
     #[arg(long)]
     trials: Option<u32>,
+    /// Start a killed or stopped node again as soon as all topics are served without it.
+    #[arg(long)]
+    brief: bool,
+    /// Hurt nothing: count false alarms under full load.
+    #[arg(long)]
+    calm: bool,
     /// Faults by name, such as "kill owner" [default: all].
     faults: Vec<String>,
 }
@@ -100,6 +106,7 @@ pub(crate) fn chaos(root: &Path, wanted: &Chaos) -> Result<ExitCode> {
         if let Some(trials) = wanted.trials {
             command.arg("--trials").arg(trials.to_string());
         }
+        command.args(wanted.brief.then_some("--brief")).args(wanted.calm.then_some("--calm"));
         command.args(&wanted.faults);
     })
 }

@@ -1,8 +1,8 @@
-"""A region of three real nodes under load, hurt again and again: `chaos.py OUT MINUTES [SEED|chance] [--trials N] [FAULT…]`.
+"""A region of three real nodes under load, hurt again and again: `chaos.py OUT MINUTES [SEED|chance] [--trials N] [--brief] [FAULT…]`.
 
 Each trial hurts one node, heals it, and measures the longest time without a receipt. It goes on for MINUTES, or until each
 fault had N trials. In the end every topic is read back and compared with what was acknowledged. OUT gets report.json, report.md
-and history.jsonl. `cargo xtask chaos` runs it.
+and history.jsonl. `cargo xtask chaos` runs it. With `--calm` nothing is hurt, and false alarms are counted (calm.py).
 """
 
 import argparse
@@ -16,6 +16,7 @@ import time
 
 import pulsar
 
+import calm
 import faults
 import netns
 from cluster import Cluster
@@ -25,11 +26,13 @@ from workload import Newcomers, Reader, Writer, prepare, read_back
 TOPICS = 6
 SETTLED = 20  # receipts on every topic before and after each trial
 # What publishing may pause for, of which faults, and from how many trials on a p99 says something.
-PAUSE_MAX_S, JUDGED, ENOUGH = 2.0, ("kill owner", "kill leader", "kill other", "stop owner"), 30
+PAUSE_MAX_S, JUDGED, ENOUGH = 0.5, ("kill owner", "kill leader", "kill other", "stop owner"), 30
+BRIEF_S = 0.5  # With --brief a dead node stays away so long, and until every topic is served without it.
 
 
 class Chaos:
-    def __init__(self, out, seed, net):
+    def __init__(self, out, seed, net, brief: bool):
+        self.brief = brief
         self.out, self.random, self.net = out, random.Random(seed), net
         self.cluster = Cluster(os.path.join(out, "region"), net=self.net)
         try:
@@ -63,6 +66,7 @@ class Chaos:
         return node, [writer for writer, owner in zip(self.writers, owners) if owner is node]
 
     def trial(self, fault):
+        until("the region is whole", lambda: calm.is_whole(self.cluster), 60)
         self.settled(time.monotonic())
         node, owned = self.victim(fault.victim)
         began, errors = time.monotonic(), sum(len(w.errors) for w in self.writers)
@@ -72,7 +76,11 @@ class Chaos:
         newcomers = Newcomers(others, owned[0].topic, began) if owned else None
         if newcomers:
             newcomers.start()
-        time.sleep(max(0, began + fault.hold_s - time.monotonic()))  # How long it lasts is what the fault is.
+        brief = self.brief and isinstance(fault, (faults.Kill, faults.Stop))
+        # How long it lasts is what the fault is.
+        time.sleep(max(0, began + (BRIEF_S if brief else fault.hold_s) - time.monotonic()))
+        if brief:
+            self.settled(time.monotonic())
         healed = time.monotonic()
         fault.heal(self.cluster, self.net, node)
         node.unwell = False
@@ -169,7 +177,7 @@ def write_report(out, seed, began, chaos, wrong):
     rows = table(chaos.trials)
     receipts, minutes = sum(len(writer.receipts) for writer in chaos.writers), round((time.monotonic() - began) / 60, 1)
     verdict = [f"WRONG: {wrong}" if wrong else "nothing lost, doubled or out of order", goal(rows)]
-    told = {"seed": seed, "minutes": minutes, "cores": os.cpu_count(), "acknowledged": receipts, "wrong": wrong, "verdict": verdict,
+    told = {"seed": seed, "brief": chaos.brief, "minutes": minutes, "cores": os.cpu_count(), "acknowledged": receipts, "wrong": wrong, "verdict": verdict,
             "received_again": sum(r.again for r in chaos.readers), "not_run": chaos.not_run, "faults": rows, "trials": chaos.trials}
     with open(os.path.join(out, "report.json"), "w") as file:
         json.dump(told, file, indent=1)
@@ -188,14 +196,14 @@ def write_report(out, seed, began, chaos, wrong):
             file.write(f"| {name} | NOT RUN: {why} | | | | | | |\n")
 
 
-def main(out, minutes, seed, chosen, trials=0):
+def main(out, minutes, seed, chosen, trials=0, brief: bool = False):
     print(f"seed {seed}", flush=True)
     shutil.rmtree(os.path.join(out, "region"), ignore_errors=True)
     os.makedirs(os.path.join(out, "region"))
     began, stopped = time.monotonic(), []
     net = None if netns.possible() else netns.Net(3)
     try:
-        chaos = Chaos(out, seed, net)
+        chaos = Chaos(out, seed, net, brief)
         try:
             try:
                 chaos.run(minutes, trials, chosen)
@@ -220,14 +228,22 @@ def arguments():
     parser.add_argument("minutes", type=float)
     parser.add_argument("seed", nargs="?", default="chance", type=lambda given: given if given == "chance" else int(given))
     parser.add_argument("--trials", type=int, default=0)
+    parser.add_argument("--brief", action="store_true", help="start a dead node again as soon as all topics are served without it")
+    parser.add_argument("--calm", action="store_true", help="no fault, full load: count false alarms")
     parser.add_argument("faults", nargs="*", metavar="fault", help=", ".join(faults.all_faults()))
     given = parser.parse_intermixed_args()
     unknown = [name for name in given.faults if name not in faults.all_faults()]
     if unknown:
         parser.error(f"no such fault: {', '.join(unknown)}; known are {', '.join(faults.all_faults())}")
+    if given.calm and (given.faults or given.trials or given.brief):
+        parser.error("--calm hurts nothing: leave out faults, --trials and --brief")
     return given
 
 
 if __name__ == "__main__":
     given = arguments()
-    main(given.out, given.minutes, random.randrange(1 << 32) if given.seed == "chance" else given.seed, given.faults, given.trials)
+    if given.calm:
+        calm.main(given.out, given.minutes)
+    else:
+        seed = random.randrange(1 << 32) if given.seed == "chance" else given.seed
+        main(given.out, given.minutes, seed, given.faults, given.trials, given.brief)

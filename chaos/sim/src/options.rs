@@ -87,6 +87,8 @@ pub struct ClusterOptions {
     pub partitions: u64,
     /// Times that another node is elected for no reason.
     pub elections: u64,
+    /// Times that connections to a node are reset, which may be dead or not.
+    pub resets: u64,
     /// Of a hundred writes to the metadata during the faults, so many have an outcome that nobody learns.
     pub meta_unknown: u64,
     /// Longest time that a node lags behind the changes of the metadata.
@@ -182,6 +184,7 @@ impl Options {
                 peer_delay: *rng.pick(&[1, 5, 50]).unwrap_or(&1) * MS,
                 partitions: some(&mut rng, 60),
                 elections: some(&mut rng, 50),
+                resets: 0,
                 meta_unknown: *rng.pick(&[0, 0, 5, 25]).unwrap_or(&0),
                 watch_lag: *rng.pick(&[10, 200, 2000]).unwrap_or(&10) * MS,
                 takeovers: None,
@@ -216,6 +219,7 @@ impl Options {
                 peer_delay: *rng.pick(&[1, 5, 50]).unwrap_or(&1) * MS,
                 partitions: rng.below(2),
                 elections: rng.below(2),
+                resets: 0,
                 meta_unknown: *rng.pick(&[0, 10, 25]).unwrap_or(&0),
                 watch_lag: *rng.pick(&[200, 2000, 2000]).unwrap_or(&200) * MS,
                 takeovers: Some(Takeovers {
@@ -226,6 +230,14 @@ impl Options {
             },
             ..base
         }
+    }
+
+    /// The options of a seed for takeovers that begin at once, because connections are reset (`world::resets`).
+    pub fn of_reset_seed(seed: u64) -> Self {
+        let mut rng = Rng::new(seed).fork("reset options");
+        let base = Self::of_takeover_seed(seed);
+        let takeovers = base.cluster.takeovers.map(|takeovers| Takeovers { stories: rng.below(2), ..takeovers });
+        Self { cluster: ClusterOptions { resets: rng.range(4, 12), takeovers, ..base.cluster }, ..base }
     }
 
     /// The same with clocks that show the true time, as all did before they could drift.
@@ -303,7 +315,8 @@ impl fmt::Display for Options {
         if self.nodes == 1 {
             return Ok(());
         }
-        let ClusterOptions { peer_delay, partitions, elections, meta_unknown, watch_lag, takeovers } = self.cluster;
+        let ClusterOptions { peer_delay, partitions, elections, resets, meta_unknown, watch_lag, takeovers } =
+            self.cluster;
         write!(
             f,
             " nodes={} peer={}ms partition={partitions} election={elections} meta-unknown={meta_unknown}% watch={}ms",
@@ -312,6 +325,6 @@ impl fmt::Display for Options {
             ms(watch_lag),
         )?;
         let Some(Takeovers { stories, copies, orphan_grace }) = takeovers else { return Ok(()) };
-        write!(f, " stories={stories} copies={copies:?} orphans={}ms", ms(orphan_grace))
+        write!(f, " stories={stories} resets={resets} copies={copies:?} orphans={}ms", ms(orphan_grace))
     }
 }

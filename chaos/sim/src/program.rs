@@ -3,7 +3,7 @@
 //! `sim run --seed N [--trace] [--bug B] [--true-clocks]`,
 //! `sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J]`,
 //! `sim cluster --seed N [--trace]`, `sim cluster --seeds N [--start S] [--jobs J]`, the same with `takeover` (`--bug B` and
-//! `--true-clocks` there too) `home` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
+//! `--true-clocks` there too), `reset`, `home` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
 //! `sim ledger --seeds N [--start S]`,
 //! `sim meta --seeds N`, `sim bugs [--seeds N] [--bug PART_OF_NAME]`
 
@@ -26,6 +26,8 @@ const LEDGERS_PER_SEED: u64 = 50;
 const TAKEOVERS_PER_SEED: u64 = 3;
 /// Regions with takeovers take longer than others of three nodes: a campaign plays one for so many of those.
 const TAKEOVERS_SHARE: u64 = 4;
+/// For so many seeds of takeovers a campaign plays one with resets.
+const RESETS_SHARE: u64 = 4;
 /// A campaign plays one world with a home for so many of three regions.
 const HOMES_SHARE: u64 = 2;
 /// Cluster seeds between two questions whether there is time for more.
@@ -33,8 +35,8 @@ const STEP_SEEDS: u64 = 500;
 
 const USAGE: &str = "usage: sim run --seed N [--trace] [--bug B] [--true-clocks] | \
     sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J] | \
-    sim cluster|takeover|geo|home --seed N [--trace] [--bug B] [--true-clocks] | \
-    sim cluster|takeover|geo|home --seeds N [--start S] [--jobs J] | \
+    sim cluster|takeover|reset|geo|home --seed N [--trace] [--bug B] [--true-clocks] | \
+    sim cluster|takeover|reset|geo|home --seeds N [--start S] [--jobs J] | \
     sim geo … [--regions R] [--shape mesh|ring|chain|star] | \
     sim ledger --seeds N [--start S] | sim meta --seeds N | sim bugs [--seeds N] [--bug PART_OF_NAME]";
 
@@ -61,6 +63,7 @@ fn report(verdict: &Verdict) -> bool {
         let kind = match verdict.options.cluster.takeovers {
             _ if verdict.options.geo.home.has_home() => "home",
             _ if verdict.options.regions > 2 => "geo",
+            Some(_) if verdict.options.cluster.resets > 0 => "reset",
             Some(_) => "takeover",
             None if verdict.options.nodes > 1 => "cluster",
             None => "run",
@@ -137,8 +140,10 @@ fn campaign(args: &[String], go_on: &mut dyn FnMut() -> bool) -> bool {
     let wide = series("home ", homes, jobs(args), |seed| run_home(seed, None, Keep::Nothing)) && wide;
     let (several, end) = clusters_while(go_on, start..start + clusters, jobs(args));
     let taken = start..start + (end - start) / TAKEOVERS_SHARE;
+    let resets = start..start + (taken.end - start) / RESETS_SHARE;
+    let resets = series("reset ", resets, jobs(args), |seed| play(Options::of_reset_seed(seed), None, Keep::Nothing));
     let taken = series("takeover ", taken, jobs(args), |seed| run_takeovers(seed, None, Keep::Nothing));
-    ledgers(start..start + seeds, jobs(args)) && single && wide && several && taken
+    ledgers(start..start + seeds, jobs(args)) && single && wide && several && taken && resets
 }
 
 /// Whether all that there was time for were good, and the first seed that there was no time for.
@@ -270,6 +275,7 @@ fn ledgers(seeds: Range<u64>, jobs: usize) -> bool {
 pub fn main(args: &[String], go_on: &mut dyn FnMut() -> bool) -> ExitCode {
     let good = match args.first().map(String::as_str) {
         Some("run") => single(args, Options::of_seed),
+        Some("reset") => cluster(args, "reset ", Options::of_reset_seed),
         Some("cluster") => cluster(args, "cluster ", Options::of_cluster_seed),
         Some("takeover") => cluster(args, "takeover ", Options::of_takeover_seed),
         Some("geo") => cluster(args, "geo ", |seed| geo_options(args, seed)),

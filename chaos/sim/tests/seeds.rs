@@ -70,6 +70,11 @@ fn twenty_seeds_of_takeovers_hold_all_promises() {
 }
 
 #[test]
+fn ten_seeds_of_true_and_false_news_of_deaths_hold_all_promises() {
+    (0..10).for_each(|seed| holds(Options::of_reset_seed(seed), "reset"));
+}
+
+#[test]
 fn pinned_takeover_seeds_hold_all_promises() {
     let seeds = pinned(include_str!("../seeds/takeover.txt"), Options::of_takeover_seed);
     seeds.into_iter().for_each(|options| holds(options, "takeover"));

@@ -20,6 +20,7 @@ mod owners;
 mod peers;
 mod plan;
 mod progress;
+mod resets;
 mod server;
 mod store;
 mod takeover;

@@ -81,6 +81,11 @@ pub enum Fault {
     MendPeers {
         pairs: Vec<(usize, usize)>,
     },
+    /// These nodes see their connections to one reset, dead or not.
+    Reset {
+        host: usize,
+        seen_by: Vec<usize>,
+    },
     /// Another node leads the metadata.
     Election {
         region: usize,
@@ -158,6 +163,7 @@ impl World {
         }
         self.plan_splits(from, until);
         self.plan_stories(from, until);
+        self.plan_resets(from, until);
         self.plan_wide(from, until);
         self.plan_moves(from, until);
     }
@@ -199,6 +205,7 @@ impl World {
                 self.queue.plan(self.now + for_time, Event::Fault(Fault::MendPeers { pairs }));
             }
             Fault::MendPeers { pairs } => self.peers.mend(&pairs),
+            Fault::Reset { host, seen_by } => self.reset(host, seen_by),
             Fault::Election { region } => self.elect_other(region),
             Fault::Takeover { region, story } => self.tell_story(region, story),
             Fault::OldDisk { host, down_for } => self.put_old_disk(host, down_for),

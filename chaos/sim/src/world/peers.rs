@@ -215,6 +215,19 @@ impl World {
         }
     }
 
+    /// The dialler's system says that the other end is gone; false when there is no connection, or nobody awake to hear it.
+    pub(super) fn reset_link(&mut self, from: usize, to: usize) -> bool {
+        let (boot, node) = (self.hosts[from].boot, self.hosts[to].node);
+        let hears = self.hosts[from].is_awake();
+        let link = self.peers.links.get_mut(&(from, to)).filter(|link| hears && link.alive && link.boots.0 == boot);
+        let Some(link) = link else { return false };
+        (link.alive, link.up, link.refused) = (false, false, true);
+        (link.lingers_until, link.try_at) = (self.now + self.rng.peers.below(50 * MS), self.now);
+        link.held.clear();
+        self.feed(from, boot, Input::PeerDown { node, refused: true });
+        true
+    }
+
     fn dial_peer(&mut self, from: usize, to: usize) {
         let cut = self.peers.is_cut(from, to) || self.peers.is_cut(to, from);
         let to_host = &self.hosts[to];

@@ -66,6 +66,10 @@ impl World {
         self.hosts[index].booting || self.hosts[index].is_awake()
     }
 
+    pub(super) fn leads(&self, index: usize) -> bool {
+        self.leading[self.hosts[index].region].leader == Some(index)
+    }
+
     fn can_lead(&self, index: usize) -> bool {
         let hosts = self.hosts_of(self.hosts[index].region);
         let reached = hosts.iter().filter(|other| self.votes(**other) && self.talks(index, **other)).count();
@@ -99,7 +103,7 @@ impl World {
             let response = self.read_own(index, &request);
             return self.answer_meta(index, boot, id, response);
         }
-        if decides && self.leading[self.hosts[index].region].leader != Some(index) {
+        if decides && !self.leads(index) {
             let reason = "this node does not lead the metadata".to_owned();
             return self.answer_meta(index, boot, id, MetaResponse::Unavailable { reason });
         }
