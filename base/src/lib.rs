@@ -16,6 +16,7 @@ mod names;
 mod position;
 mod queue;
 mod rng;
+mod small_map;
 mod time;
 
 pub use effects::{Effects, OwnerId, RequestId};
@@ -27,6 +28,7 @@ pub use interval::IntervalSet;
 pub use map::{FixedMap, FixedSet};
 pub use names::{Domain, NameError, NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 pub use position::{EntryId, Position};
-pub use queue::{BoundedQueue, QueueFull};
+pub use queue::{BoundedQueue, QueueFull, release_if_empty};
 pub use rng::Rng;
+pub use small_map::SmallMap;
 pub use time::{Mono, Now, earliest};

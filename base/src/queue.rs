@@ -51,6 +51,13 @@ impl<T> BoundedQueue<T> {
     }
 }
 
+/// Gives back the room of a queue that holds nothing. One that is in use keeps it.
+pub fn release_if_empty<T>(queue: &mut VecDeque<T>) {
+    if queue.is_empty() {
+        *queue = VecDeque::new();
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

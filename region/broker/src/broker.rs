@@ -24,6 +24,7 @@ use crate::schema_questions::SchemaQuestions;
 use crate::sessions::Sessions;
 use crate::topic::call::TopicCall;
 use crate::topic::open::CreateTopic;
+use crate::topic::settings::SharedSettings;
 use crate::topic::{Topic, TopicEnv};
 use crate::topics::Topics;
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
@@ -54,6 +55,7 @@ pub struct Broker {
     pub(crate) out: Outbox,
     pub(crate) ingress: Ingress,
     pub(crate) limits: Limits,
+    pub(crate) settings: SharedSettings,
     pub(crate) schemas: Registrar,
     pub(crate) bundles: Bundles,
     pub(crate) policy_sync: PolicySync,
@@ -71,6 +73,7 @@ impl Broker {
             out: Outbox::new(),
             ingress: Ingress::new(pending),
             limits: Limits::new(),
+            settings: SharedSettings::default(),
             schemas: Registrar::new(),
             bundles: Bundles::default(),
             policy_sync: PolicySync::default(),
@@ -187,8 +190,8 @@ impl Broker {
 
     /// The topics, and what they may use while they handle an input.
     pub(crate) fn topics_at(&mut self, now: Now) -> (&mut Topics, TopicEnv<'_>) {
-        let Self { core, out, ingress, limits, topics, .. } = self;
-        (topics, TopicEnv { now, core, out, ingress, limits })
+        let Self { core, out, ingress, limits, settings, topics, .. } = self;
+        (topics, TopicEnv { now, core, out, ingress, limits, settings })
     }
 
     /// Runs `act` on a topic and marks it for settling.

@@ -42,6 +42,7 @@ use crate::topic::{TopicEnv, WAITERS_MAX, admin as answers};
 use base::{FixedMap, Mono, OwnerId, SubscriptionName, TopicName};
 use drops::Drops;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How long nobody uses a topic before it is deleted, where no policy says otherwise.
@@ -69,7 +70,7 @@ pub(crate) struct Fleeting {
     phase: Phase,
     /// The last request to the metadata.
     seq: u64,
-    settings: TopicSettings,
+    settings: Arc<TopicSettings>,
     pub(crate) producers: Producers,
     contests: Contests,
     pub(crate) subs: BTreeMap<SubscriptionName, FleetingSubscription>,
@@ -91,7 +92,7 @@ impl Fleeting {
         env.limits.attach(slot, &name, env.core);
         let mut topic = Self {
             slot,
-            settings: TopicSettings::resolve(&name, env.core),
+            settings: env.settings.of(&name, env.core),
             phase: Phase::Opening(create),
             seq: 0,
             producers: Producers::default(),
@@ -205,7 +206,7 @@ impl Fleeting {
 
     /// A policy that concerns this topic changed.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut TopicEnv<'_>) {
-        self.settings = TopicSettings::resolve(&self.name, env.core);
+        self.settings = env.settings.of(&self.name, env.core);
         env.limits.reconfigure(self.slot, &self.settings.policies.rates);
         self.idle_until = None; // Counted anew, by the policy that holds now.
         self.follow_home(env);

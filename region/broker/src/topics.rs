@@ -8,6 +8,7 @@
 //! - I1  a topic name is loaded at most once at a time.
 //! - I2  slots are never reused, so a late answer of storage never reaches another topic.
 //! - I3  the caches of all topics together are kept within `cache_bytes_max`.
+//! - I4  all topics but [`ROOMY_MAX`] have given their spare room back since they were last touched.
 //!
 //! **Not here**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
 
@@ -24,11 +25,17 @@ use crate::topic::{Topic, TopicEnv};
 use crate::totals::Totals;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
 use meta_api::MetaResponse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// Topics that keep the room of their queues for the next message, some kilobytes each.
+pub(crate) const ROOMY_MAX: usize = 4096;
+/// Topics whose deadlines are handled before other inputs get their turn: about a millisecond of work.
+pub(crate) const DUE_AT_ONCE_MAX: usize = 256;
 
 /// All topics that are loaded or loading.
 pub(crate) struct Topics {
-    pub(crate) by_slot: BTreeMap<OwnerId, Topic>,
+    /// In boxes: slots only grow, which leaves the nodes of a tree half empty.
+    pub(crate) by_slot: BTreeMap<OwnerId, Box<Topic>>,
     /// Those without a log.
     pub(crate) fleeting: BTreeMap<OwnerId, Fleeting>,
     pub(crate) by_name: BTreeMap<TopicName, OwnerId>,
@@ -38,6 +45,8 @@ pub(crate) struct Topics {
     pub(crate) totals: Totals,
     timers: Timers,
     cache: CacheUse,
+    /// Topics that may hold spare room, in the order in which they began to.
+    roomy: VecDeque<OwnerId>,
     ledger_ids: LedgerIds,
     last_slot: u64,
     rng: Rng,
@@ -54,6 +63,7 @@ impl Topics {
             totals: Totals::default(),
             timers: Timers::default(),
             cache: CacheUse::default(),
+            roomy: VecDeque::new(),
             ledger_ids: LedgerIds::new(region),
             last_slot: FIRST_SLOT,
             rng,
@@ -93,7 +103,7 @@ impl Topics {
         if name.is_persistent() {
             let rng = self.rng.fork(&format!("topic {slot:?}"));
             let topic = Topic::open(slot, name.clone(), create, rng, env);
-            self.by_slot.insert(slot, topic);
+            self.by_slot.insert(slot, Box::new(topic));
         } else {
             self.fleeting.insert(slot, Fleeting::open(slot, name.clone(), create, env));
         }
@@ -129,7 +139,8 @@ impl Topics {
     }
 
     pub(crate) fn on_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        while let Some(slot) = self.timers.pop_due(env.now.mono) {
+        for _ in 0..DUE_AT_ONCE_MAX {
+            let Some(slot) = self.timers.pop_due(env.now.mono) else { return };
             self.with(slot, env, |topic, env| topic.on_deadline(env));
             self.with_fleeting(slot, env, |topic, env| topic.on_deadline(env));
         }
@@ -171,6 +182,9 @@ impl Topics {
         } else {
             self.timers.set(slot, topic.next_deadline());
             self.cache.record(slot, topic.ledger.cache_bytes());
+            if !std::mem::replace(&mut topic.is_roomy, true) {
+                self.bound_room(slot);
+            }
             self.bound_caches(env.core.options.cache_bytes_max);
         }
     }
@@ -185,6 +199,16 @@ impl Topics {
             }
             self.cache.record(slot, 0);
         }
+    }
+
+    /// One more topic holds spare room: beyond the bound, the one that has done so the longest gives it back (I4).
+    fn bound_room(&mut self, slot: OwnerId) {
+        let longest = if self.roomy.len() < ROOMY_MAX { None } else { self.roomy.pop_front() };
+        if let Some(topic) = longest.and_then(|longest| self.by_slot.get_mut(&longest)) {
+            topic.is_roomy = false;
+            topic.shrink();
+        }
+        self.roomy.push_back(slot);
     }
 
     fn forget_fleeting(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {

@@ -119,6 +119,7 @@ impl Broker {
 
     fn handle_namespace_changed(&mut self, now: Now, namespace: &NamespaceName, gone: bool) {
         if gone {
+            self.settings.forget(namespace);
             self.with_fleeting_topics(now, |name| name.namespace() == namespace, Fleeting::close);
             return self.close_namespace(now, namespace);
         }

@@ -102,6 +102,11 @@ impl PendingAdds {
         self.entries.front().is_some_and(|add| add.acked.count() >= quorum)
     }
 
+    /// Gives back the room of an empty window.
+    pub(crate) fn shrink(&mut self) {
+        base::release_if_empty(&mut self.entries);
+    }
+
     /// The first entry that is not confirmed: LAC + 1.
     pub(crate) fn first(&self) -> EntryId {
         self.first

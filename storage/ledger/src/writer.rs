@@ -302,6 +302,11 @@ impl LedgerWriter {
         self.ids.owns(id)
     }
 
+    /// Gives back the room of empty queues.
+    pub fn shrink(&mut self) {
+        self.pending.shrink();
+    }
+
     pub fn ledger(&self) -> LedgerId {
         self.ledger
     }

@@ -216,6 +216,15 @@ impl Appender {
         }
     }
 
+    /// Gives back the room of empty queues.
+    pub(crate) fn shrink(&mut self) {
+        base::release_if_empty(&mut self.sent);
+        base::release_if_empty(&mut self.waiting);
+        if let Some(current) = self.current_mut() {
+            current.writer.shrink();
+        }
+    }
+
     /// Every unconfirmed add, oldest first; the appender is stopped.
     pub(crate) fn stop(&mut self) -> Vec<u64> {
         let ctxs = self.sent.iter().chain(self.waiting.iter()).map(|add| add.ctx).collect();

@@ -100,6 +100,13 @@ impl EntryCache {
         }
     }
 
+    /// Gives back the room of a ring that is mostly empty.
+    pub(crate) fn shrink(&mut self) {
+        if self.ring.len() <= self.ring.capacity() / 4 {
+            self.ring.shrink_to_fit();
+        }
+    }
+
     /// Entries evicted since this was last asked.
     pub(crate) fn take_evicted(&mut self) -> u64 {
         std::mem::take(&mut self.evicted)

@@ -88,6 +88,9 @@ impl Chain {
             assert!(link.last() > self.last, "Chain I3: the end of the log moves forward");
             self.last = link.last();
         }
+        if self.links.is_empty() {
+            self.links.reserve_exact(1); // Most chains never have a second.
+        }
         self.links.push_back(link);
     }
 

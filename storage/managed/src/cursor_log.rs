@@ -141,6 +141,13 @@ impl CursorLog {
         writing.into_iter().chain(self.roll.as_ref().and_then(|roll| roll.group()))
     }
 
+    /// Gives back the room of empty queues.
+    pub(crate) fn shrink(&mut self) {
+        if let Phase::Open(writing) = &mut self.phase {
+            writing.writer.shrink();
+        }
+    }
+
     /// Everyone who still waits, oldest first; the log is stopped.
     pub(crate) fn stop(&mut self) -> Vec<Waiter> {
         let mut waiters: Vec<Waiter> = self.groups().flat_map(|group| group.waiters.iter().copied()).collect();

@@ -113,6 +113,12 @@ impl Readers {
         self.readers.retain(|reader| reader.ledger != ledger);
     }
 
+    /// Gives up the readers that read nothing.
+    pub(crate) fn shrink(&mut self) {
+        self.readers.retain(|reader| !reader.is_idle());
+        self.readers.shrink_to_fit();
+    }
+
     /// Nothing is being fetched: one reader is enough to keep.
     pub(crate) fn keep_newest(&mut self) {
         let newest = self.readers.iter().map(|reader| reader.used).max();

@@ -254,6 +254,15 @@ impl Reads {
         self.refetch(scope);
     }
 
+    /// Gives back the room of reads that are done.
+    pub(crate) fn shrink(&mut self) {
+        self.fetches.shrink_to_fit();
+        self.waits.shrink_to_fit();
+        if self.fetches.is_empty() {
+            self.readers.shrink();
+        }
+    }
+
     /// Ends every waiting read.
     pub(crate) fn stop(&mut self, chain: &Chain, fx: &mut Fx) {
         for wait in std::mem::take(self).waits {

@@ -245,6 +245,7 @@ fn apply_change(
         Change::StartLedger { ledger, metadata } => {
             put_ledger(*ledger, metadata, compare, writes);
             let bookies = Vec::new();
+            wanted.ledgers.reserve_exact(1);
             wanted.ledgers.push(LedgerRecord { id: *ledger, entries: 0, bytes: 0, closed_ms: None, bookies });
         }
         Change::EndLedger { record } if record.entries == 0 => {

@@ -120,7 +120,7 @@ pub(super) struct Consumer {
 /// All consumers of a subscription.
 #[derive(Debug, Default)]
 pub(super) struct Consumers {
-    members: BTreeMap<ConsumerKey, Consumer>,
+    members: BTreeMap<ConsumerKey, Box<Consumer>>,
     joined: u64,
 }
 
@@ -130,19 +130,19 @@ impl Consumers {
         let (key, joined) = (spec.key, self.joined);
         let meters = ConsumerMeters::default();
         let consumer = Consumer { spec, permits: 0, meters, end_told: false, joined, read_from };
-        self.members.insert(key, consumer);
+        self.members.insert(key, Box::new(consumer));
     }
 
     pub(super) fn remove(&mut self, key: ConsumerKey) -> Option<Consumer> {
-        self.members.remove(&key)
+        self.members.remove(&key).map(|consumer| *consumer)
     }
 
     pub(super) fn get(&self, key: ConsumerKey) -> Option<&Consumer> {
-        self.members.get(&key)
+        self.members.get(&key).map(Box::as_ref)
     }
 
     pub(super) fn get_mut(&mut self, key: ConsumerKey) -> Option<&mut Consumer> {
-        self.members.get_mut(&key)
+        self.members.get_mut(&key).map(Box::as_mut)
     }
 
     pub(super) fn contains(&self, key: ConsumerKey) -> bool {
@@ -150,11 +150,11 @@ impl Consumers {
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Consumer> + '_ {
-        self.members.values()
+        self.members.values().map(Box::as_ref)
     }
 
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Consumer> + '_ {
-        self.members.values_mut()
+        self.members.values_mut().map(Box::as_mut)
     }
 
     pub(super) fn keys(&self) -> Vec<ConsumerKey> {

@@ -428,6 +428,13 @@ impl CursorOps {
         self.retry_at
     }
 
+    /// Gives back the node that an emptied tree keeps.
+    pub(crate) fn shrink(&mut self) {
+        if self.under_way.is_empty() {
+            self.under_way.clear();
+        }
+    }
+
     /// Whether nothing waits and nothing is under way.
     pub(super) fn is_idle(&self) -> bool {
         let is_waiting = !self.waiting.each_is_empty() || !self.waiting.up_to_is_empty() || !self.refused.is_empty();

@@ -394,6 +394,11 @@ impl Subscription {
         self.durability
     }
 
+    /// Gives back memory that only a busy subscription needs.
+    pub(crate) fn shrink(&mut self) {
+        self.ops.shrink();
+    }
+
     pub fn consumer_count(&self) -> usize {
         self.consumers.len()
     }

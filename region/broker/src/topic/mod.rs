@@ -56,7 +56,7 @@ use crate::ingress::Ingress;
 use crate::limits::{Limits, SubscriptionDispatch};
 use crate::outbox::{Note, Outbox};
 use crate::subscription::Subscription;
-use base::{Effects, Mono, Now, OwnerId, Position, Rng, SubscriptionName, TopicName};
+use base::{Effects, Mono, Now, OwnerId, Position, Rng, SmallMap, SubscriptionName, TopicName};
 use call::TopicCall;
 use checkpoint::Checkpointing;
 use compaction::Compaction;
@@ -70,8 +70,9 @@ use open::Opening;
 use producers::Producers;
 use publish::PublishQueue;
 use record::RecordKeeper;
-use settings::TopicSettings;
+use settings::{SharedSettings, TopicSettings};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use subscribe::Creating;
 use tenancy::PublishRates;
 use time_search::TimeSearches;
@@ -86,6 +87,7 @@ pub(crate) struct TopicEnv<'a> {
     pub out: &'a mut Outbox,
     pub ingress: &'a mut Ingress,
     pub limits: &'a mut Limits,
+    pub settings: &'a mut SharedSettings,
 }
 
 /// Where a topic stands.
@@ -107,8 +109,8 @@ pub(crate) enum Phase {
 /// All subscriptions of a topic.
 #[derive(Debug, Default)]
 pub(crate) struct Subscriptions {
-    pub by_id: BTreeMap<SubId, Subscription>,
-    pub by_name: BTreeMap<SubscriptionName, SubId>,
+    pub by_id: SmallMap<SubId, Subscription>,
+    pub by_name: SmallMap<SubscriptionName, SubId>,
     pub creating: BTreeMap<SubId, Creating>,
     last_id: u32,
 }
@@ -131,7 +133,7 @@ pub(crate) struct Topic {
     pub(crate) name: TopicName,
     pub(crate) phase: Phase,
     pub(crate) record: RecordKeeper,
-    pub(crate) settings: TopicSettings,
+    pub(crate) settings: Arc<TopicSettings>,
     pub(crate) ledger: ManagedLedger,
     pub(crate) ledger_fx: Effects<ManagedEffect>,
     pub(crate) log: LogState,
@@ -158,6 +160,8 @@ pub(crate) struct Topic {
     pub(crate) meters: TopicMeters,
     pub(crate) published: Published,
     pub(crate) rng: Rng,
+    /// It is one of those that may keep spare room (`Topics` I4).
+    pub(crate) is_roomy: bool,
 }
 
 impl Topic {
@@ -209,6 +213,16 @@ impl Topic {
             self.contests.note_left();
         }
         Some(done)
+    }
+
+    /// Gives back memory that only a busy topic needs.
+    pub(crate) fn shrink(&mut self) {
+        self.ledger.shrink();
+        self.publishing.shrink();
+        self.subs.by_id.values_mut().for_each(Subscription::shrink);
+        if self.subs.creating.is_empty() {
+            self.subs.creating.clear(); // An emptied tree keeps a node.
+        }
     }
 
     /// Ends every producer and consumer: their clients look the topic up again.

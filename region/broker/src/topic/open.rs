@@ -22,7 +22,6 @@ use crate::topic::meters::TopicMeters;
 use crate::topic::producers::Producers;
 use crate::topic::publish::PublishQueue;
 use crate::topic::record::{RecordEvent, RecordKeeper, TopicRecord};
-use crate::topic::settings::TopicSettings;
 use crate::topic::{Phase, Subscriptions, Topic, TopicEnv, WAITERS_MAX, admin, backlog, compaction};
 use base::{Effects, OwnerId, Position, RequestId, Rng, SubscriptionName, TopicName};
 use managed::{Checkpoint, CursorId, Entry, ManagedLedger, OpenMode, Read, ReadError, ReadId};
@@ -73,7 +72,7 @@ enum ReplayMode {
 impl Topic {
     /// Starts opening a topic.
     pub(crate) fn open(slot: OwnerId, name: TopicName, create: CreateTopic, rng: Rng, env: &mut TopicEnv<'_>) -> Self {
-        let settings = TopicSettings::resolve(&name, env.core);
+        let settings = env.settings.of(&name, env.core);
         let mut record = RecordKeeper::new(slot, tenancy::keys::topic_key(&name));
         let (id, request) = record.read();
         env.out.effect(crate::io::BrokerEffect::Meta { id, request });
@@ -120,6 +119,7 @@ impl Topic {
             settings,
             name,
             rng,
+            is_roomy: false,
         }
     }
 

@@ -10,7 +10,7 @@ use crate::fact::Why;
 use crate::io::ConnId;
 use crate::stats::RateMeter;
 use crate::topic::contest::{Busy, Silent};
-use base::FixedMap;
+use base::{FixedMap, SmallMap};
 use std::collections::{BTreeMap, VecDeque};
 
 /// One producer of one connection.
@@ -59,8 +59,8 @@ pub(crate) enum Admission {
 /// All producers of a topic.
 #[derive(Debug, Default)]
 pub(crate) struct Producers {
-    by_key: FixedMap<ProducerKey, Producer>,
-    by_name: BTreeMap<String, ProducerKey>,
+    by_key: FixedMap<ProducerKey, Box<Producer>>,
+    by_name: SmallMap<String, ProducerKey>,
     exclusive: Option<ProducerKey>,
     waiting: VecDeque<ProducerSpec>,
     epoch: Option<u64>,
@@ -74,7 +74,7 @@ impl Producers {
     }
 
     pub(crate) fn get(&mut self, key: ProducerKey) -> Option<&mut Producer> {
-        self.by_key.get_mut(&key)
+        self.by_key.get_mut(&key).map(Box::as_mut)
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -100,7 +100,7 @@ impl Producers {
 
     /// Producers in name order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Producer> + '_ {
-        self.by_name.values().filter_map(|key| self.by_key.get(key))
+        self.by_name.values().filter_map(|key| self.by_key.get(key).map(Box::as_ref))
     }
 
     /// Those who wait to become exclusive.
@@ -203,7 +203,7 @@ impl Producers {
         }
         self.by_name.insert(spec.name.clone(), spec.key);
         let (messages, bytes) = (RateMeter::new(), RateMeter::new());
-        self.by_key.insert(spec.key, Producer { spec, messages, bytes });
+        self.by_key.insert(spec.key, Box::new(Producer { spec, messages, bytes }));
     }
 
     /// A producer waits to become exclusive.

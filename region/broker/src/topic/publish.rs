@@ -150,6 +150,11 @@ impl PublishQueue {
         Self { next_index, taken_ms: last.map_or(0, |last| last.taken_ms), ..Self::default() }
     }
 
+    /// Gives back the room of an empty queue.
+    pub(crate) fn shrink(&mut self) {
+        base::release_if_empty(&mut self.pending);
+    }
+
     /// Messages of clients that are not answered yet.
     pub(crate) fn unanswered(&self) -> u64 {
         self.pending.iter().filter(|pending| matches!(pending.source, Source::Client { .. })).count() as u64

@@ -2,10 +2,11 @@
 
 use crate::core::Core;
 use crate::subscription::SubscriptionOptions;
-use base::{RegionName, TopicName};
+use base::{NamespaceName, RegionName, TopicName};
 use ledger::ReplicationConfig;
 use managed::{CheckpointRule, ManagedOptions, Retention};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use tenancy::EffectivePolicies;
 
@@ -17,9 +18,33 @@ pub(crate) struct TopicSettings {
     pub remote_regions: BTreeSet<RegionName>,
 }
 
+/// One copy of the settings for all topics of a namespace that have no policies of their own.
+#[derive(Debug, Default)]
+pub(crate) struct SharedSettings(BTreeMap<NamespaceName, Arc<TopicSettings>>);
+
+impl SharedSettings {
+    /// The settings that hold now. They are resolved each time, so a copy that is out of date is never given.
+    pub(crate) fn of(&mut self, name: &TopicName, core: &Core) -> Arc<TopicSettings> {
+        let (settings, namespace) = (TopicSettings::resolve(name, core), name.namespace());
+        if let Some(shared) = self.0.get(namespace).filter(|shared| ***shared == settings) {
+            return Arc::clone(shared);
+        }
+        let settings = Arc::new(settings);
+        if core.directory.topic_policies(name).is_none() && core.directory.namespace(namespace).is_some() {
+            self.0.insert(namespace.clone(), Arc::clone(&settings));
+        }
+        settings
+    }
+
+    /// The namespace is deleted.
+    pub(crate) fn forget(&mut self, namespace: &NamespaceName) {
+        self.0.remove(namespace);
+    }
+}
+
 impl TopicSettings {
     /// The settings that hold now. A namespace that is gone leaves the broker's defaults; its topics are closing anyway.
-    pub(crate) fn resolve(name: &TopicName, core: &Core) -> Self {
+    fn resolve(name: &TopicName, core: &Core) -> Self {
         let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
         let own = core.directory.cluster_name();
         let all = &policies.replication_clusters;
@@ -102,7 +127,7 @@ impl crate::topic::Topic {
     /// A policy that concerns this topic changed: rates, limits, retention and links follow at once.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
         let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
-        self.settings = TopicSettings::resolve(&self.name, env.core);
+        self.settings = env.settings.of(&self.name, env.core);
         env.limits.reconfigure(self.slot, &self.settings.policies.rates);
         if self.is_ready() && !self.settings.remote_regions.is_empty() && !derived {
             // What was stored so far must be replayed before replication can be exact. Until then the receipts of what is under way

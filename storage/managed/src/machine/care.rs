@@ -79,6 +79,14 @@ impl ManagedLedger {
         self.site.zones = zones;
     }
 
+    /// Gives back memory that only a busy log needs. What it holds and awaits stays.
+    pub fn shrink(&mut self) {
+        self.appender.shrink();
+        self.cursor_log.shrink();
+        self.reads.shrink();
+        self.cache.shrink();
+    }
+
     /// Ends the ledger being written, if there is one, so that trimming can reach all of it.
     pub fn roll_over(&mut self, now: Now, fx: &mut Fx) {
         if self.is_open() {

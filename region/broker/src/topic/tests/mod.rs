@@ -11,6 +11,7 @@ mod gone;
 mod homes;
 mod incoming;
 mod ledgers;
+mod many;
 mod operate;
 mod outgoing;
 mod policies;
