@@ -1,7 +1,8 @@
 //! The state as it was at one moment, read piece by piece while it goes on changing.
 //!
 //! **What**  Nothing is copied when the view is made. Whoever applies a request shows it to the view first, which keeps
-//! what the request may change and was not read yet. So a snapshot of a large state holds up nobody.
+//! what the request may change and was not read yet. So a snapshot of a large state holds up nobody, and is never
+//! in memory as a whole.
 //!
 //! **States**  reading → read
 //!
@@ -12,11 +13,14 @@
 //!
 //! **Tests**  `frozen/tests.rs` against a copy of the state.
 
-use crate::snapshot::{encode, encoded_bytes};
+use crate::snapshot::{encoded_bytes, put_head, put_item};
 use crate::{MetaRequest, MetaState, Versioned, Write};
-use bytes::Bytes;
+use bytes::{BufMut, BytesMut};
 use std::collections::BTreeMap;
 use std::ops::Bound;
+
+/// A piece ends with the item that makes it so large.
+const PIECE_BYTES: usize = 256 << 10;
 
 /// See the module.
 #[derive(Debug)]
@@ -25,8 +29,9 @@ pub struct FrozenView {
     /// Number and bytes of the items that stood.
     len: usize,
     bytes: u64,
-    /// The items up to `end`.
-    read: Vec<(String, Versioned)>,
+    /// Number of the items up to `end`, and the checksum of all bytes that were given.
+    read: usize,
+    crc: u32,
     end: Option<String>,
     is_read: bool,
     /// What changed behind `end`, as it was; `None` for a key that did not exist.
@@ -40,7 +45,8 @@ impl FrozenView {
             revision: state.revision(),
             len: state.len(),
             bytes: state.bytes(),
-            read: Vec::with_capacity(state.len()),
+            read: 0,
+            crc: 0,
             end: None,
             is_read: false,
             before: BTreeMap::new(),
@@ -67,16 +73,25 @@ impl FrozenView {
         }
     }
 
-    /// Reads about `items_max` more items; `true` when all are read.
-    pub fn read_on(&mut self, state: &MetaState, items_max: usize) -> bool {
+    /// Appends about `items_max` more items to `out`, fewer of large ones; `true` when all are read.
+    /// All that was appended is then what [`MetaState::to_snapshot`] would have given when the view was made.
+    pub fn read_on(&mut self, state: &MetaState, items_max: usize, out: &mut BytesMut) -> bool {
         if self.is_read {
             return true;
         }
         let start = self.end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
-        let stands = state.items.range::<str, _>((start, Bound::Unbounded)).take(items_max.max(1));
-        let mut piece: BTreeMap<&str, &Versioned> = stands.map(|(key, item)| (key.as_str(), item)).collect();
+        let mut stands = state.items.range::<str, _>((start, Bound::Unbounded));
+        let (mut piece, mut bytes) = (Vec::new(), 0);
+        while piece.len() < items_max.max(1)
+            && bytes < PIECE_BYTES
+            && let Some((key, item)) = stands.next()
+        {
+            bytes += key.len() + item.value.len();
+            piece.push((key.as_str(), item));
+        }
+        let mut piece: BTreeMap<&str, &Versioned> = piece.into_iter().collect();
         let end = piece.last_key_value().map(|(key, _)| (*key).to_owned());
-        self.is_read = piece.len() < items_max.max(1);
+        self.is_read = stands.next().is_none();
         let before = self.take_before(end.as_deref());
         for (key, item) in &before {
             match item {
@@ -84,9 +99,18 @@ impl FrozenView {
                 None => piece.remove(key.as_str()),
             };
         }
-        self.read.extend(piece.into_iter().map(|(key, item)| (key.to_owned(), item.clone())));
+        let from = out.len();
+        if self.end.is_none() {
+            put_head(out, self.revision, self.len);
+        }
+        self.read += piece.len();
+        piece.into_iter().for_each(|(key, item)| put_item(out, key, item));
+        self.crc = crc32c::crc32c_append(self.crc, &out[from..]);
+        if self.is_read {
+            out.put_u32_le(self.crc);
+        }
         self.end = end;
-        assert!(!self.is_read || self.read.len() == self.len, "FrozenView I1: what was read is what stood");
+        assert!(!self.is_read || self.read == self.len, "FrozenView I1: what was read is what stood");
         self.is_read
     }
 
@@ -100,18 +124,9 @@ impl FrozenView {
         taken
     }
 
-    /// Length of what [`Self::to_snapshot`] gives, in bytes.
+    /// Length of all that [`Self::read_on`] gives, in bytes.
     pub fn snapshot_bytes(&self) -> u64 {
         encoded_bytes(self.len, self.bytes)
-    }
-
-    /// The same bytes as [`MetaState::to_snapshot`] would have given when the view was made.
-    ///
-    /// # Panics
-    /// When not everything was read.
-    pub fn to_snapshot(&self) -> Bytes {
-        assert!(self.is_read, "FrozenView I1: a snapshot holds all items");
-        encode(self.revision, self.bytes, self.read.iter().map(|(key, item)| (key.as_str(), item)))
     }
 }
 

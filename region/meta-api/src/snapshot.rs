@@ -34,7 +34,12 @@ pub enum SnapshotError {
 impl MetaState {
     /// The whole state as bytes.
     pub fn to_snapshot(&self) -> Bytes {
-        encode(self.revision, self.bytes, self.items.iter().map(|(key, item)| (key.as_str(), item)))
+        let mut out = BytesMut::with_capacity(usize::try_from(encoded_bytes(self.len(), self.bytes)).unwrap_or(0));
+        put_head(&mut out, self.revision, self.len());
+        self.items.iter().for_each(|(key, item)| put_item(&mut out, key, item));
+        let crc = crc32c::crc32c(&out);
+        out.put_u32_le(crc);
+        out.freeze()
     }
 
     /// The state that [`MetaState::to_snapshot`] wrote.
@@ -59,25 +64,18 @@ impl MetaState {
     }
 }
 
-/// The snapshot of these items, which have `bytes` bytes of keys and values.
-pub(crate) fn encode<'a>(
-    revision: u64,
-    bytes: u64,
-    items: impl ExactSizeIterator<Item = (&'a str, &'a Versioned)>,
-) -> Bytes {
-    let mut out = BytesMut::with_capacity(usize::try_from(encoded_bytes(items.len(), bytes)).unwrap_or(0));
+/// What stands before the items of a snapshot.
+pub(crate) fn put_head(out: &mut BytesMut, revision: u64, items: usize) {
     out.put_slice(MAGIC);
     out.put_u8(FORMAT);
     out.put_u64_le(revision);
-    out.put_u64_le(u64::try_from(items.len()).unwrap_or(u64::MAX));
-    for (key, item) in items {
-        put_bytes(&mut out, key.as_bytes());
-        out.put_u64_le(item.version);
-        put_bytes(&mut out, &item.value);
-    }
-    let crc = crc32c::crc32c(&out);
-    out.put_u32_le(crc);
-    out.freeze()
+    out.put_u64_le(u64::try_from(items).unwrap_or(u64::MAX));
+}
+
+pub(crate) fn put_item(out: &mut BytesMut, key: &str, item: &Versioned) {
+    put_bytes(out, key.as_bytes());
+    out.put_u64_le(item.version);
+    put_bytes(out, &item.value);
 }
 
 /// Length of a snapshot of so many items with `bytes` bytes of keys and values.

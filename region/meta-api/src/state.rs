@@ -196,8 +196,8 @@ impl MetaState {
 
     fn put(&mut self, key: &str, value: &Bytes, events: &mut Vec<MetaEvent>) {
         // A copy of its own: the request's bytes may be a slice of a much larger log record, which it would pin.
-        let value = Bytes::copy_from_slice(value);
-        let item = Versioned { value: value.clone(), version: self.revision };
+        // The event gets another: bytes that were shared once keep a counter beside them.
+        let item = Versioned { value: Bytes::copy_from_slice(value), version: self.revision };
         let old = self.items.insert(key.to_owned(), item);
         assert!(
             old.as_ref().is_none_or(|old| old.version <= self.revision),
@@ -207,7 +207,11 @@ impl MetaState {
         self.bytes += len_u64(key.len() + value.len());
         assert!(self.bytes >= freed, "MetaState I4: bytes is the sum of all keys and values");
         self.bytes -= freed;
-        events.push(MetaEvent { revision: self.revision, key: key.to_owned(), value: Some(value) });
+        events.push(MetaEvent {
+            revision: self.revision,
+            key: key.to_owned(),
+            value: Some(Bytes::copy_from_slice(value)),
+        });
     }
 
     fn delete(&mut self, key: &str, events: &mut Vec<MetaEvent>) {

@@ -8,6 +8,7 @@
 
 use crate::raft_types::{Entry, LogId, StoredMembership, WriteAnswers};
 use crate::watch::{Watch, WatchClosed, Watchers};
+use bytes::BytesMut;
 use meta_api::{FrozenView, MetaEvent, MetaState, Versioned};
 use openraft::EntryPayload;
 use std::collections::BTreeMap;
@@ -104,9 +105,9 @@ impl Applied {
     }
 
     /// Reads on in a view, and tells whether that was all; `None` when it has ended.
-    pub(crate) fn read_frozen(&mut self, number: u64, items_max: usize) -> Option<bool> {
+    pub(crate) fn read_frozen(&mut self, number: u64, items_max: usize, out: &mut BytesMut) -> Option<bool> {
         let (_, view) = self.frozen.as_mut().filter(|(own, _)| *own == number)?;
-        Some(view.read_on(&self.state, items_max))
+        Some(view.read_on(&self.state, items_max, out))
     }
 
     /// Ends a view and gives it, if it has not ended.

@@ -183,7 +183,10 @@ impl RaftLogStorage<RaftTypes> for LogStore {
             }
         });
         let bodies = self.record(marked.map(LogRecord::Entry)).map_err(refused)?;
+        let bytes: usize = bodies.iter().map(Bytes::len).sum();
         self.writer.append(bodies, Box::new(move || callback.log_io_completed(Ok(()))));
+        // While the disk works, and more than came, so that packing catches up.
+        self.memory.lock().pack(2 * bytes);
         Ok(())
     }
 

@@ -1,7 +1,8 @@
 //! What the log file says, in memory: the vote, the entries that are not purged, and the marks.
 //!
 //! **What**  Applies the same records in the same order while the node runs and when it starts, so that what a start
-//! finds is what the node knew.
+//! finds is what the node knew. A long log keeps its committed entries packed as in the file, which takes a third of the memory:
+//! they are read again only for a voter that lags.
 //!
 //! **Invariants**
 //! - I1  entries have consecutive indexes.
@@ -9,12 +10,16 @@
 //!
 //! **Not here**  Files (`wal`), openraft's traits (`log_store`).
 //!
-//! **Tests**  `log_store/tests.rs`.
+//! **Tests**  below, and `log_store/tests.rs`.
 
 use crate::raft_types::{Entry, LogId, Vote};
 use crate::wal::LogRecord;
+use bytes::BytesMut;
 use std::collections::BTreeMap;
 use std::ops::{Bound, RangeBounds};
+
+/// A log of fewer bytes is not worth packing.
+const PACK_FROM_BYTES: u64 = 4 << 20;
 
 /// The log's state.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -25,12 +30,34 @@ pub(crate) struct MemLog {
     entries: BTreeMap<u64, StoredEntry>,
     /// Bytes that the entries take in the file.
     live_bytes: u64,
+    /// The index at which packing goes on.
+    next_packed: u64,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 struct StoredEntry {
-    entry: Entry,
+    log_id: LogId,
+    form: Form,
     bytes: u64,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+enum Form {
+    Whole(Entry),
+    /// The bytes of its record.
+    Packed(Box<[u8]>),
+}
+
+impl StoredEntry {
+    fn entry(&self) -> Entry {
+        match &self.form {
+            Form::Whole(entry) => entry.clone(),
+            Form::Packed(bytes) => match LogRecord::decode_all(bytes).map(|mut records| records.pop()) {
+                Ok(Some((LogRecord::Entry(entry), _))) => entry,
+                other => panic!("MemLog: entry {} was packed here, and reads as {other:?}", self.log_id),
+            },
+        }
+    }
 }
 
 /// Entries that the log holds no more.
@@ -73,7 +100,7 @@ impl MemLog {
 
     /// The last entry, or the purge mark when there is none.
     pub(crate) fn last(&self) -> Option<LogId> {
-        self.entries.last_key_value().map(|(_, stored)| stored.entry.log_id).or(self.purged)
+        self.entries.last_key_value().map(|(_, stored)| stored.log_id).or(self.purged)
     }
 
     /// What this node once had and has no more: a commit mark behind the last entry is written for nothing else.
@@ -86,12 +113,12 @@ impl MemLog {
     }
 
     pub(crate) fn first(&self) -> Option<LogId> {
-        self.entries.first_key_value().map(|(_, stored)| stored.entry.log_id)
+        self.entries.first_key_value().map(|(_, stored)| stored.log_id)
     }
 
     /// What stands at an index, if that is known: an entry, or the purge mark.
     pub(crate) fn at(&self, index: u64) -> Option<LogId> {
-        let entry = self.entries.get(&index).map(|stored| stored.entry.log_id);
+        let entry = self.entries.get(&index).map(|stored| stored.log_id);
         entry.or_else(|| self.purged.filter(|purged| purged.index == index))
     }
 
@@ -99,7 +126,7 @@ impl MemLog {
         if is_inverted(&range) {
             return Vec::new();
         }
-        self.entries.range(range).map(|(_, stored)| stored.entry.clone()).collect()
+        self.entries.range(range).map(|(_, stored)| stored.entry()).collect()
     }
 
     /// Entries of `start..end` whose bytes stay within `bytes_max`, at least one when there is one.
@@ -114,7 +141,7 @@ impl MemLog {
             if bytes > bytes_max && !entries.is_empty() {
                 break;
             }
-            entries.push(stored.entry.clone());
+            entries.push(stored.entry());
         }
         entries
     }
@@ -124,7 +151,7 @@ impl MemLog {
         let vote = self.vote.map(LogRecord::Vote);
         let purged = self.purged.map(LogRecord::Purged);
         let committed = self.committed.map(|log_id| LogRecord::Committed(Some(log_id)));
-        let entries = self.entries.values().map(|stored| LogRecord::Entry(stored.entry.clone()));
+        let entries = self.entries.values().map(|stored| LogRecord::Entry(stored.entry()));
         vote.into_iter().chain(purged).chain(committed).chain(entries).collect()
     }
 
@@ -142,6 +169,22 @@ impl MemLog {
             "MemLog I2: what is left starts behind the purge mark"
         );
         Purged(purged)
+    }
+
+    /// Packs about so many bytes of the oldest entries that are whole and stand before the commit mark.
+    pub(crate) fn pack(&mut self, bytes: usize) {
+        let Some(committed) = self.committed.filter(|_| self.live_bytes >= PACK_FROM_BYTES) else { return };
+        let (mut packed, mut record) = (0, BytesMut::new());
+        for (index, stored) in self.entries.range_mut(self.next_packed..) {
+            if *index >= committed.index || packed >= bytes {
+                return;
+            }
+            record.clear();
+            LogRecord::Entry(stored.entry()).encode(&mut record);
+            stored.form = Form::Packed(record[..].into());
+            packed += record.len();
+            self.next_packed = index + 1;
+        }
     }
 
     fn truncate(&mut self, since: u64) {
@@ -164,7 +207,7 @@ impl MemLog {
             return Err(OutOfPlace(format!("entry {index} does not follow the last entry, {last}")));
         }
         self.live_bytes += bytes;
-        let before = self.entries.insert(index, StoredEntry { entry, bytes });
+        let before = self.entries.insert(index, StoredEntry { log_id: entry.log_id, form: Form::Whole(entry), bytes });
         assert!(before.is_none(), "MemLog I1: an index is used once");
         Ok(())
     }
@@ -181,5 +224,31 @@ fn is_inverted(range: &impl RangeBounds<u64>) -> bool {
         Bound::Included(end) => start > *end,
         Bound::Excluded(end) => start >= *end,
         Bound::Unbounded => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::raft_types::WriteBatch;
+    use meta_api::MetaRequest;
+    use openraft::{CommittedLeaderId, EntryPayload};
+
+    #[test]
+    fn committed_entries_of_a_long_log_are_packed_and_read_as_before() {
+        let log_id = |index| LogId::new(CommittedLeaderId::new(1, 1), index);
+        let mut log = MemLog::default();
+        for index in 0..6 {
+            let batch = WriteBatch::new(vec![MetaRequest::Reserve { key: "/n".to_owned(), by: index }]);
+            let entry = Entry { log_id: log_id(index), payload: EntryPayload::Normal(batch) };
+            log.apply(LogRecord::Entry(entry), PACK_FROM_BYTES).unwrap();
+        }
+        log.apply(LogRecord::Committed(Some(log_id(4))), 0).unwrap();
+        let before = (log.range(..), log.to_records());
+        for (bytes, wanted) in [(1, 1), (usize::MAX, 4)] {
+            log.pack(bytes);
+            assert_eq!(log.entries.values().filter(|stored| matches!(stored.form, Form::Packed(_))).count(), wanted);
+            assert_eq!((log.range(..), log.to_records()), before);
+        }
     }
 }

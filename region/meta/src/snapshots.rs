@@ -97,7 +97,44 @@ impl Covered {
 pub(crate) struct Draft {
     path: PathBuf,
     file: File,
+    /// Number and checksum of the bytes in the file.
+    written: u64,
+    crc: u32,
+    /// Where the state ends, as the head says.
+    state_end: u64,
     is_named: bool,
+}
+
+impl Draft {
+    /// Begins a snapshot with so many bytes of state, which are to be appended. Blocks.
+    ///
+    /// # Errors
+    /// The failed write.
+    pub(crate) fn begin(&mut self, meta: &SnapshotMeta, state_bytes: u64) -> Result<(), IoFailure> {
+        let head = head(meta, state_bytes).map_err(|source| self.unwritten(source))?;
+        self.state_end = head.len() as u64 + state_bytes;
+        self.append(&head)
+    }
+
+    /// Writes the next bytes. Blocks.
+    ///
+    /// # Errors
+    /// The failed write.
+    pub(crate) fn append(&mut self, bytes: &[u8]) -> Result<(), IoFailure> {
+        self.crc = crc32c::crc32c_append(self.crc, bytes);
+        self.written += bytes.len() as u64;
+        self.file.write_all(bytes).map_err(|source| self.unwritten(source))
+    }
+
+    fn end(&mut self) -> Result<(), IoFailure> {
+        assert!(self.written == self.state_end, "Snapshots I1: a draft is whole before it gets the name");
+        self.append(&self.crc.to_le_bytes())?;
+        self.file.set_len(self.written).map_err(|source| self.unwritten(source))
+    }
+
+    fn unwritten(&self, source: io::Error) -> IoFailure {
+        IoFailure { what: "write", path: self.path.clone(), source }
+    }
 }
 
 impl Drop for Draft {
@@ -166,25 +203,28 @@ impl Snapshots {
         let path = self.path.with_extension(DRAFTS[usize::from(origin == Origin::Received)]);
         let failed = |source| IoFailure { what: "write", path: path.clone(), source };
         let file = File::create(&path).map_err(failed)?;
-        let draft = Draft { path: path.clone(), file, is_named: false };
+        let draft = Draft { path: path.clone(), file, written: 0, crc: 0, state_end: 0, is_named: false };
         (self.options.allocate)(&draft.file, bytes + HEAD_BYTES).map_err(failed)?;
         Ok(draft)
     }
 
-    /// Makes the draft the snapshot and forgets the one before; durable when this returns. Blocks.
+    /// Fills the draft with a whole state and does [`Self::finish`].
+    fn save(&self, mut draft: Draft, meta: &SnapshotMeta, state: &[u8]) -> Result<(), IoFailure> {
+        draft.begin(meta, state.len() as u64)?;
+        draft.append(state)?;
+        self.finish(draft, meta)
+    }
+
+    /// Makes a filled draft the snapshot and forgets the one before; durable when this returns. Blocks.
     ///
     /// # Errors
     /// The failed file operation; the old snapshot is untouched then, unless its directory could not be synced.
-    pub(crate) fn save(&self, mut draft: Draft, meta: &SnapshotMeta, state: &[u8]) -> Result<(), IoFailure> {
+    pub(crate) fn finish(&self, mut draft: Draft, meta: &SnapshotMeta) -> Result<(), IoFailure> {
         let _turn = lock(&self.turn);
         if self.current().is_some_and(|current| current.last_log_id > meta.last_log_id) {
             return Ok(()); // A newer one was installed while this one was built.
         }
-        write(&draft.file, meta, state).map_err(|source| IoFailure {
-            what: "write",
-            path: draft.path.clone(),
-            source,
-        })?;
+        draft.end()?;
         draft.file.sync_all().map_err(|source| IoFailure::unsynced("write", draft.path.clone(), source))?;
         let renamed = std::fs::rename(&draft.path, &self.path); // I1: it is whole and synced.
         renamed.map_err(|source| IoFailure { what: "rename", path: draft.path.clone(), source })?;
@@ -227,7 +267,7 @@ impl Snapshots {
     /// Saves the snapshot of another voter in the space that was taken for it. Blocks.
     ///
     /// # Errors
-    /// As with [`Self::draft`] and [`Self::save`].
+    /// As with [`Self::draft`] and [`Self::finish`].
     pub(crate) fn install(&self, meta: &SnapshotMeta, state: &[u8]) -> Result<(), IoFailure> {
         let draft = self.begin_install();
         let bytes = u64::try_from(state.len()).unwrap_or(u64::MAX);
@@ -316,19 +356,15 @@ fn read_file(path: &Path) -> Result<Option<Vec<u8>>, IoFailure> {
     }
 }
 
-fn write(mut file: &File, meta: &SnapshotMeta, state: &[u8]) -> io::Result<()> {
+/// What stands before a state of so many bytes.
+fn head(meta: &SnapshotMeta, state_bytes: u64) -> io::Result<Vec<u8>> {
     let meta = serde_json::to_vec(meta).map_err(io::Error::other)?;
     let mut head = Vec::with_capacity(meta.len() + 32);
     head.put_slice(MAGIC);
     head.put_u32_le(u32::try_from(meta.len()).map_err(io::Error::other)?);
     head.put_slice(&meta);
-    head.put_u64_le(u64::try_from(state.len()).map_err(io::Error::other)?);
-    let crc = crc32c::crc32c_append(crc32c::crc32c(&head), state);
-    file.write_all(&head)?;
-    file.write_all(state)?;
-    file.write_all(&crc.to_le_bytes())?;
-    let len = head.len() + state.len() + CRC_LEN;
-    file.set_len(u64::try_from(len).map_err(io::Error::other)?)
+    head.put_u64_le(state_bytes);
+    Ok(head)
 }
 
 /// Takes the file apart in place: its state may be large. The error tells offset and description of what does not read.

@@ -13,6 +13,7 @@ use crate::error::{IoFailure, MetaFatal, OpenError};
 use crate::fatal::FatalSwitch;
 use crate::raft_types::{Entry, LogId, RaftTypes, SnapshotMeta, StorageError, StoredMembership, WriteAnswers};
 use crate::snapshots::{Origin, Snapshots};
+use bytes::BytesMut;
 use meta_api::{MetaState, SnapshotError};
 use openraft::storage::{RaftStateMachine, Snapshot};
 use openraft::{AnyError, OptionalSend, RaftSnapshotBuilder, StorageIOError};
@@ -21,6 +22,8 @@ use std::sync::Arc;
 
 /// Items of the state that are read at a time for a snapshot: some hundred microseconds.
 const PIECE_ITEMS: usize = 512;
+/// Bytes of a snapshot that are gathered for one write.
+const PART_BYTES: usize = 1 << 20;
 
 /// The state machine that openraft drives.
 #[derive(Debug, Clone)]
@@ -193,13 +196,27 @@ impl SnapshotBuilder {
     async fn build(&mut self) -> Result<bool, StorageError> {
         let (machine, meta) = (&self.machine, self.meta.clone());
         let Some(bytes) = machine.applied.read().frozen_bytes(self.view) else { return Ok(false) };
-        let draft = machine.on_disk_unless_full(move |snapshots| snapshots.draft(Origin::Own, bytes));
-        let Some(draft) = draft.await? else { return Ok(false) };
-        while machine.applied.write().read_frozen(self.view, PIECE_ITEMS) == Some(false) {
-            tokio::task::yield_now().await;
+        let draft = machine.on_disk_unless_full(move |snapshots| {
+            let mut draft = snapshots.draft(Origin::Own, bytes)?;
+            draft.begin(&meta, bytes).map(|()| draft)
+        });
+        let Some(mut draft) = draft.await? else { return Ok(false) };
+        let (mut part, mut is_read) = (BytesMut::new(), false);
+        while !is_read {
+            part.clear();
+            while !is_read && part.len() < PART_BYTES {
+                tokio::task::yield_now().await;
+                let Some(was_all) = machine.applied.write().read_frozen(self.view, PIECE_ITEMS, &mut part) else {
+                    return Ok(false);
+                };
+                is_read = was_all;
+            }
+            let written = machine.on_disk_unless_full(move |_| draft.append(&part).map(|()| (draft, part)));
+            let Some(written) = written.await? else { return Ok(false) };
+            (draft, part) = written;
         }
-        let Some(view) = machine.applied.write().thaw(self.view) else { return Ok(false) };
-        let saved = machine.on_disk_unless_full(move |snapshots| snapshots.save(draft, &meta, &view.to_snapshot()));
+        let meta = self.meta.clone();
+        let saved = machine.on_disk_unless_full(move |snapshots| snapshots.finish(draft, &meta));
         let is_saved = saved.await?.is_some();
         if is_saved {
             machine.snapshots.note_space();

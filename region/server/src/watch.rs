@@ -80,6 +80,7 @@ pub(crate) async fn watch(
         let known = watch.items.iter();
         known.for_each(|(key, found)| note_node(contacts, *me, key, Some(&found.value)));
     }
+    watch.items = Vec::new(); // A record of every topic, and of no use any more.
     loop {
         match watch.events.next().await {
             Ok(events) => {

@@ -2,7 +2,7 @@
 
 use super::FrozenView;
 use crate::{MetaRequest, MetaState, Write};
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use proptest::prelude::*;
 
 fn txn(writes: Vec<Write>) -> MetaRequest {
@@ -31,15 +31,16 @@ proptest! {
         let mut state = MetaState::new();
         first.iter().for_each(|request| drop(state.apply(request)));
         let (stood, mut view) = (state.to_snapshot(), FrozenView::new(&state));
+        let mut read = BytesMut::new();
         for (request, reads) in &later {
             view.keep(&state, request);
             state.apply(request);
             if *reads {
-                view.read_on(&state, items_max);
+                view.read_on(&state, items_max, &mut read);
             }
         }
-        while !view.read_on(&state, items_max) {}
-        prop_assert_eq!(view.to_snapshot(), stood.clone(), "FrozenView I1");
+        while !view.read_on(&state, items_max, &mut read) {}
+        prop_assert_eq!(read.freeze(), stood.clone(), "FrozenView I1");
         prop_assert_eq!(view.snapshot_bytes(), stood.len() as u64);
     }
 }

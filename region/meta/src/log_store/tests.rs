@@ -164,3 +164,12 @@ async fn an_entry_that_would_leave_a_hole_is_refused() {
     log.blocking_append([entry(1, 0, 1), entry(1, 1, 1)]).await.unwrap();
     assert!(log.blocking_append([entry(1, 3, 1)]).await.is_err());
 }
+
+#[tokio::test]
+async fn a_snapshot_that_is_written_in_several_parts_reads_back() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_log, mut machine) = open(dir.path(), SMALL);
+    machine.apply((0..30).map(|index| entry(1, index, 100_000))).await.unwrap();
+    machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
+    assert!(machine.reopened().applied().read().state == machine.applied().read().state);
+}
