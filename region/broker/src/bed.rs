@@ -69,7 +69,7 @@ pub(crate) struct Bed {
     pub is_bookie_full: bool,
     /// The metadata does not answer until [`Bed::release_meta`].
     pub hold_meta: bool,
-    held_meta: Vec<(RequestId, MetaRequest)>,
+    pub held_meta: Vec<(RequestId, MetaRequest)>,
     /// The metadata answers that it cannot be reached.
     pub no_meta: bool,
     replies: Vec<AdminReply>,

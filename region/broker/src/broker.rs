@@ -9,6 +9,7 @@
 //! **Not here**  What a command means (`session`), what a topic does (`topic`), who executes effects (`node`).
 
 use crate::admin_command::BrokerStats;
+use crate::closings::Closings;
 use crate::core::{BrokerOptions, Core, Members};
 use crate::fleeting::Fleeting;
 use crate::home::moves::Homes;
@@ -55,6 +56,7 @@ pub struct Broker {
     pub(crate) out: Outbox,
     pub(crate) ingress: Ingress,
     pub(crate) limits: Limits,
+    closings: Closings,
     pub(crate) settings: SharedSettings,
     pub(crate) schemas: Registrar,
     pub(crate) bundles: Bundles,
@@ -73,6 +75,7 @@ impl Broker {
             out: Outbox::new(),
             ingress: Ingress::new(pending),
             limits: Limits::new(),
+            closings: Closings::default(),
             settings: SharedSettings::default(),
             schemas: Registrar::new(),
             bundles: Bundles::default(),
@@ -190,8 +193,8 @@ impl Broker {
 
     /// The topics, and what they may use while they handle an input.
     pub(crate) fn topics_at(&mut self, now: Now) -> (&mut Topics, TopicEnv<'_>) {
-        let Self { core, out, ingress, limits, settings, topics, .. } = self;
-        (topics, TopicEnv { now, core, out, ingress, limits, settings })
+        let Self { core, out, ingress, limits, settings, closings, topics, .. } = self;
+        (topics, TopicEnv { now, core, out, ingress, limits, settings, closings })
     }
 
     /// Runs `act` on a topic and marks it for settling.

@@ -167,7 +167,13 @@ impl Bundles {
     /// # Errors
     /// `NotReady`: the client looks the topic up again.
     pub(crate) fn require_ours(&self, core: &Core, topic: &TopicName) -> Result<(), Refusal> {
-        let Ownership::Shared(view) = &core.cluster else { return Ok(()) };
+        let view = match &core.cluster {
+            Ownership::Shared(view) => view,
+            Ownership::Sole if self.draining => {
+                return Err((Why::NotReady, format!("the server is stopping; look topic {topic} up again")));
+            }
+            Ownership::Sole => return Ok(()),
+        };
         let Some(bundle) = core.bundle_of(topic) else { return Err(not_ours(topic)) };
         match view.owner(&bundle) {
             Owner::Us { moving_to: None, .. } if !self.leaving.contains_key(&bundle) => Ok(()),

@@ -172,6 +172,7 @@ impl Topics {
                 self.touched.insert(slot);
             }
         }
+        topic.notice_backlog_move(env);
         let reads = topic.ledger.take_read_counts();
         if reads.hit_entries + reads.miss_entries > 0 {
             topic.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);
@@ -206,7 +207,11 @@ impl Topics {
         let longest = if self.roomy.len() < ROOMY_MAX { None } else { self.roomy.pop_front() };
         if let Some(topic) = longest.and_then(|longest| self.by_slot.get_mut(&longest)) {
             topic.is_roomy = false;
+            let cached = topic.ledger.cache_bytes();
             topic.shrink();
+            if topic.ledger.cache_bytes() != cached {
+                self.cache.record(topic.slot, topic.ledger.cache_bytes());
+            }
         }
         self.roomy.push_back(slot);
     }
@@ -228,6 +233,9 @@ impl Topics {
             self.touched.remove(&slot);
             self.links.forget(slot);
             env.limits.detach(slot);
+            if let Some(next) = env.closings.end(slot) {
+                self.with(next, env, Topic::handle_turn_to_close);
+            }
         }
     }
 }

@@ -106,6 +106,11 @@ impl Blocks {
         std::mem::take(&mut self.evicted)
     }
 
+    /// Gives back the room of blocks that were evicted.
+    pub(crate) fn shrink(&mut self) {
+        self.blocks.shrink_to_fit();
+    }
+
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }

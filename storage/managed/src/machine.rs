@@ -38,6 +38,7 @@ use crate::{CursorError, ManagedEffect, ManagedEvent, ManagedOptions, OpenError,
 use base::{LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use care::Trimming;
 use meta_api::{Compare, MetaResponse, Write};
+use std::sync::Arc;
 use wire::bookie::BookieResponse;
 
 #[derive(Debug)]
@@ -68,6 +69,8 @@ pub struct ManagedLedger {
     cursor_log: CursorLog,
     discards: Discards,
     trimming: Trimming,
+    /// The owner has asked for the ledgers to be closed.
+    may_close: bool,
 }
 
 impl ManagedLedger {
@@ -77,12 +80,12 @@ impl ManagedLedger {
         owner: OwnerId,
         key: String,
         mode: OpenMode,
-        options: ManagedOptions,
+        options: impl Into<Arc<ManagedOptions>>,
         bookies: Vec<NodeId>,
         now: Now,
         fx: &mut Fx,
     ) -> Self {
-        let mut site = Site::new(owner, key, options, bookies);
+        let mut site = Site::new(owner, key, options.into(), bookies);
         let record = ManagedRecord::empty();
         let chain = Chain::new(&record);
         let phase = Phase::Opening(Box::new(Opening::start(mode, now, &mut site, fx)));
@@ -99,6 +102,7 @@ impl ManagedLedger {
             cursor_log: CursorLog::absent(),
             discards: Discards::default(),
             trimming: Trimming::default(),
+            may_close: false,
         }
     }
 
@@ -258,9 +262,9 @@ impl ManagedLedger {
         }
         match self.phase {
             Phase::Open => self.trim(now, fx),
-            Phase::Closing => self.advance_close(now, fx),
+            Phase::Closing if self.may_close => self.advance_close(now, fx),
             Phase::Deleting(_) => self.advance_delete(fx),
-            Phase::Opening(_) | Phase::Stopped(_) => (),
+            Phase::Opening(_) | Phase::Closing | Phase::Stopped(_) => (),
         }
         if !matches!(self.phase, Phase::Stopped(_)) {
             self.store.pump(now, &mut self.site, fx);

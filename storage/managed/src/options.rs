@@ -43,7 +43,7 @@ pub enum OpenMode {
 }
 
 /// The owner's decisions about one managed ledger. Every bound is named; exceeding one gives a typed refusal.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ManagedOptions {
     /// Copies and acknowledgements of the message ledgers and of the cursor ledger.
     pub replication: ReplicationConfig,

@@ -258,6 +258,7 @@ impl Reads {
     pub(crate) fn shrink(&mut self) {
         self.fetches.shrink_to_fit();
         self.waits.shrink_to_fit();
+        self.blocks.shrink();
         if self.fetches.is_empty() {
             self.readers.shrink();
         }

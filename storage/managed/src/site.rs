@@ -13,6 +13,7 @@ use ledger::{
     VersionedMetadata, WriterOptions, Zones,
 };
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// What this crate's machines push.
@@ -31,7 +32,7 @@ const SPECULATE_AFTER: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub(crate) struct Site {
     pub(crate) key: String,
-    pub(crate) options: ManagedOptions,
+    pub(crate) options: Arc<ManagedOptions>,
     pub(crate) bookies: Vec<NodeId>,
     /// Where they stand: copies are spread over as many zones as there are.
     pub(crate) zones: Zones,
@@ -43,9 +44,18 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    pub(crate) fn new(owner: OwnerId, key: String, options: ManagedOptions, bookies: Vec<NodeId>) -> Self {
+    pub(crate) fn new(owner: OwnerId, key: String, options: Arc<ManagedOptions>, bookies: Vec<NodeId>) -> Self {
         let rng = Rng::new(owner.0).fork(&key);
         Self { key, options, bookies, zones: Zones::default(), owner, ids: RequestIds::new(owner, 0), machines: 0, rng }
+    }
+
+    /// Changes the options. They stay shared with other logs when that changes nothing.
+    pub(crate) fn set_options(&mut self, change: impl FnOnce(&mut ManagedOptions)) {
+        let mut options = ManagedOptions::clone(&self.options);
+        change(&mut options);
+        if options != *self.options {
+            self.options = Arc::new(options);
+        }
     }
 
     pub(crate) fn request_id(&mut self) -> RequestId {

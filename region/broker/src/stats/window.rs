@@ -17,8 +17,8 @@ pub const SIZE_BOUNDS: [u64; 8] = [128, 512, 1024, 2048, 4096, 16_384, 102_400, 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct WindowCounts<const N: usize> {
     start: Mono,
-    current: [u64; N],
-    previous: [u64; N],
+    current: [u32; N],
+    previous: [u32; N],
 }
 
 impl<const N: usize> Default for WindowCounts<N> {
@@ -39,7 +39,7 @@ impl<const N: usize> WindowCounts<N> {
         }
         let class = bounds.iter().position(|bound| value <= *bound).unwrap_or(bounds.len());
         assert!(class < N, "WindowCounts has a class for every bound and one above: {N} of {}", bounds.len());
-        self.current[class] += 1;
+        self.current[class] = self.current[class].saturating_add(1);
     }
 
     /// The counts of the window that ends at `now`.
@@ -53,7 +53,7 @@ impl<const N: usize> WindowCounts<N> {
             return [0; N];
         };
         let overlap = 1.0 - elapsed.as_secs_f64() / RATE_WINDOW.as_secs_f64();
-        std::array::from_fn(|class| current[class] + (previous[class] as f64 * overlap).round() as u64)
+        std::array::from_fn(|class| u64::from(current[class]) + (f64::from(previous[class]) * overlap).round() as u64)
     }
 }
 

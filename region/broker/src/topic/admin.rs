@@ -263,7 +263,7 @@ impl Topic {
             }
             return true;
         }
-        let Some(id) = self.admin.reads.remove(&read) else { return false };
+        let Some(id) = self.admin.if_used().and_then(|admin| admin.reads.remove(&read)) else { return false };
         match result.take() {
             Some(Ok(entries)) => report_entry(id, entries.into_iter().next(), env.out),
             Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),

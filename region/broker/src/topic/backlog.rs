@@ -7,6 +7,8 @@
 //! **Invariants**
 //! - I1  while the log grows and a quota or a time to live is set, it is judged every [`CHECK_EVERY`]; so a backlog passes
 //!   its quota by at most that much ingress.
+//! - I2  a backlog that stands still is judged next when its oldest entry becomes too old, or after [`STILL_MAX`]; and within
+//!   [`CHECK_EVERY`] when its slowest subscription moves.
 
 use crate::subscription::{Durability, MoveReply, Subscription};
 use crate::topic::time_search::{Purpose, taken_ms};
@@ -17,6 +19,8 @@ use std::time::Duration;
 use tenancy::BacklogVerdict;
 
 const CHECK_EVERY: Duration = Duration::from_millis(250);
+/// So late a jump of the wall clock is noticed.
+const STILL_MAX: Duration = Duration::from_secs(300);
 
 /// What is known about the oldest unacknowledged message, and when to look again.
 #[derive(Debug, Default)]
@@ -26,6 +30,8 @@ pub(crate) struct BacklogGuard {
     oldest: Option<(Position, u64)>,
     /// A search for what is too old is under way.
     expiring: bool,
+    /// The slowest mark-delete, while `due` counts on its staying there (I2).
+    still_at: Option<Position>,
 }
 
 /// What to do with everything before a position found by time.
@@ -70,6 +76,9 @@ impl Topic {
 
     /// The log grew or the policies changed: judge soon.
     pub(crate) fn arm_backlog(&mut self, env: &TopicEnv<'_>) {
+        if self.backlog.still_at.take().is_some() {
+            self.backlog.due = self.backlog.due.filter(|due| *due < env.now.mono + CHECK_EVERY);
+        }
         if self.backlog.due.is_none() && self.has_backlog_rule() && !self.subs.by_id.is_empty() {
             self.backlog.due = Some(env.now.mono + CHECK_EVERY); // I1
         }
@@ -79,7 +88,7 @@ impl Topic {
         if self.backlog.due.is_none_or(|due| due > env.now.mono) {
             return;
         }
-        self.backlog.due = None;
+        (self.backlog.due, self.backlog.still_at) = (None, None);
         self.learn_oldest(env);
         match self.backlog_verdict(env) {
             BacklogVerdict::Within => (),
@@ -98,9 +107,35 @@ impl Topic {
         {
             self.expire_older_than(u64::from(ttl), env);
         }
-        let behind = self.slowest().is_some_and(|(position, _)| self.ledger.entries_after(position) > 0);
-        if behind {
-            self.arm_backlog(env);
+        let Some((mark_delete, _)) = self.slowest().filter(|(position, _)| self.ledger.entries_after(*position) > 0)
+        else {
+            return;
+        };
+        match self.time_within_rules(mark_delete, env) {
+            Some(time) => (self.backlog.due, self.backlog.still_at) = (Some(env.now.mono + time), Some(mark_delete)),
+            None => self.arm_backlog(env),
+        }
+    }
+
+    /// For how long the backlog behind this mark-delete breaks no rule if it stands still; `None`: unknown, or not for long (I2).
+    fn time_within_rules(&self, mark_delete: Position, env: &TopicEnv<'_>) -> Option<Duration> {
+        let (_, taken_ms) =
+            self.backlog.oldest.filter(|(known, _)| *known == self.ledger.next_position(mark_delete))?;
+        if !self.has_backlog_rule() || self.backlog_verdict(env) != BacklogVerdict::Within {
+            return None;
+        }
+        let policies = &self.settings.policies;
+        let limits_s = policies.backlog_by_age.limit_s.into_iter().chain(policies.storage.message_ttl_s.map(u64::from));
+        let age = Duration::from_millis(env.now.wall_ms.saturating_sub(taken_ms));
+        // Ages count in whole seconds, and one that equals a limit is within it.
+        let left = limits_s.map(|limit_s| Duration::from_secs(limit_s.saturating_add(1)).saturating_sub(age));
+        Some(left.fold(STILL_MAX, Duration::min)).filter(|left| *left > CHECK_EVERY)
+    }
+
+    /// After every input: a backlog that stands still no longer is judged soon (I2).
+    pub(crate) fn notice_backlog_move(&mut self, env: &TopicEnv<'_>) {
+        if self.backlog.still_at.is_some_and(|still| self.slowest().is_none_or(|(position, _)| position != still)) {
+            (self.backlog.due, self.backlog.still_at) = (Some(env.now.mono + CHECK_EVERY), None);
         }
     }
 

@@ -176,7 +176,7 @@ impl Topic {
     }
 
     fn advance_compaction(&mut self, env: &mut TopicEnv<'_>) {
-        let (Some(run), Some(cursor)) = (&mut self.compaction.run, self.compaction.cursor) else { return };
+        let (Some(cursor), Some(run)) = (self.compaction.cursor, &mut self.compaction.run) else { return };
         let is_read = run.next > run.until || run.until.entry == EntryId::NONE;
         if run.sieve.waiting() >= HIDE_ENTRIES || (is_read && run.sieve.waiting() > 0) {
             let ctx = self.requests.context(SubId(0));
@@ -228,8 +228,8 @@ impl Topic {
 
     /// Looks at a piece; others run before the next one.
     fn sift(&mut self, entries: &[Entry], env: &mut TopicEnv<'_>) {
-        let Some(run) = &mut self.compaction.run else { return };
         let hidden = self.compaction.cursor.and_then(|id| self.ledger.cursor(id));
+        let Some(run) = &mut self.compaction.run else { return };
         let mut outcome = Ok(());
         for entry in entries.iter().filter(|entry| entry.position <= run.until) {
             if outcome.is_ok() && hidden.is_some_and(|hidden| !hidden.is_acked(entry.position)) {
@@ -251,7 +251,7 @@ impl Topic {
         result: &Result<(), CursorError>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        let Some(run) = &mut self.compaction.run else { return false };
+        let Some(Compaction { run: Some(run), stats, .. }) = self.compaction.if_used() else { return false };
         let step = run.step;
         match (step, result) {
             (Step::Create(waiting) | Step::Hide(waiting) | Step::Note(waiting, _), _) if waiting != ctx => {
@@ -265,7 +265,6 @@ impl Topic {
             (_, Err(error)) => self.fail_compaction(error.to_string(), env),
             (Step::Create(_) | Step::Hide(_), Ok(())) => run.step = Step::Rest(env.now.mono),
             (Step::Note(_, outcome), Ok(())) => {
-                let stats = &mut self.compaction.stats;
                 stats.last_compaction_removed_event_count = run.sieve.hidden_messages;
                 stats.last_compaction_succeed_timestamp = env.now.wall_ms;
                 stats.last_compaction_duration_time_in_mills = env.now.wall_ms.saturating_sub(run.since_ms);
@@ -288,7 +287,7 @@ impl Topic {
             let reason = format!("Subscription {CURSOR} not found: topic {} was never compacted", self.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         };
-        self.compaction = Compaction::default();
+        self.compaction = Default::default();
         let ctx = self.requests.context(SubId(0));
         self.admin.expect_cursor(ctx, MoveReply::Admin(id));
         self.ledger.delete_cursor(env.now, cursor, ctx, &mut self.ledger_fx);

@@ -61,7 +61,7 @@ impl Topic {
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        let Some((id, ask)) = self.admin.digests.remove(&read) else { return false };
+        let Some((id, ask)) = self.admin.if_used().and_then(|admin| admin.digests.remove(&read)) else { return false };
         match result.take() {
             Some(Ok(entries)) => self.answer_digest(id, *ask, &entries, env),
             Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),

@@ -49,12 +49,14 @@ mod tests;
 pub(crate) mod time_search;
 pub(crate) mod unwanted;
 
+use crate::closings::Closings;
 use crate::core::Core;
 use crate::env::{Env, Requests, SubId};
 use crate::fact::{Fact, Why};
 use crate::ingress::Ingress;
 use crate::limits::{Limits, SubscriptionDispatch};
 use crate::outbox::{Note, Outbox};
+use crate::rare::{Rare, untouched};
 use crate::subscription::Subscription;
 use base::{Effects, Mono, Now, OwnerId, Position, Rng, SmallMap, SubscriptionName, TopicName};
 use call::TopicCall;
@@ -88,6 +90,7 @@ pub(crate) struct TopicEnv<'a> {
     pub ingress: &'a mut Ingress,
     pub limits: &'a mut Limits,
     pub settings: &'a mut SharedSettings,
+    pub closings: &'a mut Closings,
 }
 
 /// Where a topic stands.
@@ -146,23 +149,27 @@ pub(crate) struct Topic {
     pub(crate) checkpointing: Checkpointing,
     /// When deduplication forgets a name that nobody uses.
     forget_at: Option<Mono>,
-    pub(crate) compaction: Compaction,
+    pub(crate) compaction: Rare<Compaction>,
     pub(crate) subs: Subscriptions,
     pub(crate) searches: TimeSearches,
     pub(crate) links: Links,
-    pub(crate) replicated: replicated::Replicated,
+    pub(crate) replicated: Rare<replicated::Replicated>,
     pub(crate) requests: Requests,
     pub(crate) waiters: Vec<TopicCall>,
     /// When the last consumers leave, while the home is left.
     pub(crate) leaving: Option<Mono>,
     pub(crate) backlog: backlog::BacklogGuard,
-    pub(crate) admin: admin::AdminPending,
+    pub(crate) admin: Rare<admin::AdminPending>,
     pub(crate) meters: TopicMeters,
     pub(crate) published: Published,
     pub(crate) rng: Rng,
     /// It is one of those that may keep spare room (`Topics` I4).
     pub(crate) is_roomy: bool,
 }
+
+untouched!(Compaction);
+untouched!(replicated::Replicated);
+untouched!(admin::AdminPending);
 
 impl Topic {
     pub(crate) fn is_ready(&self) -> bool {
@@ -215,8 +222,11 @@ impl Topic {
         Some(done)
     }
 
-    /// Gives back memory that only a busy topic needs.
+    /// Gives back memory that only a busy topic needs, and the cache when nobody is there to read it.
     pub(crate) fn shrink(&mut self) {
+        if self.links.out.is_empty() && self.subs.by_id.values().all(|sub| sub.consumer_count() == 0) {
+            self.ledger.evict_to(0);
+        }
         self.ledger.shrink();
         self.publishing.shrink();
         self.subs.by_id.values_mut().for_each(Subscription::shrink);
@@ -306,6 +316,16 @@ impl Topic {
     fn close_log(&mut self, env: &mut TopicEnv<'_>) {
         self.links.stop("the topic is unloaded", env.out);
         self.phase = Phase::Closing;
-        self.ledger.close(env.now, &mut self.ledger_fx);
+        self.ledger.wind_down(&mut self.ledger_fx);
+        // A log with entries under way takes no turn: it may wait for bookies, and others would wait with it.
+        if self.ledger.pending_adds() > 0 || env.closings.try_begin(self.slot) {
+            self.handle_turn_to_close(env);
+        }
+    }
+
+    pub(crate) fn handle_turn_to_close(&mut self, env: &mut TopicEnv<'_>) {
+        if matches!(self.phase, Phase::Closing) {
+            self.ledger.close(env.now, &mut self.ledger_fx);
+        }
     }
 }

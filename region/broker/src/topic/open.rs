@@ -14,7 +14,6 @@ use crate::outbox::Note;
 use crate::subscription::{Durability, Subscription};
 use crate::topic::call::TopicCall;
 use crate::topic::checkpoint::Checkpointing;
-use crate::topic::compaction::Compaction;
 use crate::topic::contest::Silent;
 use crate::topic::links::Links;
 use crate::topic::log_state::{LogState, Track};
@@ -22,7 +21,7 @@ use crate::topic::meters::TopicMeters;
 use crate::topic::producers::Producers;
 use crate::topic::publish::PublishQueue;
 use crate::topic::record::{RecordEvent, RecordKeeper, TopicRecord};
-use crate::topic::{Phase, Subscriptions, Topic, TopicEnv, WAITERS_MAX, admin, backlog, compaction};
+use crate::topic::{Phase, Subscriptions, Topic, TopicEnv, WAITERS_MAX, backlog, compaction};
 use base::{Effects, OwnerId, Position, RequestId, Rng, SubscriptionName, TopicName};
 use managed::{Checkpoint, CursorId, Entry, ManagedLedger, OpenMode, Read, ReadError, ReadId};
 use meta_api::MetaResponse;
@@ -83,7 +82,7 @@ impl Topic {
             slot,
             tenancy::keys::managed_ledger_key(&name),
             OpenMode::CreateIfAbsent,
-            settings.managed_options(&name, env.core),
+            env.settings.share(settings.managed_options(&name, env.core)),
             env.core.bookies.clone(),
             env.now,
             &mut ledger_fx,
@@ -104,7 +103,7 @@ impl Topic {
             publishing: PublishQueue::default(),
             checkpointing: Checkpointing::default(),
             forget_at: None,
-            compaction: Compaction::default(),
+            compaction: Default::default(),
             subs: Subscriptions::default(),
             searches: Default::default(),
             links: Links::default(),
@@ -113,7 +112,7 @@ impl Topic {
             waiters: Vec::new(),
             leaving: None,
             backlog: backlog::BacklogGuard::default(),
-            admin: admin::AdminPending::default(),
+            admin: Default::default(),
             meters: TopicMeters::default(),
             published: Default::default(),
             settings,

@@ -124,7 +124,7 @@ impl Topic {
     ) -> Option<R> {
         let cursor = self.ledger.cursor(self.subs.by_id.get(&id)?.cursor());
         let shown = Shown { ledger: &self.ledger, names: &self.log.names, cursor };
-        Some(act(self.replicated.by_sub.get_mut(&id)?, &shown))
+        Some(act(self.replicated.if_used()?.by_sub.get_mut(&id)?, &shown))
     }
 
     /// Looks at the shared part of a subscription beside its cursor.
@@ -161,7 +161,8 @@ impl Topic {
     pub(crate) fn refresh_all_replicated(&mut self, env: &TopicEnv<'_>) {
         let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
         subs.into_iter().for_each(|id| self.refresh_replicated(id, env));
-        self.replicated.by_sub.retain(|id, _| self.subs.by_id.contains_key(id));
+        let Some(replicated) = self.replicated.if_used() else { return };
+        replicated.by_sub.retain(|id, _| self.subs.by_id.contains_key(id));
     }
 
     /// Begins or ends replicating a subscription, as its cursor and the policies say.
@@ -172,9 +173,10 @@ impl Topic {
         let wanted = wanted && durable && self.name.is_persistent();
         let Some(sub) = self.subs.by_id.get_mut(&id) else { return };
         sub.set_replicated(wanted, &self.ledger);
-        if !wanted {
+        let was = self.replicated.by_sub.contains_key(&id);
+        if was && !wanted {
             self.replicated.by_sub.remove(&id);
-        } else if !self.replicated.by_sub.contains_key(&id) {
+        } else if wanted && !was {
             let cursor = sub.cursor();
             let standing = self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default();
             let mut shared = SharedCursor::new(env.core.options.region, standing, &self.shown(Some(cursor)));
@@ -268,15 +270,17 @@ impl Topic {
 
     /// A region is gone: what only some have heard of it, all are told.
     pub(crate) fn tell_again(&mut self, gone: &RegionName, now: Mono) {
-        for region in self.replicated.links.keys().filter(|region| *region != gone) {
-            self.replicated.by_sub.values_mut().for_each(|shared| shared.link_up(now, region.clone()));
+        let Some(Replicated { links, by_sub, .. }) = self.replicated.if_used() else { return };
+        for region in links.keys().filter(|region| *region != gone) {
+            by_sub.values_mut().for_each(|shared| shared.link_up(now, region.clone()));
         }
     }
 
     fn tell_places(&mut self, env: &mut TopicEnv<'_>) {
-        for (region, placing) in &mut self.replicated.placing {
+        let replicated = &mut *self.replicated;
+        for (region, placing) in &mut replicated.placing {
             if let (Some(placed), Some(link)) =
-                (placing.step(env.now.mono, &self.log.names), self.replicated.links.get(region).copied())
+                (placing.step(env.now.mono, &self.log.names), replicated.links.get(region).copied())
             {
                 let frame = RegionFrame::Told { link, said: placed.encode().into() };
                 env.out.effect(BrokerEffect::Region { to: region.clone(), group: link::link_number(link), frame });

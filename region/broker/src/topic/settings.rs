@@ -10,6 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tenancy::EffectivePolicies;
 
+/// Different options of logs that are remembered for sharing.
+const OPTIONS_MAX: usize = 32;
+
 /// The policies of one topic and what follows from them.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct TopicSettings {
@@ -20,25 +23,40 @@ pub(crate) struct TopicSettings {
 
 /// One copy of the settings for all topics of a namespace that have no policies of their own.
 #[derive(Debug, Default)]
-pub(crate) struct SharedSettings(BTreeMap<NamespaceName, Arc<TopicSettings>>);
+pub(crate) struct SharedSettings {
+    by_namespace: BTreeMap<NamespaceName, Arc<TopicSettings>>,
+    /// The options that logs were opened with lately, the newest first.
+    of_logs: Vec<Arc<ManagedOptions>>,
+}
 
 impl SharedSettings {
     /// The settings that hold now. They are resolved each time, so a copy that is out of date is never given.
     pub(crate) fn of(&mut self, name: &TopicName, core: &Core) -> Arc<TopicSettings> {
         let (settings, namespace) = (TopicSettings::resolve(name, core), name.namespace());
-        if let Some(shared) = self.0.get(namespace).filter(|shared| ***shared == settings) {
+        if let Some(shared) = self.by_namespace.get(namespace).filter(|shared| ***shared == settings) {
             return Arc::clone(shared);
         }
         let settings = Arc::new(settings);
         if core.directory.topic_policies(name).is_none() && core.directory.namespace(namespace).is_some() {
-            self.0.insert(namespace.clone(), Arc::clone(&settings));
+            self.by_namespace.insert(namespace.clone(), Arc::clone(&settings));
         }
         settings
     }
 
+    /// These options, in one copy with those of other logs that have the same.
+    pub(crate) fn share(&mut self, options: ManagedOptions) -> Arc<ManagedOptions> {
+        if let Some(shared) = self.of_logs.iter().find(|shared| ***shared == options) {
+            return Arc::clone(shared);
+        }
+        let options = Arc::new(options);
+        self.of_logs.truncate(OPTIONS_MAX - 1);
+        self.of_logs.insert(0, Arc::clone(&options));
+        options
+    }
+
     /// The namespace is deleted.
     pub(crate) fn forget(&mut self, namespace: &NamespaceName) {
-        self.0.remove(namespace);
+        self.by_namespace.remove(namespace);
     }
 }
 

@@ -96,6 +96,9 @@ impl RunList {
         let right = right.and_then(|r| r.part(run.end(), r.end()));
         files.pin(run.file, run.bytes); // I4
         if low == high {
+            if self.runs.is_empty() {
+                self.runs.reserve_exact(1); // The ledgers of a quiet topic never have a second.
+            }
             self.runs.insert(low, run);
             return;
         }

@@ -100,7 +100,7 @@ impl ManagedLedger {
 
     /// New bound of the memory for cached entries; evicts at once.
     pub fn set_cache_budget(&mut self, bytes: u64) {
-        self.site.options.cache_bytes_max = bytes;
+        self.site.set_options(|options| options.cache_bytes_max = bytes);
         self.fit_cache();
     }
 

@@ -42,21 +42,21 @@ impl Trimming {
 impl ManagedLedger {
     /// New retention; trims at once what it no longer covers.
     pub fn set_retention(&mut self, now: Now, retention: Retention, fx: &mut Fx) {
-        self.site.options.retention = retention;
+        self.site.set_options(|options| options.retention = retention);
         self.trimming.look();
         self.settle(now, fx);
     }
 
     /// New rule for checkpoints; trims at once what it no longer covers.
     pub fn set_checkpoint_rule(&mut self, now: Now, rule: CheckpointRule, fx: &mut Fx) {
-        self.site.options.checkpoint = rule;
+        self.site.set_options(|options| options.checkpoint = rule);
         self.trimming.look();
         self.settle(now, fx);
     }
 
     /// How the ledgers that are created from now on are replicated.
     pub fn set_replication(&mut self, replication: ReplicationConfig) {
-        self.site.options.replication = replication;
+        self.site.set_options(|options| options.replication = replication);
     }
 
     /// The nodes that may take new ledgers and new copies.
@@ -235,16 +235,22 @@ impl ManagedLedger {
 
     // ---- closing ----
 
+    /// The first half of [`Self::close`]: nothing more is taken and pending work finishes, but the ledgers stay open.
+    pub fn wind_down(&mut self, fx: &mut Fx) {
+        if self.is_open() {
+            self.reads.stop(&self.chain, fx);
+            self.phase = Phase::Closing;
+        }
+    }
+
     /// Finishes pending work and stops; [`ManagedEvent::Closed`] follows. Pending reads end with an error.
     pub fn close(&mut self, now: Now, fx: &mut Fx) {
+        self.wind_down(fx);
+        self.may_close = true;
         match self.phase {
-            Phase::Open => {
-                self.reads.stop(&self.chain, fx);
-                self.phase = Phase::Closing;
-                self.settle(now, fx);
-            }
+            Phase::Open | Phase::Closing => self.settle(now, fx),
             Phase::Opening(_) | Phase::Stopped(_) => self.finish_close(fx),
-            Phase::Closing | Phase::Deleting(_) => (),
+            Phase::Deleting(_) => (),
         }
     }
 

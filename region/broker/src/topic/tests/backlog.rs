@@ -97,3 +97,20 @@ fn what_nobody_has_subscribed_to_is_no_backlog() {
     bed.pass(Duration::from_secs(10));
     assert_eq!(bed.said(1).len(), 11);
 }
+
+#[test]
+fn a_backlog_that_stands_still_is_left_alone_until_it_moves_or_is_too_old() {
+    let mut bed = bed(BacklogQuotaType::MessageAge, 100, BacklogPolicy::ProducerException);
+    let rest = |bed: &Bed| bed.broker.topics.next_deadline().unwrap().since(bed.now.mono);
+    bed.pass(Duration::from_secs(50));
+    assert_eq!(rest(&bed), Duration::from_secs(51), "backlog I2");
+    publish(&mut bed, 10, 11);
+    assert!(rest(&bed) < SOON, "backlog I1");
+    bed.pass(Duration::from_secs(1));
+    bed.ack(2, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], None);
+    assert!(rest(&bed) < SOON, "backlog I2");
+    bed.pass(Duration::from_secs(99));
+    assert_eq!(bed.said(1).len(), 1, "only the receipt");
+    bed.pass(Duration::from_secs(1));
+    assert_eq!(bed.said(1), ["close producer 1"]);
+}

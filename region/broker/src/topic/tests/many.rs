@@ -1,8 +1,11 @@
-//! Thousands of topics on one broker: what each of them costs while nobody uses it.
+//! Thousands of topics on one broker: what each of them costs while nobody uses it, and that they take turns.
 
+use crate::bed::clients::named;
 use crate::bed::{Bed, TOPIC, options};
-use crate::topics::ROOMY_MAX;
+use crate::closings::CLOSINGS_MAX;
+use crate::topics::{DUE_AT_ONCE_MAX, ROOMY_MAX};
 use std::ops::Range;
+use std::time::Duration;
 use wire::payload::build_body;
 use wire::pulsar::{CommandProducer, CommandSend, MessageMetadata};
 
@@ -36,6 +39,35 @@ fn bytes_held(topics: usize) -> usize {
 
 #[test]
 fn an_idle_topic_with_a_subscription_a_producer_and_a_message_is_small() {
+    // Of the 10,700 bytes that each of 100,000 topics has in a GiB, metadata, bookie and allocator need a third.
     let each = (bytes_held(300) - bytes_held(100)) / 200;
-    assert!((size_of::<crate::topic::Topic>()..=5_000).contains(&each), "Topics I4: {each} bytes a topic");
+    assert!((size_of::<crate::topic::Topic>()..=7_000).contains(&each), "Topics I4: {each} bytes a topic");
+}
+
+#[test]
+fn deadlines_that_fall_together_leave_room_for_other_inputs() {
+    let mut bed = Bed::new(options(), |_| ());
+    bed.connect(1);
+    fill(&mut bed, 0..DUE_AT_ONCE_MAX + 1);
+    bed.now.mono = bed.broker.topics.next_deadline().unwrap();
+    for is_one_left in [true, false] {
+        bed.broker.on_deadline(bed.now);
+        assert_eq!(bed.broker.topics.next_deadline() == Some(bed.now.mono), is_one_left);
+    }
+}
+
+#[test]
+fn at_a_shutdown_logs_close_in_turns_and_none_opens_again() {
+    let (mut bed, topics) = (Bed::new(options(), |_| ()), CLOSINGS_MAX + 10);
+    bed.connect(1);
+    fill(&mut bed, 0..topics);
+    bed.hold_meta = true;
+    bed.broker.begin_shutdown(bed.now);
+    bed.pass(Duration::from_secs(1));
+    assert_eq!(bed.held_meta.len(), 2 * CLOSINGS_MAX, "Closings I1: a ledger of messages and one of cursors each");
+    bed.release_meta();
+    assert_eq!(bed.said(1).len(), topics, "every producer is closed");
+    bed.produce(1, named(7, "p"));
+    assert_eq!(bed.refusal(1, &[TOPIC, "stopping"]), "error 7 ServiceNotReady");
+    assert!(bed.broker.is_idle());
 }
