@@ -1,4 +1,4 @@
-//! A part that most topics never use, and that takes no memory until it is changed.
+//! A part that many topics never use, and that takes no memory until it is changed.
 
 use std::ops::{Deref, DerefMut};
 

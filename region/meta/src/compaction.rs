@@ -12,7 +12,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A snapshot is due when the log has grown by this, and by as much as the state itself takes.
+/// A snapshot is due when the log has grown by this, and by half of what the state takes: a byte of the log costs a start more than
+/// a byte of the snapshot.
 const SNAPSHOT_LOG_BYTES: u64 = 16 << 20;
 /// A snapshot that was put off for lack of space is tried again after so long.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
@@ -42,7 +43,7 @@ impl Compaction {
             asked_at = 0;
             self.asked_at.store(0, Ordering::Relaxed);
         }
-        let due = SNAPSHOT_LOG_BYTES.max(self.applied.read().state.bytes());
+        let due = SNAPSHOT_LOG_BYTES.max(self.applied.read().state.bytes() / 2);
         if used - asked_at < due && !self.is_worth_a_retry() {
             return;
         }

@@ -63,7 +63,7 @@ struct Writing {
 pub(crate) struct CursorLog {
     phase: Phase,
     roll: Option<Box<Roll>>,
-    pending: Box<PendingOps>,
+    pending: PendingOps,
     /// The newest checkpoint asked for.
     checkpoint: Option<Checkpoint>,
     /// How far checkpoints cover the log; before the first one that is nothing.
@@ -78,7 +78,7 @@ impl CursorLog {
         Self {
             phase: Phase::Absent,
             roll: None,
-            pending: Box::default(),
+            pending: PendingOps::default(),
             checkpoint: None,
             checkpoint_mark: DurableMark::new(Position::EARLIEST),
             written_bytes: 0,

@@ -65,6 +65,9 @@ impl CursorSet {
     pub(crate) fn insert(&mut self, id: CursorId, cursor: Cursor) {
         assert!(self.cursors.last().is_none_or(|(last, _)| *last < id), "CursorSet I1: ids ascend");
         self.next_id = self.next_id.max(id.0.saturating_add(1));
+        if self.cursors.is_empty() {
+            self.cursors.reserve_exact(1); // Many logs never have a second.
+        }
         self.cursors.push((id, Box::new(cursor)));
     }
 

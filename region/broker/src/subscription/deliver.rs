@@ -16,6 +16,7 @@ use super::meters::{Sent, SubscriptionMeters};
 use super::pending::RedeliveryCounts;
 use crate::env::{Env, SubId};
 use crate::fact::Delivery;
+use crate::rare::Rare;
 use base::{Now, Position, RegionName};
 use managed::{AckSet, Cursor, CursorId, Entry};
 use wire::stored::StoredHead;
@@ -30,7 +31,7 @@ pub(super) struct Members<'a> {
     pub paused: bool,
     pub consumers: &'a mut Consumers,
     pub redeliveries: &'a mut RedeliveryCounts,
-    pub meters: &'a mut SubscriptionMeters,
+    pub meters: &'a mut Rare<SubscriptionMeters>,
     pub ops: &'a mut CursorOps,
     pub filter: &'a mut Filter,
 }

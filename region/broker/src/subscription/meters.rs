@@ -65,3 +65,5 @@ pub(super) struct SubscriptionMeters {
     /// Unix milliseconds, 0 for never.
     pub last_mark_delete_ms: u64,
 }
+
+crate::rare::untouched!(SubscriptionMeters);

@@ -82,6 +82,7 @@ mod tests_stats;
 
 use crate::ask::{FailAsk, GiveBackAsk};
 use crate::fact::Why;
+use crate::rare::Rare;
 pub use consumer::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 pub(crate) use elect::distance;
 pub use filter::{FILTERS, RULE_PROPERTY, check_rule};
@@ -176,7 +177,7 @@ pub struct Subscription {
     keep: Option<BTreeMap<String, String>>,
     terminated: bool,
     mark_delete_seen: Position,
-    meters: Box<SubscriptionMeters>,
+    meters: Rare<SubscriptionMeters>,
     /// `None`: it is not replicated.
     merging: Option<Box<merge::Merging>>,
 }
@@ -210,7 +211,7 @@ impl Subscription {
             merging: None,
             terminated: false,
             mark_delete_seen: Position::EARLIEST,
-            meters: Box::default(),
+            meters: Rare::default(),
         }
     }
 

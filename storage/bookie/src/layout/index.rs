@@ -88,7 +88,7 @@ impl FileIndex {
     }
 
     fn ledger(&mut self, ledger: LedgerId) -> &mut LedgerInFile {
-        let fresh = || LedgerInFile { fenced: false, mark: None, lac: EntryId::NONE, runs: Vec::new() };
+        let fresh = || LedgerInFile { fenced: false, mark: None, lac: EntryId::NONE, runs: Vec::with_capacity(1) };
         self.ledgers.entry(ledger).or_insert_with(fresh)
     }
 

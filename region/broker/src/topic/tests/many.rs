@@ -3,6 +3,7 @@
 use crate::bed::clients::named;
 use crate::bed::{Bed, TOPIC, options};
 use crate::closings::CLOSINGS_MAX;
+use crate::topic::Topic;
 use crate::topics::{DUE_AT_ONCE_MAX, ROOMY_MAX};
 use std::ops::Range;
 use std::time::Duration;
@@ -39,9 +40,10 @@ fn bytes_held(topics: usize) -> usize {
 
 #[test]
 fn an_idle_topic_with_a_subscription_a_producer_and_a_message_is_small() {
+    assert!(size_of::<Topic>() <= 3_584, "the next size that the allocator has is 4,096 bytes");
     // Of the 10,700 bytes that each of 100,000 topics has in a GiB, metadata, bookie and allocator need a third.
     let each = (bytes_held(300) - bytes_held(100)) / 200;
-    assert!((size_of::<crate::topic::Topic>()..=7_000).contains(&each), "Topics I4: {each} bytes a topic");
+    assert!((size_of::<Topic>()..=6_500).contains(&each), "Topics I4: {each} bytes a topic");
 }
 
 #[test]
