@@ -1,6 +1,10 @@
 //! The two opaque parts of a stored entry, and the checksum that goes with them.
 
+use crate::checksum::joined;
 use bytes::Bytes;
+
+/// Fewer bytes than these are read again sooner than two checksums are joined.
+const JOINED_BYTES_MIN: usize = 4096;
 
 /// One entry as storage sees it: opaque bytes in two parts, so that a broker can put its own header (`head`) before a
 /// payload that stays a slice of the socket buffer (`body`) without copying it. Storage keeps the border between them.
@@ -23,6 +27,17 @@ impl EntryData {
         Self::with_checksum(head, body, checksum)
     }
 
+    /// The same, where the CRC32C of the last `end_bytes` bytes of the body is known to be `end`.
+    pub fn ending_in(head: Bytes, body: Bytes, end_bytes: usize, end: u32) -> Self {
+        let Some(front_bytes) = body.len().checked_sub(end_bytes).filter(|_| end_bytes >= JOINED_BYTES_MIN) else {
+            return Self::new(head, body);
+        };
+        let checksum = joined(checksum(&head, &body[..front_bytes]), end, end_bytes);
+        let entry = Self::with_checksum(head, body, checksum);
+        debug_assert!(entry.holds(), "EntryData: the checksum of the end was compared with its bytes");
+        entry
+    }
+
     /// An entry that was made elsewhere; whether it [holds](Self::holds) is not looked at.
     pub fn with_checksum(head: Bytes, body: Bytes, checksum: u32) -> Self {
         debug_assert!(head.len() <= usize::from(u16::MAX), "EntryData: the head is at most 65,535 bytes");
@@ -30,6 +45,7 @@ impl EntryData {
     }
 
     /// CRC32C of the head and the body behind it, as it was when the entry was made.
+    #[inline]
     pub fn checksum(&self) -> u32 {
         self.checksum
     }
@@ -40,6 +56,7 @@ impl EntryData {
     }
 
     /// Both parts together, in bytes.
+    #[inline]
     pub fn len(&self) -> usize {
         self.head.len() + self.body.len()
     }
@@ -57,6 +74,15 @@ fn checksum(head: &[u8], body: &[u8]) -> u32 {
 mod tests {
     use super::EntryData;
     use bytes::Bytes;
+
+    #[test]
+    fn an_entry_is_the_same_whether_or_not_the_checksum_of_its_end_was_known() {
+        for bytes in [6, 100, 5_000, 131_072] {
+            let (head, body) = (Bytes::from_static(b"head"), Bytes::from(vec![7; bytes]));
+            let end = crc32c::crc32c(&body[6..]);
+            assert_eq!(EntryData::ending_in(head.clone(), body.clone(), bytes - 6, end), EntryData::new(head, body));
+        }
+    }
 
     #[test]
     fn an_entry_whose_bytes_changed_on_the_way_does_not_hold() {

@@ -5,6 +5,7 @@
 //!
 //! **Not here**  Anything that knows Pulsar's protocol (`wire`), storage or policies.
 
+mod checksum;
 mod effects;
 mod entry;
 mod error;

@@ -11,6 +11,7 @@ impl Mono {
     pub const MAX: Self = Self(u64::MAX);
 
     /// Time since `earlier`, zero when `earlier` is later.
+    #[inline]
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -18,6 +19,7 @@ impl Mono {
 
 impl Add<Duration> for Mono {
     type Output = Self;
+    #[inline]
     fn add(self, rhs: Duration) -> Self {
         Self(self.0.saturating_add(u64::try_from(rhs.as_nanos()).unwrap_or(u64::MAX)))
     }
@@ -39,6 +41,7 @@ pub struct Now {
 }
 
 /// The earlier of two optional deadlines.
+#[inline]
 pub fn earliest(left: Option<Mono>, right: Option<Mono>) -> Option<Mono> {
     match (left, right) {
         (Some(a), Some(b)) => Some(a.min(b)),

@@ -247,13 +247,22 @@ pub fn send_receipt(
     highest_sequence_id: Option<u64>,
     position: Option<Position>,
 ) -> BaseCommand {
+    receipt(producer_id, sequence_id, highest_sequence_id, position).into()
+}
+
+/// The same without its envelope, for [`crate::frame::encode_receipt`].
+pub fn receipt(
+    producer_id: u64,
+    sequence_id: u64,
+    highest_sequence_id: Option<u64>,
+    position: Option<Position>,
+) -> CommandSendReceipt {
     CommandSendReceipt {
         producer_id,
         sequence_id,
         message_id: Some(message_id(position.unwrap_or(Position::EARLIEST))),
         highest_sequence_id,
     }
-    .into()
 }
 
 /// `sequence_id` is the highest of the refused send.

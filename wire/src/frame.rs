@@ -12,7 +12,7 @@
 //! **Tests**  `tests/properties.rs`, `tests/conformance.rs`, fuzz targets `frame_splitter` and `base_command`.
 
 use crate::protobuf::{self, FieldReader, FieldValue};
-use crate::pulsar::{BaseCommand, CommandMessage, CommandSend, base_command};
+use crate::pulsar::{BaseCommand, CommandMessage, CommandSend, CommandSendReceipt, base_command};
 use crate::split;
 use base::ErrorClass;
 use bytes::{BufMut, Bytes, BytesMut};
@@ -178,6 +178,14 @@ pub fn decode_command(command: &Bytes) -> Result<BaseCommand, FrameError> {
     Ok(decoded)
 }
 
+/// The command if it is a SEND as every client writes it: the type, then its part of less than 128 bytes, then nothing. For
+/// those it says what [`decode_command`] does, without the walk over the envelope.
+pub fn decode_usual_send(command: &[u8]) -> Option<CommandSend> {
+    const SEND: u8 = base_command::Type::Send as u8;
+    let (length, part) = command.strip_prefix(&[TYPE_KEY, SEND, SEND << 3 | LENGTH_DELIMITED])?.split_first()?;
+    (*length < 0x80 && usize::from(*length) == part.len()).then(|| CommandSend::decode(part).ok())?
+}
+
 /// Reads the envelope only: the type, and whether the part that belongs to it is the one that is there.
 fn command_type(command: &[u8]) -> Result<base_command::Type, FrameError> {
     let malformed = |error: protobuf::FieldError| FrameError::MalformedCommand { reason: error.to_string() };
@@ -215,6 +223,11 @@ pub fn encode_command(command: &BaseCommand) -> Bytes {
 pub fn encode_command_into(command: &BaseCommand, out: &mut BytesMut) {
     put_sizes(command.encoded_len(), 0, out);
     put_message(command, out);
+}
+
+/// Appends a whole SEND_RECEIPT frame.
+pub fn encode_receipt(command: &CommandSendReceipt, out: &mut BytesMut) {
+    put_enveloped(base_command::Type::SendReceipt, command, 0, out);
 }
 
 /// Appends a MESSAGE frame to `out` as two pieces: its beginning, and `body` itself, uncopied. `body` is what a producer

@@ -25,4 +25,4 @@ pub use hints::{Chunk, PayloadHints};
 pub use key::{key_hash, murmur3_32, sticky_key_slot};
 pub use labels::{BatchLabels, Labels};
 pub use replicated::ReplicatedBody;
-pub use view::{Checksum, PayloadError, PayloadView, build_body, ensure_checksum, verify_checksum};
+pub use view::{Checksum, PayloadError, PayloadView, build_body, ensure_checksum, verified_entry, verify_checksum};

@@ -38,6 +38,7 @@ impl<'a> FieldReader<'a> {
     }
 
     /// The next field, `None` at the end.
+    #[inline(always)]
     pub(crate) fn next(&mut self) -> Result<Option<(u32, FieldValue<'a>)>, FieldError> {
         if self.rest.is_empty() {
             return Ok(None);
@@ -66,6 +67,7 @@ impl<'a> FieldReader<'a> {
         Ok(taken)
     }
 
+    #[inline(always)]
     fn varint(&mut self) -> Result<u64, FieldError> {
         let mut value = 0u64;
         for shift in (0..64).step_by(7) {

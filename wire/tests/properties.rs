@@ -43,6 +43,18 @@ fn split(stream: &[u8], chunks: &[usize], limits: FrameLimits) -> Result<Vec<Raw
 
 proptest! {
     #[test]
+    fn a_usual_send_is_read_the_short_way_and_a_changed_one_never_otherwise_than_the_long_way(
+        (producer_id, sequence_id, highest_sequence_id) in any::<(u64, u64, Option<u64>)>(),
+        (at, byte) in any::<(proptest::sample::Index, u8)>(),
+    ) {
+        let send = || CommandSend { producer_id, sequence_id, highest_sequence_id, ..CommandSend::default() };
+        let mut command = wire::frame::encode_command(&send().into()).slice(8..).to_vec();
+        prop_assert_eq!(wire::frame::decode_usual_send(&command), Some(send()));
+        *at.get_mut(&mut command) = byte;
+        checks::base_command(&command);
+    }
+
+    #[test]
     fn frames_come_out_as_they_went_in_whatever_the_chunks(
         bodies in vec(body_bytes(), 0..20),
         chunks in vec(1usize..200, 1..10),

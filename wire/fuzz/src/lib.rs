@@ -61,6 +61,9 @@ fn feed<E>(stream: &[u8], chunk: usize, mut read: impl FnMut(&mut BytesMut) -> R
 
 /// A command that decodes must survive being encoded and decoded again.
 pub fn base_command(data: &[u8]) {
+    if let Some(send) = wire::frame::decode_usual_send(data) {
+        assert_eq!(decode_command(&Bytes::copy_from_slice(data)), Ok(send.into()), "both readers of a SEND agree");
+    }
     if let Ok(command) = decode_command(&Bytes::copy_from_slice(data)) {
         let once = encode_command(&command).slice(8..);
         let again = decode_command(&once).expect("wire I3: our own command decodes");

@@ -5,7 +5,7 @@
 
 use crate::protobuf::FieldError;
 use crate::pulsar::MessageMetadata;
-use base::ErrorClass;
+use base::{EntryData, ErrorClass};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
@@ -99,6 +99,14 @@ pub fn verify_checksum(body: &[u8]) -> Result<Checksum, PayloadError> {
         return Err(PayloadError::ChecksumMismatch { stored, computed });
     }
     Ok(Checksum::Valid)
+}
+
+/// An entry of a body that [`verify_checksum`] has let pass: what that has read is not read again.
+pub fn verified_entry(head: Bytes, body: Bytes) -> EntryData {
+    match split_checksum(&body).ok().flatten().map(|(stored, covered)| (stored, covered.len())) {
+        Some((stored, covered)) => EntryData::ending_in(head, body, covered, stored),
+        None => EntryData::new(head, body),
+    }
 }
 
 /// The stored checksum and what it covers; `None` when there is none.
