@@ -62,12 +62,12 @@ pub struct BookieOptions {
 }
 
 impl BookieOptions {
-    /// What a server uses: 64 MiB of pending adds and of reads, entries up to 16 MiB, 128 MiB reserve, files
+    /// What a server uses: 128 MiB of pending adds, 64 of reads, entries up to 16 MiB, 128 MiB reserve, files
     /// below half are cleaned at 64 MiB/s, everything is checked once in 14 days,
     /// a clean start, no grace for orphans.
     pub fn standard() -> Self {
         Self {
-            pending_bytes_max: 64 << 20,
+            pending_bytes_max: 128 << 20,
             pending_read_bytes_max: 64 << 20,
             entry_bytes_max: 16 << 20,
             reserve_bytes: 128 << 20,

@@ -119,6 +119,14 @@ impl LogDevice {
         }
     }
 
+    /// Hands over all of `ops`. The writer is woken once, so that a group does not begin with only the first of them.
+    pub fn submit_all(&self, ops: &mut Vec<DiskOp>) {
+        ops.extract_if(.., |op| matches!(op, DiskOp::Read { .. })).for_each(|read| self.submit(read));
+        if !ops.is_empty() {
+            self.shared.writer.ring(|inbox| inbox.ops.extend(ops.drain(..)));
+        }
+    }
+
     /// Calls of fdatasync for groups so far.
     pub fn syncs(&self) -> u64 {
         self.shared.syncs.load(Ordering::Relaxed)

@@ -1,4 +1,4 @@
-//! Writing past the page cache, where the volume can do that.
+//! Writing and reading past the page cache, where the volume can do that.
 //!
 //! **What**  The page cache would take each page of a log file once, from memory that is cold, and keep what nobody reads:
 //! the newest entries are served from the broker's own memory. So a group is gathered in one small buffer that stays warm in
@@ -11,6 +11,7 @@
 
 use bookie::disk::FileId;
 use bookie::layout::{GROUP_ALIGN, WritePlan};
+use bytes::Bytes;
 use rustix::fs::OFlags;
 use rustix::io::Errno;
 use std::fs::{File, OpenOptions};
@@ -22,6 +23,7 @@ use std::path::Path;
 const ALIGN: usize = 4096;
 /// Bytes that go to the disk at once: large enough for its bandwidth, small enough to stay in the processor's cache.
 const BUFFER_BYTES: usize = 1 << 20;
+const FLAGS: i32 = OFlags::DIRECT.bits().cast_signed();
 
 const _: () = assert!((GROUP_ALIGN as usize).is_multiple_of(ALIGN) && BUFFER_BYTES.is_multiple_of(ALIGN));
 
@@ -30,12 +32,32 @@ const _: () = assert!((GROUP_ALIGN as usize).is_multiple_of(ALIGN) && BUFFER_BYT
 /// # Errors
 /// Everything else that keeps a file from being opened.
 pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
-    let flags = i32::try_from(OFlags::DIRECT.bits()).unwrap_or_default();
-    match OpenOptions::new().write(true).custom_flags(flags).open(path) {
+    match OpenOptions::new().write(true).custom_flags(FLAGS).open(path) {
         Ok(file) => Ok(Some(file)),
         Err(error) if is_refused(&error) => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Reads `len` bytes at `offset` to where they stay, in requests of at most `step` bytes; fewer only at the end of the file.
+///
+/// # Errors
+/// Of opening and reading, also when the volume cannot do that.
+pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize) -> io::Result<Bytes> {
+    let file = OpenOptions::new().read(true).custom_flags(FLAGS).open(path)?;
+    let before = (offset % ALIGN as u64) as usize;
+    let whole = (before + len).next_multiple_of(ALIGN);
+    let mut memory = vec![0; whole + ALIGN];
+    let start = memory.as_ptr().align_offset(ALIGN).min(ALIGN);
+    let mut got = 0;
+    while got < whole {
+        let room = &mut memory[start + got..][..step.min(whole - got)];
+        match file.read_at(room, offset - before as u64 + got as u64)? {
+            0 => break,
+            read => got += read,
+        }
+    }
+    Ok(Bytes::from(memory).slice(start + before..start + got.clamp(before, before + len)))
 }
 
 /// Whether the volume says that it does not write past the page cache.
@@ -140,5 +162,25 @@ impl DirectWriter {
         }
         self.buffer.write_to(file, at)?;
         Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_range_comes_as_it_stands_in_the_file_whatever_the_steps() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let all: Vec<u8> = (0..16_384_u32).flat_map(u32::to_le_bytes).collect();
+        std::fs::write(&file, &all).unwrap();
+        let is_possible = open(file.path()).unwrap().is_some();
+        for (offset, len) in [(0, 65_536), (1, 1), (4095, 20_000), (60_001, 20_000), (70_001, 10)] {
+            for step in [ALIGN, usize::MAX] {
+                let expected = &all[offset.min(all.len())..(offset + len).min(all.len())];
+                let got = read(file.path(), offset as u64, len, step).ok();
+                assert!(got.as_deref() == is_possible.then_some(expected), "{len} bytes at {offset}");
+            }
+        }
     }
 }

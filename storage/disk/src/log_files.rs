@@ -113,6 +113,13 @@ impl LogFiles {
         std::fs::remove_file(self.log_path(file))
     }
 
+    /// Takes `bytes` off the end of a freed file; answers how many are left.
+    pub(crate) fn shorten_free(&self, file: FileId, bytes: u64) -> io::Result<u64> {
+        let opened = Self::open(&self.free_path(file))?;
+        let left = opened.metadata()?.len().saturating_sub(bytes);
+        opened.set_len(left).map(|()| left)
+    }
+
     pub(crate) fn delete_free(&self, file: FileId) -> io::Result<()> {
         std::fs::remove_file(self.free_path(file))
     }

@@ -20,11 +20,11 @@ pub struct DiskOptions {
 }
 
 impl DiskOptions {
-    /// What a server uses: 64 MiB files, groups up to 4 MiB, 64 MiB of block cache, one reader, up to 4 spare files.
+    /// What a server uses: 64 MiB files, groups up to 8 MiB, 64 MiB of block cache, one reader, up to 4 spare files.
     pub fn standard() -> Self {
         Self {
             file_bytes: 64 << 20,
-            group_bytes_max: 4 << 20,
+            group_bytes_max: 8 << 20,
             cache_bytes: 64 << 20,
             reader_threads: 1,
             pool_files_max: 4,

@@ -9,7 +9,8 @@
 //! - I1  a full volume, a quota that is used up and a want of descriptors are waited for: none of them ends the device.
 
 use crate::filling::Filling;
-use crate::shared::Shared;
+use crate::freed::Freed;
+use crate::shared::{LARGE_GROUP_BYTES, Shared};
 use bookie::disk::{DiskEvent, FileId};
 use std::fs::File;
 use std::io;
@@ -17,16 +18,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// Mean group size from which on new files are not filled with zeros.
-const LARGE_GROUP_BYTES: u64 = 128 << 10;
 /// The next file is filled this much faster than the present one is used …
 const FILL_LEAD: u64 = 2;
 /// … and this much ahead of that, in bytes.
 const FILL_SLACK_BYTES: u64 = 1 << 20;
-/// How often the pace of the writer is looked at while a file is being filled.
+/// How often the pace of the writer is looked at while a file is being filled, and a step of freed space given back.
 const PACE_EVERY: Duration = Duration::from_millis(5);
 /// How often the space is looked at, and a missing file tried again.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// With room for fewer files than these, freed space is given back at once.
+const AMPLE_FILES: u64 = 16;
 /// Smaller changes of free space are not reported.
 const SPACE_STEP_BYTES: u64 = 1 << 20;
 
@@ -42,8 +43,7 @@ enum Pace {
 
 pub(crate) struct Preparer {
     shared: Arc<Shared>,
-    /// Freed files for reuse.
-    pool: Vec<FileId>,
+    pool: Freed,
     filling: Option<Filling>,
     reported: Option<(u64, u64)>,
     /// The wanted file cannot be made for now, whatever the volume says about its free space.
@@ -52,6 +52,7 @@ pub(crate) struct Preparer {
 
 impl Preparer {
     pub(crate) fn new(shared: Arc<Shared>, pool: Vec<FileId>) -> Self {
+        let pool = Freed::new(pool, shared.options.pool_files_max);
         Self { shared, pool, filling: None, reported: None, waiting: false }
     }
 
@@ -66,6 +67,7 @@ impl Preparer {
             let pause = match self.fill_pace() {
                 Some(Pace::Wait) => PACE_EVERY,
                 Some(Pace::Write | Pace::Stop) => Duration::ZERO,
+                None if self.pool.has_surplus() => PACE_EVERY,
                 None => LOOK_EVERY,
             };
             if inbox.wanted.is_none() && inbox.freed.is_empty() && !inbox.closing && !pause.is_zero() {
@@ -85,6 +87,11 @@ impl Preparer {
         let freed = std::mem::take(&mut self.shared.preparer.lock().freed);
         for file in freed {
             self.recycle(file).map_err(|error| (file, error))?;
+        }
+        if self.pool.has_surplus() {
+            let room = self.shared.files.volume().map_or(0, |(free, _)| free).min(self.capacity_left());
+            let is_short = self.waiting || room < AMPLE_FILES * self.shared.options.file_bytes;
+            self.pool.give_back(&self.shared.files, is_short)?;
         }
         let Some(file) = *wanted else {
             return Ok(());
@@ -122,10 +129,6 @@ impl Preparer {
             done => done?,
         }
         self.pool.push(file);
-        while self.pool.len() > self.shared.options.pool_files_max {
-            let surplus = self.pool.remove(0);
-            self.shared.files.delete_free(surplus)?;
-        }
         Ok(())
     }
 
@@ -181,7 +184,7 @@ impl Preparer {
 
     /// Bytes of new files that the configured capacity allows.
     fn capacity_left(&self) -> u64 {
-        let files = self.shared.open.count() + self.pool.len() as u64;
+        let files = self.shared.open.count() + self.pool.count();
         let used = files.saturating_mul(self.shared.options.file_bytes);
         self.shared.options.capacity_bytes.map_or(u64::MAX, |capacity| capacity.saturating_sub(used))
     }
@@ -197,7 +200,7 @@ impl Preparer {
             }
         };
         // A quota, or a limit of this process, does not show in the volume's free space.
-        let creatable = volume_free.min(self.capacity_left()) / file_bytes + self.pool.len() as u64;
+        let creatable = volume_free.min(self.capacity_left()) / file_bytes + self.pool.count();
         let creatable = if self.waiting { 0 } else { creatable };
         let prepared = u64::from(self.shared.writer.lock().prepared.is_some());
         let free = (creatable + prepared) * file_bytes + self.shared.room.load(Ordering::Relaxed);

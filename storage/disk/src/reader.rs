@@ -2,20 +2,29 @@
 //!
 //! **What**  A read within one block brings the block, for what lies beside it; a longer one, a step of a catch-up, brings just
 //! what it asked for, in one piece and without copies. Readers that follow each other through a log ask for the same pieces.
+//! The first long read of a place goes past all caches (`passes`). While small groups are written it does so in short requests:
+//! somebody waits for each of those groups, and the disk may take one request after the other.
 //!
 //! **Invariants**
 //! - I1  the cache holds only pieces that will never be written again.
 
+use crate::direct;
 use crate::log_files::read_block;
-use crate::shared::{ReadJob, Shared};
+use crate::passes::Passes;
+use crate::shared::{LARGE_GROUP_BYTES, ReadJob, Shared};
 use bookie::disk::{DiskEvent, DiskReadError, FileId};
 use bytes::Bytes;
 use foyer::{Cache, CacheBuilder, S3FifoConfig};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// What a short read brings.
 const BLOCK_BYTES: u64 = 256 << 10;
+/// One request to the disk while small groups are written, …
+const SHORT_REQUEST_BYTES: usize = 256 << 10;
+/// … and for so many long reads after the last of them.
+const CAREFUL_READS: u32 = 64;
 /// What the cache needs for a piece beside its bytes, about.
 const PIECE_COSTS: usize = 256;
 
@@ -42,14 +51,19 @@ pub(crate) fn block_cache(bytes: usize) -> BlockCache {
 pub(crate) struct Reader {
     shared: Arc<Shared>,
     cache: BlockCache,
+    passes: Passes,
+    /// Groups written up to the last long read.
+    syncs: u64,
+    /// Long reads that are still to be made in short requests.
+    careful: u32,
 }
 
 impl Reader {
     pub(crate) fn new(shared: Arc<Shared>, cache: BlockCache) -> Self {
-        Self { shared, cache }
+        Self { shared, cache, passes: Passes::default(), syncs: 0, careful: 0 }
     }
 
-    pub(crate) fn run(self) {
+    pub(crate) fn run(mut self) {
         while let Some(job) = self.next_job() {
             let outcome = self.read(&job);
             self.shared.emit(DiskEvent::Read { id: job.id, outcome });
@@ -69,7 +83,7 @@ impl Reader {
         }
     }
 
-    fn read(&self, job: &ReadJob) -> Result<Bytes, DiskReadError> {
+    fn read(&mut self, job: &ReadJob) -> Result<Bytes, DiskReadError> {
         let asked = Piece { file: job.file, start: job.offset, len: u64::from(job.len) };
         let start = job.offset / BLOCK_BYTES * BLOCK_BYTES;
         let block = Piece { start, len: BLOCK_BYTES, ..asked };
@@ -83,7 +97,7 @@ impl Reader {
         self.shared.is_final(piece.file, piece.start + piece.len)
     }
 
-    fn piece(&self, piece: Piece) -> Result<Bytes, DiskReadError> {
+    fn piece(&mut self, piece: Piece) -> Result<Bytes, DiskReadError> {
         let unreadable = |error: io::Error| {
             let error = files::explain(&error);
             tracing::error!(file = piece.file.0, offset = piece.start, error, "a log file cannot be read");
@@ -98,11 +112,27 @@ impl Reader {
         let file = self.shared.open.get(piece.file).map_err(unreadable)?.ok_or(DiskReadError::NoSuchFile)?;
         let keeps = self.is_final(piece); // I1, asked before the read
         let len = usize::try_from(piece.len).unwrap_or(usize::MAX);
+        if let Some(bytes) = self.read_first_pass(piece, len) {
+            return Ok(bytes);
+        }
         let bytes = read_block(&file, piece.start, len).map_err(unreadable)?;
         if keeps {
             self.cache.insert(piece, bytes.clone());
         }
         Ok(bytes)
+    }
+
+    /// `None`: it is for the page cache. So is whatever fails here: the usual way says what is wrong with the file.
+    fn read_first_pass(&mut self, piece: Piece, len: usize) -> Option<Bytes> {
+        if piece.len <= BLOCK_BYTES || !self.passes.is_first(piece.file, piece.start, piece.len) {
+            return None;
+        }
+        let syncs = self.shared.syncs.load(Ordering::Relaxed);
+        let has_written = std::mem::replace(&mut self.syncs, syncs) != syncs;
+        let are_small = self.shared.group_bytes.load(Ordering::Relaxed) < LARGE_GROUP_BYTES;
+        self.careful = if has_written && are_small { CAREFUL_READS } else { self.careful.saturating_sub(1) };
+        let step = if self.careful > 0 { SHORT_REQUEST_BYTES } else { usize::MAX };
+        direct::read(&self.shared.files.log_path(piece.file), piece.start, len, step).ok()
     }
 }
 

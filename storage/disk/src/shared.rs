@@ -15,6 +15,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+/// Mean group size from which on the disk's bandwidth counts for more than the time of one sync.
+pub(crate) const LARGE_GROUP_BYTES: u64 = 128 << 10;
+
 /// A value with a bell. Ringing costs a system call only when somebody sleeps.
 #[derive(Debug)]
 pub(crate) struct Bell<T> {

@@ -12,7 +12,7 @@ use crate::shared::Shared;
 use bookie::disk::{DiskEvent, DiskOp, FileId};
 use bookie::layout::{GroupWriter, NextWrite, WritePlan};
 use rustix::io::pwritev;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IoSlice};
@@ -26,6 +26,8 @@ pub(crate) struct Writer {
     shared: Arc<Shared>,
     groups: GroupWriter,
     direct: DirectWriter,
+    /// Changes places with the inbox, so that neither has to grow again.
+    taken: VecDeque<DiskOp>,
     /// The file being written and the next one. They are held here: a writer that had to open them could run out of descriptors.
     files: BTreeMap<FileId, Arc<File>>,
     /// The file that was asked for last.
@@ -36,7 +38,15 @@ pub(crate) struct Writer {
 
 impl Writer {
     pub(crate) fn new(shared: Arc<Shared>, groups: GroupWriter, files: BTreeMap<FileId, Arc<File>>) -> Self {
-        Self { shared, groups, direct: DirectWriter::new(), files, ordered: None, closed: false }
+        Self {
+            shared,
+            groups,
+            direct: DirectWriter::new(),
+            taken: VecDeque::new(),
+            files,
+            ordered: None,
+            closed: false,
+        }
     }
 
     pub(crate) fn run(mut self) {
@@ -86,11 +96,12 @@ impl Writer {
     }
 
     fn take_queued(&mut self) {
-        let (ops, prepared, closing) = {
+        let (prepared, closing) = {
             let mut inbox = self.shared.writer.lock();
-            (std::mem::take(&mut inbox.ops), inbox.prepared.take(), inbox.closing)
+            std::mem::swap(&mut inbox.ops, &mut self.taken);
+            (inbox.prepared.take(), inbox.closing)
         };
-        for op in ops {
+        for op in self.taken.drain(..) {
             match op {
                 DiskOp::Append { id, record } => self.groups.push(id, record),
                 DiskOp::Free { file } => self.groups.free(file),

@@ -28,7 +28,7 @@ use bytes::{Bytes, BytesMut};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Bodies up to this size are copied next to their headers; larger ones are written from where they are.
-const COPY_BODY_BYTES_MAX: usize = 4096;
+const COPY_BODY_BYTES_MAX: usize = 512;
 
 /// Kept free in every file for groups that only free files.
 const CONTROL_BYTES: u64 = 2 * GROUP_ALIGN;
@@ -320,8 +320,8 @@ fn narrow(len: u64) -> u32 {
 
 /// Puts a group's parts into as few buffers as can be without copying large bodies.
 fn gather(header: &[u8], records: Vec<(Option<AppendId>, Record)>, footprint: u64) -> Vec<Bytes> {
-    let mut small =
-        BytesMut::with_capacity(header.len() + records.iter().map(|(_, r)| small_len(r)).sum::<usize>() + 64);
+    let copied = records.iter().map(|(_, record)| small_len(record)).sum::<usize>();
+    let mut small = BytesMut::with_capacity(header.len() + copied + GROUP_ALIGN as usize);
     let mut buffers = Vec::new();
     let mut total = header.len();
     small.extend_from_slice(header);

@@ -3,11 +3,13 @@
 //! **Invariants**
 //! - I1  an entry, a fence or a deletion is on its way at most once; whoever asks again waits with the others.
 //! - I2  at most [`WAITING_MAX`] requests wait in all.
+//! - I3  appends are finished in the order in which they were begun.
 
 use super::files::FileNo;
 use crate::disk::AppendId;
 use crate::layout::{Loss, Mark};
 use base::{EntryId, FixedMap, LedgerId, NodeId, RequestId};
+use std::collections::VecDeque;
 
 /// Requests that may wait for appends, over all appends.
 pub(crate) const WAITING_MAX: usize = 65_536;
@@ -101,12 +103,12 @@ impl Done {
 
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
-    appends: FixedMap<AppendId, OnItsWay>,
-    entries: FixedMap<(LedgerId, EntryId), AppendId>,
+    /// Those up to `last_id`, oldest first: the device answers in this order.
+    appends: VecDeque<OnItsWay>,
+    /// By ledger, in the order of their entries, in which they nearly always come and go.
+    entries: FixedMap<LedgerId, VecDeque<(EntryId, AppendId)>>,
     fences: FixedMap<LedgerId, AppendId>,
     deletes: FixedMap<LedgerId, AppendId>,
-    /// Entries on their way per ledger.
-    adds: FixedMap<LedgerId, u32>,
     last_id: u64,
     bytes: u64,
     waiting: usize,
@@ -119,8 +121,8 @@ impl Pending {
         let id = AppendId(self.last_id);
         let twin = match what {
             Appending::Entry { ledger, entry, .. } => {
-                *self.adds.entry(ledger).or_default() += 1;
-                self.entries.insert((ledger, entry), id)
+                let entries = self.entries.entry(ledger).or_default();
+                place_of(entries, entry).map_err(|at| entries.insert(at, (entry, id))).ok().map(|at| entries[at].1)
             }
             Appending::Fence { ledger } => self.fences.insert(ledger, id),
             Appending::Delete { ledger } => self.deletes.insert(ledger, id),
@@ -135,13 +137,14 @@ impl Pending {
         assert!(twin.is_none(), "Pending I1: {what:?} is on its way once");
         self.bytes += bytes;
         self.waiting += usize::from(waiting.is_some());
-        self.appends.insert(id, OnItsWay { what, bytes, first: waiting, more: Vec::new() });
+        self.appends.push_back(OnItsWay { what, bytes, first: waiting, more: Vec::new() });
         id
     }
 
     /// Lets a request wait for an append that is on its way; false when too many wait (I2).
     pub(crate) fn join(&mut self, id: AppendId, waiting: Waiting) -> bool {
-        let Some(append) = self.appends.get_mut(&id).filter(|_| self.waiting < WAITING_MAX) else {
+        let index = self.index_of(id).filter(|_| self.waiting < WAITING_MAX);
+        let Some(append) = index.and_then(|index| self.appends.get_mut(index)) else {
             return false;
         };
         append.more.push(waiting);
@@ -151,14 +154,16 @@ impl Pending {
 
     /// The append is durable. `None` for an id that is not on its way.
     pub(crate) fn finish(&mut self, id: AppendId) -> Option<Done> {
-        let OnItsWay { what, bytes, first, more } = self.appends.remove(&id)?;
+        assert!(self.index_of(id)? == 0, "Pending I3: {id:?} is the oldest append");
+        let OnItsWay { what, bytes, first, more } = self.appends.pop_front()?;
         match what {
             Appending::Entry { ledger, entry, .. } => {
-                self.entries.remove(&(ledger, entry));
-                if let Some(count) = self.adds.get_mut(&ledger) {
-                    *count -= 1;
-                    if *count == 0 {
-                        self.adds.remove(&ledger);
+                if let Some(entries) = self.entries.get_mut(&ledger)
+                    && let Ok(at) = place_of(entries, entry)
+                {
+                    entries.remove(at);
+                    if entries.is_empty() {
+                        self.entries.remove(&ledger);
                     }
                 }
             }
@@ -182,7 +187,13 @@ impl Pending {
     }
 
     pub(crate) fn entry(&self, ledger: LedgerId, entry: EntryId) -> Option<AppendId> {
-        self.entries.get(&(ledger, entry)).copied()
+        let entries = self.entries.get(&ledger)?;
+        place_of(entries, entry).ok().map(|at| entries[at].1)
+    }
+
+    fn index_of(&self, id: AppendId) -> Option<usize> {
+        let later = usize::try_from(self.last_id.checked_sub(id.0)?).ok()?;
+        self.appends.len().checked_sub(later)?.checked_sub(1)
     }
 
     pub(crate) fn fence(&self, ledger: LedgerId) -> Option<AppendId> {
@@ -195,7 +206,7 @@ impl Pending {
 
     /// Whether entries or a fence of the ledger are on their way.
     pub(crate) fn touches(&self, ledger: LedgerId) -> bool {
-        self.adds.contains_key(&ledger) || self.fences.contains_key(&ledger)
+        self.entries.contains_key(&ledger) || self.fences.contains_key(&ledger)
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -204,5 +215,14 @@ impl Pending {
 
     pub(crate) fn len(&self) -> usize {
         self.appends.len()
+    }
+}
+
+/// Where an entry stands, or would.
+fn place_of(entries: &VecDeque<(EntryId, AppendId)>, entry: EntryId) -> Result<usize, usize> {
+    match (entries.front(), entries.back()) {
+        (Some((first, _)), _) if *first == entry => Ok(0),
+        (_, Some((last, _))) if *last < entry => Err(entries.len()),
+        _ => entries.binary_search_by_key(&entry, |(entry, _)| *entry),
     }
 }

@@ -72,7 +72,8 @@ impl RunList {
     /// Records one entry at its place.
     pub(crate) fn record(&mut self, entry: EntryId, placement: Placement, files: &mut FileTable) {
         let run = Run::of_record(entry, placement);
-        let next = self.runs.partition_point(|r| r.first <= entry.0);
+        let next =
+            if entry > self.last() { self.runs.len() } else { self.runs.partition_point(|r| r.first <= entry.0) };
         if let Some(before) = next.checked_sub(1).and_then(|i| self.runs.get_mut(i)) {
             let chunk = |at: u32| u64::from(at) / CHUNK_BYTES;
             let near = before.file == run.file && chunk(before.offset) == chunk(run.offset);
@@ -114,6 +115,9 @@ impl RunList {
 
     /// The run that holds `entry` and those after it.
     pub(crate) fn from(&self, entry: EntryId) -> Option<&[Run]> {
+        if entry > self.last() {
+            return None; // Every add asks.
+        }
         let index = self.runs.partition_point(|r| r.end() <= entry.0);
         self.runs.get(index..).filter(|rest| rest.first().is_some_and(|r| r.covers(entry.0)))
     }
