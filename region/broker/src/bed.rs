@@ -327,6 +327,20 @@ impl Bed {
         self.inbox.push_back(BrokerInput::Bookie { from, response });
     }
 
+    /// Bookies answer again, and all that they were asked meanwhile in one input.
+    pub(crate) fn release_storage_at_once(&mut self) {
+        self.hold_storage = false;
+        while let Some((to, request)) = self.held_storage.pop_front() {
+            self.answer_storage(to, request);
+        }
+        let answers = self.inbox.drain(..).map(|input| match input {
+            BrokerInput::Bookie { from, response } => (from, response),
+            other => panic!("{other:?} is no answer of a bookie"),
+        });
+        let answers = answers.collect();
+        self.hear(BrokerInput::Bookies(answers));
+    }
+
     /// Bookies answer again, first what they were asked meanwhile.
     pub(crate) fn release_storage(&mut self) {
         self.hold_storage = false;
@@ -358,6 +372,13 @@ impl Bed {
             Outgoing::Two(start, body) => (start, Some(body)),
         };
         let command_end = 8 + usize::try_from(u32::from_be_bytes(frame[4..8].try_into().unwrap())).unwrap();
+        if body.is_none() && command_end < frame.len() {
+            let mut rest = frame;
+            while let Some(length) = rest.first_chunk().map(|length| u32::from_be_bytes(*length)) {
+                self.deliver(conn, Outgoing::One(rest.split_to(4 + length as usize)));
+            }
+            return;
+        }
         // A message from another region begins in the first piece.
         let start = frame.slice(command_end..);
         let body = body.map(|body| if start.is_empty() { body } else { [start, body].concat().into() });

@@ -120,7 +120,7 @@ impl Broker {
                 self.open_session(now, conn, info, Speech::Facts)
             }
             BrokerInput::Client(ClientInput::Ask { conn, ask }) => self.handle_asker(now, conn, ask),
-            BrokerInput::Client(ClientInput::Frame { conn, frame }) => self.handle_frame(now, conn, frame),
+            BrokerInput::Client(ClientInput::Frames { conn, frames }) => self.handle_frames(now, conn, frames),
             BrokerInput::Client(ClientInput::Garbage { conn, reason }) => self.handle_garbage(conn, &reason),
             BrokerInput::Client(ClientInput::Closed { conn }) => self.close_session(now, conn),
             BrokerInput::Client(ClientInput::Written { conn, bytes }) => {
@@ -132,6 +132,7 @@ impl Broker {
                 let slot = response.id().owner;
                 self.with_topic(slot, now, |topic, env| topic.handle_bookie(from, response, env));
             }
+            BrokerInput::Bookies(answers) => self.handle_answers(now, answers),
             BrokerInput::Meta { id, response } => self.handle_meta(now, id, response),
             BrokerInput::MetaEvents(events) => self.handle_meta_events(now, events),
             BrokerInput::Region(event) => self.handle_region(now, event),
@@ -159,6 +160,11 @@ impl Broker {
     /// Everything that is to be done, in order.
     pub fn take_effects(&mut self) -> Vec<BrokerEffect> {
         self.out.take_effects()
+    }
+
+    /// The same, and the memory of the list stays for the next input.
+    pub fn drain_effects(&mut self) -> impl Iterator<Item = BrokerEffect> {
+        self.out.drain_effects()
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {

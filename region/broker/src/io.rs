@@ -41,9 +41,10 @@ pub enum ClientInput {
         conn: ConnId,
         info: ConnInfo,
     },
-    Frame {
+    /// What came together, in order.
+    Frames {
         conn: ConnId,
-        frame: RawFrame,
+        frames: Vec<RawFrame>,
     },
     Ask {
         conn: ConnId,
@@ -131,6 +132,8 @@ pub enum BrokerInput {
         from: NodeId,
         response: BookieResponse,
     },
+    /// Answers of bookies that came together, in order.
+    Bookies(Vec<(NodeId, BookieResponse)>),
     Meta {
         id: RequestId,
         response: MetaResponse,

@@ -48,6 +48,7 @@ mod portion;
 mod rare;
 mod registrar;
 mod rights;
+mod runs;
 pub mod schema;
 mod schema_questions;
 mod session;

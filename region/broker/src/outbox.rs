@@ -5,11 +5,14 @@
 //! - I2  dispatch stops at [`WINDOW_BYTES`]; only answers to the client's own commands may pass it, and those are bounded
 //!   because reading pauses.
 
+mod leaving;
+
 use crate::fact::{Delivered, Delivery, Fact, Refusal};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use crate::session::speech;
 use base::{FixedMap, OwnerId, RegionName};
 use bytes::BytesMut;
+use leaving::Leaving;
 use wire::commands::BrokerUrls;
 use wire::pulsar::BaseCommand;
 
@@ -52,12 +55,12 @@ struct Window {
 }
 
 impl Window {
-    fn send(&mut self, conn: ConnId, bytes: Outgoing, effects: &mut Vec<BrokerEffect>) {
+    fn send(&mut self, conn: ConnId, bytes: Outgoing, effects: &mut Leaving) {
         self.outstanding += bytes.len() as u64; // I1
         effects.push(BrokerEffect::Client(ClientEffect::Send { conn, bytes }));
     }
 
-    fn tell(&mut self, conn: ConnId, fact: Fact, effects: &mut Vec<BrokerEffect>) {
+    fn tell(&mut self, conn: ConnId, fact: Fact, effects: &mut Leaving) {
         self.outstanding += fact.bytes(); // I1
         effects.push(BrokerEffect::Client(ClientEffect::Tell { conn, fact }));
     }
@@ -70,7 +73,7 @@ fn encoded(command: &BaseCommand) -> Outgoing {
 /// Effects and notes of the input being handled, and the outbound window of each connection.
 #[derive(Debug, Default)]
 pub struct Outbox {
-    effects: Vec<BrokerEffect>,
+    effects: Leaving,
     notes: Vec<Note>,
     windows: FixedMap<ConnId, Window>,
     /// Where the beginnings of MESSAGE frames are written.
@@ -96,11 +99,15 @@ impl Outbox {
     pub fn tell(&mut self, conn: ConnId, fact: Fact) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
-        match window.speech {
-            Speech::Pulsar { version, tls } => {
+        match (window.speech, fact) {
+            (Speech::Pulsar { .. }, Fact::Stored { producer_id, sequence_id, highest_sequence_id, position }) => {
+                let receipt = wire::commands::receipt(producer_id, sequence_id, highest_sequence_id, position);
+                window.outstanding += effects.push_receipt(conn, &receipt); // I1
+            }
+            (Speech::Pulsar { version, tls }, fact) => {
                 speech::say(fact, version, tls, |command| window.send(conn, encoded(command), effects));
             }
-            Speech::Facts => window.tell(conn, fact, effects),
+            (Speech::Facts, fact) => window.tell(conn, fact, effects),
         }
     }
 
@@ -175,6 +182,10 @@ impl Outbox {
 
     /// All effects so far, oldest first.
     pub fn take_effects(&mut self) -> Vec<BrokerEffect> {
-        std::mem::take(&mut self.effects)
+        self.drain_effects().collect()
+    }
+
+    pub fn drain_effects(&mut self) -> impl Iterator<Item = BrokerEffect> {
+        self.effects.drain()
     }
 }

@@ -72,6 +72,8 @@ pub enum Input {
         from: NodeId,
         response: BookieResponse,
     },
+    /// Several such answers that came together, in order.
+    PeerResponses(Vec<(NodeId, BookieResponse)>),
     /// The transport could not take a request to another node's bookie, or a question to its admin API.
     PeerUnsent {
         to: NodeId,
@@ -192,6 +194,8 @@ pub struct Node {
     /// What other nodes' bookies were asked.
     requests: Requests,
     steps: VecDeque<Step>,
+    /// Empty between calls; kept for its memory.
+    bookie_fx: Effects<BookieEffect>,
 }
 
 impl Node {
@@ -219,6 +223,7 @@ impl Node {
             alone: None,
             requests: Requests::default(),
             steps: VecDeque::new(),
+            bookie_fx: Effects::new(),
         };
         if node.view().is_none() {
             node.with_gateway(|gateway, passes| gateway.set_gateway(Some(id), passes));
@@ -249,6 +254,7 @@ impl Node {
     pub fn handle(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
             Input::Client(input) => self.tell(now, BrokerInput::Client(input)),
+            Input::Disk(DiskEvent::Appended { done }) => self.take_appended(now, &done, out),
             Input::Disk(event) => self.with_bookie(|bookie, fx| bookie.handle_disk(now, event, fx)),
             Input::Meta { id, response } => match id.owner {
                 ADMIN_OWNER => {
@@ -275,7 +281,8 @@ impl Node {
             Input::PeerRequest { from, request } => {
                 self.with_bookie(|bookie, fx| bookie.handle_request(now, from, request, fx));
             }
-            Input::PeerResponse { from, response } => self.take_peer_answer(now, from, response),
+            Input::PeerResponse { from, response } => self.take_peer_answers(now, vec![(from, response)]),
+            Input::PeerResponses(answers) => self.take_peer_answers(now, answers),
             Input::PeerUnsent { .. }
             | Input::Leadership { .. }
             | Input::Members { .. }
@@ -329,13 +336,12 @@ impl Node {
     }
 
     fn collect(&mut self) {
-        self.steps.extend(self.broker.take_effects().into_iter().map(Step::Broker));
+        self.steps.extend(self.broker.drain_effects().map(Step::Broker));
     }
 
     fn with_bookie(&mut self, act: impl FnOnce(&mut Bookie, &mut Effects<BookieEffect>)) {
-        let mut fx = Effects::new();
-        act(&mut self.bookie, &mut fx);
-        self.steps.extend(fx.take().into_iter().map(Step::Bookie));
+        act(&mut self.bookie, &mut self.bookie_fx);
+        self.steps.extend(self.bookie_fx.drain().map(Step::Bookie));
         if self.broker.set_log_full(self.bookie.is_read_only()) {
             self.balancer.speak_up();
             self.collect();

@@ -102,6 +102,7 @@ async fn carry(
             turn = inbound.read() => turn?,
             outcome = outbound.write(&socket) => return outcome,
         };
+        outlet.take_back();
         if turn == Turn::Ended {
             socket.say_goodbye();
             return Ok(());

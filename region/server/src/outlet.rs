@@ -1,6 +1,6 @@
 //! The outbound bytes of one connection: filled by the node thread, emptied by the connection's writer.
 //!
-//! **What**  A connection may lend its socket to the outlet while it brings and takes little. Then the node's thread writes
+//! **What**  A connection lends its socket to the outlet while nothing waits for it. Then the node's thread writes
 //! small answers itself: waking a writer for a receipt would take longer than writing it. Whatever is large, or finds the
 //! socket full, waits for the writer.
 //!

@@ -6,7 +6,7 @@
 //! batches.
 
 use crate::audit::AuditLog;
-use crate::clock::Clock;
+use crate::clock::{Alarm, Clock};
 use crate::geo::GeoHandle;
 use crate::http::inbox::{Inbox, Told};
 use crate::issuers::Issuers;
@@ -15,6 +15,7 @@ use crate::outlet::Outlet;
 use crate::task;
 use admin::{HttpId, HttpRequest, HttpResponse};
 use base::{FixedMap, NodeId, RequestId};
+use bookie::disk::DiskOp;
 use broker::ask::Ask;
 use broker::io::{ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
 use bytes::Bytes;
@@ -28,7 +29,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use wire::bookie::BookieResponse;
 use wire::cluster::ClusterFrame;
 use wire::frame::RawFrame;
 
@@ -54,6 +56,8 @@ pub(crate) enum ShardInput {
     Frames {
         conn: ConnId,
         frames: Vec<RawFrame>,
+        /// Goes when the node has taken them in: a reader is only so far ahead of a pause.
+        permit: OwnedSemaphorePermit,
     },
     AskerOpened {
         conn: ConnId,
@@ -133,8 +137,12 @@ pub(crate) struct Shard {
     /// Bytes for sockets of the batch being handled, by connection.
     sends: FixedMap<ConnId, Vec<Outgoing>>,
     touched: Vec<ConnId>,
-    /// What sockets took at once, told to the node with the next batch.
+    /// What sockets took at once, told to the node behind the batch.
     written: Vec<(ConnId, u64)>,
+    /// For the log device, of the batch being handled.
+    disk_ops: Vec<DiskOp>,
+    /// Answers of other nodes' bookies that follow each other in the batch.
+    answers: Vec<(NodeId, BookieResponse)>,
     meter: LoadMeter,
     /// Nodes that frames were queued for in this batch.
     addressed: BTreeSet<NodeId>,
@@ -156,6 +164,8 @@ impl Shard {
             sends: FixedMap::default(),
             touched: Vec::new(),
             written: Vec::new(),
+            disk_ops: Vec::new(),
+            answers: Vec::new(),
             meter: LoadMeter::default(),
             addressed: BTreeSet::new(),
             unsent: Vec::new(),
@@ -172,10 +182,14 @@ impl Shard {
     pub(crate) async fn run(mut self, mut inputs: mpsc::Receiver<ShardInput>) -> LogDevice {
         let mut batch = Vec::with_capacity(BATCH_MAX);
         let threads = Handle::current().metrics();
+        let mut alarm = Alarm::new(self.executors.clock);
         self.execute();
         loop {
             let deadline = self.node.next_deadline();
-            let clock = self.executors.clock;
+            let is_due = !self.written.is_empty() || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
+            if is_due || !inputs.is_empty() {
+                tokio::task::yield_now().await; // Connections that are read here have their turn.
+            }
             tokio::select! {
                 biased;
                 count = inputs.recv_many(&mut batch, BATCH_MAX) => {
@@ -183,20 +197,22 @@ impl Shard {
                         return self.executors.device;
                     }
                 }
-                () = std::future::ready(()), if !self.written.is_empty() => (),
-                () = clock.sleep_until(deadline) => (),
-            }
-            for (conn, bytes) in std::mem::take(&mut self.written) {
-                self.take(ShardInput::Node(Input::Client(ClientInput::Written { conn, bytes })));
+                () = std::future::ready(()), if is_due => (),
+                () = alarm.ring_by(deadline) => (),
             }
             for input in batch.drain(..) {
                 self.take(input);
             }
+            self.take_answers();
             let now = self.executors.clock.now();
             let worked = threads.worker_total_busy_duration(0);
             self.meter.note(Duration::from_nanos(now.mono.0), worked);
             if self.node.next_deadline().is_some_and(|at| at <= now.mono) {
                 self.node.on_deadline(now, &mut self.outputs);
+            }
+            self.execute();
+            for (conn, bytes) in std::mem::take(&mut self.written) {
+                self.node.handle(now, Input::Client(ClientInput::Written { conn, bytes }), &mut self.outputs);
             }
             self.execute();
             if self.stopping && self.node.is_idle() {
@@ -205,11 +221,21 @@ impl Shard {
                 }
                 return self.executors.device;
             }
-            tokio::task::yield_now().await;
+        }
+    }
+
+    fn take_answers(&mut self) {
+        if !self.answers.is_empty() {
+            let answers = Input::PeerResponses(std::mem::take(&mut self.answers));
+            self.node.handle(self.executors.clock.now(), answers, &mut self.outputs);
         }
     }
 
     fn take(&mut self, input: ShardInput) {
+        if let ShardInput::Peer(Input::PeerResponse { from, response }, _) = input {
+            return self.answers.push((from, response));
+        }
+        self.take_answers();
         let now = self.executors.clock.now();
         let input = match input {
             ShardInput::Node(input) => input,
@@ -219,12 +245,7 @@ impl Shard {
                 self.outlets.insert(conn, outlet);
                 Input::Client(ClientInput::Opened { conn, info })
             }
-            ShardInput::Frames { conn, frames } => {
-                for frame in frames {
-                    self.node.handle(now, Input::Client(ClientInput::Frame { conn, frame }), &mut self.outputs);
-                }
-                return;
-            }
+            ShardInput::Frames { conn, frames, permit: _permit } => Input::Client(ClientInput::Frames { conn, frames }),
             ShardInput::AskerOpened { conn, info, inbox } => {
                 self.inboxes.insert(conn, inbox);
                 Input::Client(ClientInput::AskerOpened { conn, info })
@@ -266,6 +287,7 @@ impl Shard {
             self.node.handle(now, unsent, &mut outputs);
         }
         self.outputs = outputs;
+        self.executors.device.submit_all(&mut self.disk_ops);
         self.flush_peers();
         for conn in std::mem::take(&mut self.touched) {
             self.flush(conn);
@@ -276,7 +298,7 @@ impl Shard {
     fn execute_one(&mut self, output: Output) {
         match output {
             Output::Client(effect) => self.serve_client(effect),
-            Output::Disk(op) => self.executors.device.submit(op),
+            Output::Disk(op) => self.disk_ops.push(op),
             Output::Meta { id, request } => self.ask_meta(id, |meta| async move { meta.request(request).await }),
             Output::Decide { id, request } => self.ask_meta(id, |meta| async move { meta.decide(request).await }),
             Output::Region { to, group, frame } => {
@@ -383,6 +405,9 @@ impl Shard {
 
     fn flush(&mut self, conn: ConnId) {
         if let (Some(items), Some(outlet)) = (self.sends.get_mut(&conn), self.outlets.get(&conn)) {
+            if self.meter.load().is_busy() {
+                outlet.take_back();
+            }
             let bytes = outlet.push_all(items.drain(..));
             if bytes > 0 {
                 self.written.push((conn, bytes));

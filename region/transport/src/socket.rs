@@ -25,7 +25,7 @@ use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
 /// Pieces that one system call takes.
-const PIECES_MAX: usize = 64;
+const PIECES_MAX: usize = 256;
 
 /// How much a connection under TLS may hold, in bytes.
 #[derive(Clone, Copy, Debug)]

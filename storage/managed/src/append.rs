@@ -304,6 +304,10 @@ impl Appender {
         self.sent.len() + self.waiting.len()
     }
 
+    pub(crate) fn pending_bytes(&self) -> u64 {
+        self.bytes
+    }
+
     /// Whether nothing is open, under way or waiting.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(self.tail, Tail::None) && self.waiting.is_empty()

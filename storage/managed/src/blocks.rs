@@ -78,7 +78,22 @@ impl Blocks {
         Some(BlockRead { entries, block_end: block.end_rank(), past_middle })
     }
 
-    pub(crate) fn holds(&self, rank: u64) -> bool {
+    /// The first rank from this one on that no block holds, unless `bytes` are held before it. The blocks up to there count as
+    /// used: their reader is coming.
+    pub(crate) fn gap_within(&mut self, mut rank: u64, bytes: u64) -> Option<u64> {
+        let mut held = 0;
+        while let Some(block) = self.blocks.iter_mut().find(|b| (b.first_rank..b.end_rank()).contains(&rank)) {
+            (block.used, rank) = (self.clock, block.end_rank());
+            held += block.bytes;
+            if held >= bytes {
+                return None;
+            }
+        }
+        Some(rank)
+    }
+
+    #[cfg(test)]
+    fn holds(&self, rank: u64) -> bool {
         self.holder(rank).is_some()
     }
 
@@ -149,6 +164,19 @@ mod tests {
         assert!(blocks.holds(0) && !blocks.holds(4));
         blocks.evict_before(4);
         assert_eq!(blocks.bytes(), 0);
+    }
+
+    #[test]
+    fn what_was_read_ahead_ends_at_a_gap_or_is_enough_and_outlasts_what_was_passed() {
+        let mut blocks = Blocks::default();
+        blocks.insert(4, entries(4..8));
+        let one = blocks.bytes();
+        blocks.insert(0, entries(0..4));
+        blocks.insert(8, entries(8..12));
+        assert_eq!([2 * one, 2 * one + 1].map(|bytes| blocks.gap_within(4, bytes)), [None, Some(12)]);
+        assert_eq!(blocks.gap_within(12, 0), Some(12), "one block is read ahead for anybody");
+        blocks.evict_to(2 * one);
+        assert!(blocks.holds(4) && !blocks.holds(0));
     }
 
     #[test]

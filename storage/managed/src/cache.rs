@@ -78,9 +78,9 @@ impl EntryCache {
         self.give_back();
     }
 
-    /// Evicts what stands before `rank`.
-    pub(crate) fn evict_before(&mut self, rank: u64) {
-        while self.first_rank < rank && !self.ring.is_empty() {
+    /// Evicts what stands before `rank`, until at most `bytes` are held.
+    pub(crate) fn evict_before(&mut self, rank: u64, bytes: u64) {
+        while self.first_rank < rank && self.bytes > bytes {
             self.pop();
         }
         self.give_back();
@@ -148,9 +148,9 @@ mod tests {
     fn entries_that_every_reader_passed_can_be_given_up() {
         let mut cache = EntryCache::default();
         (0..10).for_each(|n| cache.push(n, entry(i64::try_from(n).unwrap()), u64::MAX));
-        cache.evict_before(8);
+        cache.evict_before(8, 0);
         assert!(!cache.holds(7) && cache.holds(8));
-        cache.evict_before(99);
+        cache.evict_before(99, 0);
         assert_eq!(cache.bytes(), 0);
         cache.push(10, entry(10), u64::MAX);
         assert!(cache.holds(10));

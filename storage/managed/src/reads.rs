@@ -1,8 +1,8 @@
 //! Reads of entries that are not in the tail ring: from read-ahead blocks, or from the bookies.
 //!
 //! **What**  A read that memory cannot serve starts a fetch of one block (about `read_block_bytes`); every read that
-//! waits for an entry of the block is answered by it. When a reader is past the middle of a block the next one is
-//! fetched ahead.
+//! waits for an entry of the block is answered by it. When a reader is past the middle of a block the next ones are
+//! fetched ahead, one after the other: [`READS_AHEAD`] times what it took, which follows its permits, and at least one.
 //!
 //! **Invariants**
 //! - I1  every waiting read is covered by a fetch, or waits for one of the fetches to end.
@@ -13,7 +13,7 @@
 
 use crate::append::Appender;
 use crate::blocks::Blocks;
-use crate::cache::{EntryCache, take_within};
+use crate::cache::{EntryCache, cost, take_within};
 use crate::chain::Chain;
 use crate::readers::{ReaderState, Readers};
 use crate::site::{Fx, Site};
@@ -29,6 +29,23 @@ const FETCHES_MAX: usize = 8;
 const ENTRY_BYTES_MIN: u64 = 160;
 /// How often a failed fetch is tried again with fresh metadata.
 const ATTEMPTS_MAX: u32 = 3;
+
+/// So many reads like a reader's last one are fetched ahead, within a quarter of the budget.
+const READS_AHEAD: u64 = 8;
+
+/// What a reader will want.
+#[derive(Clone, Copy, Debug)]
+struct Ahead {
+    rank: u64,
+    bytes: u64,
+}
+
+impl Ahead {
+    /// Of one that took these entries from a block that ends at `rank`.
+    fn behind(taken: &[Entry], rank: u64) -> Self {
+        Self { rank, bytes: READS_AHEAD * taken.iter().map(cost).sum::<u64>() }
+    }
+}
 
 #[derive(Debug)]
 struct Wait {
@@ -48,6 +65,8 @@ struct Fetch {
     /// `None`: not sent yet, the reader is being made.
     sent: Option<ledger::ReadId>,
     attempts: u32,
+    /// For whom to go on behind it.
+    ahead: Option<Ahead>,
 }
 
 /// What a step of the reads needs of its surroundings.
@@ -77,7 +96,7 @@ impl Reads {
     pub(crate) fn read(&mut self, rank: u64, entries_max: u32, bytes_max: u64, scope: &mut ReadScope<'_>) -> Read {
         if let Some(read) = self.blocks.get(rank, entries_max, bytes_max) {
             if read.past_middle {
-                self.read_ahead(read.block_end, scope);
+                self.read_ahead(Ahead::behind(&read.entries, read.block_end), rank, scope);
             }
             return Read::Ready(read.entries);
         }
@@ -93,14 +112,17 @@ impl Reads {
         Read::Pending(id)
     }
 
-    /// Fetches the next block unless it is in memory, under way, beyond the log, or the budget is too small for two.
-    fn read_ahead(&mut self, rank: u64, scope: &mut ReadScope<'_>) {
+    /// Fetches the first block that is missing unless it is under way, beyond the log, or the budget is too small for two.
+    /// Nothing before `from`: what was evicted behind the last fetch would be fetched round and round.
+    fn read_ahead(&mut self, ahead: Ahead, from: u64, scope: &mut ReadScope<'_>) {
         let budget = scope.site.options.cache_bytes_max;
         let small = budget < u64::from(scope.site.options.read_block_bytes) * 2;
-        if small || scope.cache.holds(rank) || self.blocks.holds(rank) {
-            return;
-        }
+        let gap = self.blocks.gap_within(ahead.rank, ahead.bytes.min(budget / 4));
+        let Some(rank) = gap.filter(|rank| !small && *rank >= from && !scope.cache.holds(*rank)) else { return };
         self.fetch(rank, 0, 0, scope);
+        if let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.first_rank == rank) {
+            fetch.ahead = Some(ahead);
+        }
         self.advance(scope);
     }
 
@@ -119,7 +141,15 @@ impl Reads {
         let (bytes_max, entries_max) =
             if wanted <= kept { (kept.max(1), u64::MAX) } else { (wanted, u64::from(entries_max.max(1))) };
         let end_rank = ledger_end.min(rank.saturating_add((bytes_max / ENTRY_BYTES_MIN).max(1).min(entries_max)));
-        self.fetches.push(Fetch { ledger, first_rank: rank, end_rank, bytes_max, sent: None, attempts: 0 });
+        self.fetches.push(Fetch {
+            ledger,
+            first_rank: rank,
+            end_rank,
+            bytes_max,
+            sent: None,
+            attempts: 0,
+            ahead: None,
+        });
     }
 
     /// Sends what can be sent.
@@ -158,20 +188,22 @@ impl Reads {
         self.fetched.0 += entries.len() as u64;
         self.fetched.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
         let (first, end) = (fetch.first_rank, fetch.first_rank + entries.len() as u64);
-        let mut past_middle = false;
+        let mut ahead = fetch.ahead;
         self.waits.retain(|wait| {
             if !(first..end).contains(&wait.rank) {
                 return true;
             }
             let start = usize::try_from(wait.rank - first).unwrap_or(0);
             let answer = take_within(entries[start..].iter(), wait.entries_max, wait.bytes_max);
-            past_middle |= (start + answer.len()) * 2 >= entries.len();
+            if (start + answer.len()) * 2 >= entries.len() {
+                ahead = Some(Ahead::behind(&answer, end));
+            }
             scope.fx.push(read_done(wait.id, Ok(answer)));
             false
         });
         self.blocks.insert(first, entries);
-        if past_middle {
-            self.read_ahead(end, scope);
+        if let Some(ahead) = ahead {
+            self.read_ahead(ahead, end, scope);
         }
     }
 

@@ -185,22 +185,27 @@ impl World {
         while let Ok(Some(frame)) = conn.splitter.next(&mut conn.buffer) {
             conn.held.push_back(frame);
         }
-        self.pass_frames(id);
+        if bytes.is_empty() {
+            self.pass_frames(id);
+        } else {
+            // Behind whatever else arrives in this instant: the node reads it all at once.
+            self.queue.plan(self.now, Event::ToNode { conn: id, bytes: Bytes::new() });
+        }
     }
 
     fn pass_frames(&mut self, id: ConnId) {
-        loop {
-            let Some(conn) = self.conns.get_mut(&id).filter(|conn| conn.server_open && !conn.paused) else { return };
-            let Some(frame) = conn.held.pop_front() else { return };
-            let (host, boot) = (conn.host, conn.boot);
+        let Some(conn) = self.conns.get_mut(&id).filter(|conn| conn.server_open && !conn.paused) else { return };
+        let (host, boot, mut frames) = (conn.host, conn.boot, Vec::from(std::mem::take(&mut conn.held)));
+        frames.retain(|frame| {
             let command = decode_command(&frame.command).ok().and_then(|command| command.command);
             let (early, reaches) = command.map_or((None, true), |command| self.mistakes.early_answer(&command));
             if let Some(bytes) = early {
                 self.send_to_client(id, Outgoing::One(bytes));
             }
-            if reaches {
-                self.feed(host, boot, Input::Client(ClientInput::Frame { conn: id, frame }));
-            }
+            reaches
+        });
+        if !frames.is_empty() {
+            self.feed(host, boot, Input::Client(ClientInput::Frames { conn: id, frames }));
         }
     }
 

@@ -273,9 +273,10 @@ impl World {
 
 fn describe_input(input: &Input) -> String {
     match input {
-        Input::Client(ClientInput::Frame { conn, frame }) => {
-            let body = frame.payload.as_ref().map_or(0, |payload| digest(payload));
-            format!("frame {} {:x} {body:x}", conn.0, digest(&frame.command))
+        Input::Client(ClientInput::Frames { conn, frames }) => {
+            let digests =
+                frames.iter().map(|frame| (digest(&frame.command), frame.payload.as_deref().map_or(0, digest)));
+            format!("frames {} {:x?}", conn.0, digests.collect::<Vec<_>>())
         }
         Input::Region(RegionEvent::Frame { frame, .. }) => describe_frame(frame),
         Input::PeerRequest { from, request } => format!("from node {}: {}", from.0, describe_request(request)),

@@ -26,7 +26,7 @@ pub(crate) fn earliest(request_id: u64, kind: SubType) -> CommandSubscribe {
 
 pub(super) fn frame_of(conn: u64, command: impl Into<BaseCommand>, payload: Option<Bytes>) -> BrokerInput {
     let frame = RawFrame { command: encode_command(&command.into()).slice(8..), payload };
-    BrokerInput::Client(ClientInput::Frame { conn: ConnId(conn), frame })
+    BrokerInput::Client(ClientInput::Frames { conn: ConnId(conn), frames: vec![frame] })
 }
 
 /// The given id, or the next one where none is given.

@@ -123,7 +123,7 @@ impl Bed {
 
     fn frame(&mut self, command: impl Into<BaseCommand>) {
         let frame = RawFrame { command: encode_command(&command.into()).slice(8..), payload: None };
-        self.hear(BrokerInput::Client(ClientInput::Frame { conn: CONN, frame }));
+        self.hear(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames: vec![frame] }));
     }
 
     /// A client that has found its way here and subscribes, or makes a producer.

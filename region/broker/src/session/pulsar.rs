@@ -12,7 +12,7 @@ use crate::session::{Phase, asks};
 use base::Now;
 use bytes::Bytes;
 use wire::commands;
-use wire::frame::{FrameError, RawFrame, decode_command};
+use wire::frame::FrameError;
 use wire::pulsar::base_command::Command;
 
 impl Broker {
@@ -20,12 +20,17 @@ impl Broker {
         self.refuse_connection(conn, Why::Failed, &format!("malformed frame: {reason}"));
     }
 
-    pub(crate) fn handle_frame(&mut self, now: Now, conn: ConnId, frame: RawFrame) {
-        self.note_heard(now, conn);
+    pub(crate) fn handle_frame(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        command: Result<Option<Command>, FrameError>,
+        payload: Option<Bytes>,
+    ) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         session.last_heard = now.mono;
         session.pinged = None;
-        let command = match decode_command(&frame.command) {
+        let command = match command {
             Ok(command) => command,
             Err(FrameError::UnknownCommand(kind)) => {
                 let text = format!("command type {kind} is not known to this version of Meridian");
@@ -33,12 +38,12 @@ impl Broker {
             }
             Err(error) => return self.handle_garbage(conn, &error.to_string()),
         };
-        let Some(command) = command.command else { return };
+        let Some(command) = command else { return };
         match session.phase {
             Phase::Closing => (),
             Phase::Handshaking { .. } => self.handle_handshake(now, conn, command),
             Phase::Active(_) => {
-                if let Some((command, payload)) = self.hold(conn, command, frame.payload) {
+                if let Some((command, payload)) = self.hold(conn, command, payload) {
                     self.handle_command(now, conn, command, payload);
                 }
             }

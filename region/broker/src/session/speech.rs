@@ -1,4 +1,4 @@
-//! Facts in Pulsar's words: the only place where they become commands and frames.
+//! Facts in Pulsar's words: where they become commands and frames.
 //!
 //! **Invariants**
 //! - I1  an entry that was published here goes out as the producer's bytes; one from another region names it in
@@ -71,9 +71,6 @@ fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) ->
 /// Gives `send` the commands that tell a client of this version a fact; `tls`: its connection is encrypted.
 pub(crate) fn say(fact: Fact, version: i32, tls: bool, mut send: impl FnMut(&BaseCommand)) {
     match fact {
-        Fact::Stored { producer_id, sequence_id, highest_sequence_id, position } => {
-            send(&commands::send_receipt(producer_id, sequence_id, highest_sequence_id, position));
-        }
         Fact::NotStored { producer_id, sequence_id, why, text } => {
             send(&commands::send_error(producer_id, sequence_id, code(why), &text));
         }
@@ -130,8 +127,8 @@ pub(crate) fn say(fact: Fact, version: i32, tls: bool, mut send: impl FnMut(&Bas
         Fact::Owner { request_id, outcome: Err((why, text)) } => {
             send(&commands::lookup_failed(request_id, code_in_lookup(why), &text));
         }
-        // Entries go out by `message`, and CONNECTED says more than a fact does.
-        Fact::Entry(_) | Fact::Welcome => (),
+        // Entries go out by `message`, receipts in runs (`outbox`), and CONNECTED says more than a fact does.
+        Fact::Entry(_) | Fact::Stored { .. } | Fact::Welcome => (),
     }
 }
 

@@ -28,6 +28,7 @@ use base::{EntryData, Mono, Position, RegionName};
 use bytes::{Bytes, BytesMut};
 use regions::{Answer, What};
 use std::collections::VecDeque;
+use std::time::Duration;
 use wire::payload::body_bytes_max;
 use wire::payload::{self, PayloadHints};
 use wire::stored::{EntryFormat, Origin, SentAs, StoredHead};
@@ -37,6 +38,13 @@ const HEAD_BYTES: usize = 40;
 
 /// What a refused message counts at least while its producer waits to hear of it, in bytes.
 const REFUSED_BYTES_MIN: u64 = 256;
+
+/// Entries and bytes on their way into a topic's log from which on clients wait. The log takes far more: that is left to
+/// other regions, which their windows bound.
+const CROWDED_ENTRIES: usize = 16_384;
+const CROWDED_BYTES: u64 = 48 << 20;
+/// After this a message that found the log crowded is brought again.
+const CROWDED_WAIT: Duration = Duration::from_millis(5);
 
 /// How the producers of Pulsar's replicators are called.
 const REPLICATOR: &str = "pulsar.repl";
@@ -239,7 +247,8 @@ impl Topic {
     /// A client sent a message. The session knows that the producer id belongs to this topic.
     ///
     /// # Errors
-    /// The instant from which the quotas let it pass: the session keeps it until then and brings it again, charged.
+    /// The instant from which the quotas let it pass, or the log may have room: the session keeps it until then and brings it
+    /// again, charged.
     pub(crate) fn handle_publish(
         &mut self,
         key: ProducerKey,
@@ -265,6 +274,9 @@ impl Topic {
                 self.meters.publish_rate_limited += 1;
                 return Err(pass_at);
             }
+        }
+        if self.ledger.pending_adds() >= CROWDED_ENTRIES || self.ledger.pending_bytes() >= CROWDED_BYTES {
+            return Err(env.now.mono + CROWDED_WAIT);
         }
         self.count_publish(key, hints.num_messages, bytes, env);
         let (sequence_id, highest_sequence_id) = (ask.sequence_id, ask.highest_sequence_id);
@@ -331,9 +343,12 @@ impl Topic {
         let (head, encoded) = self.publishing.head(env.now.wall_ms, messages, origin, sent);
         self.publishing.next_ctx += 1;
         let ctx = self.publishing.next_ctx;
-        let data = EntryData::new(encoded, body);
+        let data = match source {
+            Source::Client { .. } => payload::verified_entry(encoded, body),
+            Source::Link | Source::Turned { .. } | Source::Refused => EntryData::new(encoded, body),
+        };
         if let Err(refused) = self.ledger.add(env.now, ctx, data, &mut self.ledger_fx) {
-            // The bounds of the log are above what all connections together may have pending, so this is a log that
+            // The bounds of the log are above what clients and other regions may have pending, so this is a log that
             // stopped. Clients reconnect and send again; nothing of theirs was answered.
             self.release(&source, bytes, env);
             self.give_up(format!("the log takes no entry: {refused}"), env);

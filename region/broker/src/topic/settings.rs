@@ -107,6 +107,7 @@ impl TopicSettings {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
         options.guard = core.guard_of(name);
         options.retention = self.retention();
+        options.local_bookie = Some(core.options.node);
         options.cache_bytes_max = core.options.topic_cache_bytes;
         if let Some(rehearsal) = core.options.rehearsal {
             options.ledger_entries_max = rehearsal.ledger_entries_max;

@@ -16,6 +16,9 @@ use managed::{Entry, ManagedEffect, ManagedEvent, ReadError, ReadId};
 use meta_api::MetaResponse;
 use wire::bookie::BookieResponse;
 
+/// Of entries that everybody has acknowledged so much stays in memory. The rest makes room for new ones while it is warm.
+const CONSUMED_BYTES_KEPT: u64 = 1 << 20;
+
 /// What settling leaves for the broker to do.
 #[derive(Debug, Default)]
 pub(crate) struct Settled {
@@ -45,6 +48,7 @@ impl Topic {
                 }
                 self.log_grew = false; // I1: only another durable entry sets it.
                 self.wake_all(env);
+                self.ledger.evict_consumed(CONSUMED_BYTES_KEPT);
                 continue;
             }
             for effect in effects {

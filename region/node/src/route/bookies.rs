@@ -6,6 +6,7 @@
 
 use super::{AUDITOR_OWNER, BOOKIE_OWNER, Node, Output};
 use base::{Effects, LedgerId, NodeId, Now, OwnerId, RequestId};
+use bookie::disk::{AppendId, DiskEvent, Placement};
 use bookie::{BookieEffect, LedgerProof};
 use broker::io::BrokerInput;
 use cluster::{AliveRecord, Auditor, AuditorEffect, NodeRecord, View};
@@ -25,6 +26,9 @@ pub(super) fn view_of_one(me: NodeId) -> View {
 /// Where the name of a request to another node says which life has asked (I1); owners leave these bits free.
 const LIFE: u64 = 0x7fff_ffff << 32;
 
+/// Appends whose answers the broker takes at once: few enough that what they cause stays in the processor's cache.
+const RUN_APPENDS_MAX: usize = 128;
+
 impl Node {
     fn life(&self) -> u64 {
         (self.broker.core().options.incarnation << 32) & LIFE
@@ -36,12 +40,40 @@ impl Node {
         (owner & LIFE == self.life()).then_some(RequestId { owner: OwnerId(owner & !LIFE), ..id })
     }
 
-    /// Another node's bookie has answered.
-    pub(super) fn take_peer_answer(&mut self, now: Now, from: NodeId, mut response: BookieResponse) {
-        let Some(id) = self.own_name(response.id()) else { return }; // I1
-        response.set_id(id);
-        self.requests.answered(from, id);
-        self.take_bookie_answer(now, from, response);
+    /// Bookies of other nodes have answered.
+    pub(super) fn take_peer_answers(&mut self, now: Now, mut answers: Vec<(NodeId, BookieResponse)>) {
+        answers.retain_mut(|(from, response)| {
+            let Some(id) = self.own_name(response.id()) else { return false }; // I1
+            response.set_id(id);
+            self.requests.answered(*from, id);
+            true
+        });
+        self.take_bookie_answers(now, answers);
+    }
+
+    /// A group is durable on this node's disk.
+    pub(super) fn take_appended(&mut self, now: Now, done: &[(AppendId, Placement)], out: &mut Vec<Output>) {
+        for run in done.chunks(RUN_APPENDS_MAX) {
+            self.bookie.handle_disk(now, DiskEvent::Appended { done: run.to_vec() }, &mut self.bookie_fx);
+            let mut own = Vec::with_capacity(run.len());
+            for effect in self.bookie_fx.drain() {
+                match effect {
+                    BookieEffect::Respond { to, response } if to == self.id => own.push((to, response)),
+                    other => self.steps.push_back(super::Step::Bookie(other)),
+                }
+            }
+            self.take_bookie_answers(now, own);
+            self.route(now, out);
+        }
+    }
+
+    fn take_bookie_answers(&mut self, now: Now, mut answers: Vec<(NodeId, BookieResponse)>) {
+        for (from, response) in answers.extract_if(.., |(_, response)| response.id().owner == AUDITOR_OWNER) {
+            self.take_bookie_answer(now, from, response);
+        }
+        if !answers.is_empty() {
+            self.tell(now, BrokerInput::Bookies(answers));
+        }
     }
 
     pub(super) fn audit(&mut self, act: impl FnOnce(&mut Auditor, &View, &mut Effects<AuditorEffect>)) {

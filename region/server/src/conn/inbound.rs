@@ -19,6 +19,7 @@ use node::Input;
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
+use tokio::sync::Semaphore;
 use transport::{Socket, SocketReader};
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame};
 
@@ -33,9 +34,13 @@ const LARGE_BYTES: usize = 32 * 1024;
 const VISIT_READ_BYTES: usize = 32 * 1024;
 /// Frames handed to the node together.
 const FRAMES_MAX: usize = 256;
+/// So many lots of them may wait for the node.
+const HANDED_MAX: usize = 32;
 /// A command's payload up to this size is copied out of the read buffer, so that small messages that stay in memory do not
 /// keep whole buffers alive.
 const COPY_BYTES_MAX: usize = 8 * 1024;
+/// What the command of a usual SEND takes at most.
+const SEND_BYTES_MAX: usize = 64;
 
 thread_local! {
     /// Where a visitor's bytes arrive before it is known how many there are.
@@ -65,6 +70,7 @@ pub(super) struct Inbound {
     reader: SocketReader,
     outlet: Arc<Outlet>,
     node: NodeHandle,
+    ahead: Arc<Semaphore>,
     load: Load,
     message_bytes_max: u32,
     splitter: FrameSplitter,
@@ -83,6 +89,7 @@ impl Inbound {
             reader,
             outlet,
             node: context.node.clone(),
+            ahead: Arc::new(Semaphore::new(HANDED_MAX)),
             load: context.load.clone(),
             message_bytes_max: context.message_bytes_max,
             splitter: FrameSplitter::new(FrameLimits::HANDSHAKE),
@@ -113,7 +120,9 @@ impl Inbound {
             }
             let room = self.buffer.capacity() - self.buffer.len();
             // The splitter has made room for a frame that has begun.
-            if room == 0 || (self.buffer.is_empty() && room < self.want / 2) {
+            if self.buffer.is_empty() && room < self.want / 2 {
+                self.buffer = BytesMut::with_capacity(self.want); // One that grows is as large as it ever was.
+            } else if room == 0 {
                 self.buffer.reserve(self.want);
             }
             let read = match self.reader.try_read(&mut self.buffer) {
@@ -227,8 +236,11 @@ impl Inbound {
                 self.want = READ_BYTES_LARGE;
             }
             let conn = self.arrival.conn;
-            if !frames.is_empty() && self.node.send(ShardInput::Frames { conn, frames }).await.is_err() {
-                return Handed::NodeGone;
+            if !frames.is_empty() {
+                let Ok(permit) = Arc::clone(&self.ahead).acquire_owned().await else { return Handed::NodeGone };
+                if self.node.send(ShardInput::Frames { conn, frames, permit }).await.is_err() {
+                    return Handed::NodeGone;
+                }
             }
             if let Some(garbage) = bad {
                 let reason = self.explain(garbage);
@@ -288,6 +300,11 @@ fn split(splitter: &mut FrameSplitter, buffer: &mut BytesMut, frames: &mut Vec<R
 
 fn detach(frame: RawFrame) -> RawFrame {
     match &frame.payload {
+        // With the command in the copy, no other thread holds the read buffer: it is used again while it is warm.
+        Some(payload) if payload.len() <= COPY_BYTES_MAX && frame.command.len() <= SEND_BYTES_MAX => {
+            let mut own = Bytes::from([&frame.command[..], payload].concat());
+            RawFrame { command: own.split_to(frame.command.len()), payload: Some(own) }
+        }
         Some(payload) if payload.len() <= COPY_BYTES_MAX => {
             let payload = Some(Bytes::copy_from_slice(payload));
             RawFrame { payload, ..frame }

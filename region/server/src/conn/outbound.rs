@@ -29,11 +29,12 @@ impl Outbound {
         Self { conn, outlet, node, pieces: VecDeque::new(), untold_bytes: 0 }
     }
 
-    /// Writes what the outlet holds, until the connection is closed or cut from this side.
+    /// Writes what the outlet holds, until the connection is closed or cut from this side. The socket is lent while there is
+    /// nothing to write: whoever drops this takes it back.
     ///
     /// # Errors
     /// Of the socket.
-    pub(super) async fn write(&mut self, socket: &Socket) -> io::Result<()> {
+    pub(super) async fn write(&mut self, socket: &Arc<Socket>) -> io::Result<()> {
         loop {
             self.write_pieces(socket).await?;
             if self.untold_bytes > 0 {
@@ -52,7 +53,9 @@ impl Outbound {
             } else if closing || self.outlet.is_cut() {
                 return socket.finish().await;
             } else {
+                self.outlet.lend(socket);
                 self.outlet.wait_filled().await;
+                self.outlet.take_back();
             }
         }
     }

@@ -116,10 +116,12 @@ impl ManagedLedger {
         self.cache.evict_to(bytes);
     }
 
-    /// Evicts cached entries before `slowest`, the position of the slowest active reader.
-    pub fn evict_passed(&mut self, slowest: Position) {
-        let rank = self.chain.rank_from(slowest);
-        self.cache.evict_before(rank);
-        self.reads.blocks_mut().evict_before(rank);
+    /// Evicts from the tail what every cursor has acknowledged, down to `kept_bytes` for whoever comes next.
+    pub fn evict_consumed(&mut self, kept_bytes: u64) {
+        if self.cache.bytes() > kept_bytes {
+            let slowest = self.cursors.iter().map(|(_, cursor)| cursor.mark_delete()).min();
+            let rank = slowest.map_or(u64::MAX, |mark| self.chain.rank_from(mark.next()));
+            self.cache.evict_before(rank, kept_bytes);
+        }
     }
 }

@@ -86,6 +86,11 @@ impl ManagedLedger {
         self.appender.pending()
     }
 
+    /// Their bytes.
+    pub fn pending_bytes(&self) -> u64 {
+        self.appender.pending_bytes()
+    }
+
     /// The chain, oldest first.
     pub fn ledgers(&self) -> Vec<LedgerInfo> {
         self.chain.ledgers().collect()

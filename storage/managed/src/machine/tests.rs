@@ -4,6 +4,7 @@ mod checks;
 mod crash;
 mod cursors;
 mod log;
+mod memory;
 mod model;
 mod rig;
 mod users;

@@ -18,7 +18,7 @@ fn publish(bed: &mut Bed) {
     let send = CommandSend { producer_id: 1, ..CommandSend::default() };
     let command = encode_command(&send.into()).slice(8..);
     let frame = RawFrame { command, payload: Some(build_body(&metadata, b"m")) };
-    bed.hear(BrokerInput::Client(ClientInput::Frame { conn: CONN, frame }));
+    bed.hear(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames: vec![frame] }));
 }
 
 #[test]

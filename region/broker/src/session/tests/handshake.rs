@@ -81,7 +81,7 @@ fn bytes_that_are_no_command_end_the_connection_with_the_reason() {
     assert_eq!(bed.refusal(1, &["malformed frame", "a frame of 3 GiB"]), "error - UnknownError");
     bed.connect(2);
     let frame = RawFrame { command: Bytes::from_static(&[0xff, 0xff, 0xff]), payload: None };
-    bed.hear(BrokerInput::Client(ClientInput::Frame { conn: ConnId(2), frame }));
+    bed.hear(BrokerInput::Client(ClientInput::Frames { conn: ConnId(2), frames: vec![frame] }));
     assert_eq!(bed.refusal(2, &["malformed frame"]), "error - UnknownError");
     assert_eq!(Vec::from_iter(bed.ended.keys()), [&1, &2]);
     bed.say(2, CommandPing {});
@@ -93,7 +93,7 @@ fn a_command_of_the_future_is_refused_by_its_number_and_the_connection_goes_on()
     let mut bed = Bed::new(options(), |_| ());
     bed.connect(1);
     let frame = RawFrame { command: Bytes::from_static(&[0x08, 0xc8, 0x01]), payload: None };
-    bed.hear(BrokerInput::Client(ClientInput::Frame { conn: ConnId(1), frame }));
+    bed.hear(BrokerInput::Client(ClientInput::Frames { conn: ConnId(1), frames: vec![frame] }));
     assert_eq!(bed.refusal(1, &["command type 200"]), "error - NotAllowedError");
     bed.say(1, CommandPing {});
     assert_eq!(bed.said(1), ["pong"]);
@@ -133,7 +133,7 @@ fn frames_may_have_their_full_size_before_the_client_hears_that_it_is_connected(
     bed.open(1);
     let command = BaseCommand::from(CommandConnect::default());
     let frame = RawFrame { command: wire::frame::encode_command(&command).slice(8..), payload: None };
-    bed.broker.handle(bed.now, BrokerInput::Client(ClientInput::Frame { conn: ConnId(1), frame }));
+    bed.broker.handle(bed.now, BrokerInput::Client(ClientInput::Frames { conn: ConnId(1), frames: vec![frame] }));
     let effects = bed.broker.take_effects();
     assert!(
         matches!(

@@ -16,6 +16,7 @@ mod pulsar_5_0_1;
 mod pulsar_5_0_1_producers;
 mod renewal;
 mod revoked;
+mod runs;
 mod schemas;
 mod seek;
 mod send;

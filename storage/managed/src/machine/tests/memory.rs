@@ -1,0 +1,40 @@
+//! What a log keeps in memory for its readers.
+
+use super::rig::{Rig, options};
+use crate::{ManagedOptions, Read};
+use base::Position;
+
+fn rig(cache_bytes_max: u64) -> Rig {
+    Rig::new(ManagedOptions { read_block_bytes: 1600, cache_bytes_max, ledger_entries_max: 1000, ..options() })
+}
+
+#[test]
+fn the_tail_keeps_what_the_slowest_cursor_still_needs_and_a_little_for_the_next() {
+    let mut rig = rig(1 << 20);
+    let (slow, quick) = (rig.cursor("slow", Position::EARLIEST), rig.cursor("quick", Position::EARLIEST));
+    let positions = rig.add(0..100);
+    rig.ack_up_to(quick, positions[99]).unwrap();
+    rig.ack_up_to(slow, positions[49]).unwrap();
+    rig.log.evict_consumed(1000);
+    assert_eq!(rig.log.take_read_counts().evicted_entries, 50);
+    rig.ack_up_to(slow, positions[99]).unwrap();
+    rig.log.evict_consumed(1000);
+    assert!((1..=1000).contains(&rig.log.cache_bytes()));
+}
+
+#[test]
+fn more_is_read_ahead_for_a_reader_that_takes_more_within_the_budget() {
+    let fetched = |entries_max: u32, budget: u64| {
+        let mut rig = rig(budget);
+        let positions = rig.add(0..300);
+        rig.log.evict_to(0);
+        for from in [0, 5] {
+            let read = rig.log.read(rig.now, positions[from], entries_max, 1 << 20, &mut rig.fx);
+            assert_eq!(matches!(read, Read::Pending(_)), from == 0);
+            rig.drive();
+        }
+        rig.log.take_read_counts().miss_entries
+    };
+    let (sipping, bounded, gulping) = (fetched(1, 1 << 20), fetched(10, 20_000), fetched(10, 1 << 20));
+    assert!(sipping < bounded && bounded < gulping && gulping <= 100, "{sipping} {bounded} {gulping}");
+}
