@@ -2,21 +2,19 @@
 //!
 //! **What**  A process that stands still keeps its connections open, and nobody else can close them: clients wait for it although
 //! another node serves their topics. So a thread writes a beat into a pipe, and a child process kills this one when beats fail to
-//! come or the system says that it is stopped ([`Judge`]); the system then closes the connections, as after any `kill -9`. The child ends when the pipe ends.
+//! come ([`Judge`]); the system then closes the connections, as after any `kill -9`. The child ends when the pipe ends.
 //!
 //! **Not here**  Machines or groups of processes that stand still as a whole: the child stands still with them, and its judge
 //! takes its own pauses into account. Starting the process again: what started it does that.
 
 mod judge;
-mod state;
 
 use crate::ServerConfig;
 use crate::clock::Clock;
-use judge::{Judge, Sign, Verdict};
+use judge::{Judge, Verdict};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-use state::State;
 use std::io::{self, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -25,7 +23,7 @@ use std::time::Duration;
 /// The subcommand of the program that the child runs, with the number of the process and of milliseconds.
 pub const SUBCOMMAND: &str = "watchdog";
 
-/// Beats per limit.
+/// Beats and looks per limit.
 const STEPS: u32 = 10;
 
 /// Starts the child and the thread that beats, for a node that has others beside it and whose configuration gives a limit.
@@ -68,23 +66,17 @@ pub fn watch(process: i32, limit: Duration) -> io::Result<()> {
     };
     let clock = Clock::start();
     let mut judge = Judge::new(clock.now().mono, limit);
-    let (step, state) = (judge.stopped_max().min(limit / STEPS), State::open(process));
+    let step = limit / STEPS;
     let mut stdin = io::stdin().lock();
     loop {
         let heard = is_ready(&stdin, PollFlags::IN, step)?;
         if heard && stdin.read(&mut [0; 64])? == 0 {
             return Ok(());
         }
-        let sign = match &state {
-            _ if heard => Sign::Beat,
-            Some(state) if state.is_stopped() => Sign::Stopped,
-            Some(_) | None => Sign::Silence,
-        };
-        if judge.look(clock.now().mono, sign) == Verdict::StandsStill {
-            let how = if sign == Sign::Stopped { "stopped by a signal".to_owned() } else { format!("limit {limit:?}") };
+        if judge.look(clock.now().mono, heard) == Verdict::StandsStill {
             say(&format!(
                 "meridian watchdog: process {process} stood still: it is killed, so that its clients find the other nodes \
-                 ({how})"
+                 (limit {limit:?})"
             ));
             return Ok(pidfd_send_signal(process_fd, Signal::KILL)?);
         }
