@@ -1,6 +1,7 @@
 //! Many frames and many answers in one input.
 
-use crate::bed::{Bed, earliest, options};
+use crate::bed::clients::earliest;
+use crate::bed::{Bed, options};
 use crate::io::{BrokerInput, ClientInput, ConnId};
 use bytes::Bytes;
 use std::time::Duration;
