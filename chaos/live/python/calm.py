@@ -25,8 +25,12 @@ SIZES = (256 << 10, 256 << 10, 256 << 10, 256 << 10, 1 << 10)
 WINDOW = 32  # messages without a receipt, for each producer
 TOPIC_S = 4.0
 DISK_BYTES_MAX = 20 << 30
-ALARMS = {"nodes given up": r"node \d+ is given up", "elections": r"leads the metadata in term \d+",
-          "watchdog kills": r"process \d+ stood still", "connections lost": r"node \d+ is disconnected"}
+ALARMS = {
+    "nodes given up": r"node \d+ is given up",
+    "elections": r"leads the metadata in term \d+",
+    "watchdog kills": r"process \d+ stood still",
+    "connections lost": r"node \d+ is disconnected",
+}
 
 
 class Flood:
@@ -109,11 +113,13 @@ def load(cluster: Cluster, minutes: float) -> tuple[dict[str, float], list[str]]
     wrong += [f"node {node.index} ended with {node.process.returncode}" for node in cluster.nodes if not node.running()]
     if disk > DISK_BYTES_MAX:
         wrong.append(f"the nodes took more than {DISK_BYTES_MAX >> 30} GiB of disk")
-    return {"minutes": round(seconds / 60, 1),
-            "MB/s acknowledged": round(sum(flood.receipts * len(flood.payload) for flood in floods) / seconds / 1e6),
-            "errors seen by clients": sum(flood.errors for flood in floods),
-            "processors idle, %": round(100 * (after[0] - before[0]) / (after[1] - before[1])),
-            "disk at most, GiB": round(disk / (1 << 30), 1)}, wrong
+    return {
+        "minutes": round(seconds / 60, 1),
+        "MB/s acknowledged": round(sum(flood.receipts * len(flood.payload) for flood in floods) / seconds / 1e6),
+        "errors seen by clients": sum(flood.errors for flood in floods),
+        "processors idle, %": round(100 * (after[0] - before[0]) / (after[1] - before[1])),
+        "disk at most, GiB": round(disk / (1 << 30), 1),
+    }, wrong
 
 
 def unseen(cluster: Cluster) -> list[str]:

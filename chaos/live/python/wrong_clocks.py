@@ -161,6 +161,8 @@ def main(folder):
     cluster, pauses = Cluster(folder, net=Clocks(folder)), []
     try:
         writer = Writer(cluster)
+        # What nobody has subscribed to is kept for ten minutes, and by one node's clock the ledgers of another are hours old.
+        writer.client.subscribe(TOPIC, "keeps").close()
         writer.start()
         writer.goes_on("at first")
         for _ in cluster.nodes:
