@@ -73,7 +73,7 @@ pub(crate) fn find(method: Method, path: &[String]) -> Found {
 
 /// Every row, in the order in which they are tried.
 pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
-    table::GROUPS.into_iter().flatten()
+    table::GROUPS.iter().copied().flatten()
 }
 
 fn fit(pattern: &'static str, path: &[String]) -> Option<Params> {

@@ -1,0 +1,75 @@
+//! Rows of namespaces, and of the policies of namespaces and topics.
+
+use crate::routes::{Route, unbuilt};
+use crate::{
+    bundles, namespace_policies, namespace_work, namespaces, permissions, properties, topic_list, topic_policies,
+};
+
+pub(super) const NAMESPACES: &[Route] = rows! { "admin/v2/namespaces/:tenant";
+    Get "" (Tenant ListNamespaces) namespaces::list;
+    Get "/:namespace" (Namespace ReadNamespacePolicies) namespaces::get;
+    Put "/:namespace" (Namespace CreateNamespace) namespaces::create;
+    Delete "/:namespace" (Namespace DeleteNamespace) namespaces::delete;
+    Get "/:namespace/topics" (Namespace ListTopics) topic_list::of_namespace;
+    Get "/:namespace/bundles" (Namespace ReadNamespacePolicies) namespaces::bundles;
+    Get "/:namespace/permissions" (Namespace ReadNamespacePermissions) permissions::of_namespace;
+    Get "/:namespace/permissions/subscription" (Namespace ReadNamespacePermissions) permissions::of_subscriptions;
+    Post "/:namespace/permissions/subscription/:subscription" (Namespace WriteNamespacePermissions) permissions::grant_subscription;
+    Post "/:namespace/permissions/:role" (Namespace WriteNamespacePermissions) permissions::grant_namespace;
+    Delete "/:namespace/permissions/:role" (Namespace WriteNamespacePermissions) permissions::revoke_namespace;
+    Delete "/:namespace/permissions/:subscription/:role" (Namespace WriteNamespacePermissions) permissions::revoke_subscription;
+    Get "/:namespace/properties" (Namespace ReadNamespacePolicies) properties::of_namespace;
+    Put "/:namespace/properties" (Namespace WriteNamespacePolicies) properties::add_to_namespace;
+    Delete "/:namespace/properties" (Namespace WriteNamespacePolicies) properties::clear_namespace;
+    Get "/:namespace/property/:key" (Namespace ReadNamespacePolicies) properties::one_of_namespace;
+    Put "/:namespace/property/:key/:value" (Namespace WriteNamespacePolicies) properties::set_one_of_namespace;
+    Delete "/:namespace/property/:key" (Namespace WriteNamespacePolicies) properties::remove_one_of_namespace;
+};
+
+pub(super) const NAMESPACE_WORK: &[Route] = rows! { "admin/v2/namespaces/:tenant/:namespace";
+    Put "/unload" (Namespace UnloadNamespace) namespaces::unload;
+    Put "/:bundle/unload" (Namespace UnloadNamespace) bundles::unload;
+    Put "/:bundle/split" (Namespace UnloadNamespace) bundles::split;
+    Post "/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
+    Post "/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
+    Post "/:bundle/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
+    Post "/:bundle/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
+    Post "/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
+    Post "/:bundle/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
+    Get "/persistence/bookieAffinity" (Namespace ReadNamespacePolicies) namespace_work::bookie_affinity;
+    Post "/persistence/bookieAffinity" (Namespace WriteNamespacePolicies) namespace_work::set_bookie_affinity;
+    Delete "/persistence/bookieAffinity" (Namespace WriteNamespacePolicies) namespace_work::remove_bookie_affinity;
+    Get "/antiAffinity" (Namespace ReadNamespacePolicies) namespace_work::anti_affinity;
+    Post "/antiAffinity" (Namespace WriteNamespacePolicies) namespace_work::set_anti_affinity;
+    Delete "/antiAffinity" (Namespace WriteNamespacePolicies) namespace_work::remove_anti_affinity;
+    Post "/resourcegroup/:name" (Namespace WriteNamespacePolicies) namespace_work::set_resource_group;
+    Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) namespace_work::remove_offload_policies;
+    Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) unbuilt;
+};
+
+pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:tenant/:namespace";
+    Get "/replication" (Namespace ReadNamespacePolicies) namespaces::replication;
+    Post "/replication" (Namespace WriteNamespacePolicies) namespaces::set_replication;
+    Get "/allowedClusters" (Namespace ReadNamespacePolicies) namespaces::allowed_clusters;
+    Post "/allowedClusters" (Namespace WriteNamespacePolicies) namespaces::set_allowed_clusters;
+    Get "/backlogQuotaMap" (Namespace ReadNamespacePolicies) namespaces::backlog_quotas;
+    Post "/backlogQuota" (Namespace WriteNamespacePolicies) namespaces::set_backlog_quota;
+    Delete "/backlogQuota" (Namespace WriteNamespacePolicies) namespaces::remove_backlog_quota;
+    Get "/:policy" (Namespace ReadNamespacePolicies) namespace_policies::get;
+    Post "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::post;
+    Put "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::put;
+    Delete "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::remove;
+};
+
+pub(super) const TOPIC_POLICIES: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace/:topic";
+    Get "/backlogQuotaMap" (Topic ReadTopicPolicies) topic_policies::backlog_quotas;
+    Post "/backlogQuota" (Topic WriteTopicPolicies) topic_policies::set_backlog_quota;
+    Delete "/backlogQuota" (Topic WriteTopicPolicies) topic_policies::remove_backlog_quota;
+    Get "/:subscription/dispatchRate" (Topic ReadTopicPolicies) topic_policies::subscription_rate;
+    Post "/:subscription/dispatchRate" (Topic WriteTopicPolicies) topic_policies::set_subscription_rate;
+    Delete "/:subscription/dispatchRate" (Topic WriteTopicPolicies) topic_policies::remove_subscription_rate;
+    Get "/:policy" (Topic ReadTopicPolicies) topic_policies::get;
+    Post "/:policy" (Topic WriteTopicPolicies) topic_policies::post;
+    Put "/:policy" (Topic WriteTopicPolicies) topic_policies::put;
+    Delete "/:policy" (Topic WriteTopicPolicies) topic_policies::remove;
+};
