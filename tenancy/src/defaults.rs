@@ -46,6 +46,12 @@ pub struct BrokerDefaults {
     pub schema_validation_enforced: bool,
     pub allow_auto_update_schema: bool,
     pub encryption_required: bool,
+    /// Whether a tenant may be deleted with all that it holds.
+    pub force_delete_tenant_allowed: bool,
+    /// Whether a namespace may be deleted with all that it holds.
+    pub force_delete_namespace_allowed: bool,
+    /// Whether the admin API refuses a body with a field that it does not know.
+    pub fail_on_unknown_properties: bool,
 }
 
 impl BrokerDefaults {
@@ -93,6 +99,9 @@ impl BrokerDefaults {
             schema_validation_enforced: false,
             allow_auto_update_schema: true,
             encryption_required: false,
+            force_delete_tenant_allowed: true,
+            force_delete_namespace_allowed: true,
+            fail_on_unknown_properties: false,
         }
     }
 }
