@@ -13,8 +13,8 @@ use base::TopicName;
 
 /// Bundles of a new namespace, Pulsar's default.
 pub const BUNDLES_DEFAULT: u32 = 4;
-/// Most bundles of one namespace.
-pub const BUNDLES_MAX: u32 = 128;
+/// Most bundles of one namespace: one transaction of the metadata moves them all.
+pub const BUNDLES_MAX: u32 = 1024;
 
 /// A range of topic hashes: from `lower` to below `upper`; the last range of a namespace includes 0xffffffff.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -170,7 +170,11 @@ impl TryFrom<RawBundles> for Bundles {
             };
         }
         let parsed: Option<Vec<u32>> = raw.boundaries.iter().map(|text| parse_boundary(text)).collect();
-        parsed.and_then(Self::from_boundaries).ok_or_else(|| {
+        let sorted = parsed.map(|mut boundaries| {
+            boundaries.sort_unstable();
+            boundaries
+        });
+        sorted.and_then(Self::from_boundaries).ok_or_else(|| {
             format!("bundle boundaries must ascend from 0x00000000 to 0xffffffff, at most {BUNDLES_MAX} ranges")
         })
     }
@@ -184,7 +188,7 @@ impl From<Bundles> for RawBundles {
 }
 
 fn parse_boundary(text: &str) -> Option<u32> {
-    let digits = text.strip_prefix("0x")?;
+    let digits = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"))?;
     let hex = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
     if hex { u32::from_str_radix(digits, 16).ok() } else { None }
 }

@@ -366,9 +366,8 @@ impl Directory {
 
     /// The values that hold for a topic; `None` when its namespace does not exist.
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
-        let nothing = TopicPolicies::default();
-        let own = self.topic_policies(topic).map_or(&nothing, |record| &record.policies);
-        self.resolve(topic.namespace(), own)
+        let own = self.topic_policies(topic).map(TopicPolicyRecord::holding).unwrap_or_default();
+        self.resolve(topic.namespace(), &own)
     }
 
     /// The values that hold in a namespace for a topic with no policies of its own.

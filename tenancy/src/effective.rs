@@ -283,7 +283,7 @@ impl EffectiveStorage {
             message_ttl_s: limit(topic.message_ttl_s, namespace.message_ttl_s, defaults.message_ttl_s),
             compaction_threshold_bytes: u64::try_from(compaction).ok().filter(|bytes| *bytes > 0),
             subscription_expiration_minutes: limit(
-                None,
+                topic.subscription_expiration_minutes,
                 namespace.subscription_expiration_minutes,
                 defaults.subscription_expiration_minutes,
             ),

@@ -49,7 +49,7 @@ impl TryFrom<Spelled> for GeoDurability {
             number.and_then(|number| u32::try_from(number).ok()).filter(|number| (1..=most).contains(number))
         };
         let (seconds, regions) = (spelled.seconds, spelled.regions);
-        let text = match (spelled.mode.as_str(), seconds, regions) {
+        let text = match (spelled.mode.to_ascii_lowercase().as_str(), seconds, regions) {
             ("async", None, None) => return Ok(Self::Async),
             ("async", _, _) => "mode async takes neither seconds nor regions".to_owned(),
             ("bounded", _, None) => match within(seconds, SECONDS_MAX) {

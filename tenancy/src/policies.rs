@@ -1,7 +1,7 @@
 //! A namespace's policies, in Pulsar's JSON.
 //!
-//! **What**  [`Policies`] reads leniently and writes every key, `null` where unset, as
-//! Pulsar's broker does. Our own keys, the namespace-wide rates, appear only when set. [`PolicyRecord`] is what the
+//! **What**  [`Policies`] reads leniently and writes every key, `null` where unset.
+//! Our own keys, the namespace-wide rates, appear only when set. [`PolicyRecord`] is what the
 //! metadata store holds: the policies with what geo-synchronisation needs beside them.
 //!
 //! **Not here**  Which value wins for a topic (`effective`).

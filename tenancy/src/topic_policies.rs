@@ -2,6 +2,10 @@
 //!
 //! **What**  One record per topic (of a partitioned topic: one for all partitions). A field that is absent leaves the
 //! decision to the namespace. The values are the objects of Pulsar's REST API; the record's JSON is ours.
+//!
+//! **Invariants**
+//! - I1  of each policy the local value holds, else the global one, else the one that any region set last.
+//! - I2  local values are never taken from another region.
 
 use crate::backlog::BacklogQuotas;
 use crate::fields::{Fields, Shape, Stamp, merge};
@@ -13,6 +17,7 @@ use crate::values::{
 };
 use base::RegionName;
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Overrides of one topic. `None` and empty maps mean "as the namespace says".
@@ -21,6 +26,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct TopicPolicies {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message_ttl_s: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subscription_expiration_minutes: Option<i32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -92,7 +99,14 @@ pub struct TopicPolicies {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TopicPolicyRecord {
+    /// What any region set last. It is all that older builds know.
     pub policies: TopicPolicies,
+    /// What this region set for itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub local: Option<Box<TopicPolicies>>,
+    /// What was set for all regions, with a history of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub global: Option<Box<Self>>,
     /// Grows with every write in any region.
     pub version: u64,
     /// The region that wrote this version.
@@ -111,6 +125,21 @@ fn shape(key: &str) -> Shape {
 }
 
 impl TopicPolicyRecord {
+    /// The overrides that hold in this region (I1).
+    pub fn holding(&self) -> Cow<'_, TopicPolicies> {
+        let above = [self.global.as_ref().map(|global| &global.policies), self.local.as_deref()];
+        above
+            .into_iter()
+            .flatten()
+            .fold(Cow::Borrowed(&self.policies), |below, own| Cow::Owned(own.clone().over(below.into_owned())))
+    }
+
+    /// The record as it travels between regions (I2).
+    #[must_use]
+    pub fn shared(&self) -> Self {
+        Self { local: None, ..self.clone() }
+    }
+
     fn fields(&self) -> Fields {
         self.fields.clone().unwrap_or_else(|| Fields::all(Stamp(self.version, self.writer.clone())))
     }
@@ -122,6 +151,11 @@ impl TopicPolicyRecord {
         let (mut fields, now) = (before.fields(), Stamp(self.version, self.writer.clone()));
         let noted = fields.note_changes((&before.policies, &self.policies), &now, shape);
         self.fields = noted.ok().map(|()| fields);
+        self.local = self.local.filter(|local| !local.is_empty());
+        if self.global != before.global {
+            let before = before.global.clone().unwrap_or_default();
+            self.global = self.global.map(|global| Box::new(global.signed(&before, region)));
+        }
         self
     }
 
@@ -135,11 +169,39 @@ impl TopicPolicyRecord {
         let newest = if (theirs.version, &theirs.writer) > (self.version, &self.writer) { theirs } else { self };
         let (version, writer) = (newest.version, newest.writer.clone());
         let is_one = fields.is_plain() && *fields.newest() == Stamp(version, writer.clone());
-        Ok(Self { policies, version, writer, fields: (!is_one).then_some(fields) })
+        let global = match (&self.global, &theirs.global) {
+            (Some(ours), Some(theirs)) => Some(Box::new(ours.merged(theirs)?)),
+            (ours, theirs) => ours.as_ref().or(theirs.as_ref()).cloned(),
+        };
+        let local = self.local.clone(); // I2
+        Ok(Self { policies, local, global, version, writer, fields: (!is_one).then_some(fields) })
     }
 }
 
 impl TopicPolicies {
+    /// These, and `below` where these say nothing.
+    fn over(self, below: Self) -> Self {
+        macro_rules! first_of {
+            ($($value:ident)*; $($map:ident)*) => {
+                Self {
+                    $($value: self.$value.or(below.$value),)*
+                    $($map: below.$map.into_iter().chain(self.$map).collect(),)*
+                }
+            };
+        }
+        first_of! {
+            message_ttl_s subscription_expiration_minutes retention persistence delayed_delivery inactive_topics
+            offload_policies auto_subscription_creation entry_filters publish_rate dispatch_rate
+            subscription_dispatch_rate replicator_dispatch_rate subscribe_rate max_producers max_consumers
+            max_consumers_per_subscription max_subscriptions_per_topic max_message_size
+            max_unacked_messages_on_consumer max_unacked_messages_on_subscription compaction_threshold_bytes
+            deduplication_enabled deduplication_snapshot_interval_s schema_compatibility schema_validation_enforced
+            subscription_types_enabled replication_clusters replicate_subscription_state geo_durability
+            dispatcher_pause_on_ack_state_persistent resource_group;
+            backlog_quotas dispatch_rate_of_subscription
+        }
+    }
+
     /// Whether nothing is overridden, so that the record may go.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

@@ -1,6 +1,6 @@
 //! The objects that policies are made of, in Pulsar's JSON.
 //!
-//! **What**  Plain data with lenient reading, and `check` functions for the values that Pulsar refuses with 412.
+//! **What**  Plain data with lenient reading, and `check` functions for the values that Pulsar refuses.
 
 use crate::backlog::BacklogQuotas;
 use crate::lenient;
@@ -39,7 +39,7 @@ impl Persistence {
             (self.bookkeeper_ensemble, self.bookkeeper_write_quorum, self.bookkeeper_ack_quorum);
         if ack == 0 || ack > write || write > ensemble {
             return refuse(format!(
-                "bookkeeperEnsemble {ensemble} >= bookkeeperWriteQuorum {write} >= bookkeeperAckQuorum {ack} >= 1 must hold"
+                "Bookkeeper Ensemble ({ensemble}) >= WriteQuorum ({write}) >= AckQuorum ({ack}) >= 1 must hold"
             ));
         }
         if !self.managed_ledger_max_mark_delete_rate.is_finite() || self.managed_ledger_max_mark_delete_rate < 0.0 {
@@ -63,11 +63,17 @@ impl Retention {
     /// # Errors
     /// [`PolicyError`] for numbers below −1, and when only one of the two is 0: that would keep nothing.
     pub fn check(&self) -> Result<(), PolicyError> {
-        if self.minutes < -1 || self.megabytes < -1 {
-            return refuse("retentionTimeInMinutes and retentionSizeInMB must be -1 (no limit) or more");
+        if self.megabytes < -1 {
+            return refuse("Invalid retention policy: size limit must be >= -1");
+        }
+        if self.minutes < -1 {
+            return refuse("Invalid retention policy: time limit must be >= -1");
         }
         if (self.minutes == 0) != (self.megabytes == 0) {
-            return refuse("retention needs both retentionTimeInMinutes and retentionSizeInMB, or 0 for both");
+            return refuse(
+                "Invalid retention policy: Setting a single time or size limit to 0 is invalid: give both \
+                 retentionTimeInMinutes and retentionSizeInMB, -1 for no limit, or 0 for both",
+            );
         }
         Ok(())
     }
@@ -77,17 +83,15 @@ impl Retention {
     /// # Errors
     /// [`PolicyError`] naming the quota that exceeds the retention.
     pub fn check_against(&self, quotas: &BacklogQuotas) -> Result<(), PolicyError> {
-        let (Ok(minutes @ 1..), Ok(megabytes @ 1..)) = (u64::try_from(self.minutes), u64::try_from(self.megabytes))
-        else {
-            return Ok(());
-        };
+        let (minutes, megabytes) =
+            (u64::try_from(self.minutes).unwrap_or(0), u64::try_from(self.megabytes).unwrap_or(0));
         for quota in quotas.values() {
-            if quota.limit_bytes.is_some_and(|limit| limit >= megabytes.saturating_mul(1024 * 1024)) {
+            if megabytes > 0 && quota.limit_bytes.is_some_and(|limit| limit >= megabytes.saturating_mul(1024 * 1024)) {
                 return refuse(format!(
                     "the backlog quota by size exceeds the retention of {megabytes} MB: raise retention first"
                 ));
             }
-            if quota.limit_s.is_some_and(|limit_s| limit_s >= minutes * 60) {
+            if minutes > 0 && quota.limit_s.is_some_and(|limit_s| limit_s >= minutes * 60) {
                 return refuse(format!(
                     "the backlog quota by time exceeds the retention of {minutes} min: raise retention first"
                 ));
@@ -166,7 +170,9 @@ impl AutoTopicCreation {
                 "[defaultNumPartitions] is not allowed to be set when the type is non-partition."
             }
             ("partitioned" | "non-partitioned", _) => return Ok(()),
-            _ => "[topicType] must be partitioned or non-partitioned.",
+            (other, _) => {
+                &format!("Unknown topic type [{other:.64}]: [topicType] must be partitioned or non-partitioned.")
+            }
         };
         refuse(format!("Invalid configuration for autoTopicCreationOverride. the detail is {detail}"))
     }
@@ -194,7 +200,7 @@ pub struct BookieAffinity {
     pub bookkeeper_affinity_group_secondary: Option<String>,
 }
 
-/// Names of entry filters; stored and returned.
+/// Names of entry filters, with commas between them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct EntryFilters {
@@ -202,7 +208,7 @@ pub struct EntryFilters {
     pub entry_filter_names: String,
 }
 
-/// Offload settings; stored and returned with every key that was given.
+/// Offload settings, as older builds stored them.
 pub type OffloadPolicies = Map<String, Value>;
 
 /// Whether subscriptions must carry the role as a prefix.
@@ -241,18 +247,20 @@ pub enum SchemaCompatibility {
 }
 
 impl SchemaCompatibility {
-    /// What Pulsar's older policy `schemaAutoUpdateCompatibilityStrategy` says: its names, whatever their case.
-    pub(crate) fn of_older_policy(name: &str) -> Option<Self> {
-        let names = [
-            ("AutoUpdateDisabled", Self::AlwaysIncompatible),
-            ("AlwaysCompatible", Self::AlwaysCompatible),
-            ("Backward", Self::Backward),
-            ("Forward", Self::Forward),
-            ("Full", Self::Full),
-            ("BackwardTransitive", Self::BackwardTransitive),
-            ("ForwardTransitive", Self::ForwardTransitive),
-            ("FullTransitive", Self::FullTransitive),
-        ];
-        names.into_iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, strategy)| strategy)
+    /// The values of Pulsar's older policy `schemaAutoUpdateCompatibilityStrategy`.
+    pub const OLDER_NAMES: [(&str, Self); 8] = [
+        ("AutoUpdateDisabled", Self::AlwaysIncompatible),
+        ("AlwaysCompatible", Self::AlwaysCompatible),
+        ("Backward", Self::Backward),
+        ("Forward", Self::Forward),
+        ("Full", Self::Full),
+        ("BackwardTransitive", Self::BackwardTransitive),
+        ("ForwardTransitive", Self::ForwardTransitive),
+        ("FullTransitive", Self::FullTransitive),
+    ];
+
+    /// What the older policy says, whatever its case.
+    pub fn of_older_policy(name: &str) -> Option<Self> {
+        Self::OLDER_NAMES.into_iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, strategy)| strategy)
     }
 }

@@ -186,7 +186,7 @@ impl Fleeting {
     /// `None`: the policies keep topics that nobody uses.
     fn idle_max(&self, env: &TopicEnv<'_>) -> Option<Duration> {
         let directory = &env.core.directory;
-        let own = directory.topic_policies(&self.name).and_then(|record| record.policies.inactive_topics);
+        let own = directory.topic_policies(&self.name).and_then(|record| record.holding().inactive_topics);
         let namespace = directory.namespace(self.name.namespace()).and_then(|policies| policies.inactive_topics);
         let Some(policy) = own.or(namespace) else { return Some(IDLE_MAX) };
         let seconds = u64::try_from(policy.max_inactive_duration_seconds).ok().filter(|seconds| *seconds > 0);

@@ -9,7 +9,7 @@
 //! **Invariants**
 //! - I1  a record is stored only for a namespace that replicates with the region it came from.
 //! - I2  a record replaces exactly the one that it was compared with; when another came between, it is compared again.
-//! - I3  what is one region's own (`LocalPolicies`, the bundles, the properties of a partitioned topic) stays its own.
+//! - I3  what is one region's own (local policies of namespaces and topics, the bundles, the properties of a partitioned topic) stays its own.
 //! - I4  what was deleted here does not come back with another region's record, until somebody here creates it.
 //!
 //! **Not here**  Creating tenants: who may use a region is said in that region. Deleting: each region deletes for itself.
@@ -254,7 +254,7 @@ fn record_of<'a>(
         }
         Key::TopicPolicies(topic) => {
             let record = directory.topic_policies(topic)?;
-            (regions(topic.namespace())?, record.writer.clone(), record.version, serde_json::to_vec(record))
+            (regions(topic.namespace())?, record.writer.clone(), record.version, serde_json::to_vec(&record.shared()))
         }
         Key::Partitioned(topic) => {
             let record = directory.partitioned(topic)?;

@@ -91,7 +91,7 @@ fn merge_topic(topic: &TopicName, value: &[u8], core: &Core) -> Merged {
     let theirs: TopicPolicyRecord = serde_json::from_slice(value).map_err(text_of)?;
     match core.directory.topic_policies(topic) {
         Some(ours) => changed(ours, &ours.merged(&theirs).map_err(text_of)?),
-        None => Ok(Some(value.to_vec())),
+        None => serde_json::to_vec(&theirs.shared()).map(Some).map_err(text_of),
     }
 }
 

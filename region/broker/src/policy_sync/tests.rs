@@ -443,3 +443,31 @@ fn what_was_deleted_here_comes_back_only_when_somebody_here_creates_it() {
     exchange(&mut east, &mut west);
     assert_eq!(east.namespace(), None, "policy_sync I4");
 }
+
+#[test]
+fn global_policies_of_a_topic_cross_and_local_ones_stay_and_win() {
+    let (mut east, mut west) = met();
+    let change = |at: &mut Region, edit: fn(&mut TopicPolicyRecord)| {
+        let before = at.topic().unwrap_or_default();
+        let mut record = before.clone();
+        edit(&mut record);
+        let record = record.signed(&before, &at.name);
+        at.put(&topic_policies_key(&topic()), &record);
+    };
+    let holds = |at: &Region| {
+        let policies = at.broker.core().directory.effective(&topic()).unwrap();
+        (policies.storage.message_ttl_s, policies.limits.producers_per_topic)
+    };
+    change(&mut west, |record| record.local.get_or_insert_default().max_producers = Some(3));
+    exchange(&mut east, &mut west);
+    assert_eq!(holds(&east).1, None);
+    change(&mut east, |record| record.global.get_or_insert_default().policies.max_producers = Some(7));
+    change(&mut west, |record| record.global.get_or_insert_default().policies.message_ttl_s = Some(9));
+    exchange(&mut east, &mut west);
+    assert_eq!((holds(&east), holds(&west)), ((Some(9), Some(7)), (Some(9), Some(3))));
+    change(&mut west, |record| record.global.get_or_insert_default().policies.max_producers = None);
+    exchange(&mut east, &mut west);
+    // An older build knows neither kind.
+    west.receive("east", frame(topic_policies_key(&topic()), &overrides(99, "east", 1)));
+    assert_eq!((holds(&east), holds(&west)), ((Some(9), None), (Some(9), Some(3))));
+}
