@@ -30,9 +30,9 @@ POLICIES = {
     "schemaCompatibilityStrategy": ("PUT", "BACKWARD"), "schemaValidationEnforced": ("POST", True),
     "isAllowAutoUpdateSchema": ("POST", False), "subscriptionTypesEnabled": ("POST", ["Shared", "Failover"]),
 }
-# What the namespace's answer says of a policy that is not set: 204 without a body, but for those with a default of their own.
+# What the namespace's answer says of a policy that is not set: 200 without a body, but for those with a default of their own.
 UNSET_SAYS = {"subscriptionTypesEnabled", "encryptionRequired", "schemaValidationEnforced", "schemaCompatibilityStrategy",
-              "subscriptionAuthMode"}
+              "subscriptionAuthMode", "maxTopicsPerNamespace", "isAllowAutoUpdateSchema"}
 
 
 class Asker:
@@ -75,15 +75,16 @@ def check_namespaces(ask):
     ask("PUT", NS, status=409)
     ask("PUT", "/admin/v2/namespaces/nobody/orders", status=404)
     ask("PUT", "/admin/v2/namespaces/acme/a%20b", status=412)
-    ask("PUT", "/admin/v2/namespaces/acme/far", {"replication_clusters": ["mars"]}, status=412)
+    ask("PUT", "/admin/v2/namespaces/acme/far", {"replication_clusters": ["mars"]}, status=403)
     ask("PUT", "/admin/v2/namespaces/acme/bundled", {"bundles": {"numBundles": 2, "boundaries": []}})
     assert ask("GET", "/admin/v2/namespaces/acme", status=200) == ["acme/bundled", "acme/orders"]
     ask("GET", "/admin/v2/namespaces/nobody", status=404)
     policies = ask("GET", NS, status=200)
-    wanted = {"auth_policies", "replication_clusters", "bundles", "backlog_quota_map", "persistence", "retention_policies",
-              "deduplicationEnabled", "message_ttl_in_seconds", "topicDispatchRate", "publishMaxMessageRate", "deleted",
+    wanted = {"auth_policies", "replication_clusters", "bundles", "backlog_quota_map",
+              "topicDispatchRate", "publishMaxMessageRate", "deleted",
               "schema_compatibility_strategy", "subscription_types_enabled", "encryption_required"}
     assert wanted <= set(policies), wanted - set(policies)
+    assert None not in policies.values(), policies
     assert policies["replication_clusters"] == ["standalone"] and policies["deleted"] is False
     assert policies["bundles"]["numBundles"] == 4, policies["bundles"]
     bundles = ask("GET", "/admin/v2/namespaces/acme/bundled/bundles", status=200)
@@ -98,14 +99,15 @@ def check_namespaces(ask):
 
 def check_policies(ask):
     for name, (method, value) in POLICIES.items():
-        unset = ask("GET", f"{NS}/{name}", status=200 if name in UNSET_SAYS else 204)
+        unset = ask("GET", f"{NS}/{name}", status=200)
+        assert (unset != "") == (name in UNSET_SAYS), (name, unset)
         ask(method, f"{NS}/{name}", value)
         read = ask("GET", f"{NS}/{name}", status=200)
         same = sorted(read) == sorted(value) if isinstance(value, list) else (
             {key: read[key] for key in value} == value if isinstance(value, dict) else read == value)
         assert same, (name, read, value)
         ask("DELETE", f"{NS}/{name}")
-        after = ask("GET", f"{NS}/{name}", status=200 if name in UNSET_SAYS else 204)
+        after = ask("GET", f"{NS}/{name}", status=200)
         assert after == unset, (name, after, unset)
         status, answer = ask.region.ask(method, f"{NS}/{name}", [[1]])
         assert status in (400, 412) and answer["reason"], (name, status, answer)
@@ -113,7 +115,7 @@ def check_policies(ask):
     ask("POST", "/admin/v2/namespaces/acme/absent/messageTTL", 60, status=404)
     ask("POST", f"{NS}/messageTTL", -5, status=412)
     ask("POST", f"{NS}/persistence", {"bookkeeperEnsemble": 1, "bookkeeperWriteQuorum": 2, "bookkeeperAckQuorum": 3,
-                                      "managedLedgerMaxMarkDeleteRate": 0.0}, status=412)
+                                      "managedLedgerMaxMarkDeleteRate": 0.0}, status=400)
     quota = {"limitSize": 1 << 30, "limitTime": -1, "policy": "producer_exception"}
     ask("POST", f"{NS}/backlogQuota?backlogQuotaType=destination_storage", quota)
     read = ask("GET", f"{NS}/backlogQuotaMap", status=200)["destination_storage"]
@@ -121,7 +123,7 @@ def check_policies(ask):
     ask("POST", f"{NS}/retention", {"retentionTimeInMinutes": 1, "retentionSizeInMB": 1}, status=412)
     ask("DELETE", f"{NS}/backlogQuota?backlogQuotaType=destination_storage")
     assert ask("GET", f"{NS}/replication", status=200) == ["standalone"]
-    ask("POST", f"{NS}/replication", ["mars"], status=412)
+    ask("POST", f"{NS}/replication", ["mars"], status=403)
 
 
 def check_permissions(ask):

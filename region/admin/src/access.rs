@@ -2,10 +2,11 @@
 //!
 //! **Invariants**
 //! - I1  only probes are open to everybody, and metrics where the settings say so.
-//! - I2  what is authorised is what the handler works on: both read the same segment of the path by the same rules (`call`).
+//! - I2  what is authorised is what the handler works on: both read the same part of the request by the same rules (`call`).
 //! - I3  identity is decided before anything else of the request is looked at.
 
 use crate::answer::Refusal;
+use crate::body::UnknownFields;
 use crate::call::{Call, query, segments};
 use crate::routes::{Access, Found, Target, find, nearest};
 use crate::step::{Context, Next, Step};
@@ -86,7 +87,10 @@ pub(crate) fn enter(
     };
     let (scheme, query) = (request.scheme, query(&request.query));
     let (host, pattern) = (request.host, route.pattern);
-    let call = Call { asking, scheme, host, pattern, params, query, body: request.body };
+    let is_strict = context.directory().defaults().fail_on_unknown_properties;
+    let unknown_fields = if is_strict { UnknownFields::Refused } else { UnknownFields::Ignored };
+    let (query_text, body) = (request.query, request.body);
+    let call = Call { asking, scheme, host, pattern, params, query, query_text, body, unknown_fields };
     if let (Some(asking), Access::On(operation, target)) = (&call.asking, route.access) {
         let (object, verdict) = check(context, asking, operation, target, &call)?;
         let object = crate::revoked::named(&call).unwrap_or(object);
@@ -156,6 +160,7 @@ fn check(
         Target::Cluster => ask(Object::Cluster(&call.cluster()?)),
         Target::Tenant => ask(Object::Tenant(&call.tenant()?)),
         Target::Namespace => ask(Object::Namespace(&call.namespace()?)),
+        Target::Batch => ask(Object::Namespace(&crate::permissions::batch(call)?.0)),
         Target::Topic => ask(Object::Topic(&call.topic()?)),
         Target::Subscription => ask(Object::Subscription(&call.topic()?, &call.subscription()?)),
     })

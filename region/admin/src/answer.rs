@@ -12,9 +12,19 @@ use tenancy::PolicyError;
 const JSON: &str = "application/json";
 const TEXT: &str = "text/plain; charset=utf-8";
 
-/// 204 without a body: a write is done, or a policy is not set.
+/// 204 without a body: a write is done.
 pub(crate) fn no_content() -> HttpResponse {
     HttpResponse { status: 204, headers: Vec::new(), content_type: JSON, body: Bytes::new().into() }
+}
+
+/// 200 without a body: Pulsar's answer for most of what is not set.
+pub(crate) fn unset() -> HttpResponse {
+    HttpResponse { status: 200, ..no_content() }
+}
+
+/// 200 with a name without quotes, which Pulsar declares as JSON all the same.
+pub(crate) fn bare(name: String) -> HttpResponse {
+    HttpResponse { content_type: JSON, ..text(name) }
 }
 
 /// 200 with JSON.

@@ -333,6 +333,10 @@ impl AdminApi {
         let now = context.now.mono;
         match step {
             Step::Reply(response) => self.reply(http, response, fx),
+            Step::Here(step) => {
+                self.targets.remove(&http);
+                self.go_on(context, number, http, Ok(*step), fx);
+            }
             Step::Keys { issuer, request } => {
                 let asked = self.next_number();
                 self.asked.insert(asked, (number, 0));

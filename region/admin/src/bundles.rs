@@ -1,23 +1,76 @@
-//! One bundle of a namespace: unloaded, moved to a chosen node, divided.
+//! One bundle of a namespace: unloaded, moved to a chosen node, divided, deleted; where its topics lie.
 //!
 //! **Not here**  How its topics close and who may own it meanwhile (`broker`); whole namespaces (`hand_over`).
 
-use crate::answer::{Refusal, no_content};
+use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::elsewhere::{redirect, unreachable};
-use crate::namespace_work::{run, topics};
+use crate::namespace_work::{done, run};
+use crate::namespaces::policies;
 use crate::record::require_namespace;
 use crate::step::{Context, Next, Step};
-use crate::topics::command;
-use base::{NamespaceName, NodeId};
+use crate::sweep::Sweep;
+use base::{Domain, NamespaceName, NodeId, TopicName};
 use broker::Broker;
 use broker::admin_command::{AdminCommand, SplitHow, TopicOp};
 use cluster::{BundleId, Owner, View};
 use meta_api::MetaResponse;
+use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{BundleRange, topic_hash};
 
 /// Ways to divide a bundle, by Pulsar's names.
 const ALGORITHMS: [&str; 3] = ["range_equally_divide", "topic_count_equally_divide", "specified_positions_divide"];
+
+const DOMAINS: &[Domain] = &[Domain::Persistent, Domain::NonPersistent];
+
+pub(crate) fn range(text: &str) -> Result<BundleRange, Refusal> {
+    BundleRange::parse(text)
+        .ok_or_else(|| Refusal::bad_value("Invalid bundle range: a bundle is written 0x00000000_0x40000000"))
+}
+
+/// That a range is one bundle of the namespace, or several whole ones.
+pub(crate) fn require(context: &Context<'_>, namespace: &NamespaceName, range: BundleRange) -> Result<(), Refusal> {
+    let boundaries = policies(context, namespace)?.bundles.boundaries();
+    match [("lower", range.lower), ("upper", range.upper)].iter().find(|(_, end)| !boundaries.contains(end)) {
+        Some((end, _)) => Err(Refusal::bad_value(format!(
+            "Invalid {end} boundary for bundle {namespace}/{range}: the namespace's bundles lists them"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// The hashes of the bundle's topics, or of those that the query names; a partitioned topic stands for its partitions.
+pub(crate) fn hash_positions(context: &Context<'_>, call: Call) -> Next {
+    let (namespace, range) = (call.namespace()?, range(call.param("bundle"))?);
+    require(context, &namespace, range)?;
+    // The Java client encodes each name once more, as a form does.
+    let name = |text: String| match text.contains('/') {
+        true => TopicName::parse(&text),
+        false => TopicName::parse(&tenancy::keys::decode(&text.replace('+', " ")).unwrap_or(text)),
+    };
+    let wanted = call.asked_all("topics").into_iter().map(name).collect::<Result<BTreeSet<_>, _>>()?;
+    let add = |(wanted, found): &mut (BTreeSet<TopicName>, BTreeMap<String, u32>), topic: TopicName| {
+        if wanted.is_empty() || wanted.contains(&topic) || wanted.contains(&topic.partitioned()) {
+            found.insert(topic.to_string(), topic_hash(&topic));
+        }
+    };
+    Sweep::of(namespace.clone(), DOMAINS, range).fold(
+        context,
+        (wanted, BTreeMap::new()),
+        add,
+        Box::new(move |_, (_, found)| {
+            Ok(Step::Reply(json(&HashPositions { namespace, bundle: range.to_string(), topic_hash_positions: found })))
+        }),
+    )
+}
+
+#[derive(serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+struct HashPositions {
+    namespace: NamespaceName,
+    bundle: String,
+    topic_hash_positions: BTreeMap<String, u32>,
+}
 
 /// The bundle that the path names: a range, or in words the one with the most topics or traffic.
 fn named(context: &Context<'_>, call: &Call) -> Result<BundleId, Refusal> {
@@ -43,29 +96,60 @@ fn named(context: &Context<'_>, call: &Call) -> Result<BundleId, Refusal> {
 
 fn largest(context: &Context<'_>, namespace: &NamespaceName) -> Option<BundleRange> {
     let directory = context.directory();
-    let domains = [base::Domain::Persistent, base::Domain::NonPersistent];
-    let topics = domains.iter().flat_map(|domain| directory.topics_of(namespace, *domain, None, usize::MAX));
-    let hashes: Vec<u32> = topics.map(|topic| topic_hash(&topic)).collect();
-    let count = |range: &BundleRange| hashes.iter().filter(|hash| range.contains(**hash)).count();
+    let topics = DOMAINS.iter().flat_map(|domain| directory.topics_of(namespace, *domain, None, usize::MAX));
+    let mut hashes: Vec<u32> = topics.map(|topic| topic_hash(&topic)).collect();
+    hashes.sort_unstable();
+    let below = |boundary: u32| hashes.partition_point(|hash| *hash < boundary);
+    let count = |range: &BundleRange| below(range.upper) - below(range.lower);
     directory.namespace(namespace)?.bundles.ranges().max_by_key(count)
 }
 
 // ── Unloading
 
 pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
-    let Some(view) = context.broker.core().cluster.view() else {
-        let topics = topics(context, &call)?;
-        return run(topics.into_iter().map(|topic| command(topic, TopicOp::Unload)).collect());
-    };
     let bundle = named(context, &call)?;
-    if let Some(destination) = call.query.get("destinationBroker").filter(|text| !text.is_empty()) {
+    require(context, &bundle.0, bundle.1)?;
+    if let Some(view) = context.broker.core().cluster.view()
+        && let Some(destination) = call.query.get("destinationBroker").filter(|text| !text.is_empty())
+    {
         let to = node_named(view, destination)?;
         return move_to(view, bundle, to);
     }
     let path = format!("/admin/v2/namespaces/{}/{}/unload", bundle.0, bundle.1);
+    give_up(context, call.scheme, bundle, &path)
+}
+
+/// As in Pulsar its owner gives it up: the boundaries stay, and so do the topics that `force` overlooks.
+pub(crate) fn delete(context: &Context<'_>, call: &Call, range: BundleRange) -> Next {
+    let (namespace, force, scheme) = (call.namespace()?, call.flag("force"), call.scheme);
+    require(context, &namespace, range)?;
+    let path = format!("/admin/v2/namespaces/{namespace}/{range}?force={force}");
+    if force {
+        return give_up(context, scheme, (namespace, range), &path);
+    }
+    let sweep = Sweep::of(namespace.clone(), &[Domain::Persistent], range);
+    sweep.fold(
+        context,
+        None,
+        |last, topic| *last = Some(topic),
+        Box::new(move |context, last| match last {
+            Some(topic) => Err(Refusal::new(
+                409,
+                format!("Cannot delete non empty bundle {range}: delete its topics first, such as {topic}"),
+            )),
+            None => give_up(context, scheme, (namespace, range), &path),
+        }),
+    )
+}
+
+/// Closes the topics of a bundle; `path` asks its owner for that.
+fn give_up(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path: &str) -> Next {
+    if context.broker.core().cluster.view().is_none() {
+        return Sweep::of(bundle.0, DOMAINS, bundle.1).each(context, TopicOp::Unload, done);
+    }
     match context.broker.core().cluster.owner(&bundle) {
         Owner::By(node) => {
-            redirect(context.broker, node, call.scheme, &path).map(Step::Reply).ok_or_else(|| unreachable(node))
+            redirect(context.broker, node, scheme, path).map(Step::Reply).ok_or_else(|| unreachable(node))
         }
         Owner::Nobody => Ok(Step::Reply(no_content())),
         Owner::Us { .. } => run(vec![AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 }]),
@@ -147,7 +231,7 @@ pub(crate) fn split(context: &Context<'_>, call: Call) -> Next {
 
 fn split_how(call: &Call) -> Result<SplitHow, Refusal> {
     let name = call.query.get("splitAlgorithmName").map_or("", String::as_str);
-    match name {
+    match name.to_ascii_lowercase().as_str() {
         "" | "range_equally_divide" => Ok(SplitHow::Range),
         "topic_count_equally_divide" => Ok(SplitHow::TopicCount),
         "specified_positions_divide" => {

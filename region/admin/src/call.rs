@@ -2,6 +2,7 @@
 
 use crate::access::Asking;
 use crate::answer::Refusal;
+use crate::body::{Reader, UnknownFields, text_of};
 use crate::http::Scheme;
 use base::{Domain, NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
@@ -25,7 +26,10 @@ pub(crate) struct Call {
     pub pattern: &'static str,
     pub params: Params,
     pub query: BTreeMap<String, String>,
+    /// The query as it came.
+    pub query_text: String,
     pub body: Bytes,
+    pub unknown_fields: UnknownFields,
 }
 
 /// Cuts a path into decoded segments. Doubled and trailing slashes are tolerated, as clients make them.
@@ -97,18 +101,47 @@ impl Call {
         })
     }
 
-    /// Whether a yes-or-no query parameter says yes.
-    pub(crate) fn flag(&self, name: &str) -> bool {
-        self.query.get(name).is_some_and(|value| value.is_empty() || value.eq_ignore_ascii_case("true"))
+    /// A query parameter, whatever the case of its name.
+    pub(crate) fn asked(&self, name: &str) -> Option<&str> {
+        self.query.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
     }
 
-    /// The body as JSON; `null` when there is none. What is no JSON is taken as a text, as Pulsar's tools send names bare.
-    pub(crate) fn value(&self) -> Value {
-        if self.body.trim_ascii().is_empty() {
-            return Value::Null;
+    /// All values of a query parameter that may be repeated.
+    pub(crate) fn asked_all(&self, name: &str) -> Vec<String> {
+        let pairs = self.query_text.split('&').flat_map(query);
+        pairs.filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value).collect()
+    }
+
+    /// Whether a yes-or-no query parameter says yes.
+    pub(crate) fn flag(&self, name: &str) -> bool {
+        self.asked(name).is_some_and(|value| value.is_empty() || value.eq_ignore_ascii_case("true"))
+    }
+
+    /// The body as JSON; `null` when there is none. A bare word is a text, as Pulsar's tools send names so.
+    ///
+    /// # Errors
+    /// 400 for an unknown encoding, and for an object or a list that is broken.
+    pub(crate) fn json(&self) -> Result<Value, Refusal> {
+        let text = text_of(&self.body).ok_or_else(|| Refusal::new(400, "the body is not UTF-8: encode it so"))?;
+        let text = text.trim_ascii();
+        match serde_json::from_str(text) {
+            Ok(value) => Ok(value),
+            Err(_) if text.is_empty() => Ok(Value::Null),
+            Err(error) if text.starts_with(['{', '[']) => {
+                Err(Refusal::new(400, format!("the body is no JSON: {error}")))
+            }
+            Err(_) => Ok(text.into()),
         }
-        serde_json::from_slice(&self.body)
-            .unwrap_or_else(|_| Value::String(String::from_utf8_lossy(self.body.trim_ascii()).into_owned()))
+    }
+
+    /// As [`Call::json`], where whatever is no JSON is a text.
+    pub(crate) fn value(&self) -> Value {
+        self.json().unwrap_or_else(|_| String::from_utf8_lossy(self.body.trim_ascii()).into())
+    }
+
+    /// Reads the body, or a part of it, as `T`.
+    pub(crate) fn read<T: DeserializeOwned>(&self, value: Value, what: &str) -> Result<T, Refusal> {
+        T::deserialize(Reader(value, self.unknown_fields)).map_err(|error| unreadable(what, &error))
     }
 
     /// The body as `T`; `None` for an absent or `null` body.
@@ -116,9 +149,9 @@ impl Call {
     /// # Errors
     /// 400 with what is wrong.
     pub(crate) fn optional<T: DeserializeOwned>(&self, what: &str) -> Result<Option<T>, Refusal> {
-        match self.value() {
+        match self.json()? {
             Value::Null => Ok(None),
-            value => read(value, what).map(Some),
+            value => self.read(value, what).map(Some),
         }
     }
 
@@ -130,7 +163,12 @@ impl Call {
 
 /// Reads a JSON value as `T`.
 pub(crate) fn read<T: DeserializeOwned>(value: Value, what: &str) -> Result<T, Refusal> {
-    serde_json::from_value(value).map_err(|error| Refusal::new(400, format!("the body is no {what}: {error}")))
+    serde_json::from_value(value).map_err(|error| unreadable(what, &error))
+}
+
+fn unreadable(what: &str, error: &serde_json::Error) -> Refusal {
+    // The error may repeat all that was sent.
+    Refusal::new(400, format!("the body is no {what}: {:.2000}", error.to_string()))
 }
 
 /// A whole number from a JSON number or text.

@@ -1,13 +1,14 @@
 //! The simple policies of a namespace: one value each, under the last word of the path.
 
-use crate::answer::{Refusal, json, no_content};
+use crate::answer::{Refusal, no_content, unset};
+use crate::applied::Inherited;
 use crate::call::Call;
 use crate::policy::{Place, Policy, Setter, Shape, fields, unknown};
-use crate::record::{edit_namespace, no_namespace};
+use crate::record::edit_namespace;
 use crate::step::{Context, Next, Step};
-use broker::subscription::FILTERS;
+use crate::{backlog_quota, bundles, namespaces, no_effect};
 use serde_json::Value;
-use tenancy::{BundleRange, EntryFilters, Policies};
+use tenancy::{BundleRange, Policies};
 
 macro_rules! policies {
     ($($setter:ident $path:literal $place:ident $key:literal $shape:expr;)*) => {
@@ -15,7 +16,7 @@ macro_rules! policies {
     };
 }
 
-const fn at_least(least: i64, rule: &'static str) -> Shape {
+pub(crate) const fn at_least(least: i64, rule: &'static str) -> Shape {
     Shape::Number { least, rule }
 }
 
@@ -58,102 +59,83 @@ pub(crate) const TABLE: &[Policy] = policies! {
     Post "schemaValidationEnforced" Field "schema_validation_enforced" Shape::Flag;
     Post "isAllowAutoUpdateSchema" Field "is_allow_auto_update_schema" Shape::Flag;
     Post "subscriptionTypesEnabled" Field "subscription_types_enabled" Shape::List;
-    Post "resourcegroup" Field "resource_group_name" Shape::Text;
+    Post "resourcegroup" Field "resource_group_name" Shape::Name;
     Post "entryFilters" Field "entryFilters" Shape::Object;
     Post "migration" Field "migrated" Shape::Flag;
     Post "replicateSubscriptionState" Field "replicate_subscription_state" Shape::Flag;
     Post "geoDurability" Field "geoDurability" Shape::Object;
     Post "dispatcherPauseOnAckStatePersistent" Field "dispatcherPauseOnAckStatePersistentEnabled" Shape::Flag;
+    Post "allowedTopicPropertyKeysForMetrics" Field "allowed_topic_property_keys_for_metrics" Shape::List;
+    Post "scalableTopicAutoScalePolicy" Field "scalableTopicAutoScalePolicy" Shape::Object;
 };
 
 fn find(call: &Call) -> Result<&'static Policy, Refusal> {
     let word = call.param("policy");
-    TABLE.iter().find(|policy| policy.path == word).ok_or_else(|| {
-        if BundleRange::parse(word).is_some() {
-            return Refusal::new(501, format!("deleting bundle {word} alone is not built yet: delete topics by name"));
-        }
-        unknown("a namespace", word, TABLE.iter().map(|policy| policy.path))
+    let found = TABLE.iter().find(|policy| policy.path.eq_ignore_ascii_case(word));
+    found.ok_or_else(|| match word {
+        "configversion" => Refusal::new(405, "configversion is answered by no broker: read replication instead"),
+        _ => unknown("a namespace", word, TABLE.iter().map(|policy| policy.path)),
     })
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let (namespace, policy) = (call.namespace()?, find(&call)?);
-    let directory = context.directory();
-    let policies = directory.namespace(&namespace).ok_or_else(|| no_namespace(context, &namespace))?;
-    let fields = fields(policies)?;
-    let value = policy.value(&fields, directory.cluster_name().as_str());
-    Ok(Step::Reply(value.map_or_else(no_content, json)))
-}
-
-pub(crate) fn post(_context: &Context<'_>, call: Call) -> Next {
-    set(call, Setter::Post)
-}
-
-pub(crate) fn put(_context: &Context<'_>, call: Call) -> Next {
-    set(call, Setter::Put)
-}
-
-fn set(call: Call, with: Setter) -> Next {
-    let policy = find(&call)?;
-    if policy.setter != with {
-        return Err(Refusal::new(405, format!("{} is set with the other of POST and PUT", policy.path)));
-    }
-    let body = match call.value() {
-        // Pulsar's tools switch this one on without a body.
-        Value::Null if policy.path == "dispatcherPauseOnAckStatePersistent" => Value::Bool(true),
-        body => body,
+    // Pulsar never says of the second that it is not set.
+    let value = if call.flag("applied") || policy.path == "isAllowAutoUpdateSchema" {
+        Inherited::of(context, &namespace)?.value(policy.path).map(|(value, _)| value)
+    } else {
+        let fields = fields(namespaces::policies(context, &namespace)?)?;
+        policy.value(&fields, context.directory().cluster_name().as_str()).cloned()
     };
-    change(call, policy, policy.shaped(body)?)
+    Ok(Step::Reply(match (value, policy.path) {
+        (Some(value), _) => policy.shown(value),
+        (None, "maxTopicsPerNamespace") => policy.shown(0.into()),
+        (None, "dispatcherPauseOnAckStatePersistent") => policy.shown(false.into()),
+        (None, "schemaAutoUpdateCompatibilityStrategy") => no_content(),
+        (None, _) => unset(),
+    }))
 }
 
-pub(crate) fn remove(_context: &Context<'_>, call: Call) -> Next {
-    let policy = find(&call)?;
-    change(call, policy, None)
+pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {
+    set(context, &call, Setter::Post)
 }
 
-fn change(call: Call, policy: &'static Policy, value: Option<Value>) -> Next {
+pub(crate) fn put(context: &Context<'_>, call: Call) -> Next {
+    set(context, &call, Setter::Put)
+}
+
+fn set(context: &Context<'_>, call: &Call, with: Setter) -> Next {
+    let policy = find(call)?;
+    if let Some(flag) = call.asked(no_effect::WITH_REPLICATOR) {
+        no_effect::sift(no_effect::WITH_REPLICATOR, flag.into())?;
+    }
+    change(call, policy, policy.given::<Policies>(context, call, with)?)
+}
+
+/// Removes a policy, or a bundle: its name stands at the same place of the path.
+pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
+    match BundleRange::parse(call.param("policy")) {
+        Some(range) => bundles::delete(context, &call, range),
+        None => change(&call, find(&call)?, None),
+    }
+}
+
+fn change(call: &Call, policy: &'static Policy, value: Option<Value>) -> Next {
     edit_namespace(call.namespace()?, no_content(), move |context, record| {
         let cluster = context.directory().cluster_name().as_str();
-        let policies: Policies = policy.replaced(&record.policies, cluster, value.as_ref())?;
-        check(context, policy, &policies)?;
-        record.policies = policies;
-        Ok(())
-    })
-}
-
-/// What a value's own type cannot know.
-fn check(context: &Context<'_>, policy: &Policy, policies: &Policies) -> Result<(), Refusal> {
-    match policy.path {
-        "autoTopicCreation" => match policies.auto_topic_creation.as_ref().map(tenancy::AutoTopicCreation::check) {
-            Some(Err(error)) => Err(Refusal::new(400, error.to_string())),
-            Some(Ok(())) | None => Ok(()),
-        },
-        "persistence" => Ok(policies.persistence.map_or(Ok(()), |value| value.check())?),
-        "retention" => {
-            let Some(retention) = policies.retention else { return Ok(()) };
-            retention.check()?;
-            Ok(retention.check_against(&policies.backlog_quotas)?)
+        record.policies = policy.replaced(&record.policies, cluster, value.as_ref())?;
+        let policies = &mut record.policies;
+        match policy.path {
+            "retention" => backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas),
+            "geoDurability" => check_durability(context, policies),
+            "dispatchRate" => {
+                // Its older name would hold in its place.
+                policies.cluster_dispatch_rate.remove(cluster);
+                Ok(())
+            }
+            _ => Ok(()),
         }
-        "geoDurability" => check_durability(context, policies),
-        "entryFilters" => check_filters(policies.entry_filters.as_ref()),
-        _ => Ok(()),
-    }
-}
-
-/// Only filters that are built in can be named: there are no plug-ins.
-pub(crate) fn check_filters(filters: Option<&EntryFilters>) -> Result<(), Refusal> {
-    let Some(filters) = filters else { return Ok(()) };
-    let mut names = filters.entry_filter_names.split(',').map(str::trim).filter(|name| !name.is_empty()).peekable();
-    let known = FILTERS.join(", ");
-    if names.peek().is_none() {
-        let words =
-            format!("entryFilterNames can't be empty: name filters ({known}), or use DELETE to remove the policy");
-        return Err(Refusal::new(400, words));
-    }
-    match names.find(|name| !FILTERS.contains(name)) {
-        Some(name) => Err(Refusal::new(400, format!("Entry filter '{name}' not found; this broker has: {known}"))),
-        None => Ok(()),
-    }
+    })
 }
 
 /// No more regions may have to have a message than there are.

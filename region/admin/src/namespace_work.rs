@@ -3,24 +3,28 @@
 use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::namespaces::check_deleted;
-use crate::record::{edit_namespace, no_namespace, require_namespace};
+use crate::record::{edit_namespace, no_namespace};
 use crate::step::{Context, Next, Step};
+use crate::sweep::{Sweep, Work};
 use crate::topics::command;
-use base::{Domain, NamespaceName, SubscriptionName, TopicName};
+use base::{Domain, NamespaceName, SubscriptionName};
 use broker::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
-use tenancy::{BookieAffinity, BundleRange, PolicyRecord, topic_hash};
+use std::sync::Arc;
+use tenancy::{BookieAffinity, BundleRange, PolicyRecord};
 
-/// Existing topics of the namespace, or of the bundle that the path names.
-pub(crate) fn topics(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, Refusal> {
+/// The topics with a log in the namespace, or in the bundle that the path names.
+fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, Refusal> {
+    let range = match call.param("bundle") {
+        "" => BundleRange::FULL,
+        text => crate::bundles::range(text)?,
+    };
     let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
-    let mut topics = context.directory().topics_of(&namespace, Domain::Persistent, None, usize::MAX);
-    if !call.param("bundle").is_empty() {
-        let range = BundleRange::parse(call.param("bundle"))
-            .ok_or_else(|| Refusal::bad_value("a bundle is written 0x00000000_0x40000000"))?;
-        topics.retain(|topic| range.contains(topic_hash(topic)));
-    }
-    Ok(topics)
+    crate::bundles::require(context, &namespace, range)?;
+    Ok(Sweep::of(namespace, &[Domain::Persistent], range))
+}
+
+pub(crate) fn done(_context: &Context<'_>) -> Next {
+    Ok(Step::Reply(no_content()))
 }
 
 /// Runs commands; what is not there counts as done.
@@ -32,28 +36,40 @@ pub(crate) fn run(commands: Vec<AdminCommand>) -> Next {
 }
 
 pub(crate) fn clear_backlog(context: &Context<'_>, call: Call) -> Next {
-    let topics = topics(context, &call)?;
+    let sweep = sweep(context, &call)?;
     if !call.param("subscription").is_empty() {
-        let name = call.subscription()?;
-        return run(topics.into_iter().map(|topic| command(topic, TopicOp::SkipAll { name: name.clone() })).collect());
+        return sweep.each(context, TopicOp::SkipAll { name: call.subscription()? }, done);
     }
-    let looks = topics.iter().map(|topic| command(topic.clone(), TopicOp::Subscriptions)).collect();
-    Step::commands(looks, move |_, replies| {
-        let mut commands = Vec::new();
-        for (topic, reply) in topics.iter().zip(&replies) {
-            let AdminReply::Names(names) = reply else { continue };
-            let names = names.iter().filter_map(|name| SubscriptionName::parse(name).ok());
-            commands.extend(names.map(|name| command(topic.clone(), TopicOp::SkipAll { name })));
-        }
-        check_deleted(replies)?;
-        run(commands)
-    })
+    let work: Work = Arc::new(|topics, then| {
+        let looks = topics.iter().map(|topic| command(topic.clone(), TopicOp::Subscriptions)).collect();
+        Step::commands(looks, move |_, mut replies| {
+            let mut commands = Vec::new();
+            for (topic, reply) in topics.iter().zip(&replies) {
+                let AdminReply::Names(names) = reply else { continue };
+                let names = names.iter().filter_map(|name| SubscriptionName::parse(name).ok());
+                commands.extend(names.map(|name| command(topic.clone(), TopicOp::SkipAll { name })));
+            }
+            Step::commands(commands, move |context, skipped| {
+                replies.extend(skipped);
+                then(context, replies)
+            })
+        })
+    });
+    sweep.run(context, work, Box::new(|context, ()| done(context)))
 }
 
 pub(crate) fn unsubscribe(context: &Context<'_>, call: Call) -> Next {
-    let name = call.subscription()?;
-    let op = TopicOp::DeleteSubscription { name, force: Force::No };
-    run(topics(context, &call)?.into_iter().map(|topic| command(topic, op.clone())).collect())
+    let op = TopicOp::DeleteSubscription { name: call.subscription()?, force: Force::No };
+    sweep(context, &call)?.each(context, op, done)
+}
+
+/// Pulsar fails as well where no offloader is configured.
+pub(crate) fn scan_offloaded(context: &Context<'_>, call: Call) -> Next {
+    crate::record::require_namespace(context, &call.namespace()?)?;
+    Err(crate::no_effect::refusal(
+        "scanOffloadedLedgers",
+        "there is no tiered storage; internalStats lists all ledgers",
+    ))
 }
 
 // ── Settings of this region

@@ -8,14 +8,16 @@ use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::hand_over::hand_over;
 use crate::namespace_policies::check_durability;
+use crate::policy::{fields, without_nulls};
 use crate::record::{Edit, edit_namespace, edit_record, no_namespace, purge, put_json, require_namespace, transact};
 use crate::step::{Context, Next, Step};
+use crate::sweep::Sweep;
 use base::{Domain, NamespaceName, RegionName, TopicName};
 use broker::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
 use cluster::View;
 use meta_api::{Compare, Write};
 use std::collections::BTreeSet;
-use tenancy::{BacklogQuota, BacklogQuotaType, Policies, PolicyRecord, Retention, keys};
+use tenancy::{BundleRange, Policies, PolicyRecord, keys};
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
@@ -25,21 +27,29 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&names)))
 }
 
-fn policies<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Policies, Refusal> {
+pub(crate) fn policies<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Policies, Refusal> {
     context.directory().namespace(namespace).ok_or_else(|| no_namespace(context, namespace))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(json(policies(context, &call.namespace()?)?)))
+    let policies = policies(context, &call.namespace()?)?;
+    let by_default = context.directory().defaults().allow_auto_update_schema;
+    let mut shown = fields(policies)?;
+    // Pulsar fills this one in.
+    shown.insert(
+        "is_allow_auto_update_schema".to_owned(),
+        policies.is_allow_auto_update_schema.unwrap_or(by_default).into(),
+    );
+    Ok(Step::Reply(json(&without_nulls(shown.into()))))
 }
 
 pub(crate) fn bundles(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&policies(context, &call.namespace()?)?.bundles)))
 }
 
-pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
+pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
-    let given: Policies = call.optional("Policies")?.unwrap_or_default();
+    let given = crate::namespace_body::read(context, &call)?;
     let key = keys::namespace_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {
@@ -49,8 +59,8 @@ pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
         directory.tenant(namespace.tenant()).ok_or_else(crate::tenants::missing)?;
         let local = directory.cluster_name();
         let policies = given.clone().at_creation(local);
-        check_clusters(context, &namespace, &policies.replication_clusters)?;
-        check_policies(&policies)?;
+        check_clusters(context, &namespace, &policies.allowed_clusters)?;
+        check_replication(context, &namespace, &policies.replication_clusters, &policies.allowed_clusters)?;
         check_durability(context, &policies)?;
         let deleted = directory.deleted().namespace(&namespace);
         let above = deleted.and_then(|deleted| deleted.version).unwrap_or_default();
@@ -63,36 +73,41 @@ pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-fn check_policies(policies: &Policies) -> Result<(), Refusal> {
-    if let Some(persistence) = &policies.persistence {
-        persistence.check()?;
+/// That a namespace which is `allowed` some clusters, or a topic of it, may be replicated to `clusters`.
+pub(crate) fn check_replication(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    clusters: &BTreeSet<RegionName>,
+    allowed: &BTreeSet<RegionName>,
+) -> Result<(), Refusal> {
+    if clusters.is_empty() {
+        return Err(Refusal::bad_value("ClusterIds should not be null or empty: name at least one cluster"));
     }
-    if let Some(retention) = &policies.retention {
-        retention.check()?;
-        retention.check_against(&policies.backlog_quotas)?;
-    }
-    if let Some(creation) = &policies.auto_topic_creation {
-        creation.check()?;
+    check_clusters(context, namespace, clusters)?;
+    if let Some(name) = clusters.difference(allowed).next().filter(|_| !allowed.is_empty()) {
+        let reason =
+            format!("Cluster [{name}] is not in the allowedClusters of namespace {namespace}: add it there first");
+        return Err(Refusal::new(403, reason));
     }
     Ok(())
 }
 
 /// I2.
-pub(crate) fn check_clusters(
+fn check_clusters(
     context: &Context<'_>,
     namespace: &NamespaceName,
     clusters: &BTreeSet<RegionName>,
 ) -> Result<(), Refusal> {
     let directory = context.directory();
     if let Some(unknown) = clusters.iter().find(|name| directory.cluster(name).is_none()) {
-        return Err(Refusal::bad_value(format!("Invalid cluster id: {unknown}; create the cluster first")));
+        return Err(Refusal::new(403, format!("Invalid cluster id: {unknown}; create the cluster first")));
     }
     let tenant = directory.tenant(namespace.tenant()).ok_or_else(crate::tenants::missing)?;
     match clusters.iter().find(|name| !tenant.allowed_clusters.contains(*name)) {
         Some(refused) => Err(Refusal::new(
             403,
             format!(
-                "Cluster [{refused}] is not in the list of allowed clusters of tenant [{}]: a super user adds it to \
+                "Cluster [{refused}] is not in the list of allowed clusters list for tenant [{}]: a super user adds it to \
                  allowedClusters",
                 namespace.tenant()
             ),
@@ -130,18 +145,21 @@ pub(crate) fn delete_all(
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     let Some(namespace) = namespaces.pop() else { return then(context) };
+    if !context.directory().defaults().force_delete_namespace_allowed {
+        let reason = format!(
+            "Broker doesn't allow forced deletion of namespaces: delete the topics of {namespace} first, or set \
+             forceDeleteNamespaceAllowed"
+        );
+        return Err(Refusal::new(405, reason));
+    }
     let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
     if context.broker.core().cluster.view().is_some_and(|view| view.gather(&namespace).is_some()) {
         // Only the owner of a topic can delete it: this node becomes the owner of all of them.
         namespaces.push(namespace.clone());
         return hand_over(context, namespace, View::gather, |context| delete_all(context, namespaces, then));
     }
-    let domains = [Domain::Persistent, Domain::NonPersistent];
-    let directory = context.directory();
-    let topics = domains.iter().flat_map(|domain| directory.topics_of(&namespace, *domain, None, usize::MAX));
-    let deletions = topics.map(|topic| AdminCommand::Topic { topic, op: TopicOp::Delete { force: Force::Yes } });
-    Step::commands(deletions.collect(), move |_, replies| {
-        check_deleted(replies)?;
+    let sweep = Sweep::of(namespace.clone(), &[Domain::Persistent, Domain::NonPersistent], BundleRange::FULL);
+    sweep.each(context, TopicOp::Delete { force: Force::Yes }, move |_| {
         purge(keys::partitioned_prefix(&namespace), move |context| {
             delete_record(context, namespace, move |context| delete_all(context, namespaces, then))
         })
@@ -199,16 +217,7 @@ pub(crate) fn set_replication(_context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     let clusters: BTreeSet<RegionName> = call.required("list of clusters")?;
     edit_namespace(namespace.clone(), no_content(), move |context, record| {
-        if clusters.is_empty() {
-            return Err(Refusal::bad_value("ClusterIds should not be null or empty: name at least one cluster"));
-        }
-        check_clusters(context, &namespace, &clusters)?;
-        let allowed = &record.policies.allowed_clusters;
-        if let Some(name) = clusters.iter().find(|name| !allowed.is_empty() && !allowed.contains(*name)) {
-            let reason =
-                format!("Cluster [{name}] is not in the allowedClusters of namespace {namespace}: add it there first");
-            return Err(Refusal::new(403, reason));
-        }
+        check_replication(context, &namespace, &clusters, &record.policies.allowed_clusters)?;
         let home = context.directory().home(&namespace).and_then(|record| record.home.as_ref());
         if let Some(home) =
             home.filter(|home| !clusters.contains(*home) && record.policies.replication_clusters.contains(*home))
@@ -235,7 +244,7 @@ pub(crate) fn set_allowed_clusters(_context: &Context<'_>, call: Call) -> Next {
         let replicated = &record.policies.replication_clusters;
         if let Some(left_out) = replicated.iter().find(|name| !clusters.is_empty() && !clusters.contains(*name)) {
             let reason = format!(
-                "cluster {left_out} is a replication cluster of namespace {namespace}: keep it or change replication"
+                "Allowed clusters do not contain the replication cluster [{left_out}] of {namespace}: keep it or change replication"
             );
             return Err(Refusal::new(400, reason));
         }
@@ -244,50 +253,7 @@ pub(crate) fn set_allowed_clusters(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-// ── Backlog quota
-
-pub(crate) fn backlog_quotas(context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(json(&policies(context, &call.namespace()?)?.backlog_quotas)))
-}
-
-/// Which of the two quotas the query names; storage when it names none.
-pub(crate) fn quota_type(call: &Call) -> Result<BacklogQuotaType, Refusal> {
-    match call.query.get("backlogQuotaType").map(String::as_str) {
-        None | Some("") => Ok(BacklogQuotaType::DestinationStorage),
-        Some(name) => BacklogQuotaType::parse(name)
-            .ok_or_else(|| Refusal::bad_value("backlogQuotaType must be destination_storage or message_age")),
-    }
-}
-
-/// A quota must stay below what is retained.
-pub(crate) fn check_quota(
-    retention: Option<Retention>,
-    kind: BacklogQuotaType,
-    quota: BacklogQuota,
-) -> Result<(), Refusal> {
-    if let Some(retention) = retention {
-        retention.check_against(&[(kind, quota)].into())?;
-    }
-    Ok(())
-}
-
-pub(crate) fn set_backlog_quota(_context: &Context<'_>, call: Call) -> Next {
-    let kind = quota_type(&call)?;
-    let quota: BacklogQuota = call.required("BacklogQuota")?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
-        check_quota(record.policies.retention, kind, quota)?;
-        record.policies.backlog_quotas.insert(kind, quota);
-        Ok(())
-    })
-}
-
-pub(crate) fn remove_backlog_quota(_context: &Context<'_>, call: Call) -> Next {
-    let kind = quota_type(&call)?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
-        record.policies.backlog_quotas.remove(&kind);
-        Ok(())
-    })
-}
+// ── Grants
 
 /// Takes the grants of deleted topics away, so that a later topic of the name does not inherit them.
 pub(crate) fn forget_grants(context: &Context<'_>, topics: Vec<TopicName>) -> Next {

@@ -1,35 +1,48 @@
-//! Grants of namespaces, topics and subscriptions.
+//! Grants of namespaces, topics and subscriptions. They are stored while authorization is off, too: so it can be turned on without
+//! locking anybody out.
 
 use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::record::{edit_namespace, no_namespace};
 use crate::step::{Context, Next, Step};
 use auth::{Action, Grants};
-use base::NamespaceName;
-use std::collections::BTreeSet;
-use tenancy::Authorization;
+use base::{NamespaceName, TopicName};
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
 
 fn grants<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Grants, Refusal> {
     let policies = context.directory().namespace(namespace);
     policies.map(|policies| &policies.grants).ok_or_else(|| no_namespace(context, namespace))
 }
 
+/// Grants that one request changes.
+const BATCH_MAX: usize = 1000;
+
 fn role(call: &Call) -> Result<String, Refusal> {
-    let role = call.param("role");
+    check_role(call.param("role")).map(|()| call.param("role").to_owned())
+}
+
+fn check_role(role: &str) -> Result<(), Refusal> {
     if role.is_empty() || role.len() > 1024 || role.chars().any(char::is_control) {
         return Err(Refusal::bad_value("a role has 1 to 1024 bytes and no control characters"));
     }
-    Ok(role.to_owned())
+    Ok(())
 }
 
-/// A grant that nothing enforces would deceive: Pulsar refuses it too.
-fn require_enforced(context: &Context<'_>) -> Result<(), Refusal> {
-    match context.broker.core().authorization {
-        Authorization::Enforced { .. } => Ok(()),
-        Authorization::Off => {
-            Err(Refusal::new(501, "Authorization is not enabled: set authorizationEnabled before granting permissions"))
+/// The grants that a namespace is created with name roles, and its own topics.
+pub(crate) fn check_grants(namespace: &NamespaceName, grants: &Grants) -> Result<(), Refusal> {
+    let roles = grants.namespace_grants().keys().chain(grants.subscription_roles().values().flatten());
+    roles.map(String::as_str).try_for_each(check_role)?;
+    let topics = serde_json::json!(grants)["destination_auth"].take();
+    let topics: BTreeMap<TopicName, BTreeMap<String, BTreeSet<Action>>> = crate::call::read(topics, "map of grants")?;
+    for (topic, roles) in topics {
+        if topic.namespace() != namespace {
+            let why = format!("it is no topic of {namespace}; grant it in its own namespace");
+            return Err(crate::no_effect::refusal(&format!("a grant on {topic}"), &why));
         }
+        roles.keys().try_for_each(|role| check_role(role))?;
     }
+    Ok(())
 }
 
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
@@ -45,8 +58,7 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&grants(context, topic.namespace())?.topic_grants(&topic))))
 }
 
-pub(crate) fn grant_namespace(context: &Context<'_>, call: Call) -> Next {
-    require_enforced(context)?;
+pub(crate) fn grant_namespace(_context: &Context<'_>, call: Call) -> Next {
     let role = role(&call)?;
     let actions: BTreeSet<Action> = call.required("list of actions")?;
     edit_namespace(call.namespace()?, no_content(), move |_, record| {
@@ -63,8 +75,7 @@ pub(crate) fn revoke_namespace(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-pub(crate) fn grant_topic(context: &Context<'_>, call: Call) -> Next {
-    require_enforced(context)?;
+pub(crate) fn grant_topic(_context: &Context<'_>, call: Call) -> Next {
     let (role, topic) = (role(&call)?, call.topic()?);
     let actions: BTreeSet<Action> = call.required("list of actions")?;
     edit_namespace(call.namespace()?, no_content(), move |_, record| {
@@ -84,10 +95,10 @@ pub(crate) fn revoke_topic(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-pub(crate) fn grant_subscription(context: &Context<'_>, call: Call) -> Next {
-    require_enforced(context)?;
+pub(crate) fn grant_subscription(_context: &Context<'_>, call: Call) -> Next {
     let subscription = call.subscription()?;
     let roles: BTreeSet<String> = call.required("list of roles")?;
+    roles.iter().try_for_each(|role| check_role(role))?;
     edit_namespace(call.namespace()?, no_content(), move |_, record| {
         record.policies.grants.restrict_subscription(&subscription, roles.clone());
         Ok(())
@@ -99,5 +110,56 @@ pub(crate) fn revoke_subscription(_context: &Context<'_>, call: Call) -> Next {
     edit_namespace(call.namespace()?, no_content(), move |_, record| {
         record.policies.grants.revoke_subscription(&subscription, &role);
         Ok(())
+    })
+}
+
+// ── Several topics at once: all of them or none
+
+/// One line of a batch.
+#[derive(Deserialize)]
+pub(crate) struct TopicGrant {
+    topic: TopicName,
+    role: String,
+    actions: Option<BTreeSet<Action>>,
+}
+
+/// The lines of the body, and the one namespace that they are about.
+pub(crate) fn batch(call: &Call) -> Result<(NamespaceName, Vec<TopicGrant>), Refusal> {
+    let body = call.json()?;
+    if body.as_array().is_some_and(|lines| lines.len() > BATCH_MAX) {
+        return Err(Refusal::bad_value(format!("one request changes at most {BATCH_MAX} grants: send several")));
+    }
+    let lines: Vec<TopicGrant> = call.read(body, "list of topics and roles")?;
+    lines.iter().try_for_each(|line| check_role(&line.role))?;
+    let first = lines.first().map(|line| line.topic.namespace().clone());
+    match first.filter(|first| lines.iter().all(|line| line.topic.namespace() == first)) {
+        Some(namespace) => Ok((namespace, lines)),
+        None => Err(Refusal::new(400, "The namespace should be the same: list topics of one namespace")),
+    }
+}
+
+pub(crate) fn grant_topics(_context: &Context<'_>, call: Call) -> Next {
+    change_topics(&call, |grants, TopicGrant { topic, role, actions }| {
+        let actions =
+            actions.clone().ok_or_else(|| Refusal::new(400, format!("the grant on {topic} lacks its actions")))?;
+        grants.grant_topic(topic, role, actions);
+        Ok(())
+    })
+}
+
+pub(crate) fn revoke_topics(_context: &Context<'_>, call: Call) -> Next {
+    change_topics(&call, |grants, line| {
+        grants.revoke_topic(&line.topic, &line.role);
+        Ok(())
+    })
+}
+
+fn change_topics(call: &Call, change: fn(&mut Grants, &TopicGrant) -> Result<(), Refusal>) -> Next {
+    let (namespace, lines) = batch(call)?;
+    edit_namespace(namespace, no_content(), move |context, record| {
+        if let Some(line) = lines.iter().find(|line| !crate::topics::exists(context, &line.topic)) {
+            return Err(Refusal::new(404, format!("Topic {} not found", line.topic)));
+        }
+        lines.iter().try_for_each(|line| change(&mut record.policies.grants, line))
     })
 }

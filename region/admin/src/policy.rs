@@ -1,10 +1,14 @@
 //! What namespace and topic policies have in common: a value under a key of a JSON record, read, replaced or removed.
 //!
-//! **What**  A [`Policy`] row gives the path's word, the record's key and the shape of the value. Reading and checking the
+//! **What**  A [`Policy`] row gives the path's word, the record's key and the shape of the value. Reading the
 //! value is left to the record's own type: it is put into the record as JSON and the record is read again.
+//!
+//! **Not here**  Which values are refused (`policy_rules`, `no_effect`).
 
-use crate::answer::Refusal;
-use crate::call::whole;
+use crate::answer::{Refusal, bare, json};
+use crate::call::{Call, whole};
+use crate::step::Context;
+use crate::{HttpResponse, no_effect, policy_rules};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -34,7 +38,10 @@ pub(crate) enum Shape {
         rule: &'static str,
     },
     Flag,
+    /// One of a few words.
     Text,
+    /// A name that somebody chose. It is answered bare.
+    Name,
     List,
     Object,
 }
@@ -66,7 +73,62 @@ pub(crate) fn fields(record: &impl Serialize) -> Result<Map<String, Value>, Refu
     }
 }
 
+/// Leaves out what is not set, as Pulsar does.
+pub(crate) fn without_nulls(value: Value) -> Value {
+    let Value::Object(fields) = value else { return value };
+    fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(key, value)| (key, without_nulls(value))).collect()
+}
+
 impl Policy {
+    /// The value that a request sets in a record of type `T`; `None` removes the policy.
+    pub(crate) fn given<T: Serialize + DeserializeOwned>(
+        &self,
+        context: &Context<'_>,
+        call: &Call,
+        with: Setter,
+    ) -> Result<Option<Value>, Refusal> {
+        if self.setter != with {
+            return Err(Refusal::new(405, format!("{} is set with the other of POST and PUT", self.path)));
+        }
+        // Pulsar's tools switch one on without a body, and send some in the query.
+        let body = match (call.json()?, call.asked(self.path)) {
+            (body, _) if !body.is_null() && body != "" => body,
+            _ if self.path == "dispatcherPauseOnAckStatePersistent" => Value::Bool(true),
+            (body, asked) => asked.map_or(body, Value::from),
+        };
+        self.accepted::<T>(context, call, body)
+    }
+
+    /// A value as it is stored in a `T`; `None` when it says nothing.
+    pub(crate) fn accepted<T: Serialize + DeserializeOwned>(
+        &self,
+        context: &Context<'_>,
+        call: &Call,
+        body: Value,
+    ) -> Result<Option<Value>, Refusal> {
+        let Some(value) = self.shaped(body)? else { return Ok(None) };
+        let Some(value) = no_effect::sift(self.path, value)? else { return Ok(None) };
+        let alone = match self.place {
+            Place::Field => serde_json::json!({ self.key: value }),
+            Place::PerCluster => serde_json::json!({ self.key: { "": value } }),
+        };
+        let record: T = call.read(alone, self.path).map_err(|refusal| match self.path {
+            // Its type checks its limits while it is read.
+            "geoDurability" => Refusal::bad_value(refusal.reason),
+            _ => refusal,
+        })?;
+        let value = self.value(&fields(&record)?, "").cloned();
+        value.map(|value| policy_rules::checked(context, self.path, value)).transpose()
+    }
+
+    /// The answer that shows a value.
+    pub(crate) fn shown(&self, value: Value) -> HttpResponse {
+        match (self.shape, value) {
+            (Shape::Name, Value::String(name)) => bare(name),
+            (_, value) => json(&without_nulls(value)),
+        }
+    }
+
     /// The value that is set, `None` when there is none.
     pub(crate) fn value<'a>(&self, fields: &'a Map<String, Value>, cluster: &str) -> Option<&'a Value> {
         let value = fields.get(self.key)?;
@@ -112,9 +174,9 @@ impl Policy {
     /// Brings a body into the policy's shape; `None` removes the policy.
     ///
     /// # Errors
-    /// 412 with the rule.
-    pub(crate) fn shaped(&self, body: Value) -> Result<Option<Value>, Refusal> {
-        let wrong = |expected: &str| Refusal::bad_value(format!("{} takes {expected}", self.path));
+    /// 400 for another type, 412 with the rule.
+    fn shaped(&self, body: Value) -> Result<Option<Value>, Refusal> {
+        let wrong = |expected: &str| Refusal::new(400, format!("{} takes {expected}", self.path));
         let value = match (self.shape, body) {
             (_, Value::Null) => return Ok(None),
             (Shape::Number { least, rule }, body) => match whole(&body) {
@@ -126,8 +188,8 @@ impl Policy {
             (Shape::Flag, Value::String(text)) if text.eq_ignore_ascii_case("true") => Value::Bool(true),
             (Shape::Flag, Value::String(text)) if text.eq_ignore_ascii_case("false") => Value::Bool(false),
             (Shape::Flag, _) => return Err(wrong("true or false")),
-            (Shape::Text, Value::String(text)) => Value::String(text),
-            (Shape::Text, _) => return Err(wrong("a text")),
+            (Shape::Text | Shape::Name, Value::String(text)) => Value::String(text),
+            (Shape::Text | Shape::Name, _) => return Err(wrong("a text")),
             (Shape::List, Value::Array(list)) => Value::Array(list),
             (Shape::List, _) => return Err(wrong("a list")),
             (Shape::Object, Value::Object(object)) => Value::Object(object),

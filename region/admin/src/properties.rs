@@ -1,8 +1,10 @@
 //! Free properties of namespaces and topics.
 
-use crate::answer::{Refusal, json, no_content};
+use crate::answer::{Refusal, bare, json, no_content, unset};
 use crate::call::Call;
-use crate::record::{Edit, decode, edit_namespace, edit_record, no_namespace, put_json, require_namespace};
+use crate::record::{
+    Edit, decode, edit_namespace, edit_namespace_answering, edit_record, no_namespace, put_json, require_namespace,
+};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, exists};
 use base::TopicName;
@@ -18,7 +20,7 @@ type Properties = BTreeMap<String, String>;
 const COUNT_MAX: usize = 1024;
 const BYTES_MAX: usize = 64 * 1024;
 
-fn check(properties: &Properties) -> Result<(), Refusal> {
+pub(crate) fn check(properties: &Properties) -> Result<(), Refusal> {
     let bytes: usize = properties.iter().map(|(key, value)| key.len() + value.len()).sum();
     if properties.len() > COUNT_MAX || bytes > BYTES_MAX {
         return Err(Refusal::bad_value(format!(
@@ -42,7 +44,12 @@ pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn one_of_namespace(context: &Context<'_>, call: Call) -> Next {
     let value = of(context, &call)?.get(call.param("key"));
-    Ok(Step::Reply(value.map_or_else(no_content, json)))
+    Ok(Step::Reply(shown(value.cloned())))
+}
+
+/// One value comes bare.
+fn shown(value: Option<String>) -> crate::HttpResponse {
+    value.map_or_else(unset, bare)
 }
 
 fn change_namespace(call: &Call, change: impl Fn(&mut Properties) + Send + Sync + 'static) -> Next {
@@ -70,9 +77,7 @@ pub(crate) fn set_one_of_namespace(_context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn remove_one_of_namespace(_context: &Context<'_>, call: Call) -> Next {
     let key = call.param("key").to_owned();
-    change_namespace(&call, move |own| {
-        own.remove(&key);
-    })
+    edit_namespace_answering(call.namespace()?, move |_, record| Ok(shown(record.policies.properties.remove(&key))))
 }
 
 // ── Topics

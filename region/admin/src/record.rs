@@ -15,8 +15,9 @@ use serde::de::DeserializeOwned;
 use std::sync::Arc;
 use tenancy::{PolicyRecord, keys};
 
-/// How often an edit is repeated because somebody else changed the record.
-const TRIES_MAX: u32 = 8;
+/// How often an edit is repeated because somebody else changed the record. One editor wins each round, so this many
+/// at once all succeed.
+pub(crate) const TRIES_MAX: u32 = 64;
 
 /// What an edit wants written.
 pub(crate) struct Edit {
@@ -149,14 +150,22 @@ pub(crate) fn edit_namespace(
     answer: HttpResponse,
     change: impl Fn(&Context<'_>, &mut PolicyRecord) -> Result<(), Refusal> + Send + Sync + 'static,
 ) -> Next {
+    edit_namespace_answering(namespace, move |context, record| change(context, record).map(|()| answer.clone()))
+}
+
+/// The same, where the answer depends on what was there.
+pub(crate) fn edit_namespace_answering(
+    namespace: NamespaceName,
+    change: impl Fn(&Context<'_>, &mut PolicyRecord) -> Result<HttpResponse, Refusal> + Send + Sync + 'static,
+) -> Next {
     let key = keys::namespace_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         let bytes = found.ok_or_else(|| no_namespace(context, &namespace))?;
         let before: PolicyRecord = decode(bytes, &key)?;
         let mut record = before.clone();
-        change(context, &mut record)?;
+        let answer = change(context, &mut record)?;
         let record = record.signed(&before, context.directory().cluster_name());
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], answer: answer.clone() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], answer })
     })
 }
 

@@ -34,6 +34,8 @@ pub(crate) enum Target {
     Cluster,
     Tenant,
     Namespace,
+    /// The one namespace of the topics that the body lists.
+    Batch,
     Topic,
     Subscription,
 }

@@ -61,6 +61,8 @@ pub(crate) enum Step {
         then: Then<Vec<AdminReply>>,
         search: Search,
     },
+    /// From this step on the client is not sent to another node.
+    Here(Box<Self>),
     /// Lets others have their turn, then goes on.
     Rest {
         then: Then<()>,

@@ -32,6 +32,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     region::GEO,
     topic::LOOKUP,
     topic::SCHEMAS,
+    namespace::BATCHES,
     namespace::NAMESPACES,
     namespace::NAMESPACE_WORK,
     namespace::NAMESPACE_POLICIES,

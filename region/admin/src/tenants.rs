@@ -3,6 +3,8 @@
 use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::namespaces;
+use crate::policy::fields;
+use crate::policy_rules::check_numbers;
 use crate::record::{Edit, decode, edit_record, put_json};
 use crate::step::{Context, Next, Step};
 use base::{NamespaceName, TenantName};
@@ -45,9 +47,9 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
         let old: TenantInfo = decode(found.ok_or_else(missing)?, &key)?;
         check(context, &info)?;
         let record = info.clone().signed(&old, context.directory().cluster_name());
-        let mut own = context.directory().namespaces_of(&tenant);
         let mut removed = old.allowed_clusters.difference(&info.allowed_clusters);
         let in_use = removed.find_map(|cluster| {
+            let mut own = context.directory().namespaces_of(&tenant);
             own.find(|(_, record)| record.policies.replication_clusters.contains(cluster))
                 .map(|(name, _)| (cluster, name))
         });
@@ -64,6 +66,12 @@ fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), Refusal> {
     if info.allowed_clusters.is_empty() {
         return Err(Refusal::bad_value("Clusters can not be empty: give allowedClusters"));
     }
+    if let Some(role) = info.admin_roles.iter().find(|role| role.trim() != *role) {
+        return Err(Refusal::bad_value(format!(
+            "AdminRoles contains whitespace in the beginning or end: '{role:.64}'"
+        )));
+    }
+    fields(&info.shown())?.iter().try_for_each(|(name, rate)| check_numbers(name, rate, -1))?;
     let unknown = info.allowed_clusters.iter().find(|name| context.directory().cluster(name).is_none());
     match unknown {
         Some(name) => Err(Refusal::bad_value(format!("Clusters do not exist: {name}; create it first"))),
@@ -74,6 +82,13 @@ fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), Refusal> {
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     context.directory().tenant(&tenant).ok_or_else(missing)?;
+    if call.flag("force") && !context.directory().defaults().force_delete_tenant_allowed {
+        let reason = format!(
+            "Broker doesn't allow forced deletion of tenants: delete the namespaces of {tenant} first, or set \
+             forceDeleteTenantAllowed"
+        );
+        return Err(Refusal::new(405, reason));
+    }
     let own: Vec<NamespaceName> = context.directory().namespaces_of(&tenant).map(|(name, _)| name.clone()).collect();
     if let Some(first) = own.first()
         && !call.flag("force")

@@ -1,18 +1,21 @@
 //! The policies of one topic: overrides of what its namespace says. Partitions share those of their partitioned topic.
 
-use crate::answer::{Refusal, json, no_content};
+use crate::answer::{Refusal, json, no_content, unset};
+use crate::applied::{Inherited, Source};
+use crate::backlog_quota::check_retention;
 use crate::call::Call;
-use crate::namespace_policies;
-use crate::namespaces::{check_clusters, check_quota, quota_type};
+use crate::namespace_policies::at_least;
+use crate::namespaces::{self, check_replication};
 use crate::policy::{Place, Policy, Setter, Shape, fields, unknown};
-use crate::record::{Edit, decode, edit_record, no_namespace, put_json, require_namespace};
+use crate::policy_rules::check_numbers;
+use crate::policy_scope::Scope;
+use crate::record::{Edit, decode, edit_record, put_json, require_namespace};
 use crate::step::{Context, Next, Step};
 use crate::topics::exists;
 use base::TopicName;
 use meta_api::Compare;
-use serde::Serialize;
-use serde_json::Value;
-use tenancy::{BacklogQuota, BrokerDefaults, DispatchRate, TopicPolicies, TopicPolicyRecord, keys};
+use serde_json::{Map, Value};
+use tenancy::{DispatchRate, TopicPolicies, TopicPolicyRecord, keys};
 
 /// A topic's policy, and the namespace's policy that holds where it is not set.
 pub(crate) struct TopicPolicy {
@@ -29,11 +32,10 @@ macro_rules! policies {
     };
 }
 
-const NATURAL: Shape = Shape::Number { least: 0, rule: "the value must be 0 or more" };
-
 /// Every policy that Pulsar's tools set this way.
 pub(crate) const TABLE: &[TopicPolicy] = policies! {
-    Post "messageTTL" "messageTtlS" "messageTTL" Shape::Number { least: 0, rule: "Invalid value for message TTL" };
+    Post "messageTTL" "messageTtlS" "messageTTL" at_least(0, "Invalid value for message TTL");
+    Post "subscriptionExpirationTime" "subscriptionExpirationMinutes" "subscriptionExpirationTime" at_least(0, "Invalid value for subscription expiration time");
     Post "retention" "retention" "retention" Shape::Object;
     Post "persistence" "persistence" "persistence" Shape::Object;
     Post "delayedDelivery" "delayedDelivery" "delayedDelivery" Shape::Object;
@@ -46,29 +48,29 @@ pub(crate) const TABLE: &[TopicPolicy] = policies! {
     Post "offloadPolicies" "offloadPolicies" "offloadPolicies" Shape::Object;
     Post "autoSubscriptionCreation" "autoSubscriptionCreation" "autoSubscriptionCreation" Shape::Object;
     Post "entryFilters" "entryFilters" "entryFilters" Shape::Object;
-    Post "maxProducers" "maxProducers" "maxProducersPerTopic" NATURAL;
-    Post "maxConsumers" "maxConsumers" "maxConsumersPerTopic" NATURAL;
-    Post "maxConsumersPerSubscription" "maxConsumersPerSubscription" "maxConsumersPerSubscription" NATURAL;
-    Post "maxSubscriptionsPerTopic" "maxSubscriptionsPerTopic" "maxSubscriptionsPerTopic" NATURAL;
-    Post "maxMessageSize" "maxMessageSize" "" NATURAL;
-    Post "maxUnackedMessagesOnConsumer" "maxUnackedMessagesOnConsumer" "maxUnackedMessagesPerConsumer" NATURAL;
-    Post "maxUnackedMessagesOnSubscription" "maxUnackedMessagesOnSubscription" "maxUnackedMessagesPerSubscription" NATURAL;
-    Post "compactionThreshold" "compactionThresholdBytes" "compactionThreshold" NATURAL;
-    Post "deduplicationSnapshotInterval" "deduplicationSnapshotIntervalS" "deduplicationSnapshotInterval" NATURAL;
+    Post "maxProducers" "maxProducers" "maxProducersPerTopic" at_least(0, "maxProducers must be 0 or more");
+    Post "maxConsumers" "maxConsumers" "maxConsumersPerTopic" at_least(0, "maxConsumers must be 0 or more");
+    Post "maxConsumersPerSubscription" "maxConsumersPerSubscription" "maxConsumersPerSubscription" at_least(0, "Invalid value for maxConsumersPerSubscription");
+    Post "maxSubscriptionsPerTopic" "maxSubscriptionsPerTopic" "maxSubscriptionsPerTopic" at_least(0, "maxSubscriptionsPerTopic must be 0 or more");
+    Post "maxMessageSize" "maxMessageSize" "maxMessageSize" at_least(0, "topic-level maxMessageSize must be greater than or equal to 0");
+    Post "maxUnackedMessagesOnConsumer" "maxUnackedMessagesOnConsumer" "maxUnackedMessagesPerConsumer" at_least(0, "maxUnackedNum must be 0 or more");
+    Post "maxUnackedMessagesOnSubscription" "maxUnackedMessagesOnSubscription" "maxUnackedMessagesPerSubscription" at_least(0, "maxUnackedNum must be 0 or more");
+    Post "compactionThreshold" "compactionThresholdBytes" "compactionThreshold" at_least(0, "Invalid value for compactionThreshold");
+    Post "deduplicationSnapshotInterval" "deduplicationSnapshotIntervalS" "deduplicationSnapshotInterval" at_least(0, "interval must be 0 or more");
     Post "deduplicationEnabled" "deduplicationEnabled" "deduplication" Shape::Flag;
     Put "schemaCompatibilityStrategy" "schemaCompatibility" "schemaCompatibilityStrategy" Shape::Text;
     Post "schemaValidationEnforced" "schemaValidationEnforced" "schemaValidationEnforced" Shape::Flag;
     Post "subscriptionTypesEnabled" "subscriptionTypesEnabled" "subscriptionTypesEnabled" Shape::List;
-    Post "replication" "replicationClusters" "" Shape::List;
+    Post "replication" "replicationClusters" "replication" Shape::List;
     Post "replicateSubscriptionState" "replicateSubscriptionState" "replicateSubscriptionState" Shape::Flag;
     Post "geoDurability" "geoDurability" "geoDurability" Shape::Object;
     Post "dispatcherPauseOnAckStatePersistent" "dispatcherPauseOnAckStatePersistent" "dispatcherPauseOnAckStatePersistent" Shape::Flag;
-    Post "resourceGroup" "resourceGroup" "resourcegroup" Shape::Text;
+    Post "resourceGroup" "resourceGroup" "resourcegroup" Shape::Name;
 };
 
 fn find(call: &Call) -> Result<&'static TopicPolicy, Refusal> {
     let word = call.param("policy");
-    let found = TABLE.iter().find(|own| own.policy.path == word);
+    let found = TABLE.iter().find(|own| own.policy.path.eq_ignore_ascii_case(word));
     found.ok_or_else(|| unknown("a topic", word, TABLE.iter().map(|own| own.policy.path)))
 }
 
@@ -81,88 +83,72 @@ fn topic(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
 
 // ── Reading
 
+impl TopicPolicy {
+    /// The value that holds for a topic with the fields `own`.
+    pub(crate) fn applied(&self, own: &Map<String, Value>, above: &Inherited<'_>) -> Option<(Value, Source)> {
+        let own = self.policy.value(own, "").filter(|value| self.policy.shape != Shape::Text || **value != "UNDEFINED");
+        own.map(|value| (value.clone(), Source::Topic)).or_else(|| above.value(self.namespace))
+    }
+}
+
+/// The policies of the topic that a request asks about, and with `applied` the levels above it.
+pub(crate) fn asked<'a>(
+    context: &'a Context<'_>,
+    call: &Call,
+) -> Result<(TopicPolicies, Option<Inherited<'a>>), Refusal> {
+    let (topic, scope, nothing) = (topic(context, call)?, Scope::of(call)?, TopicPolicyRecord::default());
+    let record = context.directory().topic_policies(&topic).unwrap_or(&nothing);
+    if call.flag("applied") {
+        return Ok((scope.applied(record), Some(Inherited::of(context, topic.namespace())?)));
+    }
+    Ok((scope.shown(record)?, None))
+}
+
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (own, topic) = (find(&call)?, topic(context, &call)?);
-    let directory = context.directory();
-    if let Some(record) = directory.topic_policies(&topic) {
-        let fields = fields(&record.policies)?;
-        if let Some(value) = own.policy.value(&fields, "") {
-            return Ok(Step::Reply(json(value)));
-        }
-    }
-    if !call.flag("applied") {
-        return Ok(Step::Reply(no_content()));
-    }
-    let policies = directory.namespace(topic.namespace()).ok_or_else(|| no_namespace(context, topic.namespace()))?;
-    if own.policy.path == "replication" {
-        return Ok(Step::Reply(json(&policies.replication_clusters)));
-    }
-    let fields = fields(policies)?;
-    let row = namespace_policies::TABLE.iter().find(|row| row.path == own.namespace);
-    let value = row.and_then(|row| row.value(&fields, directory.cluster_name().as_str()));
-    if let Some(value) = value.filter(|value| value.as_str() != Some("UNDEFINED")) {
-        return Ok(Step::Reply(json(value)));
-    }
-    let default = broker_default(own.policy.path, directory.defaults());
-    Ok(Step::Reply(default.map_or_else(no_content, |value| json(&value))))
-}
-
-/// What holds where neither topic nor namespace says anything.
-fn broker_default(path: &str, defaults: &BrokerDefaults) -> Option<Value> {
-    match path {
-        "messageTTL" => value(&defaults.message_ttl_s),
-        "retention" => value(&defaults.retention),
-        "persistence" => value(&defaults.persistence),
-        "delayedDelivery" => value(&defaults.delayed_delivery),
-        "dispatchRate" => value(&defaults.topic_dispatch_rate),
-        "subscriptionDispatchRate" => value(&defaults.subscription_dispatch_rate),
-        "replicatorDispatchRate" => value(&defaults.replicator_dispatch_rate),
-        "subscribeRate" => value(&defaults.subscribe_rate),
-        "publishRate" => value(&defaults.topic_publish_rate),
-        "inactiveTopicPolicies" => value(&defaults.inactive_topics),
-        "maxProducers" => value(&defaults.max_producers_per_topic),
-        "maxConsumers" => value(&defaults.max_consumers_per_topic),
-        "maxConsumersPerSubscription" => value(&defaults.max_consumers_per_subscription),
-        "maxSubscriptionsPerTopic" => value(&defaults.max_subscriptions_per_topic),
-        "maxMessageSize" => value(&defaults.max_message_bytes),
-        "maxUnackedMessagesOnConsumer" => value(&defaults.max_unacked_messages_per_consumer),
-        "maxUnackedMessagesOnSubscription" => value(&defaults.max_unacked_messages_per_subscription),
-        "compactionThreshold" => value(&defaults.compaction_threshold_bytes),
-        "deduplicationEnabled" => value(&defaults.deduplication_enabled),
-        "deduplicationSnapshotInterval" => value(&defaults.deduplication_snapshot_interval_s),
-        "schemaCompatibilityStrategy" => value(&defaults.schema_compatibility),
-        "schemaValidationEnforced" => value(&defaults.schema_validation_enforced),
-        "geoDurability" => value(&tenancy::GeoDurability::Async),
-        _ => None,
-    }
-}
-
-fn value(of: &impl Serialize) -> Option<Value> {
-    serde_json::to_value(of).ok()
+    let (row, (own, above)) = (find(&call)?, asked(context, &call)?);
+    let own = fields(&own)?;
+    let value = match above {
+        Some(above) => row.applied(&own, &above).map(|(value, _)| value),
+        None => row.policy.value(&own, "").cloned(),
+    };
+    Ok(Step::Reply(match (value, row.policy.path) {
+        (Some(value), _) => row.policy.shown(value),
+        (None, "schemaValidationEnforced" | "dispatcherPauseOnAckStatePersistent") => json(&false),
+        (None, "subscriptionTypesEnabled") if !own.is_empty() => json(&Value::Array(Vec::new())),
+        (
+            None,
+            "publishRate"
+            | "maxConsumersPerSubscription"
+            | "maxSubscriptionsPerTopic"
+            | "maxMessageSize"
+            | "subscriptionTypesEnabled",
+        ) => no_content(),
+        (None, _) => unset(),
+    }))
 }
 
 // ── Writing
 
 /// Changes the record of the topic's policies, and raises its version for other regions.
-fn edit(
+pub(crate) fn edit(
     context: &Context<'_>,
-    topic: &TopicName,
-    change: impl Fn(&Context<'_>, &mut TopicPolicies) -> Result<(), Refusal> + Send + Sync + 'static,
+    call: &Call,
+    change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), Refusal> + Send + Sync + 'static,
 ) -> Next {
+    let topic = topic(context, call)?;
     let base = topic.partitioned();
     let key = keys::topic_policies_key(&base);
     let home = match context.directory().partitions(&base) {
         Some(_) => keys::partitioned_key(&base),
-        None => keys::topic_key(topic),
+        None => keys::topic_key(&topic),
     };
-    let topic = topic.clone();
     edit_record(key.clone(), move |context, found| {
         let before: TopicPolicyRecord = match found {
             Some(bytes) => decode(bytes, &key)?,
             None => TopicPolicyRecord::default(),
         };
         let mut record = before.clone();
-        change(context, &mut record.policies)?;
+        change(context, &mut record)?;
         let record = record.signed(&before, context.directory().cluster_name());
         let gone = Refusal::new(404, format!("Topic {topic} not found"));
         let compare = vec![(Compare::Exists { key: home.clone() }, gone)];
@@ -171,140 +157,99 @@ fn edit(
 }
 
 pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {
-    set(context, call, Setter::Post)
+    set(context, &call, Setter::Post)
 }
 
 pub(crate) fn put(context: &Context<'_>, call: Call) -> Next {
-    set(context, call, Setter::Put)
+    set(context, &call, Setter::Put)
 }
 
-fn set(context: &Context<'_>, call: Call, with: Setter) -> Next {
-    let own = find(&call)?;
-    if own.policy.setter != with {
-        return Err(Refusal::new(405, format!("{} is set with the other of POST and PUT", own.policy.path)));
-    }
-    let body = match (own.policy.path, call.value()) {
-        // Pulsar takes this one from the query, and this one without a body.
-        ("messageTTL", Value::Null) => {
-            call.query.get("messageTTL").map_or(Value::Null, |text| Value::from(text.as_str()))
-        }
-        ("dispatcherPauseOnAckStatePersistent", Value::Null) => Value::Bool(true),
-        (_, body) => body,
-    };
-    let body = own.policy.shaped(body)?;
-    change(context, call, &own.policy, body)
+fn set(context: &Context<'_>, call: &Call, with: Setter) -> Next {
+    let policy = &find(call)?.policy;
+    change(context, call, policy, policy.given::<TopicPolicies>(context, call, with)?)
 }
 
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
-    let own = find(&call)?;
-    change(context, call, &own.policy, None)
+    change(context, &call, &find(&call)?.policy, None)
 }
 
-fn change(context: &Context<'_>, call: Call, policy: &'static Policy, value: Option<Value>) -> Next {
-    let topic = topic(context, &call)?;
-    edit(context, &topic.clone(), move |context, policies| {
-        let changed = policy.replaced(policies, "", value.as_ref())?;
-        check(context, &topic, policy, &changed)?;
-        *policies = changed;
+/// Removes local and global policies alike, as Pulsar does. The record stays: it tells other regions.
+pub(crate) fn remove_all(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    if !exists(context, &topic) {
+        return Ok(Step::Reply(no_content()));
+    }
+    edit(context, &call, |_, record| {
+        record.local = None;
+        Scope::Global.parts(record).into_iter().for_each(|part| *part = TopicPolicies::default());
         Ok(())
     })
 }
 
+fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Option<Value>) -> Next {
+    let (topic, scope) = (call.topic()?, Scope::of(call)?);
+    let scope = if value.is_some() { scope } else { scope.for_removal() };
+    edit(context, call, move |context, record| {
+        for part in scope.parts(record) {
+            *part = policy.replaced(part, "", value.as_ref())?;
+        }
+        let changed = TopicPolicies { geo_durability: record.policies.geo_durability, ..scope.applied(record) };
+        check(context, &topic, policy, &changed)
+    })
+}
+
+/// That a changed policy fits the others.
 fn check(context: &Context<'_>, topic: &TopicName, policy: &Policy, policies: &TopicPolicies) -> Result<(), Refusal> {
-    match policy.path {
-        "persistence" => Ok(policies.persistence.map_or(Ok(()), |value| value.check())?),
-        "retention" => {
-            let Some(retention) = policies.retention else { return Ok(()) };
-            retention.check()?;
-            Ok(retention.check_against(&policies.backlog_quotas)?)
+    let namespace = namespaces::policies(context, topic.namespace())?;
+    // No more regions may have to have a message of the topic than get it.
+    let check_durability = |clusters| {
+        let durability = policies.geo_durability.or(namespace.geo_durability).unwrap_or_default();
+        Ok(durability.check_against(clusters, context.directory().cluster_name())?)
+    };
+    match (policy.path, &policies.replication_clusters) {
+        ("retention", _) => check_retention("topic", policies.retention, &policies.backlog_quotas),
+        ("replication", Some(clusters)) => {
+            check_replication(context, topic.namespace(), clusters, &namespace.allowed_clusters)?;
+            check_durability(clusters)
         }
-        "replication" => match &policies.replication_clusters {
-            Some(clusters) => {
-                check_clusters(context, topic.namespace(), clusters)?;
-                check_durability(context, topic, policies)
-            }
-            None => Ok(()),
-        },
-        "geoDurability" => check_durability(context, topic, policies),
-        "entryFilters" => namespace_policies::check_filters(policies.entry_filters.as_ref()),
-        "maxMessageSize" => {
-            let most = context.directory().defaults().max_message_bytes;
-            let given = policies.max_message_size.and_then(|size| u32::try_from(size).ok());
-            match given.filter(|size| *size > most) {
-                Some(size) => {
-                    Err(Refusal::bad_value(format!("maxMessageSize {size} exceeds the broker's limit of {most} bytes")))
-                }
-                None => Ok(()),
-            }
-        }
+        ("geoDurability", own) => check_durability(own.as_ref().unwrap_or(&namespace.replication_clusters)),
         _ => Ok(()),
     }
 }
 
-/// No more regions may have to have a message of the topic than get it.
-fn check_durability(context: &Context<'_>, topic: &TopicName, policies: &TopicPolicies) -> Result<(), Refusal> {
-    let directory = context.directory();
-    let namespace = directory.namespace(topic.namespace()).ok_or_else(|| no_namespace(context, topic.namespace()))?;
-    let durability = policies.geo_durability.or(namespace.geo_durability).unwrap_or_default();
-    let clusters = policies.replication_clusters.as_ref().unwrap_or(&namespace.replication_clusters);
-    Ok(durability.check_against(clusters, directory.cluster_name())?)
-}
-
-// ── Policies with a parameter
-
-pub(crate) fn backlog_quotas(context: &Context<'_>, call: Call) -> Next {
-    let topic = topic(context, &call)?;
-    let directory = context.directory();
-    let mut quotas =
-        directory.topic_policies(&topic).map(|own| own.policies.backlog_quotas.clone()).unwrap_or_default();
-    if call.flag("applied")
-        && let Some(policies) = directory.namespace(topic.namespace())
-    {
-        for (kind, quota) in &policies.backlog_quotas {
-            quotas.entry(*kind).or_insert(*quota);
-        }
-    }
-    Ok(Step::Reply(json(&quotas)))
-}
-
-pub(crate) fn set_backlog_quota(context: &Context<'_>, call: Call) -> Next {
-    let kind = quota_type(&call)?;
-    let quota: BacklogQuota = call.required("BacklogQuota")?;
-    edit(context, &topic(context, &call)?, move |_, policies| {
-        check_quota(policies.retention, kind, quota)?;
-        policies.backlog_quotas.insert(kind, quota);
-        Ok(())
-    })
-}
-
-pub(crate) fn remove_backlog_quota(context: &Context<'_>, call: Call) -> Next {
-    let kind = quota_type(&call)?;
-    edit(context, &topic(context, &call)?, move |_, policies| {
-        policies.backlog_quotas.remove(&kind);
-        Ok(())
-    })
-}
+// ── The rate of one subscription
 
 pub(crate) fn subscription_rate(context: &Context<'_>, call: Call) -> Next {
-    let (topic, subscription) = (topic(context, &call)?, call.subscription()?);
-    let record = context.directory().topic_policies(&topic);
-    let rate = record.and_then(|own| own.policies.dispatch_rate_of_subscription.get(subscription.as_str()));
-    Ok(Step::Reply(rate.map_or_else(no_content, json)))
+    let (own, above) = asked(context, &call)?;
+    let rate = own.dispatch_rate_of_subscription.get(call.subscription()?.as_str());
+    Ok(Step::Reply(match (rate, own.subscription_dispatch_rate.as_ref(), above) {
+        (Some(rate), ..) | (None, Some(rate), Some(_)) => json(rate),
+        (None, None, Some(above)) => {
+            above.value("subscriptionDispatchRate").map_or_else(unset, |(rate, _)| json(&rate))
+        }
+        (None, _, None) => unset(),
+    }))
 }
 
 pub(crate) fn set_subscription_rate(context: &Context<'_>, call: Call) -> Next {
-    let subscription = call.subscription()?.to_string();
+    let (subscription, scope) = (call.subscription()?.to_string(), Scope::of(&call)?);
     let rate: DispatchRate = call.required("DispatchRate")?;
-    edit(context, &topic(context, &call)?, move |_, policies| {
-        policies.dispatch_rate_of_subscription.insert(subscription.clone(), rate);
+    check_numbers("dispatchRate", &serde_json::json!(rate), -1)?;
+    edit(context, &call, move |_, record| {
+        for part in scope.parts(record) {
+            part.dispatch_rate_of_subscription.insert(subscription.clone(), rate);
+        }
         Ok(())
     })
 }
 
 pub(crate) fn remove_subscription_rate(context: &Context<'_>, call: Call) -> Next {
-    let subscription = call.subscription()?.to_string();
-    edit(context, &topic(context, &call)?, move |_, policies| {
-        policies.dispatch_rate_of_subscription.remove(&subscription);
+    let (subscription, scope) = (call.subscription()?.to_string(), Scope::of(&call)?.for_removal());
+    edit(context, &call, move |_, record| {
+        for part in scope.parts(record) {
+            part.dispatch_rate_of_subscription.remove(&subscription);
+        }
         Ok(())
     })
 }

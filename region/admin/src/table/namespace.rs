@@ -1,8 +1,14 @@
 //! Rows of namespaces, and of the policies of namespaces and topics.
 
-use crate::routes::{Route, unbuilt};
+use crate::routes::Route;
 use crate::{
-    bundles, namespace_policies, namespace_work, namespaces, permissions, properties, topic_list, topic_policies,
+    backlog_quota, bundles, namespace_policies, namespace_work, namespaces, permissions, policy_sheet, properties,
+    topic_list, topic_policies,
+};
+
+pub(super) const BATCHES: &[Route] = rows! { "admin/v2/namespaces";
+    Post "/grantPermissionsOnTopics" (Batch WriteNamespacePermissions) permissions::grant_topics;
+    Post "/revokePermissionsOnTopics" (Batch WriteNamespacePermissions) permissions::revoke_topics;
 };
 
 pub(super) const NAMESPACES: &[Route] = rows! { "admin/v2/namespaces/:tenant";
@@ -30,6 +36,7 @@ pub(super) const NAMESPACE_WORK: &[Route] = rows! { "admin/v2/namespaces/:tenant
     Put "/unload" (Namespace UnloadNamespace) namespaces::unload;
     Put "/:bundle/unload" (Namespace UnloadNamespace) bundles::unload;
     Put "/:bundle/split" (Namespace UnloadNamespace) bundles::split;
+    Get "/:bundle/topicHashPositions" (Namespace ReadNamespacePolicies) bundles::hash_positions;
     Post "/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
     Post "/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
     Post "/:bundle/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
@@ -44,7 +51,7 @@ pub(super) const NAMESPACE_WORK: &[Route] = rows! { "admin/v2/namespaces/:tenant
     Delete "/antiAffinity" (Namespace WriteNamespacePolicies) namespace_work::remove_anti_affinity;
     Post "/resourcegroup/:name" (Namespace WriteNamespacePolicies) namespace_work::set_resource_group;
     Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) namespace_work::remove_offload_policies;
-    Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) unbuilt;
+    Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) namespace_work::scan_offloaded;
 };
 
 pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:tenant/:namespace";
@@ -52,9 +59,9 @@ pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:te
     Post "/replication" (Namespace WriteNamespacePolicies) namespaces::set_replication;
     Get "/allowedClusters" (Namespace ReadNamespacePolicies) namespaces::allowed_clusters;
     Post "/allowedClusters" (Namespace WriteNamespacePolicies) namespaces::set_allowed_clusters;
-    Get "/backlogQuotaMap" (Namespace ReadNamespacePolicies) namespaces::backlog_quotas;
-    Post "/backlogQuota" (Namespace WriteNamespacePolicies) namespaces::set_backlog_quota;
-    Delete "/backlogQuota" (Namespace WriteNamespacePolicies) namespaces::remove_backlog_quota;
+    Get "/backlogQuotaMap" (Namespace ReadNamespacePolicies) backlog_quota::of_namespace;
+    Post "/backlogQuota" (Namespace WriteNamespacePolicies) backlog_quota::set_of_namespace;
+    Delete "/backlogQuota" (Namespace WriteNamespacePolicies) backlog_quota::remove_of_namespace;
     Get "/:policy" (Namespace ReadNamespacePolicies) namespace_policies::get;
     Post "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::post;
     Put "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::put;
@@ -62,9 +69,11 @@ pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:te
 };
 
 pub(super) const TOPIC_POLICIES: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace/:topic";
-    Get "/backlogQuotaMap" (Topic ReadTopicPolicies) topic_policies::backlog_quotas;
-    Post "/backlogQuota" (Topic WriteTopicPolicies) topic_policies::set_backlog_quota;
-    Delete "/backlogQuota" (Topic WriteTopicPolicies) topic_policies::remove_backlog_quota;
+    Get "/policies" (Topic ReadTopicPolicies) policy_sheet::get;
+    Delete "/policies" (Topic WriteTopicPolicies) topic_policies::remove_all;
+    Get "/backlogQuotaMap" (Topic ReadTopicPolicies) backlog_quota::of_topic;
+    Post "/backlogQuota" (Topic WriteTopicPolicies) backlog_quota::set_of_topic;
+    Delete "/backlogQuota" (Topic WriteTopicPolicies) backlog_quota::remove_of_topic;
     Get "/:subscription/dispatchRate" (Topic ReadTopicPolicies) topic_policies::subscription_rate;
     Post "/:subscription/dispatchRate" (Topic WriteTopicPolicies) topic_policies::set_subscription_rate;
     Delete "/:subscription/dispatchRate" (Topic WriteTopicPolicies) topic_policies::remove_subscription_rate;

@@ -72,7 +72,7 @@ fn every_change_of_the_table_is_told_once() {
         let mut bed = Bed::furnished();
         told(&mut bed);
         let path = super::matrix::path_of(route);
-        let answered = bed.call(route.method, &path, "").is_some();
+        let answered = bed.call(route.method, &path, super::matrix::body_of(route)).is_some();
         let events = told(&mut bed);
         let expected = usize::from(answered && crate::deed::is_change(route.method, operation));
         assert_eq!(events.len(), expected, "{:?} {path}: {events:?}", route.method);

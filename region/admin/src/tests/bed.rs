@@ -221,6 +221,24 @@ impl Bed {
         Self::with_core(options(), |core| core.clients_stay = true).furnish()
     }
 
+    /// The same, with other settings.
+    pub(crate) fn with_defaults(defaults: BrokerDefaults) -> Self {
+        let directory = tenancy::Directory::new(RegionName::parse("east").unwrap(), defaults);
+        Self::with_core(options(), |core| core.directory = directory).furnish()
+    }
+
+    /// Posts that all arrive before the metadata has answered any of them.
+    pub(crate) fn post_together(&mut self, posts: impl Iterator<Item = (String, String)>) -> Vec<u16> {
+        let mut fx = Effects::new();
+        for (path, body) in posts {
+            self.http_ids += 1;
+            let request = self.request(Method::Post, &path, &body);
+            self.api.handle_http(self.now, HttpId(self.http_ids), request, &self.broker, &mut fx);
+        }
+        self.settle(fx);
+        self.answers.drain(..).map(|(_, response)| response.status).collect()
+    }
+
     fn furnish(self) -> Self {
         let mut bed = self;
         bed.ok(Method::Put, "/admin/v2/clusters/east", r#"{"serviceUrl":"http://127.0.0.1:8080","regionNumber":1}"#);
@@ -252,8 +270,12 @@ impl Bed {
     }
 
     pub(crate) fn start(&mut self, method: Method, path: &str, body: &str) -> HttpId {
+        self.send(self.request(method, path, body))
+    }
+
+    pub(crate) fn request(&self, method: Method, path: &str, body: &str) -> HttpRequest {
         let (path, query) = path.split_once('?').unwrap_or((path, ""));
-        let request = HttpRequest {
+        HttpRequest {
             scheme: self.scheme,
             method,
             path: path.to_owned(),
@@ -264,8 +286,7 @@ impl Bed {
             original_principal: self.original.clone(),
             tls_common_name: self.role.clone(),
             body: Bytes::from(body.to_owned()),
-        };
-        self.send(request)
+        }
     }
 
     pub(crate) fn send(&mut self, request: HttpRequest) -> HttpId {

@@ -28,6 +28,14 @@ pub(super) fn path_of(route: &Route) -> String {
     format!("/{}", words.collect::<Vec<_>>().join("/"))
 }
 
+/// What a row needs in its body to know whom it is about.
+pub(super) fn body_of(route: &Route) -> &'static str {
+    match route.access {
+        Access::On(_, Target::Batch) => r#"[{"topic":"acme/orders/t","role":"somebody","actions":["produce"]}]"#,
+        _ => "",
+    }
+}
+
 /// Who may do what, written down a second time and apart from `tenancy`.
 fn may(role: &str, access: Access) -> bool {
     use Operation as O;
@@ -77,7 +85,7 @@ fn every_row_lets_in_exactly_who_may() {
         for role in [None, Some("other-boss"), Some("producer"), Some("consumer"), Some("boss"), Some("super")] {
             let mut bed = Bed::furnished();
             bed.become_role(role);
-            let answer = bed.ask(route.method, &path, "");
+            let answer = bed.ask(route.method, &path, body_of(route));
             let refused = answer.status == 401 || answer.status == 403;
             let expected = match (role, route.access) {
                 (_, Access::Open | Access::Metrics) => true,
@@ -111,7 +119,7 @@ fn the_target_of_each_row_is_named_by_its_path() {
     for route in all() {
         let Access::On(_, target) = route.access else { continue };
         let needs: &[&str] = match target {
-            Target::Broker => &[],
+            Target::Broker | Target::Batch => &[],
             Target::Cluster => &[":cluster"],
             Target::Tenant => &[":tenant"],
             Target::Namespace => &[":tenant", ":namespace"],

@@ -17,10 +17,10 @@ fn namespaces_are_created_listed_read_and_deleted() {
     assert_eq!(policies["replication_clusters"], json!(["east"]));
     assert_eq!(policies["bundles"]["numBundles"], json!(2));
     assert_eq!(policies["schema_compatibility_strategy"], json!("UNDEFINED"));
-    assert!(policies.as_object().unwrap().contains_key("retention_policies"));
+    assert!(!policies.as_object().unwrap().contains_key("retention_policies"));
     assert_eq!(bed.refused(Put, "/admin/v2/namespaces/acme/more", "").0, 409);
     assert_eq!(bed.refused(Put, "/admin/v2/namespaces/nobody/x", "").0, 404);
-    assert_eq!(bed.refused(Put, "/admin/v2/namespaces/acme/x", r#"{"replication_clusters":["nowhere"]}"#).0, 412);
+    assert_eq!(bed.refused(Put, "/admin/v2/namespaces/acme/x", r#"{"replication_clusters":["nowhere"]}"#).0, 403);
     bed.ok(Delete, "/admin/v2/namespaces/acme/more", "");
     assert_eq!(bed.refused(Get, "/admin/v2/namespaces/acme/more", "").0, 404);
     assert_eq!(bed.refused(Delete, "/admin/v2/namespaces/acme/more", "").0, 404);
@@ -63,6 +63,7 @@ fn sample(path: &str, shape: Shape) -> Value {
     match (path, shape) {
         ("subscriptionAuthMode", _) => json!("Prefix"),
         ("schemaCompatibilityStrategy", _) => json!("FULL"),
+        ("schemaAutoUpdateCompatibilityStrategy", _) => json!("Backward"),
         ("autoTopicCreation", _) => {
             json!({"allowAutoTopicCreation": true, "topicType": "partitioned", "defaultNumPartitions": 3})
         }
@@ -75,7 +76,7 @@ fn sample(path: &str, shape: Shape) -> Value {
         ("geoDurability", _) => json!({"mode": "bounded", "seconds": 1}),
         (_, Shape::Number { .. }) => json!(7),
         (_, Shape::Flag) => json!(true),
-        (_, Shape::Text) => json!("text"),
+        (_, Shape::Text | Shape::Name) => json!("text"),
         (_, Shape::List) => json!(["Exclusive", "Shared"]),
         (_, Shape::Object) => json!({}),
     }
@@ -84,14 +85,14 @@ fn sample(path: &str, shape: Shape) -> Value {
 #[test]
 fn every_policy_is_unset_set_read_and_removed() {
     let mut bed = Bed::furnished();
-    for policy in TABLE {
+    for policy in TABLE.iter().filter(|policy| super::policy_input::has_effect(policy.path)) {
         let path = format!("{NS}/{}", policy.path);
         let unset = bed.ok(Get, &path, "");
         let value = sample(policy.path, policy.shape);
         let (setter, other) = if policy.setter == Setter::Post { (Post, Put) } else { (Put, Post) };
         assert_eq!(bed.refused(other, &path, &value.to_string()).0, 405, "{path}");
         assert_eq!(bed.ok(setter, &path, &value.to_string()).status, 204, "{path}");
-        let read = bed.get(&path);
+        let read = if policy.shape == Shape::Name { bed.ok(Get, &path, "").body.into() } else { bed.get(&path) };
         match (&read, &value) {
             (Value::Object(read), Value::Object(value)) => {
                 assert!(value.iter().all(|(key, own)| read.get(key) == Some(own)), "{path}: {read:?}");
@@ -124,7 +125,7 @@ fn the_texts_that_clients_compare_are_literal() {
             "[defaultNumPartitions] is not allowed to be set when the type is non-partition.",
         ),
     ] {
-        assert_eq!(bed.refused(Post, &path, body), (400, creation(detail)));
+        assert_eq!(bed.refused(Post, &path, body), (412, creation(detail)));
     }
     bed.ok(Post, &path, r#"{"allowAutoTopicCreation":false,"topicType":""}"#);
     for (tenant, text) in [("acme/none", "Namespace does not exist"), ("none/none", "Tenant does not exist")] {
@@ -149,9 +150,9 @@ fn the_texts_that_clients_compare_are_literal() {
 fn values_that_cannot_hold_are_refused() {
     let mut bed = Bed::furnished();
     let quorum = r#"{"bookkeeperEnsemble":1,"bookkeeperWriteQuorum":2,"bookkeeperAckQuorum":1}"#;
-    assert_eq!(bed.refused(Post, &format!("{NS}/persistence"), quorum).0, 412);
-    assert_eq!(bed.refused(Post, &format!("{NS}/deduplication"), "7").0, 412);
-    assert_eq!(bed.refused(Post, &format!("{NS}/subscriptionTypesEnabled"), r#"["Odd"]"#).0, 412);
+    assert_eq!(bed.refused(Post, &format!("{NS}/persistence"), quorum).0, 400);
+    assert_eq!(bed.refused(Post, &format!("{NS}/deduplication"), "7").0, 400);
+    assert_eq!(bed.refused(Post, &format!("{NS}/subscriptionTypesEnabled"), r#"["Odd"]"#).0, 400);
     bed.ok(Post, &format!("{NS}/retention"), r#"{"retentionTimeInMinutes":10,"retentionSizeInMB":1}"#);
     assert_eq!(bed.refused(Post, &format!("{NS}/backlogQuota"), r#"{"limitSize":2097152}"#).0, 412);
     bed.ok(Post, &format!("{NS}/backlogQuota"), r#"{"limitSize":1024,"policy":"producer_exception"}"#);
@@ -168,7 +169,7 @@ fn values_that_cannot_hold_are_refused() {
 fn replication_stays_within_known_and_allowed_clusters() {
     let mut bed = Bed::furnished();
     let path = format!("{NS}/replication");
-    assert_eq!(bed.refused(Post, &path, r#"["west"]"#).0, 412);
+    assert_eq!(bed.refused(Post, &path, r#"["west"]"#).0, 403);
     assert_eq!(bed.refused(Post, &path, "[]").0, 412);
     bed.ok(Put, "/admin/v2/clusters/west", r#"{"regionNumber":2}"#);
     let (status, reason) = bed.refused(Post, &path, r#"["east","west"]"#);
@@ -211,8 +212,8 @@ fn properties_and_settings_of_this_region_are_kept() {
     let mut bed = Bed::furnished();
     bed.ok(Put, &format!("{NS}/properties"), r#"{"a":"1","b":"2"}"#);
     bed.ok(Put, &format!("{NS}/property/c/x%2Fy"), "");
-    assert_eq!(bed.get(&format!("{NS}/property/c")), json!("x/y"));
-    bed.ok(Delete, &format!("{NS}/property/a"), "");
+    assert_eq!(bed.ok(Get, &format!("{NS}/property/c"), "").body, "x/y");
+    assert_eq!(bed.ok(Delete, &format!("{NS}/property/a"), "").body, "1");
     assert_eq!(bed.get(&format!("{NS}/properties")), json!({"b": "2", "c": "x/y"}));
     bed.ok(Delete, &format!("{NS}/properties"), "");
     assert_eq!(bed.get(&format!("{NS}/properties")), json!({}));
@@ -225,7 +226,7 @@ fn properties_and_settings_of_this_region_are_kept() {
     bed.ok(Post, &format!("{NS}/antiAffinity"), "group");
     assert_eq!(bed.get(&format!("{NS}/antiAffinity")), json!("group"));
     bed.ok(Post, &format!("{NS}/resourcegroup/rg"), "");
-    assert_eq!(bed.get(&format!("{NS}/resourcegroup")), json!("rg"));
+    assert_eq!(bed.ok(Get, &format!("{NS}/resourcegroup"), "").body, "rg");
     assert_eq!(bed.get(&format!("{NS}/bundles"))["numBundles"], json!(4));
 }
 

@@ -50,7 +50,7 @@ fn a_revocation_that_names_nobody_or_two_or_is_misspelt_is_refused() {
         (r#"{"subject":"a\nb"}"#, 412),
         (r#"{"id":"eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJhIn0.c2ln"}"#, 412),
         (r#"{"subject":"a","until":1}"#, 412),
-        (r#"{"subject":"a","issuedbefore":1}"#, 400),
+        (r#"{"subject":"a","issuedbefor":1}"#, 400),
         (r#"{"subject":"a","until":"tomorrow"}"#, 400),
     ] {
         assert_eq!(bed.refused(Put, PATH, body).0, status, "{body}");

@@ -202,9 +202,10 @@ fn all_partitions_are_terminated_by_one_request() {
 #[test]
 fn every_topic_policy_is_unset_set_read_and_removed() {
     let mut bed = bed_with_topic();
-    for own in TABLE {
+    for own in TABLE.iter().filter(|own| super::policy_input::has_effect(own.policy.path)) {
         let path = format!("{TP}/{}", own.policy.path);
-        assert_eq!(bed.ok(Get, &path, "").status, 204, "{path}");
+        let unset = bed.ok(Get, &path, "");
+        assert_eq!(unset.body, if own.policy.path == "schemaValidationEnforced" { "false" } else { "" }, "{path}");
         let value: Value = match (own.policy.path, own.policy.shape) {
             ("persistence", _) => {
                 json!({"bookkeeperEnsemble": 1, "bookkeeperWriteQuorum": 1, "bookkeeperAckQuorum": 1})
@@ -215,16 +216,16 @@ fn every_topic_policy_is_unset_set_read_and_removed() {
             ("geoDurability", _) => json!({"mode": "bounded", "seconds": 1}),
             (_, Shape::Number { .. }) => json!(5),
             (_, Shape::Flag) => json!(true),
-            (_, Shape::Text) => json!("text"),
+            (_, Shape::Text | Shape::Name) => json!("text"),
             (_, Shape::List) => json!(["Shared"]),
             (_, Shape::Object) => json!({}),
         };
         let setter = if own.policy.setter == Setter::Post { Post } else { Put };
         bed.ok(setter, &path, &value.to_string());
-        let read = bed.get(&path);
+        let read = if own.policy.shape == Shape::Name { bed.ok(Get, &path, "").body.into() } else { bed.get(&path) };
         assert!(read == value || (read.is_object() && value.is_object()), "{path}: {read}");
         bed.ok(Delete, &path, "");
-        assert_eq!(bed.ok(Get, &path, "").status, 204, "{path}");
+        assert_eq!(bed.ok(Get, &path, ""), unset, "{path}");
     }
     assert_eq!(bed.refused(Get, &format!("{TP}/nonsense"), "").0, 404);
     let missing = "/admin/v2/persistent/acme/orders/none/maxUnackedMessagesOnConsumer";
@@ -252,7 +253,7 @@ fn applied_falls_back_to_the_namespace_and_the_broker() {
     bed.ok(Post, &format!("{TP}/s/dispatchRate"), r#"{"dispatchThrottlingRateInMsg":3}"#);
     assert_eq!(bed.get(&format!("{TP}/s/dispatchRate"))["dispatchThrottlingRateInMsg"], json!(3));
     bed.ok(Delete, &format!("{TP}/s/dispatchRate"), "");
-    assert_eq!(bed.ok(Get, &format!("{TP}/s/dispatchRate"), "").status, 204);
+    assert_eq!(bed.ok(Get, &format!("{TP}/s/dispatchRate"), "").body, "");
 }
 
 #[test]

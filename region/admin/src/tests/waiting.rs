@@ -14,7 +14,7 @@ fn a_write_is_answered_only_when_a_read_would_show_it() {
     bed.order = Order::EventsHeld;
     let write = bed.start(Post, TTL, "60");
     assert!(bed.answer_to(write).is_none());
-    assert_eq!(bed.ok(Get, TTL, "").status, 204);
+    assert_eq!(bed.ok(Get, TTL, "").body, "");
     bed.release_events();
     assert_eq!(bed.answer_to(write).unwrap().status, 204);
     assert_eq!(bed.get(TTL), json!(60));
@@ -47,7 +47,7 @@ fn a_conflict_repeats_the_edit_and_gives_up_after_some() {
     bed.meta_faults.extend(vec![conflict.clone(); 3]);
     bed.ok(Post, TTL, "60");
     assert_eq!(bed.get(TTL), json!(60));
-    bed.meta_faults.extend(vec![conflict; 8]);
+    bed.meta_faults.extend(vec![conflict; crate::record::TRIES_MAX as usize]);
     assert_eq!(bed.refused(Post, TTL, "61").0, 409);
     assert_eq!(bed.get(TTL), json!(60));
 }

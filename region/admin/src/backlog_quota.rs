@@ -1,0 +1,107 @@
+//! Backlog quotas of namespaces and topics: one by size and one by age, each below what is retained.
+
+use crate::answer::{Refusal, json, no_content};
+use crate::applied::Inherited;
+use crate::call::Call;
+use crate::policy_rules::check_numbers;
+use crate::policy_scope::Scope;
+use crate::record::edit_namespace;
+use crate::step::{Context, Next, Step};
+use crate::{namespaces, no_effect, topic_policies};
+use tenancy::{BacklogQuota, BacklogQuotaType, BacklogQuotas, Retention};
+
+pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.namespace()?;
+    if call.flag("applied") {
+        return Ok(Step::Reply(json(&Inherited::of(context, &namespace)?.quotas(BacklogQuotas::new()).0)));
+    }
+    Ok(Step::Reply(json(&namespaces::policies(context, &namespace)?.backlog_quotas)))
+}
+
+pub(crate) fn set_of_namespace(_context: &Context<'_>, call: Call) -> Next {
+    let quota = given(&call)?;
+    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+        record.policies.backlog_quotas.extend(&quota);
+        check_quota("namespace", record.policies.retention, &quota)
+    })
+}
+
+pub(crate) fn remove_of_namespace(_context: &Context<'_>, call: Call) -> Next {
+    let kind = kind(&call)?;
+    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+        record.policies.backlog_quotas.remove(&kind);
+        Ok(())
+    })
+}
+
+pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
+    Ok(Step::Reply(json(&match topic_policies::asked(context, &call)? {
+        (own, Some(above)) => above.quotas(own.backlog_quotas).0,
+        (own, None) => own.backlog_quotas,
+    })))
+}
+
+pub(crate) fn set_of_topic(context: &Context<'_>, call: Call) -> Next {
+    let (quota, scope) = (given(&call)?, Scope::of(&call)?);
+    topic_policies::edit(context, &call, move |_, record| {
+        scope.parts(record).into_iter().for_each(|part| part.backlog_quotas.extend(&quota));
+        check_quota("topic", scope.applied(record).retention, &quota)
+    })
+}
+
+pub(crate) fn remove_of_topic(context: &Context<'_>, call: Call) -> Next {
+    let (kind, scope) = (kind(&call)?, Scope::of(&call)?.for_removal());
+    topic_policies::edit(context, &call, move |_, record| {
+        for part in scope.parts(record) {
+            part.backlog_quotas.remove(&kind);
+        }
+        Ok(())
+    })
+}
+
+/// Which of the two quotas the query names; storage when it names none.
+fn kind(call: &Call) -> Result<BacklogQuotaType, Refusal> {
+    match call.asked("backlogQuotaType") {
+        None | Some("") => Ok(BacklogQuotaType::DestinationStorage),
+        Some(name) => BacklogQuotaType::parse(&name.to_ascii_lowercase())
+            .ok_or_else(|| Refusal::bad_value("backlogQuotaType must be destination_storage or message_age")),
+    }
+}
+
+/// The one quota that a request sets.
+fn given(call: &Call) -> Result<BacklogQuotas, Refusal> {
+    let (kind, quota) = (kind(call)?, call.required("BacklogQuota")?);
+    check_numbers("backlogQuota", &call.json()?, -1)?;
+    check_kind(kind, &quota)?;
+    Ok([(kind, quota)].into())
+}
+
+/// Each kind looks at its own limit. Tools send both; one that sends only the other has named the wrong kind.
+pub(crate) fn check_kind(kind: BacklogQuotaType, quota: &BacklogQuota) -> Result<(), Refusal> {
+    match (kind, quota.limit_bytes, quota.limit_s) {
+        (BacklogQuotaType::DestinationStorage, None, Some(_)) => {
+            Err(no_effect::refusal("limitTime", "this quota is by size; set one of the type message_age"))
+        }
+        (BacklogQuotaType::MessageAge, Some(_), None) => {
+            Err(no_effect::refusal("limitSize", "this quota is by age; set one of the type destination_storage"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// That a new retention leaves room for the quotas.
+pub(crate) fn check_retention(
+    whose: &str,
+    retention: Option<Retention>,
+    quotas: &BacklogQuotas,
+) -> Result<(), Refusal> {
+    retention.unwrap_or_default().check_against(quotas).map_err(|error| {
+        Refusal::bad_value(format!("Retention Quota must exceed configured backlog quota for {whose}: {error}"))
+    })
+}
+
+fn check_quota(whose: &str, retention: Option<Retention>, quota: &BacklogQuotas) -> Result<(), Refusal> {
+    retention.unwrap_or_default().check_against(quota).map_err(|error| {
+        Refusal::bad_value(format!("Backlog Quota exceeds configured retention quota for {whose}: {error}"))
+    })
+}

@@ -1,0 +1,194 @@
+//! A request's JSON, read into a type: forgiving where the meaning is plain, refusing where it would be lost.
+//!
+//! **What**  [`Reader`] stands between the JSON and any type. The type tells it the names of its fields and variants, so no list of
+//! them is kept here.
+//!
+//! **Invariants**
+//! - I1  fields and variants are found whatever their letter case; keys of maps are users' names and stay as they are.
+//! - I2  an unknown field is refused when it is near a field that is absent, when no field is known, or when the settings say so.
+//!
+//! **Not here**  Stored records, which are read without it; which values are acceptable (`policy_rules`).
+
+use serde::de::value::{MapDeserializer, SeqDeserializer};
+use serde::de::{DeserializeSeed, Error as _, IntoDeserializer, MapAccess, Visitor};
+use serde::{Deserializer, forward_to_deserialize_any};
+use serde_json::{Error, Map, Value};
+use std::borrow::Cow;
+
+/// Unknown fields of one object. Each is compared with all known ones.
+const UNKNOWN_MAX: usize = 32;
+/// Letters of a name that are compared.
+const LETTERS_MAX: usize = 64;
+/// So many letters at the start of a field's name are taken for an attempt at it.
+const PREFIX_MIN: usize = 6;
+
+type Names = &'static [&'static str];
+
+/// What becomes of an unknown field that looks harmless.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UnknownFields {
+    Ignored,
+    Refused,
+}
+
+/// A body as text, without its byte order mark; `None` unless it is UTF-8, or UTF-16 with such a mark.
+pub(crate) fn text_of(body: &[u8]) -> Option<Cow<'_, str>> {
+    let wide = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
+        let units: Option<Vec<u16>> = rest.chunks(2).map(|pair| pair.try_into().ok().map(unit)).collect();
+        String::from_utf16(&units?).ok().map(Cow::Owned)
+    };
+    match body {
+        [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => {
+            std::str::from_utf8(rest).ok().filter(|text| !text.contains('\0')).map(Cow::Borrowed)
+        }
+    }
+}
+
+/// A field of an object that is not read yet, whatever its case.
+pub(crate) fn field_mut<'a>(object: &'a mut Value, name: &str) -> Option<&'a mut Value> {
+    object.as_object_mut()?.iter_mut().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+}
+
+/// Takes such a field out.
+pub(crate) fn take_field(object: &mut Value, name: &str) -> Option<Value> {
+    let value = field_mut(object, name)?.take();
+    object.as_object_mut()?.retain(|key, _| !key.eq_ignore_ascii_case(name));
+    Some(value).filter(|value| !value.is_null())
+}
+
+/// One JSON value on its way into a type.
+pub(crate) struct Reader(pub Value, pub UnknownFields);
+
+/// Pulsar's tools send numbers and flags as texts, too.
+macro_rules! also_from_text {
+    ($($method:ident)*) => {$(
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+            let inner = self.0.as_str().and_then(|text| text.to_ascii_lowercase().parse::<Value>().ok());
+            inner.unwrap_or(self.0).$method(visitor)
+        }
+    )*};
+}
+
+impl<'de> Deserializer<'de> for Reader {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        let Self(value, unknown) = self;
+        let inner = |value| Self(value, unknown);
+        match value {
+            Value::Array(items) => SeqDeserializer::new(items.into_iter().map(inner)).deserialize_any(visitor),
+            Value::Object(entries) => {
+                let entries = entries.into_iter().map(|(key, value)| (inner(key.into()), inner(value)));
+                MapDeserializer::new(entries).deserialize_any(visitor)
+            }
+            plain => plain.deserialize_any(visitor),
+        }
+    }
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        if self.0.is_null() { visitor.visit_none() } else { visitor.visit_some(self) }
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(self, _: &'static str, names: Names, visitor: V) -> Result<V::Value, Error> {
+        let Self(Value::Object(fields), unknown) = self else {
+            return Err(Error::custom(format!("expected an object, found {:.64}", self.0.to_string())));
+        };
+        check_unknown(&fields, names, unknown)?;
+        visitor.visit_map(Fields { rest: fields.into_iter(), next: Default::default(), names, unknown })
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(self, of: &'static str, names: Names, visitor: V) -> Result<V::Value, Error> {
+        let known = self.0.as_str().and_then(|given| spelled(given, names));
+        known.map_or(self.0, Value::from).deserialize_enum(of, names, visitor)
+    }
+
+    also_from_text! {
+        deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_u8 deserialize_u16
+        deserialize_u32 deserialize_u64 deserialize_f32 deserialize_f64
+    }
+
+    forward_to_deserialize_any! {
+        i128 u128 char str string bytes byte_buf unit unit_struct seq tuple tuple_struct map identifier ignored_any
+    }
+}
+
+impl IntoDeserializer<'_, Error> for Reader {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
+
+/// The fields of an object. What is wrong with one is said with its name.
+struct Fields {
+    rest: serde_json::map::IntoIter,
+    next: (String, Value),
+    names: Names,
+    unknown: UnknownFields,
+}
+
+impl<'de> MapAccess<'de> for Fields {
+    type Error = Error;
+
+    fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Error> {
+        let Some(next) = self.rest.next() else { return Ok(None) };
+        self.next = next;
+        seed.deserialize(Value::from(spelled(&self.next.0, self.names).unwrap_or(&self.next.0))).map(Some)
+    }
+
+    fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Error> {
+        let (name, value) = std::mem::take(&mut self.next);
+        seed.deserialize(Reader(value, self.unknown)).map_err(|error| Error::custom(format!("{name}: {error}")))
+    }
+}
+
+/// I1
+fn spelled(given: &str, names: Names) -> Option<&'static str> {
+    names.iter().copied().find(|name| name.eq_ignore_ascii_case(given))
+}
+
+/// I2
+fn check_unknown(fields: &Map<String, Value>, names: Names, unknown: UnknownFields) -> Result<(), Error> {
+    if fields.len() > names.len() + UNKNOWN_MAX {
+        return Err(Error::custom(format!("more than {UNKNOWN_MAX} fields are unknown")));
+    }
+    let present: Vec<&str> = fields.keys().filter_map(|key| spelled(key, names)).collect();
+    let counts = |value: &Value| unknown == UnknownFields::Refused || !value.is_null();
+    for (key, _) in fields.iter().filter(|(key, value)| spelled(key, names).is_none() && counts(value)) {
+        let hint = match nearest(key, names.iter().copied().filter(|name| !present.contains(name))) {
+            Some(name) => format!("did you mean {name}?"),
+            None if present.is_empty() || unknown == UnknownFields::Refused => {
+                format!("known are {}", names.join(", "))
+            }
+            None => continue,
+        };
+        return Err(Error::custom(format!("Unknown property {key:.64}; {hint}")));
+    }
+    Ok(())
+}
+
+/// The name that `given` is probably meant to be.
+fn nearest(given: &str, names: impl Iterator<Item = &'static str>) -> Option<&'static str> {
+    let letters = |text: &str| -> String {
+        text.chars()
+            .take(LETTERS_MAX)
+            .filter(char::is_ascii_alphanumeric)
+            .map(|letter| letter.to_ascii_lowercase())
+            .collect()
+    };
+    let given = letters(given);
+    let near = names.filter_map(|name| {
+        let known = letters(name);
+        let steps = strsim::osa_distance(&given, &known);
+        let begins = given.len() >= PREFIX_MIN && known.starts_with(&given);
+        (begins || steps <= known.len() / 4).then_some((steps, name))
+    });
+    near.min().map(|(_, name)| name)
+}

@@ -1,0 +1,79 @@
+//! For which regions a request reads or sets the policies of a topic: Pulsar's `isGlobal`.
+//!
+//! **Not here**  Which value holds, and how records of two regions meet (`tenancy::TopicPolicyRecord`).
+
+use crate::answer::Refusal;
+use crate::call::{Call, read};
+use crate::policy::fields;
+use serde_json::Value;
+use tenancy::{TopicPolicies, TopicPolicyRecord};
+
+/// The regions that a value is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// `isGlobal=false`: this one alone.
+    Local,
+    /// Nothing is said: this one, and the others until they have a value of their own or a global one.
+    Plain,
+    /// `isGlobal=true`: all that have no value of their own.
+    Global,
+    /// All, without exception.
+    Everywhere,
+}
+
+impl Scope {
+    pub(crate) fn of(call: &Call) -> Result<Self, Refusal> {
+        match call.asked("isGlobal") {
+            // A promise between regions is the same in each.
+            _ if call.param("policy").eq_ignore_ascii_case("geoDurability") => Ok(Self::Everywhere),
+            None => Ok(Self::Plain),
+            Some(_) if call.flag("isGlobal") => Ok(Self::Global),
+            Some(text) if text.eq_ignore_ascii_case("false") => Ok(Self::Local),
+            Some(text) => Err(Refusal::new(400, format!("isGlobal is true or false, not '{text:.64}'"))),
+        }
+    }
+
+    /// The scope in which a policy is removed so that this one shows it no more.
+    pub(crate) fn for_removal(self) -> Self {
+        if self == Self::Local { Self::Plain } else { self }
+    }
+
+    /// The parts of a record that a change goes to.
+    pub(crate) fn parts(self, record: &mut TopicPolicyRecord) -> Vec<&mut TopicPolicies> {
+        let TopicPolicyRecord { policies, local, global, .. } = record;
+        match self {
+            Self::Local => vec![local.get_or_insert_default().as_mut()],
+            Self::Plain => vec![policies, local.get_or_insert_default().as_mut()],
+            Self::Global => vec![policies, &mut global.get_or_insert_default().policies],
+            Self::Everywhere => vec![policies],
+        }
+    }
+
+    /// What is set in this scope.
+    pub(crate) fn shown(self, record: &TopicPolicyRecord) -> Result<TopicPolicies, Refusal> {
+        let Some(global) = record.global.as_ref().filter(|_| self != Self::Global) else {
+            return Ok(self.applied(record));
+        };
+        let mut followed = record.policies.clone();
+        let mut global = global.policies.clone();
+        // Maps count entry by entry, everything else as a whole.
+        followed.backlog_quotas.retain(|kind, _| !global.backlog_quotas.contains_key(kind));
+        followed
+            .dispatch_rate_of_subscription
+            .retain(|name, _| !global.dispatch_rate_of_subscription.contains_key(name));
+        global.backlog_quotas.clear();
+        global.dispatch_rate_of_subscription.clear();
+        let (mut followed, global) = (fields(&followed)?, fields(&global)?);
+        followed.retain(|key, _| !global.contains_key(key));
+        let policies = read(Value::Object(followed), "policies")?;
+        Ok(self.applied(&TopicPolicyRecord { policies, local: record.local.clone(), ..TopicPolicyRecord::default() }))
+    }
+
+    /// What the topic's level contributes to the values that hold.
+    pub(crate) fn applied(self, record: &TopicPolicyRecord) -> TopicPolicies {
+        match self {
+            Self::Global => record.global.as_ref().map(|global| global.policies.clone()).unwrap_or_default(),
+            Self::Local | Self::Plain | Self::Everywhere => record.holding().into_owned(),
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Work on all topics of a namespace or a bundle, loaded or not, whichever nodes serve them.
+//!
+//! **Invariants**
+//! - I1  at most [`PORTION`] topics are looked at before others have their turn.
+//! - I2  a topic that fails does not keep the work from the others; the answer tells the first failure.
+//! - I3  the request is not sent on to another node, which would begin again and might send it back.
+
+use crate::answer::Refusal;
+use crate::namespaces::check_deleted;
+use crate::step::{Context, Next, Step, Then};
+use crate::topics::command;
+use base::{Domain, NamespaceName, TopicName};
+use broker::admin_command::{AdminReply, TopicOp};
+use std::sync::Arc;
+use tenancy::{BundleRange, topic_hash};
+
+pub(crate) const PORTION: usize = 256;
+
+/// What is done with one portion; it goes on with the replies.
+pub(crate) type Work = Arc<dyn Fn(Vec<TopicName>, Then<Vec<AdminReply>>) -> Next + Send + Sync>;
+
+/// The topics that are still to come.
+pub(crate) struct Sweep {
+    namespace: NamespaceName,
+    domains: &'static [Domain],
+    range: BundleRange,
+    after: Option<TopicName>,
+    failure: Option<Refusal>,
+}
+
+impl Sweep {
+    pub(crate) fn of(namespace: NamespaceName, domains: &'static [Domain], range: BundleRange) -> Self {
+        Self { namespace, domains, range, after: None, failure: None }
+    }
+
+    /// Does the same to each topic; what is not there counts as done.
+    pub(crate) fn each(
+        self,
+        context: &Context<'_>,
+        op: TopicOp,
+        then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+    ) -> Next {
+        let work: Work = Arc::new(move |topics, then| {
+            Step::commands(topics.into_iter().map(|topic| command(topic, op.clone())).collect(), then)
+        });
+        self.run(context, work, Box::new(|context, ()| then(context)))
+    }
+
+    pub(crate) fn run(mut self, context: &Context<'_>, work: Work, then: Then<()>) -> Next {
+        let Some(topics) = self.next_portion(context) else {
+            return match self.failure {
+                Some(first) => Err(Refusal {
+                    reason: format!("{}; it was done wherever nothing stood in the way", first.reason),
+                    ..first
+                }),
+                None => then(context, ()),
+            };
+        };
+        let again = Arc::clone(&work);
+        let step = work(
+            topics,
+            Box::new(move |context, replies| {
+                self.failure = self.failure.or_else(|| check_deleted(replies).err()); // I2
+                self.go_on(context, |rest, context| rest.run(context, again, then))
+            }),
+        )?;
+        Ok(Step::Here(Box::new(step))) // I3
+    }
+
+    /// Gathers something of each topic's name.
+    pub(crate) fn fold<T: Send + 'static>(
+        mut self,
+        context: &Context<'_>,
+        mut sum: T,
+        add: fn(&mut T, TopicName),
+        then: Then<T>,
+    ) -> Next {
+        let Some(topics) = self.next_portion(context) else { return then(context, sum) };
+        topics.into_iter().for_each(|topic| add(&mut sum, topic));
+        self.go_on(context, move |rest, context| rest.fold(context, sum, add, then))
+    }
+
+    fn next_portion(&mut self, context: &Context<'_>) -> Option<Vec<TopicName>> {
+        let (domain, later) = self.domains.split_first()?;
+        let after = self.after.as_ref().map(TopicName::local);
+        let mut topics = context.directory().topics_of(&self.namespace, *domain, after, PORTION);
+        self.after = topics.get(PORTION - 1).cloned();
+        if self.after.is_none() {
+            self.domains = later;
+        }
+        topics.retain(|topic| self.range.contains(topic_hash(topic)));
+        Some(topics)
+    }
+
+    /// I1
+    fn go_on(self, context: &Context<'_>, then: impl FnOnce(Self, &Context<'_>) -> Next + Send + 'static) -> Next {
+        match self.after {
+            Some(_) => Ok(Step::Rest { then: Box::new(|context, ()| then(self, context)) }),
+            None => then(self, context),
+        }
+    }
+}

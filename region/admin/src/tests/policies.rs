@@ -1,0 +1,155 @@
+//! Levels and scopes of policies, several editors, forced deletion, grants in batches.
+
+use super::bed::Bed;
+use crate::Method::{Delete, Get, Post, Put};
+use base::TopicName;
+use serde_json::{Value, json};
+use tenancy::{BrokerDefaults, EffectivePolicies, keys};
+
+const NS: &str = "/admin/v2/namespaces/acme/orders";
+const TP: &str = "/admin/v2/persistent/acme/orders/t";
+
+fn bed() -> Bed {
+    let mut bed = Bed::furnished();
+    bed.ok(Put, TP, "");
+    bed
+}
+
+fn topic() -> TopicName {
+    TopicName::parse("acme/orders/t").unwrap()
+}
+
+fn effective(bed: &Bed) -> EffectivePolicies {
+    bed.broker.core().directory.effective(&topic()).unwrap()
+}
+
+#[test]
+fn each_level_goes_before_the_one_above_and_the_broker_obeys_what_is_shown() {
+    let mut bed = bed();
+    let (own, above) = (format!("{TP}/subscriptionExpirationTime"), format!("{NS}/subscriptionExpirationTime"));
+    let global = format!("{own}?isGlobal=true");
+    for (method, path, body, minutes, source) in [
+        (Post, &above, "1", 1, "NAMESPACE"),
+        (Post, &global, "2", 2, "TOPIC"),
+        (Post, &format!("{own}?subscriptionExpirationTime=3"), "", 3, "TOPIC"),
+        (Post, &global, "4", 3, "TOPIC"),
+        (Delete, &own, "", 4, "TOPIC"),
+        (Delete, &global, "", 1, "NAMESPACE"),
+        (Delete, &above, "", 0, "BROKER"),
+    ] {
+        bed.ok(method, path, body);
+        assert_eq!(bed.get(&format!("{own}?applied=true")), json!(minutes), "{method:?} {path}");
+        let sheet = bed.get(&format!("{TP}/policies?applied=true"));
+        assert_eq!(sheet["subscriptionExpirationTimeInMinutes"], json!({"value": minutes, "source": source}));
+        assert_eq!(effective(&bed).storage.subscription_expiration_minutes.unwrap_or(0), minutes);
+    }
+}
+
+#[test]
+fn the_sheet_shows_each_scope_by_itself_and_is_deleted_as_a_whole() {
+    let (mut bed, sheet) = (bed(), format!("{TP}/policies"));
+    let before = effective(&bed);
+    bed.ok(Post, &format!("{TP}/maxProducers?isGlobal=true"), "7");
+    bed.ok(Post, &format!("{TP}/backlogQuota?isGlobal=true"), r#"{"limitSize":9}"#);
+    bed.ok(Post, &format!("{TP}/s/dispatchRate?isGlobal=true"), r#"{"dispatchThrottlingRateInMsg":3}"#);
+    assert_eq!(bed.get(&sheet), json!({}));
+    bed.ok(Post, &format!("{TP}/delayedDelivery"), r#"{"active":false,"tickTime":5}"#);
+    let local = json!({"delayedDeliveryEnabled": false, "delayedDeliveryTickTimeMillis": 5, "delayedDeliveryMaxDelayInMillis": 0});
+    assert_eq!(bed.get(&sheet), local);
+    let global = bed.get(&format!("{sheet}?isGlobal=true"));
+    assert_eq!(global.as_object().unwrap().len(), 3, "{global}");
+    assert_eq!(global["maxProducerPerTopic"], 7);
+    assert_eq!(global["backLogQuotaMap"]["destination_storage"]["limitSize"], 9);
+    assert_eq!(global["subscriptionPolicies"]["s"]["dispatchRate"]["dispatchThrottlingRateInMsg"], 3);
+    assert_eq!(bed.refused(Get, &format!("{sheet}?isGlobal=yes"), "").0, 400);
+    bed.ok(Delete, &sheet, "");
+    assert_eq!(effective(&bed), before);
+}
+
+#[test]
+fn other_regions_and_older_builds_get_all_but_what_is_expressly_local() {
+    let mut bed = bed();
+    bed.put(keys::topic_policies_key(&topic()), r#"{"policies":{"messageTtlS":5},"version":1}"#.into());
+    assert_eq!(bed.get(&format!("{TP}/messageTTL")), 5);
+    bed.ok(Post, &format!("{TP}/maxProducers"), "1");
+    bed.ok(Post, &format!("{TP}/maxConsumers?isGlobal=true"), "2");
+    bed.ok(Post, &format!("{TP}/maxMessageSize?isGlobal=false"), "3");
+    let sent = json!(bed.broker.core().directory.topic_policies(&topic()).unwrap().shared());
+    assert_eq!(sent["policies"], json!({"messageTtlS": 5, "maxProducers": 1, "maxConsumers": 2}));
+    assert!(!sent.to_string().contains("maxMessageSize"), "{sent}");
+    assert_eq!(effective(&bed).limits.message_bytes, 3);
+}
+
+#[test]
+fn editors_at_once_lose_no_change() {
+    let mut bed = bed();
+    let grants = (0..12).map(|n| (format!("{NS}/permissions/role-{n}"), r#"["produce"]"#.to_owned()));
+    let rates = (0..12).map(|n| (format!("{TP}/s{n}/dispatchRate"), "{}".to_owned()));
+    assert_eq!(bed.post_together(grants.chain(rates)), [204; 24]);
+    assert_eq!(bed.get(&format!("{NS}/permissions")).as_object().unwrap().len(), 12 + 2);
+    assert_eq!(effective(&bed).rates.dispatch_of_subscription.len(), 12);
+}
+
+#[test]
+fn force_deletes_only_where_it_is_allowed() {
+    for (tenants, namespaces, path, setting) in [
+        (true, false, NS, "forceDeleteNamespaceAllowed"),
+        (true, false, "/admin/v2/tenants/acme", "forceDeleteNamespaceAllowed"),
+        (false, true, "/admin/v2/tenants/acme", "forceDeleteTenantAllowed"),
+    ] {
+        let mut bed = Bed::with_defaults(BrokerDefaults {
+            force_delete_tenant_allowed: tenants,
+            force_delete_namespace_allowed: namespaces,
+            ..BrokerDefaults::standalone()
+        });
+        bed.ok(Put, TP, "");
+        let before = bed.meta.clone();
+        let (status, reason) = bed.refused(Delete, &format!("{path}?force=true"), "");
+        assert!(status == 405 && reason.contains(setting), "{status} {reason}");
+        assert_eq!(bed.meta, before);
+        for path in [TP, NS, "/admin/v2/tenants/acme"] {
+            bed.ok(Delete, path, "");
+        }
+    }
+}
+
+#[test]
+fn a_tenant_keeps_each_cluster_that_a_namespace_uses() {
+    let mut bed = bed();
+    bed.ok(Put, "/admin/v2/clusters/alps", r#"{"regionNumber":2}"#);
+    bed.ok(Put, "/admin/v2/clusters/west", r#"{"regionNumber":3}"#);
+    bed.ok(Post, "/admin/v2/tenants/acme", r#"{"allowedClusters":["alps","east","west"]}"#);
+    assert_eq!(bed.refused(Post, "/admin/v2/tenants/acme", r#"{"allowedClusters":["west"]}"#).0, 409);
+}
+
+#[test]
+fn a_batch_of_grants_is_applied_whole_or_not_at_all() {
+    let mut bed = bed();
+    bed.ok(Put, &format!("{TP}2/partitions"), "2");
+    bed.become_role(Some("boss"));
+    let grant = "/admin/v2/namespaces/grantPermissionsOnTopics";
+    let with = |other: &str| {
+        json!(["acme/orders/t", other].map(|topic| json!({"topic": topic, "role": "guest", "actions": ["consume"]})))
+            .to_string()
+    };
+    let granted = |bed: &mut Bed| ["", "2"].map(|end| bed.get(&format!("{TP}{end}/permissions"))["guest"].take());
+    assert_eq!(bed.refused(Post, grant, &with("acme/orders/none")).0, 404);
+    assert_eq!(bed.refused(Post, grant, &with("globex/events/t")).0, 400);
+    assert_eq!(granted(&mut bed), [Value::Null, Value::Null]);
+    bed.ok(Post, grant, &with("acme/orders/t2"));
+    assert_eq!(granted(&mut bed), [json!(["consume"]), json!(["consume"])]);
+    bed.ok(Post, "/admin/v2/namespaces/revokePermissionsOnTopics", r#"[{"topic":"acme/orders/t","role":"guest"}]"#);
+    assert_eq!(granted(&mut bed), [Value::Null, json!(["consume"])]);
+}
+
+#[test]
+fn another_tenant_cannot_tell_what_exists() {
+    let mut bed = bed();
+    bed.become_role(Some("other-boss"));
+    for path in [NS.to_owned(), format!("{NS}/0x00000000_0x40000000/topicHashPositions"), format!("{TP}/policies")] {
+        let (status, reason) = bed.refused(Get, &path, "");
+        for name in ["acme", "orders"] {
+            assert_eq!(bed.refused(Get, &path.replace(name, "none"), ""), (status, reason.replace(name, "none")));
+        }
+    }
+}
