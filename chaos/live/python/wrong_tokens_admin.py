@@ -32,8 +32,8 @@ TOPIC = "persistent://acme/orders/known"
 
 
 def routes():
-    """The rows of region/admin/src/table.rs: method, pattern, operation ("open" and "any" for those without one)."""
-    source = (pathlib.Path(__file__).parents[3] / "region/admin/src/table.rs").read_text()
+    """The rows of region/admin/src/table/: method, pattern, operation ("open" and "any" for those without one)."""
+    source = "".join(file.read_text() for file in sorted(pathlib.Path(__file__).parents[3].glob("region/admin/src/table/*.rs")))
     row = re.compile(r'(Get|Put|Post|Delete) "([^"]*)" (open|any|metrics|\(\w+ (\w+)\)) [\w:]+;')
     groups = re.findall(r'rows! \{ "([^"]*)";(.*?)\n\};', source, re.S)
     access = {"metrics": "any"}  # This region is told to ask readers of metrics who they are.
@@ -58,6 +58,8 @@ class Door:
 
     def ask(self, method, path, authorization=None, body=b"[]"):
         headers = {"Content-Type": "application/json"}
+        if path.endswith("PermissionsOnTopics"):  # These name their namespace in the body.
+            body = json.dumps([{"topic": TOPIC, "role": "somebody", "actions": ["consume"]}])
         if authorization is not None:
             headers["Authorization"] = authorization
         self.connection.request(method, path, body=None if method == "GET" else body, headers=headers)
@@ -129,7 +131,7 @@ def check_refusals_do_not_tell(door, rows, token):
     """Existing, missing, and of a tenant that does not exist: a stranger hears the same, names apart."""
     places = ({}, {"topic": "absent", "subscription": "missing"}, {"tenant": "nobody", "namespace": "nothing"})
     for method, pattern, operation in rows:
-        if operation in ("open", "any", *ANY_ROLE):
+        if operation in ("open", "any", *ANY_ROLE) or pattern.endswith("PermissionsOnTopics"):  # No names in the path.
             continue
         told = set()
         for names in places:
