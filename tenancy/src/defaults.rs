@@ -1,16 +1,25 @@
 //! What holds where neither a topic nor its namespace says anything.
 //!
-//! **What**  Plain values from the server's configuration; [`BrokerDefaults::standalone`] gives Pulsar's own.
+//! **What**  Plain values from the server's configuration and what was changed at run time; [`BrokerDefaults::standalone`] gives Pulsar's own.
 
 use crate::backlog::BacklogQuota;
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
-use crate::values::{AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, Retention, SchemaCompatibility};
+use crate::values::{
+    AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, Retention, SchemaCompatibility, SubscriptionKind,
+};
+use base::NamespaceName;
+use std::collections::BTreeSet;
+
+/// Partitions of one topic, whatever the settings say.
+const PARTITIONS_MAX: u32 = 10_000;
 
 /// What holds where neither topic nor namespace says anything; from the server's configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerDefaults {
     pub retention: Retention,
     pub persistence: Persistence,
+    /// What `persistence` is in a region of several nodes.
+    pub persistence_shared: Persistence,
     /// Seconds; 0 is off.
     pub message_ttl_s: u32,
     pub backlog_by_bytes: BacklogQuota,
@@ -29,6 +38,11 @@ pub struct BrokerDefaults {
     pub subscription_dispatch_rate: DispatchRate,
     pub replicator_dispatch_rate: DispatchRate,
     pub subscribe_rate: SubscribeRate,
+    /// Of all topics of one node together.
+    pub node_publish_rate: PublishRate,
+    pub node_dispatch_rate: DispatchRate,
+    /// Empty: all four kinds.
+    pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
     /// 0 is no limit, here and below.
     pub max_producers_per_topic: u32,
     pub max_consumers_per_topic: u32,
@@ -37,11 +51,19 @@ pub struct BrokerDefaults {
     pub max_unacked_messages_per_subscription: u32,
     pub max_subscriptions_per_topic: u32,
     pub max_topics_per_namespace: u32,
+    pub max_partitions: u32,
+    pub max_namespaces_per_tenant: u32,
+    pub max_tenants: u32,
     pub max_message_bytes: u32,
     pub compaction_threshold_bytes: u64,
     pub subscription_expiration_minutes: u32,
     pub delayed_delivery: DelayedDelivery,
     pub inactive_topics: InactiveTopics,
+    /// The duration of `inactive_topics` as it was given; without it the frequency is the duration, as in Pulsar.
+    pub inactive_after_s: Option<i32>,
+    pub inactive_frequency_s: i32,
+    /// Whether a partitioned topic goes with the last of its inactive partitions.
+    pub delete_inactive_partitioned: bool,
     pub schema_compatibility: SchemaCompatibility,
     pub schema_validation_enforced: bool,
     pub allow_auto_update_schema: bool,
@@ -52,19 +74,62 @@ pub struct BrokerDefaults {
     pub force_delete_namespace_allowed: bool,
     /// Whether the admin API refuses a body with a field that it does not know.
     pub fail_on_unknown_properties: bool,
+    /// Of a new namespace that names no number.
+    pub namespace_bundles: u32,
+    pub balancing: Balancing,
+}
+
+/// How bundles are spread over the nodes of a region; Pulsar's `loadBalancer…` settings.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Balancing {
+    /// Off: neither of the two below happens.
+    pub enabled: bool,
+    /// Bundles move away from hot nodes and to nodes that serve few.
+    pub shedding: bool,
+    /// Namespaces whose bundles do not move for that.
+    pub excluded: BTreeSet<NamespaceName>,
+    /// Bundles beyond one of the limits are divided.
+    pub split: bool,
+    pub bundle_topics_max: u64,
+    /// Messages per second, in and out.
+    pub bundle_messages_max: u64,
+    /// MiB per second, in and out.
+    pub bundle_mebibytes_max: u64,
+    /// Bundles of a namespace beyond which none is divided.
+    pub bundles_max: u64,
+}
+
+impl Default for Balancing {
+    fn default() -> Self {
+        Self {
+            enabled: true,
+            shedding: true,
+            excluded: BTreeSet::new(),
+            split: true,
+            bundle_topics_max: 1_000,
+            bundle_messages_max: 30_000,
+            bundle_mebibytes_max: 100,
+            bundles_max: 128,
+        }
+    }
+}
+
+fn copies(bookkeeper_ensemble: u32, bookkeeper_write_quorum: u32, bookkeeper_ack_quorum: u32) -> Persistence {
+    Persistence { bookkeeper_ensemble, bookkeeper_write_quorum, bookkeeper_ack_quorum, ..Persistence::default() }
 }
 
 impl BrokerDefaults {
+    /// The most partitions that a topic may be given.
+    pub fn partitions_max(&self) -> u32 {
+        if self.max_partitions == 0 { PARTITIONS_MAX } else { self.max_partitions.min(PARTITIONS_MAX) }
+    }
+
     /// Pulsar's own defaults, with one copy of everything: those of a single node.
     pub fn standalone() -> Self {
         Self {
             retention: Retention::default(),
-            persistence: Persistence {
-                bookkeeper_ensemble: 1,
-                bookkeeper_write_quorum: 1,
-                bookkeeper_ack_quorum: 1,
-                managed_ledger_max_mark_delete_rate: 0.0,
-            },
+            persistence: copies(1, 1, 1),
+            persistence_shared: copies(3, 3, 2),
             message_ttl_s: 0,
             backlog_by_bytes: BacklogQuota::default(),
             backlog_by_age: BacklogQuota::default(),
@@ -83,6 +148,9 @@ impl BrokerDefaults {
             subscription_dispatch_rate: DispatchRate::default(),
             replicator_dispatch_rate: DispatchRate::default(),
             subscribe_rate: SubscribeRate::default(),
+            node_publish_rate: PublishRate::default(),
+            node_dispatch_rate: DispatchRate::default(),
+            subscription_types_enabled: BTreeSet::new(),
             max_producers_per_topic: 0,
             max_consumers_per_topic: 0,
             max_consumers_per_subscription: 0,
@@ -90,11 +158,17 @@ impl BrokerDefaults {
             max_unacked_messages_per_subscription: 200_000,
             max_subscriptions_per_topic: 0,
             max_topics_per_namespace: 0,
+            max_partitions: 0,
+            max_namespaces_per_tenant: 0,
+            max_tenants: 0,
             max_message_bytes: 5 * 1024 * 1024,
             compaction_threshold_bytes: 0,
             subscription_expiration_minutes: 0,
             delayed_delivery: DelayedDelivery::default(),
-            inactive_topics: InactiveTopics::default(),
+            inactive_topics: InactiveTopics { max_inactive_duration_seconds: 60, ..InactiveTopics::default() },
+            inactive_after_s: None,
+            inactive_frequency_s: 60,
+            delete_inactive_partitioned: false,
             schema_compatibility: SchemaCompatibility::Full,
             schema_validation_enforced: false,
             allow_auto_update_schema: true,
@@ -102,6 +176,8 @@ impl BrokerDefaults {
             force_delete_tenant_allowed: true,
             force_delete_namespace_allowed: true,
             fail_on_unknown_properties: false,
+            namespace_bundles: crate::BUNDLES_DEFAULT,
+            balancing: Balancing::default(),
         }
     }
 }

@@ -12,6 +12,8 @@
 //!
 //! **Not here**  Reading or writing the store; deciding who may do what (`authorize`).
 
+mod region;
+
 use crate::cluster::ClusterData;
 use crate::defaults::BrokerDefaults;
 use crate::deleted::Deleted;
@@ -19,6 +21,7 @@ use crate::effective::{EffectivePolicies, PolicySources};
 use crate::home::HomeRecord;
 use crate::keys::Key;
 use crate::policies::{Policies, PolicyRecord};
+use crate::resource_group::ResourceGroup;
 use crate::revocation::{Revocations, Revoked};
 use crate::tenant::TenantInfo;
 use crate::topic_policies::{TopicPolicies, TopicPolicyRecord};
@@ -55,6 +58,7 @@ pub enum Change {
     Topic(TopicName),
     TopicPolicies(TopicName),
     DynamicConfig(String),
+    ResourceGroup(String),
     RevokedTokens(Revoked),
     Home(NamespaceName),
     /// A key of a family that the directory does not hold, or that nobody must hear of.
@@ -102,7 +106,10 @@ impl Topics {
 #[derive(Debug)]
 pub struct Directory {
     cluster: RegionName,
+    configured: BrokerDefaults,
+    /// `configured` with what was changed at run time.
     defaults: BrokerDefaults,
+    resource_groups: BTreeMap<String, ResourceGroup>,
     tenants: BTreeMap<TenantName, TenantInfo>,
     clusters: BTreeMap<RegionName, ClusterData>,
     namespaces: BTreeMap<NamespaceName, Box<PolicyRecord>>,
@@ -119,7 +126,9 @@ impl Directory {
     pub fn new(cluster: RegionName, defaults: BrokerDefaults) -> Self {
         Self {
             cluster,
+            configured: defaults.clone(),
             defaults,
+            resource_groups: BTreeMap::new(),
             tenants: BTreeMap::new(),
             clusters: BTreeMap::new(),
             namespaces: BTreeMap::new(),
@@ -144,6 +153,9 @@ impl Directory {
             Key::Topic(topic) => Ok(self.apply_topic(topic, value)),
             Key::TopicPolicies(topic) => self.apply_topic_policies(topic, value),
             Key::DynamicConfig(name) => self.apply_dynamic_config(name, value),
+            Key::ResourceGroup(name) => {
+                set(&mut self.resource_groups, name.clone(), value).map(|()| Change::ResourceGroup(name))
+            }
             Key::RevokedTokens(tokens) => {
                 self.generation += 1;
                 self.revocations.apply(&tokens, value).map(|()| Change::RevokedTokens(tokens))
@@ -209,16 +221,6 @@ impl Directory {
         self.generation += 1;
         let result = self.in_namespace(&topic, |topics, key| set(&mut topics.policies, key, value));
         result.map(|()| Change::TopicPolicies(topic))
-    }
-
-    fn apply_dynamic_config(&mut self, name: String, value: Option<&[u8]>) -> Result<Change, String> {
-        self.generation += 1;
-        self.dynamic.remove(&name);
-        if let Some(bytes) = value {
-            let text = std::str::from_utf8(bytes).map_err(|error| error.to_string())?;
-            self.dynamic.insert(name.clone(), text.to_owned());
-        }
-        Ok(Change::DynamicConfig(name))
     }
 
     /// Changes what the topic's namespace holds; an entry that has become empty is forgotten.

@@ -75,6 +75,8 @@ pub struct EffectiveRates {
     pub tenant_replication: Rate,
     pub tenant_publish: Rate,
     pub tenant_dispatch: Rate,
+    /// The group whose rates it shares, if the region has one of this name.
+    pub resource_group: Option<String>,
 }
 
 /// How many; `None` is no limit.
@@ -170,8 +172,8 @@ impl EffectivePolicies {
             encryption_required: namespace.encryption_required || defaults.encryption_required,
             subscription_types_enabled: pick(
                 topic.subscription_types_enabled.clone(),
-                Some(namespace.subscription_types_enabled.clone()),
-                BTreeSet::new(),
+                Some(namespace.subscription_types_enabled.clone()).filter(|kinds| !kinds.is_empty()),
+                defaults.subscription_types_enabled.clone(),
             ),
             replication_clusters: replication_clusters(namespace, topic),
             replicate_subscription_state: topic.replicate_subscription_state.or(namespace.replicate_subscription_state),
@@ -200,7 +202,7 @@ impl EffectiveRates {
             .rate(),
             topic_dispatch: pick(
                 topic.dispatch_rate,
-                namespace.topic_dispatch_rate.get(here).copied(),
+                namespace.topic_dispatch_rate.get(here).or_else(|| namespace.cluster_dispatch_rate.get(here)).copied(),
                 defaults.topic_dispatch_rate,
             ),
             subscription_dispatch: pick(
@@ -222,6 +224,7 @@ impl EffectiveRates {
             tenant_replication: tenant.and_then(|own| own.replication_rate).map_or(Rate::NONE, DispatchRate::rate),
             tenant_publish: tenant.and_then(|own| own.publish_rate).map_or(Rate::NONE, PublishRate::rate),
             tenant_dispatch: tenant.and_then(|own| own.dispatch_rate).map_or(Rate::NONE, DispatchRate::rate),
+            resource_group: topic.resource_group.as_ref().or(namespace.resource_group_name.as_ref()).cloned(),
         }
     }
 }

@@ -11,7 +11,7 @@
 //! /nodes/ID                       /alive/ID                        /owners/T/N/BUNDLE
 //! /cookies/HEX                    /stamps/ID                       /counters/node
 //! /revoked-tokens/id/ID           /revoked-tokens/subject/ROLE      /homes/T/N
-//! /deleted/T/N                    /deleted/T/N/DOMAIN/LOCAL
+//! /deleted/T/N                    /deleted/T/N/DOMAIN/LOCAL        /resource-groups/NAME
 //! ```
 //!
 //! **Invariants**
@@ -33,6 +33,7 @@ pub const TOPIC_POLICIES: &str = "/topic-policies/";
 pub const MANAGED_LEDGERS: &str = "/ml/";
 pub const LEDGERS: &str = LedgerId::KEYS;
 pub const SCHEMAS: &str = "/schemas/";
+pub const RESOURCE_GROUPS: &str = "/resource-groups/";
 pub const DYNAMIC_CONFIG: &str = "/dynamic-config/";
 /// What each node of the region is and where it is reached.
 pub const NODES: &str = "/nodes/";
@@ -56,7 +57,7 @@ pub const LEDGER_COUNTER: &str = "/counters/ledger";
 pub const NODE_COUNTER: &str = "/counters/node";
 
 /// The prefixes that a [`crate::Directory`] must be fed with.
-pub const DIRECTORY_PREFIXES: [&str; 10] = [
+pub const DIRECTORY_PREFIXES: [&str; 11] = [
     TENANTS,
     CLUSTERS,
     NAMESPACES,
@@ -64,6 +65,7 @@ pub const DIRECTORY_PREFIXES: [&str; 10] = [
     TOPICS,
     TOPIC_POLICIES,
     DYNAMIC_CONFIG,
+    RESOURCE_GROUPS,
     REVOKED_TOKENS,
     HOMES,
     DELETED,
@@ -82,6 +84,7 @@ pub enum Key {
     Ledger(LedgerId),
     LedgerCounter,
     DynamicConfig(String),
+    ResourceGroup(String),
     Node(NodeId),
     Alive(NodeId),
     Owner(NamespaceName, BundleRange),
@@ -133,6 +136,7 @@ impl Key {
             },
             "ledgers" => Self::Ledger(LedgerId(rest.parse().ok()?)),
             "dynamic-config" => Self::DynamicConfig(decode(rest)?),
+            "resource-groups" => Self::ResourceGroup(decode(rest)?),
             "nodes" => Self::Node(NodeId(rest.parse().ok()?)),
             "alive" => Self::Alive(NodeId(rest.parse().ok()?)),
             "owners" => {
@@ -166,6 +170,7 @@ impl Key {
             Self::Ledger(id) => id.key(),
             Self::LedgerCounter => LEDGER_COUNTER.to_owned(),
             Self::DynamicConfig(name) => dynamic_config_key(name),
+            Self::ResourceGroup(name) => resource_group_key(name),
             Self::Node(node) => node_key(*node),
             Self::Alive(node) => alive_key(*node),
             Self::Owner(namespace, bundle) => owner_key(namespace, *bundle),
@@ -264,6 +269,10 @@ pub fn deleted_topic_key(topic: &TopicName) -> String {
 
 pub fn deleted_topics_prefix(namespace: &NamespaceName) -> String {
     format!("{DELETED}{namespace}/")
+}
+
+pub fn resource_group_key(name: &str) -> String {
+    format!("{RESOURCE_GROUPS}{}", encode(name))
 }
 
 /// A setting changed at run time.

@@ -24,6 +24,7 @@ mod kind {
     pub(super) const ANSWER: u8 = 7;
     /// What an operator's question or its answer says.
     pub(super) const CONTENT: u8 = 8;
+    pub(super) const USE: u8 = 9;
 }
 
 /// Largest head, in bytes: a region's name and a reason, or a list of bundles.
@@ -43,6 +44,8 @@ pub enum ClusterFrame {
     Inbound { from: RegionName, frame: RegionFrame },
     /// What the node serves, in units of traffic; `read_only`: its bookie has no room.
     Load { units: u64, read_only: bool, bundles: Vec<BundleUnits> },
+    /// What the node uses of rates that all nodes share; at most [`QUOTAS_MAX`].
+    Use { quotas: Vec<QuotaUse> },
     /// To the node that serves a topic: an operator wants something of it. `incarnation` is that of the asking process.
     Ask { incarnation: u64, id: u64, content: Bytes },
     /// What became of it, with the numbers of the question.
@@ -58,6 +61,16 @@ pub struct BundleUnits {
     pub units: u64,
 }
 
+/// How much a node uses of one shared rate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct QuotaUse {
+    pub name: String,
+    /// Thousandths of messages and of bytes, per second.
+    pub used: [u64; 2],
+}
+
+/// Rates in one frame, so that its head is no longer than allowed.
+pub const QUOTAS_MAX: usize = 100;
 /// Bundles in one frame, so that its head is no longer than allowed.
 const BUNDLES_MAX: usize = 100;
 
@@ -102,6 +115,14 @@ pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
             }
             writer.finish();
         }
+        ClusterFrame::Use { quotas } => {
+            let mut writer = PieceWriter::new(kind::USE, FIELDS_GUESS * quotas.len().max(1), out);
+            for quota in quotas {
+                writer.put_blob(quota.name.as_bytes());
+                quota.used.into_iter().for_each(|used| writer.put_u64(used));
+            }
+            writer.finish();
+        }
         ClusterFrame::Ask { incarnation, id, content } => encode_asked(kind::ASK, *incarnation, *id, content, out),
         ClusterFrame::Answer { incarnation, id, content } => {
             encode_asked(kind::ANSWER, *incarnation, *id, content, out)
@@ -126,8 +147,8 @@ fn encode_asked(kind: u8, incarnation: u64, id: u64, content: &Bytes, out: &mut 
 pub fn decode(bytes: &Bytes) -> Result<ClusterFrame, PeerFrameError> {
     let (head, mut rest) = split(bytes, HEAD_BYTES_MAX)?;
     let (kind, mut opened) = peer::open(&head)?;
-    if kind == kind::LOAD {
-        let frame = take_load(&mut opened.fields)?;
+    if matches!(kind, kind::LOAD | kind::USE) {
+        let frame = if kind == kind::LOAD { take_load(&mut opened.fields)? } else { take_use(&mut opened.fields)? };
         peer::nothing_left(&rest)?;
         return peer::finish(frame, &opened);
     }
@@ -188,6 +209,14 @@ fn take_load(fields: &mut Bytes) -> Result<ClusterFrame, PeerFrameError> {
     Ok(ClusterFrame::Load { units, read_only, bundles })
 }
 
+fn take_use(fields: &mut Bytes) -> Result<ClusterFrame, PeerFrameError> {
+    let mut quotas = Vec::new();
+    while fields.has_remaining() {
+        quotas.push(QuotaUse { name: peer::take_text(fields)?, used: [fields.try_get_u64()?, fields.try_get_u64()?] });
+    }
+    Ok(ClusterFrame::Use { quotas })
+}
+
 /// The first envelope, without its length, and what follows it; both are slices of `bytes`.
 fn split(bytes: &Bytes, max: u32) -> Result<(Bytes, Bytes), PeerFrameError> {
     let mut rest = bytes.clone();
@@ -238,6 +267,7 @@ mod tests {
             ClusterFrame::RegionDown { region: west(), reason: "the link is cut".to_owned() },
             ClusterFrame::Outbound { to: west(), group: 9, frame: entry() },
             ClusterFrame::Inbound { from: west(), frame: entry() },
+            ClusterFrame::Use { quotas: vec![QuotaUse { name: "group/publish/gold".to_owned(), used: [7, 900] }; 2] },
             ClusterFrame::Load { units: 70, read_only: true, bundles: vec![bundle(1), bundle(2)] },
             ClusterFrame::Ask { incarnation: 4, id: 8, content: Bytes::from_static(b"{\"topic\":1}") },
             ClusterFrame::Answer { incarnation: 4, id: u64::MAX, content: Bytes::new() },

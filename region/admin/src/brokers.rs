@@ -1,17 +1,11 @@
-//! Brokers of the region: who they are, what they run with, which settings were changed at run time.
+//! Brokers of the region: who they are, what they run with.
 
-use crate::answer::{Refusal, json, no_content, text};
+use crate::answer::{Refusal, json, text};
 use crate::call::Call;
-use crate::record::{Edit, edit_record};
 use crate::step::{Context, Next, Step};
 use base::RegionName;
-use meta_api::Write;
 use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
-use tenancy::keys;
-
-/// Settings that may be changed at run time; they are stored, and read by whoever heeds them.
-const DYNAMIC: [&str; 3] = ["allowAutoSubscriptionCreation", "allowAutoTopicCreation", cluster::SHEDDING_EXCLUDED];
 
 /// `host:port` of this broker's HTTP side, Pulsar's name of a broker.
 fn name(context: &Context<'_>) -> String {
@@ -83,52 +77,4 @@ pub(crate) fn internal_configuration(_context: &Context<'_>, _call: Call) -> Nex
         "bookkeeperMetadataServiceUri": "meridian:embedded",
         "stateStorageServiceUrl": null,
     }))))
-}
-
-pub(crate) fn dynamic_names(_context: &Context<'_>, _call: Call) -> Next {
-    Ok(Step::Reply(json(&DYNAMIC)))
-}
-
-pub(crate) fn dynamic_values(context: &Context<'_>, _call: Call) -> Next {
-    let values: BTreeMap<&str, &str> = context.directory().dynamic_configs().collect();
-    Ok(Step::Reply(json(&values)))
-}
-
-pub(crate) fn runtime_values(context: &Context<'_>, _call: Call) -> Next {
-    let options = &context.broker.core().options;
-    let mut values: BTreeMap<&str, String> =
-        context.directory().dynamic_configs().map(|(name, value)| (name, value.to_owned())).collect();
-    values.insert("clusterName", options.region_name.to_string());
-    values.insert("maxMessageSize", options.message_bytes_max.to_string());
-    values.insert("keepAliveIntervalSeconds", options.keep_alive.as_secs().to_string());
-    Ok(Step::Reply(json(&values)))
-}
-
-fn dynamic_name(call: &Call) -> Result<&'static str, Refusal> {
-    let given = call.param("name");
-    DYNAMIC.into_iter().find(|name| *name == given).ok_or_else(|| {
-        let shown: String = given.chars().take(64).collect();
-        Refusal::bad_value(format!("'{shown}' cannot be changed at run time: set it in the configuration and restart"))
-    })
-}
-
-pub(crate) fn set_dynamic(_context: &Context<'_>, call: Call) -> Next {
-    let name = dynamic_name(&call)?;
-    if name == cluster::SHEDDING_EXCLUDED {
-        cluster::namespaces(call.param("value")).collect::<Result<Vec<_>, _>>()?;
-    }
-    let key = keys::dynamic_config_key(name);
-    let value = bytes::Bytes::from(call.param("value").to_owned());
-    edit_record(key.clone(), move |_, _| {
-        let writes = vec![Write::Put { key: key.clone(), value: value.clone() }];
-        Ok(Edit { compare: Vec::new(), writes, answer: text("") })
-    })
-}
-
-pub(crate) fn remove_dynamic(_context: &Context<'_>, call: Call) -> Next {
-    let key = keys::dynamic_config_key(dynamic_name(&call)?);
-    edit_record(key.clone(), move |_, found| {
-        let writes = found.map(|_| Write::Delete { key: key.clone() }).into_iter().collect();
-        Ok(Edit { compare: Vec::new(), writes, answer: no_content() })
-    })
 }

@@ -12,7 +12,7 @@ use crate::policy_rules::check_numbers;
 use crate::step::Context;
 use crate::{backlog_quota, no_effect, permissions, properties};
 use serde_json::{Value, json};
-use tenancy::Policies;
+use tenancy::{Bundles, Policies};
 
 pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, Refusal> {
     let mut body = call.json()?;
@@ -38,7 +38,11 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, Refus
         let mut entries = field_mut(&mut body, name).and_then(|map| map.as_object()).into_iter().flatten();
         entries.try_for_each(|(_, value)| check_numbers(name, value, -1))?;
     }
-    let policies: Policies = call.read(body, "Policies")?;
+    let has_bundles = field_mut(&mut body, "bundles").is_some_and(|bundles| !bundles.is_null());
+    let mut policies: Policies = call.read(body, "Policies")?;
+    if !has_bundles {
+        policies.bundles = Bundles::even(context.directory().defaults().namespace_bundles);
+    }
     check(&policies)?;
     permissions::check_grants(&call.namespace()?, &policies.grants)?;
     Ok(policies)

@@ -120,7 +120,8 @@ pub(crate) fn remove_anti_affinity(_context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn set_resource_group(_context: &Context<'_>, call: Call) -> Next {
     let name = call.param("name").to_owned();
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+    edit_namespace(call.namespace()?, no_content(), move |context, record| {
+        crate::resource_groups::require(context, &name)?;
         record.policies.resource_group_name = Some(name.clone());
         Ok(())
     })

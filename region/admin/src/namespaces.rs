@@ -57,6 +57,8 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         }
         let directory = context.directory();
         directory.tenant(namespace.tenant()).ok_or_else(crate::tenants::missing)?;
+        let (most, own) = (directory.defaults().max_namespaces_per_tenant, directory.namespaces_of(namespace.tenant()));
+        crate::settings::check_room("maxNamespacesPerTenant", most, "namespaces in the tenant", own)?;
         let local = directory.cluster_name();
         let policies = given.clone().at_creation(local);
         check_clusters(context, &namespace, &policies.allowed_clusters)?;

@@ -5,7 +5,6 @@
 use crate::answer::Refusal;
 use crate::call::{read, whole};
 use crate::step::Context;
-use crate::topics::PARTITIONS_MAX;
 use broker::subscription::FILTERS;
 use ledger::ENSEMBLE_MAX;
 use serde_json::Value;
@@ -14,11 +13,14 @@ use tenancy::{AutoTopicCreation, EntryFilters, Persistence, PolicyError, Retenti
 /// The value of the policy at `path`, which its type has read already, as it is stored.
 pub(crate) fn checked(context: &Context<'_>, path: &str, value: Value) -> Result<Value, Refusal> {
     match path {
-        "autoTopicCreation" => return topic_creation(read(value, path)?),
+        "autoTopicCreation" => return topic_creation(context, read(value, path)?),
         "schemaAutoUpdateCompatibilityStrategy" => return older_strategy(value.as_str().unwrap_or_default()),
         "persistence" => check_persistence(read(value.clone(), path)?)?,
         "retention" => read::<Retention>(value.clone(), path)?.check().map_err(malformed)?,
         "entryFilters" => check_filters(&read(value.clone(), path)?)?,
+        "resourcegroup" | "resourceGroup" => {
+            crate::resource_groups::require(context, value.as_str().unwrap_or_default())?
+        }
         "maxMessageSize" => check_message_size(context, &value)?,
         "delayedDelivery" => check_numbers(path, &value, 0)?,
         "inactiveTopicPolicies" if value["deleteWhileInactive"] == true => check_numbers(path, &value, 0)?,
@@ -42,15 +44,10 @@ fn malformed(error: PolicyError) -> Refusal {
     Refusal::new(400, error.0)
 }
 
-fn topic_creation(mut creation: AutoTopicCreation) -> Result<Value, Refusal> {
+fn topic_creation(context: &Context<'_>, mut creation: AutoTopicCreation) -> Result<Value, Refusal> {
     creation.topic_type = creation.topic_type.map(|kind| kind.to_ascii_lowercase());
     creation.check()?;
-    if creation.partitions().is_some_and(|count| count > PARTITIONS_MAX) {
-        return Err(Refusal::new(
-            406,
-            format!("Number of partitions should be less than or equal to {PARTITIONS_MAX}"),
-        ));
-    }
+    crate::settings::check_partitions(context, creation.partitions().unwrap_or(0))?;
     Ok(serde_json::json!(creation))
 }
 

@@ -18,6 +18,7 @@ macro_rules! rows {
 }
 
 mod absent;
+mod groups;
 mod namespace;
 mod region;
 mod topic;
@@ -30,6 +31,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     region::NODES,
     region::REVOKED,
     region::GEO,
+    groups::RESOURCE_GROUPS,
     topic::LOOKUP,
     topic::SCHEMAS,
     namespace::BATCHES,

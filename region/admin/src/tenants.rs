@@ -35,6 +35,8 @@ pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
             return Err(Refusal::new(409, format!("Tenant already exists: {tenant}; change it with POST")));
         }
         check(context, &info)?;
+        let directory = context.directory();
+        crate::settings::check_room("maxTenants", directory.defaults().max_tenants, "tenants", directory.tenants())?;
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &info)?], answer: no_content() })
     })
 }

@@ -20,6 +20,7 @@ mod policy_input;
 mod portions;
 mod region;
 mod revoked;
+mod settings;
 mod sweeps;
 mod topics;
 mod town;

@@ -129,6 +129,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
     let record = partitions_of(&call)?;
+    crate::settings::check_partitions(context, record.partitions)?;
     check_limits(context, &topic, record.partitions as usize)?;
     let key = keys::partitioned_key(&topic);
     edit_record(key.clone(), move |context, found| {
@@ -152,6 +153,7 @@ pub(crate) fn grow_partitions(context: &Context<'_>, call: Call) -> Next {
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
     let wanted = partitions_of(&call)?.partitions;
+    crate::settings::check_partitions(context, wanted)?;
     let before = context.directory().partitions(&topic).ok_or_else(|| not_partitioned(&topic))?;
     crate::subscriptions::of_first_partition(context, &topic.clone(), move |_, found| {
         let added = (before..wanted).map(|index| topic.with_partition(index)).collect();
@@ -244,7 +246,7 @@ pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
     let before = directory.deleted().topic(&topic).and_then(|deleted| deleted.partitions);
     match before.or_else(|| creation.partitions()) {
         Some(count) if topic.partition().is_none() => {
-            let partitions = count.clamp(1, PARTITIONS_MAX);
+            let partitions = count.clamp(1, context.directory().defaults().partitions_max());
             auto_create(topic, PartitionedRecord { partitions, properties: BTreeMap::new() })
         }
         Some(_) | None => Ok(Step::Reply(json(&metadata(&nothing)))),

@@ -64,7 +64,7 @@ pub(crate) struct Bed {
     pub stuck: BTreeSet<u64>,
     /// Bookies do not answer until [`Bed::release_storage`].
     pub hold_storage: bool,
-    held_storage: VecDeque<(NodeId, BookieRequest)>,
+    pub held_storage: VecDeque<(NodeId, BookieRequest)>,
     /// The bookie takes no entry. The broker hears of it by [`Bed::set_disk_full`].
     pub is_bookie_full: bool,
     /// The metadata does not answer until [`Bed::release_meta`].
@@ -106,6 +106,15 @@ impl Bed {
     /// A broker with the namespace of [`TOPIC`], where everybody may do everything.
     pub(crate) fn new(options: BrokerOptions, set: impl FnOnce(&mut Policies)) -> Self {
         let defaults = BrokerDefaults { max_message_bytes: options.message_bytes_max, ..BrokerDefaults::standalone() };
+        Self::with_defaults(options, defaults, set)
+    }
+
+    /// The same in a region with these settings.
+    pub(crate) fn with_defaults(
+        options: BrokerOptions,
+        defaults: BrokerDefaults,
+        set: impl FnOnce(&mut Policies),
+    ) -> Self {
         let core = move || Core::new(options.clone(), defaults.clone(), Authenticator::Off, Authorization::Off);
         let mut bed = Self::over(core);
         bed.set_tenant(&TenantInfo::default());

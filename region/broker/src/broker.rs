@@ -28,6 +28,8 @@ use crate::topic::open::CreateTopic;
 use crate::topic::settings::SharedSettings;
 use crate::topic::{Topic, TopicEnv};
 use crate::topics::Topics;
+use crate::upkeep::refresh::Refresh;
+use crate::upkeep::rounds::Rounds;
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
 use meta_api::MetaResponse;
 
@@ -62,6 +64,8 @@ pub struct Broker {
     pub(crate) bundles: Bundles,
     pub(crate) policy_sync: PolicySync,
     pub(crate) homes: Homes,
+    pub(crate) refresh: Refresh,
+    pub(crate) rounds: Rounds,
     pub(crate) schema_questions: SchemaQuestions,
 }
 
@@ -81,6 +85,8 @@ impl Broker {
             bundles: Bundles::default(),
             policy_sync: PolicySync::default(),
             homes: Homes::default(),
+            refresh: Refresh::default(),
+            rounds: Rounds::default(),
             schema_questions: SchemaQuestions::default(),
             topics: Topics::new(region, rng),
         }
@@ -171,6 +177,7 @@ impl Broker {
         let clients = earliest(self.sessions.next_deadline(), self.ingress.next_deadline());
         let clients = earliest(clients, self.schema_questions.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
+        let rest = earliest(rest, self.upkeep_deadline());
         earliest(earliest(clients, self.homes.next_deadline()), rest)
     }
 
@@ -192,6 +199,7 @@ impl Broker {
         self.tell_watchers(now);
         self.with_bundles(now, Bundles::on_deadline);
         self.on_homes_deadline(now);
+        self.on_upkeep_deadline(now);
         let (topics, mut env) = self.topics_at(now);
         topics.on_deadline(&mut env);
         self.settle(now);
@@ -234,9 +242,11 @@ impl Broker {
         {
             return call.refuse(why, &text, &mut self.out);
         }
+        self.refresh_early(now, name);
         let (topics, mut env) = self.topics_at(now);
         let slot = topics.slot_of(name).unwrap_or_else(|| topics.open(name, create, &mut env));
         if name.is_persistent() {
+            topics.idle.note_call(slot, &call);
             topics.with(slot, &mut env, |topic, env| topic.handle_call(call, env));
         } else {
             topics.with_fleeting(slot, &mut env, |topic, env| topic.handle_call(call, env));

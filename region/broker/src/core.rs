@@ -152,8 +152,6 @@ pub struct Members {
     pub learners: BTreeSet<NodeId>,
 }
 
-/// Ensemble, write quorum and ack quorum in a region of several nodes, where no policy says otherwise and as many are alive.
-const COPIES_SHARED: (u32, u32, u32) = (3, 3, 2);
 /// Bits of a link's number that count the links of one node.
 const LINK_COUNT_BITS: u32 = 24;
 /// How far apart the counts of successive lives of a node begin: the golden section of all counts, so that those of any few
@@ -178,8 +176,7 @@ impl Core {
         authorization: Authorization,
     ) -> Self {
         if options.shared {
-            let copies = &mut defaults.persistence;
-            (copies.bookkeeper_ensemble, copies.bookkeeper_write_quorum, copies.bookkeeper_ack_quorum) = COPIES_SHARED;
+            defaults.persistence = defaults.persistence_shared;
         }
         let (cluster, bookies) = if options.shared {
             (Ownership::Shared(View::new(options.node, options.incarnation)), Vec::new())

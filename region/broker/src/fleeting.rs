@@ -188,7 +188,8 @@ impl Fleeting {
         let directory = &env.core.directory;
         let own = directory.topic_policies(&self.name).and_then(|record| record.holding().inactive_topics);
         let namespace = directory.namespace(self.name.namespace()).and_then(|policies| policies.inactive_topics);
-        let Some(policy) = own.or(namespace) else { return Some(IDLE_MAX) };
+        let region = Some(directory.defaults().inactive_topics).filter(|policy| policy.delete_while_inactive);
+        let Some(policy) = own.or(namespace).or(region) else { return Some(IDLE_MAX) };
         let seconds = u64::try_from(policy.max_inactive_duration_seconds).ok().filter(|seconds| *seconds > 0);
         policy.delete_while_inactive.then(|| seconds.map_or(IDLE_MAX, Duration::from_secs))
     }
@@ -207,7 +208,7 @@ impl Fleeting {
     /// A policy that concerns this topic changed.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut TopicEnv<'_>) {
         self.settings = env.settings.of(&self.name, env.core);
-        env.limits.reconfigure(self.slot, &self.settings.policies.rates);
+        env.limits.reconfigure(self.slot, &self.settings.policies.rates, env.core);
         self.idle_until = None; // Counted anew, by the policy that holds now.
         self.follow_home(env);
     }

@@ -13,6 +13,7 @@
 //! | `Bundles` (`ownership`) | which topics this node serves, who waits for an owner |
 //! | `Registrar` | schemas, and those that are being registered |
 //! | `PolicySync` | records on their way between regions |
+//! | `upkeep` | what policies ask while no client does: changes under way, what nobody uses |
 //! | `Outbox`, `Ingress`, `Limits` | what leaves, how much is under way in, and how fast it may come |
 //!
 //! Topics, bundles, the registrar and records decide from the core and their own state, and say as data what others are to do
@@ -60,6 +61,7 @@ mod timers;
 mod topic;
 mod topics;
 mod totals;
+mod upkeep;
 mod usage;
 mod waits;
 mod watch;
@@ -68,4 +70,3 @@ pub use broker::Broker;
 pub use core::{BrokerOptions, Core, Members, Rehearsal};
 pub use home::Asked;
 pub use ingress::PENDING_BYTES_CONN_MAX;
-pub use ownership::load::SplitLimits;

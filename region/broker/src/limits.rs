@@ -1,6 +1,9 @@
 //! The rates of every open topic: publishing, dispatching and sending to other regions, each composed with its namespace's and
 //! tenant's.
 
+mod pools;
+mod subscribes;
+
 use crate::core::Core;
 use crate::env::DispatchLimit;
 use base::{FixedMap, Mono, OwnerId, RegionName, TopicName};
@@ -17,6 +20,8 @@ pub(crate) struct Limits {
     /// Links of topics that have a limit there.
     links: FixedMap<OwnerId, BTreeMap<RegionName, LimitId>>,
     topics: FixedMap<OwnerId, (LimitId, LimitId)>,
+    pools: pools::Pools,
+    pub(crate) subscribes: subscribes::Subscribes,
     now: Mono,
     /// When everything that was read for proofs will have taken its time.
     digested: Mono,
@@ -47,13 +52,15 @@ impl Limits {
         let publish = self.publish.open(self.now, name, policies.rates.publish_path());
         let dispatch = self.dispatch.open(self.now, name, policies.rates.dispatch_path());
         self.topics.insert(slot, (publish, dispatch));
+        self.pools.join(self.now, slot, policies.rates.resource_group.as_deref(), &core.directory);
     }
 
     /// The policies changed.
-    pub(crate) fn reconfigure(&mut self, slot: OwnerId, rates: &tenancy::EffectiveRates) {
+    pub(crate) fn reconfigure(&mut self, slot: OwnerId, rates: &tenancy::EffectiveRates, core: &Core) {
         if let Some((publish, dispatch)) = self.topics.get(&slot) {
             self.publish.reconfigure(self.now, *publish, rates.publish_path());
             self.dispatch.reconfigure(self.now, *dispatch, rates.dispatch_path());
+            self.pools.join(self.now, slot, rates.resource_group.as_deref(), &core.directory);
         }
     }
 
@@ -65,6 +72,7 @@ impl Limits {
     }
 
     pub(crate) fn detach(&mut self, slot: OwnerId) {
+        self.pools.leave(slot);
         if let Some((publish, dispatch)) = self.topics.remove(&slot) {
             self.publish.close(publish);
             self.dispatch.close(dispatch);
@@ -93,15 +101,14 @@ impl Limits {
             }
         };
         self.replication.reconfigure(self.now, id, rates);
-        Some(TopicDispatch { limit: &mut self.replication, id: Some(id) })
+        Some(TopicDispatch { limit: &mut self.replication, id: Some(id), pools: None })
     }
 
     /// Charges a publish; answers from when it may pass.
     pub(crate) fn reserve_publish(&mut self, now: Mono, slot: OwnerId, messages: u32, bytes: u64) -> Mono {
-        match self.topics.get(&slot) {
-            Some((publish, _)) => self.publish.reserve(now, *publish, messages, bytes),
-            None => now,
-        }
+        let Some((publish, _)) = self.topics.get(&slot) else { return now };
+        let own = self.publish.reserve(now, *publish, messages, bytes);
+        own.max(self.pools.reserve_publish(now, slot, messages, bytes))
     }
 
     /// Takes the time that reading so many bytes for proofs may take. Answers how long to wait first, in milliseconds; then nothing
@@ -124,7 +131,8 @@ impl Limits {
     /// The dispatch side of one topic.
     pub(crate) fn dispatch(&mut self, slot: OwnerId) -> TopicDispatch<'_> {
         let id = self.topics.get(&slot).map(|(_, dispatch)| *dispatch);
-        TopicDispatch { limit: &mut self.dispatch, id }
+        let pools = self.pools.limits_dispatch(slot).then_some((&mut self.pools, slot));
+        TopicDispatch { limit: &mut self.dispatch, id, pools }
     }
 }
 
@@ -132,6 +140,7 @@ impl Limits {
 pub(crate) struct TopicDispatch<'a> {
     limit: &'a mut HierarchicalLimit,
     id: Option<LimitId>,
+    pools: Option<(&'a mut pools::Pools, OwnerId)>,
 }
 
 impl TopicDispatch<'_> {
@@ -143,10 +152,14 @@ impl TopicDispatch<'_> {
 
 impl DispatchLimit for TopicDispatch<'_> {
     fn blocked_until(&self, now: Mono) -> Option<Mono> {
-        self.limit.waits_for(now, self.id?).map(|(until, _)| until)
+        let pooled = self.pools.as_ref().and_then(|(pools, slot)| pools.dispatch_blocked_until(now, *slot));
+        self.limit.waits_for(now, self.id?).map(|(until, _)| until).max(pooled)
     }
 
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64) {
+        if let Some((pools, slot)) = &mut self.pools {
+            pools.charge_dispatch(now, *slot, messages, bytes);
+        }
         if let Some(id) = self.id {
             self.limit.charge(now, id, messages, bytes);
         }

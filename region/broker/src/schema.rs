@@ -82,7 +82,7 @@ impl SchemaRegistry {
         }
     }
 
-    fn versions(&self, topic: &TopicName) -> Option<&BTreeMap<u64, StoredSchema>> {
+    pub(crate) fn versions(&self, topic: &TopicName) -> Option<&BTreeMap<u64, StoredSchema>> {
         self.by_prefix.get(&keys::schema_key(&topic.partitioned()))
     }
 

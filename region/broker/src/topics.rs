@@ -23,6 +23,7 @@ use crate::topic::open::CreateTopic;
 use crate::topic::record::TOPIC_OWN;
 use crate::topic::{Topic, TopicEnv};
 use crate::totals::Totals;
+use crate::upkeep::idle::Idle;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -43,6 +44,7 @@ pub(crate) struct Topics {
     pub(crate) touched: BTreeSet<OwnerId>,
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
+    pub(crate) idle: Idle,
     timers: Timers,
     cache: CacheUse,
     /// Topics that may hold spare room, in the order in which they began to.
@@ -61,6 +63,7 @@ impl Topics {
             touched: BTreeSet::new(),
             links: LinkRoutes::default(),
             totals: Totals::default(),
+            idle: Idle::default(),
             timers: Timers::default(),
             cache: CacheUse::default(),
             roomy: VecDeque::new(),
@@ -173,6 +176,9 @@ impl Topics {
             }
         }
         topic.notice_backlog_move(env);
+        if self.idle.observe(topic, env) {
+            self.touched.insert(slot);
+        }
         let reads = topic.ledger.take_read_counts();
         if reads.hit_entries + reads.miss_entries > 0 {
             topic.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);

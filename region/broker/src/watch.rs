@@ -4,7 +4,8 @@ use crate::broker::Broker;
 use crate::fleeting::Fleeting;
 use crate::policy_sync;
 use crate::session::revoked::TakenBack;
-use base::{NamespaceName, Now, RegionName, TopicName};
+use crate::upkeep::refresh::Scope;
+use base::{NamespaceName, Now, RegionName};
 use meta_api::MetaEvent;
 use std::collections::BTreeSet;
 use tenancy::keys::{self, Key};
@@ -32,6 +33,7 @@ impl Broker {
             }
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
             if self.with_bundles(now, |bundles, env| bundles.handle_record(key, revision, value, env)) {
+                self.rounds.note_owners(now.mono);
                 continue;
             }
             let clusters = self.clusters_at(&event.key);
@@ -46,11 +48,11 @@ impl Broker {
             match change {
                 Change::Cluster(_) => {
                     self.core.refresh_regions();
-                    self.refresh_topics(now, |_| true);
+                    self.refresh_topics(now, Scope::Region);
                 }
                 Change::Tenant(tenant) => {
                     self.sessions.watchers.note_rights(now, &tenant);
-                    self.refresh_topics(now, |name| *name.tenant() == tenant);
+                    self.refresh_topics(now, Scope::Tenant(tenant));
                 }
                 Change::Namespace(namespace) => {
                     self.sessions.watchers.note_rights(now, namespace.tenant());
@@ -64,13 +66,19 @@ impl Broker {
                     namespaces.insert(namespace);
                 }
                 Change::TopicPolicies(topic) => {
-                    self.refresh_topics(now, |name| name.partitioned() == topic.partitioned());
+                    self.refresh_topics(now, Scope::Topic(topic.partitioned()));
                 }
                 Change::Damaged { key, reason } => self.report_damaged(&key, &reason),
                 Change::Partitioned(topic) => self.sessions.watchers.note_partitioned(now, &topic),
-                Change::Topic(topic) => self.sessions.watchers.note_topic(now, &topic),
+                Change::Topic(topic) => {
+                    self.sessions.watchers.note_topic(now, &topic);
+                    if gone {
+                        self.handle_topic_gone(now, &topic);
+                    }
+                }
                 Change::Home(namespace) => self.handle_home_changed(now, &namespace),
-                Change::DynamicConfig(_) | Change::RevokedTokens(_) | Change::Unrelated => (),
+                Change::DynamicConfig(_) | Change::ResourceGroup(_) => self.refresh_topics(now, Scope::Region),
+                Change::RevokedTokens(_) | Change::Unrelated => (),
             }
         }
         for namespace in divided {
@@ -124,11 +132,6 @@ impl Broker {
             return self.close_namespace(now, namespace);
         }
         policy_sync::send_records_of(namespace, &self.core, &mut self.out);
-        self.refresh_topics(now, |name| name.namespace() == namespace);
-    }
-
-    fn refresh_topics(&mut self, now: Now, concerns: impl Fn(&TopicName) -> bool) {
-        self.with_fleeting_topics(now, &concerns, |topic, env| topic.handle_policies_changed(env));
-        self.with_topics(now, concerns, |topic, env| topic.handle_policies_changed(env));
+        self.refresh_topics(now, Scope::Namespace(namespace.clone()));
     }
 }

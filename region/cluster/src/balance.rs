@@ -141,6 +141,11 @@ impl Balancer {
         self.options = options;
     }
 
+    /// Whether bundles move for load, from now on.
+    pub fn set_enabled(&mut self, enabled: bool) {
+        self.options.enabled = enabled;
+    }
+
     /// What an operator excluded at run time, in place of what the options exclude; `None`: nothing was said. What is no
     /// name of a namespace is left out.
     pub fn set_excluded(&mut self, said: Option<&str>) {

@@ -291,6 +291,7 @@ impl Gateway {
             // Loads and operators' questions are not the gateway's business.
             ClusterFrame::Inbound { .. }
             | ClusterFrame::Load { .. }
+            | ClusterFrame::Use { .. }
             | ClusterFrame::Ask { .. }
             | ClusterFrame::Answer { .. } => (),
         }

@@ -297,7 +297,8 @@ impl Node {
     pub fn next_deadline(&self) -> Option<Mono> {
         let leader = earliest(self.controller.next_deadline(), self.auditor.next_deadline());
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
-        earliest(leader, earliest(self.broker.next_deadline(), self.bookie.next_deadline()))
+        let broker = earliest(self.broker.next_deadline(), self.broker.use_due());
+        earliest(leader, earliest(broker, self.bookie.next_deadline()))
     }
 
     pub fn on_deadline(&mut self, now: Now, out: &mut Vec<Output>) {
@@ -313,6 +314,7 @@ impl Node {
         }
         self.control_deadline(now);
         self.beat(now, out);
+        self.say_use(now);
         if self.auditor.next_deadline().is_some_and(|at| at <= now.mono) {
             self.audit(|auditor, view, fx| auditor.on_deadline(now, view, fx));
         }

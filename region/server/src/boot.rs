@@ -24,7 +24,7 @@ use admin::{AdminApi, AdminOptions};
 use auth::Authenticator;
 use base::{NodeId, RegionId, RegionName, Rng};
 use bookie::{Bookie, BookieOptions, LedgerListing};
-use broker::{Broker, BrokerOptions, Core, SplitLimits};
+use broker::{Broker, BrokerOptions, Core};
 use disk::{DiskOptions, LogDevice};
 use folders::Folders;
 use listeners::Listeners;
@@ -361,18 +361,9 @@ fn assemble(
 fn set_options(machines: &mut Node, config: &ServerConfig) {
     let (lost_after, rate) = (Duration::from_secs(config.node.lost_after_s), config.node.repair_bytes_per_s);
     machines.set_auditor_options(::cluster::AuditorOptions::new(lost_after, rate));
-    let balance = &config.node.balance;
-    let every = ::cluster::BalanceOptions::every(Duration::from_secs(balance.interval_s.max(1)));
-    let enabled = balance.enabled && balance.shedding;
-    let excluded = balance.excluded.clone();
-    machines.set_balance_options(::cluster::BalanceOptions { enabled, excluded, ..every });
-    machines.set_split_limits(SplitLimits {
-        enabled: balance.enabled && balance.split,
-        topics: balance.bundle_topics_max,
-        messages_per_s: balance.bundle_messages_max,
-        mebibytes_per_s: balance.bundle_mebibytes_max,
-        bundles: balance.bundles_max,
-    });
+    let every = ::cluster::BalanceOptions::every(Duration::from_secs(config.node.balance_interval_s.max(1)));
+    let excluded = config.topics.balancing.excluded.clone();
+    machines.set_balance_options(::cluster::BalanceOptions { excluded, ..every });
 }
 
 fn defaults(config: &ServerConfig) -> BrokerDefaults {

@@ -225,6 +225,7 @@ fn properties_and_settings_of_this_region_are_kept() {
     assert_eq!(bed.ok(Get, &affinity, "").status, 204);
     bed.ok(Post, &format!("{NS}/antiAffinity"), "group");
     assert_eq!(bed.get(&format!("{NS}/antiAffinity")), json!("group"));
+    bed.ok(Put, "/admin/v2/resourcegroups/rg", "{}");
     bed.ok(Post, &format!("{NS}/resourcegroup/rg"), "");
     assert_eq!(bed.ok(Get, &format!("{NS}/resourcegroup"), "").body, "rg");
     assert_eq!(bed.get(&format!("{NS}/bundles"))["numBundles"], json!(4));

@@ -20,33 +20,12 @@ use crate::topics::Topics;
 use base::{NamespaceName, NodeId, Now};
 use cluster::{BUNDLES_SAID_MAX, BundleId, NodeLoad};
 use std::collections::BTreeMap;
-use tenancy::BundleRange;
+use tenancy::{Balancing, BundleRange};
 
 /// Beats in a row for which a bundle is too large before it is divided.
 const SAMPLES: u32 = 3;
 const KIB: f64 = 1024.0;
 const MIB: f64 = 1024.0 * 1024.0;
-
-/// When a bundle is too large; Pulsar's `loadBalancerNamespaceBundle…` settings.
-#[derive(Clone, Copy, Debug)]
-pub struct SplitLimits {
-    /// Off: bundles are divided by hand only.
-    pub enabled: bool,
-    pub topics: u64,
-    /// In and out.
-    pub messages_per_s: u64,
-    /// In and out.
-    pub mebibytes_per_s: u64,
-    /// Bundles of a namespace beyond which none is divided.
-    pub bundles: u64,
-}
-
-impl SplitLimits {
-    /// Pulsar's defaults.
-    pub fn standard() -> Self {
-        Self { enabled: true, topics: 1_000, messages_per_s: 30_000, mebibytes_per_s: 100, bundles: 128 }
-    }
-}
 
 /// What one bundle carries.
 #[derive(Clone, Copy, Debug, Default)]
@@ -61,32 +40,21 @@ impl Carried {
         (self.messages + self.bytes / KIB).round() as u64
     }
 
-    fn is_over(&self, limits: &SplitLimits) -> bool {
-        let hot = self.messages > limits.messages_per_s as f64 || self.bytes > limits.mebibytes_per_s as f64 * MIB;
-        self.topics > 1 && (self.topics > limits.topics || hot)
+    fn is_over(&self, limits: &Balancing) -> bool {
+        let hot =
+            self.messages > limits.bundle_messages_max as f64 || self.bytes > limits.bundle_mebibytes_max as f64 * MIB;
+        self.topics > 1 && (self.topics > limits.bundle_topics_max || hot)
     }
 }
 
 /// What is remembered from beat to beat.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct BundleWatch {
-    limits: SplitLimits,
     /// Bundles that are too large, and for how many beats in a row.
     over: BTreeMap<BundleId, u32>,
 }
 
-impl Default for BundleWatch {
-    fn default() -> Self {
-        Self { limits: SplitLimits::standard(), over: BTreeMap::new() }
-    }
-}
-
 impl Broker {
-    /// When bundles are divided without being asked for; before the first input.
-    pub fn set_split_limits(&mut self, limits: SplitLimits) {
-        self.bundles.watch.limits = limits;
-    }
-
     /// Another node, or this one, said what it serves.
     pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
         if let cluster::Ownership::Shared(view) = &mut self.core.cluster {
@@ -149,9 +117,9 @@ impl Topics {
 impl Bundles {
     /// Divides the largest of the bundles that have been too large for some beats.
     fn split_largest(&mut self, carried: &BTreeMap<BundleId, Carried>, env: &mut BundleEnv<'_>) {
-        let BundleWatch { limits, over } = &mut self.watch;
+        let (over, limits) = (&mut self.watch.over, &env.core.directory.defaults().balancing);
         let shared = env.core.cluster.view().is_some_and(|view| !view.is_apart());
-        if !limits.enabled || !shared || env.core.is_bookie_full() {
+        if !limits.enabled || !limits.split || !shared || env.core.is_bookie_full() {
             return over.clear(); // I2
         }
         over.retain(|bundle, _| carried.get(bundle).is_some_and(|carried| carried.is_over(limits)));
@@ -160,7 +128,7 @@ impl Bundles {
         }
         let few = |bundle: &BundleId| {
             let policies = env.core.directory.namespace(&bundle.0);
-            policies.is_some_and(|policies| (policies.bundles.ranges().count() as u64) < limits.bundles)
+            policies.is_some_and(|policies| (policies.bundles.ranges().count() as u64) < limits.bundles_max)
         };
         let ripe = over.iter().filter(|(bundle, beats)| **beats >= SAMPLES && few(bundle)).map(|(bundle, _)| bundle);
         let weight = |bundle: &BundleId| carried.get(bundle).map_or((0, 0), |c| (c.units(), c.topics));

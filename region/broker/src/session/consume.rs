@@ -16,7 +16,7 @@ use crate::topic::subscribe::SubscribeSpec;
 use crate::topic::{Topic, TopicEnv};
 use base::{Now, SubscriptionName, TopicName};
 use managed::AckSet;
-use tenancy::{Object, Operation, Resource};
+use tenancy::{EffectivePolicies, Object, Operation, Resource};
 use wire::pulsar::schema;
 
 impl Broker {
@@ -49,7 +49,10 @@ impl Broker {
         let create = self.creation_rule(&name, ask.create_topic, proof)?;
         let schema = ask.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
         let spec = self.subscribe_spec(conn, ask, &name, subscription)?;
-        self.check_type_enabled(&name, spec.consumer.sub_type)?;
+        if let Some(policies) = self.core.directory.effective(&name) {
+            Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
+            self.limits.subscribes.try_take(now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
+        }
         self.sessions.count_in(conn, &self.core.directory, name.tenant(), Resource::Consumers)?;
         let (key, subscription) = (spec.consumer.key, spec.name.clone());
         let call = TopicCall::Subscribe(Box::new(spec));
@@ -74,8 +77,8 @@ impl Broker {
         Err((Why::NotReady, text))
     }
 
-    fn check_type_enabled(&self, name: &TopicName, kind: SubType) -> Result<(), Refusal> {
-        let enabled = self.core.directory.effective(name).map(|p| p.subscription_types_enabled).unwrap_or_default();
+    fn check_type_enabled(policies: &EffectivePolicies, name: &TopicName, kind: SubType) -> Result<(), Refusal> {
+        let enabled = &policies.subscription_types_enabled;
         let wanted = match kind {
             SubType::Exclusive => tenancy::SubscriptionKind::Exclusive,
             SubType::Shared => tenancy::SubscriptionKind::Shared,

@@ -11,8 +11,6 @@ use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
 
-/// Most partitions that a topic may have.
-const PARTITIONS_MAX: u32 = 10_000;
 /// Partitioned topics that may be in creation at the same time.
 const CREATIONS_MAX: usize = 10_000;
 
@@ -91,7 +89,7 @@ impl Broker {
         if !partitioned || count == 0 {
             return Ok(Partitions::Known(0));
         }
-        Ok(Partitions::ToCreate(name.clone(), count.min(PARTITIONS_MAX)))
+        Ok(Partitions::ToCreate(name.clone(), count.min(directory.defaults().partitions_max())))
     }
 
     fn create_partitioned(&mut self, conn: ConnId, request_id: u64, name: &TopicName, partitions: u32) {

@@ -26,6 +26,8 @@ pub(crate) struct AdminPending {
     cursors: FixedMap<u64, MoveReply>,
     unloading: Vec<AdminId>,
     deleting: Vec<AdminId>,
+    /// The topic is deleted because nobody uses it, and with its record these.
+    pub(crate) inactive: Option<Vec<Write>>,
     terminating: Vec<AdminId>,
     /// The change of the record that says so; `None` until the last message is known.
     termination: Option<u64>,
@@ -368,11 +370,14 @@ impl Topic {
         // The mark comes first: nobody sees the topic gone without it.
         let mut more = env.core.mark_topic(env.now, &self.name, None);
         more.push(Write::Delete { key: tenancy::keys::topic_policies_key(&self.name) });
-        let (id, request) = self.record.delete(more);
+        let (id, request) = self.record.delete(self.admin.inactive.clone().unwrap_or(more));
         env.out.effect(BrokerEffect::Meta { id, request });
     }
 
     pub(crate) fn handle_record_deleted(&mut self, env: &mut TopicEnv<'_>) {
+        if self.admin.inactive.is_some() && env.core.directory.has_topic(&self.name) {
+            return; // `upkeep::inactive` I1
+        }
         for id in std::mem::take(&mut self.admin.deleting) {
             reply(env.out, id, AdminReply::Done);
         }

@@ -132,8 +132,16 @@ impl Topic {
         Some(left.fold(STILL_MAX, Duration::min)).filter(|left| *left > CHECK_EVERY)
     }
 
-    /// After every input: a backlog that stands still no longer is judged soon (I2).
+    /// After every input: a backlog that stands still no longer is judged soon (I2), and so is one that came without a publish:
+    /// by loading, a new subscription, a seek.
     pub(crate) fn notice_backlog_move(&mut self, env: &TopicEnv<'_>) {
+        if self.backlog.due.is_none()
+            && self.has_backlog_rule()
+            && self.is_ready()
+            && self.slowest().is_some_and(|(position, _)| self.ledger.entries_after(position) > 0)
+        {
+            self.arm_backlog(env);
+        }
         if self.backlog.still_at.is_some_and(|still| self.slowest().is_none_or(|(position, _)| position != still)) {
             (self.backlog.due, self.backlog.still_at) = (Some(env.now.mono + CHECK_EVERY), None);
         }

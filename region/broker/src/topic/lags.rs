@@ -19,12 +19,12 @@ impl Topic {
     fn lag_of(&self, region: &RegionName, link: &OutLink, now: Now) -> TopicLink {
         let holds = self.is_held_by(region, now);
         let Some(sender) = &link.sender else {
-            // Its cursor is being made: everything is still to be sent.
+            // Unless it rests, its cursor is being made: everything is still to be sent.
             let messages = if self.ledger.total_entries() > 0 { self.log.next_index } else { 0 };
             let lag = Lag { messages, bytes: self.ledger.total_bytes(), age_ms: 0 };
             return TopicLink {
                 region: region.clone(),
-                lag,
+                lag: if link.is_resting { Lag::default() } else { lag },
                 trouble: None,
                 progress_ms: None,
                 is_deleted_there: false,

@@ -10,6 +10,8 @@
 //!   go by links of their own (`carried`).
 //! - I3  the cursor of a region does not pass what it is to get from a third one and is not known to have.
 
+mod rest;
+
 use crate::core::Core;
 use crate::env::SubId;
 use crate::io::BrokerEffect;
@@ -51,12 +53,23 @@ pub(crate) struct OutLink {
     tells_places: bool,
     /// The region was added to a topic that had messages, and has not caught up since.
     pub is_filling: bool,
+    /// It has no sender because nobody uses the topic.
+    pub is_resting: bool,
 }
 
 impl OutLink {
     fn new(cursor: CursorId, creating: Option<u64>) -> Self {
         let (awaited, tells_places) = (Awaited::default(), false);
-        Self { cursor, creating, sender: None, reading: None, awaited, tells_places, is_filling: false }
+        Self {
+            cursor,
+            creating,
+            sender: None,
+            reading: None,
+            awaited,
+            tells_places,
+            is_filling: false,
+            is_resting: false,
+        }
     }
 }
 
@@ -184,7 +197,7 @@ impl Topic {
 
     fn start_sender(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         let view = self.log_view();
-        let Some(link) = self.links.out.get_mut(region) else { return };
+        let Some(link) = self.links.out.get_mut(region).filter(|link| !link.is_resting) else { return };
         let Some(cursor) = self.ledger.cursor(link.cursor) else { return };
         let resume = LinkResume::from_properties(cursor.mark_delete(), |name| {
             cursor.properties().get(name).and_then(|text| text.parse().ok())

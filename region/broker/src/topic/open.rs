@@ -349,6 +349,7 @@ impl Topic {
         self.begin_deduplication(env);
         self.refresh_all_replicated(env);
         self.reconcile_links(env);
+        self.consider_compaction(env);
         for call in std::mem::take(&mut self.waiters) {
             // Not `serve`: one of them may be the unload after which the others must look the topic up again.
             self.handle_call(call, env);

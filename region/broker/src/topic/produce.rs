@@ -17,6 +17,12 @@ pub(crate) struct AwaitingEpoch {
     list: VecDeque<(u64, Box<ProducerSpec>)>,
 }
 
+impl AwaitingEpoch {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+}
+
 impl Topic {
     /// A client wants to produce.
     pub(crate) fn handle_produce(&mut self, spec: ProducerSpec, asked: &Silent, env: &mut TopicEnv<'_>) {

@@ -310,6 +310,9 @@ impl Topic {
             let text = format!("namespace {} requires encrypted messages", self.name.namespace());
             return Err((Why::Invalid, text));
         }
+        if let Some(deliver_at_ms) = hints.deliver_at_ms {
+            self.settings.check_delay(deliver_at_ms.saturating_sub_unsigned(hints.publish_time_ms))?;
+        }
         Ok(hints)
     }
 

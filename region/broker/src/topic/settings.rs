@@ -1,7 +1,9 @@
 //! What the policies mean for one topic.
 
 use crate::core::Core;
+use crate::fact::{Refusal, Why};
 use crate::subscription::SubscriptionOptions;
+use crate::topic::Phase;
 use base::{NamespaceName, RegionName, TopicName};
 use ledger::ReplicationConfig;
 use managed::{CheckpointRule, ManagedOptions, Retention};
@@ -91,6 +93,20 @@ impl TopicSettings {
         }
     }
 
+    /// Whether a message may ask to be delivered so long after it was published, both by its producer's clock.
+    pub(crate) fn check_delay(&self, delay_ms: i64) -> Result<(), Refusal> {
+        let policy = self.policies.delayed_delivery;
+        let most = policy.max_delivery_delay_in_millis;
+        if !policy.active || most <= 0 || delay_ms <= most {
+            return Ok(());
+        }
+        let text = format!(
+            "Exceeds max allowed delivery delay of {most} milliseconds: the message asks for {delay_ms}; shorten it or raise \
+             maxDeliveryDelayInMillis of the policy delayedDelivery"
+        );
+        Err((Why::NotAllowed, text))
+    }
+
     pub(crate) fn retention(&self) -> Retention {
         let retention = self.policies.storage.retention;
         let time = u64::try_from(retention.minutes).ok().map(|minutes| Duration::from_secs(minutes * 60));
@@ -147,7 +163,7 @@ impl crate::topic::Topic {
     pub(crate) fn handle_policies_changed(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
         let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
         self.settings = env.settings.of(&self.name, env.core);
-        env.limits.reconfigure(self.slot, &self.settings.policies.rates);
+        env.limits.reconfigure(self.slot, &self.settings.policies.rates, env.core);
         if self.is_ready() && !self.settings.remote_regions.is_empty() && !derived {
             // What was stored so far must be replayed before replication can be exact. Until then the receipts of what is under way
             // leave as before: there is no link that they could wait for.
@@ -155,10 +171,13 @@ impl crate::topic::Topic {
         }
         self.follow_deduplication(deduplicated, env);
         self.apply_durability(env);
+        if matches!(self.phase, Phase::Opening(_) | Phase::Ready) {
+            self.ledger.set_replication(self.settings.replication(env.core));
+            self.ledger.set_retention(env.now, self.settings.retention(), &mut self.ledger_fx);
+        }
         if !self.is_ready() {
             return;
         }
-        self.ledger.set_retention(env.now, self.settings.retention(), &mut self.ledger_fx);
         let options = self.settings.subscription_options();
         let subs: Vec<crate::env::SubId> = self.subs.by_id.keys().copied().collect();
         for id in subs {

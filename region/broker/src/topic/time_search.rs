@@ -62,6 +62,10 @@ pub(crate) struct TimeSearches {
 }
 
 impl TimeSearches {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+
     /// A consumer that still waited for its place is gone.
     pub(crate) fn forget(&mut self, key: ConsumerKey) {
         self.list.retain(|search| match &search.purpose {

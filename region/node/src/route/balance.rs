@@ -4,7 +4,7 @@ use super::{Node, Output, Step};
 use base::{Effects, Now};
 use cluster::{BalanceEffect, BalanceOptions, ControllerInput, NodeLoad};
 use tenancy::BundleRange;
-use wire::cluster::{BundleUnits, ClusterFrame};
+use wire::cluster::{BundleUnits, ClusterFrame, QUOTAS_MAX};
 
 impl Node {
     /// Whether and how fast bundles move; before the first input.
@@ -12,9 +12,14 @@ impl Node {
         self.balancer.set_options(options);
     }
 
-    /// When bundles are divided without being asked for; before the first input.
-    pub fn set_split_limits(&mut self, limits: broker::SplitLimits) {
-        self.broker.set_split_limits(limits);
+    /// Says what this node uses of rates that all share, when it is time to.
+    pub(super) fn say_use(&mut self, now: Now) {
+        if self.broker.use_due().is_some_and(|at| at <= now.mono) {
+            for quotas in self.broker.take_use(now).chunks(QUOTAS_MAX) {
+                let frame = ClusterFrame::Use { quotas: quotas.to_vec() };
+                self.with_gateway(|gateway, passes| gateway.tell_nodes(&frame, passes));
+            }
+        }
     }
 
     pub(super) fn control(&mut self, now: Now, input: ControllerInput) {
@@ -43,6 +48,8 @@ impl Node {
         self.collect();
         self.broker.set_load(self.id, own.clone());
         self.audit(|auditor, view, _| auditor.handle_view(now, view));
+        let balancing = &self.broker.core().directory.defaults().balancing;
+        self.balancer.set_enabled(balancing.enabled && balancing.shedding);
         self.balancer.set_excluded(self.broker.core().directory.dynamic_config(cluster::SHEDDING_EXCLUDED));
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();

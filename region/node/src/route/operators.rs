@@ -38,6 +38,7 @@ impl Node {
                 self.broker.set_load(from, heard(units, read_only, bundles));
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));
             }
+            ClusterFrame::Use { quotas } => self.broker.handle_use(now, from, &quotas),
             ClusterFrame::Ask { incarnation, id, content } => {
                 let asker = Asker { node: from, incarnation, id };
                 self.with_admin(|admin, broker, fx| admin.handle_ask(now, asker, &content, broker, fx));

@@ -19,7 +19,7 @@ pub use self::tls::TlsConfig;
 #[cfg(test)]
 pub(crate) use address::url_host;
 pub use audit::{AuditConfig, AuditTarget};
-pub use node::{BalanceConfig, NodeConfig};
+pub use node::NodeConfig;
 pub use settings::{Settings, read_key};
 
 use base::{RegionId, RegionName};
@@ -52,7 +52,7 @@ pub struct ServerConfig {
     pub auth: AuthConfig,
     pub tls: TlsConfig,
     pub message_bytes_max: u32,
-    /// For topics and namespaces without policies of their own.
+    /// The region's settings, such as what holds for topics and namespaces without policies of their own.
     pub topics: BrokerDefaults,
     /// Credentials are looked at this often, seconds.
     pub auth_check_s: u64,
@@ -125,6 +125,7 @@ impl ServerConfig {
                 lost_after_s: 30,
                 repair_bytes_per_s: 16 << 20,
                 watchdog_ms: 500,
+                balance_interval_s: 10,
                 ..NodeConfig::default()
             },
             replication: ReplicationConfig { congestion: quic::Congestion::Bbr, compression: true },
@@ -155,6 +156,8 @@ impl ServerConfig {
             let rule = "authorization needs to know who is asking: set authenticationEnabled as well";
             return Err(ConfigError::new("authorizationEnabled", rule));
         }
+        let copies = self.topics.persistence_shared.check();
+        copies.map_err(|rule| ConfigError::new("topics.ensemble_size, write_quorum, ack_quorum", rule.to_string()))?;
         self.check_tls()?;
         self.check_audit()?;
         self.check_node()

@@ -11,12 +11,13 @@ mod node;
 mod replication;
 mod server;
 mod tls;
-mod topics;
 mod value;
 
 use super::{ConfigError, ServerConfig, broker_conf, file};
 use ::auth::{KeySource, PublicAlg, TokenKey};
 use std::path::Path;
+use std::sync::LazyLock;
+use tenancy::{Given, RegionSetting};
 
 /// Prefix of environment variables: `MERIDIAN_SECTION__KEY`.
 const ENV_PREFIX: &str = "MERIDIAN_";
@@ -41,7 +42,10 @@ pub(super) struct Keys {
 /// What some editors put in front of a text, also of one that becomes an environment variable.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-type Apply = fn(&mut Settings, &str) -> Result<(), String>;
+enum Apply {
+    Server(fn(&mut Settings, &str) -> Result<(), String>),
+    Region(&'static RegionSetting),
+}
 
 /// One row of a table.
 pub(super) struct Setting {
@@ -54,15 +58,24 @@ pub(super) struct Setting {
 
 macro_rules! settings {
     ($($section:literal $key:literal $pulsar:literal $apply:expr;)*) => {
-        &[$($crate::config::settings::Setting { section: $section, key: $key, pulsar: $pulsar, apply: $apply }),*]
+        &[$($crate::config::settings::Setting { section: $section, key: $key, pulsar: $pulsar, apply: $crate::config::settings::Apply::Server($apply) }),*]
     };
 }
 use settings;
 
+/// The rows of the region's settings, which the admin API knows too.
+static OF_REGION: LazyLock<Vec<Setting>> = LazyLock::new(|| {
+    let row = |setting: &'static RegionSetting| {
+        let pulsar = if setting.given == Given::OwnFile { "" } else { setting.name };
+        Setting { section: setting.section, key: setting.key, pulsar, apply: Apply::Region(setting) }
+    };
+    RegionSetting::all().iter().map(row).collect()
+});
+
 /// Every setting that a server has.
 pub(super) fn all() -> impl Iterator<Item = &'static Setting> {
     let rest = [node::ROWS, replication::ROWS, deduplication::ROWS, tls::ROWS, audit::ROWS];
-    [server::ROWS, topics::ROWS, auth::ROWS].into_iter().chain(rest).flatten()
+    [server::ROWS, OF_REGION.as_slice(), auth::ROWS].into_iter().chain(rest).flatten()
 }
 
 impl Settings {
@@ -129,8 +142,12 @@ impl Settings {
 
     /// The one place (I2).
     fn apply(&mut self, setting: &Setting, value: &str, place: &str) -> Result<(), ConfigError> {
-        (setting.apply)(self, value.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK))
-            .map_err(|rule| ConfigError::new(place, rule))
+        let value = value.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK);
+        let applied = match setting.apply {
+            Apply::Server(apply) => apply(self, value),
+            Apply::Region(setting) => (setting.set)(&mut self.config.topics, value),
+        };
+        applied.map_err(|rule| ConfigError::new(place, rule))
     }
 
     /// Reads keys and files, checks everything together. The second part are keys of Pulsar's file that mean nothing here.

@@ -132,6 +132,23 @@ fn a_broker_conf_says_what_holds_for_topics_without_policies() {
 }
 
 #[test]
+fn copies_are_set_in_the_own_file_only_and_must_fit_together() {
+    let (_dir, path) =
+        file("broker.conf", "managedLedgerDefaultAckQuorum=1\nbrokerDeleteInactiveTopicsFrequencySeconds=900\n");
+    let mut read = settings();
+    read.broker_conf(&path).unwrap();
+    read.set("topics", "ensemble_size", "5", "test").unwrap();
+    let (config, ignored) = read.finish().unwrap();
+    let copies = config.topics.persistence_shared;
+    assert_eq!((copies.bookkeeper_ensemble, copies.bookkeeper_ack_quorum), (5, 2));
+    assert_eq!(ignored, ["managedLedgerDefaultAckQuorum"]);
+    assert_eq!(config.topics.inactive_topics.max_inactive_duration_seconds, 900);
+    let mut read = settings();
+    read.set("topics", "ack_quorum", "4", "test").unwrap();
+    assert!(read.finish().unwrap_err().to_string().contains("ack_quorum"));
+}
+
+#[test]
 fn distance_counts_single_letters() {
     assert_eq!(distance("", ""), 0);
     assert_eq!(distance("region", "region"), 0);

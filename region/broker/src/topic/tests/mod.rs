@@ -18,6 +18,7 @@ mod policies;
 mod receipts;
 mod regions;
 mod restart;
+mod resting;
 mod taken_over;
 mod terminate;
 mod unload;

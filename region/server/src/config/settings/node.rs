@@ -1,6 +1,6 @@
 //! `[node]`: one node of several, and how they share the work.
 
-use super::value::{flag, list, number, put, text};
+use super::value::{flag, list, number, text};
 use super::{Setting, settings};
 use crate::config::address::node_address;
 use std::path::PathBuf;
@@ -16,14 +16,6 @@ pub(super) const ROWS: &[Setting] = settings! {
     "node" "lost_bookie_recovery_delay_seconds" "lostBookieRecoveryDelay" |s, v| number(&mut s.config.node.lost_after_s, v);
     "node" "re_replication_bytes_per_second" "" |s, v| number(&mut s.config.node.repair_bytes_per_s, v);
     "node" "watchdog_ms" "" |s, v| number(&mut s.config.node.watchdog_ms, v);
-    "node" "load_balancer_enabled" "loadBalancerEnabled" |s, v| flag(&mut s.config.node.balance.enabled, v);
-    "node" "load_balancer_shedding_enabled" "loadBalancerSheddingEnabled" |s, v| flag(&mut s.config.node.balance.shedding, v);
-    "node" "load_balancer_shedding_excluded_namespaces" "loadBalancerSheddingExcludedNamespaces" |s, v| put(&mut s.config.node.balance.excluded, ::cluster::namespaces(v).collect());
-    "node" "load_balancer_interval_seconds" "" |s, v| number(&mut s.config.node.balance.interval_s, v);
-    "node" "auto_bundle_split_enabled" "loadBalancerAutoBundleSplitEnabled" |s, v| flag(&mut s.config.node.balance.split, v);
-    "node" "bundle_max_topics" "loadBalancerNamespaceBundleMaxTopics" |s, v| number(&mut s.config.node.balance.bundle_topics_max, v);
-    "node" "bundle_max_msg_rate" "loadBalancerNamespaceBundleMaxMsgRate" |s, v| number(&mut s.config.node.balance.bundle_messages_max, v);
-    "node" "bundle_max_bandwidth_mbytes" "loadBalancerNamespaceBundleMaxBandwidthMbytes" |s, v| number(&mut s.config.node.balance.bundle_mebibytes_max, v);
-    "node" "namespace_max_bundles" "loadBalancerNamespaceMaximumBundles" |s, v| number(&mut s.config.node.balance.bundles_max, v);
+    "node" "load_balancer_interval_seconds" "" |s, v| number(&mut s.config.node.balance_interval_s, v);
     "node" "identity" "" |s, v| { s.config.node.identity = text(v).map(PathBuf::from); Ok(()) };
 };

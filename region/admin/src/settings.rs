@@ -1,0 +1,125 @@
+//! The settings of the region: which hold, and changing them at run time.
+//!
+//! **Not here**  Their names and values (`tenancy::RegionSetting`).
+
+use crate::answer::{Refusal, json, no_content, text};
+use crate::call::Call;
+use crate::record::{Edit, edit_record};
+use crate::step::{Context, Next, Step};
+use meta_api::Write;
+use std::collections::BTreeMap;
+use tenancy::{RegionSetting, keys};
+
+/// Why Pulsar's other settings are not changed here, by how their names begin.
+const REASONS: [(&[&str], &str); 5] = [
+    (
+        &["superUser", "auth", "token", "tls", "brokerClient"],
+        "who is trusted is read at the start: change the configuration and restart",
+    ),
+    (
+        &["loadBalance", "loadManager", "minUnload", "maxUnload"],
+        "it tunes a load manager of Pulsar's, and Meridian has its own",
+    ),
+    (
+        &["managedLedger", "bookkeeper", "schemaLedger", "autoSkip"],
+        "it tunes BookKeeper or Pulsar's cache, and Meridian has its own storage",
+    ),
+    (
+        &["dispatcher", "keyShared", "preciseDispatcher", "unblockStuck"],
+        "it tunes Pulsar's dispatchers, and Meridian has its own",
+    ),
+    (&["dispatchThrottlingOn"], "rates always count messages, and hold for every consumer"),
+];
+
+pub(crate) fn dynamic_names(_context: &Context<'_>, _call: Call) -> Next {
+    let mut names: Vec<&str> = RegionSetting::dynamic().map(|setting| setting.name).collect();
+    names.sort_unstable();
+    Ok(Step::Reply(json(&names)))
+}
+
+pub(crate) fn dynamic_values(context: &Context<'_>, _call: Call) -> Next {
+    let values: BTreeMap<&str, &str> = context.directory().dynamic_configs().collect();
+    Ok(Step::Reply(json(&values)))
+}
+
+pub(crate) fn runtime_values(context: &Context<'_>, _call: Call) -> Next {
+    Ok(Step::Reply(json(&in_force(context))))
+}
+
+fn in_force(context: &Context<'_>) -> BTreeMap<&'static str, String> {
+    let (options, defaults) = (&context.broker.core().options, context.directory().defaults());
+    let others = [
+        ("clusterName", options.region_name.to_string()),
+        ("maxMessageSize", options.message_bytes_max.to_string()),
+        ("keepAliveIntervalSeconds", options.keep_alive.as_secs().to_string()),
+        ("brokerDeduplicationEnabled", defaults.deduplication_enabled.to_string()),
+        ("brokerDeduplicationSnapshotIntervalSeconds", defaults.deduplication_snapshot_interval_s.to_string()),
+        ("brokerDeduplicationEntriesInterval", defaults.deduplication_entries_interval.to_string()),
+        ("brokerDeduplicationProducerInactivityTimeoutMinutes", defaults.deduplication_inactivity_minutes.to_string()),
+    ];
+    RegionSetting::all().iter().map(|setting| (setting.name, (setting.show)(defaults))).chain(others).collect()
+}
+
+fn dynamic(context: &Context<'_>, call: &Call, verb: &str) -> Result<&'static RegionSetting, Refusal> {
+    let given = call.param("name");
+    RegionSetting::dynamic().find(|setting| setting.name.eq_ignore_ascii_case(given)).ok_or_else(|| {
+        let reason = if in_force(context).keys().any(|name| name.eq_ignore_ascii_case(given)) {
+            "set it in the configuration and restart"
+        } else {
+            let known = REASONS.iter().find(|(starts, _)| starts.iter().any(|start| given.starts_with(start)));
+            known.map_or("nothing here would follow it", |(_, reason)| reason)
+        };
+        let shown: String = given.chars().take(96).collect();
+        Refusal::bad_value(format!(
+            "Can't {verb} non-dynamic configuration: '{shown}' cannot be changed at run time: {reason}. \
+             GET /admin/v2/brokers/configuration lists those that can"
+        ))
+    })
+}
+
+pub(crate) fn set_dynamic(context: &Context<'_>, call: Call) -> Next {
+    let setting = dynamic(context, &call, "update")?;
+    let value = call.param("value").trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+    let mut tried = context.directory().defaults().clone();
+    let checked =
+        (setting.set)(&mut tried, value).and_then(|()| match tried.auto_topic_creation.default_num_partitions {
+            Some(count @ ..1) if setting.name == "defaultNumPartitions" => {
+                Err(format!("a topic has 1 partition or more, not {count}"))
+            }
+            _ => Ok(()),
+        });
+    checked.map_err(|rule| Refusal::bad_value(format!("Invalid dynamic-config value for {}: {rule}", setting.name)))?;
+    let (key, value) = (keys::dynamic_config_key(setting.name), bytes::Bytes::from(value.to_owned()));
+    edit_record(key.clone(), move |_, _| {
+        let writes = vec![Write::Put { key: key.clone(), value: value.clone() }];
+        Ok(Edit { compare: Vec::new(), writes, answer: text("") })
+    })
+}
+
+pub(crate) fn remove_dynamic(context: &Context<'_>, call: Call) -> Next {
+    let key = keys::dynamic_config_key(dynamic(context, &call, "delete")?.name);
+    edit_record(key.clone(), move |_, found| {
+        let writes = found.map(|_| Write::Delete { key: key.clone() }).into_iter().collect();
+        Ok(Edit { compare: Vec::new(), writes, answer: no_content() })
+    })
+}
+
+/// That there may be one more of what a setting counts; `most` 0 is no limit.
+pub(crate) fn check_room(setting: &str, most: u32, what: &str, those: impl Iterator) -> Result<(), Refusal> {
+    if most == 0 || those.count() < most as usize {
+        return Ok(());
+    }
+    Err(Refusal::bad_value(format!("Exceed the maximum number of {what}: {setting} is {most}; delete one or raise it")))
+}
+
+/// That a topic may have so many partitions.
+pub(crate) fn check_partitions(context: &Context<'_>, count: u32) -> Result<(), Refusal> {
+    let most = context.directory().defaults().partitions_max();
+    if count <= most {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        406,
+        format!("Number of partitions should be less than or equal to {most} (maxNumPartitionsPerPartitionedTopic)"),
+    ))
+}

@@ -1,0 +1,11 @@
+//! Rows of resource groups.
+
+use crate::resource_groups;
+use crate::routes::Route;
+
+pub(super) const RESOURCE_GROUPS: &[Route] = rows! { "admin/v2/resourcegroups";
+    Get "" (Broker ReadBroker) resource_groups::list;
+    Get "/:name" (Broker ReadBroker) resource_groups::get;
+    Put "/:name" (Broker WriteBroker) resource_groups::put;
+    Delete "/:name" (Broker WriteBroker) resource_groups::delete;
+};

@@ -1,0 +1,28 @@
+//! What policies ask of a broker while no client does.
+//!
+//! **What**  `refresh` brings changed policies to loaded topics, `rounds` loads the topics whose policies work with time, and `idle`
+//! deletes the subscriptions and topics that nobody uses. None of them has a deadline unless a policy asks.
+//!
+//! **Tests**  `tests/`: whole brokers; `tests/effects.rs` shows what each policy does.
+
+pub(crate) mod idle;
+mod inactive;
+pub(crate) mod refresh;
+pub(crate) mod rounds;
+#[cfg(test)]
+mod tests;
+
+use crate::broker::Broker;
+use base::{Mono, Now, earliest};
+
+impl Broker {
+    pub(crate) fn upkeep_deadline(&self) -> Option<Mono> {
+        earliest(self.refresh.next_deadline(), earliest(self.rounds.next_deadline(), self.topics.idle.next_deadline()))
+    }
+
+    pub(crate) fn on_upkeep_deadline(&mut self, now: Now) {
+        self.refresh_portion(now);
+        self.on_rounds_deadline(now);
+        self.on_idle_deadline(now);
+    }
+}

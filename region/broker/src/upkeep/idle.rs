@@ -1,0 +1,232 @@
+//! Since when nobody uses a subscription or a topic, and when their policies end them.
+//!
+//! **What**  Kept only for loaded topics that have such a policy, and looked at whenever they settle.
+//!
+//! **States**  A replicated topic: used → unused → its links rest (other regions have all of it) → alone (theirs rest too) → deleted.
+//! Any use leads back to the first.
+//!
+//! **Invariants**
+//! - I1  nothing ends early: only time that this process has seen pass counts, by the monotonic clock.
+//! - I2  what ends is judged again in the input that ends it, by the policies of that instant.
+//! - I3  a topic stays while another region lacks some of it, has a link to it, or cannot be reached.
+//!
+//! **Not here**  Deleting a topic (`inactive`), topics without a log (`fleeting`).
+
+use crate::admin_command::TopicOp;
+use crate::broker::Broker;
+use crate::core::Core;
+use crate::io::BrokerEffect;
+use crate::subscription::{Durability, MoveReply, Subscription};
+use crate::timers::Timers;
+use crate::topic::call::TopicCall;
+use crate::topic::{Topic, TopicEnv};
+use base::{FixedMap, Mono, Now, OwnerId, Position, SubscriptionName, earliest};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::InactiveTopicDeleteMode;
+
+/// How long a topic is unused before it is deleted, where its policy names no time.
+const UNUSED_DEFAULT: Duration = Duration::from_secs(60);
+/// How long other regions have no link to a topic before that counts as their not using it: theirs may be moving or loading.
+const ALONE_FOR: Duration = Duration::from_secs(120);
+/// Subscriptions and topics that end in one portion, and the time from one portion to the next.
+const ENDED_AT_ONCE: usize = 16;
+const REST: Duration = Duration::from_millis(20);
+
+/// What is unused of one topic.
+#[derive(Debug, Default)]
+struct Unused {
+    subscriptions: BTreeMap<SubscriptionName, Mono>,
+    /// Since when the topic is, and its last entry then.
+    topic: Option<(Mono, Position)>,
+    alone: Option<Mono>,
+}
+
+/// The next thing that happens to a topic unless somebody comes.
+#[derive(Clone, Copy, Debug)]
+enum Fate {
+    RestLinks,
+    Delete,
+}
+
+/// Those of all topics.
+#[derive(Debug, Default)]
+pub(crate) struct Idle {
+    by_slot: FixedMap<OwnerId, Unused>,
+    timers: Timers,
+    rests_until: Mono,
+}
+
+impl Idle {
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.timers.next().map(|due| due.max(self.rests_until))
+    }
+
+    /// A topic has settled; true when its links were woken, and it must settle again.
+    pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
+        if !topic.may_end_by_policy() {
+            return self.forget(topic.slot) && topic.end_rest_of_links(env);
+        }
+        let unused = self.by_slot.entry(topic.slot).or_default();
+        unused.observe(topic, env.now.mono, env.core);
+        let first = unused.subscriptions.values().min();
+        let expires = first.zip(topic.expiry()).map(|(since, after)| *since + after);
+        self.timers.set(topic.slot, earliest(expires, unused.fate(topic).map(|(at, _)| at)));
+        unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.end_rest_of_links(env)
+    }
+
+    /// Counts a use that may be over before the topic settles.
+    pub(crate) fn note_call(&mut self, slot: OwnerId, call: &TopicCall) {
+        let Some(unused) = self.by_slot.get_mut(&slot) else { return };
+        let subscription = match call {
+            TopicCall::Subscribe(spec) => Some(&spec.name),
+            TopicCall::AckFor { subscription: name, .. }
+            | TopicCall::Admin {
+                op: TopicOp::Reset { name, .. } | TopicOp::Skip { name, .. } | TopicOp::SkipAll { name },
+                ..
+            } => Some(name),
+            TopicCall::Produce(_) | TopicCall::Admin { op: TopicOp::Drain | TopicOp::Heard, .. } => None,
+            // Who only looks, as a dashboard does, keeps nothing alive.
+            _ => return,
+        };
+        unused.topic = None;
+        if let Some(name) = subscription {
+            unused.subscriptions.remove(name);
+        }
+    }
+
+    fn forget(&mut self, slot: OwnerId) -> bool {
+        let is_known = self.by_slot.contains_key(&slot);
+        if is_known {
+            self.by_slot.remove(&slot);
+            self.timers.set(slot, None);
+        }
+        is_known
+    }
+}
+
+impl Unused {
+    fn observe(&mut self, topic: &Topic, now: Mono, core: &Core) {
+        let subs = &topic.subs;
+        let may_expire = |sub: &Subscription| {
+            let is_own = sub.durability() == Durability::Durable && !sub.is_replicated();
+            is_own && sub.consumer_count() == 0 && topic.expiry().is_some()
+        };
+        self.subscriptions
+            .retain(|name, _| subs.by_name.get(name).and_then(|id| subs.by_id.get(id)).is_some_and(may_expire));
+        for sub in subs.by_id.values().filter(|sub| may_expire(sub)) {
+            self.subscriptions.entry(sub.name().clone()).or_insert(now); // I1
+        }
+        let last = topic.ledger.last_confirmed();
+        let before = self.topic.filter(|(_, then)| *then == last);
+        self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
+        let is_alone = self.topic.is_some() && topic.is_left_alone(core);
+        self.alone = is_alone.then(|| self.alone.unwrap_or(now));
+    }
+
+    /// When the topic has been unused for as long as its policy and its retention say.
+    fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
+        let (since, _) = self.topic?;
+        let policies = &topic.settings.policies;
+        let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
+        let unused = seconds.filter(|seconds| *seconds > 0).map_or(UNUSED_DEFAULT, Duration::from_secs);
+        let retained = if topic.ledger.total_entries() > 0 { topic.settings.retention().time? } else { Duration::ZERO };
+        Some(since + unused.max(retained))
+    }
+
+    fn fate(&self, topic: &Topic) -> Option<(Mono, Fate)> {
+        let at = self.inactive_at(topic)?;
+        if topic.settings.remote_regions.is_empty() {
+            Some((at, Fate::Delete))
+        } else if topic.may_rest_links() {
+            Some((at, Fate::RestLinks))
+        } else {
+            Some((at.max(self.alone? + ALONE_FOR), Fate::Delete)) // I3
+        }
+    }
+}
+
+impl Topic {
+    fn may_end_by_policy(&self) -> bool {
+        (self.expiry().is_some() || self.settings.policies.inactive_topics.delete_while_inactive)
+            && self.is_ready()
+            && !self.publishing.is_leaving()
+    }
+
+    fn expiry(&self) -> Option<Duration> {
+        let minutes = self.settings.policies.storage.subscription_expiration_minutes?;
+        Some(Duration::from_secs(u64::from(minutes) * 60))
+    }
+
+    fn is_unused(&self) -> bool {
+        let policy = self.settings.policies.inactive_topics;
+        let is_done = |sub: &Subscription| {
+            policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
+                && sub.consumer_count() == 0
+                && sub.durability() == Durability::Durable
+                && self
+                    .ledger
+                    .cursor(sub.cursor())
+                    .is_some_and(|cursor| self.ledger.entries_after(cursor.mark_delete()) == 0)
+        };
+        policy.delete_while_inactive
+            && self.producers.is_empty()
+            && self.producers.waiting() == 0
+            && self.awaiting_epoch.is_empty()
+            && self.ledger.pending_adds() == 0
+            && self.subs.creating.is_empty()
+            && self.searches.is_empty()
+            && self.compaction.cursor().is_none() // The newest value of each key is kept for good.
+            && self.subs.by_id.values().all(is_done)
+    }
+
+    fn expire_subscription(&mut self, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
+        let Some(id) = self.subs.by_name.get(name).copied() else { return };
+        let text = format!(
+            "subscription {:?} of topic {} is deleted: it had no consumer for its subscriptionExpirationTime",
+            name.as_str(),
+            self.name
+        );
+        env.out.effect(BrokerEffect::Alarm { text });
+        self.delete_subscription(id, MoveReply::Nobody, None, env);
+    }
+}
+
+impl Broker {
+    pub(super) fn on_idle_deadline(&mut self, now: Now) {
+        if self.topics.idle.next_deadline().is_none_or(|due| due > now.mono) {
+            return;
+        }
+        self.topics.idle.rests_until = now.mono + REST;
+        for _ in 0..ENDED_AT_ONCE {
+            let Some(slot) = self.topics.idle.timers.pop_due(now.mono) else { return };
+            self.end_unused(now, slot);
+            self.settle(now); // Sets the topic's next deadline.
+        }
+    }
+
+    /// Ends one thing of a topic whose time has come.
+    fn end_unused(&mut self, now: Now, slot: OwnerId) -> Option<()> {
+        let name = self.with_topic(slot, now, |topic, _| topic.name.clone())?;
+        self.refresh_early(now, &name); // I2
+        let topic = self.topics.by_slot.get(&slot).filter(|topic| topic.may_end_by_policy())?;
+        let unused = self.topics.idle.by_slot.get_mut(&slot)?;
+        if self.core.directory.namespace(name.namespace()).is_none() {
+            *unused = Unused::default(); // Its record cannot be read: nobody knows what it says.
+        }
+        unused.observe(topic, now.mono, &self.core);
+        let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now.mono);
+        if let Some(expired) =
+            unused.subscriptions.iter().find(|(_, since)| is_over(**since)).map(|(name, _)| name.clone())
+        {
+            return self.with_topic(slot, now, |topic, env| topic.expire_subscription(&expired, env));
+        }
+        match unused.fate(topic).filter(|(at, _)| *at <= now.mono)?.1 {
+            Fate::RestLinks => self.with_topic(slot, now, Topic::rest_links),
+            Fate::Delete => {
+                let besides = self.belongings(&name);
+                self.with_topic(slot, now, |topic, env| topic.delete_as_inactive(besides, env))
+            }
+        }
+    }
+}

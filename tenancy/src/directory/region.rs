@@ -1,0 +1,62 @@
+//! What the directory knows of the region as a whole: settings changed at run time, and resource groups.
+
+use super::{Change, Directory};
+use crate::resource_group::ResourceGroup;
+use crate::settings::RegionSetting;
+use base::NamespaceName;
+use std::ops::Bound;
+
+impl Directory {
+    /// Lays all that was changed at run time over the configuration again. A value that cannot be used counts as absent (I2).
+    pub(super) fn apply_dynamic_config(&mut self, name: String, value: Option<&[u8]>) -> Result<Change, String> {
+        self.generation += 1;
+        self.dynamic.remove(&name);
+        let text = value.map(std::str::from_utf8).transpose();
+        let mut broken = text.err().map(|error| error.to_string());
+        if let Ok(Some(text)) = text {
+            self.dynamic.insert(name.clone(), text.to_owned());
+        }
+        self.defaults = self.configured.clone();
+        for setting in RegionSetting::dynamic() {
+            if let Some(Err(rule)) = self.dynamic.get(setting.name).map(|text| (setting.set)(&mut self.defaults, text))
+            {
+                self.dynamic.remove(setting.name);
+                broken = Some(rule);
+            }
+        }
+        broken.map_or(Ok(Change::DynamicConfig(name)), Err)
+    }
+
+    pub fn resource_group(&self, name: &str) -> Option<&ResourceGroup> {
+        self.resource_groups.get(name)
+    }
+
+    /// The names of all resource groups, sorted.
+    pub fn resource_groups(&self) -> impl Iterator<Item = &str> {
+        self.resource_groups.keys().map(String::as_str)
+    }
+
+    /// A namespace or topic that is attached to the group, in words.
+    pub fn user_of_resource_group(&self, name: &str) -> Option<String> {
+        let found = self.namespaces().find(|(_, record)| record.policies.resource_group_name.as_deref() == Some(name));
+        found.map(|(namespace, _)| format!("namespace {namespace}")).or_else(|| {
+            self.topics.iter().find_map(|(namespace, topics)| {
+                let mut all = topics.policies.iter();
+                let ((_, local), _) =
+                    all.find(|(_, record)| record.holding().resource_group.as_deref() == Some(name))?;
+                Some(format!("topic {namespace}/{local}"))
+            })
+        })
+    }
+
+    /// The namespace that follows this one, which need not exist; the first without one.
+    pub fn namespace_after(&self, after: Option<&NamespaceName>) -> Option<&NamespaceName> {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.namespaces.range((from, Bound::Unbounded)).next().map(|(name, _)| name)
+    }
+
+    /// Whether a topic of the namespace has policies of its own.
+    pub fn has_topic_policies(&self, namespace: &NamespaceName) -> bool {
+        self.topics.get(namespace).is_some_and(|topics| !topics.policies.is_empty())
+    }
+}
