@@ -71,6 +71,11 @@ fn bundles_are_split_under_load_and_a_node_that_was_away_gets_bundles_again() ->
 }
 
 #[test]
+fn resource_groups_settings_and_deletion_of_inactive_topics_hold_on_three_nodes() -> anyhow::Result<()> {
+    live::run("region_policies.py")
+}
+
+#[test]
 fn busy_topics_of_one_bundle_and_of_one_node_are_moved_apart_and_then_stay() -> anyhow::Result<()> {
     live::run("hot_node.py")
 }
