@@ -89,7 +89,7 @@ impl ManagedLedger {
 
     /// Ends the ledger being written, if there is one, so that trimming can reach all of it.
     pub fn roll_over(&mut self, now: Now, fx: &mut Fx) {
-        if self.is_open() {
+        if self.is_open() && self.appender.opened().is_some() {
             let events = self.appender.roll_over(now, fx);
             self.handle_writer(now, events, fx);
             self.settle(now, fx);
@@ -97,6 +97,28 @@ impl ManagedLedger {
     }
 
     // ---- trimming ----
+
+    /// Trims what may go by now.
+    pub fn trim_now(&mut self, now: Now, fx: &mut Fx) {
+        self.trimming.look();
+        self.settle(now, fx);
+    }
+
+    /// Begins one trim of closed ledgers up to `last` that only the retention keeps, unless another is under way.
+    /// [`Self::trimmed_up_to`] tells when it is durable, and how far it went.
+    pub fn trim_despite_retention(&mut self, now: Now, last: Position, fx: &mut Fx) {
+        if !self.is_open() || self.trimming.under_way.is_some() {
+            return;
+        }
+        let floor = match self.floor() {
+            Floor::Nothing => last,
+            Floor::After(floor) => floor.min(last),
+        };
+        if let Some(last) = plan(&self.chain, Floor::After(floor), &[], &self.site.options, now, None).up_to {
+            self.begin_trim(now, last, fx);
+            self.settle(now, fx);
+        }
+    }
 
     /// Looks for ledgers to trim after these operations became durable, if they can have freed one.
     pub(super) fn look_after(&mut self, group: &Group) {
@@ -140,15 +162,19 @@ impl ManagedLedger {
         let plan = plan(&self.chain, self.floor(), counting, options, now, self.appender.opened());
         self.trimming.due = plan.due;
         if let Some(last) = plan.up_to {
-            let goes = self.store.record().ledgers.iter().filter(|ledger| ledger.id <= last.ledger);
-            self.trimming.under_way = Some(goes.map(|ledger| (ledger.id, ledger.bookies.clone())).collect());
-            self.store.change(Change::Trim { last });
-            self.leave_behind(now, last, fx);
+            self.begin_trim(now, last, fx);
         }
         if plan.current == CurrentLedger::RollOver {
             let events = self.appender.roll_over(now, fx);
             self.handle_writer(now, events, fx);
         }
+    }
+
+    fn begin_trim(&mut self, now: Now, last: Position, fx: &mut Fx) {
+        let goes = self.store.record().ledgers.iter().filter(|ledger| ledger.id <= last.ledger);
+        self.trimming.under_way = Some(goes.map(|ledger| (ledger.id, ledger.bookies.clone())).collect());
+        self.store.change(Change::Trim { last });
+        self.leave_behind(now, last, fx);
     }
 
     /// Gives ledgers up in memory. That comes before the commit, so that no cursor is created or reset into them in

@@ -35,6 +35,13 @@ impl ManagedLedger {
         self.store.record().trimmed
     }
 
+    /// The last entry of a ledger that is closed and not trimmed.
+    pub fn end_of_closed(&self, ledger: LedgerId) -> Option<Position> {
+        let is_written =
+            self.chain.newest().is_some_and(|newest| newest.ledger == ledger && newest.closed_ms.is_none());
+        self.chain.last_of(ledger).filter(|_| !is_written)
+    }
+
     /// Whether this entry is durable and not trimmed.
     pub fn contains(&self, position: Position) -> bool {
         self.chain.contains(position)
