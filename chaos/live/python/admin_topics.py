@@ -50,7 +50,7 @@ def check_creation(ask, client):
     assert stats["metadata"]["partitions"] == 4 and len(stats["partitions"]) == 4, stats.keys()
     assert stats["msgInCounter"] == 40 and "s" in stats["subscriptions"], stats
     ask("GET", f"{PUBLIC}/one/partitioned-stats", status=404)
-    ask("GET", f"{PUBLIC}/parts/lastMessageId", status=405)
+    ask("GET", f"{PUBLIC}/parts/lastMessageId", status=404)
     ask("DELETE", f"{PUBLIC}/parts", status=409)
     ask("DELETE", f"{PUBLIC}/parts/partitions", status=412)
     consumer.close()

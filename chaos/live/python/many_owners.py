@@ -92,7 +92,6 @@ def topic_calls(node, number):
     done(node, "PUT", f"{PATH}/unload")
     assert backlog(node, name) == [EACH] * PARTITIONS
     done(node, "POST", f"{sub}/skip/1", status=405)
-    done(node, "DELETE", f"{PATH}/partitions", status=412)
     return name
 
 

@@ -56,7 +56,7 @@ pub(crate) fn enter(
     told: &mut Option<Box<AuditEvent>>,
 ) -> Next {
     let path = segments(&request.path);
-    let found = path.as_deref().map(|path| find(request.method, path));
+    let found = path.as_deref().map(|path| crate::path_names::with_spaces(find(request.method, path), &request.path));
     let (open, line) = match &found {
         Ok(Found::Route(route, params)) => {
             let open = match route.access {

@@ -126,6 +126,10 @@ enum State {
     Rest {
         then: Then<()>,
     },
+    /// The same, beside those that [`RESTING_MAX`] counts.
+    Queue {
+        then: Then<()>,
+    },
 }
 
 impl fmt::Debug for AdminApi {
@@ -287,7 +291,8 @@ impl AdminApi {
         // One of them at a time: its portion of work is as long as others may have to wait.
         let resting = self.tasks.iter().find(|(_, task)| task.rests()).map(|(number, _)| *number);
         if let Some(number) = resting
-            && let Some(Task { http, state: State::Rest { then }, .. }) = self.tasks.remove(&number)
+            && let Some(Task { http, state: State::Rest { then } | State::Queue { then }, .. }) =
+                self.tasks.remove(&number)
         {
             let context = Context { now, broker };
             let next = then(&context, ());
@@ -353,12 +358,15 @@ impl AdminApi {
                 self.go_out(context, number, http, (commands, then, search), fx);
             }
             Step::Broker { commands, then, .. } => self.begin(context, number, http, commands, then, fx),
-            Step::Rest { .. } if self.tasks.values().filter(|task| task.rests()).count() >= RESTING_MAX => {
+            Step::Rest { .. } if self.tasks.values().filter(|task| task.holds_much()).count() >= RESTING_MAX => {
                 let refusal = Refusal::new(503, "others are asking for as much: try again in a moment");
                 self.reply(http, refusal.into(), fx);
             }
             Step::Rest { then } => {
                 self.tasks.insert(number, Task { http, deadline: now, state: State::Rest { then } });
+            }
+            Step::Queue { then } => {
+                self.tasks.insert(number, Task { http, deadline: now, state: State::Queue { then } });
             }
             Step::Wait { until, then } => {
                 let task = Task { http, deadline: now + VISIBLE_TIME_MAX, state: State::Wait { until, then } };
@@ -400,6 +408,10 @@ impl AdminApi {
 
 impl Task {
     fn rests(&self) -> bool {
+        matches!(self.state, State::Rest { .. } | State::Queue { .. })
+    }
+
+    fn holds_much(&self) -> bool {
         matches!(self.state, State::Rest { .. })
     }
 

@@ -1,21 +1,60 @@
 //! One stored entry as an HTTP answer: the payload as the body, the metadata as headers, named as
 //! Pulsar's tools read them.
 
-use crate::HttpResponse;
 use crate::answer::Refusal;
 use crate::call::Call;
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, single, unexpected};
+use crate::{HttpBody, HttpResponse};
 use base::{LedgerId, Position};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use broker::admin_command::{AdminReply, FoundEntry, TopicOp};
+use broker::compression::decompress;
+use broker::log_command::{End, LogOp};
 use broker::stats::iso_time;
+use bytes::Bytes;
+use prost::Message;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use wire::payload::PayloadView;
 use wire::pulsar::{CompressionType, MessageMetadata};
 
+/// The payload of an entry as its producer has compressed it.
+#[derive(Clone, Debug)]
+pub struct PackedPayload {
+    position: Position,
+    kind: CompressionType,
+    size: u32,
+    bytes: Bytes,
+}
+
+impl HttpResponse {
+    /// The answer as it is sent. Decompressing may take long: this is not for the thread that must not wait.
+    pub fn unpacked(self) -> Self {
+        let HttpBody::Packed(packed) = &self.body else { return self };
+        match decompress(packed.kind, &packed.bytes, packed.size) {
+            Ok(payload) => Self { body: payload.into(), ..self },
+            Err(reason) => Refusal::new(500, format!("entry {} cannot be shown: {reason}", packed.position)).into(),
+        }
+    }
+}
+
+pub(crate) fn examine(context: &Context<'_>, call: Call) -> Next {
+    let from = match call.query.get("initialPosition").map(|end| end.to_ascii_lowercase()).as_deref() {
+        Some("earliest") => End::Earliest,
+        Some("latest" | "") | None => End::Latest,
+        Some(_) => return Err(Refusal::bad_value("initialPosition is earliest or latest")),
+    };
+    let nth = call.query.get("messagePosition").map_or(Ok(1), |text| text.parse::<i64>());
+    let nth = nth.map_err(|_| Refusal::bad_value("messagePosition is a whole number, from 1"))?;
+    ask(context, &call, TopicOp::Log(LogOp::Examine { from, nth: nth.max(1).unsigned_abs() }))
+}
+
 pub(crate) fn by_id(context: &Context<'_>, call: Call) -> Next {
-    let position = Position::new(LedgerId(call.number("ledger")?), call.number("entry")?);
+    let ledger = u64::try_from(call.number::<i64>("ledger")?);
+    let ledger = ledger.map_err(|_| Refusal::new(404, "Message id not found: no ledger has a negative number"))?;
+    let position = Position::new(LedgerId(ledger), call.number("entry")?);
     ask(context, &call, TopicOp::Entry { position })
 }
 
@@ -28,62 +67,92 @@ pub(crate) fn peek(context: &Context<'_>, call: Call) -> Next {
 }
 
 fn ask(context: &Context<'_>, call: &Call, op: TopicOp) -> Next {
-    Step::command(command(single(context, call)?, op), |_, reply| match reply {
-        AdminReply::Entry(found) => Ok(Step::Reply(render(&found)?)),
+    Step::command(command(single(context, call)?, op), |context, reply| match reply {
+        AdminReply::Entry(found) => Ok(Step::Reply(render(context, &found)?)),
         _ => Err(unexpected()),
     })
 }
 
-fn render(found: &FoundEntry) -> Result<HttpResponse, Refusal> {
+fn render(context: &Context<'_>, found: &FoundEntry) -> Result<HttpResponse, Refusal> {
     let damaged = |error| Refusal::new(500, format!("entry {} cannot be read: {error}", found.position));
-    let view = PayloadView::parse(&found.body).map_err(damaged)?;
-    if view.metadata.compression() != CompressionType::None {
-        let name = view.metadata.compression().as_str_name();
-        let reason = format!(
-            "entry {} is compressed with {name}: reading it here is not built yet, use a reader",
-            found.position
-        );
-        return Err(Refusal::new(501, reason));
+    let mut view = PayloadView::parse(&found.body).map_err(damaged)?;
+    if let Some(origin) = found.head.origin {
+        let region = context.directory().clusters().find(|(_, data)| data.number == Some(origin.region));
+        view.metadata.replicated_from = region.map(|(name, _)| name.to_string());
     }
-    let headers = headers(found.position, &view.metadata);
-    Ok(HttpResponse { status: 200, headers, content_type: "application/octet-stream", body: view.payload.into() })
+    let (metadata, position) = (&view.metadata, found.position);
+    let mut headers = Headers::default();
+    headers.of_entry(found, metadata);
+    headers.of_message(metadata);
+    headers.of_encoding(metadata);
+    // Producers compress first: neither a cipher nor one chunk of several can be decompressed.
+    let is_opaque = !metadata.encryption_keys.is_empty() || metadata.num_chunks_from_msg() > 1;
+    let (kind, size) = (metadata.compression(), metadata.uncompressed_size());
+    let body = match is_opaque || kind == CompressionType::None {
+        true => view.payload.into(),
+        false => HttpBody::Packed(Box::new(PackedPayload { position, kind, size, bytes: view.payload })),
+    };
+    Ok(HttpResponse { status: 200, headers: headers.0, content_type: "application/octet-stream", body })
 }
 
-fn headers(position: Position, metadata: &MessageMetadata) -> Vec<(String, String)> {
-    let mut headers = Vec::new();
-    let mut add = |name: &str, value: String| headers.push((format!("X-Pulsar-{name}"), value));
-    add("Message-ID", position.to_string());
-    if let Some(count) = metadata.num_messages_in_batch {
-        add("Num-Batch-Message", count.to_string());
-        add("batch-size", count.to_string());
+#[derive(Default)]
+struct Headers(Vec<(String, String)>);
+
+impl Headers {
+    /// One header for each value.
+    fn add(&mut self, name: &str, values: impl IntoIterator<Item = impl ToString>) {
+        self.0.extend(values.into_iter().map(|value| (format!("X-Pulsar-{name}"), plain(&value.to_string()))));
     }
-    add("Publish-Time", iso_time(metadata.publish_time));
-    if let Some(time) = metadata.event_time.filter(|time| *time > 0) {
-        add("event-time", iso_time(time));
+
+    fn add_bytes(&mut self, name: &str, values: impl IntoIterator<Item = impl AsRef<[u8]>>) {
+        self.add(&format!("Base64-{name}"), values.into_iter().map(|value| STANDARD.encode(value)));
     }
-    add("producer-name", plain(&metadata.producer_name));
-    add("sequence-id", metadata.sequence_id.to_string());
-    if let Some(region) = &metadata.replicated_from {
-        add("replicated-from", plain(region));
+
+    fn of_entry(&mut self, found: &FoundEntry, metadata: &MessageMetadata) {
+        self.add("Message-ID", [found.position]);
+        self.add("Broker-Entry-METADATA-timestamp", [iso_time(found.head.broker_timestamp_ms)]);
+        self.add("Broker-Entry-METADATA-index", [found.head.index]);
+        self.add("num-batch-message", metadata.num_messages_in_batch);
+        let bytes = found.body.len().saturating_sub(metadata.encoded_len());
+        self.add("batch-size", metadata.num_messages_in_batch.map(|_| bytes));
+        self.add("marker-type", metadata.marker_type);
+        self.add("txn-uncommitted", [false]);
     }
-    if let Some(key) = &metadata.partition_key {
-        add("partition-key", plain(key));
+
+    fn of_message(&mut self, metadata: &MessageMetadata) {
+        let properties = metadata.properties.iter().map(|pair| (pair.key.as_str(), pair.value.as_str()));
+        self.add("PROPERTY", [ascii_json(&properties.collect())]);
+        self.add("publish-time", [iso_time(metadata.publish_time)]);
+        self.add("event-time", metadata.event_time.filter(|time| *time > 0).map(iso_time));
+        self.add("deliver-at-time", metadata.deliver_at_time.map(|time| iso_time(time.max(0).unsigned_abs())));
+        self.add("producer-name", [&metadata.producer_name]);
+        // Java reads them as signed.
+        self.add("sequence-id", [metadata.sequence_id.cast_signed()]);
+        self.add("highest-sequence-id", metadata.highest_sequence_id.map(u64::cast_signed));
+        self.add("replicated-from", &metadata.replicated_from);
+        self.add("replicated-to", &metadata.replicate_to);
+        self.add("partition-key", &metadata.partition_key);
+        self.add("partition-key-b64-encoded", metadata.partition_key_b64_encoded);
+        self.add("null-partition-key", metadata.null_partition_key);
+        self.add("null-value", metadata.null_value);
+        self.add_bytes("ordering-key", &metadata.ordering_key);
     }
-    if let Some(flag) = metadata.partition_key_b64_encoded.filter(|flag| *flag) {
-        add("partition-key-b64-encoded", flag.to_string());
+
+    fn of_encoding(&mut self, metadata: &MessageMetadata) {
+        self.add_bytes("schema-version", &metadata.schema_version);
+        self.add("compression", metadata.compression.map(|_| metadata.compression().as_str_name()));
+        self.add("uncompressed-size", metadata.uncompressed_size);
+        self.add("Is-Encrypted", [!metadata.encryption_keys.is_empty()]);
+        self.add("encryption-algo", &metadata.encryption_algo);
+        self.add_bytes("encryption-keys", metadata.encryption_keys.iter().map(Message::encode_to_vec));
+        self.add_bytes("encryption-param", &metadata.encryption_param);
+        self.add("uuid", &metadata.uuid);
+        self.add("num-chunks-from-msg", metadata.num_chunks_from_msg);
+        self.add("total-chunk-msg-size", metadata.total_chunk_msg_size);
+        self.add("chunk-id", metadata.chunk_id);
+        self.add("PROPERTY-TOTAL-CHUNKS", metadata.num_chunks_from_msg);
+        self.add("PROPERTY-CHUNK-ID", metadata.num_chunks_from_msg.map(|_| metadata.chunk_id()));
     }
-    if let Some(time) = metadata.deliver_at_time {
-        add("deliver-at-time", time.to_string());
-    }
-    if let Some(flag) = metadata.null_value.filter(|flag| *flag) {
-        add("null-value", flag.to_string());
-    }
-    if !metadata.properties.is_empty() {
-        let properties: BTreeMap<&str, &str> =
-            metadata.properties.iter().map(|pair| (pair.key.as_str(), pair.value.as_str())).collect();
-        add("Property", ascii_json(&properties));
-    }
-    headers
 }
 
 /// Header values carry visible ASCII only; what a producer wrote must not end a header.

@@ -58,6 +58,8 @@ pub struct HttpResponse {
 #[derive(Clone, Debug)]
 pub enum HttpBody {
     Whole(Bytes),
+    /// A message that is yet to be decompressed, by [`HttpResponse::unpacked`].
+    Packed(Box<crate::PackedPayload>),
     /// Text that is yet to be made, not on the thread that must not wait.
     Metrics(Box<MetricsPage>),
 }
@@ -67,7 +69,7 @@ impl HttpBody {
     pub fn whole(&self) -> &[u8] {
         match self {
             Self::Whole(bytes) => bytes,
-            Self::Metrics(_) => &[],
+            Self::Packed(_) | Self::Metrics(_) => &[],
         }
     }
 }

@@ -7,7 +7,8 @@ use crate::answer::{Refusal, json, text};
 use crate::call::Call;
 use crate::record::{no_namespace, require_namespace};
 use crate::step::{Context, Next, Step};
-use crate::{HttpResponse, Scheme};
+use crate::topics::existing;
+use crate::{HttpResponse, Scheme, on_demand};
 use base::{RegionName, TopicName};
 use broker::admin_command::AdminCommand;
 use broker::{Asked, Broker};
@@ -25,6 +26,9 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
         return Err(Refusal::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
     }
     match context.broker.core().asked_for(&topic) {
+        Asked::Here if topic.is_persistent() && on_demand::rule(context, &topic).is_none() => {
+            on_demand::catch_up(context, topic, |context| existing(context, &call).and_then(|_| here(context, call)))
+        }
         Asked::Here => here(context, call),
         Asked::Region { name, http_url, https_url } => {
             let url = if call.scheme == Scheme::Https { https_url } else { http_url };
@@ -81,7 +85,7 @@ fn here(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// The name in `host:port`; `None` for what can stand in no URL.
-fn name_of(host: &str) -> Option<&str> {
+pub(crate) fn name_of(host: &str) -> Option<&str> {
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty() => name,
         _ => host,

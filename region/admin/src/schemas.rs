@@ -1,6 +1,6 @@
 //! Schemas of topics: read, registered, deleted. The versions live in the metadata; every broker follows them.
 
-use crate::answer::{Refusal, json};
+use crate::answer::{Refusal, json, unset};
 use crate::call::Call;
 use crate::record::{no_namespace, purge, require_namespace};
 use crate::step::{Context, Next, Step};
@@ -71,15 +71,26 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn get_version(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    let stored = context.broker.schemas().get(&topic, call.number("version")?).ok_or_else(|| not_found(&topic))?;
+    let version = u64::try_from(call.number::<i64>("version")?).ok();
+    let stored =
+        version.and_then(|version| context.broker.schemas().get(&topic, version)).ok_or_else(|| not_found(&topic))?;
     Ok(Step::Reply(json(&shown(stored))))
 }
 
 pub(crate) fn all(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    latest(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     let list: Vec<Value> = context.broker.schemas().all(&topic).map(shown).collect();
     Ok(Step::Reply(json(&object!({ "getSchemaResponses": list }))))
+}
+
+/// The versions in force. Pulsar tells in which ledger each one is: here they are in none.
+pub(crate) fn metadata(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    let place = |stored: &StoredSchema| object!({ "ledgerId": -1, "entryId": -1, "version": stored.version });
+    let index: Vec<Value> = context.broker.schemas().all(&topic).map(place).collect();
+    Ok(Step::Reply(index.last().map_or_else(unset, |info| json(&object!({ "info": info, "index": index })))))
 }
 
 // ── Writing
@@ -111,7 +122,7 @@ fn posted(call: &Call, topic: &TopicName) -> Result<Schema, Refusal> {
     let properties = properties.into_iter().map(|(key, value)| KeyValue { key, value }).collect();
     let name = topic.partitioned().local().to_owned();
     let schema = Schema { name, schema_data, r#type: kind as i32, properties };
-    if !schema::is_registrable(&schema) {
+    if kind == Type::AutoConsume {
         return Err(Refusal::new(422, format!("schemas of type {} are not registered", given.kind)));
     }
     ::schemas::validate(&schema).map_err(|invalid| Refusal::new(422, invalid.to_string()))?;
@@ -148,7 +159,7 @@ fn register(context: &Context<'_>, topic: TopicName, schema: Schema, tries: u32)
         }
         Registration::New(version) => version,
     };
-    write_version(context, topic, schema, version, tries, register)
+    write_version(context, topic, schema, version, tries, register, registered(version))
 }
 
 /// The topic's strategy, and what it makes of a schema.
@@ -170,6 +181,7 @@ fn write_version(
     version: u64,
     tries: u32,
     again: fn(&Context<'_>, TopicName, Schema, u32) -> Next,
+    answer: crate::HttpResponse,
 ) -> Next {
     let key = keys::schema_version_key(&topic.partitioned(), version);
     let compare =
@@ -178,7 +190,7 @@ fn write_version(
     let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
     Step::meta(request, move |context, response| match response {
         MetaResponse::Committed { revision } => {
-            Step::reply_when(move |broker| broker.metadata_revision() >= revision, registered(version))
+            Step::reply_when(move |broker| broker.metadata_revision() >= revision, answer)
         }
         MetaResponse::Conflict { index: 0, .. } => Err(no_namespace(context, topic.namespace())),
         // Another registration took the number: once it is seen here, ask again.
@@ -198,13 +210,21 @@ fn registered(version: u64) -> crate::HttpResponse {
     json(&object!({ "version": { "version": version } }))
 }
 
+/// No version is −1.
+fn numbered(version: Option<u64>) -> crate::HttpResponse {
+    json(&object!({ "version": version.map_or_else(|| Value::from(-1), Value::from) }))
+}
+
 /// Deletes the schemas of a topic: what was written with them can be read on, unless they are to be erased (`force`).
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    let version = latest(context, &topic)?.version;
+    require_namespace(context, topic.namespace())?;
     if call.flag("force") {
-        let prefix = format!("{}/", keys::schema_key(&topic));
-        return purge(prefix, move |_| Ok(Step::Reply(registered(version))));
+        let prefix = format!("{}/", keys::schema_key(&topic.partitioned()));
+        return purge(prefix, |_| Ok(Step::Reply(numbered(None))));
+    }
+    if context.broker.schemas().latest(&topic).is_none() {
+        return Ok(Step::Reply(numbered(None)));
     }
     mark_deleted(context, topic, schema::deletion(), 1)
 }
@@ -224,7 +244,7 @@ pub(crate) fn forget(
 
 fn mark_deleted(context: &Context<'_>, topic: TopicName, deletion: Schema, tries: u32) -> Next {
     let version = context.broker.schemas().next_version(&topic, context.broker.core().shares(&topic));
-    write_version(context, topic, deletion, version, tries, mark_deleted)
+    write_version(context, topic, deletion, version, tries, mark_deleted, numbered(Some(version)))
 }
 
 pub(crate) fn compatibility(context: &Context<'_>, call: Call) -> Next {
@@ -239,7 +259,7 @@ pub(crate) fn version_of(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     let schema = posted(&call, &topic)?;
     match judge(context, &topic, &schema)?.1 {
-        Registration::Known(version) => Ok(Step::Reply(json(&object!({ "version": version })))),
-        Registration::New(_) | Registration::Refused(_) => Err(not_found(&topic)),
+        Registration::Known(version) => Ok(Step::Reply(numbered(Some(version)))),
+        Registration::New(_) | Registration::Refused(_) => Ok(Step::Reply(numbered(None))),
     }
 }

@@ -67,6 +67,10 @@ pub(crate) enum Step {
     Rest {
         then: Then<()>,
     },
+    /// The same for any number of requests: the oldest goes on until it is done, so the others hold little.
+    Queue {
+        then: Then<()>,
+    },
     /// Goes on when the condition holds, or when it has not held for long: what is waited for is durable already.
     Wait {
         until: Until,

@@ -3,16 +3,18 @@
 use crate::HttpResponse;
 use crate::answer::{Refusal, json, no_content};
 use crate::call::{Call, read, whole};
+use crate::message_id::{behind, start_at, within_batch};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, single, unexpected};
-use base::{Domain, LedgerId, Position, SubscriptionName, TopicName};
+use base::{Domain, SubscriptionName, TopicName};
 use broker::admin_command::{AdminCommand, AdminReply, FailureKind, Force, StartAt, TopicOp};
+use broker::log_command::{LogOp, mark_replicated};
 use broker::subscription::check_rule;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The topic, or all its partitions.
-fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, Refusal> {
+pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, Refusal> {
     let topic = call.topic()?;
     crate::record::require_namespace(context, topic.namespace())?;
     Ok(match context.directory().partitions(&topic) {
@@ -22,7 +24,7 @@ fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, Refusal> 
 }
 
 /// Does `op` on the topic or on every partition; the first failure is the answer.
-fn on_parts(context: &Context<'_>, call: &Call, op: &TopicOp) -> Next {
+pub(crate) fn on_parts(context: &Context<'_>, call: &Call, op: &TopicOp) -> Next {
     let commands = parts(context, call)?.into_iter().map(|topic| command(topic, op.clone())).collect();
     Step::commands(commands, |_, replies| {
         check_all(replies, None)?;
@@ -45,48 +47,21 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// Reads a MessageId or ResetCursor body: −1/−1 is the earliest, the largest numbers are the latest.
-fn start_at(value: &Value) -> Result<StartAt, Refusal> {
-    if value.is_null() || value.as_object().is_some_and(serde_json::Map::is_empty) {
-        return Ok(StartAt::Latest);
-    }
-    if let Some(text) = value.as_str() {
-        match text {
-            "latest" => return Ok(StartAt::Latest),
-            "earliest" => return Ok(StartAt::Earliest),
-            _ => (),
-        }
-    }
-    let is_told = |key: &str| value.get(key).is_some();
-    if is_told("properties") && !is_told("ledgerId") && !is_told("entryId") {
-        return Ok(StartAt::Earliest); // As in Pulsar: what is not said is 0.
-    }
-    let number = |key: &str| value.get(key).and_then(whole);
-    let (Some(ledger), Some(entry)) = (number("ledgerId"), number("entryId")) else {
-        return Err(Refusal::new(400, "the position must be {\"ledgerId\":…,\"entryId\":…}"));
-    };
-    let excluded = match value.get("isExcluded").or_else(|| value.get("excluded")) {
-        Some(Value::Bool(flag)) => *flag,
-        Some(Value::String(text)) => text.eq_ignore_ascii_case("true"),
-        _ => false,
-    };
-    match (u64::try_from(ledger), excluded) {
-        (Err(_), _) => Ok(StartAt::Earliest),
-        (Ok(_), _) if ledger == i64::MAX => Ok(StartAt::Latest),
-        (Ok(ledger), true) => Ok(StartAt::After(Position::new(LedgerId(ledger), entry))),
-        (Ok(ledger), false) => Ok(StartAt::Position(Position::new(LedgerId(ledger), entry))),
-    }
-}
-
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let body = call.value();
-    let properties: BTreeMap<String, String> = match body.get("properties") {
+    let mut properties: BTreeMap<String, String> = match body.get("properties") {
         Some(Value::Null) | None => BTreeMap::new(),
         Some(map) => read(map.clone(), "map of properties")?,
     };
     check_rule(&properties).map_err(|text| Refusal::new(400, text))?;
-    let parts = parts(context, &call)?;
+    if call.flag("replicated") {
+        mark_replicated(&mut properties);
+    }
     let op = TopicOp::CreateSubscription { name: call.subscription()?, start: start_at(&body)?, properties };
+    crate::on_demand::create(context, call.topic()?, move |context| create_on(parts(context, &call)?, &op))
+}
+
+fn create_on(parts: Vec<TopicName>, op: &TopicOp) -> Next {
     let commands = parts.into_iter().map(|topic| command(topic, op.clone())).collect();
     Step::commands(commands, |_, replies| {
         // On a partitioned topic the missing ones are added: it existed only when it existed everywhere.
@@ -151,7 +126,7 @@ pub(crate) fn carry_over(topics: Vec<TopicName>, carried: Vec<Carried>, answer: 
     })
 }
 
-fn check_all(replies: Vec<AdminReply>, forgiven: Option<FailureKind>) -> Result<(), Refusal> {
+pub(crate) fn check_all(replies: Vec<AdminReply>, forgiven: Option<FailureKind>) -> Result<(), Refusal> {
     for reply in replies {
         match reply {
             AdminReply::Failed(failure) if Some(failure.kind) != forgiven => return Err(failure.into()),
@@ -196,13 +171,25 @@ pub(crate) fn expire(context: &Context<'_>, call: Call) -> Next {
     on_parts(context, &call, &TopicOp::Expire { name: Some(call.subscription()?), older_than_s })
 }
 
+pub(crate) fn expire_to_id(context: &Context<'_>, call: Call) -> Next {
+    let (topic, body) = (single(context, &call)?, call.value());
+    let partition = body.get("partitionIndex").and_then(whole).filter(|index| *index >= 0);
+    if let Some(index) = partition.filter(|index| topic.partition().map(i64::from) != Some(*index)) {
+        return Err(Refusal::bad_value(format!(
+            "Invalid parameter for expire message by position: the id is of partition {index}, which {topic} is not"
+        )));
+    }
+    let op = LogOp::ExpireBefore { name: call.subscription()?, place: behind(&body)? };
+    Step::command(command(topic, TopicOp::Log(op)), |_, _| Ok(Step::Reply(no_content())))
+}
+
 pub(crate) fn expire_all(context: &Context<'_>, call: Call) -> Next {
     let older_than_s = call.number("seconds")?;
     on_parts(context, &call, &TopicOp::Expire { name: None, older_than_s })
 }
 
 pub(crate) fn reset_to_time(context: &Context<'_>, call: Call) -> Next {
-    let time: u64 = call.number("time")?;
+    let time = call.number::<i128>("time")?.max(0).try_into().unwrap_or(u64::MAX);
     if call.domain() == Domain::NonPersistent {
         return Ok(Step::Reply(no_content())); // As when a client seeks: it goes on with what comes next.
     }
@@ -210,9 +197,13 @@ pub(crate) fn reset_to_time(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn reset_to_id(context: &Context<'_>, call: Call) -> Next {
-    let to = start_at(&call.value())?;
+    let (body, name) = (call.value(), call.subscription()?);
+    let to = start_at(&body)?;
     let topic = single(context, &call)?;
-    let op = TopicOp::Reset { name: call.subscription()?, to };
+    let op = match within_batch(&body, to) {
+        Some((position, passed)) => TopicOp::Log(LogOp::ResetInBatch { name, position, passed }),
+        None => TopicOp::Reset { name, to },
+    };
     Step::command(command(topic, op), |_, _| Ok(Step::Reply(no_content())))
 }
 

@@ -22,6 +22,7 @@ mod region;
 mod revoked;
 mod settings;
 mod sweeps;
+mod topic_routes;
 mod topics;
 mod town;
 mod waiting;

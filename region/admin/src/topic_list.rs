@@ -1,47 +1,34 @@
-//! Listings of topics.
+//! Listings of topics, sorted. Names are gathered and then written in portions, between which others have their turn; a topic
+//! that exists all the while is listed once.
 
-use crate::answer::{Refusal, json};
+use crate::HttpResponse;
+use crate::answer::{Refusal, unset};
 use crate::call::Call;
 use crate::record::require_namespace;
 use crate::step::{Context, Next, Step};
 use base::{Domain, NamespaceName, TopicName};
+use bytes::Bytes;
 use std::collections::BTreeSet;
+use std::ops::Range;
+use tenancy::{BundleRange, Directory, topic_hash};
 
-/// Topics with partitions one by one; system topics only when asked for.
-fn names(context: &Context<'_>, namespace: &NamespaceName, domains: &[Domain], call: &Call) -> BTreeSet<TopicName> {
-    let directory = context.directory();
-    let mut names = BTreeSet::new();
-    for domain in domains {
-        names.extend(directory.topics_of(namespace, *domain, None, usize::MAX));
-        for (topic, partitions) in directory.partitioned_of(namespace, *domain, None, usize::MAX) {
-            names.extend((0..partitions).map(|index| topic.with_partition(index)));
-        }
-    }
-    if !call.flag("includeSystemTopic") {
-        names.retain(|name| !name.is_system());
-    }
-    names
-}
+/// Names that are handled in one step, and before others have their turn.
+const STEP_NAMES: usize = 100;
+const PORTION_NAMES: usize = 2_000;
 
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
-    let domains: &[Domain] = match call.query.get("mode").map(String::as_str) {
-        Some("NON_PERSISTENT") => &[Domain::NonPersistent],
+    let domains: &[Domain] = match call.query.get("mode").map(|mode| mode.to_ascii_uppercase()).as_deref() {
+        Some("NON_PERSISTENT" | "NON-PERSISTENT") => &[Domain::NonPersistent],
         Some("ALL") => &[Domain::Persistent, Domain::NonPersistent],
-        Some(_) | None => &[Domain::Persistent],
+        Some("PERSISTENT" | "") | None => &[Domain::Persistent],
+        Some(_) => return Err(Refusal::bad_value("mode is PERSISTENT, NON_PERSISTENT or ALL")),
     };
-    Ok(Step::Reply(json(&names(context, &namespace, domains, &call))))
+    list(context, &call, one_by_one(domains), None)
 }
 
 pub(crate) fn of_domain(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
-    let mut names = names(context, &namespace, &[call.domain()], &call);
-    if let Some(bundle) = call.query.get("bundle").and_then(|text| tenancy::BundleRange::parse(text)) {
-        names.retain(|name| bundle.contains(tenancy::topic_hash(name)));
-    }
-    Ok(Step::Reply(json(&names)))
+    let bundle = call.query.get("bundle").filter(|text| !text.is_empty());
+    list(context, &call, one_by_one(&[call.domain()]), bundle.map(|text| bundle_of(text)).transpose()?)
 }
 
 /// The non-persistent topics of one bundle.
@@ -52,21 +39,110 @@ pub(crate) fn of_bundle(context: &Context<'_>, call: Call) -> Next {
         return Err(Refusal::new(405, reason));
     }
     require_namespace(context, &namespace)?;
-    let bundle = tenancy::BundleRange::parse(call.param("bundle"))
-        .ok_or_else(|| Refusal::bad_value("a bundle is written 0x00000000_0x40000000"))?;
+    let bundle = bundle_of(call.param("bundle"))?;
     let bundles = context.directory().namespace(&namespace).map(|policies| &policies.bundles);
     if !bundles.is_some_and(|bundles| bundles.ranges().any(|own| own == bundle)) {
         return Err(Refusal::bad_value(format!("namespace {namespace} has no bundle {bundle}")));
     }
-    let mut names = names(context, &namespace, &[Domain::NonPersistent], &call);
-    names.retain(|name| bundle.contains(tenancy::topic_hash(name)));
-    Ok(Step::Reply(json(&names)))
+    list(context, &call, one_by_one(&[Domain::NonPersistent]), Some(bundle))
 }
 
 pub(crate) fn partitioned(context: &Context<'_>, call: Call) -> Next {
+    list(context, &call, vec![Source::Partitioned(call.domain(), None)], None)
+}
+
+fn bundle_of(text: &str) -> Result<BundleRange, Refusal> {
+    BundleRange::parse(text).ok_or_else(|| Refusal::bad_value("a bundle is written 0x00000000_0x40000000"))
+}
+
+/// Topics with their partitions one by one, also those that nobody has used yet.
+fn one_by_one(domains: &[Domain]) -> Vec<Source> {
+    domains.iter().flat_map(|domain| [Source::Topics(*domain, None), Source::AllPartitions(*domain, None)]).collect()
+}
+
+fn list(context: &Context<'_>, call: &Call, sources: Vec<Source>, bundle: Option<BundleRange>) -> Next {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
-    let own = context.directory().partitioned_of(&namespace, call.domain(), None, usize::MAX);
-    let names: Vec<TopicName> = own.into_iter().map(|(name, _)| name).collect();
-    Ok(Step::Reply(json(&names)))
+    let with_system = call.flag("includeSystemTopic");
+    Listing { namespace, bundle, with_system, sources, names: BTreeSet::new(), text: vec![b'['] }.go_on(context)
+}
+
+/// Names that are yet to be gathered: of the directory those behind a topic.
+enum Source {
+    Topics(Domain, Option<TopicName>),
+    Partitioned(Domain, Option<TopicName>),
+    AllPartitions(Domain, Option<TopicName>),
+    Partitions(TopicName, Range<u32>),
+}
+
+struct Listing {
+    namespace: NamespaceName,
+    bundle: Option<BundleRange>,
+    with_system: bool,
+    sources: Vec<Source>,
+    /// Gathered and not written yet.
+    names: BTreeSet<TopicName>,
+    text: Vec<u8>,
+}
+
+impl Listing {
+    fn go_on(mut self, context: &Context<'_>) -> Next {
+        let mut handled = 0;
+        while handled < PORTION_NAMES {
+            handled += 1 + match self.sources.pop() {
+                Some(source) => self.gather(source, context.directory()),
+                None if self.names.is_empty() => {
+                    self.text.push(b']');
+                    return Ok(Step::Reply(HttpResponse { body: Bytes::from(self.text).into(), ..unset() }));
+                }
+                None => self.write(),
+            };
+        }
+        Ok(Step::Queue { then: Box::new(move |context, ()| self.go_on(context)) })
+    }
+
+    /// Takes the first names of a source, and keeps the rest of it for later. Answers how many they were.
+    fn gather(&mut self, source: Source, directory: &Directory) -> usize {
+        let partitioned = |domain, after: Option<TopicName>| {
+            directory.partitioned_of(&self.namespace, domain, after.as_ref().map(TopicName::local), STEP_NAMES)
+        };
+        let mut names = Vec::new();
+        match source {
+            Source::Topics(domain, after) => {
+                names = directory.topics_of(&self.namespace, domain, after.as_ref().map(TopicName::local), STEP_NAMES);
+                self.sources.extend(names.last().map(|last| Source::Topics(domain, Some(last.clone()))));
+            }
+            Source::Partitioned(domain, after) => {
+                names.extend(partitioned(domain, after).into_iter().map(|(name, _)| name));
+                self.sources.extend(names.last().map(|last| Source::Partitioned(domain, Some(last.clone()))));
+            }
+            Source::AllPartitions(domain, after) => {
+                let topics = partitioned(domain, after);
+                self.sources.extend(topics.last().map(|(last, _)| Source::AllPartitions(domain, Some(last.clone()))));
+                self.sources.extend(topics.into_iter().map(|(topic, count)| Source::Partitions(topic, 0..count)));
+            }
+            Source::Partitions(topic, mut left) => {
+                names.extend(left.by_ref().take(STEP_NAMES).map(|index| topic.with_partition(index)));
+                self.sources.extend((!left.is_empty()).then_some(Source::Partitions(topic, left)));
+            }
+        }
+        let count = names.len();
+        names.retain(|name| self.with_system || !name.is_system());
+        names.retain(|name| self.bundle.is_none_or(|bundle| bundle.contains(topic_hash(name))));
+        self.names.extend(names);
+        count
+    }
+
+    /// Answers how many names it wrote.
+    fn write(&mut self) -> usize {
+        let count = self.names.len().min(STEP_NAMES);
+        for name in std::iter::from_fn(|| self.names.pop_first()).take(count) {
+            if self.text.len() > 1 {
+                self.text.push(b',');
+            }
+            // A text always has a JSON form, and memory takes it.
+            let _ = serde_json::to_writer(&mut self.text, &name);
+        }
+        count
+    }
 }

@@ -3,13 +3,17 @@
 use crate::HttpResponse;
 use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
+use crate::message_id::message_id;
 use crate::record::require_namespace;
 use crate::step::{Context, Next, Step};
-use crate::topics::{command, create_missing, existing_partitions, metadata, not_partitioned, single, unexpected};
+use crate::topics::{
+    command, create_missing, existing_partitions, metadata, not_partitioned, single, unexpected, unpartitioned,
+};
 use base::TopicName;
-use broker::admin_command::{AdminReply, CompactionStatus, FailureKind, MessageIdView, TopicOp};
+use broker::admin_command::{AdminReply, CompactionStatus, FailureKind, TopicOp};
+use broker::log_command::LogOp;
 use broker::stats::{PartitionedTopicStats, TopicStats};
-use serde_json::{Value, json as object};
+use serde_json::json as object;
 use std::collections::BTreeMap;
 
 /// A topic of a namespace that exists, partitioned or not.
@@ -84,7 +88,7 @@ pub(crate) fn partitioned_stats(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn internal_stats(context: &Context<'_>, call: Call) -> Next {
-    let topic = single(context, &call)?;
+    let topic = unpartitioned(context, &call)?;
     require_namespace(context, topic.namespace())?;
     Step::command(command(topic, TopicOp::InternalStats), |_, reply| match reply {
         AdminReply::Internal(stats) => Ok(Step::Reply(json(&stats))),
@@ -106,20 +110,6 @@ pub(crate) fn partitioned_internal_stats(context: &Context<'_>, call: Call) -> N
     })
 }
 
-fn message_id(view: MessageIdView) -> Value {
-    // No message yet is −1:−1 in Pulsar's words.
-    let none = view.position.entry.0 < 0 && view.position.ledger.0 == 0;
-    let ledger = if none { Value::from(-1) } else { Value::from(view.position.ledger.0) };
-    let mut value = object!({ "ledgerId": ledger, "entryId": view.position.entry.0, "partitionIndex": view.partition });
-    if view.batch_index >= 0
-        && let Some(map) = value.as_object_mut()
-    {
-        map.insert("batchIndex".to_owned(), view.batch_index.into());
-        map.insert("batchSize".to_owned(), (view.batch_index + 1).into());
-    }
-    value
-}
-
 /// Asks a topic for a message id.
 fn ask_message_id(topic: TopicName, op: TopicOp) -> Next {
     Step::command(command(topic, op), |_, reply| match reply {
@@ -129,12 +119,18 @@ fn ask_message_id(topic: TopicName, op: TopicOp) -> Next {
 }
 
 pub(crate) fn last_message_id(context: &Context<'_>, call: Call) -> Next {
-    ask_message_id(single(context, &call)?, TopicOp::LastMessageId)
+    ask_message_id(unpartitioned(context, &call)?, TopicOp::LastMessageId)
 }
 
 pub(crate) fn message_id_at(context: &Context<'_>, call: Call) -> Next {
     let publish_time_ms = call.number("time")?;
     ask_message_id(single(context, &call)?, TopicOp::FirstAt { publish_time_ms })
+}
+
+pub(crate) fn message_id_by_index(context: &Context<'_>, call: Call) -> Next {
+    let index = call.query.get("index").and_then(|text| text.parse().ok());
+    let index = index.ok_or_else(|| Refusal::new(404, "Invalid message index: write ?index= and a number, from 0"))?;
+    ask_message_id(single(context, &call)?, TopicOp::Log(LogOp::FindIndex(index)))
 }
 
 pub(crate) fn terminate(context: &Context<'_>, call: Call) -> Next {
@@ -172,7 +168,7 @@ pub(crate) fn compact(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn compaction(context: &Context<'_>, call: Call) -> Next {
-    Step::command(command(single(context, &call)?, TopicOp::Compaction), |_, reply| {
+    Step::command(command(unpartitioned(context, &call)?, TopicOp::Compaction), |_, reply| {
         let AdminReply::Compaction(status) = reply else { return Err(unexpected()) };
         let (status, last_error) = match status {
             CompactionStatus::NotRun => ("NOT_RUN", String::new()),

@@ -10,6 +10,7 @@ use crate::HttpResponse;
 use crate::answer::{Refusal, json, no_content};
 use crate::call::{Call, whole};
 use crate::namespaces::{check_deleted, forget_grants};
+use crate::on_demand::{self, Kind};
 use crate::record::{Edit, decode, edit_record, edit_record_then, put_json, require_namespace, transact};
 use crate::schemas;
 use crate::step::{Context, Next, Step};
@@ -52,15 +53,29 @@ pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, Re
     Ok(topic)
 }
 
+/// The same where Pulsar says that it finds no such topic, upon which tools ask for a partitioned one.
+pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
+    let topic = call.topic()?;
+    match context.directory().partitions(&topic) {
+        Some(_) => Err(Refusal::new(404, format!("Topic {topic} not found: it is partitioned, ask its partitions"))),
+        None => Ok(topic),
+    }
+}
+
+/// The topic that the path names, once it is known to exist.
+pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    if exists(context, &topic) { Ok(topic) } else { Err(not_found(&topic)) }
+}
+
 // ── Creation
 
 fn properties(value: Value) -> Result<BTreeMap<String, String>, Refusal> {
-    match value {
-        Value::Object(map) if map.is_empty() => Ok(BTreeMap::new()),
-        Value::Object(_) => crate::call::read(value, "map of properties"),
-        // Clients send nothing, null or any scrap where properties are optional.
-        _ => Ok(BTreeMap::new()),
-    }
+    // Clients send nothing, null or any scrap where properties are optional.
+    let properties = if value.is_object() { crate::call::read(value, "map of properties")? } else { BTreeMap::new() };
+    crate::topic_unoffered::require_no_shadow(&properties)?;
+    Ok(properties)
 }
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
@@ -76,8 +91,13 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// That `more` topics fit into the namespace and the tenant.
-fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize) -> Result<(), Refusal> {
+/// That `more` topics fit into the namespace and the tenant, and a partition into its topic.
+pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize) -> Result<(), Refusal> {
+    if context.broker.core().is_surplus_partition(topic) {
+        let reason =
+            format!("Can't create topic {topic}: {} has fewer partitions; raise their number", topic.partitioned());
+        return Err(Refusal::bad_value(reason));
+    }
     let directory = context.directory();
     let policies = directory.effective_of_namespace(topic.namespace());
     let limit = policies.and_then(|policies| policies.limits.topics_per_namespace);
@@ -152,9 +172,11 @@ pub(crate) fn grow_partitions(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
+    let before = context.directory().partitions(&topic).ok_or_else(|| {
+        Refusal::new(409, format!("Topic {topic} is not the partitioned topic: only one that has partitions gets more"))
+    })?;
     let wanted = partitions_of(&call)?.partitions;
     crate::settings::check_partitions(context, wanted)?;
-    let before = context.directory().partitions(&topic).ok_or_else(|| not_partitioned(&topic))?;
     crate::subscriptions::of_first_partition(context, &topic.clone(), move |_, found| {
         let added = (before..wanted).map(|index| topic.with_partition(index)).collect();
         write_growth(topic, wanted, move |_, answer| crate::subscriptions::carry_over(added, found, answer))
@@ -238,38 +260,13 @@ pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
         return Ok(Step::Reply(json(&metadata(&nothing))));
     }
     require_namespace(context, topic.namespace())?;
-    let creation = directory.effective_of_namespace(topic.namespace()).map(|policies| policies.auto_topic_creation);
-    let creation =
-        creation.filter(|creation| creation.allow_auto_topic_creation && call.flag("checkAllowAutoCreation"));
-    let creation = creation.ok_or_else(|| not_found(&topic))?;
-    // What was deleted here comes back as it is in other regions.
-    let before = directory.deleted().topic(&topic).and_then(|deleted| deleted.partitions);
-    match before.or_else(|| creation.partitions()) {
-        Some(count) if topic.partition().is_none() => {
-            let partitions = count.clamp(1, context.directory().defaults().partitions_max());
-            auto_create(topic, PartitionedRecord { partitions, properties: BTreeMap::new() })
+    match on_demand::rule(context, &topic).filter(|_| call.flag("checkAllowAutoCreation")) {
+        Some(Kind::Partitioned(count)) => {
+            on_demand::create_partitioned(topic, count, |_, answer| Ok(Step::Reply(answer)))
         }
-        Some(_) | None => Ok(Step::Reply(json(&metadata(&nothing)))),
+        Some(Kind::Plain) => Ok(Step::Reply(json(&metadata(&nothing)))),
+        None => Err(not_found(&topic)),
     }
-}
-
-fn auto_create(topic: TopicName, record: PartitionedRecord) -> Next {
-    let key = keys::partitioned_key(&topic);
-    edit_record(key.clone(), move |context, found| {
-        if let Some(bytes) = found {
-            let answer = json(&metadata(&decode(bytes, &key)?));
-            return Ok(Edit { compare: Vec::new(), writes: Vec::new(), answer });
-        }
-        let gone = crate::record::no_namespace(context, topic.namespace());
-        let taken = Refusal::new(409, format!("This topic already exists: {topic}"));
-        let compare = vec![
-            (Compare::Exists { key: keys::namespace_key(topic.namespace()) }, gone),
-            (Compare::Absent { key: keys::topic_key(&topic) }, taken),
-        ];
-        let mut writes = vec![put_json(key.clone(), &record)?];
-        writes.extend(context.broker.core().unmark_topic(&topic));
-        Ok(Edit { compare, writes, answer: json(&metadata(&record)) })
-    })
 }
 
 pub(crate) fn metadata(record: &PartitionedRecord) -> Value {
@@ -325,7 +322,10 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
-    let count = context.directory().partitions(&topic).ok_or_else(|| not_partitioned(&topic))?;
+    let count = context.directory().partitions(&topic).ok_or_else(|| match context.directory().has_topic(&topic) {
+        true => Refusal::new(409, format!("{topic} is a non-partitioned topic: delete it without /partitions")),
+        false => not_partitioned(&topic),
+    })?;
     let existing = existing_partitions(context, &topic, count);
     let force = force(&call);
     if force == Force::Yes {
@@ -335,7 +335,9 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
     let looks = existing.iter().map(|name| command(name.clone(), TopicOp::Stats)).collect();
     Step::commands(looks, move |context, replies| {
         let in_use = |reply: &AdminReply| match reply {
-            AdminReply::Stats(stats) => !stats.publishers.is_empty() || !stats.subscriptions.is_empty(),
+            AdminReply::Stats(stats) => {
+                !stats.publishers.is_empty() || stats.subscriptions.values().any(|sub| !sub.consumers.is_empty())
+            }
             _ => false,
         };
         let unknown = replies.iter().find_map(|reply| match reply {
@@ -346,8 +348,7 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
             return Err(failure.into());
         }
         if replies.iter().any(in_use) {
-            let reason =
-                format!("Topic {topic} has active producers/subscriptions; close and delete them or use force");
+            let reason = format!("Topic {topic} has active producers/subscriptions; close them or use force");
             return Err(Refusal::bad_value(reason));
         }
         delete_partitions(context, topic, existing)

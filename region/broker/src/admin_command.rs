@@ -2,6 +2,7 @@
 //!
 //! **What**  The admin REST API and the command line speak these; they carry no HTTP. Authorisation happened before.
 
+use crate::log_command::{Analysis, LogOp, LogShape};
 use crate::stats::{InternalStats, TopicStats};
 use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
@@ -84,7 +85,7 @@ pub enum TopicOp {
     Create {
         properties: BTreeMap<String, String>,
     },
-    /// Deletes it with its subscriptions; without `Force::Yes` refused while producers or subscriptions exist.
+    /// Deletes it with its subscriptions; without `Force::Yes` refused while producers or consumers are connected.
     Delete {
         force: Force,
     },
@@ -142,6 +143,7 @@ pub enum TopicOp {
         publish_time_ms: u64,
     },
     LastMessageId,
+    Log(LogOp),
     /// Proofs of a piece of the log.
     Digest(Box<DigestAsk>),
     /// What replicated subscriptions have acknowledged, and whether that is so in another region.
@@ -185,6 +187,10 @@ pub enum AdminReply {
     Stats(Box<TopicStats>),
     Internal(Box<InternalStats>),
     Names(Vec<String>),
+    Shape(Box<LogShape>),
+    Analysis(Box<Analysis>),
+    /// Bytes.
+    Size(u64),
     #[serde(skip)]
     Entry(Box<FoundEntry>),
     MessageId(MessageIdView),

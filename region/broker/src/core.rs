@@ -247,7 +247,7 @@ impl Core {
     }
 
     /// Whether a topic is named like a partition, does not exist, and its partitioned topic has fewer, as far as is known.
-    pub(crate) fn is_surplus_partition(&self, topic: &TopicName) -> bool {
+    pub fn is_surplus_partition(&self, topic: &TopicName) -> bool {
         let count = topic.partition().and_then(|_| self.directory.partitions(&topic.partitioned()));
         count.is_some_and(|count| count > 0) && !self.is_existing_partition(topic) && !self.directory.has_topic(topic)
     }

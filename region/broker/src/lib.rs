@@ -41,6 +41,7 @@ pub mod io;
 mod ledger_ids;
 mod limits;
 mod liveness;
+pub mod log_command;
 mod operators;
 pub mod outbox;
 mod ownership;

@@ -187,9 +187,10 @@ impl SchemaRegistry {
 }
 
 impl StoredSchema {
-    /// Whether this version says that those before it are deleted.
+    /// Whether this version says that those before it are deleted. A schema of plain bytes, which only operators register,
+    /// has the same type, and a name.
     pub fn is_deletion(&self) -> bool {
-        self.schema.r#type() == schema::Type::None
+        self.schema.r#type() == schema::Type::None && self.schema.name.is_empty()
     }
 }
 
@@ -235,7 +236,7 @@ fn decode(mut value: &[u8]) -> Option<(Schema, u64)> {
     Some((Schema::decode(value).ok()?, registered_ms))
 }
 
-/// Whether a schema is one that topics keep: bytes without structure are not registered.
+/// Whether a schema that a client brings is one that topics keep: bytes without structure are not registered.
 pub fn is_registrable(schema: &Schema) -> bool {
     !matches!(schema.r#type(), schema::Type::None | schema::Type::AutoConsume)
 }

@@ -7,6 +7,7 @@ pub(crate) mod inbox;
 mod lines;
 mod relay;
 mod socket;
+mod spelling;
 mod vanished;
 
 use crate::boot::listeners::accept;
@@ -166,7 +167,7 @@ async fn handle(State(peer): State<Peer>, request: Request) -> Response {
         return plain(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping");
     }
     match tokio::time::timeout(ANSWER_MAX, answer).await {
-        Ok(Ok(response)) => render(response, &numbers),
+        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), &numbers)).await,
         Ok(Err(_)) => plain(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
         Err(_) => plain(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),
     }

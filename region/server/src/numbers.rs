@@ -85,6 +85,7 @@ impl ShellNumbers {
     /// The body of an answer; the page of metrics gets the numbers of the shell. `None`: too many are reading that.
     pub(crate) fn body(&self, answer: HttpBody) -> Option<Body> {
         match answer {
+            HttpBody::Packed(_) => unreachable!("an answer is unpacked before it is rendered"),
             HttpBody::Whole(bytes) => Some(Body::from(bytes)),
             HttpBody::Metrics(page) => self.places.body(*page, self.text()),
         }

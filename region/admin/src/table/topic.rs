@@ -1,7 +1,10 @@
 //! Rows of topics, their subscriptions and their schemas.
 
-use crate::routes::{Route, unbuilt};
-use crate::{entry, lookup, permissions, properties, schemas, subscriptions, topic_list, topic_state, topics};
+use crate::routes::Route;
+use crate::{
+    entry, lookup, permissions, schemas, subscriptions, topic_list, topic_log, topic_properties, topic_state,
+    topic_unoffered, topics,
+};
 
 pub(super) const LOOKUP: &[Route] = rows! { "lookup/v2/topic/:domain/:tenant/:namespace/:topic";
     Get "" (Topic Lookup) lookup::broker;
@@ -12,6 +15,7 @@ pub(super) const SCHEMAS: &[Route] = rows! { "admin/v2/schemas/:tenant/:namespac
     Get "/schema" (Topic GetSchema) schemas::get;
     Get "/schema/:version" (Topic GetSchema) schemas::get_version;
     Get "/schemas" (Topic GetSchema) schemas::all;
+    Get "/metadata" (Topic GetSchema) schemas::metadata;
     Post "/schema" (Topic PutSchema) schemas::post;
     Delete "/schema" (Topic DeleteSchema) schemas::delete;
     Post "/compatibility" (Topic GetSchema) schemas::compatibility;
@@ -36,26 +40,26 @@ pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace
     Get "/:topic/partitioned-stats" (Topic ReadStats) topic_state::partitioned_stats;
     Get "/:topic/internalStats" (Topic ReadStats) topic_state::internal_stats;
     Get "/:topic/partitioned-internalStats" (Topic ReadStats) topic_state::partitioned_internal_stats;
-    Get "/:topic/internal-info" (Topic ReadStats) unbuilt;
-    Get "/:topic/backlog" (Topic ReadStats) unbuilt;
-    Put "/:topic/backlogSize" (Topic ReadStats) unbuilt;
+    Get "/:topic/internal-info" (Topic ReadStats) topic_log::internal_info;
+    Get "/:topic/backlog" (Topic ReadStats) topic_log::backlog;
+    Put "/:topic/backlogSize" (Topic ReadStats) topic_log::backlog_size;
     Get "/:topic/lastMessageId" (Topic ReadMessages) topic_state::last_message_id;
     Get "/:topic/messageid/:time" (Topic ReadMessages) topic_state::message_id_at;
-    Get "/:topic/getMessageIdByIndex" (Topic ReadMessages) unbuilt;
+    Get "/:topic/getMessageIdByIndex" (Topic ReadMessages) topic_state::message_id_by_index;
     Get "/:topic/ledger/:ledger/entry/:entry" (Topic ReadMessages) entry::by_id;
-    Get "/:topic/examinemessage" (Topic ReadMessages) unbuilt;
+    Get "/:topic/examinemessage" (Topic ReadMessages) entry::examine;
     Get "/:topic/compaction" (Topic CompactTopic) topic_state::compaction;
     Put "/:topic/compaction" (Topic CompactTopic) topic_state::compact;
-    Get "/:topic/offload" (Topic OffloadTopic) unbuilt;
-    Put "/:topic/offload" (Topic OffloadTopic) unbuilt;
-    Post "/:topic/trim" (Topic TruncateTopic) unbuilt;
-    Delete "/:topic/truncate" (Topic TruncateTopic) unbuilt;
-    Get "/:topic/shadowTopics" (Topic ReadTopicPolicies) unbuilt;
-    Put "/:topic/shadowTopics" (Topic WriteTopicPolicies) unbuilt;
-    Delete "/:topic/shadowTopics" (Topic WriteTopicPolicies) unbuilt;
-    Get "/:topic/properties" (Topic ReadTopicPolicies) properties::of_topic;
-    Put "/:topic/properties" (Topic UpdateTopic) properties::add_to_topic;
-    Delete "/:topic/properties" (Topic UpdateTopic) properties::remove_from_topic;
+    Get "/:topic/offload" (Topic OffloadTopic) topic_unoffered::offload_status;
+    Put "/:topic/offload" (Topic OffloadTopic) topic_unoffered::offload;
+    Post "/:topic/trim" (Topic TruncateTopic) topic_log::trim;
+    Delete "/:topic/truncate" (Topic TruncateTopic) topic_log::truncate;
+    Get "/:topic/shadowTopics" (Topic ReadTopicPolicies) topic_unoffered::shadows;
+    Put "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unoffered::set_shadows;
+    Delete "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unoffered::remove_shadows;
+    Get "/:topic/properties" (Topic ReadTopicPolicies) topic_properties::get;
+    Put "/:topic/properties" (Topic UpdateTopic) topic_properties::add;
+    Delete "/:topic/properties" (Topic UpdateTopic) topic_properties::remove;
     Get "/:topic/permissions" (Topic ReadTopicPermissions) permissions::of_topic;
     Post "/:topic/permissions/:role" (Topic WriteTopicPermissions) permissions::grant_topic;
     Delete "/:topic/permissions/:role" (Topic WriteTopicPermissions) permissions::revoke_topic;
@@ -69,11 +73,11 @@ pub(super) const SUBSCRIPTIONS: &[Route] = rows! { "admin/v2/:domain/:tenant/:na
     Post "/subscription/:subscription/skip_all" (Subscription SkipMessages) subscriptions::skip_all;
     Post "/subscription/:subscription/skip/:count" (Subscription SkipMessages) subscriptions::skip;
     Post "/subscription/:subscription/expireMessages/:seconds" (Subscription ExpireMessages) subscriptions::expire;
-    Post "/subscription/:subscription/expireMessages" (Subscription ExpireMessages) unbuilt;
+    Post "/subscription/:subscription/expireMessages" (Subscription ExpireMessages) subscriptions::expire_to_id;
     Post "/subscription/:subscription/resetcursor/:time" (Subscription ResetCursor) subscriptions::reset_to_time;
     Post "/subscription/:subscription/resetcursor" (Subscription ResetCursor) subscriptions::reset_to_id;
     Get "/subscription/:subscription/position/:nth" (Subscription Peek) entry::peek;
-    Post "/subscription/:subscription/analyzeBacklog" (Subscription Peek) unbuilt;
+    Post "/subscription/:subscription/analyzeBacklog" (Subscription Peek) topic_log::analyze;
     Get "/subscription/:subscription/properties" (Subscription Peek) subscriptions::properties;
     Put "/subscription/:subscription/properties" (Subscription CreateSubscription) subscriptions::set_properties;
     Get "/subscription/:subscription/replicatedSubscriptionStatus" (Subscription Peek) subscriptions::is_replicated;

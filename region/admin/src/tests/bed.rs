@@ -309,6 +309,7 @@ impl Bed {
         let (_, response) = self.answers.remove(place);
         assert!(!self.answers.iter().any(|(own, _)| *own == id), "AdminApi I1: one answer each");
         let body = match response.body {
+            HttpBody::Packed(packed) => panic!("nobody publishes here: {packed:?}"),
             HttpBody::Whole(bytes) => String::from_utf8(bytes.to_vec()).unwrap(),
             HttpBody::Metrics(page) => page.into_pieces().collect(),
         };

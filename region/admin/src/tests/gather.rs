@@ -61,7 +61,6 @@ fn every_node_answers_for_all_partitions_whoever_serves_them() {
         town.ok(node, Post, &format!("{TP}/all_subscription/expireMessages/1"), "");
         town.ok(node, Put, &format!("{TP}/unload"), "");
         assert_eq!(town.ask(node, Post, &format!("{sub}/skip/1"), "").status, 405, "as in Pulsar");
-        assert_eq!(town.ask(node, Delete, &format!("{TP}/partitions"), "").status, 412, "a subscription is in the way");
         town.ok(node, Delete, &sub, "");
         assert_eq!(town.ask(node, Delete, &sub, "").status, 404);
         town.ok(node, Delete, &format!("{TP}/partitions"), "");

@@ -159,9 +159,6 @@ fn the_wrong_method_is_405_and_an_unknown_path_404() {
 #[test]
 fn what_is_not_built_says_so_by_name() {
     let mut bed = Bed::furnished();
-    let (status, reason) = bed.refused(Method::Put, "/admin/v2/persistent/acme/orders/t/offload", "");
-    assert_eq!(status, 501);
-    assert!(reason.contains("/offload is not built yet"), "{reason}");
     assert_eq!(bed.refused(Method::Get, "/admin/v3/functions/acme/orders", "").0, 501);
     assert_eq!(bed.refused(Method::Get, "/admin/v2/resource-quotas", "").0, 501);
 }

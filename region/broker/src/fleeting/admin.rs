@@ -46,6 +46,7 @@ impl Fleeting {
             | TopicOp::Entry { .. }
             | TopicOp::FirstAt { .. }
             | TopicOp::LastMessageId
+            | TopicOp::Log(_)
             | TopicOp::Digest(_)
             | TopicOp::Acked(_)
             | TopicOp::Terminate

@@ -51,7 +51,8 @@ impl Broker {
 
     /// Where schemas are enforced, nobody publishes without one to a topic that has one.
     pub(crate) fn check_schema_is_there(&self, topic: &TopicName, brought: Option<&Schema>) -> Result<(), Refusal> {
-        if brought.is_some_and(is_registrable) || self.schemas.known.latest(topic).is_none() {
+        let has_structure = self.schemas.known.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
+        if brought.is_some_and(is_registrable) || !has_structure {
             return Ok(());
         }
         if !self.core.directory.effective(topic).is_some_and(|policies| policies.schema_validation_enforced) {

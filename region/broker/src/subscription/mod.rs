@@ -23,6 +23,7 @@
 //! **Tests**  `tests_model.rs` and its neighbours: cases per type, and random runs against a reference model over a real managed ledger.
 
 mod acks;
+mod analysis;
 mod chunks;
 mod consumer;
 mod cursor_ops;
@@ -83,6 +84,7 @@ mod tests_stats;
 use crate::ask::{FailAsk, GiveBackAsk};
 use crate::fact::Why;
 use crate::rare::Rare;
+pub(crate) use analysis::analyze;
 pub use consumer::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 pub(crate) use elect::distance;
 pub use filter::{FILTERS, RULE_PROPERTY, check_rule};

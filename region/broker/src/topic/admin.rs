@@ -5,12 +5,14 @@ use crate::env::SubId;
 use crate::fact::{Fact, Why};
 use crate::io::{AdminId, BrokerEffect};
 use crate::outbox::Outbox;
-use crate::subscription::{Durability, MoveReply, Subscription, leave};
+use crate::subscription::{MoveReply, Subscription, leave};
 use crate::topic::backlog::ExpireFound;
 use crate::topic::compaction::CURSOR;
 use crate::topic::digest::Digesting;
+use crate::topic::inquiry::Inquiry;
 use crate::topic::replicated::is_own_property;
 use crate::topic::time_search::Purpose;
+use crate::topic::truncation::Truncation;
 use crate::topic::{Phase, Topic, TopicEnv};
 use base::{FixedMap, Position, SubscriptionName};
 use managed::{Cursor, CursorError, DeleteError, Entry, Read, ReadError, ReadId};
@@ -32,6 +34,10 @@ pub(crate) struct AdminPending {
     /// The change of the record that says so; `None` until the last message is known.
     termination: Option<u64>,
     pub(super) digests: Digesting,
+    pub(super) inquiries: FixedMap<ReadId, (AdminId, Inquiry)>,
+    pub(super) truncation: Option<Truncation>,
+    /// Who waits for which change of the record.
+    pub(super) recording: Vec<(u64, AdminId)>,
 }
 
 pub(crate) fn reply(out: &mut Outbox, id: AdminId, reply: AdminReply) {
@@ -82,6 +88,9 @@ impl AdminPending {
     pub(crate) fn refuse_all(&mut self, reason: &str, out: &mut Outbox) {
         let mut ids: Vec<AdminId> = self.reads.drain().map(|(_, id)| id).collect();
         ids.extend(self.digests.drain().map(|(_, (id, _))| id));
+        ids.extend(self.inquiries.drain().map(|(_, (id, _))| id));
+        ids.extend(self.truncation.take().map(|truncation| truncation.id));
+        ids.extend(self.recording.drain(..).map(|(_, id)| id));
         ids.sort_unstable();
         ids.extend(std::mem::take(&mut self.unloading));
         ids.extend(std::mem::take(&mut self.deleting));
@@ -111,8 +120,7 @@ impl Topic {
             TopicOp::Stats => reply(env.out, id, AdminReply::Stats(Box::new(self.stats(env)))),
             TopicOp::InternalStats => reply(env.out, id, AdminReply::Internal(Box::new(self.internal_stats()))),
             TopicOp::Subscriptions => {
-                let durable = self.subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
-                let mut names: Vec<String> = durable.map(|sub| sub.name().to_string()).collect();
+                let mut names: Vec<String> = self.subs.by_id.values().map(|sub| sub.name().to_string()).collect();
                 names.sort_unstable();
                 reply(env.out, id, AdminReply::Names(names));
             }
@@ -146,6 +154,7 @@ impl Topic {
                 let last = self.last_message_id();
                 reply(env.out, id, AdminReply::MessageId(last));
             }
+            TopicOp::Log(op) => self.handle_log_op(id, op, env),
             TopicOp::Digest(ask) => self.admin_digest(id, ask, env),
             TopicOp::Acked(ask) => self.admin_acked(id, &ask, env),
             TopicOp::Drain => reply(env.out, id, AdminReply::Drain(Box::new(self.drain(env)))),
@@ -164,12 +173,12 @@ impl Topic {
         }
     }
 
-    fn no_such_subscription(&self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
+    pub(super) fn no_such_subscription(&self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
         let reason = format!("Subscription {name} not found on topic {}", self.name);
         fail(env.out, id, FailureKind::NotFound, reason);
     }
 
-    fn on_sub(
+    pub(super) fn on_sub(
         &mut self,
         id: AdminId,
         name: &SubscriptionName,
@@ -236,7 +245,7 @@ impl Topic {
         }
     }
 
-    fn admin_entry(&mut self, id: AdminId, position: Position, env: &mut TopicEnv<'_>) {
+    pub(super) fn admin_entry(&mut self, id: AdminId, position: Position, env: &mut TopicEnv<'_>) {
         if !self.ledger.contains(position) {
             let reason = format!("Message not found: topic {} holds no entry {position}", self.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
@@ -281,18 +290,10 @@ impl Topic {
         id: AdminId,
         env: &mut TopicEnv<'_>,
     ) {
-        let partition = self.partition();
+        let last = self.ledger.last_confirmed();
+        let behind_all = if last == Position::EARLIEST { last } else { last.next() };
         match outcome {
-            Ok(Some(position)) => {
-                reply(env.out, id, AdminReply::MessageId(MessageIdView { position, partition, batch_index: -1 }));
-            }
-            Ok(None) => match self.last_entry() {
-                Some(last) => {
-                    let view = MessageIdView { position: last.position, partition, batch_index: -1 };
-                    reply(env.out, id, AdminReply::MessageId(view));
-                }
-                None => fail(env.out, id, FailureKind::NotFound, format!("topic {} holds no message", self.name)),
-            },
+            Ok(found) => self.report_position(id, found.unwrap_or(behind_all), env),
             Err(text) => fail(env.out, id, FailureKind::Unavailable, text),
         }
     }
@@ -349,10 +350,6 @@ impl Topic {
         let connected = self.subs.by_id.values().any(|sub| sub.consumer_count() > 0);
         if force == Force::No && (!self.producers.is_empty() || connected) {
             let reason = format!("Topic {} has active producers/subscriptions; close them or use force", self.name);
-            return fail(env.out, id, FailureKind::Precondition, reason);
-        }
-        if force == Force::No && !self.subs.by_id.is_empty() {
-            let reason = format!("Topic {} has subscriptions; delete them or use force", self.name);
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
         self.disconnect_all(env);

@@ -10,7 +10,7 @@
 use crate::env::SubId;
 use crate::topic::{Topic, TopicEnv};
 use base::{Mono, Position, earliest};
-use managed::Checkpoint;
+use managed::{Checkpoint, CheckpointRule};
 use std::time::Duration;
 
 const ENTRIES: u64 = 20_000;
@@ -113,6 +113,14 @@ impl Topic {
             self.checkpointing.changed = true;
             self.checkpointing.due = Some(env.now.mono + IDLE);
         } else {
+            self.save_checkpoint(env);
+        }
+    }
+
+    /// Saves now if trimming up to `position` would wait for it.
+    pub(super) fn checkpoint_up_to(&mut self, position: Position, env: &mut TopicEnv<'_>) {
+        let is_behind = self.checkpointing.saved.is_none_or(|saved| saved < position);
+        if is_behind && self.ledger.options().checkpoint == CheckpointRule::Required && self.ledger.contains(position) {
             self.save_checkpoint(env);
         }
     }

@@ -296,6 +296,10 @@ impl Topic {
     /// The last message that this consumer can get.
     pub(crate) fn last_message_id_for(&self, name: &SubscriptionName, key: ConsumerKey) -> MessageIdView {
         let last = self.last_message_id();
+        if self.ledger.total_entries() == 0 {
+            // A reader would wait for ever for a message that is gone.
+            return MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last };
+        }
         let sub = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id));
         let compacted = self.compaction.outcome.filter(|outcome| last.position <= outcome.until);
         match compacted.filter(|_| sub.is_some_and(|sub| sub.reads_compacted(key))) {

@@ -27,9 +27,11 @@ mod dispatch_rates;
 pub(crate) mod elsewhere;
 pub(crate) mod expel;
 pub(crate) mod incoming;
+mod inquiry;
 pub(crate) mod lags;
 mod link_rates;
 pub(crate) mod links;
+mod log_ops;
 pub(crate) mod log_state;
 pub(crate) mod meters;
 pub(crate) mod moved;
@@ -47,6 +49,7 @@ pub(crate) mod subscribe;
 #[cfg(test)]
 mod tests;
 pub(crate) mod time_search;
+mod truncation;
 pub(crate) mod unwanted;
 
 use crate::closings::Closings;

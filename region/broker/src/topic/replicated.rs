@@ -106,7 +106,7 @@ pub(crate) fn note_start(properties: &mut BTreeMap<String, String>, mark_delete:
 }
 
 /// The properties of a subscription that is created replicated.
-pub(crate) fn mark_replicated(properties: &mut BTreeMap<String, String>) {
+pub fn mark_replicated(properties: &mut BTreeMap<String, String>) {
     properties.insert(REPLICATED.to_owned(), "1".to_owned());
 }
 

@@ -105,6 +105,9 @@ impl Topic {
         if self.handle_digest_read(read, &mut result, env) || self.handle_compaction_read(read, &mut result, env) {
             return;
         }
+        if self.handle_inquiry_read(read, &mut result, env) {
+            return;
+        }
         if let (Some(id), Some(result)) = (self.requests.take_read(read), result) {
             self.with_sub(id, env, |sub, sub_env| sub.handle_read_done(read, result, sub_env));
         }
@@ -157,6 +160,7 @@ impl Topic {
         next = earliest(next, earliest(self.checkpointing.next_deadline(), self.forgetting_deadline()));
         next = earliest(next, self.compaction.next_deadline());
         next = earliest(next, earliest(self.links.next_deadline(), self.farewell()));
+        next = earliest(next, self.admin.truncation.map(|truncation| truncation.due));
         next = earliest(next, self.publishing.next_deadline());
         next = earliest(next, self.replicated.next_deadline(&self.log.names));
         self.subs.by_id.values().fold(next, |next, sub| earliest(next, sub.next_deadline()))
@@ -185,6 +189,7 @@ impl Topic {
         self.on_checkpoint_deadline(env);
         self.on_forgetting_deadline(env);
         self.on_compaction_deadline(env);
+        self.on_truncation_deadline(env);
         self.on_links_deadline(env);
         self.settle_leaving(env);
         self.on_receipts_deadline(env);

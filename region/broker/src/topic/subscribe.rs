@@ -140,18 +140,23 @@ impl Topic {
         if spec.name.as_str() == CURSOR {
             return Err((Why::NotAllowed, format!("{CURSOR} belongs to the topic's compaction; use another name")));
         }
-        let limit = self.settings.policies.limits.subscriptions_per_topic;
-        let count = self.subs.by_id.len() + self.subs.creating.len();
-        if limit.is_some_and(|max| count >= max as usize) {
-            let text = format!("topic {} has reached its limit of {} subscriptions", self.name, limit.unwrap_or(0));
-            return Err((Why::NotAllowed, text));
-        }
+        self.check_subscription_limit()?;
         let is_wanted = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
         if spec.durability == Durability::Durable && !(is_wanted && self.settings.policies.auto_subscription_creation) {
             let rule = if is_wanted { "automatic creation is off" } else { "this client joins only one that exists" };
             let text =
                 format!("subscription {} does not exist on topic {} and {rule}; create it first", spec.name, self.name);
             return Err((Why::NoSubscription, text));
+        }
+        Ok(())
+    }
+
+    fn check_subscription_limit(&self) -> Result<(), Refusal> {
+        let limit = self.settings.policies.limits.subscriptions_per_topic;
+        let count = self.subs.by_id.len() + self.subs.creating.len();
+        if limit.is_some_and(|max| count >= max as usize) {
+            let text = format!("topic {} has reached its limit of {} subscriptions", self.name, limit.unwrap_or(0));
+            return Err((Why::NotAllowed, text));
         }
         Ok(())
     }
@@ -419,6 +424,9 @@ impl Topic {
             let reason = format!("subscription {name} exists already on topic {}", self.name);
             let failure = AdminFailure::new(FailureKind::AlreadyExists, reason);
             return env.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Failed(failure) });
+        }
+        if let Err((_, text)) = self.check_subscription_limit() {
+            return CreationWaiter::Admin(id).refuse(Why::TooMany, &text, env.out);
         }
         self.create_subscription(name, start, properties, CreationWaiter::Admin(id), env);
     }

@@ -3,7 +3,7 @@
 use crate::admin_command::{AdminReply, FailureKind, Force, TopicOp};
 use crate::bed::clients::{earliest, named};
 use crate::bed::{Bed, TOPIC, options};
-use base::{SubscriptionName, TopicName};
+use base::TopicName;
 use tenancy::{TopicPolicies, TopicPolicyRecord, keys};
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandCloseConsumer, CommandCloseProducer};
@@ -21,16 +21,13 @@ fn bed() -> Bed {
 }
 
 #[test]
-fn without_force_nobody_may_be_connected_or_subscribed() {
+fn without_force_nobody_may_be_connected_and_idle_subscriptions_go_with_it() {
     let mut bed = bed();
     let delete = || TopicOp::Delete { force: Force::No };
     assert_eq!(bed.failure(delete(), &[TOPIC, "active producers/subscriptions", "force"]), FailureKind::Precondition);
     bed.say(1, CommandCloseProducer { producer_id: 1, request_id: 7, ..CommandCloseProducer::default() });
     assert_eq!(bed.failure(delete(), &[TOPIC, "active producers/subscriptions"]), FailureKind::Precondition);
     bed.say(2, CommandCloseConsumer { consumer_id: 1, request_id: 7, ..CommandCloseConsumer::default() });
-    assert_eq!(bed.failure(delete(), &[TOPIC, "has subscriptions"]), FailureKind::Precondition);
-    let name = SubscriptionName::parse("s").unwrap();
-    assert!(matches!(bed.ask(TopicOp::DeleteSubscription { name, force: Force::No })[..], [AdminReply::Done]));
     assert!(matches!(bed.ask(delete())[..], [AdminReply::Done]));
     assert_eq!(bed.failure(TopicOp::Stats, &[TOPIC, "not found"]), FailureKind::NotFound);
     assert_eq!(bed.failure(delete(), &[TOPIC, "not found"]), FailureKind::NotFound);

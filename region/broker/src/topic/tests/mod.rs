@@ -11,6 +11,7 @@ mod gone;
 mod homes;
 mod incoming;
 mod ledgers;
+mod log_ops;
 mod many;
 mod operate;
 mod outgoing;

@@ -1,0 +1,83 @@
+//! Message ids in the bodies of requests and answers.
+
+use crate::answer::Refusal;
+use crate::call::whole;
+use base::{LedgerId, Position};
+use broker::admin_command::{MessageIdView, StartAt};
+use serde_json::{Value, json as object};
+
+/// Behind every entry of a ledger, and far from where sums overflow.
+const ENTRY_MAX: i64 = i64::MAX / 2;
+
+/// Reads a MessageId or ResetCursor body: −1/−1 is the earliest, the largest numbers are the latest.
+pub(crate) fn start_at(value: &Value) -> Result<StartAt, Refusal> {
+    if value.is_null() || value.as_object().is_some_and(serde_json::Map::is_empty) {
+        return Ok(StartAt::Latest);
+    }
+    if let Some(text) = value.as_str() {
+        match text {
+            "latest" => return Ok(StartAt::Latest),
+            "earliest" => return Ok(StartAt::Earliest),
+            _ => (),
+        }
+    }
+    let is_told = |key: &str| value.get(key).is_some();
+    if is_told("properties") && !is_told("ledgerId") && !is_told("entryId") {
+        return Ok(StartAt::Earliest); // As in Pulsar: what is not said is 0.
+    }
+    let number = |key: &str| value.get(key).and_then(whole);
+    let (Some(ledger), Some(entry)) = (number("ledgerId"), number("entryId")) else {
+        return Err(no_id());
+    };
+    let entry = entry.clamp(-1, ENTRY_MAX);
+    let excluded = match value.get("isExcluded").or_else(|| value.get("excluded")) {
+        Some(Value::Bool(flag)) => *flag,
+        Some(Value::String(text)) => text.eq_ignore_ascii_case("true"),
+        _ => false,
+    };
+    match (u64::try_from(ledger), excluded) {
+        (Err(_), _) => Ok(StartAt::Earliest),
+        (Ok(_), _) if ledger == i64::MAX => Ok(StartAt::Latest),
+        (Ok(ledger), true) => Ok(StartAt::After(Position::new(LedgerId(ledger), entry))),
+        (Ok(ledger), false) => Ok(StartAt::Position(Position::new(LedgerId(ledger), entry))),
+    }
+}
+
+/// The place behind the message that a body must name.
+pub(crate) fn behind(value: &Value) -> Result<StartAt, Refusal> {
+    if !value.is_string() && value.get("ledgerId").is_none() {
+        return Err(no_id());
+    }
+    Ok(match start_at(value)? {
+        StartAt::Position(position) => StartAt::After(position),
+        other => other,
+    })
+}
+
+/// The entry inside of which a body names a place, and how many of its messages lie before that.
+pub(crate) fn within_batch(value: &Value, start: StartAt) -> Option<(Position, u32)> {
+    let index = u32::try_from(value.get("batchIndex").and_then(whole)?).ok()?;
+    match start {
+        StartAt::Position(position) => (index > 0).then_some((position, index)),
+        StartAt::After(position) => Some((position, index.saturating_add(1))),
+        StartAt::Earliest | StartAt::Latest | StartAt::Time(_) => None,
+    }
+}
+
+fn no_id() -> Refusal {
+    Refusal::new(400, "the position must be {\"ledgerId\":…,\"entryId\":…}")
+}
+
+/// The place before the first message is −1:−1 in Pulsar's words.
+pub(crate) fn position(position: Position) -> Value {
+    let ledger = if position == Position::EARLIEST { Value::from(-1) } else { Value::from(position.ledger.0) };
+    object!({ "ledgerId": ledger, "entryId": position.entry.0 })
+}
+
+pub(crate) fn message_id(view: MessageIdView) -> Value {
+    let mut value = position(view.position);
+    value["partitionIndex"] = view.partition.into();
+    value["batchIndex"] = view.batch_index.into();
+    value["batchSize"] = (view.batch_index + 1).into();
+    value
+}

@@ -1,0 +1,182 @@
+//! A topic's log: its ledgers and cursors, how much waits in it, and making it shorter.
+
+use crate::answer::{Refusal, json, unset};
+use crate::call::Call;
+use crate::message_id::{behind, position, start_at};
+use crate::step::{Context, Next, Step};
+use crate::subscriptions::{check_all, on_parts, parts};
+use crate::topics::{command, single, unexpected};
+use base::{Mono, Position, SubscriptionName, TopicName};
+use broker::admin_command::{AdminReply, StartAt, TopicOp};
+use broker::log_command::{Analysis, LedgerShape, LogOp, LogShape};
+use broker::stats::iso_time;
+use serde_json::{Map, Value, json as object};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::keys;
+
+/// After so many entries, as in Pulsar, or so long an analysis says how far it came.
+const ANALYSIS_ENTRIES_MAX: u64 = 10_000;
+const ANALYSIS_TIME_MAX: Duration = Duration::from_secs(10);
+
+pub(crate) fn truncate(context: &Context<'_>, call: Call) -> Next {
+    on_parts(context, &call, &TopicOp::Log(LogOp::Truncate))
+}
+
+pub(crate) fn trim(context: &Context<'_>, call: Call) -> Next {
+    let commands = parts(context, &call)?.into_iter().map(|topic| command(topic, TopicOp::Log(LogOp::Trim)));
+    Step::commands(commands.collect(), |_, replies| check_all(replies, None).map(|()| Step::Reply(unset())))
+}
+
+// ── Ledgers and cursors
+
+/// Answers with what is made of the topic's shape, or those of all its partitions.
+fn with_shapes(
+    context: &Context<'_>,
+    call: &Call,
+    show: impl FnOnce(&Context<'_>, BTreeMap<TopicName, LogShape>) -> Value + Send + 'static,
+) -> Next {
+    let parts = parts(context, call)?;
+    let commands = parts.iter().map(|topic| command(topic.clone(), TopicOp::Log(LogOp::Shape))).collect();
+    Step::commands(commands, move |context, replies| {
+        let shapes = parts.into_iter().zip(replies).map(|(topic, reply)| match reply {
+            AdminReply::Shape(shape) => Ok((topic, *shape)),
+            AdminReply::Failed(failure) => Err(failure.into()),
+            _ => Err(unexpected()),
+        });
+        Ok(Step::Reply(json(&show(context, shapes.collect::<Result<_, Refusal>>()?))))
+    })
+}
+
+pub(crate) fn internal_info(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    with_shapes(context, &call, move |_, shapes| match shapes.get(&topic) {
+        Some(shape) => info(shape),
+        None => {
+            let partitions: Map<_, _> = shapes.iter().map(|(name, shape)| (name.to_string(), info(shape))).collect();
+            object!({ "partitions": partitions })
+        }
+    })
+}
+
+fn info(shape: &LogShape) -> Value {
+    let mut ledgers: Vec<Value> = shape.ledgers.iter().map(ledger).collect();
+    ledgers.iter_mut().for_each(|ledger| ledger["isOffloaded"] = false.into());
+    let mut info = object!({ "creationDate": iso_time(shape.created_ms), "ledgers": ledgers, "cursors": {} });
+    for (name, cursor) in &shape.cursors {
+        let mut shown =
+            object!({ "cursorsLedgerId": cursor_ledger(shape), "markDelete": position(cursor.mark_delete) });
+        if !cursor.acked.is_empty() {
+            let at = |ledger, entry| position(Position::new(ledger, entry));
+            let ranges = cursor.acked.iter().map(|&(id, first, last)| (at(id, first - 1), at(id, last)));
+            shown["individualDeletedMessages"] = ranges.map(|(from, to)| object!({ "from": from, "to": to })).collect();
+        }
+        info["cursors"][name] = shown;
+    }
+    if let Some(last) = shape.terminated {
+        info["terminatedPosition"] = position(last);
+    }
+    if !shape.properties.is_empty() {
+        info["properties"] = object!(shape.properties);
+    }
+    info
+}
+
+fn ledger(ledger: &LedgerShape) -> Value {
+    let closed_ms = ledger.closed_ms.unwrap_or(0);
+    object!({ "ledgerId": ledger.id.0, "entries": ledger.entries, "size": ledger.bytes, "timestamp": closed_ms })
+}
+
+fn cursor_ledger(shape: &LogShape) -> i64 {
+    shape.cursor_ledger.and_then(|ledger| i64::try_from(ledger.0).ok()).unwrap_or(-1)
+}
+
+// ── Backlog
+
+pub(crate) fn backlog(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    with_shapes(context, &call, move |context, shapes| {
+        let ledgers = || shapes.values().flat_map(|shape| &shape.ledgers);
+        let mut backlogs: BTreeMap<&String, u64> = BTreeMap::new();
+        for (name, cursor) in shapes.values().flat_map(|shape| &shape.cursors) {
+            *backlogs.entry(name).or_default() += cursor.backlog;
+        }
+        let kept_in = shapes.get(&topic).map_or(-1, cursor_ledger);
+        let details = |backlog| object!({ "cursorBacklog": backlog, "cursorLedgerId": kept_in });
+        let cursors: BTreeMap<_, _> = backlogs.iter().map(|(name, backlog)| (name, details(*backlog))).collect();
+        let address = context.broker.core().options.http_url.split_once("://");
+        object!({
+            "topicName": format!("{}/persistent/{}", topic.namespace(), keys::encode(topic.local())),
+            "brokerName": address.and_then(|(_, address)| crate::lookup::name_of(address)),
+            "storageSize": ledgers().map(|ledger| ledger.bytes).sum::<u64>(),
+            "totalMessages": ledgers().map(|ledger| ledger.entries).sum::<u64>(),
+            "messageBacklog": backlogs.values().sum::<u64>(),
+            "dataLedgerDetails": ledgers().map(ledger).collect::<Value>(),
+            "cursorDetails": cursors,
+            "statGeneratedAt": context.now.wall_ms,
+        })
+    })
+}
+
+pub(crate) fn backlog_size(context: &Context<'_>, call: Call) -> Next {
+    let topic = single(context, &call)?;
+    let op = TopicOp::Log(LogOp::BytesFrom(behind(&call.value())?));
+    Step::command(command(topic, op), |_, reply| match reply {
+        AdminReply::Size(bytes) => Ok(Step::Reply(json(&bytes))),
+        _ => Err(unexpected()),
+    })
+}
+
+pub(crate) fn analyze(context: &Context<'_>, call: Call) -> Next {
+    let (topic, name, body) = (single(context, &call)?, call.subscription()?, call.value());
+    let is_unsaid = body.is_null() || body.as_object().is_some_and(Map::is_empty);
+    let from = if is_unsaid { StartAt::Earliest } else { start_at(&body)? };
+    Analyzing { topic, name, so_far: Analysis::default(), until: context.now.mono + ANALYSIS_TIME_MAX }.go_on(from)
+}
+
+/// An analysis between two of its pieces.
+struct Analyzing {
+    topic: TopicName,
+    name: SubscriptionName,
+    so_far: Analysis,
+    until: Mono,
+}
+
+impl Analyzing {
+    fn go_on(mut self, from: StartAt) -> Next {
+        let op = LogOp::Analyze { name: self.name.clone(), from, entries_max: self.entries_left() };
+        Step::command(command(self.topic.clone(), TopicOp::Log(op)), move |context, reply| {
+            let AdminReply::Analysis(piece) = reply else { return Err(unexpected()) };
+            self.so_far = self.so_far.followed_by(*piece);
+            match self.so_far.next.filter(|_| self.entries_left() > 0 && context.now.mono < self.until) {
+                Some(next) => Ok(Step::Queue { then: Box::new(move |_, ()| self.go_on(StartAt::Position(next))) }),
+                None => Ok(Step::Reply(json(&analyzed(&self.so_far)))),
+            }
+        })
+    }
+
+    fn entries_left(&self) -> u64 {
+        ANALYSIS_ENTRIES_MAX.saturating_sub(self.so_far.total().entries + self.so_far.markers)
+    }
+}
+
+fn analyzed(analysis: &Analysis) -> Value {
+    let mut shown = object!({
+        "entries": analysis.total().entries,
+        "messages": analysis.total().messages,
+        "markerMessages": analysis.markers,
+        "filterRejectedEntries": analysis.rejected.entries,
+        "filterAcceptedEntries": analysis.accepted.entries,
+        "filterRejectedMessages": analysis.rejected.messages,
+        "filterAcceptedMessages": analysis.accepted.messages,
+        // The filter that is built in puts nothing off.
+        "filterRescheduledEntries": 0,
+        "filterRescheduledMessages": 0,
+        "aborted": analysis.next.is_some(),
+    });
+    if let Some((first, last)) = analysis.first.zip(analysis.last) {
+        shown["firstMessageId"] = first.to_string().into();
+        shown["lastMessageId"] = last.to_string().into();
+    }
+    shown
+}

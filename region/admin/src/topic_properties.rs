@@ -1,0 +1,64 @@
+//! Free properties of topics. A partitioned topic has them in its record; any other keeps its record itself.
+
+use crate::answer::{Refusal, json, no_content};
+use crate::call::Call;
+use crate::record::{Edit, decode, edit_record, put_json, refused};
+use crate::step::{Context, Next, Step};
+use crate::topic_unoffered::require_no_shadow;
+use crate::topics::{command, existing, not_partitioned};
+use broker::admin_command::TopicOp;
+use broker::log_command::{LogOp, PropertyChange};
+use meta_api::{MetaRequest, MetaResponse};
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use tenancy::{PartitionedRecord, keys};
+
+/// What the records of both kinds of topics have.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Record {
+    properties: BTreeMap<String, String>,
+}
+
+pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
+    let topic = existing(context, &call)?;
+    let key = match context.directory().partitions(&topic) {
+        Some(_) => keys::partitioned_key(&topic),
+        None => keys::topic_key(&topic),
+    };
+    Step::meta(MetaRequest::Get { key: key.clone() }, move |_, response| {
+        let record = match response {
+            MetaResponse::Value(Some(found)) => decode(&found.value, &key)?,
+            // A partition that nobody has used yet.
+            MetaResponse::Value(None) => Record::default(),
+            other => return Err(refused(&key, other)),
+        };
+        Ok(Step::Reply(json(&record.properties)))
+    })
+}
+
+pub(crate) fn add(context: &Context<'_>, call: Call) -> Next {
+    let more = call.optional("map of properties")?.unwrap_or_default();
+    require_no_shadow(&more)?;
+    change(context, &call, PropertyChange::Add(more))
+}
+
+pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
+    let key = call.query.get("key").filter(|key| !key.is_empty());
+    let key = key.ok_or_else(|| Refusal::bad_value("name the property: ?key=NAME"))?;
+    change(context, &call, PropertyChange::Remove(key.clone()))
+}
+
+fn change(context: &Context<'_>, call: &Call, change: PropertyChange) -> Next {
+    let topic = existing(context, call)?;
+    if context.directory().partitions(&topic).is_none() {
+        let op = TopicOp::Log(LogOp::ChangeProperties(change));
+        return Step::command(command(topic, op), |_, _| Ok(Step::Reply(no_content())));
+    }
+    let key = keys::partitioned_key(&topic);
+    edit_record(key.clone(), move |_, found| {
+        let mut record: PartitionedRecord = decode(found.ok_or_else(|| not_partitioned(&topic))?, &key)?;
+        record.properties = change.applied_to(record.properties).map_err(Refusal::bad_value)?;
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], answer: no_content() })
+    })
+}

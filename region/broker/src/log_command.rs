@@ -1,0 +1,159 @@
+//! What operators ask of topics that have a log, and the answers.
+
+use crate::admin_command::StartAt;
+pub use crate::topic::replicated::mark_replicated;
+use base::{LedgerId, Position, SubscriptionName};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Most properties of a topic, and their bytes together.
+const PROPERTIES_MAX: usize = 1024;
+const PROPERTIES_BYTES_MAX: usize = 64 << 10;
+
+/// What to do with one persistent topic.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LogOp {
+    /// Its ledgers and cursors.
+    Shape,
+    /// The stored bytes from there on.
+    BytesFrom(StartAt),
+    /// The `nth` (from 1) entry from one end, or the one at the other end when there are fewer.
+    Examine {
+        from: End,
+        nth: u64,
+    },
+    /// The entry that holds the message of this number.
+    FindIndex(u64),
+    /// Counts one piece of a subscription's backlog.
+    Analyze {
+        name: SubscriptionName,
+        from: StartAt,
+        entries_max: u64,
+    },
+    /// Acknowledges what lies before a place, as expired.
+    ExpireBefore {
+        name: SubscriptionName,
+        place: StartAt,
+    },
+    /// Moves a subscription behind the first `passed` messages of an entry.
+    ResetInBatch {
+        name: SubscriptionName,
+        position: Position,
+        passed: u32,
+    },
+    /// Lets go of the ledgers that neither a cursor nor the retention keeps.
+    Trim,
+    /// Deletes every message.
+    Truncate,
+    ChangeProperties(PropertyChange),
+}
+
+/// One end of a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum End {
+    Earliest,
+    Latest,
+}
+
+/// What becomes of the free properties of a topic.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PropertyChange {
+    Add(BTreeMap<String, String>),
+    Remove(String),
+}
+
+/// The ledgers of a log, oldest first, and its durable cursors.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogShape {
+    pub created_ms: u64,
+    pub properties: BTreeMap<String, String>,
+    pub terminated: Option<Position>,
+    pub ledgers: Vec<LedgerShape>,
+    pub cursor_ledger: Option<LedgerId>,
+    pub cursors: BTreeMap<String, CursorShape>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LedgerShape {
+    pub id: LedgerId,
+    pub entries: u64,
+    pub bytes: u64,
+    /// `None` while it is written.
+    pub closed_ms: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CursorShape {
+    pub mark_delete: Position,
+    /// Entries.
+    pub backlog: u64,
+    /// The first ranges that are acknowledged beyond the mark-delete: ledger, first and last entry.
+    pub acked: Vec<(LedgerId, i64, i64)>,
+}
+
+/// What a stretch of a backlog holds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Analysis {
+    /// What the subscription's filter lets through.
+    pub accepted: Tally,
+    pub rejected: Tally,
+    pub markers: u64,
+    pub first: Option<Position>,
+    pub last: Option<Position>,
+    /// Where the next stretch begins; `None` at the end of the log.
+    pub next: Option<Position>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tally {
+    pub entries: u64,
+    pub messages: u64,
+}
+
+impl PropertyChange {
+    /// The properties after this change.
+    ///
+    /// # Errors
+    /// The limit that they would pass, in words.
+    pub fn applied_to(&self, mut properties: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
+        match self {
+            Self::Remove(key) => drop(properties.remove(key)),
+            Self::Add(more) => {
+                properties.extend(more.clone());
+                let bytes: usize = properties.iter().map(|(key, value)| key.len() + value.len()).sum();
+                if properties.len() > PROPERTIES_MAX || bytes > PROPERTIES_BYTES_MAX {
+                    return Err(format!(
+                        "the properties of a topic are limited to {PROPERTIES_MAX} and {PROPERTIES_BYTES_MAX} bytes \
+                         together: remove some"
+                    ));
+                }
+            }
+        }
+        Ok(properties)
+    }
+}
+
+impl Analysis {
+    /// This stretch and the one behind it as one.
+    pub fn followed_by(self, later: Self) -> Self {
+        Self {
+            accepted: self.accepted.plus(later.accepted),
+            rejected: self.rejected.plus(later.rejected),
+            markers: self.markers + later.markers,
+            first: self.first.or(later.first),
+            last: later.last.or(self.last),
+            next: later.next,
+        }
+    }
+
+    /// All but markers.
+    pub fn total(&self) -> Tally {
+        self.accepted.plus(self.rejected)
+    }
+}
+
+impl Tally {
+    pub(crate) fn plus(self, other: Self) -> Self {
+        Self { entries: self.entries + other.entries, messages: self.messages + other.messages }
+    }
+}

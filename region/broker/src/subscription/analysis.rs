@@ -1,0 +1,31 @@
+//! Counts entries of a backlog as the subscription's filter would judge them. Nothing of the subscription changes.
+
+use super::filter::Filter;
+use crate::log_command::{Analysis, Tally};
+use managed::{Cursor, Entry};
+use wire::payload::PayloadHints;
+
+/// Counts from the first of `entries` on, for as long as a filter may work at once; `next` says how far that was.
+pub(crate) fn analyze(cursor: &Cursor, entries: &[Entry]) -> Analysis {
+    let (mut analysis, mut filter) = (Analysis::default(), Filter::default());
+    filter.follow(Some(cursor.properties()));
+    for entry in entries {
+        if filter.is_tired() {
+            break;
+        }
+        analysis.next = Some(entry.position.next());
+        if cursor.is_acked(entry.position) {
+            continue;
+        }
+        analysis.first.get_or_insert(entry.position);
+        analysis.last = Some(entry.position);
+        let hints = PayloadHints::scan(&entry.data.body).ok();
+        if hints.as_ref().is_some_and(|hints| hints.marker_type.is_some()) {
+            analysis.markers += 1;
+            continue;
+        }
+        let tally = if filter.wants(entry) { &mut analysis.accepted } else { &mut analysis.rejected };
+        *tally = tally.plus(Tally { entries: 1, messages: hints.map_or(1, |hints| hints.num_messages.into()) });
+    }
+    analysis
+}

@@ -1,0 +1,109 @@
+//! What operators ask of a topic's log and record.
+//!
+//! **Not here**  What depends on the content of entries (`inquiry`), truncation (`truncation`).
+
+use crate::admin_command::{AdminReply, FailureKind, StartAt};
+use crate::io::{AdminId, BrokerEffect};
+use crate::log_command::{CursorShape, End, LedgerShape, LogOp, LogShape, PropertyChange};
+use crate::topic::admin::{fail, reply};
+use crate::topic::{Topic, TopicEnv};
+use base::SubscriptionName;
+use managed::{Cursor, CursorKind};
+
+/// Acknowledged ranges that are shown of all cursors together.
+const RANGES_SHOWN_MAX: usize = 1_000;
+
+impl Topic {
+    pub(super) fn handle_log_op(&mut self, id: AdminId, op: LogOp, env: &mut TopicEnv<'_>) {
+        match op {
+            LogOp::Shape => reply(env.out, id, AdminReply::Shape(Box::new(self.shape()))),
+            LogOp::BytesFrom(start) => {
+                reply(env.out, id, AdminReply::Size(self.ledger.bytes_after(self.mark_delete_for(start))));
+            }
+            LogOp::Examine { from, nth } => self.examine(id, from, nth, env),
+            LogOp::FindIndex(index) => self.find_index(id, index, env),
+            LogOp::Analyze { name, from, entries_max } => self.analyze(id, name, from, entries_max, env),
+            LogOp::ExpireBefore { name, place } => self.expire_before(id, &name, place, env),
+            LogOp::ResetInBatch { name, position, passed } => self.reset_in_batch(id, name, position, passed, env),
+            LogOp::Trim => {
+                self.checkpoint_up_to(self.ledger.last_confirmed(), env);
+                self.ledger.trim_now(env.now, &mut self.ledger_fx);
+                reply(env.out, id, AdminReply::Done);
+            }
+            LogOp::Truncate => self.truncate(id, env),
+            LogOp::ChangeProperties(change) => self.change_properties(id, &change, env),
+        }
+    }
+
+    fn shape(&self) -> LogShape {
+        let ledgers = self.ledger.ledgers().into_iter().map(|info| LedgerShape {
+            id: info.ledger,
+            entries: info.entries,
+            bytes: info.bytes,
+            closed_ms: info.closed_ms,
+        });
+        let ranges_max = RANGES_SHOWN_MAX / self.ledger.cursors().count().max(1);
+        let shape_of = |cursor: &Cursor| CursorShape {
+            mark_delete: cursor.mark_delete(),
+            backlog: cursor.backlog_entries(&self.ledger),
+            acked: cursor.individually_acked().take(ranges_max).collect(),
+        };
+        let durable = self.ledger.cursors().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
+        LogShape {
+            created_ms: self.record.value.created_ms,
+            properties: self.record.value.properties.clone(),
+            terminated: self.terminated,
+            ledgers: ledgers.collect(),
+            cursor_ledger: self.ledger.cursor_ledger(),
+            cursors: durable.map(|(_, cursor)| (cursor.name().to_owned(), shape_of(cursor))).collect(),
+        }
+    }
+
+    fn examine(&mut self, id: AdminId, from: End, nth: u64, env: &mut TopicEnv<'_>) {
+        let entries = self.ledger.total_entries();
+        let before = match from {
+            End::Earliest => nth.min(entries).saturating_sub(1),
+            End::Latest => entries.saturating_sub(nth.max(1)),
+        };
+        let Some(position) = self.ledger.position_at(self.ledger.first_position(), before) else {
+            let reason = format!("Could not examine messages due to the total message is zero: {} is empty", self.name);
+            return fail(env.out, id, FailureKind::Precondition, reason);
+        };
+        self.admin_entry(id, position, env);
+    }
+
+    fn expire_before(&mut self, id: AdminId, name: &SubscriptionName, place: StartAt, env: &mut TopicEnv<'_>) {
+        let last = self.ledger.last_confirmed();
+        let is_beyond = matches!(self.start_here(place), StartAt::After(position) if position > last);
+        if (is_beyond || place == StartAt::Latest) && self.subs.by_name.contains_key(name) {
+            let reason = format!(
+                "Expire message by position not issued on topic {}: the id lies behind its last message, {last}; \
+                 name one that exists, or clear the backlog",
+                self.name
+            );
+            return fail(env.out, id, FailureKind::AlreadyExists, reason);
+        }
+        let up_to = self.mark_delete_for(place);
+        self.on_sub(id, name, env, |sub, reply, sub_env| sub.expire_up_to(up_to, reply, sub_env));
+    }
+
+    fn change_properties(&mut self, id: AdminId, change: &PropertyChange, env: &mut TopicEnv<'_>) {
+        match change.applied_to(self.record.value.properties.clone()) {
+            Ok(properties) => self.record.value.properties = properties,
+            Err(reason) => return fail(env.out, id, FailureKind::TooMany, reason),
+        }
+        let (change, request) = self.record.changed();
+        if let Some((id, request)) = request {
+            env.out.effect(BrokerEffect::Meta { id, request });
+        }
+        self.admin.recording.push((change, id));
+    }
+
+    /// The record is durable up to `change`.
+    pub(super) fn handle_properties_stored(&mut self, change: u64, env: &mut TopicEnv<'_>) {
+        let Some(admin) = self.admin.if_used() else { return };
+        for (_, id) in admin.recording.extract_if(.., |(waits, _)| *waits <= change) {
+            reply(env.out, id, AdminReply::Done);
+        }
+    }
+}
