@@ -72,6 +72,11 @@ impl Appender {
         Self { tail: Tail::None, fresh: Fresh::None, sent: VecDeque::new(), waiting: VecDeque::new(), bytes: 0 }
     }
 
+    /// Whether a ledger is being made, and whether one is being closed.
+    pub(crate) fn creates_and_closes(&self) -> (bool, bool) {
+        (matches!(self.tail, Tail::Creating), matches!(self.tail, Tail::Closing(_)))
+    }
+
     /// Takes one add; `flush` sends it.
     pub(crate) fn add(&mut self, ctx: u64, data: EntryData, site: &Site) -> Result<(), AddRefused> {
         let (pending, bytes) = (self.pending(), self.bytes + data.len() as u64);

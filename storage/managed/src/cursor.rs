@@ -99,6 +99,11 @@ impl Cursor {
         self.acked.iter().flat_map(|(ledger, set)| set.iter().map(|(start, end)| (*ledger, start, end)))
     }
 
+    /// How many of them there are.
+    pub fn range_count(&self) -> usize {
+        self.ranges
+    }
+
     /// The last acknowledged entry of the range that holds `position`: a reader goes on behind it.
     pub fn acked_through(&self, position: Position) -> Option<Position> {
         let (_, end) = self.acked.get(&position.ledger)?.range_of(position.entry.0)?;

@@ -466,6 +466,15 @@ impl CursorLog {
         present.into_iter().chain(self.roll.as_ref().and_then(|roll| roll.writer()).map(of))
     }
 
+    pub(crate) fn open_writer(&self) -> Option<&LedgerWriter> {
+        if let Phase::Open(writing) = &self.phase { Some(&writing.writer) } else { None }
+    }
+
+    /// Whether a ledger is being made, and whether one is being closed.
+    pub(crate) fn creates_and_closes(&self) -> (bool, bool) {
+        (self.roll.is_some(), matches!(self.phase, Phase::Closing(_)))
+    }
+
     /// What the checkpoint covers, also after a crash.
     pub(crate) fn checkpoint_floor(&self) -> Position {
         self.checkpoint_mark.lowest()

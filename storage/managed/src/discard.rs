@@ -53,6 +53,10 @@ impl Discards {
     pub(crate) fn is_empty(&self) -> bool {
         self.under_way.is_empty()
     }
+
+    pub(crate) fn len(&self) -> usize {
+        self.under_way.len()
+    }
 }
 
 impl Discard {

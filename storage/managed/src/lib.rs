@@ -51,6 +51,7 @@ pub use effect::{
 };
 pub use error::{AddRefused, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
+pub use machine::inside::LedgerWork;
 pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
 pub use record::{Birth, LedgerRecord, ManagedRecord};
 pub use seeded::{Seeded, SeededBug};

@@ -18,6 +18,7 @@
 mod adds;
 mod care;
 mod cursors;
+pub(crate) mod inside;
 mod shape;
 #[cfg(test)]
 mod tests;
