@@ -166,7 +166,7 @@ def check_brokers(ask):
     ask("GET", "/lookup/v2/topic/persistent/nobody/orders/t", status=404)
     ask("GET", "/admin/v2/nonsense", status=404)
     ask("DELETE", "/admin/v2/brokers/health", status=405)
-    status, answer = ask.region.ask("GET", "/admin/v2/broker-stats/metrics")
+    status, answer = ask.region.ask("GET", "/admin/v2/worker-stats/metrics")
     assert status == 501 and "not built" in answer["reason"], (status, answer)
 
 

@@ -74,7 +74,10 @@ for i in range(100):
 for name, consumer in consumers.items():
     got = [int(consumer.receive(10_000).data()) for _ in range(100)]
     assert got == list(range(100)), f"{name} got {got}"
-    assert regions[name].stats(seen)["msgInCounter"] == (100 if name == "east" else 0)
+    stats = regions[name].stats(seen)
+    [link] = stats["replication"].values()
+    assert stats["msgInCounter"] == 100, stats
+    assert (link["msgOutCount"], link["msgInCount"]) == ((100, 0) if name == "east" else (0, 100)), link
 clients["west"].close()
 regions["west"].stop()
 

@@ -1,6 +1,7 @@
 //! An HTTP exchange as plain data.
 
 use crate::metrics::MetricsPage;
+use crate::report::Report;
 use bytes::Bytes;
 
 /// Names one exchange, echoed in its response.
@@ -62,14 +63,16 @@ pub enum HttpBody {
     Packed(Box<crate::PackedPayload>),
     /// Text that is yet to be made, not on the thread that must not wait.
     Metrics(Box<MetricsPage>),
+    /// JSON, likewise.
+    Report(Report),
 }
 
 impl HttpBody {
-    /// The bytes of a short answer; nothing of a page of metrics.
+    /// The bytes of a short answer; nothing of what is yet to be made.
     pub fn whole(&self) -> &[u8] {
         match self {
             Self::Whole(bytes) => bytes,
-            Self::Packed(_) | Self::Metrics(_) => &[],
+            Self::Packed(_) | Self::Metrics(_) | Self::Report(_) => &[],
         }
     }
 }

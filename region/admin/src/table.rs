@@ -21,6 +21,7 @@ mod absent;
 mod groups;
 mod namespace;
 mod region;
+mod stats;
 mod topic;
 
 /// Every group, in the order in which they are tried.
@@ -30,6 +31,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     region::BROKERS,
     region::NODES,
     region::REVOKED,
+    stats::BROKER_STATS,
     region::GEO,
     groups::RESOURCE_GROUPS,
     topic::LOOKUP,

@@ -21,6 +21,7 @@ mod portions;
 mod region;
 mod revoked;
 mod settings;
+mod stats;
 mod sweeps;
 mod topic_routes;
 mod topics;

@@ -1,4 +1,4 @@
-//! Topics as they are: their stats, what their logs hold, where those end, and ending them.
+//! Topics as they are: what their logs hold, where those end, and ending them.
 
 use crate::HttpResponse;
 use crate::answer::{Refusal, json, no_content};
@@ -6,13 +6,10 @@ use crate::call::Call;
 use crate::message_id::message_id;
 use crate::record::require_namespace;
 use crate::step::{Context, Next, Step};
-use crate::topics::{
-    command, create_missing, existing_partitions, metadata, not_partitioned, single, unexpected, unpartitioned,
-};
+use crate::topics::{command, create_missing, existing_partitions, single, unexpected, unpartitioned};
 use base::TopicName;
 use broker::admin_command::{AdminReply, CompactionStatus, FailureKind, TopicOp};
 use broker::log_command::LogOp;
-use broker::stats::{PartitionedTopicStats, TopicStats};
 use serde_json::json as object;
 use std::collections::BTreeMap;
 
@@ -40,73 +37,6 @@ fn ask_each(
             }
         }
         Ok(Step::Reply(answer(said)?))
-    })
-}
-
-/// Leaves out what the query asks to leave out.
-fn trim(mut stats: TopicStats, call: &Call) -> TopicStats {
-    if call.flag("excludePublishers") {
-        stats.publishers.clear();
-    }
-    if call.flag("excludeConsumers") {
-        for subscription in stats.subscriptions.values_mut() {
-            subscription.consumers.clear();
-        }
-    }
-    stats
-}
-
-pub(crate) fn stats(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
-    if context.directory().partitions(&topic).is_some() {
-        return Err(Refusal::new(404, format!("Topic not found: {topic} is partitioned, ask for partitioned-stats")));
-    }
-    Step::command(command(topic, TopicOp::Stats), move |_, reply| match reply {
-        AdminReply::Stats(stats) => Ok(Step::Reply(json(&trim(*stats, &call)))),
-        _ => Err(unexpected()),
-    })
-}
-
-pub(crate) fn partitioned_stats(context: &Context<'_>, call: Call) -> Next {
-    let topic = whole_topic(context, &call)?;
-    let count = context.directory().partitions(&topic).ok_or_else(|| not_partitioned(&topic))?;
-    let existing = existing_partitions(context, &topic, count);
-    ask_each(existing, TopicOp::Stats, move |replies| {
-        let mut loaded = BTreeMap::new();
-        for (name, reply) in replies {
-            let AdminReply::Stats(stats) = reply else { return Err(unexpected()) };
-            loaded.insert(name.to_string(), trim(*stats, &call));
-        }
-        let mut sum = PartitionedTopicStats::add_up(count, loaded);
-        let per_partition = call.query.get("perPartition").is_none_or(|value| !value.eq_ignore_ascii_case("false"));
-        if !per_partition {
-            sum.partitions.clear();
-        }
-        Ok(json(&sum))
-    })
-}
-
-pub(crate) fn internal_stats(context: &Context<'_>, call: Call) -> Next {
-    let topic = unpartitioned(context, &call)?;
-    require_namespace(context, topic.namespace())?;
-    Step::command(command(topic, TopicOp::InternalStats), |_, reply| match reply {
-        AdminReply::Internal(stats) => Ok(Step::Reply(json(&stats))),
-        _ => Err(unexpected()),
-    })
-}
-
-pub(crate) fn partitioned_internal_stats(context: &Context<'_>, call: Call) -> Next {
-    let topic = whole_topic(context, &call)?;
-    let record = context.directory().partitioned(&topic).ok_or_else(|| not_partitioned(&topic))?;
-    let (existing, metadata) = (existing_partitions(context, &topic, record.partitions), metadata(record));
-    ask_each(existing, TopicOp::InternalStats, move |replies| {
-        let mut partitions = BTreeMap::new();
-        for (name, reply) in replies {
-            let AdminReply::Internal(stats) = reply else { return Err(unexpected()) };
-            partitions.insert(name.to_string(), stats);
-        }
-        Ok(json(&object!({ "metadata": metadata, "partitions": partitions })))
     })
 }
 

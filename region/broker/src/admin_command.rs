@@ -3,7 +3,7 @@
 //! **What**  The admin REST API and the command line speak these; they carry no HTTP. Authorisation happened before.
 
 use crate::log_command::{Analysis, LogOp, LogShape};
-use crate::stats::{InternalStats, TopicStats};
+use crate::stats::{BalanceCounts, Dated, InternalStats, TopicFigures, TopicStats};
 use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
 use parity::{AckedAnswer, AckedAsk, DigestAsk, DigestPiece, TopicLink};
@@ -48,13 +48,15 @@ pub enum AdminCommand {
     LoadedTopics {
         after: Option<OwnerId>,
     },
+    /// The same with their bare numbers.
+    Figures {
+        after: Option<OwnerId>,
+    },
     /// How far other regions are behind the loaded topics that follow those of an earlier answer.
     Lags {
         after: Option<OwnerId>,
         scope: LagScope,
     },
-    /// Numbers of the whole broker.
-    BrokerStats,
 }
 
 /// Of which topics lags are told.
@@ -91,6 +93,8 @@ pub enum TopicOp {
     },
     Unload,
     Stats,
+    /// Stats with the times of messages in the backlog, which may have to be read.
+    DatedStats(Dated),
     InternalStats,
     Subscriptions,
     CreateSubscription {
@@ -202,6 +206,12 @@ pub enum AdminReply {
     },
     /// `last`: as for topics.
     #[serde(skip)]
+    Figures {
+        list: Vec<TopicFigures>,
+        last: Option<OwnerId>,
+    },
+    /// `last`: as for topics.
+    #[serde(skip)]
     Lags {
         list: Vec<(TopicName, Vec<TopicLink>)>,
         last: Option<OwnerId>,
@@ -210,8 +220,6 @@ pub enum AdminReply {
     Acked(Box<AckedAnswer>),
     Drain(Box<TopicDrain>),
     Heard(Vec<TopicHeard>),
-    #[serde(skip)]
-    Broker(BrokerStats),
     Failed(AdminFailure),
     Compaction(CompactionStatus),
 }
@@ -284,6 +292,7 @@ pub struct BrokerStats {
     /// Entries with too few copies, and their repair.
     pub audit: cluster::AuditStats,
     pub homes: HomeStats,
+    pub balance: BalanceCounts,
 }
 
 /// Namespaces with a home region, and clients that are sent there.

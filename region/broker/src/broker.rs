@@ -318,6 +318,7 @@ impl Broker {
             cache: self.topics.totals.cache(now.mono),
             audit: self.core.audit,
             homes: self.home_stats(),
+            balance: self.bundles.counts,
         }
     }
 

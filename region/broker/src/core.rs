@@ -50,6 +50,7 @@ pub struct BrokerOptions {
     pub connections_max: u64,
     /// Whether clients hear that a key keeps its order through a negative acknowledgement, and it does.
     pub ordered_negative_ack: bool,
+    pub metrics: crate::stats::MetricsOptions,
     /// `None` outside simulations.
     pub rehearsal: Option<Rehearsal>,
 }
@@ -76,6 +77,7 @@ impl BrokerOptions {
             cache_bytes_max: 128 << 20,
             connections_max: 50_000,
             ordered_negative_ack: false,
+            metrics: crate::stats::MetricsOptions::default(),
             rehearsal: None,
         }
     }

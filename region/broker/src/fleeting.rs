@@ -241,6 +241,7 @@ impl Fleeting {
         }
         self.dropped_of = FixedMap::default();
         for (_, mut sub) in std::mem::take(&mut self.subs) {
+            self.meters.keep_sent(&sub.traffic(env.now.mono));
             sub.disconnect_all(env.out);
         }
         self.contests.end(env.out);

@@ -58,6 +58,7 @@ mod sessions;
 pub mod stats;
 pub mod subscription;
 mod survey;
+mod tally;
 mod timers;
 mod topic;
 mod topics;

@@ -38,13 +38,14 @@ impl Broker {
                 let reply = topics.portion(after, &env);
                 admin::reply(&mut self.out, id, reply);
             }
+            AdminCommand::Figures { after } => {
+                let (topics, env) = self.topics_at(now);
+                let reply = topics.figures(after, &env);
+                admin::reply(&mut self.out, id, reply);
+            }
             AdminCommand::Lags { after, scope } => {
                 let reply = self.topics.lags(after, &scope, now);
                 admin::reply(&mut self.out, id, reply);
-            }
-            AdminCommand::BrokerStats => {
-                let stats = self.stats(now);
-                admin::reply(&mut self.out, id, AdminReply::Broker(stats));
             }
         }
     }
@@ -90,6 +91,7 @@ impl Broker {
 
     /// Closes the topics of a namespace, which ends or is unloaded.
     pub(crate) fn close_namespace(&mut self, now: Now, namespace: &NamespaceName) {
+        self.topics.tally.forget_if_deleted(namespace, &self.core);
         self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.begin_close(env));
         self.with_fleeting_topics(now, |name| name.namespace() == namespace, |topic, env| topic.unload(env));
     }

@@ -67,6 +67,7 @@ pub(crate) struct Bundles {
     proofs: Waits<proof::Proving>,
     /// Bundles that become too large.
     watch: load::BundleWatch,
+    pub(crate) counts: crate::stats::BalanceCounts,
 }
 
 impl Default for Bundles {
@@ -74,6 +75,7 @@ impl Default for Bundles {
         Self {
             ours: BTreeMap::new(),
             leaving: BTreeMap::new(),
+            counts: crate::stats::BalanceCounts::default(),
             splitting: BTreeMap::new(),
             lookups: lookups::Lookups::default(),
             draining: false,
@@ -191,6 +193,7 @@ impl Bundles {
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut BundleEnv<'_>) {
         match self.asked.take(id) {
             Some(Asked::Assigned { bundle, namespace, request }) => {
+                self.counts.assigned.count(&response);
                 self.handle_assigned(&bundle, namespace, &request, response, env);
             }
             Some(Asked::Released { bundle, request }) => self.handle_released(bundle, &request, response, env),

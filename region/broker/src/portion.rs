@@ -12,13 +12,37 @@ use crate::topics::Topics;
 use base::OwnerId;
 use std::ops::Bound;
 
-/// Topics, subscriptions, producers and consumers of one portion: some two milliseconds of work, which is what a connection
-/// waits longer while metrics are gathered.
+/// Topics, subscriptions, producers and consumers of one portion: some two milliseconds of work for their stats and a fraction
+/// of that for their bare numbers, which is what a connection waits longer meanwhile.
 const PORTION: usize = 300;
 
 impl Topics {
-    /// The portion that follows `after`, where an earlier one ended.
+    /// The stats of the portion that follows `after`, where an earlier one ended.
     pub(crate) fn portion(&self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
+        let (slots, last) = self.slots_after(after);
+        let stats = |slot| {
+            let stored = self.by_slot.get(slot).map(|topic| (topic.name.clone(), topic.stats(env)));
+            stored.or_else(|| self.fleeting.get(slot).map(|topic| (topic.name.clone(), topic.stats(env))))
+        };
+        AdminReply::Topics { list: slots.iter().filter_map(stats).collect(), last }
+    }
+
+    /// Its bare numbers.
+    pub(crate) fn figures(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
+        let (slots, last) = self.slots_after(after);
+        let mut list = Vec::with_capacity(slots.len());
+        for slot in slots {
+            let stored = self.by_slot.get(&slot).map(|topic| topic.figures(env));
+            if let Some(mut one) = stored.or_else(|| self.fleeting.get(&slot).map(|topic| topic.figures(env))) {
+                one.namespace_counters = self.tally.add(slot, &one);
+                list.push(one);
+            }
+        }
+        AdminReply::Figures { list, last }
+    }
+
+    /// The topics of a portion, and the last of them if there are more.
+    fn slots_after(&self, after: Option<OwnerId>) -> (Vec<OwnerId>, Option<OwnerId>) {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
         let (mut slots, mut weight) = (Vec::new(), 0);
         let stored = self.by_slot.range((from, Bound::Unbounded)).map(|(slot, topic)| {
@@ -37,14 +61,7 @@ impl Topics {
             slots.push(slot); // I1
         }
         let last = if rest.next().is_some() { slots.last().copied() } else { None };
-        drop(rest);
-        let mut list = Vec::with_capacity(slots.len());
-        for slot in slots {
-            let topic = self.by_slot.get(&slot).map(|topic| (topic.name.clone(), topic.stats(env)));
-            let topic = topic.or_else(|| self.fleeting.get(&slot).map(|topic| (topic.name.clone(), topic.stats(env))));
-            list.extend(topic);
-        }
-        AdminReply::Topics { list, last }
+        (slots, last)
     }
 }
 

@@ -5,6 +5,8 @@
 //!
 //! **Not here**  Who counts (topics, producers, subscriptions), HTTP (`admin`).
 
+mod balance;
+mod figures;
 mod internal;
 mod rate;
 mod sum;
@@ -12,12 +14,23 @@ mod sum;
 mod tests;
 mod window;
 
+pub use balance::{BalanceCounts, Outcomes};
+pub use figures::{Counters, MetricsOptions, SubscriptionFigures, TopicFigures};
 pub use internal::{CursorInternals, InternalStats, LedgerInternals};
 pub use rate::{RATE_WINDOW, RateMeter, iso_time};
 pub use window::{LATENCY_BOUNDS_US, SIZE_BOUNDS, WindowCounts};
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// Whose oldest unacknowledged message is read for its time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Dated {
+    /// That of the slowest durable subscription: the age of the topic's backlog.
+    Slowest,
+    /// Also that of every subscription, for when it was published.
+    Each,
+}
 
 /// What one topic (or one partition) does and holds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -29,9 +42,9 @@ pub struct TopicStats {
     pub storage: TopicStorage,
     #[serde(flatten)]
     pub transactions: TransactionCounts,
-    /// For metrics only: Pulsar's JSON has no such keys.
+    /// Entries that are not durable yet; only the list of all topics of a node has a key for it.
     #[serde(skip)]
-    pub entries: EntryStats,
+    pub pending_adds: usize,
     /// Always an array, also when nobody publishes.
     pub publishers: Vec<PublisherStats>,
     pub subscriptions: BTreeMap<String, SubscriptionStats>,
@@ -86,6 +99,9 @@ pub struct TopicStorage {
     pub storage_size: u64,
     pub backlog_size: u64,
     pub offloaded_storage_size: u64,
+    pub last_offload_ledger_id: u64,
+    pub last_offload_success_time_stamp: u64,
+    pub last_offload_failure_time_stamp: u64,
     pub backlog_quota_limit_size: i64,
     /// Seconds.
     pub backlog_quota_limit_time: i64,
@@ -104,6 +120,7 @@ pub struct TopicStorage {
 pub struct EntryStats {
     pub write_rate: f64,
     pub read_rate: f64,
+    pub reads: u64,
     /// By [`LATENCY_BOUNDS_US`], from the arrival of an entry until it is durable; the last is overflow.
     pub write_latency: [u64; 10],
     /// By [`SIZE_BOUNDS`]; the last is overflow.
@@ -202,6 +219,8 @@ pub struct SubscriptionTraffic {
     pub message_ack_rate: f64,
     pub chunked_message_rate: f64,
     pub msg_rate_expired: f64,
+    /// During about the last [`RATE_WINDOW`].
+    pub msg_expired: u64,
     pub total_msg_expired: u64,
 }
 
@@ -297,6 +316,8 @@ pub struct ConsumerStats {
     pub last_acked_timestamp: u64,
     pub last_consumed_timestamp: u64,
     pub last_consumed_flow_timestamp: u64,
+    pub first_messages_sent_timestamp: u64,
+    pub first_consumed_flow_timestamp: u64,
     /// `[start, end]`, both inclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_hash_ranges: Option<Vec<String>>,
@@ -330,6 +351,12 @@ pub struct ReplicatorStats {
     pub msg_rate_out: f64,
     pub msg_throughput_out: f64,
     pub msg_rate_expired: f64,
+    pub msg_in_count: u64,
+    pub bytes_in_count: u64,
+    pub msg_out_count: u64,
+    pub bytes_out_count: u64,
+    /// Nothing expires on its way to another region.
+    pub msg_expired_count: u64,
     /// Entries not yet acknowledged by the remote region.
     pub replication_backlog: u64,
     pub connected: bool,
@@ -370,34 +397,4 @@ pub struct ReplicatorHealth {
     pub healthy: bool,
     /// What is wrong and what helps.
     pub message: Option<String>,
-}
-
-/// The partitions of a partitioned topic, added up.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct PartitionedTopicStats {
-    #[serde(flatten)]
-    pub sum: TopicStats,
-    pub metadata: PartitionedMetadata,
-    /// By full name; empty when the caller did not ask for them.
-    pub partitions: BTreeMap<String, TopicStats>,
-}
-
-/// What a partitioned topic is.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct PartitionedMetadata {
-    pub partitions: u32,
-    pub deleted: bool,
-}
-
-impl PartitionedTopicStats {
-    /// Adds up the stats of the partitions, given by full name. Partitions that are not loaded may be missing.
-    pub fn add_up(partitions: u32, loaded: BTreeMap<String, TopicStats>) -> Self {
-        let mut sum = TopicStats::default();
-        for stats in loaded.values() {
-            sum.add(stats);
-        }
-        Self { sum, metadata: PartitionedMetadata { partitions, deleted: false }, partitions: loaded }
-    }
 }

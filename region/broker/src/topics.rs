@@ -18,6 +18,7 @@ use crate::fleeting::Fleeting;
 use crate::geo::LinkRoutes;
 use crate::io::BrokerEffect;
 use crate::ledger_ids::LedgerIds;
+use crate::tally::Tally;
 use crate::timers::Timers;
 use crate::topic::open::CreateTopic;
 use crate::topic::record::TOPIC_OWN;
@@ -45,6 +46,7 @@ pub(crate) struct Topics {
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
     pub(crate) idle: Idle,
+    pub(crate) tally: Tally,
     timers: Timers,
     cache: CacheUse,
     /// Topics that may hold spare room, in the order in which they began to.
@@ -64,6 +66,7 @@ impl Topics {
             links: LinkRoutes::default(),
             totals: Totals::default(),
             idle: Idle::default(),
+            tally: Tally::default(),
             timers: Timers::default(),
             cache: CacheUse::default(),
             roomy: VecDeque::new(),
@@ -224,6 +227,7 @@ impl Topics {
 
     fn forget_fleeting(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
         if let Some(topic) = self.fleeting.remove(&slot) {
+            self.tally.end(slot, &topic.figures(env), env.core);
             self.by_name.remove(&topic.name);
             self.timers.set(slot, None);
             self.touched.remove(&slot);
@@ -233,6 +237,7 @@ impl Topics {
 
     fn forget(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
         if let Some(topic) = self.by_slot.remove(&slot) {
+            self.tally.end(slot, &topic.figures(env), env.core);
             self.by_name.remove(&topic.name);
             self.timers.set(slot, None);
             self.cache.record(slot, 0);

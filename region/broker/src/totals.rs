@@ -3,7 +3,7 @@
 //! **Not here**  What one topic counts (`topic::meters`), how it is shown (`admin`).
 
 use crate::admin_command::CacheStats;
-use crate::stats::{RATE_WINDOW, RateMeter};
+use crate::stats::RateMeter;
 use crate::topic::meters::Publishes;
 use base::Mono;
 use managed::ReadCounts;
@@ -40,7 +40,7 @@ impl Totals {
             hits_throughput: self.hit_bytes.rate(now),
             misses_rate: self.miss_entries.rate(now),
             misses_throughput: self.miss_bytes.rate(now),
-            evictions: (self.evictions.rate(now) * RATE_WINDOW.as_secs_f64()).round(),
+            evictions: self.evictions.count(now) as f64,
         }
     }
 }

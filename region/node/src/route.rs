@@ -263,7 +263,7 @@ impl Node {
                 CONTROLLER_OWNER => self.control(now, ControllerInput::Meta { id, response }),
                 AUDITOR_OWNER => self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx)),
                 BOOKIE_OWNER => self.take_proof(id, &response),
-                BALANCER_OWNER => self.balancer.handle_meta(id, &response),
+                BALANCER_OWNER => self.take_move(id, &response),
                 _ => self.tell(now, BrokerInput::Meta { id, response }),
             },
             Input::MetaEvents(events) => {

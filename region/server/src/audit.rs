@@ -145,7 +145,7 @@ impl AuditThread {
 impl Shared {
     fn drop_refusals(&self, count: u64) {
         let dropped = self.dropped.fetch_add(count, Ordering::Relaxed) + count;
-        self.numbers.counter(DROPPED, &[], dropped as f64);
+        self.numbers.counter(DROPPED, "Events that the audit log could not keep.", &[], dropped as f64);
     }
 
     /// Says that the queue is full, once in a while.

@@ -209,7 +209,7 @@ impl Server {
 
 /// The numbers of the shell, and the audit log, which counts with them.
 fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ShellNumbers, AuditLog, AuditThread), BootError> {
-    let numbers = ShellNumbers::new(&config.region);
+    let numbers = ShellNumbers::new(&config.region).with_process(clock, config.network_gbps);
     let started = AuditLog::start(config, clock, &numbers);
     let (log, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
     Ok((numbers, log, thread))
@@ -331,6 +331,7 @@ fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Me) 
         message_bytes_max: config.message_bytes_max,
         keep_alive: Duration::from_secs(config.keep_alive_s),
         ordered_negative_ack: config.ordered_negative_ack,
+        metrics: config.metrics,
         auth_check: Duration::from_secs(config.auth_check_s),
         ..BrokerOptions::standard(config.region.clone(), number)
     }

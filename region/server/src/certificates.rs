@@ -130,7 +130,8 @@ impl Certificates {
 
 impl Reminder {
     fn tell(&mut self, ends_s: u64, now_s: u64, numbers: &ShellNumbers) {
-        numbers.gauge("meridian_certificate_end_seconds", &[("certificate", self.certificate)], ends_s as f64);
+        let help = "When the certificate ends, in Unix time.";
+        numbers.gauge("meridian_certificate_end_seconds", help, &[("certificate", self.certificate)], ends_s as f64);
         if let Some(words) = self.due(ends_s, now_s) {
             tracing::warn!("{words}");
         }

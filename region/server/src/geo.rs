@@ -129,7 +129,8 @@ pub(crate) async fn pump(mut events: mpsc::Receiver<QuicEvent>, node: NodeHandle
                 let repairs = repairs.entry(region.clone()).or_insert(0_u32);
                 *repairs += 1;
                 let labels = [("remote_cluster", region.as_str())];
-                numbers.counter("meridian_replication_connection_repairs_total", &labels, f64::from(*repairs));
+                let help = "Connections to the region that were made anew because nothing moved.";
+                numbers.counter("meridian_replication_connection_repairs_total", help, &labels, f64::from(*repairs));
                 continue;
             }
             QuicEvent::Unreachable { region, reason } => {

@@ -167,7 +167,7 @@ async fn handle(State(peer): State<Peer>, request: Request) -> Response {
         return plain(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping");
     }
     match tokio::time::timeout(ANSWER_MAX, answer).await {
-        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), &numbers)).await,
+        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), &numbers).await).await,
         Ok(Err(_)) => plain(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
         Err(_) => plain(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),
     }
@@ -195,12 +195,12 @@ fn plain(status: StatusCode, reason: &str) -> Response {
     response
 }
 
-fn render(answer: HttpResponse, numbers: &ShellNumbers) -> Response {
+async fn render(answer: HttpResponse, numbers: &ShellNumbers) -> Response {
     let mut response = Response::builder().status(answer.status).header(header::CONTENT_TYPE, answer.content_type);
     for (name, value) in &answer.headers {
         response = response.header(name, value);
     }
-    let Some(body) = numbers.body(answer.body) else {
+    let Some(body) = numbers.body(answer.body).await else {
         return plain(StatusCode::SERVICE_UNAVAILABLE, "too many are reading the metrics: try again in a moment");
     };
     response.body(body).unwrap_or_else(|_| {

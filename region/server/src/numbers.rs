@@ -9,17 +9,24 @@
 //! **Not here**  The numbers of the node (`admin::metrics`). No name may be in both: Prometheus refuses a family that comes twice.
 
 mod page;
+mod process;
 
+use crate::clock::Clock;
+use crate::task;
 use admin::HttpBody;
 use axum::body::Body;
 use base::RegionName;
 use page::Places;
+use process::Process;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::Semaphore;
 
 /// Sets of labels that one name may have; more would be a label without a bound.
 const LABELS_MAX: usize = 1000;
+/// Reports that are written at once, each by a thread; further ones wait.
+const WRITERS_MAX: usize = 4;
 
 /// `key`, `value` pairs beside `cluster`.
 pub(crate) type Labels<'a> = &'a [(&'static str, &'a str)];
@@ -27,6 +34,7 @@ pub(crate) type Labels<'a> = &'a [(&'static str, &'a str)];
 #[derive(Debug)]
 struct Family {
     kind: &'static str,
+    help: &'static str,
     /// The labels as they are written → the value.
     samples: BTreeMap<String, f64>,
 }
@@ -37,24 +45,37 @@ pub(crate) struct ShellNumbers {
     cluster: Arc<str>,
     families: Arc<Mutex<BTreeMap<&'static str, Family>>>,
     places: Places,
+    writers: Arc<Semaphore>,
+    process: Process,
 }
 
 impl ShellNumbers {
     pub(crate) fn new(cluster: &RegionName) -> Self {
-        Self { cluster: Arc::from(cluster.as_str()), families: Arc::default(), places: Places::default() }
+        Self {
+            cluster: Arc::from(cluster.as_str()),
+            families: Arc::default(),
+            places: Places::default(),
+            writers: Arc::new(Semaphore::new(WRITERS_MAX)),
+            process: Process::default(),
+        }
+    }
+
+    /// The same, and what the process uses from now on. `network_gbps`: the speed of its network, where somebody said it.
+    pub(crate) fn with_process(self, clock: Clock, network_gbps: Option<f64>) -> Self {
+        Self { process: Process::new(clock, network_gbps), ..self }
     }
 
     /// Sets a number that may go up and down.
-    pub(crate) fn gauge(&self, name: &'static str, labels: Labels<'_>, value: f64) {
-        self.set(name, "gauge", labels, value);
+    pub(crate) fn gauge(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
+        self.set(name, help, "gauge", labels, value);
     }
 
     /// Sets a number that only grows; its name ends in `_total`.
-    pub(crate) fn counter(&self, name: &'static str, labels: Labels<'_>, value: f64) {
-        self.set(name, "counter", labels, value);
+    pub(crate) fn counter(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
+        self.set(name, help, "counter", labels, value);
     }
 
-    fn set(&self, name: &'static str, kind: &'static str, labels: Labels<'_>, value: f64) {
+    fn set(&self, name: &'static str, help: &'static str, kind: &'static str, labels: Labels<'_>, value: f64) {
         let mut written = String::from("cluster=\"");
         escape(&self.cluster, &mut written);
         for (key, text) in labels {
@@ -64,7 +85,8 @@ impl ShellNumbers {
         }
         written.push('"');
         let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
-        let samples = &mut families.entry(name).or_insert_with(|| Family { kind, samples: BTreeMap::new() }).samples;
+        let samples =
+            &mut families.entry(name).or_insert_with(|| Family { kind, help, samples: BTreeMap::new() }).samples;
         if samples.len() < LABELS_MAX || samples.contains_key(&written) {
             samples.insert(written, value); // I1
         }
@@ -74,7 +96,7 @@ impl ShellNumbers {
     pub(crate) fn text(&self) -> String {
         let mut text = String::new();
         for (name, family) in &*self.families.lock().unwrap_or_else(PoisonError::into_inner) {
-            let _ = writeln!(text, "# TYPE {name} {}", family.kind);
+            let _ = writeln!(text, "# HELP {name} {}\n# TYPE {name} {}", family.help, family.kind);
             for (labels, value) in &family.samples {
                 let _ = writeln!(text, "{name}{{{labels}}} {value}");
             }
@@ -83,11 +105,19 @@ impl ShellNumbers {
     }
 
     /// The body of an answer; the page of metrics gets the numbers of the shell. `None`: too many are reading that.
-    pub(crate) fn body(&self, answer: HttpBody) -> Option<Body> {
+    pub(crate) async fn body(&self, answer: HttpBody) -> Option<Body> {
         match answer {
             HttpBody::Packed(_) => unreachable!("an answer is unpacked before it is rendered"),
             HttpBody::Whole(bytes) => Some(Body::from(bytes)),
-            HttpBody::Metrics(page) => self.places.body(*page, self.text()),
+            HttpBody::Metrics(page) => self.places.body(page, self.process.clone(), self.text()),
+            HttpBody::Report(report) => {
+                let (turn, process) = (Arc::clone(&self.writers).acquire_owned().await.ok()?, self.process.clone());
+                let write = move || {
+                    let _turn = turn;
+                    report.write(&|| process.usage())
+                };
+                task::aside(write).await.map(Body::from)
+            }
         }
     }
 }
@@ -110,12 +140,12 @@ mod tests {
     #[test]
     fn numbers_stand_under_their_type_and_the_last_one_counts() {
         let numbers = ShellNumbers::new(&RegionName::parse("east").unwrap());
-        numbers.gauge("meridian_b_seconds", &[("file", "a\"b\\c\nd")], 1.0);
-        numbers.gauge("meridian_b_seconds", &[("file", "a\"b\\c\nd")], 1_900_000_000.0);
-        numbers.gauge("meridian_b_seconds", &[("file", "z")], 0.5);
-        numbers.clone().counter("meridian_a_total", &[], 3.0);
-        let expected = "# TYPE meridian_a_total counter\nmeridian_a_total{cluster=\"east\"} 3\n\
-                        # TYPE meridian_b_seconds gauge\n\
+        numbers.gauge("meridian_b_seconds", "Help.", &[("file", "a\"b\\c\nd")], 1.0);
+        numbers.gauge("meridian_b_seconds", "Help.", &[("file", "a\"b\\c\nd")], 1_900_000_000.0);
+        numbers.gauge("meridian_b_seconds", "Help.", &[("file", "z")], 0.5);
+        numbers.clone().counter("meridian_a_total", "Help.", &[], 3.0);
+        let expected = "# HELP meridian_a_total Help.\n# TYPE meridian_a_total counter\nmeridian_a_total{cluster=\"east\"} 3\n\
+                        # HELP meridian_b_seconds Help.\n# TYPE meridian_b_seconds gauge\n\
                         meridian_b_seconds{cluster=\"east\",file=\"a\\\"b\\\\c\\nd\"} 1900000000\n\
                         meridian_b_seconds{cluster=\"east\",file=\"z\"} 0.5\n";
         assert_eq!(numbers.text(), expected);
@@ -125,8 +155,8 @@ mod tests {
     fn a_label_without_bound_is_bounded() {
         let numbers = ShellNumbers::new(&RegionName::parse("east").unwrap());
         for index in 0..2 * LABELS_MAX {
-            numbers.gauge("meridian_a", &[("n", &index.to_string())], 1.0);
+            numbers.gauge("meridian_a", "Help.", &[("n", &index.to_string())], 1.0);
         }
-        assert_eq!(numbers.text().lines().count(), 1 + LABELS_MAX, "ShellNumbers I1");
+        assert_eq!(numbers.text().lines().count(), 2 + LABELS_MAX, "ShellNumbers I1");
     }
 }

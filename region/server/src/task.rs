@@ -19,3 +19,8 @@ pub(crate) fn join_on<T: Send + 'static>(
 ) {
     set.spawn_on(future.instrument(tracing::info_span!("task", name)), runtime);
 }
+
+/// Does long work on a thread that serves no sockets; `None` when the server ends first.
+pub(crate) async fn aside<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    tokio::task::spawn_blocking(work).await.ok()
+}

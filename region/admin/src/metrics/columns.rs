@@ -1,132 +1,142 @@
-//! The families that have a line for each topic, subscription, consumer or remote region: name, kind, and where the number is.
-//!
-//! **Invariants**
-//! - C1  a table names each family once.
+//! The families that have a line for each topic, subscription, consumer or remote region: name, meaning, and where the number is.
 //!
 //! **Tests**  `tests.rs`.
 
 use super::number;
-use broker::stats::{EntryStats, ReplicatorStats, SubscriptionStats, TopicStats};
+use broker::stats::{Counters, ReplicatorStats, SubscriptionFigures, TopicFigures};
 
 /// One family; its lines differ in labels and values only.
 pub(super) struct Column<T> {
     pub name: &'static str,
-    pub kind: &'static str,
-    /// Labels that all lines of the family have behind those of what they are about.
-    pub labels: &'static str,
+    pub help: &'static str,
     pub value: fn(&T) -> f64,
+    /// The value of two together.
+    pub join: fn(f64, f64) -> f64,
 }
 
-const fn gauge<T>(name: &'static str, value: fn(&T) -> f64) -> Column<T> {
-    Column { name, kind: "gauge", labels: "", value }
+pub(super) const fn sum<T>(name: &'static str, help: &'static str, value: fn(&T) -> f64) -> Column<T> {
+    Column { name, help, value, join: |one, other| one + other }
 }
 
-const fn counter<T>(name: &'static str, value: fn(&T) -> f64) -> Column<T> {
-    Column { name, kind: "counter", labels: "", value }
+const fn most<T>(name: &'static str, help: &'static str, value: fn(&T) -> f64) -> Column<T> {
+    Column { name, help, value, join: f64::max }
 }
 
-/// The classes do not contain each other: each counts its own entries of the last minute, as Pulsar's do.
-fn latency<const CLASS: usize>(own: &TopicStats) -> f64 {
-    number(own.entries.write_latency[CLASS])
-}
-
-fn size<const CLASS: usize>(own: &TopicStats) -> f64 {
-    number(own.entries.size[CLASS])
-}
-
-fn sum(counts: fn(&EntryStats) -> u64, own: &TopicStats) -> f64 {
-    number(counts(&own.entries))
-}
+const LATENCY: &str = "Entries of the last minute in this class of milliseconds until durable, and in no lower one.";
+const SIZE: &str = "Entries of the last minute in this class of sizes, and in no lower one.";
 
 #[rustfmt::skip]
-pub(super) const TOPIC: &[Column<TopicStats>] = &[
-    gauge("pulsar_subscriptions_count", |own| number(own.subscriptions.len() as u64)),
-    gauge("pulsar_producers_count", |own| number(own.publishers.len() as u64)),
-    gauge("pulsar_consumers_count", |own| number(own.subscriptions.values().map(|sub| sub.consumers.len() as u64).sum())),
-    gauge("pulsar_rate_in", |own| own.traffic.msg_rate_in),
-    gauge("pulsar_rate_out", |own| own.traffic.msg_rate_out),
-    gauge("pulsar_throughput_in", |own| own.traffic.msg_throughput_in),
-    gauge("pulsar_throughput_out", |own| own.traffic.msg_throughput_out),
-    // Dashboards tell it from the backlog of links by this label.
-    Column { labels: ",remote_cluster=\"local\"", ..gauge("pulsar_msg_backlog", |own| number(own.subscriptions.values().map(|sub| sub.backlog.msg_backlog).sum())) },
-    gauge("pulsar_storage_size", |own| number(own.storage.storage_size)),
-    gauge("pulsar_storage_backlog_size", |own| number(own.storage.backlog_size)),
-    gauge("pulsar_storage_backlog_quota_limit", |own| own.storage.backlog_quota_limit_size as f64),
-    gauge("pulsar_storage_backlog_quota_limit_time", |own| own.storage.backlog_quota_limit_time as f64),
-    gauge("pulsar_storage_write_rate", |own| own.entries.write_rate),
-    gauge("pulsar_storage_read_rate", |own| own.entries.read_rate),
-    gauge("pulsar_storage_write_latency_le_0_5", latency::<0>),
-    gauge("pulsar_storage_write_latency_le_1", latency::<1>),
-    gauge("pulsar_storage_write_latency_le_5", latency::<2>),
-    gauge("pulsar_storage_write_latency_le_10", latency::<3>),
-    gauge("pulsar_storage_write_latency_le_20", latency::<4>),
-    gauge("pulsar_storage_write_latency_le_50", latency::<5>),
-    gauge("pulsar_storage_write_latency_le_100", latency::<6>),
-    gauge("pulsar_storage_write_latency_le_200", latency::<7>),
-    gauge("pulsar_storage_write_latency_le_1000", latency::<8>),
-    gauge("pulsar_storage_write_latency_overflow", latency::<9>),
-    gauge("pulsar_storage_write_latency_count", |own| sum(|entries| entries.write_latency.iter().sum(), own)),
-    gauge("pulsar_entry_size_le_128", size::<0>),
-    gauge("pulsar_entry_size_le_512", size::<1>),
-    gauge("pulsar_entry_size_le_1_kb", size::<2>),
-    gauge("pulsar_entry_size_le_2_kb", size::<3>),
-    gauge("pulsar_entry_size_le_4_kb", size::<4>),
-    gauge("pulsar_entry_size_le_16_kb", size::<5>),
-    gauge("pulsar_entry_size_le_100_kb", size::<6>),
-    gauge("pulsar_entry_size_le_1_mb", size::<7>),
-    gauge("pulsar_entry_size_overflow", size::<8>),
-    gauge("pulsar_entry_size_count", |own| sum(|entries| entries.size.iter().sum(), own)),
-    counter("pulsar_in_messages_total", |own| number(own.traffic.msg_in_counter)),
-    counter("pulsar_in_bytes_total", |own| number(own.traffic.bytes_in_counter)),
-    counter("pulsar_out_messages_total", |own| number(own.traffic.msg_out_counter)),
-    counter("pulsar_out_bytes_total", |own| number(own.traffic.bytes_out_counter)),
-    counter("pulsar_publish_rate_limit_times", |own| number(own.traffic.publish_rate_limited_times)),
-    gauge("meridian_publishing_held", |own| flag(own.publishing_held.is_some())),
+pub(super) const TOPIC: &[Column<TopicFigures>] = &[
+    sum("pulsar_subscriptions_count", "Subscriptions, readers too.", |own| own.subscriptions.len() as f64),
+    sum("pulsar_producers_count", "Connected producers.", |own| number(own.producers)),
+    sum("pulsar_consumers_count", "Connected consumers.", |own| number(own.consumers())),
+    sum("pulsar_rate_in", "Messages per second from producers and other regions.", |own| own.traffic.msg_rate_in),
+    sum("pulsar_rate_out", "Messages per second to consumers.", |own| own.traffic.msg_rate_out),
+    sum("pulsar_throughput_in", "Bytes per second from producers and other regions.", |own| own.traffic.msg_throughput_in),
+    sum("pulsar_throughput_out", "Bytes per second to consumers.", |own| own.traffic.msg_throughput_out),
+    sum("pulsar_storage_size", "Bytes of one copy of the log.", |own| number(own.storage.storage_size)),
+    sum("pulsar_storage_backlog_size", "Bytes behind the slowest subscription.", |own| number(own.storage.backlog_size)),
+    sum("pulsar_storage_offloaded_size", "Bytes in tiered storage, which Meridian has none of.",
+        |own| number(own.storage.offloaded_storage_size)),
+    most("pulsar_storage_backlog_quota_limit", "Bytes that a backlog may have, or -1.",
+        |own| own.storage.backlog_quota_limit_size as f64),
+    most("pulsar_storage_backlog_quota_limit_time", "Seconds that a backlog may be old, or -1.",
+        |own| own.storage.backlog_quota_limit_time as f64),
+    sum("pulsar_storage_write_rate", "Entries written per second.", |own| own.entries.write_rate),
+    sum("pulsar_storage_read_rate", "Entries read per second.", |own| own.entries.read_rate),
+    sum("pulsar_storage_read_latency_count", "Entries read in the last minute.", |own| number(own.entries.reads)),
+    sum("pulsar_storage_write_latency_le_0_5", LATENCY, |own| number(own.entries.write_latency[0])),
+    sum("pulsar_storage_write_latency_le_1", LATENCY, |own| number(own.entries.write_latency[1])),
+    sum("pulsar_storage_write_latency_le_5", LATENCY, |own| number(own.entries.write_latency[2])),
+    sum("pulsar_storage_write_latency_le_10", LATENCY, |own| number(own.entries.write_latency[3])),
+    sum("pulsar_storage_write_latency_le_20", LATENCY, |own| number(own.entries.write_latency[4])),
+    sum("pulsar_storage_write_latency_le_50", LATENCY, |own| number(own.entries.write_latency[5])),
+    sum("pulsar_storage_write_latency_le_100", LATENCY, |own| number(own.entries.write_latency[6])),
+    sum("pulsar_storage_write_latency_le_200", LATENCY, |own| number(own.entries.write_latency[7])),
+    sum("pulsar_storage_write_latency_le_1000", LATENCY, |own| number(own.entries.write_latency[8])),
+    sum("pulsar_storage_write_latency_overflow", LATENCY, |own| number(own.entries.write_latency[9])),
+    sum("pulsar_storage_write_latency_count", "Entries written in the last minute.",
+        |own| number(own.entries.write_latency.iter().sum())),
+    sum("pulsar_entry_size_le_128", SIZE, |own| number(own.entries.size[0])),
+    sum("pulsar_entry_size_le_512", SIZE, |own| number(own.entries.size[1])),
+    sum("pulsar_entry_size_le_1_kb", SIZE, |own| number(own.entries.size[2])),
+    sum("pulsar_entry_size_le_2_kb", SIZE, |own| number(own.entries.size[3])),
+    sum("pulsar_entry_size_le_4_kb", SIZE, |own| number(own.entries.size[4])),
+    sum("pulsar_entry_size_le_16_kb", SIZE, |own| number(own.entries.size[5])),
+    sum("pulsar_entry_size_le_100_kb", SIZE, |own| number(own.entries.size[6])),
+    sum("pulsar_entry_size_le_1_mb", SIZE, |own| number(own.entries.size[7])),
+    sum("pulsar_entry_size_overflow", SIZE, |own| number(own.entries.size[8])),
+    sum("pulsar_entry_size_count", "Entries written in the last minute.", |own| number(own.entries.size.iter().sum())),
+    most("meridian_publishing_held", "1 while producers wait for other regions.", |own| f64::from(own.is_publishing_held)),
+];
+
+/// Dashboards tell it from the backlog of links by `remote_cluster="local"`.
+#[rustfmt::skip]
+pub(super) const BACKLOG: &[Column<TopicFigures>] = &[
+    sum("pulsar_msg_backlog", "Unacknowledged entries, once for each subscription.", |own| number(own.backlog())),
 ];
 
 #[rustfmt::skip]
-pub(super) const SUBSCRIPTION: &[Column<SubscriptionStats>] = &[
-    gauge("pulsar_subscription_back_log", |own| number(own.backlog.msg_backlog)),
-    gauge("pulsar_subscription_back_log_no_delayed", |own| number(own.backlog.msg_backlog_no_delayed)),
-    gauge("pulsar_subscription_delayed", |own| number(own.backlog.msg_delayed)),
-    gauge("pulsar_subscription_in_replay", |own| number(own.backlog.msg_in_replay)),
-    gauge("pulsar_subscription_retrying_hashes_count", |own| number(own.retrying.retrying_hashes_count)),
-    gauge("pulsar_subscription_retrying_positions_count", |own| number(own.retrying.retrying_positions_count)),
-    gauge("pulsar_subscription_unacked_messages", |own| number(own.backlog.unacked_messages)),
-    gauge("pulsar_subscription_msg_rate_out", |own| own.traffic.msg_rate_out),
-    gauge("pulsar_subscription_msg_rate_redeliver", |own| own.traffic.msg_rate_redeliver),
-    gauge("pulsar_subscription_msg_throughput_out", |own| own.traffic.msg_throughput_out),
-    gauge("pulsar_subscription_msg_drop_rate", |own| own.dropped.as_ref().map_or(0.0, |dropped| dropped.msg_drop_rate)),
-    gauge("pulsar_subscription_consumers_count", |own| number(own.consumers.len() as u64)),
-    gauge("pulsar_subscription_blocked_on_unacked_messages", |own| flag(own.backlog.blocked_subscription_on_unacked_msgs)),
+pub(super) const COUNTERS: &[Column<Counters>] = &[
+    sum("pulsar_in_messages_total", "Messages from producers and other regions.", |own| number(own.messages_in)),
+    sum("pulsar_in_bytes_total", "Bytes from producers and other regions.", |own| number(own.bytes_in)),
+    sum("pulsar_out_messages_total", "Messages to consumers.", |own| number(own.messages_out)),
+    sum("pulsar_out_bytes_total", "Bytes to consumers.", |own| number(own.bytes_out)),
+    sum("pulsar_publish_rate_limit_times", "Publishes that had to wait for a rate limit.", |own| number(own.rate_limited)),
 ];
 
-/// The consumers of one name together: Prometheus refuses two lines with the same labels.
-pub(super) const CONSUMER: &[Column<f64>] = &[gauge("pulsar_consumer_msg_rate_redeliver", |rate| *rate)];
+#[rustfmt::skip]
+pub(super) const SUBSCRIPTION: &[Column<SubscriptionFigures>] = &[
+    sum("pulsar_subscription_back_log", "Unacknowledged entries.", |own| number(own.backlog.msg_backlog)),
+    sum("pulsar_subscription_back_log_no_delayed", "Unacknowledged entries that are due.",
+        |own| number(own.backlog.msg_backlog_no_delayed)),
+    sum("pulsar_subscription_delayed", "Entries that wait for their time.", |own| number(own.backlog.msg_delayed)),
+    sum("pulsar_subscription_in_replay", "Entries that wait to be sent again.", |own| number(own.backlog.msg_in_replay)),
+    sum("pulsar_subscription_retrying_hashes_count", "Hashes of keys that wait for a failed message.",
+        |own| number(own.retrying.retrying_hashes_count)),
+    sum("pulsar_subscription_retrying_positions_count", "Failed entries that keys wait for.",
+        |own| number(own.retrying.retrying_positions_count)),
+    sum("pulsar_subscription_unacked_messages", "Messages that lie with consumers.", |own| number(own.backlog.unacked_messages)),
+    sum("pulsar_subscription_msg_rate_out", "Messages per second to consumers.", |own| own.traffic.msg_rate_out),
+    sum("pulsar_subscription_msg_rate_redeliver", "Messages per second that are sent again.", |own| own.traffic.msg_rate_redeliver),
+    sum("pulsar_subscription_msg_throughput_out", "Bytes per second to consumers.", |own| own.traffic.msg_throughput_out),
+    sum("pulsar_subscription_msg_drop_rate", "Non-persistent messages per second that are missed.", |own| own.drop_rate),
+    sum("pulsar_subscription_consumers_count", "Connected consumers.", |own| own.consumers.len() as f64),
+    most("pulsar_subscription_blocked_on_unacked_messages", "1 at the limit of unacknowledged messages.",
+        |own| f64::from(own.backlog.blocked_subscription_on_unacked_msgs)),
+];
+
+#[rustfmt::skip]
+pub(super) const CONSUMER: &[Column<f64>] = &[
+    sum("pulsar_consumer_msg_rate_redeliver", "Messages per second that are sent again.", |own| *own),
+];
 
 #[rustfmt::skip]
 pub(super) const REPLICATION: &[Column<ReplicatorStats>] = &[
-    gauge("pulsar_replication_rate_in", |own| own.msg_rate_in),
-    gauge("pulsar_replication_rate_out", |own| own.msg_rate_out),
-    gauge("pulsar_replication_throughput_in", |own| own.msg_throughput_in),
-    gauge("pulsar_replication_throughput_out", |own| own.msg_throughput_out),
-    gauge("pulsar_replication_backlog", |own| number(own.replication_backlog)),
-    gauge("pulsar_replication_delay_in_seconds", |own| number(own.replication_delay_in_seconds)),
-    gauge("pulsar_replication_connected_count", |own| flag(own.connected)),
-    counter("meridian_replication_link_repairs_total", |own| number(own.link_repairs)),
+    sum("pulsar_replication_rate_in", "Messages per second from the region.", |own| own.msg_rate_in),
+    sum("pulsar_replication_rate_out", "Messages per second to the region.", |own| own.msg_rate_out),
+    sum("pulsar_replication_throughput_in", "Bytes per second from the region.", |own| own.msg_throughput_in),
+    sum("pulsar_replication_throughput_out", "Bytes per second to the region.", |own| own.msg_throughput_out),
+    sum("pulsar_replication_backlog", "Messages that the region lacks.", |own| number(own.replication_backlog)),
+    most("pulsar_replication_delay_in_seconds", "Age of the oldest message that the region lacks.",
+        |own| number(own.replication_delay_in_seconds)),
+    sum("pulsar_replication_connected_count", "Links that are open.", |own| f64::from(own.connected)),
 ];
 
-/// What non-persistent topics have dropped, a line for each reason.
-pub(super) const DROPS: &[Column<u64>] = &[counter("meridian_dropped_messages_total", |count| number(*count))];
-
-/// Messages and seconds that a remote region is behind.
-pub(super) type Lag = (u64, u64);
-
-pub(super) const LAG: &[Column<Lag>] = &[
-    gauge("meridian_replication_lag_messages", |lag| number(lag.0)),
-    gauge("meridian_replication_lag_seconds", |lag| number(lag.1)),
+/// By tenant, by namespace and by topic.
+#[rustfmt::skip]
+pub(super) const LAG: &[Column<ReplicatorStats>] = &[
+    sum("meridian_replication_lag_messages", "Messages that the region lacks.", |own| number(own.replication_backlog)),
+    most("meridian_replication_lag_seconds", "Age of the oldest message that the region lacks.",
+        |own| number(own.replication_delay_in_seconds)),
 ];
 
-fn flag(is_so: bool) -> f64 {
-    if is_so { 1.0 } else { 0.0 }
-}
+#[rustfmt::skip]
+pub(super) const REPAIRS: &[Column<u64>] = &[
+    sum("meridian_replication_link_repairs_total", "Links that were opened anew because nothing moved.", |own| number(*own)),
+];
+
+#[rustfmt::skip]
+pub(super) const DROPS: &[Column<u64>] = &[
+    sum("meridian_dropped_messages_total", "Non-persistent messages that were dropped.", |own| number(*own)),
+];

@@ -1,22 +1,26 @@
 //! How long the broker's topics together took to make entries durable.
 
-use super::{Families, number};
-use broker::admin_command::BrokerStats;
+use super::census::Census;
+use super::number;
+use super::text::{Families, Labels};
 use broker::stats::LATENCY_BOUNDS_US;
 
-const QUANTILES: [(&str, f64); 5] =
-    [("0.5", 0.5), ("0.95", 0.95), ("0.99", 0.99), ("0.999", 0.999), ("0.9999", 0.9999)];
+const NAME: &str = "pulsar_broker_publish_latency";
+const HELP: &str = "Milliseconds from the arrival of an entry until it is durable.";
+const QUANTILES: [f64; 7] = [0.0, 0.5, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
-/// Milliseconds from the arrival of an entry until it is durable, over all topics.
-pub(super) fn add(families: &mut Families, cluster: &str, counts: &[u64; 10], broker: &BrokerStats) {
-    const FAMILY: &str = "pulsar_broker_publish_latency";
-    for (text, quantile) in QUANTILES {
-        let labels = [("cluster", cluster), ("quantile", text)];
-        families.sample(FAMILY, "summary", "", &labels, quantile_ms(counts, quantile));
+pub(super) fn add(families: &mut Families, cluster: &Labels, census: &Census) {
+    let mut counts = [0; 10];
+    for topic in census.topics() {
+        counts.iter_mut().zip(topic.entries.write_latency).for_each(|(sum, one)| *sum += one);
     }
-    let labels = [("cluster", cluster)];
-    families.sample(FAMILY, "summary", "_sum", &labels, number(broker.publish_latency_us_total) / 1000.0);
-    families.sample(FAMILY, "summary", "_count", &labels, number(broker.publishes_total));
+    for quantile in QUANTILES {
+        // Dashboards ask for "1.0", not for "1".
+        let labels = cluster.and("quantile", &format!("{quantile:?}"));
+        families.add_summary(NAME, HELP, "", &labels, quantile_ms(&counts, quantile));
+    }
+    families.add_summary(NAME, HELP, "_sum", cluster, number(census.broker.publish_latency_us_total) / 1000.0);
+    families.add_summary(NAME, HELP, "_count", cluster, number(census.broker.publishes_total));
 }
 
 /// Interpolated within the class that holds it; of the overflow only its lower bound is known. NaN when nothing was

@@ -1,252 +1,224 @@
-//! The page of metrics: numbers gathered on the node's thread, text made wherever there is time.
+//! The page of metrics: which series there are, and their labels.
 //!
-//! **What**  [`MetricsPage`] takes the stats of one topic after the other and keeps their numbers. [`MetricsPage::into_pieces`]
-//! makes text of them piece by piece: with 100,000 topics the whole has hundreds of megabytes, the numbers have a tenth.
+//! **What**  A namespace is shown topic by topic, or *folded*: the same families once, without `topic`. Over the limit of series
+//! those are folded that save the most, so that one team's many topics do not take the detail from the others.
 //!
 //! **Invariants**
-//! - M1  the lines of a family stand together under its one TYPE line, families in the order of their names.
+//! - M2  nothing is counted twice or left out: `sum by (namespace)` of a gauge is the same, folded or not.
+//! - M3  the counters of a folded namespace are its own, which keep what ended topics have counted.
 //!
-//! **Not here**  Which numbers there are (`columns`), in which portions topics are asked (`probes`).
+//! **Not here**  Which numbers there are (`columns`, `whole`), how they are written (`text`).
 
-use super::columns::{CONSUMER, Column, DROPS, LAG, Lag, REPLICATION, SUBSCRIPTION, TOPIC};
-use super::{Families, Family, add_broker, escape};
-use base::TopicName;
-use broker::admin_command::BrokerStats;
-use broker::stats::TopicStats;
-use std::collections::BTreeMap;
-use std::fmt::{self, Write};
-
-/// A piece of text ends behind the line that makes it as long as this.
-const PIECE_BYTES: usize = 64 * 1024;
-
-/// What topics add up to.
-#[derive(Clone, Default)]
-pub(super) struct Sums {
-    pub producers: u64,
-    pub consumers: u64,
-    pub subscriptions: u64,
-    pub write_latency: [u64; 10],
-    /// By namespace.
-    pub topics: BTreeMap<String, u64>,
-}
-
-/// Labels, and a number for each column of a table.
-#[derive(Clone)]
-struct Row {
-    labels: Box<str>,
-    values: Box<[f64]>,
-}
-
-/// Rows of one table.
-#[derive(Clone, Default)]
-struct Rows(Vec<Row>);
-
-impl Rows {
-    fn add<T>(&mut self, labels: String, columns: &[Column<T>], of: &T) {
-        let values = columns.iter().map(|column| (column.value)(of)).collect();
-        self.0.push(Row { labels: labels.into(), values });
-    }
-}
-
-/// Tenant, namespace or nothing, topic or nothing, region.
-type Place = (String, String, String, String);
+use super::census::Census;
+use super::columns::{BACKLOG, CONSUMER, COUNTERS, DROPS, LAG, REPAIRS, REPLICATION, SUBSCRIPTION, TOPIC};
+use super::text::{Families, Labels, Table};
+use super::whole;
+use crate::ProcessUsage;
+use base::NamespaceName;
+use broker::fleeting::Reason;
+use broker::stats::{Counters, MetricsOptions, ReplicatorStats, SubscriptionFigures, TopicFigures};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 /// The numbers of a whole page.
 #[derive(Clone, Default)]
 pub struct MetricsPage {
-    cluster: String,
-    sums: Sums,
-    families: Families,
-    topics: Rows,
-    subscriptions: Rows,
-    consumers: Rows,
-    replication: Rows,
-    drops: Rows,
-    lags: BTreeMap<Place, Lag>,
+    pub(super) census: Option<Census>,
+    /// The shell fills it in.
+    pub usage: ProcessUsage,
 }
 
 impl fmt::Debug for MetricsPage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("MetricsPage").field("topics", &self.topics.0.len()).finish_non_exhaustive()
+        f.debug_struct("MetricsPage").finish_non_exhaustive()
     }
-}
-
-/// `,key="value"`
-fn label(key: &str, text: &str, out: &mut String) {
-    // Writing to a String cannot fail.
-    let _ = write!(out, ",{key}=\"");
-    escape(text, out);
-    out.push('"');
 }
 
 impl MetricsPage {
-    pub(crate) fn new(cluster: &str, version: &str) -> Self {
-        let mut page = Self { cluster: cluster.to_owned(), ..Self::default() };
-        page.families.gauge("pulsar_version_info", &[("cluster", cluster), ("version", version)], 1.0);
-        page
-    }
-
-    /// Takes the numbers of one topic.
-    pub(crate) fn add_topic(&mut self, topic: &TopicName, stats: &TopicStats) {
-        let namespace = topic.namespace().to_string();
-        let mut labels = String::from("cluster=\"");
-        escape(&self.cluster, &mut labels);
-        labels.push('"');
-        label("namespace", &namespace, &mut labels);
-        label("topic", &topic.to_string(), &mut labels);
-        self.add_subscriptions(&labels, stats);
-        for (region, own) in &stats.replication {
-            let mut with = labels.clone();
-            label("remote_cluster", region, &mut with);
-            self.replication.add(with, REPLICATION, own);
-            let tenant = topic.tenant().to_string();
-            let places = [
-                (tenant.clone(), String::new(), String::new(), region.clone()),
-                (tenant.clone(), namespace.clone(), String::new(), region.clone()),
-                (tenant, namespace.clone(), topic.to_string(), region.clone()),
-            ];
-            for place in places {
-                // Messages add up, of the seconds the worst counts.
-                let lag = self.lags.entry(place).or_default();
-                lag.0 += own.replication_backlog;
-                lag.1 = lag.1.max(own.replication_delay_in_seconds);
-            }
+    /// The text, in order. The call takes some microseconds for each topic; each piece is quick.
+    pub fn into_pieces(self) -> impl Iterator<Item = String> + Send {
+        let mut families = Families::default();
+        if let Some(census) = &self.census {
+            let cluster = Labels::default().and("cluster", census.options.region_name.as_str());
+            add_namespaces(&mut families, &cluster, census);
+            whole::add(&mut families, &cluster, census, &self.usage);
         }
-        for (reason, count) in stats.dropped.iter().flat_map(|dropped| &dropped.msg_drop_reasons) {
-            let mut with = labels.clone();
-            label("reason", reason, &mut with);
-            self.drops.add(with, DROPS, count);
-        }
-        self.sums.producers += stats.publishers.len() as u64;
-        self.sums.write_latency.iter_mut().zip(stats.entries.write_latency).for_each(|(sum, one)| *sum += one);
-        *self.sums.topics.entry(namespace).or_default() += 1;
-        self.topics.add(labels, TOPIC, stats);
-    }
-
-    fn add_subscriptions(&mut self, labels: &str, stats: &TopicStats) {
-        for (name, own) in &stats.subscriptions {
-            let mut with = labels.to_owned();
-            label("subscription", name, &mut with);
-            let mut redelivered: BTreeMap<&str, f64> = BTreeMap::new();
-            for consumer in &own.consumers {
-                *redelivered.entry(&consumer.consumer_name).or_default() += consumer.traffic.msg_rate_redeliver;
-            }
-            for (consumer, rate) in redelivered {
-                let mut of_one = with.clone();
-                label("consumer_name", consumer, &mut of_one);
-                self.consumers.add(of_one, CONSUMER, &rate);
-            }
-            self.subscriptions.add(with, SUBSCRIPTION, own);
-            self.sums.subscriptions += 1;
-            self.sums.consumers += own.consumers.len() as u64;
-        }
-    }
-
-    /// Takes the numbers of the broker, when those of all topics are there.
-    pub(crate) fn add_broker(&mut self, broker: &BrokerStats) {
-        add_broker(&mut self.families, &self.cluster, &self.sums, broker);
-    }
-
-    /// The text, in order, in pieces of some [`PIECE_BYTES`].
-    pub fn into_pieces(mut self) -> impl Iterator<Item = String> + Send {
-        let mut lags = Rows::default();
-        for (place, lag) in std::mem::take(&mut self.lags) {
-            lags.add(self.place_labels(&place), LAG, &lag);
-        }
-        let mut sources = BTreeMap::new();
-        for (name, family) in std::mem::take(&mut self.families.by_name) {
-            sources.insert(name, Source::Lines(family));
-        }
-        let tables = [
-            add_columns(&mut sources, 0, TOPIC, self.topics),
-            add_columns(&mut sources, 1, SUBSCRIPTION, self.subscriptions),
-            add_columns(&mut sources, 2, CONSUMER, self.consumers),
-            add_columns(&mut sources, 3, REPLICATION, self.replication),
-            add_columns(&mut sources, 4, LAG, lags),
-            add_columns(&mut sources, 5, DROPS, self.drops),
-        ];
-        Pieces { sources, tables, line: 0 }
-    }
-
-    fn place_labels(&self, (tenant, namespace, topic, region): &Place) -> String {
-        let mut labels = String::from("cluster=\"");
-        escape(&self.cluster, &mut labels);
-        labels.push('"');
-        label("tenant", tenant, &mut labels);
-        for (key, text) in [("namespace", namespace), ("topic", topic)] {
-            if !text.is_empty() {
-                label(key, text, &mut labels);
-            }
-        }
-        label("remote_cluster", region, &mut labels);
-        labels
+        families
     }
 }
 
-/// Where the lines of a family come from.
-enum Source {
-    Lines(Family),
-    Column { kind: &'static str, labels: &'static str, table: usize, column: usize },
-}
+type Namespaces<'a> = BTreeMap<&'a NamespaceName, Vec<&'a TopicFigures>>;
 
-/// Notes what a table has lines for, and gives its rows back.
-fn add_columns<T>(
-    sources: &mut BTreeMap<&'static str, Source>,
-    table: usize,
-    columns: &[Column<T>],
-    rows: Rows,
-) -> Vec<Row> {
-    if !rows.0.is_empty() {
-        for (column, Column { name, kind, labels, .. }) in columns.iter().enumerate() {
-            let before = sources.insert(name, Source::Column { kind, labels, table, column });
-            assert!(before.is_none(), "MetricsPage M1: {name} has two sources");
+fn add_namespaces(families: &mut Families, cluster: &Labels, census: &Census) {
+    let (namespaces, mut tables) = (census.by_namespace(), Tables::new());
+    let tenants = grouped(census.topics().flat_map(|topic| {
+        topic.replication.iter().map(|(region, link)| ((topic.name.tenant().as_str(), region.as_str()), link))
+    }));
+    let folded = choose_folded(&namespaces, tenants.len() * LAG.len(), census.options.metrics);
+    for ((tenant, region), links) in tenants {
+        tables.lags.add(&cluster.and("tenant", tenant).and("remote_cluster", region), links);
+    }
+    for (namespace, topics) in &namespaces {
+        let name = namespace.to_string();
+        let labels = cluster.and("namespace", &name);
+        let lag_labels = cluster.and("tenant", namespace.tenant().as_str()).and("namespace", &name);
+        families.add("pulsar_topics_count", "Loaded topics.", &labels, topics.len() as f64);
+        for (region, links) in links_of(topics) {
+            tables.lags.add(&lag_labels.and("remote_cluster", region), links);
+        }
+        if folded.contains(namespace) {
+            tables.add_folded(&labels, topics); // M2
+        } else {
+            topics.iter().for_each(|topic| tables.add_topic(&labels, &lag_labels, topic));
         }
     }
-    rows.0
+    tables.finish(families);
+    let series = families.series() as f64;
+    families.add("meridian_metrics_series", "Series of tenants, namespaces and topics on this page.", cluster, series);
+    let help = "Namespaces that are shown without their topics.";
+    families.add("meridian_metrics_folded_namespaces", help, cluster, folded.len() as f64);
 }
 
-struct Pieces {
-    /// By name; the first is the one that is being written (M1).
-    sources: BTreeMap<&'static str, Source>,
-    tables: [Vec<Row>; 6],
-    /// The next line of the first family.
-    line: usize,
+/// `others`: series that belong to no namespace and count towards the limit.
+fn choose_folded<'a>(
+    namespaces: &Namespaces<'a>,
+    others: usize,
+    options: MetricsOptions,
+) -> BTreeSet<&'a NamespaceName> {
+    if !options.topic_level {
+        return namespaces.keys().copied().collect();
+    }
+    let (mut total, mut savings) = (others, Vec::new());
+    for (namespace, topics) in namespaces {
+        let (regions, each) = (links_of(topics).len(), topics.iter().copied().map(series_of_topic).sum::<usize>());
+        total += 1 + regions * LAG.len() + each;
+        savings.push((Reverse(each.saturating_sub(series_of_folded(topics, regions))), *namespace));
+    }
+    savings.sort_unstable();
+    let mut folded = BTreeSet::new();
+    for (Reverse(saved), namespace) in savings {
+        if options.series_max == 0 || total <= options.series_max || saved == 0 {
+            break;
+        }
+        total -= saved;
+        folded.insert(namespace);
+    }
+    folded
 }
 
-impl Iterator for Pieces {
-    type Item = String;
+/// At most: consumers of one name share a series.
+fn series_of_topic(topic: &TopicFigures) -> usize {
+    let subs = topic.subscriptions.iter().map(|sub| SUBSCRIPTION.len() + sub.consumers.len() * CONSUMER.len());
+    let links = topic.replication.len() * (REPLICATION.len() + LAG.len() + REPAIRS.len());
+    series_of_either(&topic.counters) + subs.sum::<usize>() + links
+}
 
-    fn next(&mut self) -> Option<String> {
-        let mut text = String::with_capacity(PIECE_BYTES + PIECE_BYTES / 16);
-        while text.len() < PIECE_BYTES
-            && let Some(first) = self.sources.first_entry()
-        {
-            let name = *first.key();
-            let (kind, labels, table, column) = match first.get() {
-                Source::Lines(family) => {
-                    let _ = write!(text, "# TYPE {name} {}\n{}", family.kind, family.lines);
-                    first.remove();
-                    continue;
-                }
-                Source::Column { kind, labels, table, column } => (*kind, *labels, *table, *column),
-            };
-            if self.line == 0 {
-                let _ = writeln!(text, "# TYPE {name} {kind}");
-            }
-            let rows = self.tables.get(table).map_or(&[][..], |rows| rows.get(self.line..).unwrap_or_default());
-            let mut rest = rows.iter();
-            while text.len() < PIECE_BYTES
-                && let Some(row) = rest.next()
-            {
-                let value = row.values.get(column).copied().unwrap_or(f64::NAN);
-                let _ = writeln!(text, "{name}{{{}{labels}}} {value}", row.labels);
-                self.line += 1;
-            }
-            if rest.len() == 0 {
-                self.line = 0;
-                first.remove();
+fn series_of_folded(topics: &[&TopicFigures], regions: usize) -> usize {
+    let subs = usize::from(topics.iter().any(|topic| !topic.subscriptions.is_empty())) * SUBSCRIPTION.len();
+    let consumers = usize::from(topics.iter().any(|topic| topic.consumers() > 0)) * CONSUMER.len();
+    let links = regions * REPLICATION.len() + regions.min(1) * REPAIRS.len();
+    series_of_either(&counters_of(topics)) + subs + consumers + links
+}
+
+fn series_of_either(counters: &Counters) -> usize {
+    TOPIC.len() + BACKLOG.len() + COUNTERS.len() + counters.drops.iter().filter(|count| **count > 0).count()
+}
+
+/// The topic that was looked at last knows the most (M3).
+fn counters_of(topics: &[&TopicFigures]) -> Counters {
+    topics.last().map(|topic| topic.namespace_counters).unwrap_or_default()
+}
+
+/// By remote region.
+fn links_of<'a>(topics: &[&'a TopicFigures]) -> BTreeMap<&'a str, Vec<&'a ReplicatorStats>> {
+    grouped(topics.iter().flat_map(|topic| &topic.replication).map(|(region, link)| (region.as_str(), link)))
+}
+
+fn grouped<K: Ord, V>(pairs: impl Iterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>> {
+    let mut groups: BTreeMap<K, Vec<V>> = BTreeMap::new();
+    pairs.for_each(|(key, value)| groups.entry(key).or_default().push(value));
+    groups
+}
+
+struct Tables {
+    topics: Table<TopicFigures>,
+    backlogs: Table<TopicFigures>,
+    counters: Table<Counters>,
+    drops: Table<u64>,
+    subscriptions: Table<SubscriptionFigures>,
+    consumers: Table<f64>,
+    replication: Table<ReplicatorStats>,
+    repairs: Table<u64>,
+    lags: Table<ReplicatorStats>,
+}
+
+impl Tables {
+    fn new() -> Self {
+        Self {
+            topics: Table::new(TOPIC),
+            backlogs: Table::new(BACKLOG),
+            counters: Table::new(COUNTERS),
+            drops: Table::new(DROPS),
+            subscriptions: Table::new(SUBSCRIPTION),
+            consumers: Table::new(CONSUMER),
+            replication: Table::new(REPLICATION),
+            repairs: Table::new(REPAIRS),
+            lags: Table::new(LAG),
+        }
+    }
+
+    fn add_topic(&mut self, namespace: &Labels, lag_labels: &Labels, topic: &TopicFigures) {
+        let name = topic.name.to_string();
+        let labels = namespace.and("topic", &name);
+        self.add_either(&labels, &[topic], &topic.counters);
+        for sub in &topic.subscriptions {
+            let labels = labels.and("subscription", sub.name.as_str());
+            self.subscriptions.add(&labels, [sub]);
+            // Prometheus refuses two lines with the same labels.
+            for (consumer, rates) in grouped(sub.consumers.iter().map(|(name, rate)| (name, rate))) {
+                self.consumers.add(&labels.and("consumer_name", consumer), rates);
             }
         }
-        (!text.is_empty()).then_some(text)
+        for (region, link) in &topic.replication {
+            let labels = labels.and("remote_cluster", region);
+            self.replication.add(&labels, [link]);
+            self.repairs.add(&labels, [&link.link_repairs]);
+            self.lags.add(&lag_labels.and("topic", &name).and("remote_cluster", region), [link]);
+        }
+    }
+
+    fn add_folded(&mut self, labels: &Labels, topics: &[&TopicFigures]) {
+        let (counters, links) = (counters_of(topics), links_of(topics));
+        self.add_either(labels, topics, &counters);
+        let subs = || topics.iter().flat_map(|topic| &topic.subscriptions);
+        self.subscriptions.add(labels, subs());
+        self.consumers.add(labels, subs().flat_map(|sub| &sub.consumers).map(|(_, rate)| rate));
+        self.repairs.add(labels, (!links.is_empty()).then_some(&counters.link_repairs));
+        for (region, links) in links {
+            self.replication.add(&labels.and("remote_cluster", region), links);
+        }
+    }
+
+    /// What a topic and a folded namespace have alike.
+    fn add_either(&mut self, labels: &Labels, topics: &[&TopicFigures], counters: &Counters) {
+        self.topics.add(labels, topics.iter().copied());
+        self.backlogs.add(&labels.and("remote_cluster", "local"), topics.iter().copied());
+        self.counters.add(labels, [counters]);
+        for (reason, count) in Reason::ALL.iter().zip(&counters.drops).filter(|(_, count)| **count > 0) {
+            self.drops.add(&labels.and("reason", reason.name()), [count]);
+        }
+    }
+
+    fn finish(self, families: &mut Families) {
+        families.add_table(self.topics);
+        families.add_table(self.backlogs);
+        families.add_table(self.counters);
+        families.add_table(self.drops);
+        families.add_table(self.subscriptions);
+        families.add_table(self.consumers);
+        families.add_table(self.replication);
+        families.add_table(self.repairs);
+        families.add_table(self.lags);
     }
 }

@@ -1,13 +1,13 @@
 //! The names of the dashboards, and the format.
 
 use super::MetricsPage;
-use base::TopicName;
-use broker::admin_command::BrokerStats;
-use broker::fleeting;
-use broker::stats::{ConsumerStats, ReplicatorStats, SubscriptionStats, TopicStats};
+use super::census::Census;
+use base::{RegionId, RegionName, SubscriptionName, TopicName};
+use broker::BrokerOptions;
+use broker::stats::{MetricsOptions, ReplicatorStats, SubscriptionFigures, TopicFigures};
 use std::collections::BTreeSet;
 
-/// What Pulsar's dashboards read and means something here; those left out are listed in docs/operating.md.
+/// What Pulsar's dashboards read.
 const CORE: &str = "topics_count subscriptions_count producers_count consumers_count rate_in rate_out throughput_in \
     throughput_out msg_backlog storage_size storage_backlog_size storage_backlog_quota_limit storage_write_rate \
     storage_read_rate storage_write_latency_le_0_5 storage_write_latency_le_1 storage_write_latency_le_5 \
@@ -20,41 +20,71 @@ const CORE: &str = "topics_count subscriptions_count producers_count consumers_c
     subscription_unacked_messages consumer_msg_rate_redeliver replication_rate_in replication_rate_out \
     replication_throughput_in replication_throughput_out replication_backlog ml_cache_used_size ml_cache_evictions \
     ml_cache_hits_rate ml_cache_hits_throughput ml_cache_misses_rate ml_cache_misses_throughput \
-    broker_publish_latency version_info";
+    broker_publish_latency version_info storage_offloaded_size storage_read_latency_count";
+
+fn topic(name: &str) -> TopicFigures {
+    let mut topic =
+        TopicFigures::new(TopicName::parse(&format!("persistent://acme/{name}")).unwrap(), Default::default());
+    topic.entries.write_latency = [1, 2, 0, 0, 0, 0, 0, 0, 0, 1];
+    topic.entries.size = [4, 0, 0, 0, 0, 0, 0, 0, 0];
+    topic.storage.backlog_quota_limit_size = -1;
+    let sub = SubscriptionFigures::new(SubscriptionName::parse("s\"1\\").unwrap(), Default::default());
+    topic.subscriptions.push(SubscriptionFigures { consumers: vec![("c".into(), 1.0)], ..sub });
+    topic.replication.push(("west".into(), ReplicatorStats { replication_delay_in_seconds: 7, ..Default::default() }));
+    (topic.counters.messages_in, topic.counters.drops) = (1, [0, 4, 0, 0, 2]);
+    topic.namespace_counters.messages_in = 100;
+    topic
+}
+
+fn pieces(topics: Vec<TopicFigures>, metrics: MetricsOptions) -> Vec<String> {
+    let options = BrokerOptions { metrics, ..BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1)) };
+    let census = Some(Census { options, broker: Default::default(), portions: vec![topics] });
+    MetricsPage { census, ..MetricsPage::default() }.into_pieces().collect()
+}
 
 fn page() -> String {
-    let mut stats = TopicStats::default();
-    stats.entries.write_latency = [1, 2, 0, 0, 0, 0, 0, 0, 0, 1];
-    stats.entries.size = [4, 0, 0, 0, 0, 0, 0, 0, 0];
-    let mut sub = SubscriptionStats::default();
-    let consumer = |rate: f64| {
-        let mut one = ConsumerStats { consumer_name: "c".into(), ..ConsumerStats::default() };
-        one.traffic.msg_rate_redeliver = rate;
-        one
-    };
-    sub.consumers = vec![consumer(1.0), consumer(2.0)];
-    stats.subscriptions.insert("s\"1\\".into(), sub);
-    stats.replication.insert("west".into(), ReplicatorStats::default());
-    let reasons = [("noConsumer".to_owned(), 4), ("region".to_owned(), 2)].into();
-    stats.dropped = Some(fleeting::Stats { msg_drop_reasons: reasons, ..fleeting::Stats::default() });
-    let mut page = MetricsPage::new("east", "test");
-    for name in ["a", "b"] {
-        page.add_topic(&TopicName::parse(&format!("persistent://acme/orders/{name}")).unwrap(), &stats);
-    }
-    page.add_broker(&BrokerStats::default());
-    page.into_pieces().collect()
+    let mut first = topic("orders/a");
+    first.subscriptions[0].consumers.push(("c".into(), 2.0));
+    pieces(vec![first, topic("orders/b")], MetricsOptions::default()).concat()
+}
+
+/// Of namespaces with two, five and three topics.
+fn limited(metrics: MetricsOptions) -> String {
+    let of = |(namespace, count)| (0..count).map(move |index| topic(&format!("{namespace}/{index}")));
+    pieces([("a", 2), ("b", 5), ("c", 3)].into_iter().flat_map(of).collect(), metrics).concat()
+}
+
+fn values(page: &str, name: &str) -> Vec<f64> {
+    let lines = page.lines().filter(|line| line.split('{').next() == Some(name));
+    lines.map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect()
 }
 
 #[test]
-fn every_core_name_with_a_meaning_is_there_and_the_others_are_not() {
-    let page = page();
-    for name in CORE.split_whitespace() {
-        assert!(
-            page.contains(&format!("\n# TYPE pulsar_{name} ")) || page.starts_with(&format!("# TYPE pulsar_{name} ")),
-            "{name}"
-        );
+fn every_core_name_is_there_folded_or_not() {
+    assert_eq!(CORE.split_whitespace().count(), 60);
+    for page in [page(), limited(MetricsOptions { topic_level: false, series_max: 0 })] {
+        for name in CORE.split_whitespace() {
+            assert!(!values(&page, &format!("pulsar_{name}")).is_empty(), "{name}");
+        }
     }
-    assert!(!page.contains("offload") && !page.contains("read_latency"), "what does not exist is not shown as 0");
+}
+
+#[test]
+fn over_the_limit_the_largest_namespaces_are_folded_and_no_more_than_it_takes() {
+    let within = |series_max| limited(MetricsOptions { topic_level: true, series_max });
+    let mut page = within(0);
+    for expected in [&[4.0, 4.0, 20.0, 4.0, 4.0, 4.0][..], &[4.0, 4.0, 20.0, 12.0], &[8.0, 20.0, 12.0]] {
+        let series = page.lines().filter(|line| line.contains("=\"acme")).count();
+        assert_eq!(values(&page, "meridian_metrics_series"), [series as f64]);
+        assert_eq!(within(series), page, "what fits exactly stays");
+        page = within(series - 1);
+        assert_eq!(values(&page, "pulsar_entry_size_count"), expected, "MetricsPage M2");
+    }
+    assert_eq!(within(1), page, "no namespace is left out");
+    assert!(!page.contains("topic=") && !page.contains("subscription="));
+    assert_eq!(values(&page, "pulsar_in_messages_total"), [100.0; 3], "MetricsPage M3");
+    assert_eq!(values(&page, "pulsar_storage_backlog_quota_limit"), [-1.0; 3]);
+    assert_eq!(values(&page, "pulsar_replication_delay_in_seconds"), [7.0; 3]);
 }
 
 #[test]
@@ -62,10 +92,10 @@ fn families_have_one_type_their_lines_stand_below_it_and_no_line_comes_twice() {
     let page = page();
     let (mut kinds, mut series) = (BTreeSet::new(), BTreeSet::new());
     let mut family = "";
-    for line in page.lines() {
+    for line in page.lines().filter(|line| !line.starts_with("# HELP ")) {
         if let Some(rest) = line.strip_prefix("# TYPE ") {
             family = rest.split(' ').next().unwrap();
-            assert!(kinds.insert(family), "C1: {family} has two TYPE lines");
+            assert!(kinds.insert(family), "Families M1: {family} has two TYPE lines");
             continue;
         }
         let (labelled, value) = line.rsplit_once(' ').unwrap();
@@ -97,21 +127,13 @@ fn values_stand_under_the_labels_that_dashboards_filter_by() {
 
 #[test]
 fn a_long_page_comes_in_pieces_that_say_the_same() {
-    let mut page = MetricsPage::new("east", "test");
-    for index in 0..2000 {
-        page.add_topic(
-            &TopicName::parse(&format!("persistent://acme/orders/{index}")).unwrap(),
-            &TopicStats::default(),
-        );
-    }
-    page.add_broker(&BrokerStats::default());
-    let pieces: Vec<String> = page.into_pieces().collect();
+    let pieces = pieces((0..2000).map(|index| topic(&format!("orders/{index}"))).collect(), MetricsOptions::default());
     assert!(pieces.len() > 100 && pieces.iter().all(|piece| piece.len() < 70_000 && piece.ends_with('\n')));
     let whole = pieces.concat();
     let kinds: Vec<&str> = whole.lines().filter(|line| line.starts_with("# TYPE ")).collect();
-    assert!(kinds.is_sorted(), "MetricsPage M1");
+    assert!(kinds.is_sorted(), "Families M1");
     assert_eq!(whole.lines().filter(|line| line.starts_with("pulsar_rate_in{")).count(), 2000);
-    assert_eq!(kinds.iter().filter(|line| line.contains(" pulsar_rate_in ")).count(), 1, "MetricsPage M1");
+    assert_eq!(kinds.iter().filter(|line| line.contains(" pulsar_rate_in ")).count(), 1, "Families M1");
 }
 
 #[test]

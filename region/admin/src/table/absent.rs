@@ -14,7 +14,6 @@ pub(super) const UNBUILT: &[Route] = rows! { "admin";
     Get "/v2/clusters/:cluster/namespaceIsolationPolicies/*" any unbuilt;
     Post "/v2/clusters/:cluster/namespaceIsolationPolicies/*" any unbuilt;
     Delete "/v2/clusters/:cluster/namespaceIsolationPolicies/*" any unbuilt;
-    Get "/v2/broker-stats/*" any unbuilt;
     Get "/v2/bookies/*" any unbuilt;
     Post "/v2/bookies/*" any unbuilt;
     Delete "/v2/bookies/*" any unbuilt;

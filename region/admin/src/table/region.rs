@@ -1,10 +1,10 @@
 //! Rows of the region: probes, clusters, tenants, brokers, other regions.
 
 use crate::routes::{Route, unbuilt};
-use crate::{brokers, clusters, geo, homes, leaving, nodes, probes, revoked, tenants};
+use crate::{brokers, clusters, geo, homes, leaving, metrics, nodes, probes, revoked, tenants};
 
 pub(super) const PROBES: &[Route] = rows! { "";
-    Get "metrics" metrics probes::metrics;
+    Get "metrics" metrics metrics::page;
     Get "status.html" open probes::status;
     Get "livez" open probes::ok;
     Get "readyz" open probes::ok;

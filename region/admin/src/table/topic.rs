@@ -3,7 +3,7 @@
 use crate::routes::Route;
 use crate::{
     entry, lookup, permissions, schemas, subscriptions, topic_list, topic_log, topic_properties, topic_state,
-    topic_unoffered, topics,
+    topic_stats, topic_unoffered, topics,
 };
 
 pub(super) const LOOKUP: &[Route] = rows! { "lookup/v2/topic/:domain/:tenant/:namespace/:topic";
@@ -36,10 +36,10 @@ pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace
     Put "/:topic/unload" (Topic UnloadTopic) topics::unload;
     Post "/:topic/terminate" (Topic TerminateTopic) topic_state::terminate;
     Post "/:topic/terminate/partitions" (Topic TerminateTopic) topic_state::terminate_partitions;
-    Get "/:topic/stats" (Topic ReadStats) topic_state::stats;
-    Get "/:topic/partitioned-stats" (Topic ReadStats) topic_state::partitioned_stats;
-    Get "/:topic/internalStats" (Topic ReadStats) topic_state::internal_stats;
-    Get "/:topic/partitioned-internalStats" (Topic ReadStats) topic_state::partitioned_internal_stats;
+    Get "/:topic/stats" (Topic ReadStats) topic_stats::stats;
+    Get "/:topic/partitioned-stats" (Topic ReadStats) topic_stats::partitioned_stats;
+    Get "/:topic/internalStats" (Topic ReadStats) topic_stats::internal_stats;
+    Get "/:topic/partitioned-internalStats" (Topic ReadStats) topic_stats::partitioned_internal_stats;
     Get "/:topic/internal-info" (Topic ReadStats) topic_log::internal_info;
     Get "/:topic/backlog" (Topic ReadStats) topic_log::backlog;
     Put "/:topic/backlogSize" (Topic ReadStats) topic_log::backlog_size;

@@ -312,6 +312,7 @@ impl Bed {
             HttpBody::Packed(packed) => panic!("nobody publishes here: {packed:?}"),
             HttpBody::Whole(bytes) => String::from_utf8(bytes.to_vec()).unwrap(),
             HttpBody::Metrics(page) => page.into_pieces().collect(),
+            HttpBody::Report(report) => String::from_utf8(report.write(&crate::ProcessUsage::default)).unwrap(),
         };
         Some(Answered { status: response.status, body, headers: response.headers })
     }

@@ -245,3 +245,17 @@ fn answers_count_only_from_the_node_that_was_asked_and_once() {
     assert_eq!((stats.status, stats.json()["partitions"].as_object().unwrap().len()), (200, 8));
     town.pass(Duration::from_secs(60));
 }
+
+#[test]
+fn a_node_that_knows_no_dated_stats_is_asked_for_plain_ones() {
+    let mut town = spread(8, 4);
+    let id = town.start(1, Get, &format!("{TP}/partitioned-stats"), "");
+    for letter in &mut town.letters {
+        let Says::Ask { content, .. } = &mut letter.says else { panic!("no question") };
+        let question = String::from_utf8(content.to_vec()).unwrap();
+        assert!(question.contains("DatedStats"), "{question}");
+        *content = question.replace("DatedStats", "Unknown").into();
+    }
+    town.settle();
+    assert_eq!(town.answer_to(1, id).unwrap().json()["partitions"].as_object().unwrap().len(), 8);
+}

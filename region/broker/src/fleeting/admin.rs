@@ -3,7 +3,7 @@
 use crate::admin_command::{AdminReply, FailureKind, Force, TopicDrain, TopicOp};
 use crate::fleeting::Fleeting;
 use crate::io::AdminId;
-use crate::stats::{CursorInternals, InternalStats, TopicStats};
+use crate::stats::{CursorInternals, InternalStats, TopicFigures, TopicStats};
 use crate::subscription::FleetingSubscription;
 use crate::topic::TopicEnv;
 use crate::topic::admin::{fail, reply};
@@ -21,7 +21,7 @@ impl Fleeting {
                 self.unload(env);
                 reply(env.out, id, AdminReply::Done);
             }
-            TopicOp::Stats => reply(env.out, id, AdminReply::Stats(Box::new(self.stats(env)))),
+            TopicOp::Stats | TopicOp::DatedStats(_) => reply(env.out, id, AdminReply::Stats(Box::new(self.stats(env)))),
             TopicOp::InternalStats => reply(env.out, id, AdminReply::Internal(Box::new(self.internal_stats()))),
             TopicOp::Subscriptions => {
                 let names = self.subs.keys().map(ToString::to_string).collect();
@@ -105,28 +105,14 @@ impl Fleeting {
     pub(crate) fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
         let now = env.now;
         let mut stats = TopicStats { dropped: Some(self.drops.stats(now.mono)), ..TopicStats::default() };
-        stats.traffic.msg_rate_in = self.meters.messages_in.rate(now.mono);
-        stats.traffic.msg_throughput_in = self.meters.bytes_in.rate(now.mono);
-        stats.traffic.msg_in_counter = self.meters.messages_in_total;
-        stats.traffic.bytes_in_counter = self.meters.bytes_in_total;
-        stats.traffic.publish_rate_limited_times = self.meters.publish_rate_limited;
-        stats.traffic.waiting_publishers = self.producers.waiting() as u64;
-        if self.meters.messages_in_total > 0 {
-            stats.traffic.average_msg_size = self.meters.bytes_in_total as f64 / self.meters.messages_in_total as f64;
-        }
         for producer in self.producers.iter() {
             let dropped = self.dropped_of.get(&producer.spec.key).map(|drops| drops.stats(now.mono));
             let one = publisher(producer, now);
             stats.publishers.push(crate::stats::PublisherStats { dropped: Some(dropped.unwrap_or_default()), ..one });
         }
-        for (name, sub) in &self.subs {
-            let one = sub.stats(now);
-            stats.traffic.msg_rate_out += one.traffic.msg_rate_out;
-            stats.traffic.msg_throughput_out += one.traffic.msg_throughput_out;
-            stats.traffic.bytes_out_counter += one.traffic.bytes_out_counter;
-            stats.traffic.msg_out_counter += one.traffic.msg_out_counter;
-            stats.subscriptions.insert(name.to_string(), one);
-        }
+        stats.subscriptions = self.subs.iter().map(|(name, sub)| (name.to_string(), sub.stats(now))).collect();
+        stats.traffic = self.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
+        stats.traffic.waiting_publishers = self.producers.waiting() as u64;
         stats.replication = self.replication(env);
         let home = env.core.home_record(self.name.namespace()).and_then(|record| record.home.as_ref());
         stats.home = home.map(ToString::to_string);
@@ -136,6 +122,16 @@ impl Fleeting {
         stats.topic_creation_time_stamp = self.created_ms;
         stats.last_publish_time_stamp = self.meters.last_publish_ms;
         stats
+    }
+
+    pub(crate) fn figures(&self, env: &TopicEnv<'_>) -> TopicFigures {
+        let now = env.now.mono;
+        let subscriptions: Vec<_> = self.subs.iter().map(|(name, sub)| sub.figures(name, now)).collect();
+        let traffic = self.meters.traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
+        let mut figures = TopicFigures::new(self.name.clone(), traffic);
+        figures.counters.drops = self.drops.by_reason();
+        let replication = self.replication(env).into_iter().collect();
+        TopicFigures { producers: self.producers.len() as u64, subscriptions, replication, ..figures }
     }
 
     fn internal_stats(&self) -> InternalStats {

@@ -80,6 +80,7 @@ impl Fleeting {
         let Some(sub) = self.subs.get_mut(name) else { return };
         sub.remove(key, partition, env.out);
         if sub.len() == 0 {
+            self.meters.keep_sent(&sub.traffic(env.now.mono));
             self.subs.remove(name);
         }
         self.contests.note_left();
@@ -114,6 +115,7 @@ impl Fleeting {
     /// Ends a subscription with its consumers; false when there is none of this name.
     pub(super) fn delete_subscription(&mut self, name: &SubscriptionName, env: &mut TopicEnv<'_>) -> bool {
         let Some(mut sub) = self.subs.remove(name) else { return false };
+        self.meters.keep_sent(&sub.traffic(env.now.mono));
         sub.disconnect_all(env.out);
         self.contests.note_left();
         true

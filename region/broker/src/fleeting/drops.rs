@@ -86,6 +86,15 @@ impl Drops {
         self.by_reason[reason as usize] += u64::from(messages);
     }
 
+    pub(crate) fn rate(&self, now: Mono) -> f64 {
+        self.rate.rate(now)
+    }
+
+    /// In the order of [`Reason::ALL`].
+    pub(crate) fn by_reason(&self) -> [u64; Reason::ALL.len()] {
+        self.by_reason
+    }
+
     pub(crate) fn stats(&self, now: Mono) -> Stats {
         let counts = Reason::ALL.into_iter().zip(self.by_reason).filter(|(_, count)| *count > 0);
         Stats {

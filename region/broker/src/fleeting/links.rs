@@ -12,7 +12,7 @@ use crate::env::DispatchLimit;
 use crate::fleeting::drops::{Drops, Reason};
 use crate::fleeting::{Fleeting, Stats};
 use crate::io::BrokerEffect;
-use crate::stats::{RateMeter, ReplicatorStats};
+use crate::stats::ReplicatorStats;
 use crate::topic::TopicEnv;
 use base::{Mono, Now, RegionName, TopicName};
 use bytes::Bytes;
@@ -26,23 +26,16 @@ const GROUPS: u64 = 256;
 /// Far above the numbers of links, which are groups too.
 const FIRST_GROUP: u64 = u64::MAX - GROUPS + 1;
 
-/// What went to one region, and what did not.
-#[derive(Debug, Default)]
-struct Link {
-    messages: RateMeter,
-    bytes: RateMeter,
-    drops: Drops,
-}
-
 /// What a topic knows of other regions.
 #[derive(Debug, Default)]
 pub(crate) struct Links {
-    by_region: BTreeMap<RegionName, Link>,
+    /// What did not go there.
+    by_region: BTreeMap<RegionName, Drops>,
 }
 
 impl Links {
     fn miss(&mut self, region: &RegionName, now: Mono, messages: u32) {
-        self.by_region.entry(region.clone()).or_default().drops.record(now, Reason::Region, messages);
+        self.by_region.entry(region.clone()).or_default().record(now, Reason::Region, messages);
     }
 }
 
@@ -73,9 +66,7 @@ impl Fleeting {
             if let Some(limit) = &mut limit {
                 limit.charge(now, messages, bytes);
             }
-            let link = self.links.by_region.entry(region.clone()).or_default();
-            link.messages.record(now, u64::from(messages));
-            link.bytes.record(now, bytes);
+            self.meters.link(region).sent.record(now, messages, bytes);
             let frame = RegionFrame::Fleeting { topic: self.name.clone(), messages, body: body.clone() };
             env.out.effect(BrokerEffect::Region { to: region.clone(), group: group_of(&self.name), frame });
         }
@@ -91,17 +82,10 @@ impl Fleeting {
     pub(super) fn replication(&self, env: &TopicEnv<'_>) -> BTreeMap<String, ReplicatorStats> {
         let now = env.now.mono;
         let of = |region: &RegionName| {
-            let link = self.links.by_region.get(region);
-            let (messages, bytes) =
-                link.map(|link| (link.messages.rate(now), link.bytes.rate(now))).unwrap_or_default();
-            let dropped: Stats = link.map(|link| link.drops.stats(now)).unwrap_or_default();
-            ReplicatorStats {
-                msg_rate_out: messages,
-                msg_throughput_out: bytes,
-                connected: env.core.is_region_up(region),
-                dropped: Some(dropped),
-                ..ReplicatorStats::default()
-            }
+            let dropped: Stats = self.links.by_region.get(region).map(|drops| drops.stats(now)).unwrap_or_default();
+            let connected = env.core.is_region_up(region);
+            let stats = ReplicatorStats { connected, dropped: Some(dropped), ..ReplicatorStats::default() };
+            self.meters.with_traffic(now, region, stats)
         };
         self.settings.remote_regions.iter().map(|region| (region.to_string(), of(region))).collect()
     }

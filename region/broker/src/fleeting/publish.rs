@@ -90,6 +90,7 @@ impl Fleeting {
     pub(crate) fn receive_from_region(&mut self, from: &RegionName, body: &Bytes, env: &mut TopicEnv<'_>) {
         let Ok(hints) = PayloadHints::scan(body) else { return };
         if self.is_ready() {
+            self.meters.link(from).received.record(env.now.mono, hints.num_messages, body.len() as u64);
             self.offer(None, body, &hints, Some(from), env);
         }
     }

@@ -145,6 +145,7 @@ impl Bundles {
     }
 
     pub(super) fn handle_split(&mut self, bundle: &BundleId, response: MetaResponse, env: &mut BundleEnv<'_>) {
+        self.counts.split.count(&response);
         let again = match self.splitting.get_mut(bundle) {
             Some(split) => {
                 split.tries += 1;

@@ -25,6 +25,8 @@ pub struct InternalStats {
     pub state: String,
     pub ledgers: Vec<LedgerInternals>,
     pub cursors: BTreeMap<String, CursorInternals>,
+    /// Those of the topic.
+    pub properties: BTreeMap<String, String>,
     pub schema_ledgers: Vec<LedgerInternals>,
     pub compacted_ledger: LedgerInternals,
 }

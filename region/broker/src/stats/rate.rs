@@ -13,22 +13,12 @@ pub const RATE_WINDOW: Duration = Duration::from_secs(60);
 ///
 /// **Invariants**
 /// - I1  `current` holds what was recorded at or after `start`, `previous` what was recorded in the window before it.
+/// - I2  `previous` is 0 exactly during the first window after a silence.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct RateMeter {
     start: Mono,
     current: u64,
     previous: u64,
-    phase: Phase,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-enum Phase {
-    /// Nothing was ever recorded.
-    #[default]
-    Empty,
-    /// The first window since something was recorded.
-    First,
-    Sliding,
 }
 
 impl RateMeter {
@@ -39,39 +29,36 @@ impl RateMeter {
     /// Counts `amount` at `now`.
     pub fn record(&mut self, now: Mono, amount: u64) {
         *self = self.rolled(now);
-        if self.phase == Phase::Empty {
-            self.start = now;
-            self.phase = Phase::First;
-        }
         self.current = self.current.saturating_add(amount);
     }
 
     /// The rate per second at `now`.
     pub fn rate(&self, now: Mono) -> f64 {
         let this = self.rolled(now);
-        let elapsed = now.since(this.start).as_secs_f64();
-        let window = RATE_WINDOW.as_secs_f64();
-        match this.phase {
-            Phase::Empty => 0.0,
-            Phase::First => this.current as f64 / elapsed.max(1.0),
-            Phase::Sliding => {
-                let overlap = (1.0 - elapsed / window).max(0.0);
-                (this.current as f64 + this.previous as f64 * overlap) / window
-            }
-        }
+        let seconds = if this.previous == 0 { now.since(this.start) } else { RATE_WINDOW }; // I2
+        this.in_window(now) / seconds.as_secs_f64().max(1.0)
+    }
+
+    /// How much happened during the window that ends at `now`.
+    pub fn count(&self, now: Mono) -> u64 {
+        self.rolled(now).in_window(now).round() as u64
+    }
+
+    fn in_window(self, now: Mono) -> f64 {
+        let overlap = (1.0 - now.since(self.start).as_secs_f64() / RATE_WINDOW.as_secs_f64()).max(0.0);
+        self.current as f64 + self.previous as f64 * overlap
     }
 
     /// The same meter with its windows moved to where `now` is.
     fn rolled(self, now: Mono) -> Self {
         let elapsed = now.since(self.start);
-        if self.phase == Phase::Empty || elapsed < RATE_WINDOW {
-            return self;
+        if elapsed < RATE_WINDOW && (self.current > 0 || self.previous > 0) {
+            self
+        } else if elapsed < RATE_WINDOW * 2 && self.current > 0 {
+            Self { start: self.start + RATE_WINDOW, current: 0, previous: self.current }
+        } else {
+            Self { start: now, current: 0, previous: 0 }
         }
-        if elapsed < RATE_WINDOW * 2 {
-            let start = self.start + RATE_WINDOW;
-            return Self { start, current: 0, previous: self.current, phase: Phase::Sliding };
-        }
-        Self { start: now, current: 0, previous: 0, phase: Phase::Empty }
     }
 }
 

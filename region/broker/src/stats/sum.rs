@@ -1,27 +1,28 @@
 //! Adding up the stats of the partitions of one topic.
 
 use super::{
-    ConsumerStats, DrainingStats, EntryStats, PublisherStats, ReplicatorStats, SubscriptionBacklog, SubscriptionStats,
+    ConsumerStats, DrainingStats, PublisherStats, ReplicatorStats, SubscriptionBacklog, SubscriptionStats,
     SubscriptionTimes, SubscriptionTraffic, TopicStats, TopicStorage, TopicTraffic,
 };
 use crate::fleeting::Stats as Drops;
 
 impl TopicStats {
+    /// The partitions of one topic together.
+    pub fn sum<'a>(partitions: impl IntoIterator<Item = &'a Self>) -> Self {
+        let mut sum = Self::default();
+        partitions.into_iter().for_each(|stats| sum.add(stats));
+        sum
+    }
+
     /// Adds another partition of the same topic: counts and rates are added, producers and consumers of the same name
     /// become one.
-    pub fn add(&mut self, other: &Self) {
+    fn add(&mut self, other: &Self) {
         self.traffic.add(&other.traffic);
         self.storage.add(&other.storage);
-        self.entries.add(&other.entries);
         self.transactions.ongoing_txn_count += other.transactions.ongoing_txn_count;
         self.transactions.aborted_txn_count += other.transactions.aborted_txn_count;
         self.transactions.committed_txn_count += other.transactions.committed_txn_count;
-        for publisher in &other.publishers {
-            match self.publishers.iter_mut().find(|p| p.producer_name == publisher.producer_name) {
-                Some(same) => same.add(publisher),
-                None => self.publishers.push(publisher.clone()),
-            }
-        }
+        add_publishers(&mut self.publishers, &other.publishers);
         for (name, subscription) in &other.subscriptions {
             match self.subscriptions.get_mut(name) {
                 Some(same) => same.add(subscription),
@@ -29,7 +30,8 @@ impl TopicStats {
             }
         }
         for (region, replicator) in &other.replication {
-            self.replication.entry(region.clone()).or_default().add(replicator);
+            let first = || ReplicatorStats { connected: true, ..ReplicatorStats::default() };
+            self.replication.entry(region.clone()).or_insert_with(first).add(replicator);
         }
         if self.deduplication_status.is_empty() {
             self.deduplication_status.clone_from(&other.deduplication_status);
@@ -40,6 +42,24 @@ impl TopicStats {
         Drops::add_maybe(&mut self.dropped, other.dropped.as_ref());
         self.topic_creation_time_stamp = earlier(self.topic_creation_time_stamp, other.topic_creation_time_stamp);
         self.last_publish_time_stamp = self.last_publish_time_stamp.max(other.last_publish_time_stamp);
+    }
+}
+
+/// A producer that has no name of its own gets another for each partition: it is known by its connection then.
+fn add_publishers(sum: &mut Vec<PublisherStats>, more: &[PublisherStats]) {
+    let has_namesake = |own: &PublisherStats| more.iter().any(|other| other.producer_name == own.producer_name);
+    let mut is_free: Vec<bool> = sum.iter().map(|own| !has_namesake(own)).collect();
+    for publisher in more {
+        if let Some(same) = sum.iter_mut().find(|own| own.producer_name == publisher.producer_name) {
+            same.add(publisher);
+        } else if let Some((same, free)) =
+            sum.iter_mut().zip(&mut is_free).find(|(own, free)| **free && own.address == publisher.address)
+        {
+            same.add(publisher);
+            *free = false;
+        } else {
+            sum.push(publisher.clone());
+        }
     }
 }
 
@@ -81,8 +101,8 @@ impl TopicStorage {
         self.storage_size += other.storage_size;
         self.backlog_size += other.backlog_size;
         self.offloaded_storage_size += other.offloaded_storage_size;
-        self.backlog_quota_limit_size = self.backlog_quota_limit_size.max(other.backlog_quota_limit_size);
-        self.backlog_quota_limit_time = self.backlog_quota_limit_time.max(other.backlog_quota_limit_time);
+        self.backlog_quota_limit_size = other.backlog_quota_limit_size;
+        self.backlog_quota_limit_time = other.backlog_quota_limit_time;
         if other.oldest_backlog_message_age_seconds > self.oldest_backlog_message_age_seconds {
             self.oldest_backlog_message_age_seconds = other.oldest_backlog_message_age_seconds;
             self.oldest_backlog_message_subscription_name.clone_from(&other.oldest_backlog_message_subscription_name);
@@ -93,15 +113,6 @@ impl TopicStorage {
         self.non_contiguous_deleted_messages_ranges_serialized_size +=
             other.non_contiguous_deleted_messages_ranges_serialized_size;
         self.delayed_message_index_size_in_bytes += other.delayed_message_index_size_in_bytes;
-    }
-}
-
-impl EntryStats {
-    fn add(&mut self, other: &Self) {
-        self.write_rate += other.write_rate;
-        self.read_rate += other.read_rate;
-        self.write_latency.iter_mut().zip(other.write_latency).for_each(|(mine, theirs)| *mine += theirs);
-        self.size.iter_mut().zip(other.size).for_each(|(mine, theirs)| *mine += theirs);
     }
 }
 
@@ -124,6 +135,9 @@ impl SubscriptionStats {
         Drops::add_maybe(&mut self.dropped, other.dropped.as_ref());
         self.retrying.retrying_hashes_count += other.retrying.retrying_hashes_count;
         self.retrying.retrying_positions_count += other.retrying.retrying_positions_count;
+        self.filters.filter_processed_msg_count += other.filters.filter_processed_msg_count;
+        self.filters.filter_accepted_msg_count += other.filters.filter_accepted_msg_count;
+        self.filters.filter_rejected_msg_count += other.filters.filter_rejected_msg_count;
         if self.sub_type.is_none() {
             self.sub_type.clone_from(&other.sub_type);
         }
@@ -146,6 +160,7 @@ impl SubscriptionTraffic {
         self.message_ack_rate += other.message_ack_rate;
         self.chunked_message_rate += other.chunked_message_rate;
         self.msg_rate_expired += other.msg_rate_expired;
+        self.msg_expired += other.msg_expired;
         self.total_msg_expired += other.total_msg_expired;
     }
 }
@@ -197,6 +212,10 @@ impl ConsumerStats {
         self.traffic.message_ack_rate += other.traffic.message_ack_rate;
         self.traffic.chunked_message_rate += other.traffic.chunked_message_rate;
         self.draining.add(&other.draining);
+        self.first_messages_sent_timestamp =
+            earlier(self.first_messages_sent_timestamp, other.first_messages_sent_timestamp);
+        self.first_consumed_flow_timestamp =
+            earlier(self.first_consumed_flow_timestamp, other.first_consumed_flow_timestamp);
         self.available_permits += other.available_permits;
         self.unacked_messages += other.unacked_messages;
         self.avg_messages_per_entry = self.avg_messages_per_entry.max(other.avg_messages_per_entry);
@@ -216,7 +235,11 @@ impl ReplicatorStats {
         self.msg_rate_expired += other.msg_rate_expired;
         self.replication_backlog += other.replication_backlog;
         self.link_repairs += other.link_repairs;
-        self.connected |= other.connected;
+        self.connected &= other.connected;
+        self.msg_in_count += other.msg_in_count;
+        self.bytes_in_count += other.bytes_in_count;
+        self.msg_out_count += other.msg_out_count;
+        self.bytes_out_count += other.bytes_out_count;
         Drops::add_maybe(&mut self.dropped, other.dropped.as_ref());
         self.replication_delay_in_seconds = self.replication_delay_in_seconds.max(other.replication_delay_in_seconds);
         for (mine, theirs) in [

@@ -1,11 +1,7 @@
 //! The JSON keys are those of Pulsar's stats, sums add up, rates follow what happened.
 
-use super::{
-    ConsumerStats, InternalStats, PartitionedTopicStats, PublisherStats, RateMeter, SubscriptionStats, TopicStats,
-    iso_time,
-};
+use super::{ConsumerStats, InternalStats, PublisherStats, RateMeter, SubscriptionStats, TopicStats, iso_time};
 use base::Mono;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 fn keys<T: serde::Serialize>(value: &T) -> Vec<String> {
@@ -72,7 +68,7 @@ fn producer_subscription_and_consumer_stats_have_every_key_that_tools_read() {
 }
 
 #[test]
-fn internal_and_partitioned_stats_have_every_key_that_tools_read() {
+fn internal_stats_have_every_key_that_tools_read() {
     has_keys(
         &InternalStats::default(),
         "entriesAddedCounter, numberOfEntries, totalSize, currentLedgerEntries, currentLedgerSize, \
@@ -86,7 +82,6 @@ fn internal_and_partitioned_stats_have_every_key_that_tools_read() {
          numberOfEntriesSinceFirstNotAckedMessage, totalNonContiguousDeletedMessagesRange, \
          subscriptionHavePendingRead, subscriptionHavePendingReplayRead, properties",
     );
-    has_keys(&PartitionedTopicStats::default(), "msgRateIn, publishers, metadata, partitions");
 }
 
 #[test]
@@ -118,17 +113,34 @@ fn partitions_add_up_and_members_of_the_same_name_become_one() {
         stats.subscriptions.insert("s".into(), sub);
         stats
     };
-    let parts =
-        BTreeMap::from([("t-partition-0".into(), part(1.0, 9, "a")), ("t-partition-1".into(), part(3.0, 5, "a"))]);
-    let sum = PartitionedTopicStats::add_up(2, parts);
-    assert_eq!(sum.metadata.partitions, 2);
-    assert_eq!(sum.sum.traffic.msg_rate_in, 4.0);
-    assert_eq!(sum.sum.traffic.average_msg_size, (10.0 + 3.0 * 30.0) / 4.0);
-    assert_eq!(sum.sum.topic_creation_time_stamp, 5);
-    assert_eq!(sum.sum.publishers.len(), 1);
-    assert_eq!(sum.sum.publishers[0].msg_rate_in, 4.0);
-    let sub = &sum.sum.subscriptions["s"];
+    let sum = TopicStats::sum(&[part(1.0, 9, "a"), part(3.0, 5, "a")]);
+    assert_eq!(sum.traffic.msg_rate_in, 4.0);
+    assert_eq!(sum.traffic.average_msg_size, (10.0 + 3.0 * 30.0) / 4.0);
+    assert_eq!(sum.topic_creation_time_stamp, 5);
+    assert_eq!(sum.publishers.len(), 1);
+    assert_eq!(sum.publishers[0].msg_rate_in, 4.0);
+    let sub = &sum.subscriptions["s"];
     assert_eq!((sub.backlog.msg_backlog, sub.consumers.len(), sub.consumers[0].available_permits), (14, 1, 10));
+}
+
+#[test]
+fn partitions_are_connected_when_all_are_and_a_nameless_producer_is_known_by_its_connection() {
+    let part = |connected: bool, producers: &[(&str, &str)]| {
+        let mut stats = TopicStats::default();
+        stats.storage.backlog_quota_limit_size = -1;
+        stats.replication.insert("west".into(), super::ReplicatorStats { connected, ..Default::default() });
+        for (name, address) in producers {
+            let (producer_name, address) = (name.to_string(), address.to_string());
+            stats.publishers.push(PublisherStats { producer_name, address, msg_rate_in: 1.0, ..Default::default() });
+        }
+        stats
+    };
+    let (first, second) = (part(true, &[("p", "a"), ("0", "a")]), part(false, &[("1", "a"), ("p", "a"), ("q", "b")]));
+    let sum = TopicStats::sum([&first, &second]);
+    let rates: Vec<_> = sum.publishers.iter().map(|one| (one.producer_name.as_str(), one.msg_rate_in)).collect();
+    assert_eq!(rates, [("p", 2.0), ("0", 2.0), ("q", 1.0)]);
+    assert_eq!((sum.storage.backlog_quota_limit_size, sum.replication["west"].connected), (-1, false));
+    assert!(TopicStats::sum([&first]).replication["west"].connected);
 }
 
 #[test]

@@ -22,7 +22,7 @@ use crate::fact::{Delivery, Fact, Why};
 use crate::fleeting::Reason;
 use crate::fleeting::drops::Drops;
 use crate::outbox::{Note, Outbox};
-use crate::stats::SubscriptionStats;
+use crate::stats::{SubscriptionFigures, SubscriptionStats, SubscriptionTraffic};
 use base::{Now, Position, RegionName, SubscriptionName};
 use managed::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -198,7 +198,7 @@ impl FleetingSubscription {
             return Err(FlowError { consumer_id: key.consumer_id, asked: permits, held, permits_max: PERMITS_MAX });
         }
         consumer.permits += i64::from(permits);
-        consumer.meters.last_flow_ms = now.wall_ms;
+        consumer.meters.record_flow(now);
         self.traffic.last_flow_ms = now.wall_ms;
         Ok(())
     }
@@ -329,12 +329,22 @@ impl FleetingSubscription {
             stats.allow_out_of_order_delivery = *order == KeyOrder::Waived;
             stats.key_shared_mode = Some(super::numbers::split_name(*split).to_owned());
         }
-        (stats.traffic.msg_rate_out, stats.traffic.msg_throughput_out) = self.sent_rates(now);
-        stats.traffic.bytes_out_counter = self.traffic.bytes_total;
-        stats.traffic.msg_out_counter = self.traffic.messages_total;
+        stats.traffic = self.traffic(now.mono);
         stats.times.last_consumed_flow_timestamp = self.traffic.last_flow_ms;
         stats.times.last_consumed_timestamp = self.traffic.last_sent_ms;
         stats
+    }
+
+    pub(crate) fn traffic(&self, now: base::Mono) -> SubscriptionTraffic {
+        self.traffic.of_subscription(now)
+    }
+
+    pub(crate) fn figures(&self, name: &base::SubscriptionName, now: base::Mono) -> SubscriptionFigures {
+        SubscriptionFigures {
+            drop_rate: self.drops.rate(now),
+            consumers: self.consumers.iter().map(|consumer| (consumer.spec.name.clone(), 0.0)).collect(),
+            ..SubscriptionFigures::new(name.clone(), self.traffic(now))
+        }
     }
 
     fn stats_of(&self, consumer: &Consumer, now: Now) -> crate::stats::ConsumerStats {

@@ -1,7 +1,7 @@
 //! What a consumer and a subscription count.
 
-use crate::stats::RateMeter;
-use base::Now;
+use crate::stats::{RateMeter, SubscriptionTraffic};
+use base::{Mono, Now};
 
 /// Messages and bytes that went out, and what came back.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +19,10 @@ pub(super) struct ConsumerMeters {
     pub last_acked_ms: u64,
     /// Unix milliseconds, 0 for never.
     pub last_flow_ms: u64,
+    /// Unix milliseconds, 0 for never.
+    pub first_sent_ms: u64,
+    /// Unix milliseconds, 0 for never.
+    pub first_flow_ms: u64,
 }
 
 /// One entry that goes out.
@@ -39,6 +43,9 @@ impl ConsumerMeters {
         }
         self.messages_total += u64::from(sent.messages);
         self.bytes_total += sent.bytes;
+        if self.entries_total == 0 {
+            self.first_sent_ms = now.wall_ms;
+        }
         self.entries_total += 1;
         self.last_sent_ms = now.wall_ms;
     }
@@ -46,6 +53,26 @@ impl ConsumerMeters {
     pub(super) fn record_acked(&mut self, now: Now, messages: u64) {
         self.acked.record(now.mono, messages);
         self.last_acked_ms = now.wall_ms;
+    }
+
+    pub(super) fn record_flow(&mut self, now: Now) {
+        if self.first_flow_ms == 0 {
+            self.first_flow_ms = now.wall_ms;
+        }
+        self.last_flow_ms = now.wall_ms;
+    }
+
+    /// As stats show it, when all consumers of a subscription count here.
+    pub(super) fn of_subscription(&self, now: Mono) -> SubscriptionTraffic {
+        SubscriptionTraffic {
+            msg_rate_out: self.messages.rate(now),
+            msg_throughput_out: self.bytes.rate(now),
+            bytes_out_counter: self.bytes_total,
+            msg_out_counter: self.messages_total,
+            msg_rate_redeliver: self.redelivered.rate(now),
+            message_ack_rate: self.acked.rate(now),
+            ..SubscriptionTraffic::default()
+        }
     }
 
     /// Messages per entry on average, at least 1.

@@ -290,7 +290,7 @@ impl Subscription {
             return Err(FlowError { consumer_id: key.consumer_id, asked: permits, held, permits_max: PERMITS_MAX });
         }
         consumer.permits += i64::from(permits);
-        consumer.meters.last_flow_ms = env.now.wall_ms;
+        consumer.meters.record_flow(env.now);
         self.meters.traffic.last_flow_ms = env.now.wall_ms;
         self.dispatch(env);
         Ok(())

@@ -4,11 +4,11 @@ use super::consumer::{Consumer, ConsumerKey, KeyOrder};
 use super::key_shared::SlotRange;
 use super::replay::DELAYED_BYTES;
 use super::route::{ByKey, Split};
-use super::shared::Shared;
+use super::shared::{Reading, Shared};
 use super::{Dispatcher, Durability, Subscription};
 use crate::stats::{
-    ConsumerStats, ConsumerTraffic, DrainingHash, DrainingStats, FilterStats, RetryingStats, SubscriptionBacklog,
-    SubscriptionStats, SubscriptionTimes, SubscriptionTraffic, iso_time,
+    ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, FilterStats, RetryingStats,
+    SubscriptionBacklog, SubscriptionFigures, SubscriptionStats, SubscriptionTimes, SubscriptionTraffic, iso_time,
 };
 use crate::topic::replicated::is_own_property;
 use base::{Mono, Now};
@@ -60,7 +60,10 @@ impl Subscription {
         let durable = self.durability == Durability::Durable;
         SubscriptionStats {
             traffic: self.traffic(now.mono),
-            backlog: self.backlog_stats(ledger),
+            backlog: SubscriptionBacklog {
+                non_contiguous_deleted_messages_ranges_serialized_size: ledger.range_bytes(self.cursor),
+                ..self.backlog_stats(ledger)
+            },
             times: self.times(),
             draining,
             filters: self.filters(),
@@ -81,6 +84,38 @@ impl Subscription {
             subscription_properties: self.properties(ledger),
             ..SubscriptionStats::default()
         }
+    }
+
+    pub(crate) fn figures(&self, ledger: &ManagedLedger, now: Mono) -> SubscriptionFigures {
+        let redelivered = |consumer: &Consumer| (consumer.spec.name.clone(), consumer.meters.redelivered.rate(now));
+        SubscriptionFigures {
+            backlog: self.backlog_stats(ledger),
+            retrying: self.shared().and_then(|shared| shared.route.by_key()).map(retrying_stats).unwrap_or_default(),
+            consumers: self.consumers.iter().map(redelivered).collect(),
+            ..SubscriptionFigures::new(self.name.clone(), self.traffic(now))
+        }
+    }
+
+    /// Says where and whether it reads, which its cursor does not know.
+    pub(crate) fn show_reading(&self, ledger: &ManagedLedger, shown: &mut CursorInternals) {
+        let Some(done) = ledger.cursor(self.cursor).map(Cursor::mark_delete) else { return };
+        let read = self.read_position().map_or(done, |next| ledger.previous_position(next).max(done));
+        let (reads_log, replays) = match &self.dispatcher {
+            Dispatcher::Idle => (false, false),
+            Dispatcher::Single(single) => (single.reading.is_some(), false),
+            Dispatcher::Shared(shared) => {
+                (matches!(shared.reading, Some(Reading::Log(_))), matches!(shared.reading, Some(Reading::Replay(..))))
+            }
+        };
+        let unread = ledger.entries_after(read);
+        shown.read_position = ledger.next_position(read).to_string();
+        // Pulsar counts the read position too.
+        shown.number_of_entries_since_first_not_acked_message = ledger.entries_after(done).saturating_sub(unread) + 1;
+        shown.active = self.is_active();
+        shown.waiting_read_op = unread == 0 && self.consumers.iter().any(|consumer| consumer.permits > 0);
+        shown.pending_read_ops = u64::from(reads_log || replays);
+        shown.subscription_have_pending_read = reads_log || shown.waiting_read_op;
+        shown.subscription_have_pending_replay_read = replays;
     }
 
     /// Those that clients gave it.
@@ -116,18 +151,12 @@ impl Subscription {
         }
     }
 
-    fn traffic(&self, now: Mono) -> SubscriptionTraffic {
-        let traffic = &self.meters.traffic;
+    pub(crate) fn traffic(&self, now: Mono) -> SubscriptionTraffic {
         SubscriptionTraffic {
-            msg_rate_out: traffic.messages.rate(now),
-            msg_throughput_out: traffic.bytes.rate(now),
-            bytes_out_counter: traffic.bytes_total,
-            msg_out_counter: traffic.messages_total,
-            msg_rate_redeliver: traffic.redelivered.rate(now),
-            message_ack_rate: traffic.acked.rate(now),
-            chunked_message_rate: 0.0,
             msg_rate_expired: self.meters.expired.rate(now),
+            msg_expired: self.meters.expired.count(now),
             total_msg_expired: self.meters.expired_total,
+            ..self.meters.traffic.of_subscription(now)
         }
     }
 
@@ -143,8 +172,7 @@ impl Subscription {
             msg_delayed: delayed,
             msg_in_replay: self.shared().map_or(0, |shared| shared.replay.len() as u64),
             unacked_messages: self.shared().map_or(0, |shared| shared.pending.unacked_total()),
-            non_contiguous_deleted_messages_ranges: cursor
-                .map_or(0, |cursor| cursor.individually_acked().count() as u64),
+            non_contiguous_deleted_messages_ranges: cursor.map_or(0, |cursor| cursor.range_count() as u64),
             delayed_message_index_size_in_bytes: delayed * DELAYED_BYTES,
             ..SubscriptionBacklog::default()
         }
@@ -236,13 +264,15 @@ pub(super) fn consumer_numbers(consumer: &Consumer, now: Mono) -> ConsumerStats 
         },
         consumer_name: spec.name.clone(),
         available_permits: consumer.permits,
-        avg_messages_per_entry: meters.messages_per_entry(),
+        avg_messages_per_entry: meters.messages_total.checked_div(meters.entries_total).unwrap_or(0),
         address: format!("/{}", spec.address.trim_start_matches('/')),
         connected_since: iso_time(spec.connected_since_ms),
         client_version: spec.client_version.replace(' ', "-"),
         last_acked_timestamp: meters.last_acked_ms,
         last_consumed_timestamp: meters.last_sent_ms,
         last_consumed_flow_timestamp: meters.last_flow_ms,
+        first_messages_sent_timestamp: meters.first_sent_ms,
+        first_consumed_flow_timestamp: meters.first_flow_ms,
         metadata: spec.metadata.clone(),
         ..ConsumerStats::default()
     }

@@ -47,7 +47,7 @@ pub(super) struct Shared {
     pub(super) delayed: Delayed,
     pub(super) pending: Pending,
     read_from: Position,
-    reading: Option<Reading>,
+    pub reading: Option<Reading>,
     pace: Pace,
     delayed_due: Option<Mono>,
     /// Nobody has permits and room: new entries alone change nothing.
@@ -56,7 +56,7 @@ pub(super) struct Shared {
 
 /// The read under way.
 #[derive(Debug)]
-enum Reading {
+pub(super) enum Reading {
     Log(ReadId),
     /// The waiting positions that it is for.
     Replay(ReadId, Vec<Position>),

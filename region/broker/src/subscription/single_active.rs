@@ -35,7 +35,7 @@ pub(super) struct SingleActive {
     sub_type: SubType,
     active: Option<ConsumerKey>,
     read_from: Position,
-    reading: Option<ReadId>,
+    pub reading: Option<ReadId>,
     pace: Pace,
     handover: Option<Handover>,
     /// Who has to be told which consumer is active.

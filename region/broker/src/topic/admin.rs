@@ -118,6 +118,7 @@ impl Topic {
                 self.begin_close(env);
             }
             TopicOp::Stats => reply(env.out, id, AdminReply::Stats(Box::new(self.stats(env)))),
+            TopicOp::DatedStats(dated) => self.admin_dated_stats(id, dated, env),
             TopicOp::InternalStats => reply(env.out, id, AdminReply::Internal(Box::new(self.internal_stats()))),
             TopicOp::Subscriptions => {
                 let mut names: Vec<String> = self.subs.by_id.values().map(|sub| sub.name().to_string()).collect();

@@ -13,7 +13,7 @@ use crate::topic::{Topic, TopicEnv};
 use base::{Effects, EntryData, Position, RegionId, RegionName};
 use link::{EntryVerdict, LinkReceiver, ReceiverOptions};
 use wire::region::RegionFrame;
-use wire::stored::Origin;
+use wire::stored::{Origin, StoredHead};
 
 impl Topic {
     /// A remote region wants to forward this topic here.
@@ -71,6 +71,8 @@ impl Topic {
                 let origin = Origin { region: receiver.region(), position };
                 if self.publish_replicated(origin, data.body.clone(), env) {
                     receiver.handle_added(&mut self.log.origins, position, &data);
+                    let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
+                    self.meters.link(from).received.record(env.now.mono, messages, data.body.len() as u64);
                 } else {
                     receiver.handle_refused(env.now);
                 }

@@ -46,12 +46,13 @@ impl Topic {
         PathRates { topic: rates.replicator_dispatch.rate_above(self.published.at(now, &self.meters)), ..path }
     }
 
-    /// Charges what goes to a region.
+    /// Counts and charges what goes to a region.
     pub(super) fn charge_link(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
         let RegionFrame::Entry { data, .. } = frame else { return };
         let rates = self.replication_path(env.now.mono);
+        let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
+        self.meters.link(region).sent.record(env.now.mono, messages, data.body.len() as u64);
         if let Some(mut limit) = env.limits.replication(self.slot, &self.name, region, rates) {
-            let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
             limit.charge(env.now.mono, messages, data.body.len() as u64);
         }
     }

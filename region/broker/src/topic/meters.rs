@@ -1,7 +1,11 @@
 //! What a topic counts about itself.
 
-use crate::stats::{EntryStats, LATENCY_BOUNDS_US, RateMeter, SIZE_BOUNDS, WindowCounts};
-use base::Mono;
+use crate::rare::{Rare, untouched};
+use crate::stats::{
+    EntryStats, LATENCY_BOUNDS_US, RateMeter, ReplicatorStats, SIZE_BOUNDS, SubscriptionTraffic, TopicTraffic,
+    WindowCounts,
+};
+use base::{Mono, RegionName};
 use std::time::Duration;
 
 /// Counters of one topic since it was loaded.
@@ -16,10 +20,50 @@ pub(crate) struct TopicMeters {
     pub(crate) evicted_by_quota: u64,
     pub(crate) entries_read: RateMeter,
     entries_written: RateMeter,
+    pub(crate) entries_written_total: u64,
     latency: WindowCounts<10>,
     size: WindowCounts<9>,
     /// Since the broker last took them.
     publishes: Publishes,
+    seldom: Rare<Seldom>,
+}
+
+/// What most topics never count.
+#[derive(Debug, Default)]
+struct Seldom {
+    /// What went to subscriptions that have ended.
+    messages_out: u64,
+    bytes_out: u64,
+    has_chunks: bool,
+    links: Vec<LinkMeters>,
+}
+
+untouched!(Seldom);
+
+/// What came from one other region, and what went there.
+#[derive(Debug)]
+pub(crate) struct LinkMeters {
+    region: RegionName,
+    pub(crate) received: Flow,
+    pub(crate) sent: Flow,
+}
+
+/// Messages and bytes of one direction.
+#[derive(Debug, Default)]
+pub(crate) struct Flow {
+    messages: RateMeter,
+    bytes: RateMeter,
+    messages_total: u64,
+    bytes_total: u64,
+}
+
+impl Flow {
+    pub(crate) fn record(&mut self, now: Mono, messages: u32, bytes: u64) {
+        self.messages.record(now, u64::from(messages));
+        self.bytes.record(now, bytes);
+        self.messages_total += u64::from(messages);
+        self.bytes_total += bytes;
+    }
 }
 
 /// Entries made durable, and how long that took altogether.
@@ -43,8 +87,76 @@ impl TopicMeters {
         self.latency.record(now, us, &LATENCY_BOUNDS_US);
         self.size.record(now, bytes, &SIZE_BOUNDS);
         self.entries_written.record(now, 1);
+        self.entries_written_total += 1;
         self.publishes.count += 1;
         self.publishes.latency_us = self.publishes.latency_us.saturating_add(us);
+    }
+
+    pub(crate) fn note_chunk(&mut self) {
+        self.seldom.has_chunks = true;
+    }
+
+    /// A subscription ends: what it was sent stays counted.
+    pub(crate) fn keep_sent(&mut self, sent: &SubscriptionTraffic) {
+        if sent.msg_out_counter > 0 {
+            self.seldom.messages_out += sent.msg_out_counter;
+            self.seldom.bytes_out += sent.bytes_out_counter;
+        }
+    }
+
+    pub(crate) fn link(&mut self, region: &RegionName) -> &mut LinkMeters {
+        let links = &mut self.seldom.links;
+        let place = links.iter().position(|link| link.region == *region).unwrap_or(links.len());
+        if place == links.len() {
+            links.reserve_exact(1);
+            links.push(LinkMeters { region: region.clone(), received: Flow::default(), sent: Flow::default() });
+        }
+        &mut links[place]
+    }
+
+    /// The stats of a link, with its traffic.
+    pub(crate) fn with_traffic(&self, now: Mono, region: &RegionName, stats: ReplicatorStats) -> ReplicatorStats {
+        let Some(link) = self.seldom.links.iter().find(|link| link.region == *region) else { return stats };
+        ReplicatorStats {
+            msg_rate_in: link.received.messages.rate(now),
+            msg_throughput_in: link.received.bytes.rate(now),
+            msg_in_count: link.received.messages_total,
+            bytes_in_count: link.received.bytes_total,
+            msg_rate_out: link.sent.messages.rate(now),
+            msg_throughput_out: link.sent.bytes.rate(now),
+            msg_out_count: link.sent.messages_total,
+            bytes_out_count: link.sent.bytes_total,
+            ..stats
+        }
+    }
+
+    /// What came from producers and other regions, and what went to these subscriptions and to former ones.
+    pub(crate) fn traffic<'a>(&self, now: Mono, subs: impl Iterator<Item = &'a SubscriptionTraffic>) -> TopicTraffic {
+        let mut traffic = TopicTraffic {
+            msg_rate_in: self.messages_in.rate(now),
+            msg_throughput_in: self.bytes_in.rate(now),
+            msg_in_counter: self.messages_in_total,
+            bytes_in_counter: self.bytes_in_total,
+            msg_out_counter: self.seldom.messages_out,
+            bytes_out_counter: self.seldom.bytes_out,
+            msg_chunk_published: self.seldom.has_chunks,
+            publish_rate_limited_times: self.publish_rate_limited,
+            ..TopicTraffic::default()
+        };
+        for LinkMeters { received, .. } in &self.seldom.links {
+            traffic.msg_rate_in += received.messages.rate(now);
+            traffic.msg_throughput_in += received.bytes.rate(now);
+            traffic.msg_in_counter += received.messages_total;
+            traffic.bytes_in_counter += received.bytes_total;
+        }
+        for sub in subs {
+            traffic.msg_rate_out += sub.msg_rate_out;
+            traffic.msg_throughput_out += sub.msg_throughput_out;
+            traffic.msg_out_counter += sub.msg_out_counter;
+            traffic.bytes_out_counter += sub.bytes_out_counter;
+        }
+        traffic.average_msg_size = traffic.bytes_in_counter as f64 / traffic.msg_in_counter.max(1) as f64;
+        traffic
     }
 
     pub(crate) fn take_publishes(&mut self) -> Publishes {
@@ -55,6 +167,7 @@ impl TopicMeters {
         EntryStats {
             write_rate: self.entries_written.rate(now),
             read_rate: self.entries_read.rate(now),
+            reads: self.entries_read.count(now),
             write_latency: self.latency.counts(now),
             size: self.size.counts(now),
         }

@@ -20,6 +20,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod compaction;
 pub(crate) mod consume;
 pub(crate) mod contest;
+mod dating;
 pub(crate) mod dedup;
 mod deduplication;
 pub(crate) mod digest;
@@ -164,6 +165,7 @@ pub(crate) struct Topic {
     pub(crate) backlog: backlog::BacklogGuard,
     pub(crate) admin: Rare<admin::AdminPending>,
     pub(crate) meters: TopicMeters,
+    dating: Rare<dating::Dating>,
     pub(crate) published: Published,
     pub(crate) rng: Rng,
     /// It is one of those that may keep spare room (`Topics` I4).
@@ -294,6 +296,7 @@ impl Topic {
         for (_, creating) in std::mem::take(&mut self.subs.creating) {
             creating.refuse(why, &reason, env.out);
         }
+        self.end_dating(Mono(u64::MAX), env);
         self.forget_receipts(|_| true, env);
         self.phase = Phase::Gone { why, reason };
         self.ledger_fx.take(); // I2

@@ -113,6 +113,7 @@ impl Topic {
             leaving: None,
             backlog: backlog::BacklogGuard::default(),
             admin: Default::default(),
+            dating: Default::default(),
             meters: TopicMeters::default(),
             published: Default::default(),
             settings,

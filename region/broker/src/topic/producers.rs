@@ -45,6 +45,8 @@ pub(crate) struct Producer {
     pub spec: ProducerSpec,
     pub messages: RateMeter,
     pub bytes: RateMeter,
+    /// Messages that came in chunks, once there was one.
+    pub chunked: Option<Box<RateMeter>>,
 }
 
 /// What to do with a newcomer that no rule refuses.
@@ -203,7 +205,7 @@ impl Producers {
         }
         self.by_name.insert(spec.name.clone(), spec.key);
         let (messages, bytes) = (RateMeter::new(), RateMeter::new());
-        self.by_key.insert(spec.key, Box::new(Producer { spec, messages, bytes }));
+        self.by_key.insert(spec.key, Box::new(Producer { spec, messages, bytes, chunked: None }));
     }
 
     /// A producer waits to become exclusive.

@@ -278,7 +278,7 @@ impl Topic {
         if self.ledger.pending_adds() >= CROWDED_ENTRIES || self.ledger.pending_bytes() >= CROWDED_BYTES {
             return Err(env.now.mono + CROWDED_WAIT);
         }
-        self.count_publish(key, hints.num_messages, bytes, env);
+        self.count_publish(key, &hints, bytes, env);
         let (sequence_id, highest_sequence_id) = (ask.sequence_id, ask.highest_sequence_id);
         let source = Source::Client { key, sequence_id, highest_sequence_id, only: self.named_regions(&hints) };
         let producer = self.producers.get(key).filter(|_| self.settings.policies.deduplication_enabled);
@@ -323,12 +323,17 @@ impl Topic {
         self.append(Source::Link, hints.num_messages, Some(origin), body, stored, env)
     }
 
-    fn count_publish(&mut self, key: ProducerKey, messages: u32, bytes: u64, env: &mut TopicEnv<'_>) {
+    fn count_publish(&mut self, key: ProducerKey, hints: &PayloadHints, bytes: u64, env: &mut TopicEnv<'_>) {
+        let messages = hints.num_messages;
         env.ingress.charge(key.conn, bytes, env.out);
         self.meters.record_in(env.now.mono, messages, bytes);
         if let Some(producer) = self.producers.get(key) {
             producer.messages.record(env.now.mono, u64::from(messages));
             producer.bytes.record(env.now.mono, bytes);
+            if let Some(chunk) = &hints.chunk {
+                self.meters.note_chunk();
+                producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
+            }
         }
     }
 

@@ -96,6 +96,9 @@ impl Topic {
 
     fn handle_read(&mut self, read: ReadId, result: Result<Vec<Entry>, ReadError>, env: &mut TopicEnv<'_>) {
         let mut result = Some(result);
+        if self.handle_dating_read(read, &mut result, env) {
+            return;
+        }
         if self.handle_replay_read(read, &mut result, env) || self.handle_search_read(read, &mut result, env) {
             return;
         }
@@ -161,7 +164,7 @@ impl Topic {
         next = earliest(next, self.compaction.next_deadline());
         next = earliest(next, earliest(self.links.next_deadline(), self.farewell()));
         next = earliest(next, self.admin.truncation.map(|truncation| truncation.due));
-        next = earliest(next, self.publishing.next_deadline());
+        next = earliest(next, earliest(self.publishing.next_deadline(), self.dating.next_deadline()));
         next = earliest(next, self.replicated.next_deadline(&self.log.names));
         self.subs.by_id.values().fold(next, |next, sub| earliest(next, sub.next_deadline()))
     }
@@ -187,6 +190,7 @@ impl Topic {
         }
         self.on_backlog_deadline(env);
         self.on_checkpoint_deadline(env);
+        self.end_dating(now, env);
         self.on_forgetting_deadline(env);
         self.on_compaction_deadline(env);
         self.on_truncation_deadline(env);

@@ -1,44 +1,34 @@
 //! A topic's statistics, put together from its parts.
 
 use crate::ask::Access;
-use crate::stats::{CursorInternals, InternalStats, LedgerInternals, PublisherStats, TopicStats, iso_time};
+use crate::stats::{
+    CursorInternals, InternalStats, LedgerInternals, PublisherStats, ReplicatorStats, TopicFigures, TopicStats,
+    TopicStorage, iso_time,
+};
 use crate::topic::lags::replicator;
 use crate::topic::producers::Producer;
 use crate::topic::{Topic, TopicEnv};
 use base::Now;
 use managed::Cursor;
+use std::collections::BTreeMap;
 
 impl Topic {
     pub(crate) fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
         let now = env.now;
-        let mut stats = TopicStats::default();
-        stats.traffic.msg_rate_in = self.meters.messages_in.rate(now.mono);
-        stats.traffic.msg_throughput_in = self.meters.bytes_in.rate(now.mono);
-        stats.traffic.msg_in_counter = self.meters.messages_in_total;
-        stats.traffic.bytes_in_counter = self.meters.bytes_in_total;
-        stats.traffic.publish_rate_limited_times = self.meters.publish_rate_limited;
-        stats.traffic.waiting_publishers = self.producers.waiting() as u64;
-        if self.meters.messages_in_total > 0 {
-            stats.traffic.average_msg_size = self.meters.bytes_in_total as f64 / self.meters.messages_in_total as f64;
-        }
-        stats.entries = self.meters.entries(now.mono);
-        stats.storage.storage_size = self.ledger.total_bytes();
-        stats.storage.backlog_size = self.backlog_bytes();
-        let quotas = &self.settings.policies;
-        stats.storage.backlog_quota_limit_size =
-            quotas.backlog_by_bytes.limit_bytes.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
-        stats.storage.backlog_quota_limit_time =
-            quotas.backlog_by_age.limit_s.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
+        let mut stats = TopicStats { storage: self.storage(), ..TopicStats::default() };
         stats.publishers = self.producers.iter().map(|producer| publisher(producer, now)).collect();
         for sub in self.subs.by_id.values() {
-            let one = sub.stats(&self.ledger, now);
-            stats.traffic.msg_rate_out += one.traffic.msg_rate_out;
-            stats.traffic.msg_throughput_out += one.traffic.msg_throughput_out;
-            stats.traffic.bytes_out_counter += one.traffic.bytes_out_counter;
-            stats.traffic.msg_out_counter += one.traffic.msg_out_counter;
+            let (one, sum) = (sub.stats(&self.ledger, now), &mut stats.storage);
+            sum.non_contiguous_deleted_messages_ranges += one.backlog.non_contiguous_deleted_messages_ranges;
+            sum.non_contiguous_deleted_messages_ranges_serialized_size +=
+                one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
+            sum.delayed_message_index_size_in_bytes += one.backlog.delayed_message_index_size_in_bytes;
             stats.subscriptions.insert(sub.name().to_string(), one);
         }
-        self.add_replication(&mut stats, now);
+        stats.traffic = self.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
+        stats.traffic.waiting_publishers = self.producers.waiting() as u64;
+        stats.replication = self.replication(now).into_iter().collect();
+        stats.pending_adds = self.ledger.pending_adds();
         stats.compaction = self.compaction.stats();
         let home = env.core.home_record(self.name.namespace()).and_then(|record| record.home.as_ref());
         stats.home = home.map(ToString::to_string);
@@ -49,27 +39,67 @@ impl Topic {
         stats.owner_broker = Some(url.split_once("://").map_or(url, |(_, name)| name).to_owned());
         stats.topic_epoch = self.producers.epoch();
         stats.topic_creation_time_stamp = self.record.value.created_ms;
-        stats.last_publish_time_stamp = self.meters.last_publish_ms;
+        stats.last_publish_time_stamp =
+            self.meters.last_publish_ms.max(self.last_entry().map_or(0, |last| last.taken_ms));
         stats
     }
 
-    fn add_replication(&self, stats: &mut TopicStats, now: Now) {
-        for (region, link) in &self.links.out {
-            let one = link.sender.as_ref().map(|sender| replicator(sender, now));
-            stats.replication.insert(region.to_string(), one.unwrap_or_default());
+    pub(crate) fn figures(&self, env: &TopicEnv<'_>) -> TopicFigures {
+        let now = env.now.mono;
+        let mut subscriptions = Vec::with_capacity(self.subs.by_id.len());
+        subscriptions.extend(self.subs.by_id.values().map(|sub| sub.figures(&self.ledger, now)));
+        let traffic = self.meters.traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
+        let (mut figures, replication) = (TopicFigures::new(self.name.clone(), traffic), self.replication(env.now));
+        figures.counters.link_repairs = replication.iter().map(|(_, link)| link.link_repairs).sum();
+        TopicFigures {
+            storage: self.storage(),
+            entries: self.meters.entries(now),
+            producers: self.producers.len() as u64,
+            is_publishing_held: self.publishing_held(env).is_some(),
+            cache_bytes: self.ledger.cache_bytes(),
+            ledger_work: self.ledger.ledger_work(),
+            subscriptions,
+            replication,
+            ..figures
         }
-        stats.replication.extend(self.links.unwanted.stats());
+    }
+
+    fn storage(&self) -> TopicStorage {
+        let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
+        TopicStorage {
+            storage_size: self.ledger.total_bytes(),
+            backlog_size: self.backlog_bytes(),
+            backlog_quota_limit_size: limit(self.settings.policies.backlog_by_bytes.limit_bytes),
+            backlog_quota_limit_time: limit(self.settings.policies.backlog_by_age.limit_s),
+            oldest_backlog_message_age_seconds: -1,
+            ..TopicStorage::default()
+        }
+    }
+
+    /// Each remote region once.
+    fn replication(&self, now: Now) -> Vec<(String, ReplicatorStats)> {
+        let mut all: Vec<_> = self.links.unwanted.stats().collect();
+        all.reserve_exact(self.links.out.len());
+        for (region, link) in &self.links.out {
+            if all.iter().all(|(unwanted, _)| unwanted != region.as_str()) {
+                let state = link.sender.as_ref().map(|sender| replicator(sender, now)).unwrap_or_default();
+                all.push((region.to_string(), self.meters.with_traffic(now.mono, region, state)));
+            }
+        }
+        all
     }
 
     pub(crate) fn internal_stats(&self) -> InternalStats {
         let ledgers = self.ledger.ledgers();
         let mut stats = InternalStats {
-            entries_added_counter: self.meters.messages_in_total,
+            entries_added_counter: self.meters.entries_written_total,
+            last_ledger_created_timestamp: self.ledger.open_ledger_created_ms().map(iso_time),
+            properties: self.record.value.properties.clone(),
             number_of_entries: self.ledger.total_entries(),
             total_size: self.ledger.total_bytes(),
             pending_add_entries_count: self.ledger.pending_adds() as u64,
             last_confirmed_entry: self.ledger.last_confirmed().to_string(),
-            state: if self.is_ready() { "LedgerOpened" } else { "Closed" }.to_owned(),
+            state: if self.terminated.is_some() { "Terminated" } else { "LedgerOpened" }.to_owned(),
             ..InternalStats::default()
         };
         if let Some(current) = ledgers.last() {
@@ -87,9 +117,13 @@ impl Topic {
             })
             .collect();
         let cursor_ledger = self.ledger.cursor_ledger().map_or(-1, |ledger| signed(ledger.0));
-        for (_, cursor) in self.ledger.cursors() {
-            let mut one = self.cursor_internals(cursor);
-            one.cursor_ledger = cursor_ledger;
+        let subs: BTreeMap<_, _> = self.subs.by_id.values().map(|sub| (sub.cursor(), sub)).collect();
+        for (id, cursor) in self.ledger.cursors() {
+            let mut one = CursorInternals { cursor_ledger, ..self.cursor_internals(cursor) };
+            if let Some(sub) = subs.get(&id) {
+                sub.show_reading(&self.ledger, &mut one);
+            }
+            stats.waiting_cursors_count += u64::from(one.waiting_read_op);
             stats.cursors.insert(cursor.name().to_owned(), one);
         }
         stats
@@ -100,11 +134,18 @@ impl Topic {
             .individually_acked()
             .map(|(ledger, first, last)| format!("({ledger}:{}..{ledger}:{last}]", first - 1))
             .collect();
+        let written = self.ledger.open_cursor_ledger();
         CursorInternals {
             mark_delete_position: cursor.mark_delete().to_string(),
             read_position: self.ledger.next_position(cursor.mark_delete()).to_string(),
             total_non_contiguous_deleted_messages_range: ranges.len() as u64,
             individually_deleted_messages: format!("[{}]", ranges.join(",")),
+            messages_consumed_counter: self
+                .meters
+                .entries_written_total
+                .saturating_sub(cursor.backlog_entries(&self.ledger)),
+            cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
+            last_ledger_switch_timestamp: written.map(|(created_ms, _)| iso_time(created_ms)).unwrap_or_default(),
             state: "Open".to_owned(),
             active: true,
             number_of_entries_since_first_not_acked_message: self.ledger.entries_after(cursor.mark_delete()),
@@ -129,6 +170,7 @@ pub(crate) fn publisher(producer: &Producer, now: Now) -> PublisherStats {
         msg_rate_in: messages,
         msg_throughput_in: bytes,
         average_msg_size: if messages > 0.0 { bytes / messages } else { 0.0 },
+        chunked_message_rate: producer.chunked.as_ref().map_or(0.0, |chunked| chunked.rate(now.mono)),
         producer_id: spec.key.producer_id,
         producer_name: spec.name.clone(),
         address: format!("/{}", spec.address),

@@ -335,6 +335,7 @@ impl Topic {
     fn remove_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         self.with_sub(id, env, Subscription::end);
         if let Some(sub) = self.subs.by_id.remove(&id) {
+            self.meters.keep_sent(&sub.traffic(env.now.mono));
             self.subs.by_name.remove(sub.name());
             let ctx = self.requests.context(SubId(0));
             self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);
@@ -376,6 +377,7 @@ impl Topic {
             sub.end(sub_env);
         });
         let Some(sub) = self.subs.by_id.remove(&id) else { return };
+        self.meters.keep_sent(&sub.traffic(env.now.mono));
         self.subs.by_name.remove(sub.name());
         if sub.is_replicated() {
             self.log.note_ended(sub.name().as_str());

@@ -22,6 +22,12 @@ impl Node {
         }
     }
 
+    /// The metadata answered the balancer.
+    pub(super) fn take_move(&mut self, id: base::RequestId, response: &meta_api::MetaResponse) {
+        self.balancer.handle_meta(id, response);
+        self.broker.count_move(response);
+    }
+
     pub(super) fn control(&mut self, now: Now, input: ControllerInput) {
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();

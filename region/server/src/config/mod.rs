@@ -63,6 +63,9 @@ pub struct ServerConfig {
     pub replication: ReplicationConfig,
     pub deduplication: DeduplicationConfig,
     pub audit: AuditConfig,
+    pub metrics: broker::stats::MetricsOptions,
+    /// The speed of the network, in place of what its interfaces say.
+    pub network_gbps: Option<f64>,
 }
 
 /// What holds for topics whose policies do not say anything else.
@@ -136,6 +139,8 @@ impl ServerConfig {
                 inactivity_minutes: 360,
             },
             audit: AuditConfig::default(),
+            metrics: broker::stats::MetricsOptions::default(),
+            network_gbps: None,
         }
     }
 

@@ -1,11 +1,13 @@
 //! The page of metrics on its way to whoever reads it.
 //!
-//! **What**  Text is made on the socket pool, piece by piece, as fast as the reader takes it: the whole is never in memory.
+//! **What**  Series are chosen on a thread aside. Text is made on the socket pool, piece by piece, as fast as the reader takes it:
+//! the whole is never in memory.
 //!
 //! **Invariants**
 //! - I1  at most [`PAGES_MAX`] pages are read at once, and one that nobody takes a piece of for [`PIECE_TIME_MAX`] is given up.
 //! - I2  a page that was given up ends in an error, never as if it were complete.
 
+use super::process::Process;
 use crate::task;
 use admin::MetricsPage;
 use axum::body::Body;
@@ -54,19 +56,31 @@ impl hyper::body::Body for Pieces {
 
 impl Places {
     /// The page with `rest` behind it; `None` when too many are being read (I1).
-    pub(super) fn body(&self, page: MetricsPage, rest: String) -> Option<Body> {
+    pub(super) fn body(&self, page: Box<MetricsPage>, process: Process, rest: String) -> Option<Body> {
         let place = Arc::clone(&self.0).try_acquire_owned().ok()?;
         let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
-        task::spawn(&Handle::current(), "metrics", send(page, rest, sender, place));
+        task::spawn(&Handle::current(), "metrics", send(page, process, rest, sender, place));
         Some(Body::new(Pieces(receiver)))
     }
 }
 
-async fn send(page: MetricsPage, rest: String, to: mpsc::Sender<Option<Bytes>>, _place: OwnedSemaphorePermit) {
-    let pieces = page.into_pieces().chain([rest]).map(|piece| Some(Bytes::from(piece)));
+async fn send(
+    mut page: Box<MetricsPage>,
+    process: Process,
+    rest: String,
+    to: mpsc::Sender<Option<Bytes>>,
+    _place: OwnedSemaphorePermit,
+) {
+    let prepare = move || {
+        page.usage = process.usage();
+        page.into_pieces()
+    };
+    let Some(pieces) = task::aside(prepare).await else { return };
+    let pieces = pieces.chain([rest]).map(|piece| Some(Bytes::from(piece)));
     for piece in pieces.chain([None]) {
         // The reader has gone, or takes nothing.
         let Ok(Ok(())) = timeout(PIECE_TIME_MAX, to.send(piece)).await else { return };
+        tokio::task::yield_now().await; // Other sockets of this thread have their turn.
     }
 }
 
@@ -78,7 +92,7 @@ mod tests {
     #[tokio::test]
     async fn a_page_is_whole_and_its_readers_are_bounded() {
         let places = Places::default();
-        let body = |rest: &str| places.body(MetricsPage::default(), rest.to_owned());
+        let body = |rest: &str| places.body(Box::default(), Process::default(), rest.to_owned());
         let bytes = to_bytes(body("end\n").unwrap(), usize::MAX).await.unwrap();
         assert_eq!(bytes, "end\n");
         let reading: Vec<Body> = (1..PAGES_MAX).map(|_| body("").unwrap()).collect();

@@ -371,8 +371,7 @@ impl Conversation {
     fn leave(mut self) {
         (1..=self.conns).for_each(|conn| self.bed.close(conn));
         self.bed.pass(Duration::from_secs(61));
-        let replies = self.bed.command(AdminCommand::BrokerStats);
-        let [AdminReply::Broker(stats)] = &replies[..] else { panic!("{replies:?}") };
+        let stats = self.bed.broker.stats(self.bed.now);
         assert_eq!((stats.connections, stats.pending_publish_bytes), (0, 0), "{:#?}", self.log);
         for topic in TOPICS.map(|topic| TopicName::parse(topic).unwrap()) {
             let replies = self.bed.command(AdminCommand::Topic { topic, op: TopicOp::Stats });

@@ -13,6 +13,7 @@ mod incoming;
 mod ledgers;
 mod log_ops;
 mod many;
+mod numbers;
 mod operate;
 mod outgoing;
 mod policies;

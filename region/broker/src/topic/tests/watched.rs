@@ -62,8 +62,8 @@ fn stats_have_the_fields_that_tell_why_a_replicator_stands_still() {
     for key in ["lastCursorReadStartedAt", "lastSendStartedAt", "lastReplicationSucceededAt"] {
         assert_eq!(shown[key], taken_ms, "{key}");
     }
-    let sum = crate::stats::PartitionedTopicStats::add_up(1, [("t".to_owned(), (**stats).clone())].into());
-    let shown = serde_json::to_value(&sum.sum.replication["west"]).unwrap();
+    let sum = crate::stats::TopicStats::sum([&**stats]);
+    let shown = serde_json::to_value(&sum.replication["west"]).unwrap();
     assert_eq!(shown.get("replicatorState"), None, "partitions together have no state");
 }
 

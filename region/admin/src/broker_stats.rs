@@ -1,0 +1,138 @@
+//! What the node that is asked tells of itself, in the forms of Pulsar's `broker-stats`.
+//!
+//! **Not here**  Other nodes: each answers for the topics that it has loaded.
+
+mod dump;
+mod load;
+
+pub(crate) use dump::topics;
+pub(crate) use load::load_report;
+
+use crate::ProcessUsage;
+use crate::answer::{self, Refusal};
+use crate::call::Call;
+use crate::metrics::census::{self, Census};
+use crate::report::Report;
+use crate::step::{Context, Next, Step};
+use broker::stats::{LATENCY_BOUNDS_US, RATE_WINDOW, TopicFigures};
+use serde_json::{Value, json, to_vec};
+use std::collections::BTreeMap;
+
+/// Groups of numbers, each with what it is about.
+pub(crate) fn metrics(context: &Context<'_>, _call: Call) -> Next {
+    census::take(context, |_, census| {
+        Report::reply(move |measure| {
+            let namespaces = census.by_namespace().into_iter();
+            let namespaces =
+                namespaces.map(|(name, topics)| (json!({ "namespace": name.to_string() }), of_namespace(&topics)));
+            let group = |(dimensions, metrics): (Value, Value)| json!({ "metrics": metrics, "dimensions": dimensions });
+            to_vec(&of_node(&census, &measure()).into_iter().chain(namespaces).map(group).collect::<Value>())
+        })
+    })
+}
+
+/// There is no JVM, so there are none.
+pub(crate) fn mbeans(_context: &Context<'_>, _call: Call) -> Next {
+    Ok(Step::Reply(answer::json(&json!([]))))
+}
+
+/// The memory that holds messages is told as direct, the rest of the process as heap. There are no arenas of Netty's kind.
+pub(crate) fn allocator(context: &Context<'_>, call: Call) -> Next {
+    let stats = context.broker.stats(context.now);
+    let messages = stats.cache_bytes + stats.pending_publish_bytes;
+    let (direct, has_heap) = match call.param("allocator") {
+        "default" => (stats.pending_publish_bytes, true),
+        "ml-cache" => (stats.cache_bytes, false),
+        other => {
+            return Err(Refusal::new(406, format!("Invalid allocator name : {other}; ask for default or ml-cache")));
+        }
+    };
+    Report::reply(move |measure| {
+        let heap = if has_heap { (measure().memory.usage as u64).saturating_sub(messages) } else { 0 };
+        to_vec(&json!({
+            "numDirectArenas": 0, "numHeapArenas": 0, "numThreadLocalCaches": 0, "normalCacheSize": 0, "smallCacheSize": 0,
+            "usedDirectMemory": direct, "usedHeapMemory": heap, "directArenas": [], "heapArenas": [],
+        }))
+    })
+}
+
+/// What is under way with the ledgers of each topic, by namespace.
+pub(crate) fn ledger_work(context: &Context<'_>, _call: Call) -> Next {
+    census::take(context, |_, census| {
+        Report::reply(move |_| {
+            let mut all: BTreeMap<String, BTreeMap<String, Value>> = BTreeMap::new();
+            for TopicFigures { name, ledger_work: work, .. } in
+                census.topics().filter(|topic| topic.name.is_persistent())
+            {
+                // A log opens the ledgers of both kinds together, and deletes them in one queue.
+                let counts = json!({
+                    "dataLedgerOpenOp": u8::from(work.opens), "dataLedgerCloseOp": u8::from(work.closes_data),
+                    "dataLedgerCreateOp": u8::from(work.creates_data), "dataLedgerDeleteOp": work.deletions,
+                    "cursorLedgerOpenOp": 0, "cursorLedgerCloseOp": u8::from(work.closes_cursors),
+                    "cursorLedgerCreateOp": u8::from(work.creates_cursors), "cursorLedgerDeleteOp": 0,
+                });
+                all.entry(name.namespace().to_string()).or_default().insert(name.to_string(), counts);
+            }
+            to_vec(&all)
+        })
+    })
+}
+
+/// Pulsar's default load manager refuses this too.
+pub(crate) fn availability(_context: &Context<'_>, _call: Call) -> Next {
+    let reason = "the load manager does not support this operation: it keeps no ranks of brokers; ask each node for its load-report";
+    Err(Refusal::new(409, reason))
+}
+
+/// Dimensions and numbers.
+fn of_node(census: &Census, usage: &ProcessUsage) -> [(Value, Value); 3] {
+    let (broker, cluster) = (&census.broker, census.options.region_name.as_str());
+    let about = |metric: &str| json!({ "broker": census.host(), "cluster": cluster, "metric": metric });
+    let cache = json!({
+        "brk_ml_count": census.topics().filter(|topic| topic.name.is_persistent()).count(),
+        "brk_ml_cache_used_size": broker.cache_bytes,
+        "brk_ml_cache_evictions": broker.cache.evictions as u64,
+        "brk_ml_cache_hits_rate": broker.cache.hits_rate,
+        "brk_ml_cache_hits_throughput": broker.cache.hits_throughput,
+        "brk_ml_cache_misses_rate": broker.cache.misses_rate,
+        "brk_ml_cache_misses_throughput": broker.cache.misses_throughput,
+    });
+    let used = [
+        ("brk_lb_cpu_usage", usage.cpu),
+        ("brk_lb_memory_usage", usage.memory),
+        ("brk_lb_directMemory_usage", census.message_memory()),
+        ("brk_lb_bandwidth_in_usage", usage.network_in),
+        ("brk_lb_bandwidth_out_usage", usage.network_out),
+    ];
+    let used = used.into_iter().filter_map(|(name, used)| Some((name, used.share()? * 100.0))).collect();
+    let connections = json!({ "brk_active_connections": broker.connections });
+    [(json!({}), cache), (about("broker_connection"), connections), (about("loadBalancing"), used)]
+}
+
+fn of_namespace(topics: &[&TopicFigures]) -> Value {
+    let rate = |of: fn(&TopicFigures) -> f64| topics.iter().copied().map(of).sum::<f64>();
+    let count = |of: &dyn Fn(&TopicFigures) -> u64| topics.iter().copied().map(of).sum::<u64>();
+    let links = || topics.iter().flat_map(|topic| &topic.replication).map(|(_, link)| link);
+    let mut numbers = json!({
+        "brk_in_rate": rate(|own| own.traffic.msg_rate_in),
+        "brk_in_tp_rate": rate(|own| own.traffic.msg_throughput_in),
+        "brk_out_rate": rate(|own| own.traffic.msg_rate_out),
+        "brk_out_tp_rate": rate(|own| own.traffic.msg_throughput_out),
+        "brk_storage_size": count(&|own| own.storage.storage_size),
+        "brk_no_of_producers": count(&|own| own.producers),
+        "brk_no_of_subscriptions": count(&|own| own.subscriptions.len() as u64),
+        "brk_no_of_consumers": count(&TopicFigures::consumers),
+        "brk_no_of_replicators": links().count(),
+        "brk_msg_backlog": count(&TopicFigures::backlog),
+        "brk_replication_backlog": links().map(|link| link.replication_backlog).sum::<u64>(),
+        "brk_max_replication_delay_second": links().map(|link| link.replication_delay_in_seconds).max().unwrap_or(0),
+    });
+    let bounds_ms: Vec<f64> = [0].iter().chain(&LATENCY_BOUNDS_US).map(|us| *us as f64 / 1000.0).collect();
+    let classes =
+        bounds_ms.windows(2).map(|pair| format!("{:?}_{:?}", pair[0], pair[1])).chain(["OVERFLOW".to_owned()]);
+    for (class, name) in classes.enumerate() {
+        let per_second = count(&|own| own.entries.write_latency[class]) as f64 / RATE_WINDOW.as_secs_f64();
+        numbers[format!("brk_AddEntryLatencyBuckets_{name}")] = per_second.into();
+    }
+    numbers
+}

@@ -1,0 +1,195 @@
+//! Prometheus' text format: tables of numbers, and their lines piece by piece. With 10,000 topics the text has 80 MB, the numbers
+//! a tenth of it.
+//!
+//! **Invariants**
+//! - M1  the lines of a family stand together under its one HELP and TYPE, families in the order of their names.
+
+use super::columns::Column;
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::Arc;
+
+/// A piece of text ends behind the line that makes it as long as this.
+const PIECE_BYTES: usize = 64 * 1024;
+
+/// `key="value"` pairs as they are written.
+#[derive(Clone, Default)]
+pub(super) struct Labels(String);
+
+impl Labels {
+    /// These and one more.
+    pub(super) fn and(&self, key: &str, text: &str) -> Self {
+        let mut all = String::with_capacity(self.0.len() + key.len() + text.len() + 4);
+        all.extend([self.0.as_str(), if self.0.is_empty() { "" } else { "," }, key, "=\""]);
+        for c in text.chars() {
+            match c {
+                '\\' => all.push_str("\\\\"),
+                '"' => all.push_str("\\\""),
+                '\n' => all.push_str("\\n"),
+                c => all.push(c),
+            }
+        }
+        all.push('"');
+        Self(all)
+    }
+}
+
+/// What stands between the name of a family and a value, for each line, in one piece of memory.
+#[derive(Clone, Default)]
+struct Rows {
+    text: String,
+    ends: Vec<usize>,
+}
+
+impl Rows {
+    fn push(&mut self, suffix: &str, labels: &Labels) {
+        self.text.extend([suffix, "{", labels.0.as_str(), "} "]);
+        self.ends.push(self.text.len());
+    }
+
+    fn get(&self, row: usize) -> &str {
+        &self.text[row.checked_sub(1).map_or(0, |before| self.ends[before])..self.ends[row]]
+    }
+}
+
+/// Families that have the same sets of labels.
+pub(super) struct Table<T: 'static> {
+    columns: &'static [Column<T>],
+    rows: Rows,
+    /// By column, as they are written.
+    values: Vec<Vec<f64>>,
+}
+
+impl<T> Table<T> {
+    pub(super) fn new(columns: &'static [Column<T>]) -> Self {
+        Self { columns, rows: Rows::default(), values: vec![Vec::new(); columns.len()] }
+    }
+
+    /// One row for all of these together; none without any.
+    pub(super) fn add<'a>(&mut self, labels: &Labels, members: impl IntoIterator<Item = &'a T>) {
+        let mut members = members.into_iter();
+        let Some(first) = members.next() else { return };
+        let row = self.rows.ends.len();
+        self.rows.push("", labels);
+        self.columns.iter().zip(&mut self.values).for_each(|(column, values)| values.push((column.value)(first)));
+        for member in members {
+            for (column, values) in self.columns.iter().zip(&mut self.values) {
+                values[row] = (column.join)(values[row], (column.value)(member));
+            }
+        }
+    }
+}
+
+struct Family {
+    kind: &'static str,
+    help: &'static str,
+    rows: Arc<Rows>,
+    values: Vec<f64>,
+}
+
+/// All families of a page; as an iterator, its text.
+#[derive(Default)]
+pub(super) struct Families {
+    /// The first is the one that is being written (M1).
+    by_name: BTreeMap<&'static str, Family>,
+    /// Its next line.
+    row: usize,
+}
+
+impl Families {
+    pub(super) fn add_table<T>(&mut self, table: Table<T>) {
+        let rows = Arc::new(table.rows);
+        for (Column { name, help, .. }, values) in table.columns.iter().zip(table.values) {
+            if !values.is_empty() {
+                let before =
+                    self.by_name.insert(name, Family { kind: kind_of(name), help, rows: Arc::clone(&rows), values });
+                assert!(before.is_none(), "Families M1: {name} is in two tables");
+            }
+        }
+    }
+
+    /// One line.
+    pub(super) fn add(&mut self, name: &'static str, help: &'static str, labels: &Labels, value: f64) {
+        self.family(name, kind_of(name), help).push("", labels, value);
+    }
+
+    /// One line of a summary, whose name may have a suffix.
+    pub(super) fn add_summary(
+        &mut self,
+        name: &'static str,
+        help: &'static str,
+        suffix: &str,
+        labels: &Labels,
+        value: f64,
+    ) {
+        self.family(name, "summary", help).push(suffix, labels, value);
+    }
+
+    /// Each of these families has one line.
+    pub(super) fn add_row<T>(&mut self, columns: &[Column<T>], labels: &Labels, of: &T) {
+        columns.iter().for_each(|column| self.add(column.name, column.help, labels, (column.value)(of)));
+    }
+
+    pub(super) fn series(&self) -> usize {
+        self.by_name.values().map(|family| family.values.len()).sum()
+    }
+
+    fn family(&mut self, name: &'static str, kind: &'static str, help: &'static str) -> &mut Family {
+        self.by_name.entry(name).or_insert_with(|| Family { kind, help, rows: Arc::default(), values: Vec::new() })
+    }
+}
+
+impl Family {
+    fn push(&mut self, suffix: &str, labels: &Labels, value: f64) {
+        Arc::make_mut(&mut self.rows).push(suffix, labels);
+        self.values.push(value);
+    }
+}
+
+/// Prometheus keeps `_total` for counters and `_count` for summaries. Names of Pulsar and BookKeeper that break this rule are
+/// declared without a type, which changes nothing for queries.
+fn kind_of(name: &str) -> &'static str {
+    if name.ends_with("_total") {
+        "counter"
+    } else if name.ends_with("_count") || name.ends_with("_times") || name.starts_with("replication_worker_") {
+        "untyped"
+    } else {
+        "gauge"
+    }
+}
+
+impl Iterator for Families {
+    type Item = String;
+
+    fn next(&mut self) -> Option<String> {
+        let mut text = String::with_capacity(PIECE_BYTES + PIECE_BYTES / 16);
+        while text.len() < PIECE_BYTES
+            && let Some((name, family)) = self.by_name.first_key_value()
+        {
+            if self.row == 0 {
+                // Writing to a String cannot fail.
+                let _ = writeln!(text, "# HELP {name} {}\n# TYPE {name} {}", family.help, family.kind);
+            }
+            text.push_str(name);
+            text.push_str(family.rows.get(self.row));
+            write_value(family.values[self.row], &mut text);
+            self.row += 1;
+            if self.row == family.values.len() {
+                self.row = 0;
+                self.by_name.pop_first();
+            }
+        }
+        (!text.is_empty()).then_some(text)
+    }
+}
+
+fn write_value(value: f64, text: &mut String) {
+    // Most are whole, and those are written several times as fast.
+    let whole = value as i64;
+    if whole as f64 == value {
+        text.push_str(itoa::Buffer::new().format(whole));
+    } else {
+        let _ = write!(text, "{value}");
+    }
+    text.push('\n');
+}

@@ -1,0 +1,61 @@
+//! Stats of topics and of the node, in the forms that Pulsar's tools read.
+
+use super::bed::Bed;
+use crate::Method::{Delete, Get, Put};
+use serde_json::json;
+
+const TP: &str = "/admin/v2/persistent/acme/orders/t";
+const FULL: &str = "persistent://acme/orders/t";
+const NODE: &str = "/admin/v2/broker-stats";
+
+fn bed() -> Bed {
+    let mut bed = Bed::furnished();
+    bed.ok(Put, TP, r#"{"team":""}"#);
+    bed.ok(Put, &format!("{TP}/subscription/s"), "");
+    bed
+}
+
+#[test]
+fn what_has_no_value_has_no_key_and_what_was_not_asked_for_is_minus_one() {
+    let mut bed = bed();
+    for path in ["stats", "internalStats"] {
+        let body = bed.ok(Get, &format!("{TP}/{path}"), "").body;
+        assert!(!body.contains("null"), "{body}");
+    }
+    assert_eq!(bed.get(&format!("{TP}/internalStats"))["properties"], json!({"team": ""}));
+    for (query, value) in [("", 0), ("?subscriptionBacklogSize=False&getEarliestTimeInBacklog=TRUE", -1)] {
+        let sub = bed.get(&format!("{TP}/stats{query}"))["subscriptions"]["s"].take();
+        let told = json!([sub["type"], sub["backlogSize"], sub["earliestMsgPublishTimeInBacklog"]]);
+        assert_eq!(told, json!(["None", value, value]));
+    }
+}
+
+#[test]
+fn the_wrong_kind_of_stats_names_the_right_one() {
+    let mut bed = Bed::furnished();
+    bed.ok(Put, &format!("{TP}/partitions"), "2");
+    let (status, reason) = bed.refused(Get, &format!("{TP}/internalStats"), "");
+    assert!(status == 404 && reason.ends_with("partitioned-internalStats"), "{status} {reason}");
+    let (status, reason) = bed.refused(Get, &format!("{TP}-partition-0/partitioned-stats"), "");
+    assert!(status == 412 && reason.ends_with(FULL), "{status} {reason}");
+}
+
+#[test]
+fn a_node_tells_of_a_topic_until_that_ends() {
+    let mut bed = bed();
+    let report = bed.get(&format!("{NODE}/load-report"));
+    let bundle = report["bundles"][0].as_str().unwrap();
+    assert_eq!(json!([report["numTopics"], report["lastStats"][bundle]["topics"]]), json!([1, 1]));
+    let range = bundle.strip_prefix("acme/orders/").unwrap();
+    let topics = bed.get(&format!("{NODE}/topics"));
+    assert_eq!(topics["acme/orders"][range]["persistent"][FULL]["subscriptions"]["s"]["msgBacklog"], 0);
+    assert_eq!(bed.get(&format!("{NODE}/bookieops"))["acme/orders"][FULL]["dataLedgerOpenOp"], 0);
+    let groups = bed.get(&format!("{NODE}/metrics"));
+    let own = groups.as_array().unwrap().iter().find(|group| group["dimensions"]["namespace"] == "acme/orders");
+    assert_eq!(own.unwrap()["metrics"]["brk_no_of_subscriptions"], 1);
+    bed.ok(Delete, &format!("{TP}?force=true"), "");
+    let paths = ["load-report", "topics", "bookieops", "metrics"].map(|path| format!("{NODE}/{path}"));
+    for path in paths.iter().map(String::as_str).chain(["/metrics"]) {
+        assert!(!bed.ok(Get, path, "").body.contains("acme"), "{path}");
+    }
+}

@@ -1,0 +1,147 @@
+//! The stats of a topic or of its partitions, from outside and from inside.
+//!
+//! **Not here**  Counting (`broker::stats`), the JSON as tools read it (`shown`).
+
+pub(crate) mod shown;
+
+use crate::answer::Refusal;
+use crate::call::Call;
+use crate::record::require_namespace;
+use crate::report::Report;
+use crate::step::{Context, Next, Step};
+use crate::topics::{command, existing_partitions, metadata, not_partitioned, unexpected};
+use base::{LedgerId, TopicName};
+use broker::admin_command::{AdminReply, FailureKind, TopicOp};
+use broker::stats::{Dated, InternalStats, TopicStats};
+use ledger::LedgerMetadata;
+use meta_api::{MetaRequest, MetaResponse};
+use serde_json::{Map, Value, json, to_vec};
+use shown::Wishes;
+use std::collections::BTreeMap;
+
+/// Ledgers whose metadata one request fetches, the newest.
+const DESCRIBED_MAX: usize = 1000;
+
+pub(crate) fn stats(context: &Context<'_>, call: Call) -> Next {
+    let wishes = Wishes::of(&call);
+    ask_stats(vec![unpartitioned(context, &call, "stats")?], wishes.dated, move |mut replies| match replies.pop() {
+        Some(AdminReply::Stats(stats)) => Report::reply(move |_| to_vec(&shown::topic(&stats, wishes))),
+        Some(AdminReply::Failed(failure)) => Err(failure.into()),
+        _ => Err(unexpected()),
+    })
+}
+
+pub(crate) fn partitioned_stats(context: &Context<'_>, call: Call) -> Next {
+    let (wishes, (names, metadata)) = (Wishes::of(&call), partitions(context, &call)?);
+    ask_stats(names.clone(), wishes.dated, move |replies| {
+        let parts =
+            by_name(&names, replies, |reply| if let AdminReply::Stats(stats) = reply { Some(stats) } else { None })?;
+        Report::reply(move |_| {
+            let mut whole = shown::topic(&TopicStats::sum(parts.values().map(|stats| &**stats)), wishes);
+            let each = parts.iter().filter(|_| wishes.per_partition);
+            whole["metadata"] = metadata.clone();
+            whole["partitions"] = each.map(|(name, stats)| (name.clone(), shown::topic(stats, wishes))).collect();
+            to_vec(&whole)
+        })
+    })
+}
+
+pub(crate) fn internal_stats(context: &Context<'_>, call: Call) -> Next {
+    let topic = unpartitioned(context, &call, "internalStats")?;
+    Step::command(command(topic, TopicOp::InternalStats), move |_, reply| {
+        let AdminReply::Internal(stats) = reply else { return Err(unexpected()) };
+        let left = if call.flag("metadata") { stats.ledgers.len().min(DESCRIBED_MAX) } else { 0 };
+        describe_ledgers(stats, left)
+    })
+}
+
+pub(crate) fn partitioned_internal_stats(context: &Context<'_>, call: Call) -> Next {
+    let (names, metadata) = partitions(context, &call)?;
+    let commands = names.iter().map(|name| command(name.clone(), TopicOp::InternalStats)).collect();
+    Step::commands(commands, move |_, replies| {
+        let parts =
+            by_name(&names, replies, |reply| if let AdminReply::Internal(stats) = reply { Some(stats) } else { None })?;
+        Report::reply(move |_| {
+            let each: Map<_, _> = parts.iter().map(|(name, stats)| (name.clone(), shown::inside(stats))).collect();
+            to_vec(&json!({ "metadata": metadata, "partitions": each }))
+        })
+    })
+}
+
+fn unpartitioned(context: &Context<'_>, call: &Call, asked: &str) -> Result<TopicName, Refusal> {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
+        return Err(Refusal::new(
+            404,
+            format!("Topic {topic} not found: it is partitioned, ask for partitioned-{asked}"),
+        ));
+    }
+    Ok(topic)
+}
+
+/// The partitions that exist, and what their topic is.
+fn partitions(context: &Context<'_>, call: &Call) -> Result<(Vec<TopicName>, Value), Refusal> {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    if topic.partition().is_some() {
+        let whole = topic.partitioned();
+        return Err(Refusal::bad_value(format!(
+            "Partitioned Topic Name should not contain '-partition-': ask for {whole}"
+        )));
+    }
+    let record = context.directory().partitioned(&topic).ok_or_else(|| not_partitioned(&topic))?;
+    Ok((existing_partitions(context, &topic, record.partitions), metadata(record)))
+}
+
+fn ask_stats(names: Vec<TopicName>, dated: Dated, then: impl FnOnce(Vec<AdminReply>) -> Next + Send + 'static) -> Next {
+    let commands = move |op: TopicOp| names.iter().map(|name| command(name.clone(), op.clone())).collect();
+    Step::commands(commands(TopicOp::DatedStats(dated)), move |_, replies| {
+        // A node of an older version does not understand the question, and has stats without times.
+        if replies
+            .iter()
+            .any(|reply| matches!(reply, AdminReply::Failed(failure) if failure.kind == FailureKind::Internal))
+        {
+            return Step::commands(commands(TopicOp::Stats), |_, replies| then(replies));
+        }
+        then(replies)
+    })
+}
+
+/// What each partition said; one that was deleted meanwhile says nothing.
+fn by_name<T>(
+    names: &[TopicName],
+    replies: Vec<AdminReply>,
+    open: fn(AdminReply) -> Option<T>,
+) -> Result<BTreeMap<String, T>, Refusal> {
+    let said = names.iter().zip(replies).filter_map(|(name, reply)| match reply {
+        AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => None,
+        AdminReply::Failed(failure) => Some(Err(failure.into())),
+        reply => Some(open(reply).map(|said| (name.to_string(), said)).ok_or_else(unexpected)),
+    });
+    said.collect()
+}
+
+/// Answers once the last `left` ledgers have their metadata.
+fn describe_ledgers(mut stats: Box<InternalStats>, left: usize) -> Next {
+    let place = stats.ledgers.len() - left;
+    let Some(ledger) = stats.ledgers.get(place).map(|ledger| LedgerId(ledger.ledger_id.unsigned_abs())) else {
+        return Report::reply(move |_| to_vec(&shown::inside(&stats)));
+    };
+    Step::meta(MetaRequest::Get { key: ledger.key() }, move |context, response| {
+        let MetaResponse::Value(found) = response else {
+            let reason =
+                format!("the metadata of ledger {ledger} cannot be read now: try again, or without metadata=true");
+            return Err(Refusal::new(503, reason));
+        };
+        // One that was trimmed meanwhile has none.
+        if let Some(record) = found.and_then(|found| serde_json::from_slice::<LedgerMetadata>(&found.value).ok()) {
+            let view = context.broker.core().cluster.view();
+            let mut seats = record.fragments.iter().flat_map(|fragment| &fragment.bookies);
+            stats.ledgers[place].under_replicated =
+                view.is_some_and(|view| seats.any(|node| view.alive(*node).is_none()));
+            stats.ledgers[place].metadata = Some(shown::ledger(&record));
+        }
+        describe_ledgers(stats, left - 1)
+    })
+}

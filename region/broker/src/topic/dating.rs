@@ -1,0 +1,161 @@
+//! Stats that say how old the backlog is: the first unacknowledged entries are read for their times.
+//!
+//! **Invariants**
+//! - I1  stats do not hang with the storage: after [`AGE_TIME_MAX`] they come without the age. Whoever asked for the time of each
+//!   subscription gets all of them or a refusal, within [`EACH_TIME_MAX`].
+//! - I2  a request has one read under way at most, and a backlog that stands still is read once.
+
+use crate::admin_command::{AdminReply, FailureKind};
+use crate::io::AdminId;
+use crate::rare::untouched;
+use crate::stats::{Dated, TopicStats};
+use crate::subscription::Durability;
+use crate::topic::admin::{fail, reply};
+use crate::topic::time_search::taken_ms;
+use crate::topic::{Topic, TopicEnv};
+use base::{Mono, Position, SubscriptionName};
+use managed::{Entry, Read, ReadError, ReadId};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use wire::payload::PayloadHints;
+
+const AGE_TIME_MAX: Duration = Duration::from_millis(500);
+const EACH_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// Requests for stats that wait for the log; the admin API bounds them.
+#[derive(Debug, Default)]
+pub(crate) struct Dating {
+    waiting: Vec<(ReadId, Request)>,
+    /// The oldest entry of the backlog, when it was last asked for (I2).
+    known: Option<(Position, Times)>,
+}
+
+untouched!(Dating);
+
+/// Unix milliseconds.
+#[derive(Clone, Copy, Debug)]
+struct Times {
+    /// By the clock of this region, which quotas and expiry go by.
+    taken_ms: u64,
+    /// By that of the producer.
+    published_ms: u64,
+}
+
+#[derive(Debug)]
+struct Request {
+    id: AdminId,
+    dated: Dated,
+    until: Mono,
+    stats: Box<TopicStats>,
+    /// The first entry of the slowest durable subscription.
+    oldest: Option<Position>,
+    /// Entries that are still to be read, and whose backlogs begin with them.
+    left: BTreeMap<Position, Vec<SubscriptionName>>,
+}
+
+impl Dating {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.waiting.iter().map(|(_, request)| request.until).min()
+    }
+}
+
+impl Topic {
+    pub(crate) fn admin_dated_stats(&mut self, id: AdminId, dated: Dated, env: &mut TopicEnv<'_>) {
+        let behind =
+            self.subs.by_id.values().filter(|sub| sub.backlog(&self.ledger) > 0).filter_map(|sub| {
+                Some((self.ledger.next_position(self.ledger.cursor(sub.cursor())?.mark_delete()), sub))
+            });
+        let behind: Vec<_> = behind.collect();
+        let durable = behind.iter().filter(|(_, sub)| sub.durability() == Durability::Durable);
+        let slowest = durable.min_by_key(|(first, _)| *first);
+        let mut stats = Box::new(self.stats(env));
+        stats.storage.oldest_backlog_message_subscription_name = slowest.map(|(_, sub)| sub.name().to_string());
+        let oldest = slowest.map(|(first, _)| *first);
+        let mut left: BTreeMap<_, Vec<_>> = oldest.map(|first| (first, Vec::new())).into_iter().collect();
+        let mut until = env.now.mono + AGE_TIME_MAX;
+        if dated == Dated::Each {
+            until = env.now.mono + EACH_TIME_MAX;
+            behind.iter().for_each(|(first, sub)| left.entry(*first).or_default().push(sub.name().clone()));
+        }
+        self.read_times(Request { id, dated, until, stats, oldest, left }, env);
+    }
+
+    /// A read that stats wait for; false when none do.
+    pub(crate) fn handle_dating_read(
+        &mut self,
+        read: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(place) = self.dating.waiting.iter().position(|(own, _)| *own == read) else { return false };
+        let (_, mut request) = self.dating.waiting.remove(place);
+        match result.take() {
+            Some(Ok(entries)) => {
+                self.note_times(&mut request, times_of(&entries), env);
+                self.read_times(request, env);
+            }
+            Some(Err(_)) | None => self.answer_dated(request, env),
+        }
+        true
+    }
+
+    /// Answers those whose time is over by then (I1).
+    pub(crate) fn end_dating(&mut self, by: Mono, env: &mut TopicEnv<'_>) {
+        while let Some(place) = self.dating.waiting.iter().position(|(_, request)| request.until <= by) {
+            let (_, request) = self.dating.waiting.remove(place);
+            self.answer_dated(request, env);
+        }
+    }
+
+    fn read_times(&mut self, mut request: Request, env: &mut TopicEnv<'_>) {
+        while let Some(first) = request.left.keys().next().copied() {
+            let times = match self.dating.known {
+                Some((known, times)) if known == first => Some(times),
+                Some(_) | None => match self.ledger.read(env.now, first, 1, 1, &mut self.ledger_fx) {
+                    Read::Ready(entries) => times_of(&entries),
+                    Read::Pending(read) => return self.dating.waiting.push((read, request)), // I2
+                    Read::AtTail => None,
+                    Read::Busy => break,
+                },
+            };
+            self.note_times(&mut request, times, env);
+        }
+        self.answer_dated(request, env);
+    }
+
+    /// The next entry of a request has these times; `None`: it was trimmed meanwhile.
+    fn note_times(&mut self, request: &mut Request, times: Option<Times>, env: &TopicEnv<'_>) {
+        let (Some((first, names)), Some(times)) = (request.left.pop_first(), times) else { return };
+        if request.oldest == Some(first) {
+            self.dating.known = Some((first, times));
+            let (storage, age_s) = (&mut request.stats.storage, env.now.wall_ms.saturating_sub(times.taken_ms) / 1000);
+            storage.oldest_backlog_message_age_seconds = i64::try_from(age_s).unwrap_or(i64::MAX);
+            if request.dated == Dated::Each {
+                storage.earliest_msg_publish_time_in_backlogs = times.published_ms;
+            }
+        }
+        for name in names {
+            if let Some(sub) = request.stats.subscriptions.get_mut(name.as_str()) {
+                sub.backlog.earliest_msg_publish_time_in_backlog = times.published_ms;
+            }
+        }
+    }
+
+    fn answer_dated(&self, request: Request, env: &mut TopicEnv<'_>) {
+        if request.dated == Dated::Each && !request.left.is_empty() {
+            let name = &self.name;
+            let reason =
+                format!("the backlog of {name} cannot be read now: try again, or without getEarliestTimeInBacklog");
+            return fail(env.out, request.id, FailureKind::Unavailable, reason);
+        }
+        reply(env.out, request.id, AdminReply::Stats(request.stats));
+    }
+}
+
+fn times_of(entries: &[Entry]) -> Option<Times> {
+    let entry = entries.first()?;
+    let taken_ms = taken_ms(entry)?;
+    let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
+    // Tools read it as a signed number, whatever a producer wrote.
+    Some(Times { taken_ms, published_ms: published_ms.min(i64::MAX.unsigned_abs()) })
+}
