@@ -4,28 +4,13 @@ import re
 import sys
 
 import pulsar
+from dashboards import CORE
 from region import Region, until
 
 TOPIC = "persistent://public/default/measured"
 NAME, LABELS = r"[a-zA-Z_:][a-zA-Z0-9_:]*", r'\{(?:[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\[\\"n])*",?)*\}'
 SAMPLE = re.compile(rf"({NAME})({LABELS})? ([-+]?(?:\d+(?:\.\d+)?(?:[eE][-+]?\d+)?|Inf)|NaN)(?: -?\d+)?")
 LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"')
-
-# The core names of the dashboards for what Meridian has. Left out, as what they count does not exist here:
-# storage_offloaded_size and storage_read_latency_count.
-CORE = """topics_count subscriptions_count producers_count consumers_count rate_in rate_out throughput_in throughput_out
-    msg_backlog storage_size storage_backlog_size storage_backlog_quota_limit storage_write_rate storage_read_rate
-    in_messages_total in_bytes_total out_messages_total out_bytes_total subscription_back_log
-    subscription_delayed subscription_msg_rate_out subscription_msg_rate_redeliver subscription_msg_throughput_out
-    subscription_unacked_messages ml_cache_used_size ml_cache_evictions ml_cache_hits_rate ml_cache_hits_throughput
-    ml_cache_misses_rate ml_cache_misses_throughput consumer_msg_rate_redeliver broker_publish_latency
-    broker_publish_latency_count broker_publish_latency_sum version_info""".split()
-CORE += ["storage_write_latency_" + end for end in
-         "le_0_5 le_1 le_5 le_10 le_20 le_50 le_100 le_200 le_1000 overflow count".split()]
-CORE += ["entry_size_" + end for end in
-         "le_128 le_512 le_1_kb le_2_kb le_4_kb le_16_kb le_100_kb le_1_mb overflow count".split()]
-REPLICATION = ["replication_rate_in", "replication_rate_out", "replication_throughput_in", "replication_throughput_out",
-               "replication_backlog"]
 
 
 def parse(text):
@@ -52,8 +37,7 @@ def parse(text):
         assert pairs not in [known for known, _ in families.get(name, [])], f"twice: {line}"
         families.setdefault(name, []).append((pairs, float(value)))
     for name, kind in kinds.items():
-        bookkeepers = "_NUM_" in name  # Dashboards read BookKeeper's names as they are.
-        assert kind != "counter" or bookkeepers or name.endswith(("_total", "_times")), f"a counter without its ending: {name}"
+        assert (kind == "counter") == name.endswith("_total"), f"the ending of {name} does not go with its type"
     return families
 
 
@@ -85,7 +69,7 @@ def main():
 
     until("replication is measured", lambda: "pulsar_replication_backlog" in read())
     families = read()
-    missing = [name for name in CORE + REPLICATION if "pulsar_" + name not in families]
+    missing = [name for name in CORE if name not in families]
     assert not missing, f"names that dashboards read are missing: {missing}"
     for name, samples in families.items():
         for labels, _ in samples:

@@ -261,6 +261,11 @@ fn metrics_are_prometheus_text_with_the_names_of_dashboards() -> anyhow::Result<
 }
 
 #[test]
+fn a_real_prometheus_has_data_for_every_core_name() -> anyhow::Result<()> {
+    live::run("scraped.py")
+}
+
+#[test]
 fn the_command_line_says_what_it_did_and_why_it_did_not() -> anyhow::Result<()> {
     live::run("admin_cli.py")
 }
