@@ -23,7 +23,7 @@ impl Wishes {
         Self { dated: Dated::Slowest, per_partition: true, backlog_sizes: true, publishers: true, consumers: true };
 
     pub(super) fn of(call: &Call) -> Self {
-        let unless_denied = |name: &str| call.query.get(name).is_none_or(|value| !value.eq_ignore_ascii_case("false"));
+        let unless_denied = |name: &str| call.asked(name).is_none_or(|value| !value.eq_ignore_ascii_case("false"));
         Self {
             dated: if call.flag("getEarliestTimeInBacklog") { Dated::Each } else { Dated::Slowest },
             per_partition: unless_denied("perPartition"),
