@@ -2,7 +2,8 @@
 //!
 //! **What**  A random choice without repetition among the bookies that the owner believes to be available. A zone (a rack, a
 //! room, a data centre) is what fails together; the next bookie always comes from one of the zones that the ensemble uses
-//! least. Bookies without a zone share a nameless one: nothing says that they fail apart.
+//! least. Bookies without a zone share a nameless one: nothing says that they fail apart. Where the owner ranks the bookies, that holds
+//! among those of the highest rank that has one left.
 //!
 //! **Invariants**
 //! - I1  no bookie stands twice in an ensemble, and a replacement is none of those to be avoided.
@@ -15,25 +16,44 @@
 
 use crate::{ReplicationConfig, SlotSet, VACANT};
 use base::{NodeId, Rng};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Which bookie stands in which zone; cheap to clone. A bookie that is not listed is in the nameless zone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Zones(Arc<BTreeMap<NodeId, Box<str>>>);
+pub struct Zones(Arc<BTreeMap<NodeId, Site>>);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Site {
+    zone: Box<str>,
+    rank: u8,
+}
 
 impl Zones {
     /// The nameless zone, an empty name.
     const NAMELESS: &str = "";
 
     pub fn of(&self, node: NodeId) -> &str {
-        self.0.get(&node).map_or(Self::NAMELESS, |zone| zone)
+        self.0.get(&node).map_or(Self::NAMELESS, |site| &site.zone)
+    }
+
+    /// The same zones, where bookies of a higher rank are taken first. Those that are not named have rank 0.
+    #[must_use]
+    pub fn ranked(mut self, ranks: impl IntoIterator<Item = (NodeId, u8)>) -> Self {
+        let sites = Arc::make_mut(&mut self.0);
+        ranks.into_iter().for_each(|(node, rank)| sites.entry(node).or_default().rank = rank);
+        self
+    }
+
+    fn rank(&self, node: NodeId) -> u8 {
+        self.0.get(&node).map_or(0, |site| site.rank)
     }
 }
 
 impl FromIterator<(NodeId, String)> for Zones {
     fn from_iter<I: IntoIterator<Item = (NodeId, String)>>(zones: I) -> Self {
-        Self(Arc::new(zones.into_iter().map(|(node, zone)| (node, zone.into_boxed_str())).collect()))
+        Self(Arc::new(zones.into_iter().map(|(node, zone)| (node, Site { zone: zone.into(), rank: 0 })).collect()))
     }
 }
 
@@ -149,9 +169,9 @@ impl Placement {
     fn pick_beside(&mut self, beside: &[NodeId], except: &[NodeId]) -> Option<NodeId> {
         let used = |node: &NodeId| {
             let zone = self.zones.of(*node);
-            beside.iter().filter(|other| self.zones.of(**other) == zone).count()
+            (Reverse(self.zones.rank(*node)), beside.iter().filter(|other| self.zones.of(**other) == zone).count())
         };
-        let free: Vec<(usize, NodeId)> =
+        let free: Vec<(_, NodeId)> =
             self.available.iter().filter(|node| !except.contains(node)).map(|node| (used(node), *node)).collect();
         let least = free.iter().map(|(used, _)| *used).min()?;
         let best: Vec<NodeId> = free.iter().filter(|(used, _)| *used == least).map(|(_, node)| *node).collect();
