@@ -9,6 +9,8 @@
 //! /ml/T/N/DOMAIN/LOCAL            /ledgers/ID                      /counters/ledger
 //! /schemas/T/N/LOCAL              /schemas/T/N/LOCAL/VERSION       /dynamic-config/NAME
 //! /nodes/ID                       /alive/ID                        /owners/T/N/BUNDLE
+//! /placement/isolation/C          /placement/domains/C             /placement/racks
+//! /placement/quota                /health/ID
 //! /cookies/HEX                    /stamps/ID                       /counters/node
 //! /revoked-tokens/id/ID           /revoked-tokens/subject/ROLE      /homes/T/N
 //! /deleted/T/N                    /deleted/T/N/DOMAIN/LOCAL        /resource-groups/NAME
@@ -41,6 +43,14 @@ pub const NODES: &str = "/nodes/";
 pub const ALIVE: &str = "/alive/";
 /// Which node serves each bundle.
 pub const OWNERS: &str = "/owners/";
+/// Where operators want bundles served and copies kept.
+pub const PLACEMENT: &str = "/placement/";
+/// The groups and racks of all bookies.
+pub const RACKS: &str = "/placement/racks";
+/// The resource quota of bundles that have none.
+pub const DEFAULT_RESOURCE_QUOTA: &str = "/placement/quota";
+/// The managed ledgers of the nodes' health checks.
+pub const HEALTH_LOGS: &str = "/health/";
 /// Node numbers by the cookie of the disk that asked for one.
 pub const COOKIES: &str = "/cookies/";
 /// How far the life of a node's disk has come.
@@ -298,6 +308,21 @@ pub fn owner_key(namespace: &NamespaceName, bundle: BundleRange) -> String {
 /// The owner records of one namespace.
 pub fn owners_prefix(namespace: &NamespaceName) -> String {
     format!("{OWNERS}{namespace}/")
+}
+
+/// All isolation policies of a cluster.
+pub fn isolation_key(cluster: &RegionName) -> String {
+    format!("{PLACEMENT}isolation/{cluster}")
+}
+
+/// All failure domains of a cluster.
+pub fn failure_domains_key(cluster: &RegionName) -> String {
+    format!("{PLACEMENT}domains/{cluster}")
+}
+
+/// The log that a node's health check writes.
+pub fn health_log_key(node: NodeId) -> String {
+    format!("{HEALTH_LOGS}{node}")
 }
 
 /// The node number that was given to the disk with this cookie, so that asking twice gives one number.

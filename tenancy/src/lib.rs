@@ -23,6 +23,7 @@ mod home;
 mod lenient;
 mod limiter;
 mod operation;
+mod placement;
 mod policies;
 mod rates;
 mod resource_group;
@@ -51,6 +52,10 @@ pub use hierarchy::{HierarchicalLimit, Level, LimitId, PathRates};
 pub use home::{HomeAsk, HomeError, HomePhase, HomeRecord, HomeStamp, Publishers, Served};
 pub use limiter::{Burst, CREDIT, DEBT_MAX, RateLimiter};
 pub use operation::{Object, Operation};
+pub use placement::{
+    AutoFailover, BookieInfo, FailureDomain, FailureDomains, IsolationPolicies, IsolationPolicy, Racks, ResourceQuota,
+    UnloadScope,
+};
 pub use policies::{LocalPolicies, Policies, PolicyRecord};
 pub use rates::{DispatchRate, PublishRate, PublishRates, Rate, SubscribeRate};
 pub use resource_group::ResourceGroup;

@@ -204,13 +204,16 @@ impl Policies {
 }
 
 /// Policies that Pulsar keeps per cluster, outside of [`Policies`]; they are not synchronised between regions.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct LocalPolicies {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bookie_affinity: Option<BookieAffinity>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub anti_affinity_group: Option<String>,
+    /// By the ranges of bundles.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub resource_quotas: BTreeMap<String, crate::ResourceQuota>,
 }
 
 /// The metadata record of a namespace.

@@ -192,7 +192,7 @@ pub struct AutoSubscriptionCreation {
     pub allow_auto_subscription_creation: bool,
 }
 
-/// Which storage nodes a namespace prefers; stored and returned.
+/// Which storage nodes a namespace prefers: names of groups, with commas between them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct BookieAffinity {

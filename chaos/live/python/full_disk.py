@@ -61,7 +61,9 @@ def main():
     print(f"{len(acknowledged) * PIECE >> 20} MiB, then: {refusal}", flush=True)
     assert len(acknowledged) * PIECE > 50 << 20, len(acknowledged)
     assert region.process.poll() is None, "the server ended because its disk is full"
-    assert region.http("GET", "/admin/v2/brokers/health") == "ok"
+    assert region.http("GET", "/livez") == "ok"
+    status, answer = region.ask("GET", "/admin/v2/brokers/health")
+    assert status == 503 and "disk" in answer["reason"], (status, answer)
     assert "disk of this region is nearly full" in region.logged(), region.logged()
     check_words(region)
     # Reading goes on, and an honest no for who creates something.
@@ -90,6 +92,7 @@ def main():
             return False
 
     until("publishing after space was freed", publishes)
+    assert region.http("GET", "/admin/v2/brokers/health") == "ok"
     consumer.acknowledge(first)
     # What the client held when the server was killed may come twice.
     missing = set(acknowledged) - {first.data().split(b":")[0] + b":"}

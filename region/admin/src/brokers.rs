@@ -1,19 +1,32 @@
 //! Brokers of the region: who they are, what they run with.
 
-use crate::answer::{Refusal, json, text};
+use crate::answer::{Refusal, json, no_content, text};
 use crate::call::Call;
 use crate::step::{Context, Next, Step};
-use base::RegionName;
-use serde_json::{Value, json as object};
+use crate::{HttpResponse, Scheme, clusters};
+use base::{NamespaceName, NodeId};
+use cluster::{Role, address_of};
+use serde_json::json as object;
 use std::collections::BTreeMap;
+use tenancy::keys;
 
-/// `host:port` of this broker's HTTP side, Pulsar's name of a broker.
-fn name(context: &Context<'_>) -> String {
-    name_of(&context.broker.core().options.http_url)
+/// The brokers that are up, by Pulsar's names for them: `host:port` of their HTTP sides.
+pub(crate) fn names(context: &Context<'_>) -> Vec<String> {
+    live(context).into_iter().map(|(_, name)| name).collect()
 }
 
-fn name_of(url: &str) -> String {
-    url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/').to_owned()
+fn live(context: &Context<'_>) -> Vec<(NodeId, String)> {
+    let core = context.broker.core();
+    match core.cluster.view() {
+        Some(view) => view.live_nodes().filter_map(|node| Some((node, view.node(node)?.name().to_owned()))).collect(),
+        None => vec![(core.options.node, address_of(&core.options.http_url).to_owned())],
+    }
+}
+
+/// The broker of this name, which is up.
+pub(crate) fn named(context: &Context<'_>, name: &str) -> Result<(NodeId, String), Refusal> {
+    let found = live(context).into_iter().find(|(_, own)| own.eq_ignore_ascii_case(address_of(name)));
+    found.ok_or_else(|| Refusal::new(404, format!("Broker id '{name:.255}' not found in available brokers.")))
 }
 
 pub(crate) fn version(context: &Context<'_>, _call: Call) -> Next {
@@ -21,24 +34,27 @@ pub(crate) fn version(context: &Context<'_>, _call: Call) -> Next {
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    if !call.param("cluster").is_empty() {
-        require_own(context, &call)?;
-    }
-    let Some(view) = context.broker.core().cluster.view() else {
-        return Ok(Step::Reply(json(&[name(context)])));
-    };
-    let names: Vec<String> =
-        view.live_nodes().filter_map(|node| view.node(node)).map(|record| name_of(&record.http_url)).collect();
-    Ok(Step::Reply(json(&names)))
+    Ok(Step::Reply(abroad(context, &call, "")?.unwrap_or_else(|| json(&names(context)))))
 }
 
-fn require_own(context: &Context<'_>, call: &Call) -> Result<(), Refusal> {
-    let cluster: RegionName = call.cluster()?;
-    let own = context.directory().cluster_name();
-    if cluster == *own {
-        return Ok(());
+/// 307 to the cluster of the path, with `rest` behind its name; `None` when that is this one.
+fn abroad(context: &Context<'_>, call: &Call, rest: &str) -> Result<Option<HttpResponse>, Refusal> {
+    if ["", context.directory().cluster_name().as_str()].contains(&call.param("cluster")) {
+        return Ok(None);
     }
-    Err(Refusal::new(404, format!("cluster {cluster} is not served here: ask one of its brokers, this is {own}")))
+    let cluster = call.cluster()?;
+    let data = context.directory().cluster(&cluster).ok_or_else(|| clusters::missing(&cluster))?;
+    let (urls, scheme) = match call.scheme {
+        Scheme::Http => (&data.service_url, "http://"),
+        Scheme::Https => (&data.service_url_tls, "https://"),
+    };
+    let first = urls.as_deref().and_then(|urls| urls.split(',').next());
+    let url = first.filter(|url| url.starts_with(scheme) && url.bytes().all(|byte| byte.is_ascii_graphic()));
+    let url = url.ok_or_else(|| {
+        Refusal::new(404, format!("cluster {cluster} has no {scheme} address here: ask one of its brokers"))
+    })?;
+    let location = format!("{}/admin/v2/brokers/{cluster}{rest}", url.trim_end_matches('/'));
+    Ok(Some(HttpResponse { status: 307, headers: vec![("Location".to_owned(), location)], ..no_content() }))
 }
 
 pub(crate) fn leader(context: &Context<'_>, _call: Call) -> Next {
@@ -50,18 +66,41 @@ pub(crate) fn leader(context: &Context<'_>, _call: Call) -> Next {
         }
         (Some(_), _) => return Err(Refusal::new(503, "the region elects its leader: try again")),
     };
-    Ok(Step::Reply(json(&object!({ "serviceUrl": url, "brokerId": name_of(url) }))))
+    Ok(Step::Reply(json(&object!({ "serviceUrl": url, "brokerId": address_of(url) }))))
 }
 
+#[derive(Clone, Copy, serde::Serialize)]
+struct Owned {
+    broker_assignment: &'static str,
+    is_controlled: bool,
+    is_active: bool,
+}
+
+/// Every node knows what each serves.
 pub(crate) fn owned_namespaces(context: &Context<'_>, call: Call) -> Next {
-    require_own(context, &call)?;
-    if call.param("broker") != name(context) {
-        return Err(Refusal::new(404, format!("no such broker; this one is {}", name(context))));
+    if let Some(there) = abroad(context, &call, &format!("/{}/ownedNamespaces", keys::encode(call.param("broker"))))? {
+        return Ok(Step::Reply(there));
     }
-    let state = object!({ "broker_assignment": "shared", "is_controlled": false, "is_active": true });
-    let mut owned: BTreeMap<String, &Value> = BTreeMap::new();
-    for (namespace, record) in context.directory().namespaces() {
-        owned.extend(record.policies.bundles.ranges().map(|range| (format!("{namespace}/{range}"), &state)));
+    let (core, (node, name)) = (context.broker.core(), named(context, call.param("broker"))?);
+    let state = |namespace: &NamespaceName, is_active: bool| {
+        let pool = core.isolation.pool_of(namespace);
+        let broker_assignment = match pool.and_then(|(_, pool)| pool.role(&name)) {
+            Some(Role::Primary) => "primary",
+            Some(Role::Secondary) => "secondary",
+            None => "shared",
+        };
+        Owned { broker_assignment, is_controlled: pool.is_some(), is_active }
+    };
+    let mut owned: BTreeMap<String, Owned> = BTreeMap::new();
+    if let Some(view) = core.cluster.view() {
+        for ((namespace, range), record) in view.bundles().filter(|(bundle, _)| view.served_by(bundle) == Some(node)) {
+            owned.insert(format!("{namespace}/{range}"), state(namespace, record.moving_to.is_none()));
+        }
+    } else {
+        for (namespace, record) in core.directory.namespaces() {
+            let state = state(namespace, true);
+            owned.extend(record.policies.bundles.ranges().map(|range| (format!("{namespace}/{range}"), state)));
+        }
     }
     Ok(Step::Reply(json(&owned)))
 }
@@ -75,6 +114,5 @@ pub(crate) fn internal_configuration(_context: &Context<'_>, _call: Call) -> Nex
         "configurationStoreServers": "",
         "ledgersRootPath": "/ledgers",
         "bookkeeperMetadataServiceUri": "meridian:embedded",
-        "stateStorageServiceUrl": null,
     }))))
 }

@@ -113,6 +113,7 @@ pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
         && let Some(destination) = call.query.get("destinationBroker").filter(|text| !text.is_empty())
     {
         let to = node_named(view, destination)?;
+        crate::placement::isolation::require_allowed(view, &bundle.0, to)?;
         return move_to(view, bundle, to);
     }
     let path = format!("/admin/v2/namespaces/{}/{}/unload", bundle.0, bundle.1);

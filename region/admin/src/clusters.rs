@@ -3,15 +3,17 @@
 //! **Invariants**
 //! - I1  a region number belongs to one cluster and never changes.
 
-use crate::answer::{Refusal, json, no_content};
-use crate::call::{Call, read};
+use crate::answer::{Refusal, json, no_content, unset};
+use crate::call::Call;
+use crate::placement;
+use crate::policy::without_nulls;
 use crate::record::{Edit, decode, edit_record, put_json};
 use crate::step::{Context, Next, Step};
 use base::RegionName;
 use meta_api::Write;
 use serde_json::Value;
 use std::collections::BTreeSet;
-use tenancy::{ClusterData, keys};
+use tenancy::{ClusterData, IsolationPolicies, keys};
 
 pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
     let names: Vec<&RegionName> = context.directory().clusters().map(|(name, _)| name).collect();
@@ -21,11 +23,15 @@ pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     let data = context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
-    Ok(Step::Reply(json(data)))
+    let mut shown = serde_json::json!(data);
+    if data.peer_cluster_names.is_empty() {
+        shown["peerClusterNames"] = Value::Null;
+    }
+    Ok(Step::Reply(json(&without_nulls(shown))))
 }
 
 pub(crate) fn missing(name: &RegionName) -> Refusal {
-    Refusal::new(404, format!("Cluster {name} does not exist"))
+    Refusal::new(404, format!("Cluster does not exist: {name}"))
 }
 
 pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
@@ -34,29 +40,29 @@ pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
     let key = keys::cluster_key(&name);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {
-            return Err(Refusal::new(409, format!("Cluster {name} already exists: change it with POST")));
+            return Err(Refusal::new(409, format!("Cluster already exists: change {name} with POST")));
         }
         check(context, &name, &data)?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: unset() })
     })
 }
 
 pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     let body = call.value();
-    let new: ClusterData = read(body.clone(), "ClusterData")?;
+    let new: ClusterData = call.required("ClusterData")?;
     let key = keys::cluster_key(&name);
     edit_record(key.clone(), move |context, found| {
         let old: ClusterData = decode(found.ok_or_else(|| missing(&name))?, &key)?;
         let data = merge(&name, &body, new.clone(), old)?;
         check(context, &name, &data)?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: unset() })
     })
 }
 
 /// Pulsar's tools send all that they know and nothing of ours: what they leave out stays.
 fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData) -> Result<ClusterData, Refusal> {
-    let given = |key: &str| body.get(key).is_some();
+    let given = |key: &str| body.as_object().is_some_and(|body| body.keys().any(|own| own.eq_ignore_ascii_case(key)));
     if !given("replicatorUrl") {
         new.replicator_url = old.replicator_url;
     }
@@ -76,6 +82,7 @@ fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData
 }
 
 fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result<(), Refusal> {
+    check_urls(data)?;
     if let Some(url) = data.replicator_url.as_deref().filter(|url| !url.starts_with("quic://")) {
         let shown: String = url.chars().take(200).collect();
         let reason = format!("replicatorUrl '{shown}' of cluster {name} must be quic://host:port[,host:port]");
@@ -98,10 +105,50 @@ fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result
     }
 }
 
+fn check_urls(data: &ClusterData) -> Result<(), Refusal> {
+    let (web, binary) = (["http", "https"], ["pulsar", "pulsar+ssl"]);
+    for (what, url, schemes) in [
+        ("service url", &data.service_url, web),
+        ("service tls url", &data.service_url_tls, web),
+        ("broker service url", &data.broker_service_url, binary),
+        ("broker service tls url", &data.broker_service_url_tls, binary),
+        ("proxy service url", &data.proxy_service_url, binary),
+    ] {
+        let fits = |url: &str| url.split_once("://").is_some_and(|(scheme, _)| schemes.contains(&scheme));
+        if url.as_deref().is_some_and(|url| !url.is_empty() && !fits(url)) {
+            let [plain, encrypted] = schemes;
+            return Err(Refusal::new(
+                400,
+                format!("Illegal {what}: write {plain}://host:port or {encrypted}://host:port"),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// 404, as on a Pulsar that was never told to migrate.
+pub(crate) fn migration(context: &Context<'_>, call: Call) -> Next {
+    let name = call.cluster()?;
+    context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
+    Err(Refusal::new(404, format!("cluster {name} has no migration")))
+}
+
+pub(crate) fn set_migration(context: &Context<'_>, call: Call) -> Next {
+    let name = call.cluster()?;
+    context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
+    if call.flag("migrated") {
+        return Err(Refusal::bad_value(format!(
+            "migration of cluster {name} has no effect here: replicate its namespaces to the other region, and send their \
+             clients there with `meridian geo switchover`"
+        )));
+    }
+    Ok(Step::Reply(unset()))
+}
+
 pub(crate) fn peers(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     let data = context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
-    Ok(Step::Reply(json(&data.peer_cluster_names)))
+    Ok(Step::Reply(if data.peer_cluster_names.is_empty() { unset() } else { json(&data.peer_cluster_names) }))
 }
 
 pub(crate) fn set_peers(_context: &Context<'_>, call: Call) -> Next {
@@ -112,7 +159,11 @@ pub(crate) fn set_peers(_context: &Context<'_>, call: Call) -> Next {
         let mut data: ClusterData = decode(found.ok_or_else(|| missing(&name))?, &key)?;
         let wrong = peers.iter().find(|peer| **peer == name || context.directory().cluster(peer).is_none());
         if let Some(peer) = wrong {
-            let reason = format!("Peer cluster {peer} of {name} must be another cluster that exists");
+            let reason = if *peer == name {
+                format!("{name} itself can't be part of peer-list")
+            } else {
+                format!("Peer cluster {peer} does not exist")
+            };
             return Err(Refusal::bad_value(reason));
         }
         data.peer_cluster_names.clone_from(&peers);
@@ -122,6 +173,17 @@ pub(crate) fn set_peers(_context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
+    placement::read(keys::isolation_key(&name), move |_, policies: Option<IsolationPolicies>| {
+        match policies.unwrap_or_default().keys().next() {
+            Some(policy) => {
+                Err(Refusal::bad_value(format!("Cluster not empty: delete isolation policy {policy} of {name} first")))
+            }
+            None => delete_records(name),
+        }
+    })
+}
+
+fn delete_records(name: RegionName) -> Next {
     let key = keys::cluster_key(&name);
     edit_record(key.clone(), move |context, found| {
         found.ok_or_else(|| missing(&name))?;
@@ -134,10 +196,10 @@ pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
         if let Some((user, _)) =
             directory.namespaces().find(|(_, record)| record.policies.replication_clusters.contains(&name))
         {
-            let reason =
-                format!("Cluster {name} is not empty: namespace {user} is replicated there; remove it there first");
+            let reason = format!("Cluster not empty: namespace {user} is replicated in {name}; remove it there first");
             return Err(Refusal::bad_value(reason));
         }
-        Ok(Edit { compare: Vec::new(), writes: vec![Write::Delete { key: key.clone() }], answer: no_content() })
+        let gone = [key.clone(), keys::isolation_key(&name), keys::failure_domains_key(&name)];
+        Ok(Edit { compare: Vec::new(), writes: gone.map(|key| Write::Delete { key }).into(), answer: no_content() })
     })
 }

@@ -5,6 +5,7 @@
 //!
 //! **Not here**  Sockets and HTTP syntax (`server`), what topics do (`broker`), what policies mean (`tenancy`).
 
+mod absent;
 mod access;
 mod answer;
 mod api;
@@ -13,6 +14,7 @@ mod asks;
 mod backlog_quota;
 mod body;
 mod broker_stats;
+mod broker_work;
 mod brokers;
 mod bundles;
 mod call;
@@ -39,6 +41,7 @@ mod on_demand;
 mod only_copies;
 mod path_names;
 mod permissions;
+mod placement;
 mod policy;
 mod policy_rules;
 mod policy_scope;

@@ -1,16 +1,16 @@
 //! What is done on all topics of a namespace or of one bundle, and the namespace's settings for this region alone.
 
-use crate::answer::{Refusal, json, no_content};
+use crate::answer::{Refusal, no_content};
 use crate::call::Call;
 use crate::namespaces::check_deleted;
-use crate::record::{edit_namespace, no_namespace};
+use crate::record::edit_namespace;
 use crate::step::{Context, Next, Step};
 use crate::sweep::{Sweep, Work};
 use crate::topics::command;
-use base::{Domain, NamespaceName, SubscriptionName};
+use base::{Domain, SubscriptionName};
 use broker::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use std::sync::Arc;
-use tenancy::{BookieAffinity, BundleRange, PolicyRecord};
+use tenancy::BundleRange;
 
 /// The topics with a log in the namespace, or in the bundle that the path names.
 fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, Refusal> {
@@ -73,50 +73,6 @@ pub(crate) fn scan_offloaded(context: &Context<'_>, call: Call) -> Next {
 }
 
 // ── Settings of this region
-
-fn record<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a PolicyRecord, Refusal> {
-    context.directory().namespace_record(namespace).ok_or_else(|| no_namespace(context, namespace))
-}
-
-pub(crate) fn bookie_affinity(context: &Context<'_>, call: Call) -> Next {
-    let own = record(context, &call.namespace()?)?.local.bookie_affinity.as_ref();
-    Ok(Step::Reply(own.map_or_else(no_content, json)))
-}
-
-pub(crate) fn set_bookie_affinity(_context: &Context<'_>, call: Call) -> Next {
-    let affinity: Option<BookieAffinity> = call.optional("BookieAffinityGroupData")?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
-        record.local.bookie_affinity.clone_from(&affinity);
-        Ok(())
-    })
-}
-
-pub(crate) fn remove_bookie_affinity(_context: &Context<'_>, call: Call) -> Next {
-    edit_namespace(call.namespace()?, no_content(), |_, record| {
-        record.local.bookie_affinity = None;
-        Ok(())
-    })
-}
-
-pub(crate) fn anti_affinity(context: &Context<'_>, call: Call) -> Next {
-    let own = record(context, &call.namespace()?)?.local.anti_affinity_group.as_ref();
-    Ok(Step::Reply(own.map_or_else(no_content, json)))
-}
-
-pub(crate) fn set_anti_affinity(_context: &Context<'_>, call: Call) -> Next {
-    let group: String = call.required("name of a group")?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
-        record.local.anti_affinity_group = Some(group.clone());
-        Ok(())
-    })
-}
-
-pub(crate) fn remove_anti_affinity(_context: &Context<'_>, call: Call) -> Next {
-    edit_namespace(call.namespace()?, no_content(), |_, record| {
-        record.local.anti_affinity_group = None;
-        Ok(())
-    })
-}
 
 pub(crate) fn set_resource_group(_context: &Context<'_>, call: Call) -> Next {
     let name = call.param("name").to_owned();

@@ -31,7 +31,7 @@ pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
         let node = describe(core, core.options.node, &record, true, bundles);
         return Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": [node] }))));
     };
-    let bundles = |node: NodeId| view.bundles().filter(|(bundle, _)| serves(view, node, bundle)).count();
+    let bundles = |node: NodeId| view.bundles().filter(|(bundle, _)| view.served_by(bundle) == Some(node)).count();
     let nodes: Vec<Value> = view
         .nodes()
         .map(|(node, record, _)| describe(core, node, record, view.alive(node).is_some(), bundles(node)))
@@ -39,16 +39,9 @@ pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": nodes }))))
 }
 
-fn serves(view: &View, node: NodeId, bundle: &cluster::BundleId) -> bool {
-    match view.owner(bundle) {
-        cluster::Owner::Us { .. } => node == view.me(),
-        cluster::Owner::By(owner) => owner == node,
-        cluster::Owner::Nobody => false,
-    }
-}
-
 fn describe(core: &Core, node: NodeId, record: &NodeRecord, up: bool, bundles: usize) -> Value {
     let is_leader = core.leader == Some(node);
+    let zone = core.cluster.view().and_then(|view| view.zones().find(|(own, _)| *own == node));
     let metadata = match (&core.members, is_leader) {
         (_, true) => "leader",
         (members, _) if members.voters.contains(&node) => "voter",
@@ -57,7 +50,7 @@ fn describe(core: &Core, node: NodeId, record: &NodeRecord, up: bool, bundles: u
     };
     object!({
         "id": node.0,
-        "zone": record.zone,
+        "zone": zone.map(|(_, zone)| zone),
         "up": up,
         "draining": record.draining,
         "incarnation": record.incarnation,
@@ -114,7 +107,7 @@ fn check_removable(core: &Core, view: &View, node: NodeId, force: bool) -> Resul
         return Err(Refusal::new(412, format!("node {node} is the only one of its region")));
     }
     let drained = view.node(node).is_some_and(|record| record.draining)
-        && !view.bundles().any(|(bundle, _)| serves(view, node, bundle));
+        && !view.bundles().any(|(bundle, _)| view.served_by(bundle) == Some(node));
     if !force && !drained && view.alive(node).is_some() {
         let reason = format!(
             "node {node} is up: stop it first, so that it hands its topics over, or pass --force, which ends it at once"

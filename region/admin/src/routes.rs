@@ -6,7 +6,6 @@
 //! **Invariants**
 //! - I1  every row names its rule; there is no way to a handler but through a row.
 
-use crate::answer::Refusal;
 use crate::call::{Call, Params};
 use crate::step::{Context, Next};
 use crate::{Method, table};
@@ -115,9 +114,4 @@ pub(crate) fn nearest(path: &[String]) -> (usize, BTreeSet<&'static str>) {
         }
     }
     (known, next)
-}
-
-/// Part of Pulsar's API that is not here: the reason names it.
-pub(crate) fn unbuilt(_context: &Context<'_>, call: Call) -> Next {
-    Err(Refusal::new(501, format!("{} is not built yet: Pulsar has it, Meridian does not", call.pattern)))
 }

@@ -28,6 +28,7 @@ mod topic;
 pub(crate) const GROUPS: &[&[Route]] = &[
     region::PROBES,
     region::REGION,
+    region::PLACEMENT,
     region::BROKERS,
     region::NODES,
     region::REVOKED,
@@ -43,5 +44,5 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     topic::TOPICS,
     topic::SUBSCRIPTIONS,
     namespace::TOPIC_POLICIES,
-    absent::UNBUILT,
+    absent::ABSENT,
 ];

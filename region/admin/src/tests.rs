@@ -15,6 +15,7 @@ mod matrix;
 mod namespaces;
 mod nodes;
 mod page;
+mod placement;
 mod policies;
 mod policy_input;
 mod portions;

@@ -40,6 +40,16 @@ pub enum AdminCommand {
         /// The parts are to be served apart, where there are nodes for that; topics close in any case.
         unload: bool,
     },
+    /// Stores a message and reads it back.
+    CheckHealth,
+    /// Holds the backlogs of the loaded topics that follow those of an earlier answer against their quotas.
+    CheckBacklogs {
+        after: Option<OwnerId>,
+    },
+    /// Gives the bundles away, at this pace or all at once, and ends the process; answered when that begins.
+    Stop {
+        bundles_per_s: Option<std::num::NonZeroU32>,
+    },
     /// Has the keys of a token's issuer fetched; answered when they are here, or cannot be had.
     FetchKeys {
         issuer: String,
@@ -214,6 +224,11 @@ pub enum AdminReply {
     #[serde(skip)]
     Lags {
         list: Vec<(TopicName, Vec<TopicLink>)>,
+        last: Option<OwnerId>,
+    },
+    /// `last`: as for topics.
+    #[serde(skip)]
+    Checked {
         last: Option<OwnerId>,
     },
     Digest(Box<DigestPiece>),

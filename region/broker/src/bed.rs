@@ -46,8 +46,10 @@ pub(crate) struct Bed {
     pub now: Now,
     /// What the world answers, on its way to the broker.
     inbox: VecDeque<BrokerInput>,
-    meta: MetaState,
-    storage: Storage,
+    pub meta: MetaState,
+    pub storage: Storage,
+    /// The broker wants the process to end.
+    pub stopped: bool,
     /// What each connection was sent since it was last looked at, pings aside.
     heard: BTreeMap<u64, Vec<Heard>>,
     /// Ids of messages by their entries, as clients heard of them last.
@@ -131,6 +133,7 @@ impl Bed {
             inbox: VecDeque::new(),
             meta: MetaState::new(),
             storage: Storage::new(1),
+            stopped: false,
             heard: BTreeMap::new(),
             ids: BTreeMap::new(),
             delivered: Vec::new(),
@@ -283,6 +286,7 @@ impl Bed {
             BrokerEffect::Alarm { text } => self.alarms.push(text),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
             BrokerEffect::Audit(event) => self.audited.push(*event),
+            BrokerEffect::Stop => self.stopped = true,
         }
     }
 

@@ -12,6 +12,7 @@ use crate::admin_command::BrokerStats;
 use crate::closings::Closings;
 use crate::core::{BrokerOptions, Core, Members};
 use crate::fleeting::Fleeting;
+use crate::health::Health;
 use crate::home::moves::Homes;
 use crate::ingress::Ingress;
 use crate::io::{BrokerEffect, BrokerInput, ClientInput};
@@ -33,7 +34,7 @@ use crate::upkeep::rounds::Rounds;
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
 use meta_api::MetaResponse;
 
-/// Owners below this are no topics: here are the parts of the broker, from 8 on the other machines of a node (`node::route`).
+/// Owners below this are no topics: here are the parts of the broker, from 8 to 12 the other machines of a node (`node::route`).
 pub(crate) const FIRST_SLOT: u64 = 16;
 /// The broker's ledger id reservations.
 pub(crate) const LEDGER_IDS: OwnerId = OwnerId(1);
@@ -49,6 +50,8 @@ pub(crate) const RECORDS: OwnerId = OwnerId(5);
 pub(crate) const BUNDLES: OwnerId = OwnerId(6);
 /// Commands of clients that were perhaps sent here wrongly.
 pub(crate) const PROOFS: OwnerId = OwnerId(7);
+/// The health check.
+pub(crate) const HEALTH: OwnerId = OwnerId(15);
 
 /// One node's broker.
 pub struct Broker {
@@ -62,6 +65,7 @@ pub struct Broker {
     pub(crate) settings: SharedSettings,
     pub(crate) schemas: Registrar,
     pub(crate) bundles: Bundles,
+    pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
     pub(crate) homes: Homes,
     pub(crate) refresh: Refresh,
@@ -83,6 +87,7 @@ impl Broker {
             settings: SharedSettings::default(),
             schemas: Registrar::new(),
             bundles: Bundles::default(),
+            health: Health::new(),
             policy_sync: PolicySync::default(),
             homes: Homes::default(),
             refresh: Refresh::default(),
@@ -134,10 +139,7 @@ impl Broker {
                     self.wake_connection(now, conn);
                 }
             }
-            BrokerInput::Bookie { from, response } => {
-                let slot = response.id().owner;
-                self.with_topic(slot, now, |topic, env| topic.handle_bookie(from, response, env));
-            }
+            BrokerInput::Bookie { from, response } => self.handle_answer(now, from, response),
             BrokerInput::Bookies(answers) => self.handle_answers(now, answers),
             BrokerInput::Meta { id, response } => self.handle_meta(now, id, response),
             BrokerInput::MetaEvents(events) => self.handle_meta_events(now, events),
@@ -176,6 +178,7 @@ impl Broker {
     pub fn next_deadline(&self) -> Option<Mono> {
         let clients = earliest(self.sessions.next_deadline(), self.ingress.next_deadline());
         let clients = earliest(clients, self.schema_questions.next_deadline());
+        let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
         let rest = earliest(rest, self.upkeep_deadline());
         earliest(earliest(clients, self.homes.next_deadline()), rest)
@@ -198,6 +201,7 @@ impl Broker {
         self.end_silent(now);
         self.tell_watchers(now);
         self.with_bundles(now, Bundles::on_deadline);
+        self.with_health(now, Health::on_deadline);
         self.on_homes_deadline(now);
         self.on_upkeep_deadline(now);
         let (topics, mut env) = self.topics_at(now);
@@ -299,6 +303,9 @@ impl Broker {
             BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
             PROOFS => self.with_bundles(now, |bundles, env| bundles.handle_proof(id, &response, env)),
             NOBODY => (),
+            owner if self.health.asks_as(owner) => {
+                self.with_health(now, |health, env| health.handle_meta(id, response, env))
+            }
             _ => {
                 let (topics, mut env) = self.topics_at(now);
                 topics.handle_meta(id, response, &mut env);

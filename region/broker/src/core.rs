@@ -117,6 +117,8 @@ pub struct Core {
     pub nodes: usize,
     /// Which bundles are ours.
     pub cluster: Ownership,
+    /// Which nodes are set aside for which namespaces.
+    pub isolation: cluster::Isolation,
     /// The node that leads the metadata, as far as this one knows.
     pub leader: Option<NodeId>,
     /// The members of the metadata, as far as this one knows; empty for the sole node.
@@ -191,6 +193,7 @@ impl Core {
             nodes: bookies.len(),
             bookies,
             zones: Zones::default(),
+            isolation: cluster::Isolation::default(),
             cluster,
             audit: cluster::AuditStats::default(),
             leader: (!options.shared).then_some(options.node),

@@ -183,6 +183,8 @@ pub enum BrokerEffect {
     },
     /// For the audit log.
     Audit(Box<AuditEvent>),
+    /// The process is to end in order.
+    Stop,
 }
 
 /// Bytes for a socket: one piece, or a prefix and a body that is sent without being copied.

@@ -11,6 +11,7 @@
 //! | `Sessions`, `session` | connections, what they hold, what their clients may do |
 //! | `Topics`, `topic`, `fleeting`, `subscription` | loaded topics, from their opening until they are gone |
 //! | `Bundles` (`ownership`) | which topics this node serves, who waits for an owner |
+//! | `Health` | the log that health checks write and read |
 //! | `Registrar` | schemas, and those that are being registered |
 //! | `PolicySync` | records on their way between regions |
 //! | `upkeep` | what policies ask while no client does: changes under way, what nobody uses |
@@ -35,6 +36,7 @@ pub mod env;
 pub mod fact;
 pub mod fleeting;
 mod geo;
+mod health;
 mod home;
 mod ingress;
 pub mod io;

@@ -10,7 +10,8 @@ use crate::io::AdminId;
 use crate::topic::admin;
 use crate::topic::call::TopicCall;
 use crate::topic::open::CreateTopic;
-use base::{NamespaceName, Now, TopicName};
+use crate::topics::DUE_AT_ONCE_MAX;
+use base::{NamespaceName, Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
 
 impl Broker {
@@ -31,6 +32,12 @@ impl Broker {
             AdminCommand::SplitBundle { namespace, bundle, how, unload } => {
                 let bundle = (namespace, bundle);
                 self.with_bundles(now, |bundles, env| bundles.split(Some(id), &bundle, how, unload, env));
+            }
+            AdminCommand::CheckHealth => self.check_health(now, id),
+            AdminCommand::CheckBacklogs { after } => self.check_backlogs(now, id, after),
+            AdminCommand::Stop { bundles_per_s } => {
+                self.with_bundles(now, |bundles, env| bundles.stop(bundles_per_s, env));
+                admin::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FetchKeys { issuer } => self.fetch_keys_for_admin(id, issuer),
             AdminCommand::LoadedTopics { after } => {
@@ -87,6 +94,17 @@ impl Broker {
             op => op,
         };
         self.call(now, topic, create, TopicCall::Admin { id, op });
+    }
+
+    fn check_backlogs(&mut self, now: Now, id: AdminId, after: Option<OwnerId>) {
+        let from = OwnerId(after.map_or(0, |slot| slot.0 + 1));
+        let slots: Vec<OwnerId> =
+            self.topics.by_slot.range(from..).map(|(slot, _)| *slot).take(DUE_AT_ONCE_MAX).collect();
+        for slot in &slots {
+            self.with_topic(*slot, now, |topic, env| topic.check_backlog_now(env));
+        }
+        let last = slots.last().copied().filter(|_| slots.len() == DUE_AT_ONCE_MAX);
+        admin::reply(&mut self.out, id, AdminReply::Checked { last });
     }
 
     /// Closes the topics of a namespace, which ends or is unloaded.

@@ -28,7 +28,9 @@ mod leaving;
 pub(crate) mod load;
 mod lookups;
 pub(crate) mod proof;
+mod rules;
 mod split;
+mod stopping;
 mod wants;
 
 /// Requests of bundles to the metadata that may wait: a bundle has one at a time, and a node that ends gives up all it has.
@@ -62,6 +64,8 @@ pub(crate) struct Bundles {
     lookups: lookups::Lookups,
     /// The node ends: everything leaves.
     draining: bool,
+    /// An operator has asked for its end.
+    stopping: Option<stopping::Stopping>,
     asked: Waits<Asked>,
     /// Commands of clients that were perhaps sent here wrongly.
     proofs: Waits<proof::Proving>,
@@ -79,6 +83,7 @@ impl Default for Bundles {
             splitting: BTreeMap::new(),
             lookups: lookups::Lookups::default(),
             draining: false,
+            stopping: None,
             asked: Waits::new(BUNDLES, REQUESTS_MAX),
             proofs: proof::waits(),
             watch: load::BundleWatch::default(),
@@ -230,7 +235,7 @@ impl Bundles {
 
     // ---- changes of the view ----
 
-    /// A record changed; true when it was one of nodes or owners.
+    /// A record changed; true when it was one of nodes, owners or placement.
     pub(crate) fn handle_record(
         &mut self,
         key: &str,
@@ -238,6 +243,13 @@ impl Bundles {
         value: Option<&[u8]>,
         env: &mut BundleEnv<'_>,
     ) -> bool {
+        if key.starts_with(tenancy::keys::PLACEMENT) {
+            if let Err(error) = rules::take(key, value, env) {
+                let text = format!("metadata record {key} cannot be read and is not heeded: {error}");
+                env.out.effect(BrokerEffect::Alarm { text });
+            }
+            return true;
+        }
         if !cluster::VIEW_PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
             return false;
         }

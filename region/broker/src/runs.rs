@@ -38,8 +38,16 @@ impl Broker {
             if unsettled.insert(slot, ledger).is_some_and(|before| before != ledger || ledger.is_none()) {
                 self.settle(now); // I2
             }
-            self.with_topic(slot, now, |topic, env| topic.handle_bookie(from, response, env));
+            self.handle_answer(now, from, response);
         }
+    }
+
+    pub(crate) fn handle_answer(&mut self, now: Now, from: NodeId, response: BookieResponse) {
+        let slot = response.id().owner;
+        if self.health.asks_as(slot) {
+            return self.with_health(now, |health, env| health.handle_bookie(from, response, env));
+        }
+        self.with_topic(slot, now, |topic, env| topic.handle_bookie(from, response, env));
     }
 
     fn settle_touched(&mut self, now: Now) {

@@ -102,10 +102,15 @@ impl Topics {
         Some(act(topic, env))
     }
 
+    /// A number under which no log has asked yet (I2).
+    pub(crate) fn new_slot(&mut self) -> OwnerId {
+        self.last_slot += 1;
+        OwnerId(self.last_slot)
+    }
+
     /// Loads a topic that is not loaded.
     pub(crate) fn open(&mut self, name: &TopicName, create: CreateTopic, env: &mut TopicEnv<'_>) -> OwnerId {
-        self.last_slot += 1;
-        let slot = OwnerId(self.last_slot); // I2
+        let slot = self.new_slot();
         if name.is_persistent() {
             let rng = self.rng.fork(&format!("topic {slot:?}"));
             let topic = Topic::open(slot, name.clone(), create, rng, env);

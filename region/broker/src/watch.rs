@@ -16,6 +16,7 @@ impl Broker {
     pub fn watched_prefixes() -> Vec<&'static str> {
         let mut prefixes = keys::DIRECTORY_PREFIXES.to_vec();
         prefixes.push(keys::SCHEMAS);
+        prefixes.push(keys::PLACEMENT);
         prefixes.extend(cluster::VIEW_PREFIXES);
         prefixes
     }
@@ -56,6 +57,7 @@ impl Broker {
                 }
                 Change::Namespace(namespace) => {
                     self.sessions.watchers.note_rights(now, namespace.tenant());
+                    self.place_namespace(now, &namespace);
                     self.handle_namespace_changed(now, &namespace, gone);
                     if clusters != self.clusters_at(&event.key) {
                         self.send_schemas_of(&namespace);

@@ -39,7 +39,7 @@ mod work;
 
 use crate::View;
 use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng, earliest};
-use ledger::{Placement, RepairError, RepairWork, RequestIds, VACANT, Zones};
+use ledger::{Placement, RepairError, RepairWork, RequestIds, VACANT};
 use limbo::Limbo;
 use meta_api::{MetaRequest, MetaResponse};
 pub use options::{AuditStats, AuditorOptions};
@@ -407,13 +407,14 @@ impl Auditor {
         let kept = self.lost(now, view);
         let lost = next.bookies.iter().filter(|node| kept.is_lost(**node)).copied().collect();
         let ids = self.new_machine();
+        let zones = view.zones_beside(next.metadata.metadata.bookies());
         let subject = (next.key, next.ledger, next.metadata);
         let (work, ended) = if next.ends {
-            Work::end(ids, subject, placement(now, next.ledger, view), now, fx)
+            Work::end(ids, subject, placement(now, next.ledger, view).with_zones(zones), now, fx)
         } else {
             // The same choice until it fails: who has got a part of it already gets the rest.
             let rng = Rng::new(next.ledger.0 ^ u64::from(self.tries.times(next.ledger)));
-            let placement = Placement::new(takers(view).collect(), rng).with_zones(view.zones().collect()); // I6
+            let placement = Placement::new(takers(view).collect(), rng).with_zones(zones); // I6
             Work::repair(ids, subject, RepairWork::Replace { lost, placement }, self.options.repair, now, fx)
         };
         self.phase = Phase::Repairing { work: Some(Box::new(work)), resume: now.mono };
@@ -466,12 +467,11 @@ fn next_id(owner: OwnerId, seq: &mut u64) -> RequestId {
 
 /// The nodes that take copies: alive, not draining, and not known to have a full disk.
 fn takers(view: &View) -> impl Iterator<Item = NodeId> {
-    view.open_nodes().filter(|node| !view.load(*node).is_some_and(|load| load.read_only))
+    view.open_nodes().filter(|node| !view.is_full(*node))
 }
 
 fn placement(now: Now, ledger: LedgerId, view: &View) -> Placement {
-    let (rng, zones) = (Rng::new(ledger.0 ^ now.wall_ms), view.zones().collect::<Zones>());
-    Placement::new(view.open_nodes().collect(), rng).with_zones(zones)
+    Placement::new(view.open_nodes().collect(), Rng::new(ledger.0 ^ now.wall_ms))
 }
 
 /// Who keeps a place in ledgers.

@@ -16,14 +16,17 @@
 //!   owner record has changed under it, could open no topic until there is space.
 //! - I3  a node sheds for heat only after [`SAMPLES`] beats in a row above [`HOT_PERCENT`] of the mean and [`HOT_MIN`], and only a
 //!   bundle whose move makes the hotter of the two nodes cooler.
-//! - I4  a bundle that moved rests for [`BalanceOptions::rest`].
+//! - I4  a bundle that moved rests for [`BalanceOptions::rest`], unless a rule wants it elsewhere.
 //! - I5  bundles of excluded namespaces stay where they are; they count as what their nodes serve.
+//! - I6  a bundle moves only to a node that the rules like best (`view::Chooser`). Bundles on other nodes move before anything else
+//!   does, once there have been some for [`SAMPLES`] beats.
 //!
 //! **Not here**  Bundles without an owner (`View::assign`), splitting a bundle that is too hot by itself (`broker`).
 //!
 //! **Tests**  `balance/tests.rs`: steady traffic of any shape comes to rest.
 
-use crate::{BundleId, Owner, View};
+use crate::view::Chooser;
+use crate::{BundleId, View};
 use base::{Effects, Mono, NameError, NamespaceName, NodeId, Now, OwnerId, RequestId};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
@@ -103,6 +106,7 @@ pub enum BalanceEffect {
 struct Seat {
     node: NodeId,
     units: u64,
+    /// Its bundles, by their weights.
     count: usize,
     /// Whether it takes bundles and gives them.
     moves: bool,
@@ -121,6 +125,8 @@ pub struct Balancer {
     hot: BTreeMap<NodeId, u32>,
     /// For how many beats in a row counts were uneven.
     uneven: u32,
+    /// For how many beats in a row some bundle was not where the rules want it.
+    misplaced: u32,
     /// Bundles that moved, and until when they rest.
     resting: BTreeMap<BundleId, Mono>,
     /// A move is being written.
@@ -133,7 +139,19 @@ impl Balancer {
     pub fn new(owner: OwnerId, options: BalanceOptions) -> Self {
         let (hot, resting) = (BTreeMap::new(), BTreeMap::new());
         let excluded = options.excluded.clone();
-        Self { owner, options, excluded, leading: false, due: None, hot, uneven: 0, resting, asked: None, seq: 0 }
+        Self {
+            owner,
+            options,
+            excluded,
+            leading: false,
+            due: None,
+            hot,
+            uneven: 0,
+            misplaced: 0,
+            resting,
+            asked: None,
+            seq: 0,
+        }
     }
 
     pub fn set_options(&mut self, options: BalanceOptions) {
@@ -158,7 +176,7 @@ impl Balancer {
         self.due = self.due.or(Some(now.mono));
         if std::mem::replace(&mut self.leading, leading) != leading {
             self.hot.clear();
-            (self.uneven, self.asked) = (0, None);
+            (self.uneven, self.misplaced, self.asked) = (0, 0, None);
         }
     }
 
@@ -185,8 +203,14 @@ impl Balancer {
             return; // I1
         }
         let moves = view.bundles().any(|(bundle, _)| view.is_moving(bundle));
-        let Some(seats) = seats(view).filter(|seats| seats.len() > 1 && !moves) else { return };
-        let wish = self.shed(&seats, view).or_else(|| self.even_out(&seats, view));
+        let chooser = Chooser::new(view);
+        let Some(seats) = seats(view, &chooser).filter(|seats| seats.len() > 1 && !moves) else { return };
+        let misplaced = self.find_misplaced(view, &chooser);
+        self.misplaced = if misplaced.is_some() { self.misplaced.saturating_add(1) } else { 0 };
+        let wish = match misplaced {
+            Some(wish) => (self.misplaced >= SAMPLES).then_some(wish), // I6
+            None => self.shed(&seats, view, &chooser).or_else(|| self.even_out(&seats, view, &chooser)),
+        };
         let Some((bundle, to)) = wish else { return };
         let Some(request) = view.move_bundle(&bundle, to) else { return };
         self.resting.insert(bundle, now.mono + self.options.rest); // I4
@@ -195,8 +219,26 @@ impl Balancer {
         fx.push(BalanceEffect::Meta { id: RequestId::new(self.owner, self.seq), request });
     }
 
+    /// A bundle that the rules want elsewhere, and where.
+    fn find_misplaced(&self, view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
+        if !view.has_rules() {
+            return None;
+        }
+        let gives = |node: &NodeId| !view.is_full(*node) && view.node(*node).is_some_and(|record| !record.draining);
+        let mut seen = BTreeSet::new();
+        view.bundles().filter(|(bundle, _)| !self.excluded.contains(&bundle.0)).find_map(|(bundle, _)| {
+            let from = view.served_by(bundle).filter(|from| gives(from) && seen.insert((&bundle.0, *from)))?;
+            let fitting = chooser.fitting(&bundle.0, Some(from));
+            let lingers = || view.may_linger(&bundle.0, from) && !view.allowed(&bundle.0).contains(&from);
+            if fitting.contains(&from) || lingers() {
+                return None;
+            }
+            Some((bundle.clone(), chooser.least_loaded(fitting).filter(|to| !view.is_full(*to))?)) // I2
+        })
+    }
+
     /// The bundle to take from a node that stays hot (I3), and where it goes.
-    fn shed(&mut self, seats: &[Seat], view: &View) -> Option<(BundleId, NodeId)> {
+    fn shed(&mut self, seats: &[Seat], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
         let mean = seats.iter().map(|seat| seat.units).sum::<u64>() / seats.len().max(1) as u64;
         let mut hot: Vec<&Seat> =
             seats.iter().filter(|seat| seat.moves && seat.units > (mean * HOT_PERCENT / 100).max(HOT_MIN)).collect();
@@ -205,58 +247,69 @@ impl Balancer {
         let beats = |seat: &&Seat| (seat.node, before.get(&seat.node).copied().unwrap_or(0) + 1);
         self.hot = hot.iter().map(beats).collect();
         let stays = |seat: &&Seat| self.hot.get(&seat.node).is_some_and(|beats| *beats >= SAMPLES);
-        let wish = hot.into_iter().filter(stays).find_map(|seat| Some((seat.node, self.take_from(seat, seats, view)?)));
+        let wish = hot
+            .into_iter()
+            .filter(stays)
+            .find_map(|seat| Some((seat.node, self.take_from(seat, seats, view, chooser)?)));
         let (from, wish) = wish?;
         self.hot.remove(&from); // What is left is looked at anew.
         Some(wish)
     }
 
     /// The bundle of a hot node whose move to the coolest makes the hotter of the two the coolest.
-    fn take_from(&self, hot: &Seat, seats: &[Seat], view: &View) -> Option<(BundleId, NodeId)> {
-        let others = seats.iter().filter(|seat| seat.moves && seat.node != hot.node);
-        let coolest = others.min_by_key(|seat| (seat.units, seat.count, seat.node))?;
-        let after = |units: u64| hot.units.saturating_sub(units).max(coolest.units + units);
-        let enough = |units: u64| after(units) * 100 <= hot.units * (100 - GAIN_PERCENT);
-        let said = &view.load(hot.node)?.bundles;
-        let able = |bundle: &BundleId| self.may_move(bundle, hot.node, view);
-        let best = said.iter().filter(|(bundle, units)| enough(*units) && able(bundle));
-        let (bundle, units) = best.min_by_key(|(bundle, units)| (after(*units), bundle.clone()))?;
-        assert!(after(*units) < hot.units, "Balancer I3: a move makes the hotter node cooler");
-        Some((bundle.clone(), coolest.node))
+    fn take_from(&self, hot: &Seat, seats: &[Seat], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
+        let able = view.load(hot.node)?.bundles.iter().filter(|(bundle, _)| self.may_move(bundle, hot.node, view));
+        let moves = able.filter_map(|(bundle, units)| {
+            let coolest = takers(seats, chooser, &bundle.0, hot.node).min_by_key(|to| (to.units, to.count, to.node))?;
+            Some((hot.units.saturating_sub(*units).max(coolest.units + units), bundle, coolest.node))
+        });
+        let (after, bundle, to) = moves.min().filter(|(after, ..)| after * 100 <= hot.units * (100 - GAIN_PERCENT))?;
+        assert!(after < hot.units, "Balancer I3: a move makes the hotter node cooler");
+        Some((bundle.clone(), to))
     }
 
     /// A bundle to take from the node that serves the most to the one that serves the fewest, where traffic allows it. When
     /// nothing of the one may move, the next is looked at.
-    fn even_out(&mut self, seats: &[Seat], view: &View) -> Option<(BundleId, NodeId)> {
-        let fewest = seats.iter().filter(|seat| seat.moves).min_by_key(|seat| (seat.count, seat.units, seat.node))?;
-        let mut full: Vec<&Seat> = seats.iter().filter(|seat| seat.moves && seat.count >= fewest.count + 2).collect();
-        if full.is_empty() {
-            self.uneven = 0;
-            return None;
-        }
-        self.uneven += 1;
-        if self.uneven < SAMPLES {
-            return None;
-        }
+    fn even_out(&mut self, seats: &[Seat], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
+        let fewest = seats.iter().filter(|seat| seat.moves).map(|seat| seat.count).min()?;
+        let mut full: Vec<&Seat> = seats.iter().filter(|seat| seat.moves && seat.count >= fewest + 2).collect();
         full.sort_by_key(|seat| std::cmp::Reverse((seat.count, seat.units, seat.node)));
-        let (units, bundle) = full.into_iter().find_map(|seat| self.lightest(seat.node, view))?;
-        (fewest.units + units <= warm(seats)).then(|| (bundle.clone(), fewest.node))
+        let found = full.into_iter().find_map(|seat| self.lightest(seat, seats, view, chooser));
+        self.uneven = if found.is_some() { self.uneven.saturating_add(1) } else { 0 };
+        let (units, bundle, to) = found.filter(|_| self.uneven >= SAMPLES)?;
+        (to.units + units <= warm(seats)).then(|| (bundle.clone(), to.node))
     }
 
-    /// The bundle of a node that carries the least of those that may move.
-    fn lightest<'a>(&self, node: NodeId, view: &'a View) -> Option<(u64, &'a BundleId)> {
+    /// The bundle of a node that carries the least of those whose move brings two counts closer, and where it goes.
+    fn lightest<'a>(
+        &self,
+        from: &Seat,
+        seats: &[Seat],
+        view: &'a View,
+        chooser: &Chooser<'_>,
+    ) -> Option<(u64, &'a BundleId, Seat)> {
+        let node = from.node;
         let load = view.load(node)?;
         let units = |bundle: &BundleId| load.bundles.iter().find(|(said, _)| said == bundle).map(|(_, units)| *units);
         // What is not said is at most as heavy as the lightest that is, and nothing when there was room to say it.
         let full = load.bundles.len() >= BUNDLES_SAID_MAX;
         let unsaid = load.bundles.last().map_or(0, |(_, units)| if full { *units } else { 0 });
         let theirs = view.bundles().map(|(bundle, _)| bundle).filter(|bundle| self.may_move(bundle, node, view));
-        theirs.map(|bundle| (units(bundle).unwrap_or(unsaid), bundle)).min()
+        let mut fewest = BTreeMap::new();
+        let moves = theirs.filter_map(|bundle| {
+            let find = || takers(seats, chooser, &bundle.0, node).min_by_key(|to| (to.count, to.units, to.node));
+            let to = fewest
+                .entry(&bundle.0)
+                .or_insert_with(find)
+                .filter(|to| to.count + view.weight(bundle) < from.count)?;
+            Some((units(bundle).unwrap_or(unsaid), bundle, to))
+        });
+        moves.min_by_key(|(units, bundle, _)| (*units, *bundle))
     }
 
     fn may_move(&self, bundle: &BundleId, from: NodeId, view: &View) -> bool {
         let stays = self.resting.contains_key(bundle) || self.excluded.contains(&bundle.0); // I4, I5
-        !stays && serves(view, bundle) == Some(from)
+        !stays && view.served_by(bundle) == Some(from)
     }
 }
 
@@ -266,23 +319,22 @@ fn warm(seats: &[Seat]) -> u64 {
     (mean * WARM_PERCENT / 100).max(HOT_MIN)
 }
 
-fn serves(view: &View, bundle: &BundleId) -> Option<NodeId> {
-    match view.owner(bundle) {
-        Owner::Us { .. } => Some(view.me()),
-        Owner::By(node) => Some(node),
-        Owner::Nobody => None,
-    }
+/// The nodes to which a bundle of this namespace may move (I2, I6).
+fn takers(
+    seats: &[Seat],
+    chooser: &Chooser<'_>,
+    namespace: &NamespaceName,
+    from: NodeId,
+) -> impl Iterator<Item = Seat> {
+    let fitting = chooser.fitting(namespace, Some(from));
+    seats.iter().copied().filter(move |seat| seat.moves && seat.node != from && fitting.contains(&seat.node))
 }
 
 /// The nodes that serve; `None` until all of them have said what they do (I2).
-fn seats(view: &View) -> Option<Vec<Seat>> {
-    let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
-    for node in view.bundles().filter_map(|(bundle, _)| serves(view, bundle)) {
-        *counts.entry(node).or_default() += 1;
-    }
+fn seats(view: &View, chooser: &Chooser<'_>) -> Option<Vec<Seat>> {
     let seat = |node: NodeId| {
         let load = view.load(node)?;
-        let count = counts.get(&node).copied().unwrap_or(0);
+        let count = chooser.weight_of(node);
         Some(Seat { node, units: load.units, count, moves: !load.read_only })
     };
     view.open_nodes().map(seat).collect()

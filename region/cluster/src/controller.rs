@@ -18,7 +18,8 @@
 //!
 //! **Tests**  `controller/tests.rs`: two that both believe to lead, on one store, in random order.
 
-use crate::{AliveRecord, View};
+use crate::view::Chooser;
+use crate::{AliveRecord, BundleId, View};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
@@ -91,10 +92,10 @@ enum Blocked {
 }
 
 /// Why a key is left alone for now, and which node gets its bundle by the write that is under way.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Block {
     why: Blocked,
-    promised: Option<NodeId>,
+    promised: Option<(BundleId, NodeId)>,
 }
 
 /// The machine of one node.
@@ -285,11 +286,11 @@ impl Controller {
     }
 
     fn assign_orphans(&mut self, view: &View, fx: &mut Effects<ControllerEffect>) {
-        let mut promised: BTreeMap<NodeId, usize> = BTreeMap::new();
-        for node in self.blocks.values().filter_map(|block| block.promised) {
-            *promised.entry(node).or_default() += 1;
+        if view.is_apart() {
+            return;
         }
-        for bundle in view.orphans() {
+        let mut chooser = None;
+        for bundle in view.orphans().filter(|bundle| !view.allowed(&bundle.0).is_empty()) {
             let key = keys::owner_key(&bundle.0, bundle.1);
             if self.blocks.len() >= WRITES_MAX {
                 return;
@@ -297,14 +298,30 @@ impl Controller {
             if self.blocks.contains_key(&key) {
                 continue;
             }
-            let Some(assignment) = view.assign(bundle, &promised) else { return };
+            let chooser = chooser.get_or_insert_with(|| self.chooser(view));
+            let Some(assignment) = chooser.choose(&bundle.0).and_then(|node| view.give(bundle, node)) else { continue };
             let node = assignment.record.node;
-            *promised.entry(node).or_default() += 1;
-            self.ask(key, assignment.request, Some(node), fx);
+            chooser.add(bundle, node);
+            self.ask(key, assignment.request, Some((bundle.clone(), node)), fx);
         }
     }
 
-    fn ask(&mut self, key: String, request: MetaRequest, promised: Option<NodeId>, fx: &mut Effects<ControllerEffect>) {
+    /// What the nodes serve, with what they were promised.
+    fn chooser<'a>(&self, view: &'a View) -> Chooser<'a> {
+        let mut chooser = Chooser::new(view);
+        for (bundle, node) in self.blocks.values().filter_map(|block| block.promised.as_ref()) {
+            chooser.add(bundle, *node);
+        }
+        chooser
+    }
+
+    fn ask(
+        &mut self,
+        key: String,
+        request: MetaRequest,
+        promised: Option<(BundleId, NodeId)>,
+        fx: &mut Effects<ControllerEffect>,
+    ) {
         if self.blocks.len() >= WRITES_MAX || self.blocks.contains_key(&key) {
             return; // I4
         }

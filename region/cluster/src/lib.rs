@@ -10,6 +10,7 @@
 mod auditor;
 mod balance;
 mod controller;
+mod isolation;
 mod records;
 mod view;
 
@@ -17,5 +18,6 @@ pub use auditor::{AuditStats, Auditor, AuditorEffect, AuditorOptions};
 pub use balance::{BUNDLES_SAID_MAX, BalanceEffect, BalanceOptions, Balancer, HOT_MIN, NodeLoad};
 pub use balance::{SHEDDING_EXCLUDED, namespaces};
 pub use controller::{Controller, ControllerEffect, ControllerInput, SILENCE_MAX};
-pub use records::{AliveRecord, NodeRecord, OwnerRecord};
-pub use view::{Assignment, BundleId, Owner, OwnerChange, Ownership, VIEW_PREFIXES, View, ViewChange, written};
+pub use isolation::{Isolation, Pool, Role};
+pub use records::{AliveRecord, NodeRecord, OwnerRecord, address_of};
+pub use view::{Assignment, BundleId, Owner, OwnerChange, Ownership, Rule, VIEW_PREFIXES, View, ViewChange, written};

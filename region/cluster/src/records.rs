@@ -38,6 +38,17 @@ pub struct NodeRecord {
 }
 
 impl NodeRecord {
+    /// Pulsar's name of a broker: `host:port` of its HTTP side.
+    pub fn name(&self) -> &str {
+        address_of(&self.http_url)
+    }
+
+    /// Whether an operator means this node by a `host:port`, with a scheme or without.
+    pub fn is_named(&self, name: &str) -> bool {
+        let own = [&self.http_url, &self.pulsar_url, &self.peer_address].into_iter().chain(&self.https_url);
+        own.filter(|url| !url.is_empty()).any(|url| address_of(url).eq_ignore_ascii_case(address_of(name)))
+    }
+
     /// Where clients reach the node.
     pub fn broker_urls(&self) -> BrokerUrls {
         let plain = (!self.pulsar_url.is_empty() && !is_encrypted(&self.pulsar_url)).then(|| self.pulsar_url.clone());
@@ -55,6 +66,11 @@ impl NodeRecord {
     pub fn plain_http_url(&self) -> Option<&str> {
         Some(self.http_url.as_str()).filter(|url| url.starts_with("http://"))
     }
+}
+
+/// `host:port` of a URL.
+pub fn address_of(url: &str) -> &str {
+    url.split_once("://").map_or(url, |(_, rest)| rest).trim().trim_end_matches('/')
 }
 
 fn is_encrypted(url: &str) -> bool {

@@ -22,9 +22,14 @@ use std::collections::BTreeMap;
 use tenancy::BundleRange;
 use tenancy::keys::{self, Key};
 
+mod chooser;
+mod copies;
 mod moves;
+mod rules;
 
+pub(crate) use chooser::Chooser;
 pub use moves::OwnerChange;
+pub use rules::Rule;
 
 /// The metadata prefixes that a view must be fed with.
 pub const VIEW_PREFIXES: [&str; 3] = [keys::NODES, keys::ALIVE, keys::OWNERS];
@@ -84,6 +89,8 @@ pub struct View {
     apart: bool,
     /// What nodes that are alive said last of what they serve.
     loads: BTreeMap<NodeId, NodeLoad>,
+    /// Where operators want bundles and copies.
+    rules: Box<rules::Rules>,
 }
 
 /// Traffic below which a bundle counts by its existence alone: what nearly idle nodes serve says nothing of them.
@@ -101,6 +108,7 @@ impl View {
             revision: 0,
             apart: false,
             loads: BTreeMap::new(),
+            rules: Box::default(),
         }
     }
 
@@ -129,7 +137,9 @@ impl View {
         match Key::parse(key) {
             Some(Key::Node(node)) => {
                 let read = value.map(NodeRecord::decode);
-                take(&mut self.nodes, node, version, read, ViewChange::Node(node))
+                let change = take(&mut self.nodes, node, version, read, ViewChange::Node(node));
+                self.find_site(node);
+                change
             }
             Some(Key::Alive(node)) => {
                 let read = value.map(AliveRecord::decode);
@@ -176,11 +186,6 @@ impl View {
         self.live_nodes().filter(|node| self.node(*node).is_some_and(|record| !record.draining))
     }
 
-    /// The zones of those nodes that name one.
-    pub fn zones(&self) -> impl Iterator<Item = (NodeId, String)> {
-        self.nodes.iter().filter_map(|(node, held)| Some((*node, held.record.zone.clone()?)))
-    }
-
     // ---- owners ----
 
     /// Who serves a bundle (I1).
@@ -196,6 +201,15 @@ impl View {
             return Owner::Nobody; // I4
         }
         Owner::Us { version: *version, epoch: record.epoch, moving_to: record.moving_to }
+    }
+
+    /// The node that serves a bundle, this one or another.
+    pub fn served_by(&self, bundle: &BundleId) -> Option<NodeId> {
+        match self.owner(bundle) {
+            Owner::Us { .. } => Some(self.me),
+            Owner::By(node) => Some(node),
+            Owner::Nobody => None,
+        }
     }
 
     /// All bundles that have an owner record, whoever it names.
@@ -216,19 +230,6 @@ impl View {
         self.owners.keys().filter(|bundle| self.owner(bundle) == Owner::Nobody)
     }
 
-    /// How many bundles each node that takes bundles serves.
-    fn counts(&self) -> BTreeMap<NodeId, usize> {
-        let mut loads: BTreeMap<NodeId, usize> = self.open_nodes().map(|node| (node, 0)).collect();
-        for held in self.owners.values() {
-            if self.alive(held.record.node).map(|(incarnation, _)| incarnation) == Some(held.record.incarnation)
-                && let Some(load) = loads.get_mut(&held.record.node)
-            {
-                *load += 1;
-            }
-        }
-        loads
-    }
-
     /// A node said what it serves; what is not alive any more is not listened to.
     pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
         if self.alive.contains_key(&node) {
@@ -241,8 +242,12 @@ impl View {
         self.loads.get(&node)
     }
 
+    /// Such a node is given bundles last: where its metadata log has no room either, it does not hear of them.
+    pub(crate) fn is_full(&self, node: NodeId) -> bool {
+        self.loads.get(&node).is_some_and(|load| load.read_only)
+    }
+
     /// Which of the nodes serves the least: each bundle counts, and traffic counts for as many bundles as carry so much on average.
-    /// A node whose disk is full comes last: where its metadata log has no room either, it does not hear what it is given.
     fn least_loaded(&self, counts: impl IntoIterator<Item = (NodeId, usize)>) -> Option<NodeId> {
         let counts: Vec<(NodeId, usize)> = counts.into_iter().collect();
         let traffic = |node: NodeId| self.loads.get(&node).map_or(0, |load| load.units);
@@ -250,21 +255,20 @@ impl View {
         let bundles = counts.iter().map(|(_, count)| *count as u64).sum::<u64>().max(1);
         let each = (total / bundles).max(BUNDLE_TRAFFIC_MIN);
         let score = |(node, count): &(NodeId, usize)| {
-            let full = self.loads.get(node).is_some_and(|load| load.read_only);
-            (full, *count as u64 + traffic(*node) / each, traffic(*node) / each.min(BUNDLE_TRAFFIC_MIN), *node)
+            (*count as u64 + traffic(*node) / each, traffic(*node) / each.min(BUNDLE_TRAFFIC_MIN), *node)
         };
         counts.iter().min_by_key(|pair| score(pair)).map(|(node, _)| *node)
     }
 
-    /// Gives a bundle that nobody serves to the node that serves the least; `promised` counts what was given out and is not
+    /// Gives a bundle that nobody serves to the node that fits it best; `promised` is what was given out and is not
     /// in the picture yet. `None` when the bundle has an owner or no node can take it.
-    pub fn assign(&self, bundle: &BundleId, promised: &BTreeMap<NodeId, usize>) -> Option<Assignment> {
+    pub fn assign(&self, bundle: &BundleId, promised: &BTreeMap<BundleId, NodeId>) -> Option<Assignment> {
         if self.apart || self.owner(bundle) != Owner::Nobody {
             return None; // I4
         }
-        let counted = |(node, load)| (node, load + promised.get(&node).copied().unwrap_or(0));
-        let node = self.least_loaded(self.counts().into_iter().map(counted))?;
-        self.give(bundle, node)
+        let mut chooser = Chooser::new(self);
+        promised.iter().for_each(|(bundle, node)| chooser.add(bundle, *node));
+        self.give(bundle, chooser.choose(&bundle.0)?)
     }
 
     /// Gives a bundle to a node that is alive (I3). `None` when it is not.

@@ -166,6 +166,8 @@ pub enum Output {
     },
     /// For the audit log.
     Audit(Box<AuditEvent>),
+    /// The process is to end in order, as after SIGTERM.
+    Stop,
 }
 
 /// Work between two machines of this node.
@@ -394,6 +396,7 @@ impl Node {
             BrokerEffect::FetchKeys { issuer } => out.push(Output::FetchKeys { issuer }),
             BrokerEffect::Alarm { text } => out.push(Output::Alarm { text }),
             BrokerEffect::Audit(event) => out.push(Output::Audit(event)),
+            BrokerEffect::Stop => out.push(Output::Stop),
         }
     }
 }

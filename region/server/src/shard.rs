@@ -343,6 +343,7 @@ impl Shard {
             Output::FetchKeys { issuer } => self.executors.issuers.ask(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Audit(event) => self.executors.audit.write(event),
+            Output::Stop => crate::signals::ask_to_stop(),
         }
     }
 

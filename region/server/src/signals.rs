@@ -18,12 +18,20 @@ use std::io::{self, IsTerminal};
 use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// A file has reached the size that the process may give to one (`ulimit -f`). Linux' number for it on all common machines.
 const FILE_TOO_LARGE: SignalKind = SignalKind::from_raw(25);
 
 static RELOADS: LazyLock<watch::Sender<()>> = LazyLock::new(watch::Sender::default);
+static STOP: Notify = Notify::const_new();
+/// What the log names in place of a signal.
+const ASKED: &str = "a request of the admin API";
+
+/// Does what SIGTERM does.
+pub(crate) fn ask_to_stop() {
+    STOP.notify_one();
+}
 
 /// Tells when SIGHUP asks for files to be read again; requests that come before the next call count as one.
 #[derive(Debug)]
@@ -88,7 +96,7 @@ impl Signals {
             match caught.next().await {
                 "SIGHUP" if had_terminal && !io::stderr().is_terminal() => self.stop("SIGHUP: the terminal is gone"),
                 "SIGHUP" if RELOADS.send(()).is_ok() => tracing::info!("SIGHUP: certificates are read if they changed"),
-                name @ ("SIGTERM" | "SIGINT") => self.stop(name),
+                name @ ("SIGTERM" | "SIGINT" | ASKED) => self.stop(name),
                 name => tracing::info!("{name}: nothing to do; SIGTERM stops the server"),
             }
         }
@@ -142,6 +150,7 @@ impl Caught {
             _ = self.hang_up.recv() => "SIGHUP",
             _ = self.user_1.recv() => "SIGUSR1",
             _ = self.user_2.recv() => "SIGUSR2",
+            () = STOP.notified() => ASKED,
         }
     }
 }

@@ -198,6 +198,7 @@ impl World {
                 self.queue.plan(self.now, Event::Input { host: index, boot, input: Box::new(input) });
             }
             Output::Alarm { text } => self.alarms.push(format!("node {index}: {text}")),
+            Output::Stop => self.alarms.push(format!("node {index} wants to stop, and nobody asked it to")),
             Output::Audit(event) => {
                 if self.trace.is_kept() {
                     self.trace.note(self.now, format_args!("audit {}", event.line("", None).trim_end()));

@@ -43,12 +43,6 @@ pub(super) const NAMESPACE_WORK: &[Route] = rows! { "admin/v2/namespaces/:tenant
     Post "/:bundle/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
     Post "/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
     Post "/:bundle/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
-    Get "/persistence/bookieAffinity" (Namespace ReadNamespacePolicies) namespace_work::bookie_affinity;
-    Post "/persistence/bookieAffinity" (Namespace WriteNamespacePolicies) namespace_work::set_bookie_affinity;
-    Delete "/persistence/bookieAffinity" (Namespace WriteNamespacePolicies) namespace_work::remove_bookie_affinity;
-    Get "/antiAffinity" (Namespace ReadNamespacePolicies) namespace_work::anti_affinity;
-    Post "/antiAffinity" (Namespace WriteNamespacePolicies) namespace_work::set_anti_affinity;
-    Delete "/antiAffinity" (Namespace WriteNamespacePolicies) namespace_work::remove_anti_affinity;
     Post "/resourcegroup/:name" (Namespace WriteNamespacePolicies) namespace_work::set_resource_group;
     Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) namespace_work::remove_offload_policies;
     Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) namespace_work::scan_offloaded;

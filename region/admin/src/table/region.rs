@@ -1,14 +1,15 @@
 //! Rows of the region: probes, clusters, tenants, brokers, other regions.
 
-use crate::routes::{Route, unbuilt};
-use crate::{brokers, clusters, geo, homes, leaving, metrics, nodes, probes, revoked, tenants};
+use crate::placement::{affinity, bookies, domains, isolation, quotas};
+use crate::routes::Route;
+use crate::{broker_work, brokers, clusters, geo, homes, leaving, metrics, nodes, probes, revoked, tenants};
 
 pub(super) const PROBES: &[Route] = rows! { "";
     Get "metrics" metrics metrics::page;
     Get "status.html" open probes::status;
     Get "livez" open probes::ok;
     Get "readyz" open probes::ok;
-    Get "admin/v2/brokers/health" open probes::ok;
+    Get "admin/v2/brokers/health" open broker_work::health;
     Get "admin/v2/brokers/ready" open probes::ok;
 };
 
@@ -20,6 +21,8 @@ pub(super) const REGION: &[Route] = rows! { "admin/v2";
     Delete "/clusters/:cluster" (Cluster WriteCluster) clusters::delete;
     Get "/clusters/:cluster/peers" (Cluster ReadCluster) clusters::peers;
     Post "/clusters/:cluster/peers" (Cluster WriteCluster) clusters::set_peers;
+    Get "/clusters/:cluster/migrate" (Cluster ReadCluster) clusters::migration;
+    Post "/clusters/:cluster/migrate" (Cluster WriteCluster) clusters::set_migration;
     Get "/tenants" (Broker ListTenants) tenants::list;
     Get "/tenants/:tenant" (Tenant ReadTenant) tenants::get;
     Put "/tenants/:tenant" (Tenant WriteTenant) tenants::create;
@@ -27,13 +30,43 @@ pub(super) const REGION: &[Route] = rows! { "admin/v2";
     Delete "/tenants/:tenant" (Tenant WriteTenant) tenants::delete;
 };
 
+pub(super) const PLACEMENT: &[Route] = rows! { "admin/v2";
+    Get "/clusters/:cluster/namespaceIsolationPolicies" (Cluster ReadCluster) isolation::list;
+    Get "/clusters/:cluster/namespaceIsolationPolicies/brokers" (Cluster ReadCluster) isolation::of_brokers;
+    Get "/clusters/:cluster/namespaceIsolationPolicies/brokers/:broker" (Cluster ReadCluster) isolation::of_brokers;
+    Get "/clusters/:cluster/namespaceIsolationPolicies/:name" (Cluster ReadCluster) isolation::get;
+    Post "/clusters/:cluster/namespaceIsolationPolicies/:name" (Cluster WriteCluster) isolation::set;
+    Delete "/clusters/:cluster/namespaceIsolationPolicies/:name" (Cluster WriteCluster) isolation::remove;
+    Get "/clusters/:cluster/failureDomains" (Cluster ReadCluster) domains::list;
+    Get "/clusters/:cluster/failureDomains/:name" (Cluster ReadCluster) domains::get;
+    Post "/clusters/:cluster/failureDomains/:name" (Cluster WriteCluster) domains::set;
+    Delete "/clusters/:cluster/failureDomains/:name" (Cluster WriteCluster) domains::remove;
+    Get "/bookies/all" (Broker ReadBroker) bookies::all;
+    Get "/bookies/racks-info" (Broker ReadBroker) bookies::racks;
+    Get "/bookies/racks-info/:bookie" (Broker ReadBroker) bookies::rack;
+    Post "/bookies/racks-info/:bookie" (Broker WriteBroker) bookies::set_rack;
+    Delete "/bookies/racks-info/:bookie" (Broker WriteBroker) bookies::remove_rack;
+    Get "/resource-quotas" (Broker ReadBroker) quotas::get_default;
+    Post "/resource-quotas" (Broker WriteBroker) quotas::set_default;
+    Get "/resource-quotas/:tenant/:namespace/:bundle" (Broker ReadBroker) quotas::get;
+    Post "/resource-quotas/:tenant/:namespace/:bundle" (Broker WriteBroker) quotas::set;
+    Delete "/resource-quotas/:tenant/:namespace/:bundle" (Broker WriteBroker) quotas::remove;
+    Get "/namespaces/:tenant/:namespace/persistence/bookieAffinity" (Namespace ReadNamespacePolicies) affinity::bookies;
+    Post "/namespaces/:tenant/:namespace/persistence/bookieAffinity" (Namespace WriteNamespacePolicies) affinity::set_bookies;
+    Delete "/namespaces/:tenant/:namespace/persistence/bookieAffinity" (Namespace WriteNamespacePolicies) affinity::remove_bookies;
+    Get "/namespaces/:tenant/:namespace/antiAffinity" (Namespace ReadNamespacePolicies) affinity::group;
+    Post "/namespaces/:tenant/:namespace/antiAffinity" (Namespace WriteNamespacePolicies) affinity::set_group;
+    Delete "/namespaces/:tenant/:namespace/antiAffinity" (Namespace WriteNamespacePolicies) affinity::remove_group;
+    Get "/namespaces/:cluster/antiAffinity/:group" any affinity::members;
+};
+
 pub(super) const BROKERS: &[Route] = rows! { "admin/v2/brokers";
     Get "" (Broker ReadBroker) brokers::list;
     Get "/version" any brokers::version;
     Get "/leaderBroker" (Broker ReadBroker) brokers::leader;
     Get "/internal-configuration" (Broker ReadBroker) brokers::internal_configuration;
-    Get "/backlog-quota-check" (Broker WriteBroker) unbuilt;
-    Post "/shutdown" (Broker WriteBroker) unbuilt;
+    Get "/backlog-quota-check" (Broker WriteBroker) broker_work::check_backlogs;
+    Post "/shutdown" (Broker WriteBroker) broker_work::shut_down;
     Get "/configuration" (Broker ReadBroker) crate::settings::dynamic_names;
     Get "/configuration/values" (Broker ReadBroker) crate::settings::dynamic_values;
     Get "/configuration/runtime" (Broker ReadBroker) crate::settings::runtime_values;

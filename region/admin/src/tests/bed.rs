@@ -239,7 +239,7 @@ impl Bed {
         self.answers.drain(..).map(|(_, response)| response.status).collect()
     }
 
-    fn furnish(self) -> Self {
+    pub(crate) fn furnish(self) -> Self {
         let mut bed = self;
         bed.ok(Method::Put, "/admin/v2/clusters/east", r#"{"serviceUrl":"http://127.0.0.1:8080","regionNumber":1}"#);
         for (tenant, admin) in [("acme", "boss"), ("globex", "other-boss")] {

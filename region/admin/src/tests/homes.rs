@@ -67,7 +67,7 @@ fn of_two_operators_at_once_the_second_is_told_what_the_first_did() {
 fn a_region_that_cannot_be_a_home_is_refused_with_the_remedy() {
     let mut bed = bed();
     for (region, status, words) in [
-        ("mars", 404, "Cluster mars does not exist"),
+        ("mars", 404, "Cluster does not exist: mars"),
         ("north", 412, "namespaces set-clusters acme/orders"),
         ("south", 412, "clusters update south --broker-url"),
     ] {

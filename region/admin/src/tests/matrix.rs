@@ -160,7 +160,6 @@ fn the_wrong_method_is_405_and_an_unknown_path_404() {
 fn what_is_not_built_says_so_by_name() {
     let mut bed = Bed::furnished();
     assert_eq!(bed.refused(Method::Get, "/admin/v3/functions/acme/orders", "").0, 501);
-    assert_eq!(bed.refused(Method::Get, "/admin/v2/resource-quotas", "").0, 501);
 }
 
 #[test]

@@ -217,14 +217,6 @@ fn properties_and_settings_of_this_region_are_kept() {
     assert_eq!(bed.get(&format!("{NS}/properties")), json!({"b": "2", "c": "x/y"}));
     bed.ok(Delete, &format!("{NS}/properties"), "");
     assert_eq!(bed.get(&format!("{NS}/properties")), json!({}));
-    let affinity = format!("{NS}/persistence/bookieAffinity");
-    assert_eq!(bed.ok(Get, &affinity, "").status, 204);
-    bed.ok(Post, &affinity, r#"{"bookkeeperAffinityGroupPrimary":"a"}"#);
-    assert_eq!(bed.get(&affinity)["bookkeeperAffinityGroupPrimary"], json!("a"));
-    bed.ok(Delete, &affinity, "");
-    assert_eq!(bed.ok(Get, &affinity, "").status, 204);
-    bed.ok(Post, &format!("{NS}/antiAffinity"), "group");
-    assert_eq!(bed.get(&format!("{NS}/antiAffinity")), json!("group"));
     bed.ok(Put, "/admin/v2/resourcegroups/rg", "{}");
     bed.ok(Post, &format!("{NS}/resourcegroup/rg"), "");
     assert_eq!(bed.ok(Get, &format!("{NS}/resourcegroup"), "").body, "rg");

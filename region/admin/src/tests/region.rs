@@ -62,6 +62,7 @@ fn clusters_are_created_read_changed_and_deleted() {
         r#"{"serviceUrl":"http://w:8080","replicatorUrl":"quic://w:6660","replicatorTrust":"ab","regionNumber":"2"}"#;
     bed.ok(Put, "/admin/v2/clusters/west", west);
     assert_eq!(bed.get("/admin/v2/clusters"), json!(["east", "west"]));
+    assert_eq!(bed.ask(Get, "/admin/v2/brokers/west", "").headers[0].1, "http://w:8080/admin/v2/brokers/west");
     assert_eq!(bed.get("/admin/v2/clusters/west")["regionNumber"], json!(2));
     assert_eq!(bed.refused(Put, "/admin/v2/clusters/west", west).0, 409);
     // What Pulsar's tools do not know stays.

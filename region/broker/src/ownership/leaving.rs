@@ -97,14 +97,17 @@ impl Bundles {
     /// The node ends: nobody assigns to it any more, and its bundles leave.
     pub(crate) fn drain(&mut self, env: &mut BundleEnv<'_>) {
         self.draining = true;
-        let Ownership::Shared(view) = &env.core.cluster else { return };
-        if let Some(request) = view.drain()
+        self.say_draining(env);
+        for bundle in self.ours.keys().cloned().collect::<Vec<_>>() {
+            self.leave(&bundle, env);
+        }
+    }
+
+    pub(super) fn say_draining(&mut self, env: &mut BundleEnv<'_>) {
+        if let Some(request) = env.core.cluster.view().and_then(cluster::View::drain)
             && !self.ask(request.clone(), Asked::Drained { request }, env)
         {
             note_not_drained("too many requests wait", env);
-        }
-        for bundle in self.ours.keys().cloned().collect::<Vec<_>>() {
-            self.leave(&bundle, env);
         }
     }
 

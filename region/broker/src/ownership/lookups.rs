@@ -54,6 +54,8 @@ enum Who {
 pub(super) struct Lookups {
     /// Assignments under way (I2).
     assigning: BTreeMap<BundleId, Vec<Asker>>,
+    /// Where those of them go that others keep away from.
+    promised: BTreeMap<BundleId, NodeId>,
     /// Lookups of bundles whose owner is not connected, and until when they wait (I5).
     doubted: BTreeMap<BundleId, Vec<(Mono, Asker)>>,
     /// When the first of them has waited long enough.
@@ -116,8 +118,7 @@ impl Bundles {
             self.lookups.waiting += 1;
             self.lookups.assigning.entry(bundle).or_default().push(asker);
         } else {
-            let text = if apart { APART } else { "no node of this region counts as alive and takes topics; try again" };
-            self.answer_owner(asker.who, &bundle, text, env);
+            self.answer_owner(asker.who, &bundle, why_nobody(&bundle, env.core), env);
         }
     }
 
@@ -166,13 +167,14 @@ impl Bundles {
         }
     }
 
-    /// When a lookup has waited long enough.
+    /// When a lookup has waited long enough, or a stop goes on.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.lookups.due
+        earliest(self.lookups.due, self.stopping.as_ref().and_then(|stopping| stopping.due))
     }
 
     /// Answers the lookups that have waited long enough with what is known.
     pub(crate) fn on_deadline(&mut self, env: &mut BundleEnv<'_>) {
+        self.go_on_stopping(env);
         if self.lookups.due.is_some_and(|due| due <= env.now.mono) {
             self.look_all_again(env);
             let waiting = self.lookups.doubted.values().flatten().map(|(until, _)| *until);
@@ -187,9 +189,9 @@ impl Bundles {
         if self.lookups.assigning.contains_key(bundle) {
             return true;
         }
-        let Some(assignment) = env.core.cluster.view().and_then(|view| view.assign(bundle, &BTreeMap::new())) else {
-            return false;
-        };
+        let Some(view) = env.core.cluster.view() else { return false };
+        let Some(assignment) = view.assign(bundle, &self.lookups.promised) else { return false };
+        let promise = view.is_grouped(&bundle.0).then(|| (bundle.clone(), assignment.record.node));
         let mut request = assignment.request;
         let namespace = env.core.version_of(&keys::namespace_key(&bundle.0));
         if let (MetaRequest::Txn { compare, .. }, Some(version)) = (&mut request, namespace)
@@ -203,6 +205,7 @@ impl Bundles {
             return false;
         }
         self.lookups.assigning.insert(bundle.clone(), Vec::new()); // I2
+        self.lookups.promised.extend(promise);
         true
     }
 
@@ -216,6 +219,7 @@ impl Bundles {
         env: &mut BundleEnv<'_>,
     ) {
         let changed = matches!(response, MetaResponse::Conflict { index: NAMESPACE_CONDITION, .. });
+        self.lookups.promised.remove(bundle);
         let trouble = self.take_written(request, response, env);
         let askers = self.lookups.assigning.remove(bundle).unwrap_or_default();
         self.lookups.waiting -= askers.len();
@@ -258,6 +262,17 @@ impl Bundles {
             }
         };
         env.out.tell(conn, Fact::Owner { request_id, outcome });
+    }
+}
+
+/// Why no node can be given a bundle.
+fn why_nobody(bundle: &BundleId, core: &Core) -> &'static str {
+    match core.cluster.view() {
+        Some(view) if view.is_apart() => APART,
+        Some(view) if view.open_nodes().next().is_some() && view.allowed(&bundle.0).is_empty() => {
+            "isolation policies keep its namespace off every node that is up; start one of its nodes, or change the policies"
+        }
+        Some(_) | None => "no node of this region counts as alive and takes topics; try again",
     }
 }
 

@@ -83,7 +83,10 @@ impl Broker {
                 let (topics, mut env) = self.topics_at(now);
                 topics.open(&name, CreateTopic::Never, &mut env);
             }
-            Want::UseBookies => self.with_topics(now, |_| true, |topic, env| topic.handle_bookies_changed(env)),
+            Want::UseBookies => {
+                self.with_topics(now, |_| true, |topic, env| topic.handle_bookies_changed(env));
+                self.with_health(now, |health, env| health.handle_bookies_changed(env));
+            }
             Want::Decide { conn, .. } if !self.sessions.has(&conn) => (),
             Want::Decide { conn, command: Held::Produce(ask), proof } => self.produce(now, conn, *ask, proof),
             Want::Decide { conn, command: Held::Subscribe(ask), proof } => self.subscribe(now, conn, *ask, proof),

@@ -84,6 +84,14 @@ impl Topic {
         }
     }
 
+    /// An operator does not want to wait for the next look.
+    pub(crate) fn check_backlog_now(&mut self, env: &mut TopicEnv<'_>) {
+        if self.is_ready() && self.has_backlog_rule() {
+            self.backlog.due = Some(env.now.mono);
+            self.on_backlog_deadline(env);
+        }
+    }
+
     pub(crate) fn on_backlog_deadline(&mut self, env: &mut TopicEnv<'_>) {
         if self.backlog.due.is_none_or(|due| due > env.now.mono) {
             return;

@@ -87,7 +87,7 @@ impl Topic {
             env.now,
             &mut ledger_fx,
         );
-        ledger.set_zones(env.core.zones.clone());
+        ledger.set_zones(env.core.zones_of(name.namespace()));
         Self {
             slot,
             phase: Phase::Opening(Opening::Record { create }),

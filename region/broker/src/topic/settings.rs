@@ -139,13 +139,17 @@ impl TopicSettings {
     /// As many copies as the policies ask for and the region has nodes, whether they are up or down: a ledger that begins while
     /// one is down has its seat vacant.
     pub(crate) fn replication(&self, core: &Core) -> ReplicationConfig {
-        let copies = self.policies.storage.persistence;
-        let nodes = u32::try_from(core.nodes.max(core.bookies.len())).unwrap_or(u32::MAX).max(1);
-        let write_quorum = copies.bookkeeper_write_quorum.clamp(1, nodes);
-        let ensemble = copies.bookkeeper_ensemble.clamp(write_quorum, nodes);
-        let ack_quorum = copies.bookkeeper_ack_quorum.clamp(1, write_quorum);
-        ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
+        replication_of(self.policies.storage.persistence, core)
     }
+}
+
+/// These copies, as far as the region has nodes for them.
+pub(crate) fn replication_of(copies: tenancy::Persistence, core: &Core) -> ReplicationConfig {
+    let nodes = u32::try_from(core.nodes.max(core.bookies.len())).unwrap_or(u32::MAX).max(1);
+    let write_quorum = copies.bookkeeper_write_quorum.clamp(1, nodes);
+    let ensemble = copies.bookkeeper_ensemble.clamp(write_quorum, nodes);
+    let ack_quorum = copies.bookkeeper_ack_quorum.clamp(1, write_quorum);
+    ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
 }
 
 impl crate::topic::Topic {
@@ -155,7 +159,7 @@ impl crate::topic::Topic {
             return;
         }
         self.ledger.set_replication(self.settings.replication(env.core));
-        self.ledger.set_zones(env.core.zones.clone());
+        self.ledger.set_zones(env.core.zones_of(self.name.namespace()));
         self.ledger.set_bookies(env.now, env.core.bookies.clone(), &mut self.ledger_fx);
     }
 

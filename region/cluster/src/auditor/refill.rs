@@ -220,7 +220,8 @@ impl Auditor {
                 if loss == 0 || !named || now.mono < since + UNWRITTEN_AFTER {
                     return self.end_refill(now, Ended::Failed(None), fx);
                 }
-                Work::end(self.new_machine(), (key, ledger, current), placement(now, ledger, view), now, fx)
+                let placement = placement(now, ledger, view).with_zones(view.zones_beside(current.metadata.bookies()));
+                Work::end(self.new_machine(), (key, ledger, current), placement, now, fx)
             }
             Verdict::Lacks(current, missing) => {
                 let work = RepairWork::Refill { bookie: node, loss, missing };

@@ -1,6 +1,7 @@
 //! Auditors on one store with model bookies.
 
 mod limbo;
+mod racks;
 mod space;
 mod unchecked;
 

@@ -1,5 +1,7 @@
 //! A leader's balancer on a store in memory, and owners that hand over what they are asked to.
 
+mod rules;
+
 use super::{BalanceEffect, BalanceOptions, Balancer, GAIN_PERCENT, HOT_MIN, HOT_PERCENT, NodeLoad, SAMPLES};
 use crate::{AliveRecord, BUNDLES_SAID_MAX, BundleId, NodeRecord, Owner, View};
 use base::{Effects, Mono, NamespaceName, NodeId, Now, OwnerId, Rng};
@@ -61,7 +63,8 @@ impl World {
     }
 
     fn set_node(&mut self, node: u64, draining: bool) {
-        let value = NodeRecord { incarnation: 1, draining, ..NodeRecord::default() }.encode();
+        let http_url = format!("http://n{node}:8080");
+        let value = NodeRecord { incarnation: 1, draining, http_url, ..NodeRecord::default() }.encode();
         let write = Write::Put { key: keys::node_key(NodeId(node)), value };
         self.apply(&MetaRequest::Txn { compare: Vec::new(), writes: vec![write] });
     }

@@ -2,10 +2,11 @@
 //!
 //! **Not here**  Closing topics, which the owner does before it lets go of a bundle (`broker`); when to move (`balance`).
 
-use super::{BundleId, Held, Owner, View};
+use super::{BundleId, Chooser, Held, Owner, View};
 use crate::OwnerRecord;
 use base::{NamespaceName, NodeId};
 use meta_api::{Compare, MetaRequest, Write};
+use std::collections::BTreeSet;
 use tenancy::BundleRange;
 use tenancy::keys;
 
@@ -18,29 +19,50 @@ pub struct OwnerChange {
 
 impl View {
     /// Asks the owners of a namespace's bundles, whoever they are, to close their topics and hand each bundle to the node that
-    /// then serves the fewest. `None` when nothing of the namespace is served.
+    /// then fits it best. `None` when nothing of the namespace is served.
     pub fn unload(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
-        self.hand_over(namespace, None)
+        self.hand_over(namespace, None, |_| true)
     }
 
     /// Asks the other owners of a namespace's bundles to hand them to this node. `None` when it has all that are served.
     pub fn gather(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
-        self.hand_over(namespace, Some(self.me))
+        self.hand_over(namespace, Some(self.me), |node| node != self.me)
     }
 
-    fn hand_over(&self, namespace: &NamespaceName, to: Option<NodeId>) -> Option<MetaRequest> {
-        let mut loads = self.counts();
+    /// Asks the owners that isolation keeps a namespace away from to hand its bundles over. `None` when there are none.
+    pub fn bring_back(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
+        self.hand_over(namespace, None, |node| self.is_astray(namespace, node))
+    }
+
+    /// The namespaces for which [`View::bring_back`] has something to do.
+    pub fn astray(&self) -> BTreeSet<NamespaceName> {
+        let served: BTreeSet<(&NamespaceName, NodeId)> =
+            self.owners.keys().filter_map(|bundle| Some((&bundle.0, self.served_by(bundle)?))).collect();
+        served.into_iter().filter(|(name, node)| self.is_astray(name, *node)).map(|(name, _)| name.clone()).collect()
+    }
+
+    fn is_astray(&self, namespace: &NamespaceName, node: NodeId) -> bool {
+        let allowed = self.allowed(namespace);
+        !allowed.is_empty() && !allowed.contains(&node) && !self.may_linger(namespace, node)
+    }
+
+    /// A bundle that no node may be given is handed to the one that has it.
+    fn hand_over(
+        &self,
+        namespace: &NamespaceName,
+        to: Option<NodeId>,
+        gives: impl Fn(NodeId) -> bool,
+    ) -> Option<MetaRequest> {
+        let mut chooser = Chooser::new(self);
         let (mut compare, mut writes) = (Vec::new(), Vec::new());
         for (bundle, held) in self.owners.iter().filter(|(bundle, _)| bundle.0 == *namespace) {
-            let stays = held.record.moving_to.is_some() || to == Some(held.record.node);
+            let stays = held.record.moving_to.is_some() || !gives(held.record.node);
             if stays || self.owner(bundle) == Owner::Nobody {
                 continue;
             }
-            if let Some(load) = loads.get_mut(&held.record.node) {
-                *load = load.saturating_sub(1);
-            }
-            let node = to.or_else(|| self.least_loaded(loads.clone()))?;
-            *loads.entry(node).or_default() += 1;
+            chooser.remove(bundle, held.record.node);
+            let node = to.or_else(|| chooser.choose(namespace)).unwrap_or(held.record.node);
+            chooser.add(bundle, node);
             let key = keys::owner_key(&bundle.0, bundle.1);
             let record = OwnerRecord { moving_to: Some(node), ..held.record };
             compare.push(Compare::Version { key: key.clone(), version: held.version });
@@ -77,8 +99,8 @@ impl View {
     }
 
     /// What becomes of a bundle's owner record when the bundle is divided into `parts` by the same transaction (I5). This node
-    /// serves it and keeps the first part, and the others too unless `spread`: then each goes to the node that serves the
-    /// least. A bundle without a record has parts without one. `None` while it moves, or when it is not ours.
+    /// serves it and keeps the first part, and the others too unless `spread`: then each goes to the node that fits it
+    /// best. A bundle without a record has parts without one. `None` while it moves, or when it is not ours.
     pub fn split(&self, bundle: &BundleId, parts: &[BundleRange], spread: bool) -> Option<OwnerChange> {
         let key = keys::owner_key(&bundle.0, bundle.1);
         let Some(held) = self.owners.get(bundle) else {
@@ -89,9 +111,10 @@ impl View {
             compare: vec![Compare::Version { key: key.clone(), version }],
             writes: vec![Write::Delete { key }],
         };
-        let mut loads = self.counts();
+        let mut chooser = Chooser::new(self);
+        chooser.remove(bundle, self.me);
         for (at, part) in parts.iter().enumerate() {
-            let least = if at == 0 || !spread { None } else { self.least_loaded(loads.clone()) };
+            let least = if at == 0 || !spread { None } else { chooser.choose(&bundle.0) };
             let taker = least.and_then(|node| Some((node, self.alive(node)?)));
             let (node, incarnation) = match taker {
                 Some((node, (incarnation, alive))) if node != self.me => {
@@ -103,9 +126,7 @@ impl View {
                 }
                 _ => (self.me, held.record.incarnation),
             };
-            if at > 0 {
-                *loads.entry(node).or_default() += 1; // The first takes the place of the whole.
-            }
+            chooser.add(&(bundle.0.clone(), *part), node);
             let record = OwnerRecord { node, incarnation, epoch: epoch + 1, moving_to: None };
             change.writes.push(Write::Put { key: keys::owner_key(&bundle.0, *part), value: record.encode() });
         }

@@ -1,6 +1,6 @@
 //! A subscription falls behind, and the topic has a quota for that.
 
-use crate::admin_command::{AdminReply, TopicOp};
+use crate::admin_command::{AdminCommand, AdminReply, TopicOp};
 use crate::bed::clients::{earliest, named};
 use crate::bed::{Bed, TOPIC, options};
 use std::time::Duration;
@@ -36,6 +36,14 @@ fn backlog(bed: &mut Bed) -> u64 {
     let replies = bed.ask(TopicOp::Stats);
     let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };
     stats.subscriptions["s"].backlog.msg_backlog
+}
+
+#[test]
+fn an_operator_has_backlogs_judged_at_once() {
+    let mut bed = bed(BacklogQuotaType::DestinationStorage, 1_000, BacklogPolicy::ProducerException);
+    let replies = bed.command(AdminCommand::CheckBacklogs { after: None });
+    assert!(matches!(replies[..], [AdminReply::Checked { last: None }]), "{replies:?}");
+    assert_eq!(bed.said(1), ["close producer 1"]);
 }
 
 #[test]

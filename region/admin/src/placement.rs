@@ -1,0 +1,80 @@
+//! Where bundles are served and copies are kept, as operators say it; here, how the records of that are read and changed.
+//!
+//! **Invariants**
+//! - I1  a record has at most [`RECORD_BYTES_MAX`]: every node reads it whole at each change.
+//!
+//! **Not here**  What follows from them (`cluster`).
+
+pub(crate) mod affinity;
+pub(crate) mod bookies;
+pub(crate) mod domains;
+pub(crate) mod isolation;
+pub(crate) mod quotas;
+
+use crate::HttpResponse;
+use crate::answer::{Refusal, no_content};
+use crate::call::Call;
+use crate::record::{Edit, decode, edit_record_then, put_json, refused};
+use crate::step::{Context, Next, Step};
+use base::RegionName;
+use meta_api::{MetaRequest, MetaResponse, Write};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+const RECORD_BYTES_MAX: usize = 128 << 10;
+const NAME_BYTES_MAX: usize = 255;
+
+/// Answers from the record under `key`.
+pub(crate) fn read<T: DeserializeOwned>(
+    key: String,
+    then: impl FnOnce(&Context<'_>, Option<T>) -> Next + Send + 'static,
+) -> Next {
+    Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
+        MetaResponse::Value(found) => then(context, found.map(|found| decode(&found.value, &key)).transpose()?),
+        other => Err(refused(&key, other)),
+    })
+}
+
+/// Changes the record under `key`, which is empty at first; `then` gets the answer 204 once this node heeds it.
+fn change<T: DeserializeOwned + Serialize + Default>(
+    key: String,
+    edit: impl Fn(&mut T) -> Result<(), Refusal> + Send + Sync + 'static,
+    then: impl FnOnce(&Context<'_>, HttpResponse) -> Next + Send + 'static,
+) -> Next {
+    let own = key.clone();
+    let edit = move |_: &Context<'_>, found: Option<&[u8]>| {
+        let mut record: T = found.map(|found| decode(found, &own)).transpose()?.unwrap_or_default();
+        edit(&mut record)?;
+        let write = put_json(own.clone(), &record)?;
+        if matches!(&write, Write::Put { value, .. } if value.len() > RECORD_BYTES_MAX) {
+            let kib = RECORD_BYTES_MAX >> 10; // I1
+            return Err(Refusal::bad_value(format!(
+                "all of this kind together would have more than {kib} KiB: delete some"
+            )));
+        }
+        Ok(Edit { compare: Vec::new(), writes: vec![write], answer: no_content() })
+    };
+    edit_record_then(key, edit, then)
+}
+
+fn reply(_context: &Context<'_>, answer: HttpResponse) -> Next {
+    Ok(Step::Reply(answer))
+}
+
+/// The cluster of the path; Pulsar's 412 when there is none such.
+fn cluster_of(context: &Context<'_>, call: &Call) -> Result<RegionName, Refusal> {
+    let name = call.cluster()?;
+    match context.directory().cluster(&name) {
+        Some(_) => Ok(name),
+        None => Err(Refusal::bad_value(format!("Cluster {name} does not exist."))),
+    }
+}
+
+/// A name that an operator has chosen for `what`.
+fn name_of(what: &str, text: &str) -> Result<String, Refusal> {
+    match text.trim() {
+        "" => Err(Refusal::bad_value(format!("{what} can't be empty"))),
+        name if name.len() <= NAME_BYTES_MAX && !name.contains(char::is_control) => Ok(name.to_owned()),
+        _ => Err(Refusal::bad_value(format!("{what} must be one line of at most {NAME_BYTES_MAX} bytes"))),
+    }
+}

@@ -1,0 +1,196 @@
+//! Isolation, failure domains, racks, affinities and resource quotas, from the request to where bundles and copies go.
+
+use super::bed::Bed;
+use super::town::Town;
+use crate::Method::{Delete, Get, Post, Put};
+use base::NodeId;
+use ledger::LedgerMetadata;
+use managed::testing::Storage;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tenancy::keys;
+
+const POLICIES: &str = "/admin/v2/clusters/east/namespaceIsolationPolicies";
+const NS: &str = "/admin/v2/namespaces/acme/orders";
+const BUNDLE: &str = "0x00000000_0x40000000";
+
+fn policy(primary: &str) -> Value {
+    json!({ "namespaces": ["acme/.*"], "primary": [primary], "secondary": [],
+        "auto_failover_policy": { "policy_type": "min_available", "parameters": { "min_limit": "1", "usage_threshold": "80" } } })
+}
+
+fn owned_by(node: u64) -> String {
+    format!("/admin/v2/brokers/east/10.0.0.{node}:8080/ownedNamespaces")
+}
+
+#[test]
+fn a_policy_is_answered_when_its_bundles_have_moved_and_nobody_moves_them_back() {
+    let mut town = Town::of(3, 1);
+    (0..4).for_each(|at| town.give(at, u64::from(at % 2) + 1, 1));
+    let counts =
+        |town: &mut Town| [1, 2, 3].map(|node| town.ok(2, Get, &owned_by(node), "").json().as_object().unwrap().len());
+    let mut policy = policy(r"10\.0\.0\.3");
+    for (scope, then) in [("none", [2, 2, 0]), ("changed", [0, 0, 4])] {
+        policy["unload_scope"] = scope.into();
+        town.ok(1, Post, &format!("{POLICIES}/p"), &policy.to_string());
+        assert_eq!(counts(&mut town), then, "{scope}");
+    }
+    let state = json!({ "broker_assignment": "primary", "is_controlled": true, "is_active": true });
+    assert_eq!(town.ok(1, Get, &owned_by(3), "").json()[format!("acme/orders/{BUNDLE}")], state);
+    let by_hand = town.ask(1, Put, &format!("{NS}/{BUNDLE}/unload?destinationBroker=10.0.0.1:8080"), "");
+    assert!(by_hand.status == 412 && by_hand.reason().contains("isolation"), "{by_hand:?}");
+    policy["primary"] = json!([".*[23]"]);
+    for (scope, then) in [("changed", [0, 0, 4]), ("all_matching", [0, 2, 2])] {
+        policy["unload_scope"] = scope.into();
+        town.ok(1, Post, &format!("{POLICIES}/p"), &policy.to_string());
+        assert_eq!(counts(&mut town), then, "{scope}");
+    }
+}
+
+#[test]
+fn a_namespace_without_a_node_is_told_why_until_its_policy_goes() {
+    let mut bed = Bed::of_nodes(1).furnish();
+    bed.ok(Post, &format!("{POLICIES}/p"), &policy("elsewhere").to_string());
+    let (status, reason) = bed.refused(Get, "/lookup/v2/topic/persistent/acme/orders/t", "");
+    assert!(status == 503 && reason.contains("isolation policies keep"), "{status} {reason}");
+    bed.ok(Delete, &format!("{POLICIES}/p"), "");
+    bed.get("/lookup/v2/topic/persistent/acme/orders/t");
+}
+
+#[test]
+fn what_is_wrong_is_named_and_nothing_is_stored() {
+    let mut bed = Bed::furnished();
+    let before = bed.meta.clone();
+    for (field, value, named) in [
+        ("/primary", json!([]), "primary"),
+        ("/primary", json!(["a)|(b"]), "no regular expression"),
+        ("/secondary", json!(["(?!a).*"]), "look-around"),
+        ("/namespaces", json!(["(a{999}){999}"]), "simpler"),
+        ("/namespaces", json!(["a".repeat(5_000)]), "4096 bytes"),
+        ("/auto_failover_policy", json!(null), "min_available"),
+        ("/auto_failover_policy/parameters/min_limit", json!(-1), "min_limit"),
+    ] {
+        let mut policy = policy("a");
+        *policy.pointer_mut(field).unwrap() = value;
+        let (status, reason) = bed.refused(Post, &format!("{POLICIES}/p"), &policy.to_string());
+        assert!(status == 400 && reason.contains(named), "{status} {reason}");
+    }
+    for (path, body, code, named) in [
+        ("resource-quotas", json!({ "memory": -1 }), 412, "memory"),
+        ("clusters/east/failureDomains/d", json!({ "brokers": ["b".repeat(200_000)] }), 412, "128 KiB"),
+        ("clusters/east/migrate?migrated=true", json!({ "serviceUrl": "http://a" }), 412, "switchover"),
+        ("namespaces/acme/orders/antiAffinity", json!("a\nb"), 412, "one line"),
+        ("brokers/shutdown?maxConcurrentUnloadPerSec=few", json!(null), 400, "whole number"),
+    ] {
+        let (status, reason) = bed.refused(Post, &format!("/admin/v2/{path}"), &body.to_string());
+        assert!(status == code && reason.contains(named), "{path}: {status} {reason}");
+    }
+    bed.ok(Post, "/admin/v2/clusters/east/migrate?migrated=false", "{}");
+    assert_eq!(bed.meta, before);
+}
+
+#[test]
+fn the_members_of_a_group_are_shown_to_their_tenant_alone() {
+    let mut bed = Bed::furnished();
+    bed.ok(Post, &format!("{NS}/antiAffinity"), "1.50");
+    bed.ok(Post, "/admin/v2/namespaces/globex/events/antiAffinity", r#""1.50""#);
+    let members = "/admin/v2/namespaces/east/antiAffinity/1.50";
+    assert_eq!(bed.get(&format!("{members}?property=globex")), json!(["globex/events"]));
+    bed.become_role(Some("boss"));
+    assert_eq!(bed.get(&format!("{members}?tenant=acme")), json!(["acme/orders"]));
+    assert_eq!(bed.refused(Get, &format!("{members}?tenant=globex"), "").0, 403);
+}
+
+/// Six nodes, of which the first serves all of `acme`.
+fn six() -> Bed {
+    let mut bed = Bed::of_nodes(6).furnish();
+    bed.storage = Storage::new(6);
+    bed.ok(Post, &format!("{POLICIES}/p"), &policy(".*1").to_string());
+    (0..16).for_each(|topic| drop(bed.ok(Put, &format!("/admin/v2/persistent/acme/orders/t{topic}"), "")));
+    bed
+}
+
+/// The bookies of the first ledgers of some topics that are loaded, and of some new ones.
+fn ensembles(bed: &mut Bed) -> Vec<BTreeSet<NodeId>> {
+    for topic in 12..20 {
+        bed.ask(Put, &format!("/admin/v2/persistent/acme/orders/t{topic}"), "");
+        bed.ok(Put, &format!("/admin/v2/persistent/acme/orders/t{topic}/subscription/s"), "");
+    }
+    let ledgers = bed.meta.iter_prefix(keys::LEDGERS).map(|(_, found)| serde_json::from_slice(&found.value).unwrap());
+    let all: Vec<_> = ledgers.map(|ledger: LedgerMetadata| ledger.bookies()).collect();
+    assert_eq!(all.len(), 8);
+    all
+}
+
+#[test]
+fn new_ledgers_lie_in_as_many_racks_as_there_are_and_in_the_groups_of_their_namespace_first() {
+    let places = [("a", "x"), ("a", "x"), ("a", "spare"), ("a", "fast"), ("b", "fast"), ("c", "x")];
+    let affinity = r#"{"bookkeeperAffinityGroupPrimary":"fast","bookkeeperAffinityGroupSecondary":"spare"}"#;
+    for (affinity, always) in [("null", &[5, 6][..]), (affinity, &[3, 4, 5])] {
+        let mut bed = six();
+        for (node, (rack, group)) in (1..).zip(places) {
+            let path = format!("/admin/v2/bookies/racks-info/10.0.0.{node}:8080?group={group}");
+            bed.ok(Post, &path, &json!({ "rack": rack }).to_string());
+        }
+        bed.ok(Post, &format!("{NS}/persistence/bookieAffinity"), affinity);
+        for ensemble in ensembles(&mut bed) {
+            assert!(always.iter().all(|node| ensemble.contains(&NodeId(*node))), "{ensemble:?}");
+        }
+    }
+}
+
+#[test]
+fn a_bundle_with_a_large_quota_has_its_node_to_itself() {
+    let mut town = Town::of(2, 1);
+    (0..4).for_each(|at| town.give(at, 2, 1));
+    town.ok(2, Post, &format!("/admin/v2/resource-quotas/acme/orders/{BUNDLE}"), r#"{"msgRateIn":50000}"#);
+    town.ok(1, Put, &format!("{NS}/unload"), "");
+    assert_eq!(town.ok(1, Get, &owned_by(2), "").json().as_object().unwrap().len(), 3);
+}
+
+#[test]
+fn a_node_that_is_shut_down_gives_its_bundles_away_at_the_pace_asked_for() {
+    let mut bed = six();
+    assert_eq!(bed.ok(Post, "/admin/v2/brokers/shutdown?maxConcurrentUnloadPerSec=1", "").status, 204);
+    for left in (0..=4).rev() {
+        assert_eq!(bed.get(&owned_by(1)).as_object().unwrap().len(), left);
+        bed.pass(Duration::from_secs(1));
+    }
+}
+
+#[test]
+fn health_needs_no_tenant_and_waits_until_a_new_node_counts_as_alive() {
+    let mut bed = Bed::node(1, 3);
+    bed.storage = Storage::new(3);
+    let asked = bed.start(Get, "/admin/v2/brokers/health", "");
+    assert_eq!(bed.answer_to(asked), None);
+    Bed::records(3).into_iter().rev().for_each(|write| bed.write(write));
+    assert_eq!(bed.answer_to(asked).unwrap().body, "ok");
+    let other = bed.ask(Get, "/admin/v2/brokers/health?brokerId=10.0.0.2:8080", "");
+    assert_eq!((other.status, other.headers[0].1.as_str()), (307, "http://10.0.0.2:8080/admin/v2/brokers/health"));
+    bed.delete(keys::alive_key(NodeId(3)));
+    assert_eq!(bed.meta.iter_prefix(keys::LEDGERS).count(), 0, "nothing is left to repair");
+    bed.pass(Duration::from_secs(1));
+    bed.ok(Get, "/admin/v2/brokers/health", "");
+    bed.broker.set_apart(bed.now, true);
+    assert_eq!(bed.refused(Get, "/admin/v2/brokers/health", "").0, 503);
+    bed.ok(Get, "/livez", "");
+}
+
+#[test]
+fn what_meridian_does_not_have_is_named() {
+    let mut bed = Bed::furnished();
+    for (method, path, named) in [
+        (Post, "/admin/v3/functions/a/b/f/start", "functions"),
+        (Put, "/admin/v2/worker/rebalance", "workers"),
+        (Get, "/admin/v3/sink/builtinsinks", "sinks"),
+        (Delete, "/admin/v3/sources/a/b/s", "sources"),
+        (Put, "/admin/v3/packages/function/a/b/p/1/metadata", "packages"),
+        (Post, "/admin/v3/transactions/abortTransaction/1/2", "transactions"),
+        (Get, "/proxy-stats/topics", "proxy"),
+    ] {
+        let (status, reason) = bed.refused(method, path, "");
+        assert!(status == 501 && reason.contains(named), "{path}: {status} {reason}");
+    }
+}

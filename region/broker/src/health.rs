@@ -1,0 +1,324 @@
+//! The health check: an entry is published to a log of this node's own, made durable as a topic's, and read back from a bookie.
+//!
+//! **What**  The log belongs to no tenant, so no policy touches it and no list shows it. It is made by the first check. It is never
+//! recovered: whatever happens to it, or to the set of bookies, it is thrown away, with those of nodes that are down.
+//!
+//! **States**  no log → listing → clearing → opening → open (adding → reading); any → no log.
+//!
+//! **Invariants**
+//! - I1  one probe is under way at a time, and its verdict holds for [`VERDICT_HOLDS`]: anybody may ask, as often as they like.
+//! - I2  at most [`WAITERS_MAX`] wait, and none for longer than [`PROBE_TIME_MAX`].
+//! - I3  the log keeps the entries of some minutes.
+//!
+//! **Not here**  Connections, rights and subscriptions, which a probe does not pass.
+//!
+//! **Tests**  `health/tests.rs`.
+
+use crate::admin_command::{AdminReply, FailureKind};
+use crate::broker::{Broker, HEALTH, NOBODY};
+use crate::core::{Core, LOG_FULL};
+use crate::io::{AdminId, BrokerEffect};
+use crate::outbox::Outbox;
+use crate::topic::admin;
+use crate::topic::settings::replication_of;
+use crate::topics::Topics;
+use crate::waits::Waits;
+use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
+use bytes::Bytes;
+use managed::{Entry, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, ManagedRecord};
+use managed::{OpenMode, Read, Retention};
+use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
+use std::time::Duration;
+use tenancy::keys;
+use wire::bookie::{BookieRequest, BookieResponse};
+
+const VERDICT_HOLDS: Duration = Duration::from_secs(1);
+const PROBE_TIME_MAX: Duration = Duration::from_secs(10);
+/// A quarter of the requests that the admin API has room for.
+const WAITERS_MAX: usize = 256;
+/// Logs that one probe may lose.
+const FAILURES_MAX: u32 = 3;
+/// Logs of nodes that are looked at, and requests that wait.
+const LISTED_MAX: u32 = 1_000;
+const REQUESTS_MAX: usize = 8;
+const LEDGER_AGE_MAX: Duration = Duration::from_secs(600);
+/// Longer than a probe takes.
+const KEPT: Retention = Retention { bytes: None, time: Some(Duration::from_secs(60)) };
+
+type Verdict = Result<(), String>;
+
+pub(crate) struct Health {
+    log: Option<(OwnerId, Box<ManagedLedger>)>,
+    fx: Effects<ManagedEffect>,
+    asked: Waits<Asked>,
+    probe: Option<Probe>,
+    /// The last verdict, and when it was found.
+    last: Option<(Mono, Verdict)>,
+}
+
+struct Probe {
+    waiters: Vec<AdminId>,
+    until: Mono,
+    entry: EntryData,
+    failures: u32,
+}
+
+#[derive(Debug)]
+enum Asked {
+    Listed,
+    Cleared(Vec<LedgerId>),
+    LedgerId(RequestId),
+}
+
+pub(crate) struct HealthEnv<'a> {
+    now: Now,
+    core: &'a Core,
+    out: &'a mut Outbox,
+    /// They give the numbers under which logs ask.
+    topics: &'a mut Topics,
+}
+
+impl Broker {
+    pub(crate) fn check_health(&mut self, now: Now, id: AdminId) {
+        let obstacle = if self.bundles.is_stopping() {
+            "the server is stopping"
+        } else if self.core.cluster.view().is_some_and(cluster::View::is_apart) {
+            "this node has lost the majority of its region: start the other nodes, or mend the network"
+        } else if self.core.is_log_full() {
+            LOG_FULL
+        } else {
+            return self.with_health(now, |health, env| health.check(id, env));
+        };
+        answer(id, &Err(obstacle.to_owned()), &mut self.out);
+    }
+
+    /// Lets the health check act, and does what its log wants.
+    pub(crate) fn with_health(&mut self, now: Now, act: impl FnOnce(&mut Health, &mut HealthEnv<'_>)) {
+        let mut env = HealthEnv { now, core: &self.core, out: &mut self.out, topics: &mut self.topics };
+        act(&mut self.health, &mut env);
+        self.health.settle(&mut env);
+    }
+}
+
+impl Health {
+    pub(crate) fn new() -> Self {
+        Self { log: None, fx: Effects::new(), asked: Waits::new(HEALTH, REQUESTS_MAX), probe: None, last: None }
+    }
+
+    /// Whether answers to this owner are for the health check.
+    pub(crate) fn asks_as(&self, owner: OwnerId) -> bool {
+        owner == HEALTH || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
+    }
+
+    fn check(&mut self, id: AdminId, env: &mut HealthEnv<'_>) {
+        let now = env.now.mono;
+        match (&mut self.probe, &self.last) {
+            (Some(probe), _) if probe.waiters.len() < WAITERS_MAX => probe.waiters.push(id), // I1, I2
+            // A crowd of askers does not make a node look ill.
+            (Some(_), Some((at, verdict))) if now < *at + PROBE_TIME_MAX => answer(id, verdict, env.out),
+            (Some(_), _) => answer(id, &Err(format!("{WAITERS_MAX} checks wait already: try again")), env.out),
+            (None, Some((at, verdict))) if now < *at + VERDICT_HOLDS => answer(id, verdict, env.out),
+            (None, _) => {
+                let entry = EntryData::new(Bytes::new(), format!("health {}", now.0).into());
+                self.probe = Some(Probe { waiters: vec![id], until: now + PROBE_TIME_MAX, entry, failures: 0 });
+                if self.log.is_none() || self.publish(env).is_err() {
+                    self.begin_anew(env);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn handle_bookies_changed(&mut self, env: &mut HealthEnv<'_>) {
+        if self.log.is_some() || self.probe.is_some() {
+            self.begin_anew(env);
+        }
+    }
+
+    pub(crate) fn handle_bookie(&mut self, from: NodeId, response: BookieResponse, env: &mut HealthEnv<'_>) {
+        if let Some((_, log)) = &mut self.log {
+            log.handle_bookie(env.now, from, response, &mut self.fx);
+        }
+    }
+
+    pub(crate) fn handle_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut HealthEnv<'_>) {
+        if let Some((_, log)) = self.log.as_mut().filter(|(slot, _)| *slot == id.owner) {
+            return log.handle_meta(env.now, id, response, &mut self.fx);
+        }
+        match (self.asked.take(id), response, &mut self.log) {
+            (None, ..) => (),
+            (Some(Asked::Listed), MetaResponse::Range { items, .. }, _) => self.clear(items, env),
+            (Some(Asked::Cleared(ledgers)), MetaResponse::Committed { .. }, _) => {
+                ledgers.into_iter().for_each(|ledger| delete_copies(ledger, env));
+                self.open(env);
+            }
+            (Some(Asked::LedgerId(id)), MetaResponse::Reserved { first }, Some((_, log))) => {
+                log.handle_ledger_id(env.now, id, LedgerId::compose(env.core.options.region, first + 1), &mut self.fx);
+            }
+            // Another node has cleared some of them.
+            (Some(Asked::Cleared(_)), MetaResponse::Conflict { .. }, _) => self.begin_anew(env),
+            (Some(_), ..) => self.fail("the metadata store takes no change: look at the nodes and their disks", env),
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let log = self.log.as_ref().and_then(|(_, log)| log.next_deadline());
+        earliest(log, self.probe.as_ref().map(|probe| probe.until))
+    }
+
+    pub(crate) fn on_deadline(&mut self, env: &mut HealthEnv<'_>) {
+        let now = env.now.mono;
+        if self.probe.as_ref().is_some_and(|probe| probe.until <= now) {
+            self.drop_log();
+            let seconds = PROBE_TIME_MAX.as_secs();
+            let text =
+                format!("a message was not stored and read within {seconds} s: look at the nodes and their disks");
+            self.finish(Err(text), env); // I2
+        }
+        if let Some((_, log)) = self.log.as_mut().filter(|(_, log)| log.next_deadline().is_some_and(|at| at <= now)) {
+            log.on_deadline(env.now, &mut self.fx);
+        }
+    }
+
+    // ---- the log ----
+
+    fn drop_log(&mut self) {
+        (self.log, self.fx) = (None, Effects::new());
+        self.asked.retain(|_| false);
+    }
+
+    fn begin_anew(&mut self, env: &mut HealthEnv<'_>) {
+        self.drop_log();
+        let request = MetaRequest::Range { prefix: keys::HEALTH_LOGS.to_owned(), after: None, limit: LISTED_MAX };
+        self.ask(request, Asked::Listed, env);
+    }
+
+    fn ask(&mut self, request: MetaRequest, then: Asked, env: &mut HealthEnv<'_>) {
+        // What finds no room is not answered, and the probe ends at its time.
+        let _ = self.asked.ask(request, then, env.out);
+    }
+
+    /// Deletes the logs of all but the other nodes that serve.
+    fn clear(&mut self, logs: Vec<(String, Versioned)>, env: &mut HealthEnv<'_>) {
+        let others = env.core.bookies.iter().filter(|node| **node != env.core.options.node);
+        let kept: Vec<String> = others.map(|node| keys::health_log_key(*node)).collect();
+        let (mut compare, mut writes, mut ledgers) = (Vec::new(), Vec::new(), Vec::new());
+        for (key, found) in logs.into_iter().filter(|(key, _)| !kept.contains(key)) {
+            let record = serde_json::from_slice::<ManagedRecord>(&found.value);
+            ledgers.extend(record.iter().flat_map(|record| &record.ledgers).map(|ledger| ledger.id));
+            compare.push(Compare::Version { key: key.clone(), version: found.version });
+            writes.push(Write::Delete { key });
+        }
+        if writes.is_empty() {
+            return self.open(env);
+        }
+        writes.extend(ledgers.iter().map(|ledger| Write::Delete { key: ledger.key() }));
+        self.ask(MetaRequest::Txn { compare, writes }, Asked::Cleared(ledgers), env);
+    }
+
+    /// A node that has just started waits until it counts as alive.
+    fn open(&mut self, env: &mut HealthEnv<'_>) {
+        let (core, node) = (env.core, env.core.options.node);
+        if self.probe.is_none() || !core.bookies.contains(&node) {
+            return;
+        }
+        let options = ManagedOptions {
+            ledger_age_max: LEDGER_AGE_MAX, // I3
+            retention: KEPT,
+            unsubscribed: KEPT,
+            cache_bytes_max: 0,
+            local_bookie: Some(node),
+            ..ManagedOptions::new(core.options.region, replication_of(core.directory.defaults().persistence, core))
+        };
+        let (slot, key, mode) = (env.topics.new_slot(), keys::health_log_key(node), OpenMode::CreateIfAbsent);
+        let mut log = ManagedLedger::open(slot, key, mode, options, core.bookies.clone(), env.now, &mut self.fx);
+        log.set_zones(core.zones.clone());
+        self.log = Some((slot, Box::new(log)));
+    }
+
+    fn settle(&mut self, env: &mut HealthEnv<'_>) {
+        while !self.fx.is_empty() {
+            for effect in self.fx.take() {
+                match effect {
+                    ManagedEffect::Bookie { to, request } => env.out.effect(BrokerEffect::Bookie { to, request }),
+                    ManagedEffect::Meta { id, request } => env.out.effect(BrokerEffect::Meta { id, request }),
+                    ManagedEffect::NeedLedgerId { id } => {
+                        // The second of two: no ledger has the number 0.
+                        let request = MetaRequest::Reserve { key: keys::LEDGER_COUNTER.to_owned(), by: 2 };
+                        self.ask(request, Asked::LedgerId(id), env);
+                    }
+                    ManagedEffect::Event(event) => {
+                        if let Err(reason) = self.handle_event(event, env) {
+                            return self.fail(&reason, env);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    // ---- the probe ----
+
+    fn handle_event(&mut self, event: ManagedEvent, env: &mut HealthEnv<'_>) -> Verdict {
+        let Some((_, log)) = &mut self.log else { return Ok(()) };
+        match event {
+            ManagedEvent::Opened { .. } => self.publish(env),
+            ManagedEvent::Persisted { position, .. } => match log.read(env.now, position, 1, 1, &mut self.fx) {
+                Read::Pending(_) => Ok(()),
+                Read::Ready(entries) => self.compare(&entries, env),
+                Read::AtTail | Read::Busy => Err("a message that was stored cannot be read".to_owned()),
+            },
+            ManagedEvent::ReadDone { result, .. } => self.compare(&result.map_err(|error| error.to_string())?, env),
+            ManagedEvent::OpenFailed { error } => Err(error.to_string()),
+            ManagedEvent::Fenced { reason } => Err(reason),
+            ManagedEvent::AddsUnknown { .. }
+            | ManagedEvent::CursorDone { .. }
+            | ManagedEvent::Checkpointed { .. }
+            | ManagedEvent::Trimmed { .. }
+            | ManagedEvent::Deleted { .. }
+            | ManagedEvent::Closed => Ok(()),
+        }
+    }
+
+    fn publish(&mut self, env: &HealthEnv<'_>) -> Verdict {
+        let (Some(probe), Some((_, log))) = (&self.probe, &mut self.log) else { return Ok(()) };
+        log.add(env.now, probe.until.0, probe.entry.clone(), &mut self.fx).map_err(|refused| refused.to_string())
+    }
+
+    fn compare(&mut self, read: &[Entry], env: &mut HealthEnv<'_>) -> Verdict {
+        if read.first().map(|entry| &entry.data) != self.probe.as_ref().map(|probe| &probe.entry) {
+            return Err("another message was read than was stored: check the disks".to_owned());
+        }
+        self.finish(Ok(()), env);
+        Ok(())
+    }
+
+    fn fail(&mut self, reason: &str, env: &mut HealthEnv<'_>) {
+        self.drop_log();
+        let Some(probe) = &mut self.probe else { return };
+        probe.failures += 1;
+        if probe.failures < FAILURES_MAX { self.begin_anew(env) } else { self.finish(Err(reason.to_owned()), env) }
+    }
+
+    fn finish(&mut self, verdict: Verdict, env: &mut HealthEnv<'_>) {
+        self.probe.take().into_iter().flat_map(|probe| probe.waiters).for_each(|id| answer(id, &verdict, env.out));
+        self.last = Some((env.now.mono, verdict));
+    }
+}
+
+/// A bookie that does not hear it finds the orphan when it starts.
+fn delete_copies(ledger: LedgerId, env: &mut HealthEnv<'_>) {
+    for to in env.core.bookies.iter().copied() {
+        let request = BookieRequest::Delete { id: RequestId::new(NOBODY, ledger.0), ledger };
+        env.out.effect(BrokerEffect::Bookie { to, request });
+    }
+}
+
+fn answer(id: AdminId, verdict: &Verdict, out: &mut Outbox) {
+    match verdict {
+        Ok(()) => admin::reply(out, id, AdminReply::Done),
+        Err(reason) => admin::fail(out, id, FailureKind::Unavailable, reason.clone()),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,34 @@
+//! Where a lost copy is made again, when operators have said where bookies stand.
+
+use super::*;
+use crate::Rule;
+use base::NamespaceName;
+use serde_json::{Value, from_value, json};
+
+/// Who has the ledgers of nodes 1 to 3 after node 3 is lost for good.
+fn after_a_loss(racks: Value, local: Value) -> BTreeSet<u64> {
+    let mut world = World::new(6);
+    for node in (1..=6).map(NodeId) {
+        let record = NodeRecord { incarnation: 1, peer_address: format!("b{}", node.0), ..NodeRecord::default() };
+        world.write(Write::Put { key: keys::node_key(node), value: record.encode() });
+    }
+    world.view.set_rule(Rule::Racks(from_value(racks).unwrap()));
+    world.view.set_namespace(&NamespaceName::parse("a/b").unwrap(), &from_value(local).unwrap());
+    (1..=12).for_each(|ledger| world.ledger(ledger, &[1, 2, 3].map(NodeId), 1));
+    world.stop(NodeId(3));
+    world.run(GRACE.as_secs() + 60);
+    (1..=12).flat_map(|ledger| world.metadata(ledger).bookies()).map(|node| node.0).collect()
+}
+
+#[test]
+fn a_copy_is_made_in_a_rack_that_has_none() {
+    assert_eq!(after_a_loss(json!({ "default": { "b5": { "rack": "/far" } } }), json!({})), [1, 2, 5].into());
+}
+
+#[test]
+fn a_copy_stays_within_the_groups_of_an_affinity_while_they_have_a_bookie_for_it() {
+    let racks = json!({ "fast": { "b1": {}, "b2": {}, "b3": {} }, "spare": { "b6": {} } });
+    let affinity = |secondary: &str| json!({ "bookieAffinity": { "bookkeeperAffinityGroupPrimary": "fast", "bookkeeperAffinityGroupSecondary": secondary } });
+    assert_eq!(after_a_loss(racks.clone(), affinity("other, spare")), [1, 2, 6].into());
+    assert_eq!(after_a_loss(racks, affinity("other")), [1, 2, 4, 5, 6].into());
+}

@@ -1,0 +1,104 @@
+//! Isolation policies, ready to be asked: which one holds for a namespace, and what a node is to it.
+//!
+//! **What**  A pattern matches a whole name. That of a node is its host, as in Pulsar; a pattern with a colon may match
+//! `host:port` too, which tells nodes on one machine apart.
+//!
+//! **Not here**  Which nodes are up, and what follows (`view::rules`).
+
+use base::NamespaceName;
+use regex::bytes::{RegexSet, RegexSetBuilder};
+use regex_syntax::ast::parse::Parser;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tenancy::{IsolationPolicies, IsolationPolicy};
+
+/// Bytes of all patterns of one list …
+const TEXT_BYTES_MAX: usize = 4 << 10;
+/// … and of the automaton that is made of them.
+const COMPILED_BYTES_MAX: usize = 256 << 10;
+
+/// The policies of one cluster; cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Isolation {
+    pools: BTreeMap<String, Arc<Pool>>,
+}
+
+/// One policy: some namespaces and their nodes.
+#[derive(Debug)]
+pub struct Pool {
+    pub policy: IsolationPolicy,
+    namespaces: RegexSet,
+    primary: RegexSet,
+    secondary: RegexSet,
+}
+
+/// What a node is to a policy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    Primary,
+    Secondary,
+}
+
+impl Isolation {
+    /// These policies; only what has changed is compiled, and one that does not compile is left out.
+    #[must_use]
+    pub fn updated(&self, policies: IsolationPolicies) -> Self {
+        let pool = |(name, policy): (String, IsolationPolicy)| {
+            let known = self.pools.get(&name).filter(|pool| pool.policy == policy).cloned();
+            Some((name, known.or_else(|| Pool::new(policy).ok().map(Arc::new))?))
+        };
+        Self { pools: policies.into_iter().filter_map(pool).collect() }
+    }
+
+    /// All policies, by their names.
+    pub fn pools(&self) -> impl Iterator<Item = (&str, &Pool)> {
+        self.pools.iter().map(|(name, pool)| (name.as_str(), pool.as_ref()))
+    }
+
+    /// The policy of a namespace: of those that match, the first by name.
+    pub fn pool_of(&self, namespace: &NamespaceName) -> Option<(&str, &Pool)> {
+        let text = (!self.pools.is_empty()).then(|| namespace.to_string())?;
+        self.pools().find(|(_, pool)| pool.namespaces.is_match(text.as_bytes()))
+    }
+}
+
+impl Pool {
+    /// # Errors
+    /// Which pattern is none, or which list is too large.
+    pub fn new(policy: IsolationPolicy) -> Result<Self, String> {
+        Ok(Self {
+            namespaces: compile("namespaces", &policy.namespaces)?,
+            primary: compile("primary", &policy.primary)?,
+            secondary: compile("secondary", &policy.secondary)?,
+            policy,
+        })
+    }
+
+    /// What the broker `host:port` is to this policy.
+    pub fn role(&self, broker: &str) -> Option<Role> {
+        let host = broker.rsplit_once(':').map_or(broker, |(host, _)| host);
+        let names = |set: &RegexSet, patterns: &[String]| {
+            // Without this `node-.*0` would match every node whose port is 8080.
+            let has_port = |at: usize| patterns.get(at).is_some_and(|text| text.replace("(?:", "").contains(':'));
+            set.is_match(host.as_bytes()) || set.matches(broker.as_bytes()).into_iter().any(has_port)
+        };
+        if names(&self.primary, &self.policy.primary) {
+            return Some(Role::Primary);
+        }
+        names(&self.secondary, &self.policy.secondary).then_some(Role::Secondary)
+    }
+}
+
+fn compile(list: &str, patterns: &[String]) -> Result<RegexSet, String> {
+    if patterns.iter().map(|text| text.len() + 1).sum::<usize>() > TEXT_BYTES_MAX {
+        return Err(format!("{list} has more than {TEXT_BYTES_MAX} bytes: let one pattern match several names"));
+    }
+    for text in patterns {
+        let wrong =
+            |error: regex_syntax::ast::Error| format!("'{text}' in {list} is no regular expression: {}", error.kind());
+        Parser::new().parse(text).map_err(wrong)?;
+    }
+    let whole = patterns.iter().map(|text| format!("^(?:{text})$"));
+    let built = RegexSetBuilder::new(whole).unicode(false).size_limit(COMPILED_BYTES_MAX).build();
+    built.map_err(|error| format!("{list} needs simpler patterns: {error}"))
+}

@@ -1,0 +1,129 @@
+//! Which node gets a bundle: the one choice behind assignments, hand-overs, divisions and the balance.
+//!
+//! **What**  Of the nodes that isolation allows, those with room on their disks; of these, the ones furthest from the other
+//! namespaces of the anti-affinity group, by failure domains and then by nodes; of these, the one that serves the least. A
+//! namespace of a group keeps to its share of the domains and nodes, so that those who come later find theirs free.
+//!
+//! A bundle that moves because its node does not fit has fewer rivals beside it afterwards, or as many and more of its own. So
+//! such moves come to an end.
+//!
+//! **Not here**  When a bundle moves (`balance`, `controller`).
+
+use super::rules::Group;
+use super::{BundleId, View};
+use base::{NamespaceName, NodeId};
+use std::collections::{BTreeMap, BTreeSet};
+
+type Counts = BTreeMap<NodeId, usize>;
+
+/// What the nodes serve, counted once for many choices.
+#[derive(Debug)]
+pub(crate) struct Chooser<'a> {
+    view: &'a View,
+    /// Bundles of each open node, by their weights.
+    weights: Counts,
+    /// Bundles of each namespace that is in a group …
+    own: BTreeMap<&'a NamespaceName, Counts>,
+    /// … and of each group.
+    groups: BTreeMap<&'a Group, Counts>,
+}
+
+impl<'a> Chooser<'a> {
+    pub(crate) fn new(view: &'a View) -> Self {
+        let weights = view.open_nodes().map(|node| (node, 0)).collect();
+        let mut chooser = Self { view, weights, own: BTreeMap::new(), groups: BTreeMap::new() };
+        for (bundle, record) in view.bundles() {
+            if view.alive(record.node).is_some_and(|(incarnation, _)| incarnation == record.incarnation) {
+                chooser.add(bundle, record.node);
+            }
+        }
+        chooser
+    }
+
+    /// A node gets a bundle.
+    pub(crate) fn add(&mut self, bundle: &BundleId, node: NodeId) {
+        self.count(bundle, node, usize::saturating_add);
+    }
+
+    /// A node gives one away.
+    pub(crate) fn remove(&mut self, bundle: &BundleId, node: NodeId) {
+        self.count(bundle, node, usize::saturating_sub);
+    }
+
+    fn count(&mut self, bundle: &BundleId, node: NodeId, by: fn(usize, usize) -> usize) {
+        let Some(weight) = self.weights.get_mut(&node) else { return };
+        *weight = by(*weight, self.view.weight(bundle));
+        let Some((namespace, group)) = self.view.rules.groups.get_key_value(&bundle.0) else { return };
+        for counts in [self.own.entry(namespace).or_default(), self.groups.entry(group).or_default()] {
+            let count = counts.entry(node).or_default();
+            *count = by(*count, 1);
+        }
+    }
+
+    /// The bundles of a node, by their weights.
+    pub(crate) fn weight_of(&self, node: NodeId) -> usize {
+        self.weights.get(&node).copied().unwrap_or(0)
+    }
+
+    /// The node for a bundle of this namespace that is counted nowhere.
+    pub(crate) fn choose(&self, namespace: &NamespaceName) -> Option<NodeId> {
+        self.least_loaded(self.fitting(namespace, None))
+    }
+
+    pub(crate) fn least_loaded(&self, nodes: Vec<NodeId>) -> Option<NodeId> {
+        self.view.least_loaded(nodes.into_iter().map(|node| (node, self.weight_of(node))))
+    }
+
+    /// The nodes that the rules like best for a bundle of this namespace; `from` is where it is counted now.
+    pub(crate) fn fitting(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
+        let (mut nodes, rules) = (self.view.allowed(namespace), &self.view.rules);
+        keep_least(&mut nodes, |node| self.view.is_full(node));
+        let Some(group) = rules.groups.get(namespace) else { return nodes };
+        let at = |counts: Option<&Counts>, node| counts.and_then(|counts| counts.get(&node)).copied().unwrap_or(0);
+        let beside = |node: &NodeId| {
+            let (all, own) = (at(self.groups.get(group), *node), at(self.own.get(namespace), *node));
+            let (rivals, own) = (all.saturating_sub(own), own.saturating_sub(usize::from(from == Some(*node))));
+            (*node, Beside { rivals, own })
+        };
+        let beside: Vec<(NodeId, Beside)> = self.weights.keys().map(beside).collect();
+        let members = rules.members.get(group).map_or(1, BTreeSet::len);
+        let by_domain = crowding(&nodes, &beside, members, |node| rules.sites.get(&node).map(|site| &site.domain));
+        let by_node = crowding(&nodes, &beside, members, |node| node);
+        keep_least(&mut nodes, |node| (by_domain.get(&node), by_node.get(&node)));
+        nodes
+    }
+}
+
+/// Bundles in one place: of the other namespaces of the group, and of the namespace itself.
+#[derive(Clone, Copy, Debug, Default)]
+struct Beside {
+    rivals: usize,
+    own: usize,
+}
+
+/// For each of the nodes, the rivals in its place, and whether the place is beyond the namespace's share: as many others have more
+/// of it.
+fn crowding<P: Ord>(
+    nodes: &[NodeId],
+    beside: &[(NodeId, Beside)],
+    members: usize,
+    place_of: impl Fn(NodeId) -> P,
+) -> BTreeMap<NodeId, (usize, bool)> {
+    let mut places: BTreeMap<P, Beside> = nodes.iter().map(|node| (place_of(*node), Beside::default())).collect();
+    for (node, there) in beside {
+        if let Some(sum) = places.get_mut(&place_of(*node)) {
+            (sum.rivals, sum.own) = (sum.rivals + there.rivals, sum.own + there.own);
+        }
+    }
+    let share = (places.len() / members.max(1)).max(1);
+    let of = |node: &NodeId| {
+        let here = places.get(&place_of(*node))?;
+        Some((*node, (here.rivals, places.values().filter(|other| other.own > here.own).count() >= share)))
+    };
+    nodes.iter().filter_map(of).collect()
+}
+
+fn keep_least<K: Ord>(nodes: &mut Vec<NodeId>, key: impl Fn(NodeId) -> K) {
+    let least = nodes.iter().map(|node| key(*node)).min();
+    nodes.retain(|node| Some(key(*node)) == least);
+}

@@ -1,0 +1,154 @@
+//! What operators said about placement, and what it means for the nodes that there are.
+//!
+//! **Invariants** (numbers of `view`)
+//! - I6  a namespace with an isolation policy is given to its primary nodes, and to its secondary ones only while too few of those
+//!   are there; any other namespace is given to no primary node. Where that leaves no node, nobody gets it.
+//!
+//! **Not here**  Which of the allowed nodes is taken (`chooser`), where copies go (`copies`).
+
+use super::{BundleId, View};
+use crate::{Isolation, Pool, Role};
+use base::{NamespaceName, NodeId, TenantName};
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::{BookieAffinity, BundleRange, FailureDomains, LocalPolicies, Racks, ResourceQuota, UnloadScope};
+
+/// An anti-affinity group, in small letters. It is a tenant's own: nobody pushes another's namespaces around.
+pub(super) type Group = (TenantName, String);
+
+/// A record of the whole region that says where things go.
+#[derive(Clone, Debug)]
+pub enum Rule {
+    Isolation(Isolation),
+    Domains(FailureDomains),
+    Racks(Racks),
+    /// The quota of bundles that have none.
+    Quota(ResourceQuota),
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Rules {
+    isolation: Isolation,
+    domains: FailureDomains,
+    racks: Racks,
+    usual: ResourceQuota,
+    quotas: BTreeMap<NamespaceName, BTreeMap<BundleRange, ResourceQuota>>,
+    pub(super) groups: BTreeMap<NamespaceName, Group>,
+    pub(super) members: BTreeMap<Group, BTreeSet<NamespaceName>>,
+    pub(super) affinities: BTreeMap<NamespaceName, BookieAffinity>,
+    pub(super) sites: BTreeMap<NodeId, Site>,
+}
+
+/// What the rules say of one node.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Site {
+    /// By the names of isolation policies.
+    roles: BTreeMap<String, Role>,
+    /// Its failure domain, or else its zone, or nothing.
+    pub(super) domain: String,
+    /// Its rack, or else the zone that it names itself.
+    pub(super) zone: Option<String>,
+    pub(super) bookie_group: Option<String>,
+}
+
+impl View {
+    /// Takes a record of the region over.
+    pub fn set_rule(&mut self, rule: Rule) {
+        match rule {
+            Rule::Isolation(isolation) => self.rules.isolation = isolation,
+            Rule::Domains(domains) => self.rules.domains = domains,
+            Rule::Racks(racks) => self.rules.racks = racks,
+            Rule::Quota(usual) => self.rules.usual = usual,
+        }
+        for node in self.nodes.keys().copied().collect::<Vec<_>>() {
+            self.find_site(node);
+        }
+    }
+
+    /// Takes over what a namespace says; true when its copies go to other bookies from now on.
+    pub fn set_namespace(&mut self, namespace: &NamespaceName, local: &LocalPolicies) -> bool {
+        let rules = &mut self.rules;
+        if let Some(left) = rules.groups.remove(namespace)
+            && rules.members.get_mut(&left).is_some_and(|members| members.remove(namespace) && members.is_empty())
+        {
+            rules.members.remove(&left);
+        }
+        if let Some(name) = &local.anti_affinity_group {
+            let group = (namespace.tenant().clone(), name.to_lowercase());
+            rules.members.entry(group.clone()).or_default().insert(namespace.clone());
+            rules.groups.insert(namespace.clone(), group);
+        }
+        rules.quotas.remove(namespace);
+        if !local.resource_quotas.is_empty() {
+            let quotas = local.resource_quotas.iter();
+            let quotas = quotas.filter_map(|(range, quota)| Some((BundleRange::parse(range)?, *quota)));
+            rules.quotas.insert(namespace.clone(), quotas.collect());
+        }
+        let before = rules.affinities.remove(namespace);
+        rules.affinities.extend(local.bookie_affinity.clone().map(|affinity| (namespace.clone(), affinity)));
+        before != local.bookie_affinity
+    }
+
+    /// The node's record changed, or a rule.
+    pub(super) fn find_site(&mut self, node: NodeId) {
+        self.rules.sites.remove(&node);
+        let Some(record) = self.node(node) else { return };
+        let Rules { isolation, domains, racks, .. } = &*self.rules;
+        let role = |(name, pool): (&str, &Pool)| pool.role(record.name()).map(|role| (name.to_owned(), role));
+        let racked = racks.iter().find_map(|(group, bookies)| {
+            bookies.iter().find(|(name, _)| record.is_named(name)).map(|(_, info)| (group, info))
+        });
+        let rack = racked.and_then(|(_, info)| info.rack.as_deref()).map(|rack| rack.trim_matches('/').to_owned());
+        let zone = rack.filter(|rack| !rack.is_empty()).or_else(|| record.zone.clone());
+        let domain = domains.iter().find(|(_, domain)| domain.brokers.iter().any(|name| record.is_named(name)));
+        let site = Site {
+            roles: isolation.pools().filter_map(role).collect(),
+            domain: domain.map(|(name, _)| name).or(zone.as_ref()).cloned().unwrap_or_default(),
+            zone,
+            bookie_group: racked.map(|(group, _)| group.clone()),
+        };
+        self.rules.sites.insert(node, site);
+    }
+
+    /// Whether any bundle is told where to be.
+    pub(crate) fn has_rules(&self) -> bool {
+        self.rules.isolation.pools().next().is_some() || !self.rules.groups.is_empty()
+    }
+
+    /// Whether a namespace keeps away from others.
+    pub fn is_grouped(&self, namespace: &NamespaceName) -> bool {
+        self.rules.groups.contains_key(namespace)
+    }
+
+    /// The open nodes that may be given bundles of a namespace (I6).
+    pub fn allowed(&self, namespace: &NamespaceName) -> Vec<NodeId> {
+        let Some((name, pool)) = self.rules.isolation.pool_of(namespace) else {
+            return self.open_nodes().filter(|node| self.reserved_by(*node).is_none()).collect();
+        };
+        let role = |node: NodeId| self.rules.sites.get(&node).and_then(|site| site.roles.get(name)).copied();
+        let able = self.open_nodes().filter(|node| role(*node) == Some(Role::Primary) && !self.is_full(*node)).count();
+        let too_few = able < pool.policy.auto_failover_policy.number("min_limit").unwrap_or(1);
+        self.open_nodes().filter(|node| role(*node).is_some_and(|role| role == Role::Primary || too_few)).collect()
+    }
+
+    /// The first policy that has this node as a primary one.
+    fn reserved_by(&self, node: NodeId) -> Option<&str> {
+        let roles = &self.rules.sites.get(&node)?.roles;
+        roles.iter().find(|(_, role)| **role == Role::Primary).map(|(name, _)| name.as_str())
+    }
+
+    /// Whether the policy that keeps a namespace off this node leaves bundles where they are.
+    pub(crate) fn may_linger(&self, namespace: &NamespaceName, node: NodeId) -> bool {
+        let (isolation, reserving) = (&self.rules.isolation, self.reserved_by(node));
+        let pool =
+            isolation.pool_of(namespace).or_else(|| isolation.pools().find(|(name, _)| Some(*name) == reserving));
+        pool.is_some_and(|(_, pool)| pool.policy.unload_scope == Some(UnloadScope::None))
+    }
+
+    /// For how many bundles one counts, by its resource quota.
+    pub(crate) fn weight(&self, bundle: &BundleId) -> usize {
+        let Some(quota) = self.rules.quotas.get(&bundle.0).and_then(|quotas| quotas.get(&bundle.1)) else { return 1 };
+        let load = self.served_by(bundle).and_then(|node| self.load(node));
+        let measured = load.is_some_and(|load| load.bundles.iter().any(|(said, _)| said == bundle));
+        if quota.dynamic && measured { 1 } else { quota.weight(&self.rules.usual) }
+    }
+}
