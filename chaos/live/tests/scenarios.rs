@@ -81,6 +81,11 @@ fn busy_topics_of_one_bundle_and_of_one_node_are_moved_apart_and_then_stay() -> 
 }
 
 #[test]
+fn isolation_and_anti_affinity_hold_while_nodes_go_and_come() -> anyhow::Result<()> {
+    live::run("placement.py")
+}
+
+#[test]
 fn each_node_answers_for_topics_that_several_serve() -> anyhow::Result<()> {
     live::run("many_owners.py")
 }
