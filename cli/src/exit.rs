@@ -56,6 +56,11 @@ impl Failure {
         self
     }
 
+    /// The same code with other words.
+    pub(crate) fn reworded(self, words: impl FnOnce(&str) -> String) -> Self {
+        Self { reason: words(&self.reason), ..self }
+    }
+
     pub(crate) fn reason(&self) -> &str {
         &self.reason
     }

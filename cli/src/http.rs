@@ -1,8 +1,11 @@
-//! A small HTTP client: one request, one answer, one connection. Enough for admin calls and the playground's control port.
+//! A small HTTP client: one request at a time on a connection. Enough for admin calls and the playground's control port.
+
+mod kept;
 
 use crate::access::{Caller, WebUrl, Wire};
 use crate::exit::Failure;
 use crate::stream::Stream;
+use kept::Kept;
 use serde_json::Value;
 use std::io;
 use std::time::Duration;
@@ -10,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Largest answer that is read, in bytes.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
-/// Longest wait for an answer.
+/// Longest wait for an answer, unless the caller has a patience of their own.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(35);
 /// Most redirects that a request follows.
 const REDIRECTS_MAX: usize = 5;
@@ -20,11 +23,18 @@ const REDIRECTS_MAX: usize = 5;
 pub(crate) struct Answer {
     pub(crate) status: u16,
     pub(crate) body: Vec<u8>,
-    /// Where the server sends the request.
-    location: Option<String>,
+    pub(crate) headers: Vec<(String, String)>,
 }
 
 impl Answer {
+    pub(crate) fn header(&self, wanted: &str) -> Option<&str> {
+        self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.as_str())
+    }
+
+    fn is_chunked(&self) -> bool {
+        self.header("transfer-encoding").is_some_and(|coding| coding.to_ascii_lowercase().contains("chunked"))
+    }
+
     pub(crate) fn is_success(&self) -> bool {
         (200..300).contains(&self.status)
     }
@@ -48,6 +58,8 @@ impl Answer {
 pub(crate) struct HttpClient {
     url: WebUrl,
     caller: Caller,
+    patience: Duration,
+    kept: Option<Kept>,
 }
 
 /// One request, wherever it goes.
@@ -59,7 +71,12 @@ struct Question<'a> {
 
 impl HttpClient {
     pub(crate) fn new(url: WebUrl, caller: Caller) -> Self {
-        Self { url, caller }
+        Self { url, patience: caller.patience.unwrap_or(ANSWER_TIME_MAX), caller, kept: None }
+    }
+
+    /// Keeps connections for further requests.
+    pub(crate) fn keeping(self) -> Self {
+        Self { kept: Some(Kept::default()), ..self }
     }
 
     /// Asks the control port of a playground.
@@ -81,7 +98,7 @@ impl HttpClient {
         let (mut url, mut path) = (self.url.clone(), path.to_owned());
         for _ in 0..REDIRECTS_MAX {
             let answer = self.ask(&url, &path, question).await?;
-            let Some(place) = answer.location.as_deref().filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
+            let Some(place) = answer.header("location").filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
             else {
                 return Ok(answer);
             };
@@ -109,8 +126,16 @@ impl HttpClient {
                 Failure::unreachable(format!("{method} {scheme}://{server}{path}: {error}"))
             };
             let absent = |error: &dyn std::fmt::Display| lost(&format!("{error}; is the server running there?"));
-            let connected =
-                tokio::time::timeout(ANSWER_TIME_MAX, Stream::connect(server, url.wire, &self.caller)).await;
+            let login = self.caller.login.header().map_err(Failure::config)?;
+            let request = self.request(server, path, question, login.as_deref());
+            if let Some(stream) = self.kept.as_ref().and_then(|kept| kept.take(url.wire, server)) {
+                match self.exchange(stream, url.wire, server, &request).await {
+                    // The server may have closed it meanwhile. Only what changes nothing is asked twice.
+                    Err(error) if question.method == "GET" && error.kind() != io::ErrorKind::TimedOut => (),
+                    done => return done.map_err(|error| lost(&error)),
+                }
+            }
+            let connected = tokio::time::timeout(self.patience, Stream::connect(server, url.wire, &self.caller)).await;
             let stream = match connected {
                 Ok(Ok(stream)) => stream,
                 // This machine's files would fail everywhere.
@@ -121,47 +146,73 @@ impl HttpClient {
                     continue;
                 }
                 Err(_) => {
-                    last = absent(&format!("no connection within {} s", ANSWER_TIME_MAX.as_secs()));
+                    last = absent(&format!("no connection within {} s", self.patience.as_secs()));
                     continue;
                 }
             };
-            let login = self.caller.login.header().map_err(Failure::config)?;
-            let exchange = exchange(stream, server, path, question, login.as_deref());
-            return match tokio::time::timeout(ANSWER_TIME_MAX, exchange).await {
-                Ok(Ok(raw)) => parse(&raw).ok_or_else(|| lost(&"the answer is not HTTP, or not whole")),
-                Ok(Err(error)) => Err(lost(&error)),
-                Err(_) => Err(lost(&format!("no answer within {} s", ANSWER_TIME_MAX.as_secs()))),
-            };
+            return self.exchange(stream, url.wire, server, &request).await.map_err(|error| lost(&error));
         }
         Err(last)
     }
+
+    fn request(
+        &self,
+        server: &str,
+        path: &str,
+        Question { method, body }: Question<'_>,
+        login: Option<&str>,
+    ) -> String {
+        let mut head = format!("{method} {path} HTTP/1.1\r\nHost: {server}\r\n");
+        if self.kept.is_none() {
+            head.push_str("Connection: close\r\n");
+        }
+        if let Some(login) = login {
+            head.push_str(&format!("Authorization: {login}\r\n"));
+        }
+        if !body.is_empty() || matches!(method, "PUT" | "POST") {
+            head.push_str("Content-Type: application/json\r\n");
+        }
+        format!("{head}Content-Length: {}\r\n\r\n{body}", body.len())
+    }
+
+    async fn exchange(&self, mut stream: Stream, wire: Wire, server: &str, request: &str) -> io::Result<Answer> {
+        let talk = async {
+            stream.write_all(request.as_bytes()).await?;
+            stream.flush().await?;
+            receive(&mut stream).await
+        };
+        let late =
+            |_| io::Error::new(io::ErrorKind::TimedOut, format!("no answer within {} s", self.patience.as_secs()));
+        let (answer, is_open) = tokio::time::timeout(self.patience, talk).await.map_err(late)??;
+        if let Some(kept) = self.kept.as_ref().filter(|_| is_open) {
+            kept.put(wire, server, stream);
+        }
+        Ok(answer)
+    }
 }
 
-async fn exchange(
-    mut stream: Stream,
-    server: &str,
-    path: &str,
-    Question { method, body }: Question<'_>,
-    login: Option<&str>,
-) -> io::Result<Vec<u8>> {
-    let mut head = format!("{method} {path} HTTP/1.1\r\nHost: {server}\r\nConnection: close\r\n");
-    if let Some(login) = login {
-        head.push_str(&format!("Authorization: {login}\r\n"));
+/// Reads one answer, and says whether the connection can take another request.
+async fn receive(stream: &mut Stream) -> io::Result<(Answer, bool)> {
+    let mut raw = Vec::with_capacity(4096);
+    while raw.len() <= ANSWER_BYTES_MAX {
+        let count = match stream.read_buf(&mut raw).await {
+            // Not every server says good-bye under TLS: whether the answer is whole is seen by its length.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => 0,
+            count => count?,
+        };
+        if count == 0 {
+            return Ok((parse(&raw).ok_or_else(|| io::Error::other("the answer is not HTTP, or not whole"))?, false));
+        }
+        let may_be_whole = head(&raw).is_some_and(|(head, body)| match head.is_chunked() {
+            true => body.ends_with(b"0\r\n\r\n"),
+            false => head.status == 204 || head.header("content-length").is_some(),
+        });
+        if may_be_whole && let Some(answer) = parse(&raw) {
+            let closes = answer.header("connection").is_some_and(|word| word.eq_ignore_ascii_case("close"));
+            return Ok((answer, !closes && raw.starts_with(b"HTTP/1.1")));
+        }
     }
-    if !body.is_empty() {
-        head.push_str("Content-Type: application/json\r\n");
-    }
-    head.push_str(&format!("Content-Length: {}\r\n\r\n{body}", body.len()));
-    stream.write_all(head.as_bytes()).await?;
-    stream.flush().await?;
-    let mut raw = Vec::new();
-    let limit = u64::try_from(ANSWER_BYTES_MAX).unwrap_or(u64::MAX);
-    match stream.take(limit).read_to_end(&mut raw).await {
-        // Not every server says good-bye under TLS: whether the answer is whole is seen by its length.
-        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(raw),
-        Err(error) => Err(error),
-        Ok(_) => Ok(raw),
-    }
+    Err(io::Error::other(format!("the answer has more than {} MiB", ANSWER_BYTES_MAX >> 20)))
 }
 
 /// `https://host:port/path` in two.
@@ -171,26 +222,28 @@ fn split(url: &str) -> Option<(&str, &str)> {
     Some((&url[..path], if path == url.len() { "/" } else { &url[path..] }))
 }
 
-/// Reads a whole answer of a connection that was closed behind it.
-fn parse(raw: &[u8]) -> Option<Answer> {
+/// An answer without its body, and what follows its head.
+fn head(raw: &[u8]) -> Option<(Answer, &[u8])> {
     let end = raw.windows(4).position(|window| window == b"\r\n\r\n")?;
-    let head = std::str::from_utf8(raw.get(..end)?).ok()?;
+    let head = String::from_utf8_lossy(raw.get(..end)?);
     let mut lines = head.split("\r\n");
     let status = lines.next()?.split(' ').nth(1)?.parse().ok()?;
-    let headers: Vec<(String, &str)> = lines
-        .filter_map(|line| line.split_once(':'))
-        .map(|(name, value)| (name.to_ascii_lowercase(), value.trim()))
-        .collect();
-    let header = |wanted: &str| headers.iter().find(|(name, _)| name == wanted).map(|(_, value)| *value);
-    let body = raw.get(end + 4..)?;
-    let body = if header("transfer-encoding").is_some_and(|coding| coding.to_ascii_lowercase().contains("chunked")) {
+    let headers = lines.filter_map(|line| line.split_once(':'));
+    let headers = headers.map(|(name, value)| (name.to_owned(), value.trim().to_owned())).collect();
+    Some((Answer { status, body: Vec::new(), headers }, raw.get(end + 4..)?))
+}
+
+/// Reads a whole answer. One that does not tell its length ends with `raw`.
+fn parse(raw: &[u8]) -> Option<Answer> {
+    let (head, body) = head(raw)?;
+    let body = if head.is_chunked() {
         unchunk(body)?
-    } else if let Some(length) = header("content-length") {
+    } else if let Some(length) = head.header("content-length") {
         body.get(..length.parse().ok()?)?.to_vec()
     } else {
         body.to_vec()
     };
-    Some(Answer { status, body, location: header("location").map(str::to_owned) })
+    Some(Answer { body, ..head })
 }
 
 fn unchunk(mut rest: &[u8]) -> Option<Vec<u8>> {

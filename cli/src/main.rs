@@ -26,7 +26,7 @@ mod template;
 mod term;
 mod token;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use exit::Failure;
 use std::process::ExitCode;
 
@@ -69,6 +69,11 @@ enum Command {
     /// Make the certificates that the nodes of a region share
     #[command(subcommand)]
     Identity(identity::IdentityCommand),
+    /// Print the script that completes commands in a shell: source <(meridian completions bash)
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
     /// Kills a server that stands still; started by `meridian server`
     #[command(name = server::watchdog::SUBCOMMAND, hide = true)]
     Watchdog {
@@ -104,6 +109,7 @@ fn main() -> ExitCode {
         Command::Consume(args) => consume::run(&args),
         Command::Bench(args) => bench::run(args),
         Command::Admin(args) => admin::run(args),
+        Command::Completions { shell } => admin::completions(Cli::command(), shell),
         Command::Context(command) => context::run(command),
         Command::Token(command) => token::run(command),
         Command::Identity(command) => identity::run(command),

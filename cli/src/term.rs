@@ -61,3 +61,20 @@ pub(crate) fn paint(code: &str, text: &str) -> String {
         text.to_owned()
     }
 }
+
+/// Asks the person at the terminal. `instead` is the flag that says yes where nobody is.
+///
+/// # Errors
+/// Unless the answer is yes.
+pub(crate) fn confirm(question: &str, instead: &str) -> Result<(), Failure> {
+    if !io::stdin().is_terminal() {
+        return Err(Failure::usage(format!("{question} Nobody can be asked here: add {instead}. Nothing was changed")));
+    }
+    error_line(&format!("{question} [y/N]"));
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).map_err(|error| Failure::io("cannot read the answer", error))?;
+    match answer.trim().to_ascii_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => Err(Failure::refused("not confirmed: nothing was changed")),
+    }
+}

@@ -20,3 +20,20 @@ fn a_command_that_it_does_not_know_is_named_and_ends_with_2() {
     assert_eq!(said.status.code(), Some(2), "{text}");
     assert!(text.contains("'serve'") && text.contains("server"), "{text}");
 }
+
+#[test]
+fn bash_completes_nouns_verbs_flags_and_their_words() {
+    let script = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&script, meridian(&["completions", "bash"]).stdout).unwrap();
+    let complete = r#"source "$0"; COMP_WORDS=(meridian admin $1); COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+        _meridian meridian "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD-1]}"; echo "${COMPREPLY[@]}""#;
+    for (typed, offered) in [
+        ("names", "namespaces"),
+        ("topicPolicies set-ret", "set-retention"),
+        ("namespaces set-retention --si", "--size"),
+        ("namespaces set-backlog-quota a/b --policy c", "consumer_backlog_eviction"),
+    ] {
+        let said = Command::new("bash").args(["-c", complete]).arg(script.path()).arg(typed).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&said.stdout).trim(), offered, "{typed}");
+    }
+}

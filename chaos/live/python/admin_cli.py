@@ -73,9 +73,7 @@ def check_messages(region, cli, token):
     code, out, error = run("consume", TOPIC, "--subscription", "inbox", "--count", "5", *where)
     assert code == 0 and out.count("hello") == 5, (code, out, error)
     cli("topics", "unload", TOPIC)
-    error = cli("topics", "delete", TOPIC, code=REFUSED)
-    assert "subscription" in error, error
-    cli("topics", "delete", TOPIC, "--force")
+    cli("topics", "delete", TOPIC)
     error = cli("topics", "stats", TOPIC, code=REFUSED)
     assert TOPIC in error and "404" in error, error
 
@@ -95,7 +93,8 @@ def check_errors(region, cli, keys):
     code, out, _ = run("produce", "--help")
     assert code == 0 and "{{ n }}" in out, out
     assert "`meridian admin`" in cli("tenant", "list", code=USAGE), "where the nouns are listed"
-    cli("tenants", "list", "-o", "yaml", code=UNBUILT)
+    assert cli("tenants", "list", "-o", "yaml") == "- acme\n- public\n- pulsar\n"
+    assert cli("functions", "list", code=UNBUILT).count("\n") == 1
     url = f"http://127.0.0.1:{region.ports['http']}"
     for token, word in ((["--auth-token", "token:x.y.z"], "401"), ([], "401"),
                         (["--auth-token", "token:" + keys.token("nobody")], "401")):

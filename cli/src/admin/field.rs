@@ -1,28 +1,41 @@
 //! Flags of admin commands: how they are written and what they become in a request.
 
-use crate::token::duration;
 use serde_json::{Value, json};
 
 /// What a flag's text means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Text,
-    /// `persistent` or `non-persistent`, which pulsar-admin writes `non_persistent`.
-    Domain,
     /// Comma-separated, becomes a list.
     List,
+    /// One of these words, in any letter case; `word=value` where the server has another name for it.
+    Choice(&'static str),
+    /// Some of these words.
+    Choices(&'static str),
+    /// `key=value`, once for each.
+    Pair,
+    /// `key=value,key=value`.
+    Pairs,
+    /// A file with an object in JSON or YAML.
+    File,
     Number,
+    Numbers,
+    Fraction,
     /// Takes no text; stands for this.
     Is(bool),
+    /// Takes no text; stands for this word.
+    Means(&'static str),
     /// `30s`, `10m`, `7d`; a number alone is seconds; −1 is without limit.
     Seconds,
+    /// As above, in milliseconds.
+    Millis,
     /// As above, in whole minutes; a number alone is minutes.
     Minutes,
     /// `10K`, `5M`, `2G`, `1T`; −1 is without limit.
     Bytes,
     /// As above, in whole mebibytes; a number alone is mebibytes.
     Mebibytes,
-    /// So long ago, as Unix milliseconds.
+    /// So long ago, or a date with its offset, as Unix milliseconds.
     Ago,
     /// So long from now, as Unix milliseconds.
     Ahead,
@@ -36,10 +49,12 @@ pub(super) enum Place {
     /// Replaces `{key}` in the path.
     Path,
     Query,
-    /// One key of the body.
+    /// One key of the body; `a.b` is `b` inside of `a`.
     Key,
     /// The body itself.
     Body,
+    /// Is not sent: it tells the command what to do.
+    Local,
 }
 
 /// Whether it must be given.
@@ -47,6 +62,8 @@ pub(super) enum Place {
 pub(super) enum Need {
     Required,
     Optional,
+    /// Exactly one of the flags of a verb that are marked so.
+    Either,
     /// Taken when it is not given.
     Default(&'static str),
 }
@@ -60,11 +77,49 @@ pub(super) struct Field {
     pub(super) kind: Kind,
     pub(super) place: Place,
     pub(super) need: Need,
+    pub(super) help: &'static str,
+}
+
+/// An optional key of the body.
+pub(super) const fn key(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
+    Field { flags, key, kind, place: Place::Key, need: Need::Optional, help }
+}
+
+/// An optional part of the query.
+pub(super) const fn query(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
+    Field { flags, key, kind, place: Place::Query, need: Need::Optional, help }
+}
+
+/// A required part of the path.
+pub(super) const fn path(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
+    Field { flags, key, kind, place: Place::Path, need: Need::Required, help }
+}
+
+/// The required body.
+pub(super) const fn body(flags: &'static str, kind: Kind, help: &'static str) -> Field {
+    Field { flags, key: "", kind, place: Place::Body, need: Need::Required, help }
+}
+
+/// An optional word to the command itself.
+pub(super) const fn local(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
+    Field { flags, key, kind, place: Place::Local, need: Need::Optional, help }
 }
 
 impl Field {
-    pub(super) const fn new(flags: &'static str, key: &'static str, kind: Kind) -> Self {
-        Self { flags, key, kind, place: Place::Key, need: Need::Optional }
+    pub(super) const fn optional(self) -> Self {
+        Self { need: Need::Optional, ..self }
+    }
+
+    pub(super) const fn either(self) -> Self {
+        Self { need: Need::Either, ..self }
+    }
+
+    pub(super) const fn called(self, flags: &'static str) -> Self {
+        Self { flags, ..self }
+    }
+
+    pub(super) fn name(&self) -> &'static str {
+        self.flags.split(' ').next().unwrap_or_default()
     }
 
     pub(super) const fn required(self) -> Self {
@@ -84,47 +139,91 @@ impl Field {
     }
 
     pub(super) fn takes_text(&self) -> bool {
-        !matches!(self.kind, Kind::Is(_))
+        !matches!(self.kind, Kind::Is(_) | Kind::Means(_))
     }
 
-    /// `--size <10G>`, in brackets when it may be left out.
+    /// What stands behind the flag in the help.
+    pub(super) fn placeholder(&self) -> &'static str {
+        match self.kind {
+            Kind::Is(_) | Kind::Means(_) => "",
+            Kind::Text => " TEXT",
+            Kind::Choice(_) => " WORD",
+            Kind::List | Kind::Choices(_) => " A,B",
+            Kind::Pair => " KEY=VALUE",
+            Kind::Pairs => " KEY=VALUE,…",
+            Kind::File => " FILE",
+            Kind::Number | Kind::Fraction => " N",
+            Kind::Numbers => " N,M",
+            Kind::Seconds | Kind::Millis | Kind::Minutes | Kind::Ago | Kind::Ahead => " TIME",
+            Kind::Bytes | Kind::Mebibytes => " SIZE",
+            Kind::MessageId => " LEDGER:ENTRY",
+        }
+    }
+
+    /// `--size SIZE`, in brackets when it may be left out.
     pub(super) fn usage(&self) -> String {
-        let name = self.flags.split(' ').next().unwrap_or_default();
-        let text = match self.kind {
-            Kind::Is(_) => String::new(),
-            Kind::Text => " TEXT".to_owned(),
-            Kind::Domain => " DOMAIN".to_owned(),
-            Kind::List => " A,B".to_owned(),
-            Kind::Number => " N".to_owned(),
-            Kind::Seconds | Kind::Minutes | Kind::Ago | Kind::Ahead => " TIME".to_owned(),
-            Kind::Bytes | Kind::Mebibytes => " SIZE".to_owned(),
-            Kind::MessageId => " LEDGER:ENTRY".to_owned(),
-        };
-        if self.need == Need::Required { format!("{name}{text}") } else { format!("[{name}{text}]") }
+        let text = format!("{}{}", self.name(), self.placeholder());
+        if self.need == Need::Required { text } else { format!("[{text}]") }
     }
 
     /// The value of a text.
     pub(super) fn value(&self, text: &str, now_ms: u64) -> Result<Value, String> {
-        let name = self.flags.split(' ').next().unwrap_or_default();
-        read(self.kind, text, now_ms).map_err(|rule| format!("{name} {text}: {rule}"))
+        read(self.kind, text, now_ms).map_err(|rule| format!("{} {text}: {rule}", self.name()))
     }
 }
 
-fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
+impl Kind {
+    /// The words to choose from, if there is a choice.
+    pub(super) fn words(self) -> Vec<&'static str> {
+        let (Self::Choice(words) | Self::Choices(words)) = self else { return Vec::new() };
+        words.split(' ').filter_map(|word| word.split('=').next()).collect()
+    }
+}
+
+/// The server's spelling of one of `words`.
+pub(super) fn choose(words: &'static str, text: &str) -> Result<Value, String> {
+    let plain = |word: &str| word.trim().to_ascii_lowercase().replace('-', "_");
+    let mut pairs = words.split(' ').map(|word| word.split_once('=').unwrap_or((word, word)));
+    let found = pairs.find(|(word, _)| plain(word) == plain(text)).map(|(_, value)| json!(value));
+    found.ok_or_else(|| format!("use one of {}", Kind::Choice(words).words().join(", ")))
+}
+
+fn duration(text: &str) -> Result<std::time::Duration, String> {
+    crate::token::duration(&text.to_ascii_lowercase())
+}
+
+fn millis(text: &str) -> Result<u64, String> {
+    duration(text).map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
+}
+
+fn pair(text: &str) -> Result<(&str, &str), String> {
+    text.split_once('=').filter(|(key, _)| !key.is_empty()).ok_or_else(|| "write KEY=VALUE".to_owned())
+}
+
+pub(super) fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
     let whole = |text: &str| text.parse::<i64>().map_err(|_| "it is not a whole number".to_owned());
-    if text == "-1" && matches!(kind, Kind::Seconds | Kind::Minutes | Kind::Bytes | Kind::Mebibytes) {
+    if text == "-1" && matches!(kind, Kind::Seconds | Kind::Millis | Kind::Minutes | Kind::Bytes | Kind::Mebibytes) {
         return Ok(json!(-1));
     }
+    let items = || text.split(',').map(str::trim).filter(|item| !item.is_empty());
     match kind {
-        Kind::Text => Ok(json!(text)),
-        Kind::Domain => match text {
-            "persistent" => Ok(json!(text)),
-            "non-persistent" | "non_persistent" => Ok(json!("non-persistent")),
-            _ => Err("it is neither persistent nor non-persistent".to_owned()),
-        },
-        Kind::List => Ok(text.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()),
+        Kind::Text | Kind::File => Ok(json!(text)),
+        Kind::List => Ok(items().collect()),
+        Kind::Choice(words) => choose(words, text),
+        Kind::Choices(words) => items().map(|item| choose(words, item)).collect(),
+        Kind::Pair => pair(text).map(|(key, value)| json!({ key: value })),
+        Kind::Pairs => items().map(pair).collect(),
         Kind::Number => whole(text).map(Value::from),
-        Kind::Is(value) => Ok(json!(value)),
+        Kind::Numbers => items().map(whole).collect(),
+        Kind::Fraction => match text.parse::<f64>() {
+            Ok(number) if number.is_finite() => Ok(json!(number)),
+            _ => Err("it is not a number".to_owned()),
+        },
+        Kind::Is(value) if text.is_empty() => Ok(json!(value)),
+        Kind::Is(value) => Ok(json!((choose("true false", text)? == "true") == value)),
+        Kind::Means(word) if text.is_empty() => Ok(json!(word)),
+        Kind::Means(_) => Err("it takes no value".to_owned()),
+        Kind::Millis => millis(text).map(Value::from),
         Kind::Seconds => duration(text).map(|time| json!(time.as_secs())),
         Kind::Minutes => match whole(text) {
             Ok(minutes) => Ok(json!(minutes)),
@@ -135,14 +234,12 @@ fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
             Ok(mebibytes) => Ok(json!(mebibytes)),
             Err(_) => size(text).map(|bytes| json!(bytes.div_ceil(1 << 20))),
         },
-        Kind::Ago => {
-            let ago = u64::try_from(duration(text)?.as_millis()).unwrap_or(u64::MAX);
-            Ok(json!(now_ms.saturating_sub(ago)))
-        }
-        Kind::Ahead => {
-            let ahead = u64::try_from(duration(text)?.as_millis()).unwrap_or(u64::MAX);
-            Ok(json!(now_ms.saturating_add(ahead)))
-        }
+        Kind::Ago => match (chrono::DateTime::parse_from_rfc3339(text), millis(text)) {
+            (Ok(date), _) => Ok(json!(date.timestamp_millis())),
+            (_, Ok(ago)) => Ok(json!(now_ms.saturating_sub(ago))),
+            (_, Err(rule)) => Err(format!("{rule}, or a date like 2026-06-28T16:53:08Z")),
+        },
+        Kind::Ahead => Ok(json!(now_ms.saturating_add(millis(text)?))),
         Kind::MessageId => message_id(text),
     }
 }
@@ -164,7 +261,7 @@ fn size(text: &str) -> Result<u64, String> {
 fn message_id(text: &str) -> Result<Value, String> {
     let id = |ledger: Value, entry: Value| Ok(json!({ "ledgerId": ledger, "entryId": entry, "partitionIndex": -1 }));
     match text {
-        "earliest" => id(json!(-1), json!(-1)),
+        "earliest" | "-1:-1" => id(json!(-1), json!(-1)),
         "latest" => id(json!(i64::MAX), json!(i64::MAX)),
         _ => match text.split_once(':').map(|(ledger, entry)| (ledger.parse::<u64>(), entry.parse::<u64>())) {
             Some((Ok(ledger), Ok(entry))) => id(json!(ledger), json!(entry)),

@@ -125,3 +125,26 @@ fn the_address_of_a_redirect_is_divided_behind_the_server() {
     assert_eq!(split("http://a"), Some(("http://a", "/")));
     assert_eq!(split("elsewhere"), None);
 }
+
+#[tokio::test]
+async fn a_kept_connection_takes_the_next_request_and_a_closed_one_is_replaced() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let client = client(&format!("http://{}", listener.local_addr().unwrap()), None).keeping();
+    let serve = async {
+        let mut first = listener.accept().await.unwrap().0;
+        for answer in ["204 No Content\r\n\r\n", "200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n"] {
+            let mut request = Vec::new();
+            while !request.ends_with(b"\r\n\r\n") {
+                request.push(first.read_u8().await.unwrap());
+            }
+            first.write_all(format!("HTTP/1.1 {answer}").as_bytes()).await.unwrap();
+        }
+        reply(first, answer("b")).await;
+        reply(listener.accept().await.unwrap().0, answer("c")).await;
+    };
+    tokio::join!(serve, async {
+        for body in ["", "a", "b", "c"] {
+            assert_eq!(client.send("GET", "/", None).await.unwrap().body, body.as_bytes());
+        }
+    });
+}

@@ -1,0 +1,74 @@
+//! The admin API in values and refusals, on kept connections.
+
+use super::request::Request;
+use crate::exit::Failure;
+use crate::http::{Answer, HttpClient};
+use serde_json::Value;
+use tokio::sync::Semaphore;
+
+/// Most requests under way at once.
+pub(super) const REQUESTS_MAX: usize = 16;
+
+#[derive(Debug)]
+pub(super) struct Api {
+    http: HttpClient,
+    turns: Semaphore,
+}
+
+impl Api {
+    pub(super) fn new(http: HttpClient) -> Self {
+        Self { http: http.keeping(), turns: Semaphore::new(REQUESTS_MAX) }
+    }
+
+    /// The answer, whatever it says.
+    pub(super) async fn ask(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Answer, Failure> {
+        let _turn = self.turns.acquire().await;
+        Box::pin(self.http.send(method, path, body)).await
+    }
+
+    pub(super) async fn send(&self, request: &Request) -> Result<Value, Failure> {
+        Ok(value(&granted(self.ask(request.method, &request.path, request.body.as_ref()).await?)?))
+    }
+
+    pub(super) async fn get(&self, path: &str) -> Result<Value, Failure> {
+        Ok(value(&granted(self.ask("GET", path, None).await?)?))
+    }
+
+    /// Null for what is not there. A refusal names the path, which is one of many.
+    pub(super) async fn find(&self, path: &str) -> Result<Value, Failure> {
+        match self.ask("GET", path, None).await? {
+            answer if answer.status == 404 => Ok(Value::Null),
+            answer if answer.is_success() => Ok(value(&answer)),
+            answer => Err(Failure::refused(format!("GET {path}: {}", answer.reason()))),
+        }
+    }
+
+    /// The regions that a tenant can be given.
+    pub(super) async fn clusters(&self) -> Result<Value, Failure> {
+        Ok(texts(&self.get("/admin/v2/clusters").await?).filter(|name| *name != "global").collect())
+    }
+}
+
+pub(super) fn granted(answer: Answer) -> Result<Answer, Failure> {
+    if answer.is_success() { Ok(answer) } else { Err(Failure::refused(answer.reason())) }
+}
+
+/// What is no JSON is a text, and so is a bare `1.10`, which as a number would be another.
+fn value(answer: &Answer) -> Value {
+    let text = String::from_utf8_lossy(&answer.body);
+    match serde_json::from_str::<Value>(&text) {
+        _ if text.is_empty() => Value::Null,
+        Ok(value) if !value.is_f64() => value,
+        _ => Value::from(text),
+    }
+}
+
+/// The texts of a list.
+pub(super) fn texts(list: &Value) -> impl Iterator<Item = &str> {
+    list.as_array().into_iter().flatten().filter_map(Value::as_str)
+}
+
+/// The keys and values of an object.
+pub(super) fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object.as_object().into_iter().flatten()
+}

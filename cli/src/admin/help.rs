@@ -1,0 +1,104 @@
+//! Help pages, made from the tables.
+
+use super::field::{Field, Need};
+use super::verbs::{Deed, NOUNS, Noun, Verb, Who, files, first};
+
+pub(super) fn of_nouns() -> String {
+    let nouns: String = NOUNS.iter().map(|noun| format!("  {:<21}{}\n", first(noun.names), noun.help)).collect();
+    let files: String = files().iter().map(|verb| format!("  {:<21}{}\n", verb.names, verb.help)).collect();
+    format!(
+        "Nouns:\n{nouns}\nFiles:\n{files}\nA noun alone lists its verbs; --help behind a verb explains it.\n\nExamples:\n  \
+         meridian admin tenants list\n  meridian admin namespaces set-retention acme/orders --time 3h --size 10G\n  \
+         meridian admin topics stats persistent://acme/orders/new -o json"
+    )
+}
+
+pub(super) fn of_noun(noun: &Noun) -> String {
+    let entry = |verb: &Verb| format!("{}\n    {}", usage(first(noun.names), verb), verb.help);
+    (noun.verbs)().iter().map(entry).collect::<Vec<_>>().join("\n")
+}
+
+fn command<'a>(noun: &'a str, words: impl Iterator<Item = &'a str>) -> String {
+    ["meridian admin", noun].into_iter().chain(words).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
+}
+
+/// One line with all that a verb takes.
+pub(super) fn usage(noun: &str, verb: &Verb) -> String {
+    let arguments = verb.arguments().map(|name| match name {
+        "ns" => "TENANT/NAMESPACE".to_owned(),
+        "subject" => "TOPIC".to_owned(),
+        name if verb.needs(name) => name.to_uppercase(),
+        name => format!("[{}]", name.to_uppercase()),
+    });
+    let words: Vec<String> = arguments.chain(verb.fields.iter().map(Field::usage)).collect();
+    command(noun, std::iter::once(&verb.names).chain(&words).map(String::as_str))
+}
+
+pub(super) fn of_verb(noun: &str, verb: &Verb) -> String {
+    let mut parts = vec![format!("{}.", verb.help), format!("Usage: {}", usage(noun, verb))];
+    if !verb.fields.is_empty() {
+        parts.push(format!("Options:{}", verb.fields.iter().map(option).collect::<String>()));
+    }
+    parts.push(format!("Permission:\n  {}.", permission(verb.who)));
+    let arguments = verb.arguments().map(|name| sample(noun, verb, name));
+    let example = command(noun, [first(&verb.names)].into_iter().chain(arguments).chain([verb.example]));
+    let more = if verb.prints.is_empty() { "--context prod" } else { "-o json" };
+    parts.push(format!("Examples:\n  {example}\n  {example} {more}"));
+    parts.push(match verb.deed {
+        Deed::Absent(why) => format!("Output:\n  Exit code 64: {why}."),
+        _ if verb.prints.is_empty() => "Output:\n  Nothing; exit code 0 says that it is done.".to_owned(),
+        _ => format!("Output:\n  {}.", verb.prints),
+    });
+    parts
+        .push("Times: 30s, 15m, 3h, 7d. Sizes: 10K, 5M, 2G. Addresses and logins: `meridian admin --help`.".to_owned());
+    parts.join("\n\n")
+}
+
+fn option(field: &Field) -> String {
+    let words = field.kind.words();
+    let words = if words.is_empty() { String::new() } else { format!(": {}", words.join(", ")) };
+    let need = match field.need {
+        Need::Required => " [required]".to_owned(),
+        Need::Either => " [one of these is required]".to_owned(),
+        Need::Optional | Need::Default("") => String::new(),
+        Need::Default(text) => format!(" [default: {text}]"),
+    };
+    format!("\n  {}{}\n      {}{words}{need}", field.flags.replace(' ', ", "), field.placeholder(), field.help)
+}
+
+fn permission(who: Who) -> &'static str {
+    match who {
+        Who::Anybody => "None",
+        Who::Role => "Any role that is logged in",
+        Who::Client => "produce or consume, an admin of the tenant, or a super user",
+        Who::Producer => "produce, an admin of the tenant, or a super user",
+        Who::Consumer => "consume, an admin of the tenant, or a super user",
+        Who::Admin => "An admin of the tenant, or a super user",
+        Who::Super => "A super user",
+        Who::Owner => "An admin of the tenant for what is inside of it; a super user for tenants and resource groups",
+    }
+}
+
+/// An argument in an example.
+fn sample(noun: &str, verb: &Verb, name: &str) -> &'static str {
+    match name {
+        "tenant" => "acme",
+        "ns" => "acme/orders",
+        "topic" if verb.names.contains("partition") => "persistent://acme/orders/paid",
+        "topic" | "subject" => "persistent://acme/orders/new",
+        "cluster" if noun == "clusters" && !verb.names.contains("domain") => "west",
+        "cluster" => "east",
+        "node" => "3",
+        "file" => "acme.yaml",
+        "group" | "policy" => "gold",
+        _ => "default",
+    }
+}
+
+/// ` (did you mean …?)` if one of `known` is near.
+pub(super) fn meant<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
+    let word = word.chars().take(100).collect::<String>().to_lowercase();
+    let rated = known.map(|own| (strsim::jaro(&word, &own.to_lowercase()), own));
+    let nearest = rated.filter(|(likeness, _)| *likeness > 0.75).max_by(|a, b| a.0.total_cmp(&b.0));
+    nearest.map(|(_, own)| format!(" (did you mean {own}?)")).unwrap_or_default()
+}

@@ -1,0 +1,129 @@
+//! `meridian admin export` and `apply`: what a region is set up to be, as one file.
+//!
+//! **What**  `layout` says what a file may hold and `shape` reads it. `survey` reads a region into the same form, `plan` makes steps
+//! of the difference, `steps` takes them.
+//!
+//! **Invariants**
+//! - I1  nothing is changed before the whole file is read, held against the region, and the steps are shown.
+//! - I2  what a file does not name stays; no step deletes a tenant, a namespace, a topic or a schema.
+//! - I3  a file that was applied makes no steps.
+
+mod layout;
+mod plan;
+mod shape;
+mod steps;
+mod survey;
+#[cfg(test)]
+mod tests;
+
+use super::api::{Api, entries, texts};
+use super::request::Request;
+use super::show::{self, Form};
+use super::yaml;
+use crate::exit::Failure;
+use crate::http::encode;
+use crate::term;
+use serde_json::{Map, Value, json};
+use steps::{Outcome, Step};
+
+/// Most faults of a file that are listed.
+const FAULTS_SHOWN_MAX: usize = 20;
+
+pub(super) async fn export(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
+    let is_all = entries(&request.local).next().is_none();
+    let mut scope = json!({});
+    for name in texts(&request.local["namespaces"]) {
+        let name = base::NamespaceName::parse(name).map_err(Failure::usage)?;
+        scope[name.tenant().as_str()][name.local()] = Value::Null;
+    }
+    texts(&request.local["tenants"]).for_each(|name| scope[name] = Value::Null);
+    let none = json!({});
+    let (groups, scope) = if is_all { (&Value::Null, &Value::Null) } else { (&none, &scope) };
+    let region = survey::region(api, groups, scope).await?;
+    for (name, namespaces) in entries(scope) {
+        let tenant =
+            region["tenants"].get(name).ok_or_else(|| Failure::refused(format!("Tenant does not exist: {name}")))?;
+        if let Some((local, _)) = entries(namespaces).find(|(local, _)| tenant["namespaces"].get(local).is_none()) {
+            return Err(Failure::refused(format!("Namespace does not exist: {name}/{local}")));
+        }
+    }
+    show::print(&layout::FILE.written(&region), if form == Form::Table { Form::Yaml } else { form })
+}
+
+pub(super) async fn apply(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
+    let file =
+        request.local["file"].as_str().ok_or_else(|| Failure::usage("name the file: meridian admin apply FILE"))?;
+    let wanted = shape::read(&layout::FILE, &yaml::text_of(file)?).map_err(|faults| faulty(file, &faults))?;
+    let mut steps = planned(api, file, &wanted).await?;
+    let diff = |steps: &[Step]| steps.iter().map(Step::to_string).collect::<Vec<_>>();
+    let (shown, acts) = (diff(&steps), !request.is("dry") && !steps.is_empty());
+    if form == Form::Table {
+        show::lines(&shown)?;
+    }
+    if acts && !request.is("yes") {
+        if form != Form::Table {
+            term::error_line(&show::harmless(&shown.join("\n")));
+        }
+        term::confirm("Make these changes?", "--yes or --dry-run")?;
+        steps = planned(api, file, &wanted).await?;
+        if diff(&steps) != shown {
+            return Err(Failure::refused(
+                "somebody has changed the region meanwhile: apply again. Nothing was changed",
+            ));
+        }
+    }
+    if acts {
+        steps::take(&mut steps, &async |request| {
+            Outcome::of(api.ask(request.method, &request.path, request.body.as_ref()).await)
+        })
+        .await;
+    }
+    report(&steps, form)
+}
+
+async fn planned(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Step>, Failure> {
+    let each = |of: &Value, inner: &dyn Fn(&Value) -> Value| {
+        Value::Object(entries(of).map(|(name, one)| (name.clone(), inner(one))).collect::<Map<_, _>>())
+    };
+    let names = |of: &Value| each(of, &|_| Value::Null);
+    let scope =
+        each(&wanted["tenants"], &|tenant| each(&tenant["namespaces"], &|namespace| names(&namespace["topics"])));
+    let found = survey::region(api, &names(&wanted["resourceGroups"]), &scope).await?;
+    let mut plan = plan::plan(wanted, &found, api.clusters().await?);
+    for group in plan.groups.iter().filter(|group| wanted["resourceGroups"].get(group).is_none()) {
+        // Whoever may not read groups hears it from the step.
+        if api.ask("GET", &format!("/admin/v2/resourcegroups/{}", encode(group)), None).await?.status == 404 {
+            plan.faults.push(format!("there is no resource group {group}: add it to resourceGroups"));
+        }
+    }
+    if plan.faults.is_empty() { Ok(plan.steps) } else { Err(faulty(file, &plan.faults)) }
+}
+
+fn faulty(file: &str, faults: &[String]) -> Failure {
+    let lines: String = faults.iter().take(FAULTS_SHOWN_MAX).map(|fault| format!("{file}: {fault:.1000}\n")).collect();
+    match faults.len().saturating_sub(FAULTS_SHOWN_MAX) {
+        0 => Failure::config(format!("{lines}Nothing was changed")),
+        more => Failure::config(format!("{lines}and {more} more. Nothing was changed")),
+    }
+}
+
+fn report(steps: &[Step], form: Form) -> Result<(), Failure> {
+    let applied = steps.iter().filter(|step| step.outcome == Outcome::Applied).count();
+    let sum = format!("{applied} of {} changes applied", steps.len());
+    let failed: Vec<String> =
+        steps.iter().filter_map(|step| Some(format!("{}: {}\n", step.what, step.outcome.reason()?))).collect();
+    match form {
+        Form::Table if steps.is_empty() => term::answer("no changes")?,
+        Form::Table if failed.is_empty() => term::answer(&sum)?,
+        Form::Table => show::lines(
+            &steps.iter().map(|step| format!("{:<12} {}", step.outcome.word(), step.what)).collect::<Vec<_>>(),
+        )?,
+        Form::Json | Form::Yaml => show::print(&steps.iter().map(Step::told).collect(), form)?,
+    }
+    if failed.is_empty() {
+        return Ok(());
+    }
+    let words = format!("{}{sum}; applying the file again makes only the rest", failed.concat());
+    let is_lost = steps.iter().any(|step| matches!(step.outcome, Outcome::Unknown(_)));
+    Err(if is_lost { Failure::unreachable(words) } else { Failure::refused(words) })
+}

@@ -1,0 +1,229 @@
+//! What a file may hold. A policy is named by the last word of its path in the admin API, and has the API's keys.
+
+use super::shape::Absence::{Blank, Fault, Means, Stays};
+use super::shape::Shape::{Checked, Flag, List, Named, Number, Record, Set, Text, Word};
+use super::shape::{Key, Shape, Verdict};
+use crate::admin::field::Kind;
+use crate::admin::verbs::flags::{ACTION_WORDS, DELETE_MODES, QUOTA_POLICIES, STRATEGIES, SUBSCRIPTION_TYPES};
+use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::fmt::Display;
+use tenancy::{AutoTopicCreation, BacklogQuotas, GeoDurability, Persistence, Retention};
+use wire::pulsar::{Schema, schema::Type};
+
+macro_rules! keys {
+    ($($name:literal $shape:expr $(=> $absence:expr)?;)*) => {
+        &[$(Key { name: $name, shape: &$shape, absence: keys!(@ $($absence)?) }),*]
+    };
+    (@) => { Stays };
+    (@ $absence:expr) => { $absence };
+}
+
+macro_rules! record {
+    ($($keys:tt)*) => { Record(&[keys!($($keys)*)]) };
+}
+
+const INT: i64 = i32::MAX as i64;
+const COUNT: Shape = Number(Kind::Number, 0, INT);
+const SECONDS: Shape = Number(Kind::Seconds, 0, INT);
+const MILLIS: Shape = Number(Kind::Millis, 0, i64::MAX);
+const MESSAGES: Shape = Number(Kind::Number, -1, INT);
+const BYTES: Shape = Number(Kind::Bytes, -1, i64::MAX);
+const TIME: Shape = Number(Kind::Seconds, -1, INT);
+const NAME: Shape = Checked(|name| some(name.as_str().unwrap_or_default()), &Text);
+pub(super) const NAMES: Shape = Set(&NAME);
+const PROPERTIES: Shape = Named(|_| Ok(()), &Text);
+const GRANTS: Shape = Named(some, &Set(&Word(ACTION_WORDS)));
+
+pub(super) const FILE: Shape = record! {
+    "version" Number(Kind::Number, 1, 1) => Means("1");
+    "resourceGroups" Named(some, &GROUP);
+    "tenants" Named(|name| told(TenantName::parse(name)), &Record(&[OF_TENANT, keys! { "namespaces" NAMESPACES; }]));
+};
+pub(super) const GROUP: Shape = record! {
+    "publishRateInMsgs" MESSAGES => Means("-1");
+    "publishRateInBytes" BYTES => Means("-1");
+    "dispatchRateInMsgs" MESSAGES => Means("-1");
+    "dispatchRateInBytes" BYTES => Means("-1");
+};
+pub(super) const TENANT: Shape = Record(&[OF_TENANT]);
+const OF_TENANT: &[Key] = keys! {
+    "adminRoles" NAMES;
+    "allowedClusters" NAMES;
+    "publishRate" PUBLISH;
+    "dispatchRate" DISPATCH;
+    "replicationRate" DISPATCH;
+    "maxTopics" COUNT;
+    "maxProducers" COUNT;
+    "maxConsumers" COUNT;
+    "maxConnections" COUNT;
+};
+const NAMESPACES: Shape = Named(|name| told(NamespaceName::new("tenant", name)), &NAMESPACE);
+const NAMESPACE: Shape = record! {
+    "bundles" Number(Kind::Number, 1, tenancy::BUNDLES_MAX as i64);
+    "policies" Checked(retention_holds_quotas, &NAMESPACE_POLICIES);
+    "properties" PROPERTIES;
+    "permissions" GRANTS;
+    "subscriptionPermissions" Named(subscription, &NAMES);
+    "topicPermissions" Named(|key| topic(key).map(drop), &GRANTS);
+    "topics" Named(whole_topic, &TOPIC);
+};
+const TOPIC: Shape = record! {
+    "partitions" COUNT => Blank("0");
+    "properties" PROPERTIES;
+    "policies" Checked(retention_holds_quotas, &TOPIC_POLICIES);
+    "globalPolicies" Checked(retention_holds_quotas, &Record(&[OF_BOTH, OF_TOPIC]));
+    "schemas" List(&Checked(|given| schema(given).map(drop), &SCHEMA));
+};
+pub(super) const SCHEMA: Shape =
+    record! { "type" Text => Fault; "schema" Text => Means("\"\""); "properties" PROPERTIES; };
+
+const PUBLISH: Shape = record! {
+    "publishThrottlingRateInMsg" MESSAGES => Means("-1");
+    "publishThrottlingRateInByte" BYTES => Means("-1");
+};
+pub(super) const DISPATCH: Shape = record! {
+    "dispatchThrottlingRateInMsg" MESSAGES => Means("-1");
+    "dispatchThrottlingRateInByte" BYTES => Means("-1");
+    "ratePeriodInSecond" TIME => Means("1");
+    "relativeToPublishRate" Flag => Blank("false");
+};
+pub(super) const QUOTA: Shape = record! {
+    "limitSize" BYTES => Means("-1");
+    "limitTime" TIME => Means("-1");
+    "policy" Word(QUOTA_POLICIES) => Fault;
+};
+
+pub(super) const NAMESPACE_POLICIES: Shape = Record(&[OF_NAMESPACE, OF_BOTH, DURABILITY]);
+pub(super) const TOPIC_POLICIES: Shape = Record(&[OF_BOTH, OF_TOPIC, DURABILITY]);
+
+/// The same in all regions, and so neither local nor global.
+const DURABILITY: &[Key] = keys! {
+    "geoDurability" Checked(|value| typed::<GeoDurability>(value).map(drop), &record! {
+        "mode" Word("async bounded sync") => Fault; "seconds" SECONDS; "regions" COUNT;
+    });
+};
+const OF_BOTH: &[Key] = keys! {
+    "replication" NAMES;
+    "retention" Checked(|value| told(typed::<Retention>(value)?.check()), &record! {
+        "retentionTimeInMinutes" Number(Kind::Minutes, -1, INT) => Fault;
+        "retentionSizeInMB" Number(Kind::Mebibytes, -1, i64::MAX) => Fault;
+    });
+    "backlogQuota" record! { "destination_storage" QUOTA; "message_age" QUOTA; };
+    "messageTTL" SECONDS;
+    "subscriptionExpirationTime" Number(Kind::Minutes, 0, INT);
+    "persistence" Checked(|value| told(typed::<Persistence>(value)?.check()), &record! {
+        "bookkeeperEnsemble" COUNT => Fault; "bookkeeperWriteQuorum" COUNT => Fault; "bookkeeperAckQuorum" COUNT => Fault;
+    });
+    "publishRate" PUBLISH;
+    "dispatchRate" DISPATCH;
+    "subscriptionDispatchRate" DISPATCH;
+    "replicatorDispatchRate" DISPATCH;
+    "subscribeRate" record! { "subscribeThrottlingRatePerConsumer" MESSAGES => Means("-1"); "ratePeriodInSecond" TIME => Means("30"); };
+    "delayedDelivery" record! { "active" Flag => Means("true"); "tickTime" MILLIS => Means("1000"); "maxDeliveryDelayInMillis" MILLIS => Means("0"); };
+    "inactiveTopicPolicies" record! {
+        "deleteWhileInactive" Flag => Fault; "maxInactiveDurationSeconds" TIME => Fault; "inactiveTopicDeleteMode" Word(DELETE_MODES) => Fault;
+    };
+    "autoSubscriptionCreation" record! { "allowAutoSubscriptionCreation" Flag => Fault; };
+    "subscriptionTypesEnabled" Set(&Word(SUBSCRIPTION_TYPES));
+    "maxConsumersPerSubscription" COUNT;
+    "maxSubscriptionsPerTopic" COUNT;
+    "compactionThreshold" Number(Kind::Bytes, 0, i64::MAX);
+    "deduplicationSnapshotInterval" SECONDS;
+    "schemaCompatibilityStrategy" Word(STRATEGIES) => Blank("\"UNDEFINED\"");
+    "entryFilters" record! { "entryFilterNames" NAME => Fault; };
+    "replicateSubscriptionState" Flag;
+    "resourceGroup" NAME;
+};
+const OF_NAMESPACE: &[Key] = keys! {
+    "allowedClusters" NAMES;
+    "deduplication" Flag;
+    "autoTopicCreation" Checked(|value| told(typed::<AutoTopicCreation>(value)?.check()), &record! {
+        "allowAutoTopicCreation" Flag => Fault;
+        "topicType" Word("non-partitioned partitioned") => Blank("\"\"");
+        "defaultNumPartitions" COUNT;
+    });
+    "namespacePublishRate" PUBLISH;
+    "namespaceDispatchRate" DISPATCH;
+    "namespaceReplicationRate" DISPATCH;
+    "maxProducersPerTopic" COUNT;
+    "maxConsumersPerTopic" COUNT;
+    "maxUnackedMessagesPerConsumer" COUNT;
+    "maxUnackedMessagesPerSubscription" COUNT;
+    "maxTopicsPerNamespace" COUNT;
+    "encryptionRequired" Flag => Blank("false");
+    "subscriptionAuthMode" Word("None Prefix") => Blank("\"None\"");
+    "schemaAutoUpdateCompatibilityStrategy" Word("Full Backward Forward FullTransitive BackwardTransitive ForwardTransitive AlwaysCompatible AutoUpdateDisabled");
+    "schemaValidationEnforced" Flag => Blank("false");
+    "isAllowAutoUpdateSchema" Flag => Blank("true");
+    "antiAffinity" NAME => Blank("\"\"");
+    "bookieAffinity" record! { "bookkeeperAffinityGroupPrimary" Text; "bookkeeperAffinityGroupSecondary" Text; };
+};
+const OF_TOPIC: &[Key] = keys! {
+    "deduplicationEnabled" Flag;
+    "maxProducers" COUNT;
+    "maxConsumers" COUNT;
+    "maxMessageSize" Number(Kind::Bytes, 0, INT);
+    "maxUnackedMessagesOnConsumer" COUNT;
+    "maxUnackedMessagesOnSubscription" COUNT;
+    "schemaValidationEnforced" Flag;
+    "dispatchRateOfSubscription" Named(subscription, &DISPATCH);
+};
+
+/// The full name of a topic that a file calls `new` or `non-persistent://new`.
+pub(super) fn full_name(namespace: &str, key: &str) -> String {
+    let (domain, local) = key.split_once("://").unwrap_or(("persistent", key));
+    format!("{domain}://{namespace}/{local}")
+}
+
+/// What a file calls a topic.
+pub(super) fn key_of(topic: &TopicName) -> String {
+    if topic.is_persistent() { topic.local().to_owned() } else { format!("non-persistent://{}", topic.local()) }
+}
+
+fn topic(key: &str) -> Result<TopicName, String> {
+    let form = "write only the last part of a topic's name, or non-persistent://NAME";
+    let topic = TopicName::parse(&full_name("tenant/namespace", key)).map_err(|error| format!("{error}; {form}"))?;
+    if key_of(&topic) == key { Ok(topic) } else { Err(form.to_owned()) }
+}
+
+fn whole_topic(key: &str) -> Verdict {
+    topic(key)?.partition().map_or(Ok(()), |_| Err("it is a partition: name its topic, with `partitions`".to_owned()))
+}
+
+fn subscription(name: &str) -> Verdict {
+    told(SubscriptionName::parse(name))
+}
+
+fn some(name: &str) -> Verdict {
+    if name.is_empty() { Err("a name cannot be empty".to_owned()) } else { Ok(()) }
+}
+
+fn told<T>(result: Result<T, impl Display>) -> Verdict {
+    result.map(drop).map_err(|error| error.to_string())
+}
+
+fn typed<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
+    T::deserialize(value).map_err(|error| error.to_string())
+}
+
+fn retention_holds_quotas(policies: &Value) -> Verdict {
+    let (Some(retention), Some(quotas)) = (policies.get("retention"), policies.get("backlogQuota")) else {
+        return Ok(());
+    };
+    told(typed::<Retention>(retention)?.check_against(&typed::<BacklogQuotas>(quotas)?))
+}
+
+/// Type and definition of a valid schema. The parts of a key-value schema are left to the server.
+pub(super) fn schema(given: &Value) -> Result<Schema, String> {
+    let [kind, text] = ["type", "schema"].map(|key| given[key].as_str().unwrap_or_default());
+    let kind = schemas::type_named(kind)
+        .ok_or_else(|| format!("'{kind}' is no type: use AVRO, JSON, STRING, KEY_VALUE, …"))?;
+    let schema = Schema { r#type: kind as i32, schema_data: text.to_owned().into(), ..Schema::default() };
+    match kind {
+        Type::KeyValue => told(serde_json::from_str::<Value>(text))?,
+        _ => told(schemas::validate(&schema))?,
+    }
+    Ok(schema)
+}

@@ -1,0 +1,230 @@
+//! Reads a file by the shape that it must have, so that `007` stays a text where a text belongs and every fault has its line.
+//! What a file and a server say comes to one form, in which equal means equal.
+
+use crate::admin::api::entries;
+use crate::admin::field::{self, Kind};
+use crate::admin::help::meant;
+use crate::admin::yaml;
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde_json::{Map, Value, json};
+use serde_saphyr::Spanned;
+use std::cell::RefCell;
+use std::fmt;
+
+pub(super) type Verdict = Result<(), String>;
+
+#[derive(Debug)]
+pub(super) enum Shape {
+    Text,
+    Flag,
+    Word(&'static str),
+    /// From, to. A number alone is in the API's unit; `3d` and `10G` are converted to it.
+    Number(Kind, i64, i64),
+    List(&'static Shape),
+    /// A list in which order and repetition mean nothing.
+    Set(&'static Shape),
+    /// Keys that the user chooses, and the rule for them.
+    Named(fn(&str) -> Verdict, &'static Shape),
+    /// Keys of ours, in groups.
+    Record(&'static [&'static [Key]]),
+    Checked(fn(&Value) -> Verdict, &'static Shape),
+}
+
+#[derive(Debug)]
+pub(super) struct Key {
+    pub(super) name: &'static str,
+    pub(super) shape: &'static Shape,
+    pub(super) absence: Absence,
+}
+
+/// What it means that a file does not have a key. Values are JSON.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Absence {
+    Stays,
+    /// It stays; and a server shows this where nothing is set.
+    Blank(&'static str),
+    Means(&'static str),
+    Fault,
+}
+
+impl Key {
+    /// Whether a value is as good as none.
+    pub(super) fn is_blank(&self, value: &Value) -> bool {
+        match (self.absence, value) {
+            (Absence::Fault | Absence::Means(_), _) => false,
+            (_, Value::Null) => true,
+            (_, Value::Array(items)) => items.is_empty(),
+            (_, Value::Object(keys)) => keys.is_empty(),
+            (Absence::Blank(blank), _) => serde_json::from_str::<Value>(blank).is_ok_and(|blank| blank == *value),
+            (Absence::Stays, _) => false,
+        }
+    }
+}
+
+impl Shape {
+    pub(super) fn keys(&self) -> impl Iterator<Item = &'static Key> + use<> {
+        let groups = if let Self::Record(groups) = self { *groups } else { &[] };
+        groups.iter().copied().flatten()
+    }
+
+    /// The one way to write a value: known keys in their order, defaults filled in, names and sets sorted, nothing blank.
+    pub(super) fn written(&self, value: &Value) -> Value {
+        let items =
+            |inner: &Self| value.as_array().into_iter().flatten().map(|item| inner.written(item)).collect::<Vec<_>>();
+        match self {
+            _ if value.is_null() => Value::Null,
+            Self::Text | Self::Flag | Self::Word(_) | Self::Number(..) => value.clone(),
+            Self::Checked(_, inner) => inner.written(value),
+            Self::List(inner) => items(inner).into(),
+            Self::Set(inner) => {
+                let mut items = items(inner);
+                items.sort_by(|a, b| a.as_str().cmp(&b.as_str()));
+                items.dedup();
+                items.into()
+            }
+            Self::Named(_, inner) => {
+                let mut named: Map<_, _> =
+                    entries(value).map(|(name, one)| (name.clone(), inner.written(one))).collect();
+                named.sort_keys();
+                named.into()
+            }
+            Self::Record(_) => {
+                let own = |key: &Key| match (key.absence, &value[key.name]) {
+                    (Absence::Means(default), Value::Null) => serde_json::from_str(default).ok(),
+                    (_, own) => Some(key.shape.written(own)).filter(|own| !key.is_blank(own)),
+                };
+                self.keys().filter_map(|key| Some((key.name, own(key)?))).collect()
+            }
+        }
+    }
+
+    fn scalar(&self, text: &str) -> Result<Value, String> {
+        match *self {
+            Self::Flag => {
+                field::choose("true false yes=true no=false on=true off=false", text).map(|word| json!(word == "true"))
+            }
+            Self::Word(words) => field::choose(words, text),
+            Self::Number(kind, least, most) => {
+                let number = text.parse::<i64>().map(Value::from).or_else(|_| field::read(kind, text, 0))?;
+                let is_within = number.as_i64().is_some_and(|number| (least..=most).contains(&number));
+                if is_within { Ok(number) } else { Err(format!("it must be from {least} to {most}")) }
+            }
+            _ => Ok(json!(text)),
+        }
+    }
+}
+
+/// The value of a file, or all that is wrong with it.
+pub(super) fn read(shape: &'static Shape, text: &str) -> Result<Value, Vec<String>> {
+    let faults = RefCell::default();
+    let value = yaml::read(text, Reader { shape, key: "the file", line: 1, faults: &faults });
+    let mut faults = faults.into_inner();
+    match value {
+        Ok(Value::Null) => faults.push("it is empty: `meridian admin export` writes one to begin with".to_owned()),
+        Ok(value) if faults.is_empty() => return Ok(value),
+        Ok(_) => (),
+        Err(fault) => faults.push(fault),
+    }
+    Err(faults)
+}
+
+/// Reads the value of one key.
+#[derive(Clone, Copy)]
+struct Reader<'a> {
+    shape: &'static Shape,
+    key: &'a str,
+    line: u64,
+    faults: &'a RefCell<Vec<String>>,
+}
+
+impl Reader<'_> {
+    fn fault(&self, rule: impl fmt::Display) {
+        self.faults.borrow_mut().push(format!("line {}: {:.80}: {rule}", self.line, self.key));
+    }
+
+    /// The shape of this key's value inside of `outer`.
+    fn shape_in(&self, outer: &Shape) -> Result<&'static Shape, String> {
+        if let Shape::Named(rule, inner) = outer {
+            return rule(self.key).map(|()| *inner);
+        }
+        let names = || outer.keys().map(|key| key.name);
+        outer.keys().find(|key| key.name == self.key).map(|key| key.shape).ok_or_else(|| {
+            match meant(self.key, names()) {
+                near if near.is_empty() => format!("unknown key; there are {}", names().collect::<Vec<_>>().join(", ")),
+                near => format!("unknown key{near}"),
+            }
+        })
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for Reader<'_> {
+    type Value = Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Value, D::Error> {
+        from.deserialize_option(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Reader<'_> {
+    type Value = Value;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the value of {}", self.key)
+    }
+
+    fn visit_none<E>(self) -> Result<Value, E> {
+        Ok(Value::Null)
+    }
+
+    fn visit_some<D: Deserializer<'de>>(self, from: D) -> Result<Value, D::Error> {
+        match self.shape {
+            Shape::Text | Shape::Flag | Shape::Word(_) | Shape::Number(..) => from.deserialize_string(self),
+            Shape::List(shape) | Shape::Set(shape) => from.deserialize_seq(Self { shape, ..self }),
+            Shape::Named(..) | Shape::Record(_) => from.deserialize_map(self),
+            Shape::Checked(rule, shape) => {
+                let before = self.faults.borrow().len();
+                let value = Self { shape, ..self }.visit_some(from)?;
+                if self.faults.borrow().len() == before {
+                    rule(&shape.written(&value)).unwrap_or_else(|rule| self.fault(rule));
+                }
+                Ok(value)
+            }
+        }
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Value, E> {
+        Ok(self.shape.scalar(text).unwrap_or_else(|rule| {
+            self.fault(format_args!("'{text:.80}': {rule}"));
+            json!(text)
+        }))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Value, A::Error> {
+        let mut items = Vec::new();
+        while let Some(item) = list.next_element_seed(self)? {
+            if item.is_null() {
+                self.fault("an item of the list is empty");
+            }
+            items.push(item);
+        }
+        Ok(items.into())
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
+        let mut keys = json!({});
+        while let Some(key) = map.next_key::<Spanned<String>>()? {
+            let inner = Reader { key: &key.value, line: key.defined.line(), shape: self.shape, faults: self.faults };
+            match inner.shape_in(self.shape) {
+                Ok(shape) => keys[&key.value] = map.next_value_seed(Reader { shape, ..inner })?,
+                Err(rule) => {
+                    inner.fault(rule);
+                    map.next_value::<IgnoredAny>()?;
+                }
+            }
+        }
+        for key in self.shape.keys().filter(|key| key.absence == Absence::Fault && keys[key.name].is_null()) {
+            self.fault(format_args!("{} is missing", key.name));
+        }
+        Ok(keys)
+    }
+}

@@ -1,0 +1,92 @@
+//! Answers as text: tables for people, JSON and YAML for programs. No control character of anybody's gets through.
+
+use super::yaml;
+use crate::exit::Failure;
+use crate::term;
+use serde_json::Value;
+
+/// How to print.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Form {
+    Table,
+    Json,
+    Yaml,
+}
+
+/// Prints a value. In a table, nothing and an empty list are no line.
+pub(super) fn print(value: &Value, form: Form) -> Result<(), Failure> {
+    match form {
+        Form::Json => lines(&[format!("{value:#}")]),
+        Form::Yaml => lines(&[yaml::write(value)?]),
+        Form::Table if value.is_null() => Ok(()),
+        Form::Table => lines(&rows(value)),
+    }
+}
+
+pub(super) fn lines(lines: &[String]) -> Result<(), Failure> {
+    if lines.is_empty() { Ok(()) } else { term::answer(&harmless(&lines.join("\n"))) }
+}
+
+/// Spells control characters as JSON does, but for the ends of lines and tabs.
+pub(super) fn harmless(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for letter in text.chars() {
+        if letter.is_control() && !matches!(letter, '\n' | '\t') {
+            out.push_str(&format!("\\u{:04x}", u32::from(letter)));
+        } else {
+            out.push(letter);
+        }
+    }
+    out
+}
+
+/// A list is one item per line, an object one path per line.
+pub(super) fn rows(value: &Value) -> Vec<String> {
+    match value {
+        Value::Array(items) => items.iter().map(scalar).collect(),
+        Value::Object(_) => {
+            let mut leaves = Vec::new();
+            flatten("", value, &mut leaves);
+            let width = leaves.iter().map(|(key, _)| key.chars().count()).max().unwrap_or(0).min(u16::MAX.into());
+            leaves.into_iter().map(|(key, value)| format!("{key:<width$}  {value}")).collect()
+        }
+        other => vec![scalar(other)],
+    }
+}
+
+pub(super) fn scalar(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+fn flatten(prefix: &str, value: &Value, out: &mut Vec<(String, String)>) {
+    let path = |key: &str| if prefix.is_empty() { key.to_owned() } else { format!("{prefix}.{key}") };
+    match value {
+        Value::Object(map) if !map.is_empty() => map.iter().for_each(|(key, value)| flatten(&path(key), value, out)),
+        Value::Array(items) if items.iter().any(Value::is_object) => {
+            items.iter().enumerate().for_each(|(at, value)| flatten(&path(&at.to_string()), value, out));
+        }
+        Value::Array(items) => out.push((prefix.to_owned(), items.iter().map(scalar).collect::<Vec<_>>().join(", "))),
+        other => out.push((prefix.to_owned(), scalar(other))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn answers_are_lines_for_people() {
+        assert_eq!(rows(&json!(["a", 1])), ["a", "1"]);
+        let object = json!({ "a": { "b": [1, 2] }, "long": "x", "list": [{ "c": null }] });
+        assert_eq!(rows(&object), ["a.b       1, 2", "long      x", "list.0.c  null"]);
+        assert_eq!(rows(&json!("ok")), ["ok"]);
+    }
+
+    #[test]
+    fn control_characters_are_spelled_and_json_stays_the_same_value() {
+        let text = "a\x1b[2J\r\u{9b}\x7f\n\tü";
+        assert_eq!(harmless(text), "a\\u001b[2J\\u000d\\u009b\\u007f\n\tü");
+        assert_eq!(serde_json::from_str::<String>(&harmless(&json!(text).to_string())).unwrap(), text);
+    }
+}

@@ -1,0 +1,171 @@
+//! Command lines, and the tables that they are read by.
+
+use super::line::{AdminArgs, Line, Wish};
+use super::request::{Request, read};
+use super::show::Form;
+use super::verbs::{NOUNS, files, first};
+use super::{field::Place, help};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+fn line(text: &str) -> Result<Line, String> {
+    let args = AdminArgs { words: text.split(' ').map(str::to_owned).collect(), ..AdminArgs::default() };
+    Line::of(args).map_err(|failure| failure.to_string())
+}
+
+fn request(text: &str) -> Result<Request, String> {
+    let Wish::Run { verb, words, .. } = line(text)?.wish else { panic!("{text} asks for help") };
+    read(&verb, &words, 10_000_000)
+}
+
+#[test]
+fn every_verb_has_its_own_names_and_flags_and_its_help_has_examples_that_parse() {
+    let nouns = NOUNS.iter().map(|noun| (first(noun.names), (noun.verbs)()));
+    for (noun, verbs) in nouns.chain([("", files())]) {
+        let mut names = BTreeSet::new();
+        for verb in &verbs {
+            let page = help::of_verb(noun, verb);
+            assert!(verb.names.split('|').all(|name| names.insert(name)), "{page}");
+            let mut flags = BTreeSet::from(["-o", "-h"]);
+            for field in &verb.fields {
+                assert!(field.flags.split(' ').all(|flag| flags.insert(flag)) && !field.help.is_empty(), "{page}");
+                assert!(field.place != Place::Path || verb.path.contains(&format!("{{{}}}", field.key)), "{page}");
+            }
+            let examples: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("  meridian admin ")).collect();
+            assert!(!examples.is_empty(), "{page}");
+            for example in examples {
+                let request = request(example).unwrap_or_else(|misuse| panic!("{example}: {misuse}"));
+                assert!(request.method == verb.method && !request.path.contains(['{', '|']), "{example}");
+            }
+        }
+    }
+}
+
+#[test]
+fn connection_flags_may_stand_anywhere_but_are_no_values() {
+    let read = line("tenants -o json delete --admin-url http://x:1 a --tls-allow-insecure --force").unwrap();
+    assert_eq!((read.common.admin_url.as_deref(), read.form), (Some("http://x:1"), Form::Json));
+    assert!(matches!(read.wish, Wish::Run { words, .. } if words == ["a", "--force"]));
+    assert!(line("tenants --auth-token").unwrap_err().contains("--auth-token"));
+    assert!(request("namespaces set-property a/b -k -h -v -o").unwrap().path.ends_with("/property/-h/-o"));
+    assert_eq!(request("tenants get -- -o").unwrap().path, "/admin/v2/tenants/-o");
+    assert_eq!(request("clusters create c --auth-plugin token --auth-params x").unwrap().body, Some(json!({})));
+    let of_record = request("clusters create c --auth-plugin p --auth-parameters x").unwrap();
+    assert_eq!(of_record.body.unwrap()["authenticationPlugin"], "p");
+}
+
+#[test]
+fn flags_choose_the_path_and_build_the_body() {
+    for (text, end, body) in [
+        ("brokers list", "/brokers", Value::Null),
+        ("namespaces clear-backlog a/b -s s -b r -force", "/a/b/r/clearBacklog/s", Value::Null),
+        (
+            "namespaces create a/b -b 8 -c x -c y",
+            "/a/b",
+            json!({ "bundles": { "numBundles": 8 }, "replication_clusters": ["x", "y"] }),
+        ),
+        ("namespaces create a/b -b 0", "/a/b", json!({})),
+        ("namespaces set-properties a/b -p a=1,2 -p=b==", "/properties", json!({ "a": "1,2", "b": "=" })),
+        ("namespaces set-subscription-types-enabled a/b -t key_shared", "Enabled", json!(["Key_Shared"])),
+        ("namespaces set-schema-autoupdate-strategy a/b -c NONE", "Strategy", json!("AlwaysCompatible")),
+        ("topicPolicies set-message-ttl t -t 3D -g", "/t/messageTTL?messageTTL=259200&isGlobal=true", Value::Null),
+        ("topicPolicies get-subscription-dispatch-rate t -s s", "/t/s/dispatchRate?isGlobal=false", Value::Null),
+        ("topics delete t --force=false", "/t?force=false", Value::Null),
+        ("topics get-message-id t -d 1970-01-01T01:00:02+01:00", "/messageid/2000", Value::Null),
+        ("topics update-subscription-properties t -s s --clear", "/properties", json!({})),
+        (
+            "topics expire-messages t -s s -p 1:2 -e",
+            "/expireMessages",
+            json!({ "ledgerId": 1, "entryId": 2, "partitionIndex": -1, "excluded": true }),
+        ),
+        (
+            "topics analyze-backlog t-partition-3 -s s -p 1:2",
+            "Backlog",
+            json!({ "ledgerId": 1, "entryId": 2, "partitionIndex": 3 }),
+        ),
+        ("schemas get a/b/c -v 2", "/schemas/a/b/c/schema/2", Value::Null),
+    ] {
+        let request = request(text).unwrap();
+        assert!(request.path.ends_with(end), "{text}: {}", request.path);
+        assert_eq!(request.body.unwrap_or_default(), body, "{text}");
+    }
+}
+
+#[test]
+fn pulsar_admins_lines_become_its_requests() {
+    let get = |line: &str| {
+        let request = request(line).unwrap();
+        (request.method, request.path, request.body.unwrap_or(Value::Null))
+    };
+    assert_eq!(get("tenants list"), ("GET", "/admin/v2/tenants".to_owned(), Value::Null));
+    assert_eq!(
+        get("namespaces set-retention acme/orders --time 3h --size 10G"),
+        (
+            "POST",
+            "/admin/v2/namespaces/acme/orders/retention".to_owned(),
+            json!({ "retentionTimeInMinutes": 180, "retentionSizeInMB": 10_240 })
+        )
+    );
+    assert_eq!(
+        get("namespaces set-backlog-quota acme/orders -l 2G -p producer_exception"),
+        (
+            "POST",
+            "/admin/v2/namespaces/acme/orders/backlogQuota?backlogQuotaType=destination_storage".to_owned(),
+            json!({ "limitSize": 2_147_483_648_u64, "limitTime": -1, "policy": "producer_exception" })
+        )
+    );
+    assert_eq!(
+        get("topics skip persistent://a/b/c%20d -s s/1 -n 5"),
+        ("POST", "/admin/v2/persistent/a/b/c%2520d/subscription/s%2F1/skip/5".to_owned(), Value::Null)
+    );
+    assert_eq!(
+        get("topics reset-cursor c -s s -t 1h").1,
+        "/admin/v2/persistent/public/default/c/subscription/s/resetcursor/6400000"
+    );
+    assert_eq!(get("topics reset-cursor c -s s -m 3:4").2["entryId"], 4);
+    assert_eq!(get("topics list a/b").1, "/admin/v2/persistent/a/b");
+    assert_eq!(request("topics list a/b -td non_persistent").unwrap().local["domain"], "non-persistent");
+    assert_eq!(get("topics stats non-persistent://a/b/c").1, "/admin/v2/non-persistent/a/b/c/stats");
+    assert_eq!(get("topics lookup c").1, "/lookup/v2/topic/persistent/public/default/c");
+    assert_eq!(get("namespaces set-deduplication a/b --enable").2, json!(true));
+    assert_eq!(get("topics delete a --force").1, "/admin/v2/persistent/public/default/a?force=true");
+    assert_eq!(get("namespaces create a/b").2, json!({}));
+    assert_eq!(
+        get("namespaces set-geo-durability a/b --mode bounded --seconds 2s").2,
+        json!({ "mode": "bounded", "seconds": 2 })
+    );
+    assert_eq!(get("topics set-geo-durability t -m sync -r 1").2, json!({ "mode": "sync", "regions": 1 }));
+    assert_eq!(
+        get("tokens revoke --subject alice --issued-before 0s --for 1h"),
+        (
+            "PUT",
+            "/admin/v2/meridian/revoked-tokens".to_owned(),
+            json!({ "subject": "alice", "issuedBefore": 10_000_000, "until": 13_600_000 })
+        )
+    );
+    assert_eq!(get("tokens restore --id t/1").1, "/admin/v2/meridian/revoked-tokens?id=t%2F1");
+}
+
+#[test]
+fn wrong_words_say_what_is_wrong() {
+    for (line, part) in [
+        ("tenant list", "`meridian admin` lists"),
+        ("tenants show", "`meridian admin tenants` lists"),
+        ("tenants get", "it takes 1 arguments, not 0"),
+        ("namespaces set-retention a/b --time 1h", "--size SIZE is missing"),
+        ("namespaces policies a", "not TENANT/NAMESPACE"),
+        ("topics stats a --nonsense", "--nonsense is unknown here"),
+        ("namespaces set-deduplication a/b", "say what it shall be"),
+        ("namespaces set-deduplication a/b -e -d", "one of --enable, --disable"),
+        ("namespaces get-retension a/b", "did you mean get-retention?"),
+        ("topics stats a --get-precise-backlg", "did you mean --get-precise-backlog?"),
+        ("namespaces clear-backlog a/b --sub=", "sub is empty"),
+        ("namespaces delete a/", "not TENANT/NAMESPACE"),
+        ("namespaces unload a/b -d x:1", "needs --bundle"),
+        ("resource-quotas get -n a/b", "--namespace and --bundle"),
+        ("functions list", "not built yet"),
+    ] {
+        let misuse = request(line).unwrap_err();
+        assert!(misuse.contains(part), "{line}: {misuse}");
+    }
+}

@@ -1,0 +1,25 @@
+//! Flags and words that several tables share.
+
+use crate::admin::field::Kind::{Choices, Is, List, Text};
+use crate::admin::field::{Field, Kind, body, local, path, query};
+
+pub(in crate::admin) const ACTION_WORDS: &str = "produce consume functions sources sinks packages";
+pub(in crate::admin) const SUBSCRIPTION_TYPES: &str = "Exclusive Shared Failover Key_Shared";
+pub(in crate::admin) const QUOTA_POLICIES: &str = "producer_request_hold producer_exception consumer_backlog_eviction";
+pub(in crate::admin) const DELETE_MODES: &str = "delete_when_no_subscriptions delete_when_subscriptions_caught_up";
+pub(in crate::admin) const STRATEGIES: &str = "FULL BACKWARD FORWARD FULL_TRANSITIVE BACKWARD_TRANSITIVE \
+    FORWARD_TRANSITIVE ALWAYS_COMPATIBLE ALWAYS_INCOMPATIBLE UNDEFINED";
+
+pub(super) const ON: Kind = Is(true);
+pub(super) const FORCE: Field = query("--force -f", "force", ON, "Even if it is in use, and with all that is in it");
+pub(super) const YES: Field = local("--yes -y", "yes", ON, "Do not ask");
+pub(super) const ROLE: Field = path("--role -r", "role", Text, "The role");
+pub(super) const ACTIONS: Field = body("--actions -a", Choices(ACTION_WORDS), "All that the role may do");
+pub(super) const BUNDLE: Field = path("--bundle -b", "bundle", Text, "A range, like 0x00000000_0x40000000");
+pub(super) const SUB: Field = path("--subscription -s", "sub", Text, "The subscription");
+pub(super) const CLUSTERS: Field = body("--clusters -c", List, "Names of regions");
+pub(super) const ENABLE: Field = body("--enable -e", ON, "Switch it on").either();
+pub(super) const DISABLE: Field = body("--disable -d", Is(false), "Switch it off").either();
+pub(super) const SYSTEM: Field = query("--include-system-topic -ist", "includeSystemTopic", ON, "System topics too");
+pub(super) const APPLIED: Field = query("--applied -ap -a", "applied", ON, "What holds, wherever it is set");
+pub(super) const GLOBAL: Field = query("--global -g", "isGlobal", ON, "The policy that all regions share");

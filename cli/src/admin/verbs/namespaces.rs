@@ -1,0 +1,82 @@
+//! Verbs about namespaces: their life, bundles, permissions and properties.
+
+use super::flags::{ACTIONS, BUNDLE, FORCE, ON, ROLE, SUB, SYSTEM, YES};
+use super::{Deed, Verb, policies};
+use crate::admin::field::Kind::{Bytes, Choice, List, Number, Numbers, Pair, Seconds, Text};
+use crate::admin::field::{Field, body, key, local, path, query};
+
+const CREATE: [Field; 2] = [
+    key("--clusters -c", "replication_clusters", List, "Regions that it is replicated to"),
+    key("--bundles -b", "bundles.numBundles", Number, "Into how many bundles it is divided"),
+];
+const MODE: Field = query("--mode -m", "mode", Choice("PERSISTENT NON_PERSISTENT ALL"), "Which topics");
+const TO: Field =
+    query("--destinationBroker --destination-broker -d", "destinationBroker", Text, "The node that takes the bundle");
+const SPLIT: [Field; 5] = [
+    BUNDLE.either(),
+    path("--bundle-type -bt", "bundle", Choice("LARGEST HOT"), "The one with the most topics, or traffic").either(),
+    query("--unload -u", "unload", ON, "Spread the parts over the nodes"),
+    query("--split-algorithm-name -san", "splitAlgorithmName", Text, "Where it is cut").or("range_equally_divide"),
+    body("--split-boundaries -sb", Numbers, "The cuts, for specified_positions_divide").optional(),
+];
+const EVERY_SUB: Field = SUB.called("--sub --subscription -s");
+const KEY: Field = path("--key -k", "key", Text, "The property");
+const GROUP: [Field; 3] = [
+    path("--cluster -c", "cluster", Text, "The region"),
+    path("--group -g", "group", Text, "The group"),
+    query("--tenant -p", "tenant", Text, "A tenant that you administer"),
+];
+
+pub(super) fn all() -> Vec<Verb> {
+    [life(), rights_and_notes(), policies::of_namespaces()].into_iter().flatten().collect()
+}
+
+fn life() -> Vec<Verb> {
+    verbs! {
+        "list" GET "namespaces/{tenant}" [] Admin "Namespaces of a tenant" -> "One name per line";
+        "create" PUT "namespaces/{ns}" CREATE Admin "Make a namespace" "--bundles 4";
+        "delete" DELETE "namespaces/{ns}" [FORCE] Admin "Remove a namespace";
+        "policies" GET "namespaces/{ns}" [] Admin "All policies" -> "One line per value";
+        "topics|destinations" GET "namespaces/{ns}/topics" [MODE, SYSTEM] Client "Topics of a namespace" -> "One name per line";
+        "bundles" GET "namespaces/{ns}/bundles" [] Admin "The ranges of hashes by which its topics are spread over nodes" -> "Their boundaries and their number";
+        "get-topic-positions" GET "namespaces/{ns}/{bundle}/topicHashPositions" [BUNDLE, query("--topic-list -tl", "topics", List, "Only these, by full name")] Admin
+            "Where topics lie in a bundle" "--bundle 0x00000000_0x40000000" -> "The hash of each topic";
+        "unload" PUT "namespaces/{ns}/unload|namespaces/{ns}/{bundle}/unload" [BUNDLE.optional(), TO] Admin "Close its topics, or those of a bundle; clients come back";
+        "unload-bundle" PUT "namespaces/{ns}/{bundle}/unload" [BUNDLE, TO] Admin "Close a bundle's topics, or move it to a node" "--bundle 0x00000000_0x40000000";
+        "split-bundle" PUT "namespaces/{ns}/{bundle}/split" SPLIT Admin "Divide a bundle" "--bundle 0xc0000000_0xffffffff --unload";
+        "clear-backlog" POST "namespaces/{ns}/clearBacklog|namespaces/{ns}/clearBacklog/{sub}|namespaces/{ns}/{bundle}/clearBacklog|namespaces/{ns}/{bundle}/clearBacklog/{sub}"
+            [EVERY_SUB.optional(), BUNDLE.optional(), YES.called("--force -force --yes -y")] Admin
+            "Skip what is not consumed, on all its topics" "--sub billing --force" => Deed::ClearBacklog;
+        "unsubscribe" POST "namespaces/{ns}/unsubscribe/{sub}|namespaces/{ns}/{bundle}/unsubscribe/{sub}" [EVERY_SUB, BUNDLE.optional()] Admin
+            "Remove a subscription from all its topics" "--sub billing";
+        "get-anti-affinity-namespaces" GET "namespaces/{cluster}/antiAffinity/{group}" GROUP Admin
+            "Namespaces that are kept on different nodes" "--cluster east --group shops --tenant acme" -> "One name per line";
+        "set-offload-threshold" PUT "namespaces/{ns}/offloadThreshold" [body("--size -s", Bytes, "From which size"), local("--time -t", "time", Seconds, "From which age").or("-1")] Admin
+            "Set when ledgers are moved to another store (Meridian moves none)" "--size -1" => Deed::OffloadThresholds;
+        "get-offload-threshold" GET "namespaces/{ns}/offloadThreshold" [] Admin "Show when ledgers are moved to another store (Meridian moves none)"
+            -> "Bytes and seconds; -1 is never" => Deed::OffloadThresholds;
+        "update-migration-state" POST "namespaces/{ns}/migration" [body("--migrated", ON, "Clients are sent away").or("false")] Admin
+            "Send clients to another cluster; Meridian refuses it and has `meridian geo switchover`";
+        "list-cluster" GET "namespaces/{ns}" [] Admin "Namespaces with a cluster in their name"
+            => Deed::Absent("no namespace has a cluster in its name; use `namespaces list`");
+    }
+}
+
+fn rights_and_notes() -> Vec<Verb> {
+    verbs! {
+        "grant-permission" POST "namespaces/{ns}/permissions/{role}" [ROLE, ACTIONS] Admin "Allow a role to produce or consume" "--role app --actions produce,consume";
+        "permissions" GET "namespaces/{ns}/permissions" [] Admin "Who may do what" -> "The actions of each role";
+        "revoke-permission" DELETE "namespaces/{ns}/permissions/{role}" [ROLE] Admin "Take a role's permissions away" "--role app";
+        "grant-subscription-permission" POST "namespaces/{ns}/permissions/subscription/{sub}" [SUB, body("--roles -rs", List, "The roles")] Admin
+            "Keep a subscription for some roles" "--subscription billing --roles app,audit";
+        "subscription-permission" GET "namespaces/{ns}/permissions/subscription" [] Admin "Who may use which subscription" -> "The roles of each subscription";
+        "revoke-subscription-permission" DELETE "namespaces/{ns}/permissions/{sub}/{role}" [SUB, ROLE] Admin
+            "Take a role off the list of a subscription" "--subscription billing --role audit";
+        "set-property" PUT "namespaces/{ns}/property/{key}/{value}" [KEY, path("--value -v", "value", Text, "Its value")] Admin "Note one property" "--key owner --value shop";
+        "get-property" GET "namespaces/{ns}/property/{key}" [KEY] Admin "One property" "--key owner" -> "Its value";
+        "remove-property" DELETE "namespaces/{ns}/property/{key}" [KEY] Admin "Remove one property" "--key owner" -> "The value that it had";
+        "set-properties" PUT "namespaces/{ns}/properties" [body("--properties -p", Pair, "Once for each")] Admin "Note properties; others stay" "-p owner=shop -p tier=1";
+        "get-properties" GET "namespaces/{ns}/properties" [] Admin "All properties" -> "Keys and values";
+        "clear-properties" DELETE "namespaces/{ns}/properties" [] Admin "Remove all properties";
+    }
+}

@@ -1,0 +1,263 @@
+//! The policies of namespaces and topics. One row makes `set-…`, `get-…` and `remove-…` at each level that has the policy.
+
+use super::flags::{
+    APPLIED, CLUSTERS, DELETE_MODES, DISABLE, ENABLE, ON, QUOTA_POLICIES, STRATEGIES, SUB, SUBSCRIPTION_TYPES,
+};
+use super::{Deed, Verb, Who};
+use crate::admin::field::Kind::{
+    Bytes, Choice, Choices, Fraction, Is, List, Means, Mebibytes, Millis, Minutes, Number, Seconds, Text,
+};
+use crate::admin::field::{Field, Place, body, key, path, query};
+
+struct Policy {
+    /// Spellings behind `get-`, separated by `|`.
+    names: &'static str,
+    /// How it is set.
+    method: &'static str,
+    word: &'static str,
+    fields: &'static [Field],
+    what: &'static str,
+    example: &'static str,
+}
+
+macro_rules! policies {
+    ($($names:literal $method:ident $word:literal $fields:tt $what:literal $example:literal;)*) => {
+        &[$(Policy {
+            names: $names, method: stringify!($method), word: $word, fields: &$fields, what: $what, example: $example,
+        }),*]
+    };
+}
+
+const fn most(flags: &'static str) -> Field {
+    body(flags, Number, "The most; 0 is no limit")
+}
+
+const SWITCH: [Field; 2] = [ENABLE, DISABLE];
+const TTL: Field = body("--messageTTL --ttl -ttl -t", Seconds, "The time; 0 is never");
+const EXPIRY: Field = body("--time -t", Minutes, "The time; a number alone is minutes, 0 is never");
+const THRESHOLD: Field = body("--threshold -t", Bytes, "The size; 0 is never");
+const RETENTION: [Field; 2] = [
+    key("--time -t", "retentionTimeInMinutes", Minutes, "A number alone is minutes; -1 is for ever").required(),
+    key("--size -s", "retentionSizeInMB", Mebibytes, "A number alone is MiB; -1 is no limit").required(),
+];
+const QUOTA_TYPE: Field =
+    query("--type -t", "backlogQuotaType", Choice("destination_storage message_age"), "By size or by age")
+        .or("destination_storage");
+const QUOTA: [Field; 4] = [
+    key("--limit -l", "limitSize", Bytes, "The size, for destination_storage").or("-1"),
+    key("--limitTime --limit-time -lt", "limitTime", Seconds, "The age, for message_age").or("-1"),
+    key("--policy -p", "policy", Choice(QUOTA_POLICIES), "What happens at the limit").required(),
+    QUOTA_TYPE,
+];
+const PUBLISH: [Field; 2] = [
+    key("--msg-publish-rate -m", "publishThrottlingRateInMsg", Number, "Messages per second").or("-1"),
+    key("--byte-publish-rate -b", "publishThrottlingRateInByte", Bytes, "Bytes per second").or("-1"),
+];
+const DISPATCH: [Field; 4] = [
+    key("--msg-dispatch-rate -md", "dispatchThrottlingRateInMsg", Number, "Messages per period").or("-1"),
+    key("--byte-dispatch-rate -bd", "dispatchThrottlingRateInByte", Bytes, "Bytes per period").or("-1"),
+    key("--dispatch-rate-period -dt", "ratePeriodInSecond", Seconds, "The period").or("1"),
+    key("--relative-to-publish-rate -rp", "relativeToPublishRate", ON, "On top of what is published"),
+];
+const SUBSCRIBE: [Field; 2] = [
+    key("--subscribe-rate -sr", "subscribeThrottlingRatePerConsumer", Number, "Times per period").or("-1"),
+    key("--subscribe-rate-period -st", "ratePeriodInSecond", Seconds, "The period").or("30"),
+];
+const PERSISTENCE: [Field; 5] = [
+    key("--bookkeeper-ensemble -e", "bookkeeperEnsemble", Number, "Nodes that a ledger is spread over").or("2"),
+    key("--bookkeeper-write-quorum -w", "bookkeeperWriteQuorum", Number, "Copies of an entry").or("2"),
+    key("--bookkeeper-ack-quorum -a", "bookkeeperAckQuorum", Number, "Copies before the receipt").or("2"),
+    key("--ml-mark-delete-max-rate -r", "managedLedgerMaxMarkDeleteRate", Fraction, "Cursor writes per second").or("0"),
+    key("--ml-storage-class -c", "managedLedgerStorageClassName", Text, "A storage class of Apache Pulsar"),
+];
+const DELAYED: [Field; 4] = [
+    key("--enable -e", "active", ON, "Messages wait until they are due").either(),
+    key("--disable -d", "active", Is(false), "Messages come at once").either(),
+    key("--time -t", "tickTime", Millis, "How late a message may come").or("1s"),
+    key("--maxDelay -md", "maxDeliveryDelayInMillis", Millis, "The longest delay; 0 is no limit").or("0"),
+];
+const INACTIVE: [Field; 4] = [
+    key("--enable-delete-while-inactive -e", "deleteWhileInactive", ON, "Delete them").either(),
+    key("--disable-delete-while-inactive -d", "deleteWhileInactive", Is(false), "Keep them").either(),
+    key("--max-inactive-duration -t", "maxInactiveDurationSeconds", Seconds, "After how long").required(),
+    key("--delete-mode -m", "inactiveTopicDeleteMode", Choice(DELETE_MODES), "Which are unused").required(),
+];
+const AUTO_TOPIC: [Field; 4] = [
+    key("--enable -e", "allowAutoTopicCreation", ON, "Clients make topics").either(),
+    key("--disable -d", "allowAutoTopicCreation", Is(false), "Only admins do").either(),
+    key("--type -t", "topicType", Choice("non-partitioned partitioned"), "Their kind").or("non-partitioned"),
+    key("--num-partitions -n", "defaultNumPartitions", Number, "Their partitions"),
+];
+const DURABILITY: [Field; 3] = [
+    key("--mode -m", "mode", Text, "async, bounded with --seconds, or sync with --regions").required(),
+    key("--seconds -s", "seconds", Seconds, "How far other regions may lag"),
+    key("--regions -r", "regions", Number, "How many other regions must have a message"),
+];
+const AFFINITY: [Field; 2] = [
+    key("--primary-group -pg", "bookkeeperAffinityGroupPrimary", Text, "Groups of bookies").required(),
+    key("--secondary-group -sg", "bookkeeperAffinityGroupSecondary", Text, "Groups that stand in"),
+];
+const AUTO_UPDATE: [Field; 2] = [
+    body("--compatibility -c", Choice("Full Backward Forward None=AlwaysCompatible"), "The strategy").either(),
+    body("--disabled -d", Means("AutoUpdateDisabled"), "No schema may follow").either(),
+];
+#[rustfmt::skip]
+const OFFLOAD: [Field; 14] = [
+    key("--driver -d", "managedLedgerOffloadDriver", Text, "The kind of store").required(),
+    key("--region -r", "managedLedgerOffloadRegion", Text, "Its region"),
+    key("--bucket -b", "managedLedgerOffloadBucket", Text, "Its bucket"),
+    key("--endpoint -e", "managedLedgerOffloadServiceEndpoint", Text, "Its address"),
+    key("--aws-id -i", "s3ManagedLedgerOffloadCredentialId", Text, "The id to log in with"),
+    key("--aws-secret -s", "s3ManagedLedgerOffloadCredentialSecret", Text, "Its secret"),
+    key("--s3-role --ro -ro", "s3ManagedLedgerOffloadRole", Text, "The role to assume"),
+    key("--s3-role-session-name -rsn", "s3ManagedLedgerOffloadRoleSessionName", Text, "The name under which it is assumed"),
+    key("--maxBlockSize --maxBlockSizeInBytes -mbs -m", "managedLedgerOffloadMaxBlockSizeInBytes", Bytes, "Written at once"),
+    key("--readBufferSize --readBufferSizeInBytes -rbs -rb", "managedLedgerOffloadReadBufferSizeInBytes", Bytes, "Read at once"),
+    key("--offloadAfterElapsed --offloadDeletionLagInMillis -oae -dl", "managedLedgerOffloadDeletionLagInMillis", Millis, "How long the local copy stays"),
+    key("--offloadAfterThreshold --offloadThresholdInBytes -oat -t", "managedLedgerOffloadThresholdInBytes", Bytes, "From which size"),
+    key("--offloadAfterThresholdInSeconds --offloadThresholdInSeconds -oats -ts", "managedLedgerOffloadThresholdInSeconds", Seconds, "From which age"),
+    key("--offloadedReadPriority -orp", "managedLedgerOffloadedReadPriority", Choice("BOOKKEEPER_FIRST TIERED_STORAGE_FIRST"), "Which copy is read"),
+];
+
+/// The same for namespaces and topics.
+const OF_BOTH: &[Policy] = policies! {
+    "retention" POST "retention" RETENTION "what is kept after it was consumed" "--time 3d --size 10G";
+    "backlog-quota|backlog-quotas" POST "backlogQuota" QUOTA "the limits on what is not consumed" "--limit 2G --policy producer_exception";
+    "persistence" POST "persistence" PERSISTENCE "how many copies of a message are stored" "-e 3 -w 3 -a 2";
+    "publish-rate" POST "publishRate" PUBLISH "how much a topic takes in" "--msg-publish-rate 1000";
+    "dispatch-rate" POST "dispatchRate" DISPATCH "how much a topic sends out" "-md 1000 -bd 10M";
+    "subscription-dispatch-rate" POST "subscriptionDispatchRate" DISPATCH "how much a subscription is sent" "-md 500";
+    "replicator-dispatch-rate" POST "replicatorDispatchRate" DISPATCH "how much a topic sends to another region" "-bd 5M";
+    "subscribe-rate" POST "subscribeRate" SUBSCRIBE "how often a consumer may subscribe" "-sr 10 -st 1m";
+    "delayed-delivery" POST "delayedDelivery" DELAYED "whether and how long messages may be delayed" "--enable --maxDelay 1d";
+    "inactive-topic-policies" POST "inactiveTopicPolicies" INACTIVE "when an unused topic is deleted" "-e -t 7d -m delete_when_no_subscriptions";
+    "geo-durability" POST "geoDurability" DURABILITY "what other regions must have before a producer gets its receipt" "--mode bounded --seconds 1s";
+    "auto-subscription-creation" POST "autoSubscriptionCreation"
+        [key("--enable -e", "allowAutoSubscriptionCreation", ON, "Consumers make them").or("false")] "whether consumers make subscriptions" "--enable";
+    "subscription-types-enabled" POST "subscriptionTypesEnabled" [body("--types -t", Choices(SUBSCRIPTION_TYPES), "The types")]
+        "which types of subscription are allowed" "--types Shared,Key_Shared";
+    "max-consumers-per-subscription" POST "maxConsumersPerSubscription" [most("--max-consumers-per-subscription -c")] "the most consumers of a subscription" "-c 20";
+    "max-subscriptions-per-topic|max-subscriptions" POST "maxSubscriptionsPerTopic" [most("--max-subscriptions-per-topic -m -s")] "the most subscriptions of a topic" "-m 50";
+    "deduplication-snapshot-interval" POST "deduplicationSnapshotInterval" [body("--interval -i", Seconds, "The time")]
+        "the seconds between two snapshots of what deduplication knows" "--interval 2m";
+    "schema-compatibility-strategy" PUT "schemaCompatibilityStrategy" [body("--compatibility --strategy -c -s", Choice(STRATEGIES), "The strategy")]
+        "which schema may follow which" "--compatibility BACKWARD";
+    "entry-filters|entry-filters-per-topic" POST "entryFilters" [key("--entry-filters-name -efn", "entryFilterNames", Text, "Names, with commas").required()]
+        "the filters that choose a subscription's messages" "-efn jms";
+    "replicate-subscription-state" POST "replicateSubscriptionState" SWITCH "whether all acknowledgements count in other regions" "--enable";
+    "dispatcher-pause-on-ack-state-persistent" POST "dispatcherPauseOnAckStatePersistent" [] "the pause for acknowledgements that cannot be stored (Meridian stores all)" "";
+    "offload-policies" POST "offloadPolicies" OFFLOAD "where old ledgers are moved (Meridian moves none)" "--driver aws-s3 --region eu-west-1 --bucket old";
+};
+
+const OF_NAMESPACES: &[Policy] = policies! {
+    "clusters" POST "replication" [CLUSTERS] "the regions that it is replicated to" "--clusters east,west";
+    "allowed-clusters" POST "allowedClusters" [CLUSTERS] "the regions that its messages, topics and policies may reach" "--clusters east,west";
+    "message-ttl" POST "messageTTL" [TTL] "the seconds after which unconsumed messages are given up" "--messageTTL 12h";
+    "subscription-expiration-time" POST "subscriptionExpirationTime" [EXPIRY] "the minutes after which an unused subscription is deleted" "--time 7d";
+    "deduplication" POST "deduplication" SWITCH "whether repetitions are dropped" "--enable";
+    "auto-topic-creation" POST "autoTopicCreation" AUTO_TOPIC "whether clients make topics" "--enable --type partitioned -n 4";
+    "namespace-publish-rate" POST "namespacePublishRate" PUBLISH "how much all its topics together take in" "-b 50M";
+    "namespace-dispatch-rate" POST "namespaceDispatchRate" DISPATCH "how much all its topics together send out" "-bd 100M";
+    "namespace-replication-rate" POST "namespaceReplicationRate" DISPATCH "how much all its topics together send to other regions" "-bd 20M";
+    "compaction-threshold" PUT "compactionThreshold" [THRESHOLD] "the new bytes after which a topic is compacted" "--threshold 100M";
+    "max-producers-per-topic" POST "maxProducersPerTopic" [most("--max-producers-per-topic -p")] "the most producers of a topic" "-p 10";
+    "max-consumers-per-topic" POST "maxConsumersPerTopic" [most("--max-consumers-per-topic -c")] "the most consumers of a topic" "-c 100";
+    "max-unacked-messages-per-consumer" POST "maxUnackedMessagesPerConsumer" [most("--max-unacked-messages-per-consumer --max-unacked-messages-per-topic -c")]
+        "the most unacknowledged messages of a consumer" "-c 1000";
+    "max-unacked-messages-per-subscription" POST "maxUnackedMessagesPerSubscription" [most("--max-unacked-messages-per-subscription -c")]
+        "the most unacknowledged messages of a subscription" "-c 10000";
+    "max-topics-per-namespace" POST "maxTopicsPerNamespace" [most("--max-topics-per-namespace -t")] "the most topics that it has" "-t 500";
+    "encryption-required" POST "encryptionRequired" SWITCH "whether producers must encrypt" "--enable";
+    "subscription-auth-mode" POST "subscriptionAuthMode" [body("--subscription-auth-mode -m", Choice("None Prefix"), "The rule")]
+        "whether a subscription's name must begin with the role" "-m Prefix";
+    "schema-autoupdate-strategy" PUT "schemaAutoUpdateCompatibilityStrategy" AUTO_UPDATE "which schema may follow which, in the older words" "-c Backward";
+    "is-allow-auto-update-schema" POST "isAllowAutoUpdateSchema" SWITCH "whether clients register schemas" "--disable";
+    "schema-validation-enforce" POST "schemaValidationEnforced" SWITCH "whether producers without a schema are refused" "--enable";
+    "anti-affinity-group" POST "antiAffinity" [body("--group -g", Text, "The group")] "the group whose namespaces are kept on different nodes" "--group shops";
+    "bookie-affinity-group" POST "persistence/bookieAffinity" AFFINITY "the groups of bookies that store it" "--primary-group fast";
+    "resource-group" POST "resourcegroup" [path("--resource-group-name -rgn", "group", Text, "The group")] "the resource group whose rates it shares" "-rgn gold";
+    "offload-deletion-lag" PUT "offloadDeletionLagMs" [body("--lag -l", Millis, "The time")] "the milliseconds that moved ledgers stay (Meridian moves none)" "--lag 4h";
+};
+
+const OF_TOPICS: &[Policy] = policies! {
+    "replication-clusters" POST "replication" [CLUSTERS] "the regions that it is replicated to" "--clusters east,west";
+    "message-ttl" POST "messageTTL" [Field { key: "messageTTL", ..TTL.at(Place::Query) }] "the seconds after which unconsumed messages are given up" "--ttl 1h";
+    "subscription-expiration-time" POST "subscriptionExpirationTime" [Field { key: "subscriptionExpirationTime", ..EXPIRY.at(Place::Query) }]
+        "the minutes after which an unused subscription is deleted" "--time 1d";
+    "deduplication|deduplication-enabled" POST "deduplicationEnabled" SWITCH "whether repetitions are dropped" "--enable";
+    "compaction-threshold" POST "compactionThreshold" [THRESHOLD] "the new bytes after which it is compacted" "--threshold 100M";
+    "max-producers|maxProducers" POST "maxProducers" [most("--max-producers -p")] "the most producers" "-p 10";
+    "max-consumers" POST "maxConsumers" [most("--max-consumers -c")] "the most consumers" "-c 100";
+    "max-message-size" POST "maxMessageSize" [body("--max-message-size -m", Bytes, "The size")] "the most bytes of a message" "-m 1M";
+    "max-unacked-messages-per-consumer|max-unacked-messages-on-consumer" POST "maxUnackedMessagesOnConsumer" [most("--maxNum -m")]
+        "the most unacknowledged messages of a consumer" "-m 1000";
+    "max-unacked-messages-per-subscription|max-unacked-messages-on-subscription" POST "maxUnackedMessagesOnSubscription" [most("--maxNum -m")]
+        "the most unacknowledged messages of a subscription" "-m 10000";
+    "schema-validation-enforce" POST "schemaValidationEnforced" [ENABLE.or("false")] "whether producers without a schema are refused" "--enable";
+    "shadow-topics" PUT "shadowTopics" [body("--topics -t", List, "Full names")] "the topics that mirror it (Meridian has none)" "--topics persistent://acme/orders/mirror";
+};
+
+impl Policy {
+    /// `set`, `get` and `remove`, below `base`.
+    fn verbs(&self, base: &str, above: &str) -> [Verb; 3] {
+        let verb = |prefix: &str, method, help| Verb {
+            names: self.names.split('|').map(|name| format!("{prefix}-{name}")).collect::<Vec<_>>().join("|"),
+            method,
+            path: format!("{base}/{}", self.word),
+            fields: Vec::new(),
+            who: Who::Admin,
+            help,
+            example: "",
+            prints: String::new(),
+            deed: Deed::Send,
+        };
+        let what = self.what;
+        let keys: Vec<&str> =
+            self.fields.iter().filter(|field| field.place == Place::Key).map(|field| field.key).collect();
+        let keys: Vec<&str> = keys.chunk_by(|a, b| a == b).map(|same| same[0]).collect();
+        let value = if keys.is_empty() { "The value".to_owned() } else { keys.join(", ") };
+        let set = verb("set", self.method, format!("Set {what}"));
+        let mut get = verb("get", "GET", format!("Show {what}"));
+        let mut remove = verb("remove", "DELETE", format!("Leave to {above} {what}"));
+        get.prints = format!("{value}; nothing or the default where it is not set");
+        if self.word == "backlogQuota" {
+            get.path.push_str("Map");
+            remove.fields.push(QUOTA_TYPE);
+        }
+        [Verb { fields: self.fields.to_vec(), example: self.example, ..set }, get, remove]
+    }
+}
+
+pub(super) fn of_namespaces() -> Vec<Verb> {
+    let verbs = |policy: &Policy| {
+        let [mut set, mut get, mut remove] = policy.verbs("namespaces/{ns}", "the region");
+        match policy.word {
+            "replication" | "allowedClusters" => return vec![set, get],
+            "resourcegroup" => set.path.push_str("/{group}"),
+            "schemaValidationEnforced" => get.fields.push(APPLIED),
+            "antiAffinity" | "persistence/bookieAffinity" => remove.names += &format!("|delete-{}", policy.names),
+            "offloadDeletionLagMs" => remove.names += "|clear-offload-deletion-lag",
+            "offloadPolicies" => remove.path = "namespaces/{ns}/removeOffloadPolicies".to_owned(),
+            "deduplicationSnapshotInterval" => remove.method = "POST",
+            _ => (),
+        }
+        vec![set, get, remove]
+    };
+    OF_BOTH.iter().chain(OF_NAMESPACES).flat_map(verbs).collect()
+}
+
+/// `global` is the flag that says for which regions.
+pub(super) fn of_topics(global: Field) -> Vec<Verb> {
+    let verbs = |policy: &Policy| {
+        policy.verbs("{topic}", "the namespace").map(|mut verb| {
+            verb.fields.extend((verb.method == "GET").then_some(APPLIED));
+            verb.fields.push(global);
+            if policy.word == "subscriptionDispatchRate" {
+                verb.path.push_str("|{topic}/{sub}/dispatchRate");
+                verb.fields.push(SUB.optional());
+            }
+            verb
+        })
+    };
+    OF_BOTH.iter().chain(OF_TOPICS).flat_map(verbs).collect()
+}

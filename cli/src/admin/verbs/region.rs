@@ -1,0 +1,242 @@
+//! Verbs about the region as a whole: clusters, nodes, tenants, placement, tokens, files.
+
+use super::flags::{BUNDLE, FORCE, ON, YES};
+use super::{Deed, Verb};
+use crate::admin::field::Kind::{Ago, Ahead, Bytes, Choice, File, List, Number, Pairs, Text};
+use crate::admin::field::{Field, Place, body, key, local, path, query};
+
+const URL: Field = key("--url", "serviceUrl", Text, "Its admin API");
+const URL_TLS: Field = key("--url-secure", "serviceUrlTls", Text, "Its admin API under TLS");
+const BROKER: Field = key("--broker-url", "brokerServiceUrl", Text, "Where its clients connect");
+const BROKER_TLS: Field = key("--broker-url-secure", "brokerServiceUrlTls", Text, "The same under TLS");
+const OF_PULSAR: &str = "For brokers of Apache Pulsar; regions go by --replicator-trust";
+const CLUSTER: &[Field] = &[
+    URL,
+    URL_TLS,
+    BROKER,
+    BROKER_TLS,
+    key("--replicator-url", "replicatorUrl", Text, "Where regions connect: quic://host:port"),
+    key("--replicator-trust", "replicatorTrust", Text, "Its certificate authority: PEM or fingerprint"),
+    key("--region-number", "regionNumber", Number, "The number that it has given itself"),
+    body("--cluster-config-file", File, "The record in YAML or JSON; flags go before it").optional(),
+    key("--listener-name", "listenerName", Text, "Which of its listeners to use"),
+    key("--proxy-url", "proxyServiceUrl", Text, "A proxy in front of it"),
+    key("--proxy-protocol", "proxyProtocol", Choice("SNI"), "How that proxy routes"),
+    key("--auth-plugin", "authenticationPlugin", Text, "Of the record with --auth-parameters, else your own login"),
+    key("--auth-parameters", "authenticationParameters", Text, OF_PULSAR),
+    key("--tls-enable", "brokerClientTlsEnabled", ON, OF_PULSAR),
+    key("--tls-allow-insecure", "tlsAllowInsecureConnection", ON, "Of the record with --tls-enable, else of this call"),
+    key("--tls-enable-keystore", "brokerClientTlsEnabledWithKeyStore", ON, OF_PULSAR),
+    key("--tls-trust-store-type", "brokerClientTlsTrustStoreType", Text, OF_PULSAR),
+    key("--tls-trust-store", "brokerClientTlsTrustStore", Text, OF_PULSAR),
+    key("--tls-trust-store-pwd", "brokerClientTlsTrustStorePassword", Text, OF_PULSAR),
+    key("--tls-key-store-type", "brokerClientTlsKeyStoreType", Text, OF_PULSAR),
+    key("--tls-key-store", "brokerClientTlsKeyStore", Text, OF_PULSAR),
+    key("--tls-key-store-pwd", "brokerClientTlsKeyStorePassword", Text, OF_PULSAR),
+    key("--tls-trust-certs-filepath", "brokerClientTrustCertsFilePath", Text, OF_PULSAR),
+    key("--tls-key-filepath", "brokerClientKeyFilePath", Text, OF_PULSAR),
+    key("--tls-certs-filepath", "brokerClientCertificateFilePath", Text, OF_PULSAR),
+    key("--tls-factory-plugin", "brokerClientSslFactoryPlugin", Text, OF_PULSAR),
+    key("--tls-factory-plugin-params", "brokerClientSslFactoryPluginParams", Text, OF_PULSAR),
+];
+
+pub(super) fn clusters() -> Vec<Verb> {
+    let domain = path("--domain-name", "domain", Text, "The failure domain");
+    let members = key("--broker-list", "brokers", List, "Its nodes, as host:port").or("");
+    let all = local("--all -a", "all", ON, "First delete the tenants that have no other cluster, with their data");
+    let migrated = query("--migrated", "migrated", ON, "Clients are sent away").or("false");
+    let migration = [migrated, URL.called("--service-url"), URL_TLS.called("--service-url-secure"), BROKER, BROKER_TLS];
+    verbs! {
+        "list" GET "clusters" [local("--current -c", "current", ON, "Mark this region with (*); for super users")] Role
+            "Names of all clusters" -> "One name per line" => Deed::ListClusters;
+        "create" PUT "clusters/{cluster}" CLUSTER Super "Introduce a peer region" "--url http://west.example:8080 --region-number 2";
+        "get" GET "clusters/{cluster}" [] Super "How a cluster is reached" -> "Its addresses, its number and whom it trusts";
+        "update" POST "clusters/{cluster}" CLUSTER Super "Change how a cluster is reached" "--url http://west.example:8081";
+        "update-peer-clusters" POST "clusters/{cluster}/peers" [body("--peer-clusters", List, "Names of clusters")] Super
+            "Name the peers of a cluster" "--peer-clusters east";
+        "get-peer-clusters" GET "clusters/{cluster}/peers" [] Super "The peers of a cluster" -> "One name per line";
+        "update-cluster-migration" POST "clusters/{cluster}/migrate" migration Super
+            "Send clients to another cluster; Meridian refuses it and has `meridian geo switchover`";
+        "get-cluster-migration" GET "clusters/{cluster}/migrate" [] Super "Whether clients are sent to another cluster" -> "The state and the addresses";
+        "create-failure-domain|update-failure-domain" POST "clusters/{cluster}/failureDomains/{domain}" [domain, members] Super
+            "Name nodes that may fail together" "--domain-name hall-1 --broker-list node-1:8080,node-2:8080";
+        "get-failure-domain" GET "clusters/{cluster}/failureDomains/{domain}" [domain] Super "One failure domain" "--domain-name hall-1" -> "Its nodes";
+        "list-failure-domains" GET "clusters/{cluster}/failureDomains" [] Super "All failure domains" -> "The nodes of each";
+        "delete-failure-domain" DELETE "clusters/{cluster}/failureDomains/{domain}" [domain] Super "Forget a failure domain" "--domain-name hall-1";
+        "delete" DELETE "clusters/{cluster}" [all, YES] Super "Forget a cluster" => Deed::DeleteCluster;
+    }
+}
+
+pub(super) fn tenants() -> Vec<Verb> {
+    let tenant = [
+        key("--admin-roles -r", "adminRoles", List, "Roles that administer it"),
+        key("--allowed-clusters -c", "allowedClusters", List, "Regions that it may use"),
+    ];
+    verbs! {
+        "list" GET "tenants" [] Super "Names of all tenants" -> "One name per line";
+        "create" PUT "tenants/{tenant}" tenant Super "Make a tenant; without clusters it may use all" "--admin-roles boss" => Deed::WriteTenant;
+        "get" GET "tenants/{tenant}" [] Admin "Admin roles and clusters of a tenant" -> "adminRoles, allowedClusters and its limits";
+        "update" POST "tenants/{tenant}" tenant Super "Change a tenant; what is not given stays" "--admin-roles boss,ops" => Deed::WriteTenant;
+        "delete" DELETE "tenants/{tenant}" [FORCE] Super "Remove a tenant";
+    }
+}
+
+pub(super) fn nodes() -> Vec<Verb> {
+    verbs! {
+        "status" GET "cluster/status" [] Super "The nodes of this region: which are up, who votes, who leads, who serves how much"
+            -> "One line per node" => Deed::Nodes;
+        "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Even where the server advises against it", ..FORCE }] Super
+            "Take a node out of this region for good";
+    }
+}
+
+pub(super) fn tokens() -> Vec<Verb> {
+    let id = key("--id", "id", Text, "One token, by its claim jti");
+    let subject = key("--subject -s", "subject", Text, "The tokens of this role");
+    let revoke = [
+        id,
+        subject,
+        key("--issued-before", "issuedBefore", Ago, "Only those that are older than this"),
+        key("--for", "until", Ahead, "Forget the revocation after this time"),
+        key("--reason", "reason", Text, "A note for the list"),
+        Field { help: "Even where the server advises against it", ..FORCE },
+    ];
+    verbs! {
+        "revoke" PUT "meridian/revoked-tokens" revoke Super "Refuse a token, or all of a role, and end its connections" "--subject app --issued-before 0s";
+        "list-revoked" GET "meridian/revoked-tokens" [] Super "Tokens that are no longer believed" -> "The revocations";
+        "restore" DELETE "meridian/revoked-tokens" [id.at(Place::Query), subject.at(Place::Query)] Super "Believe revoked tokens again" "--subject app";
+    }
+}
+
+pub(super) fn brokers() -> Vec<Verb> {
+    let name = path("--config -c", "name", Text, "The setting, as broker.conf names it");
+    let version = query("--topic-version -tv", "topicVersion", Choice("V1 V2"), "Makes no difference");
+    let shutdown = [
+        query("--max-concurrent-unload-per-sec -m", "maxConcurrentUnloadPerSec", Number, "Bundles per second"),
+        query("--forced-terminate-topic -f", "forcedTerminateTopic", ON, "Do not wait for clients").or("false"),
+    ];
+    verbs! {
+        "list" GET "brokers/{cluster}|brokers" [] Super "Servers of a cluster, or of this one" -> "One host:port per line";
+        "leader-broker" GET "brokers/leaderBroker" [] Super "The leader of the region" -> "Its id and address";
+        "namespaces" GET "brokers/{cluster}/{broker}/ownedNamespaces" [path("--url -u", "broker", Text, "The node, as host:port")] Super
+            "The bundles that a node serves" "--url node-1:8080" -> "The state of each bundle";
+        "healthcheck" GET "brokers/health" [version] Anybody "Whether the server works" -> "ok";
+        "version" GET "brokers/version" [] Role "Version of the server" -> "The version";
+        "list-dynamic-config" GET "brokers/configuration" [] Super "Settings that can be changed at run time" -> "One name per line";
+        "update-dynamic-config" POST "brokers/configuration/{name}/{value}" [name, path("--value -v", "value", Text, "Its value")] Super
+            "Change a setting of all nodes at run time" "--config allowAutoTopicCreation --value false";
+        "get-all-dynamic-config" GET "brokers/configuration/values" [] Super "Settings that were changed at run time" -> "Names and values";
+        "delete-dynamic-config" DELETE "brokers/configuration/{name}" [name] Super "Go back to a setting's configured value" "--config allowAutoTopicCreation";
+        "get-runtime-config" GET "brokers/configuration/runtime" [] Super "The settings that hold now" -> "Names and values";
+        "get-internal-config" GET "brokers/internal-configuration" [] Super "Where metadata is kept" -> "Names and addresses";
+        "backlog-quota-check" GET "brokers/backlog-quota-check" [] Super "Hold backlogs against their quotas now";
+        "shutdown" POST "brokers/shutdown" shutdown Super "Let the node that is asked hand its topics over and stop";
+    }
+}
+
+pub(super) fn broker_stats() -> Vec<Verb> {
+    let indent = [local("--indent -i", "indent", ON, "The same as -o json")];
+    verbs! {
+        "monitoring-metrics" GET "broker-stats/metrics" indent Super "Figures for monitoring" -> "Groups of metrics with their dimensions";
+        "topics|destinations" GET "broker-stats/topics" indent Super "Statistics of all loaded topics" -> "Figures by namespace, bundle and topic";
+        "load-report" GET "broker-stats/load-report" [] Super "How busy the node is" -> "Its resources, rates and bundles";
+        "mbeans" GET "broker-stats/mbeans" indent Super "What a Java broker tells of its virtual machine" -> "Groups of metrics, if the server has any";
+        "allocator-stats" GET "broker-stats/allocator-stats/{allocator}" [] Super "Memory for messages: default or ml-cache" -> "Bytes in use";
+    }
+}
+
+pub(super) fn bookies() -> Vec<Verb> {
+    let bookie = path("--bookie -b", "bookie", Text, "The bookie, as list-bookies names it");
+    let rack = [
+        bookie,
+        key("--rack -r", "rack", Text, "Its rack").required(),
+        query("--group -g", "group", Text, "Its group").or("default"),
+        key("--hostname -hn", "hostname", Text, "The name of its machine"),
+    ];
+    verbs! {
+        "list-bookies" GET "bookies/all" [] Super "The nodes that store entries" -> "The id of each";
+        "set-bookie-rack" POST "bookies/racks-info/{bookie}" rack Super "Say where a bookie stands" "--bookie node-1:8080 --rack rack-1";
+        "get-bookie-rack" GET "bookies/racks-info/{bookie}" [bookie] Super "Where a bookie stands" "--bookie node-1:8080" -> "Its rack and host";
+        "racks-placement" GET "bookies/racks-info" [] Super "Where all bookies stand" -> "Racks by group and bookie";
+        "delete-bookie-rack" DELETE "bookies/racks-info/{bookie}" [bookie] Super "Forget where a bookie stands" "--bookie node-1:8080";
+    }
+}
+
+pub(super) fn resource_groups() -> Vec<Verb> {
+    let rates = [
+        key("--msg-publish-rate -mp", "publishRateInMsgs", Number, "Messages in, per second"),
+        key("--byte-publish-rate -bp", "publishRateInBytes", Bytes, "Bytes in, per second"),
+        key("--msg-dispatch-rate -md", "dispatchRateInMsgs", Number, "Messages out, per second"),
+        key("--byte-dispatch-rate -bd", "dispatchRateInBytes", Bytes, "Bytes out, per second"),
+    ];
+    verbs! {
+        "list" GET "resourcegroups" [] Super "Names of all resource groups" -> "One name per line";
+        "create" PUT "resourcegroups/{group}" rates Super "Make a resource group" "--msg-publish-rate 5000";
+        "update" PUT "resourcegroups/{group}" rates Super "Change a resource group; what is not given stays" "--byte-dispatch-rate 10M";
+        "get" GET "resourcegroups/{group}" [] Super "One resource group" -> "Its rates";
+        "delete" DELETE "resourcegroups/{group}" [] Super "Remove a resource group that nobody uses";
+    }
+}
+
+pub(super) fn resource_quotas() -> Vec<Verb> {
+    let namespace = path("--namespace -n", "ns", Text, "TENANT/NAMESPACE of the bundle");
+    let quota = [
+        namespace.optional(),
+        BUNDLE.optional(),
+        key("--msgRateIn -mi", "msgRateIn", Number, "Messages in, per second").required(),
+        key("--msgRateOut -mo", "msgRateOut", Number, "Messages out, per second").required(),
+        key("--bandwidthIn -bi", "bandwidthIn", Bytes, "Bytes in, per second").required(),
+        key("--bandwidthOut -bo", "bandwidthOut", Bytes, "Bytes out, per second").required(),
+        key("--memory -mem", "memory", Number, "Memory in MiB").required(),
+        key("--dynamic -d", "dynamic", ON, "What is measured may replace it").or("false"),
+    ];
+    verbs! {
+        "set" POST "resource-quotas/{ns}/{bundle}|resource-quotas" quota Super "Say what load a bundle brings, or every bundle"
+            "-n acme/orders -b 0x00000000_0x40000000 -mi 100 -mo 200 -bi 1M -bo 2M -mem 64";
+        "get" GET "resource-quotas/{ns}/{bundle}|resource-quotas" [namespace.optional(), BUNDLE.optional()] Super
+            "The expected load of a bundle, or the default" -> "Rates, bandwidths and memory";
+        "reset-namespace-bundle-quota" DELETE "resource-quotas/{ns}/{bundle}" [namespace, BUNDLE] Super
+            "Let a bundle go by the default" "-n acme/orders -b 0x00000000_0x40000000";
+    }
+}
+
+pub(super) fn isolation() -> Vec<Verb> {
+    let (kind, parameters) = ("auto_failover_policy.policy_type", "auto_failover_policy.parameters");
+    let policy = [
+        key("--namespaces", "namespaces", List, "Patterns of namespaces").required(),
+        key("--primary", "primary", List, "Patterns of the nodes that serve them").required(),
+        key("--secondary", "secondary", List, "Patterns of the nodes that stand in").or(""),
+        key("--auto-failover-policy-type", kind, Choice("min_available"), "When they stand in").required(),
+        key("--auto-failover-policy-params", parameters, Pairs, "min_limit and usage_threshold").required(),
+        key("--unload-scope", "unload_scope", Choice("changed all_matching none"), "Which namespaces move now"),
+    ];
+    verbs! {
+        "set" POST "clusters/{cluster}/namespaceIsolationPolicies/{policy}" policy Super "Keep namespaces on certain nodes"
+            "--namespaces acme/billing --primary node-1 --auto-failover-policy-type min_available --auto-failover-policy-params min_limit=1,usage_threshold=80";
+        "get" GET "clusters/{cluster}/namespaceIsolationPolicies/{policy}" [] Super "One isolation policy" -> "Its namespaces and nodes";
+        "list" GET "clusters/{cluster}/namespaceIsolationPolicies" [] Super "All isolation policies" -> "Namespaces and nodes of each";
+        "brokers" GET "clusters/{cluster}/namespaceIsolationPolicies/brokers" [] Super "Which policies name which nodes" -> "One line per node";
+        "broker" GET "clusters/{cluster}/namespaceIsolationPolicies/brokers/{broker}" [path("--broker", "broker", Text, "The node, as host:port")] Super
+            "Which policy names a node" "--broker node-1:8080" -> "The policy and its namespaces";
+        "delete" DELETE "clusters/{cluster}/namespaceIsolationPolicies/{policy}" [] Super "Remove an isolation policy";
+    }
+}
+
+/// The verbs without a noun.
+pub(in crate::admin) fn files() -> Vec<Verb> {
+    let export = [
+        local("--tenant -t", "tenants", List, "Only these tenants"),
+        local("--namespace -n", "namespaces", List, "Only these namespaces, as TENANT/NAMESPACE"),
+    ];
+    let apply = [
+        local("--file -f", "file", Text, "The file, if it is not given as the argument; - is standard input"),
+        local("--dry-run", "dry", ON, "Show the changes and make none"),
+        YES,
+    ];
+    verbs! {
+        "export" GET "" export Owner "Write tenants, namespaces, policies, permissions, topics and schemas as one file" "--tenant acme"
+            -> "YAML that `apply` takes" => Deed::Export;
+        "apply" PUT "{file}|" apply Owner "Show how the region differs from a file, ask, and make it so; what the file does not name stays" "--dry-run"
+            -> "One line per change: + new, ~ changed, - unset. After a refusal, what was and was not applied" => Deed::Apply;
+    }
+}

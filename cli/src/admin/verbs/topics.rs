@@ -1,0 +1,188 @@
+//! Verbs about topics, their subscriptions, messages and schemas.
+
+use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
+use super::{Deed, Verb, policies};
+use crate::admin::field::Kind::{Ago, Bytes, Choice, File, MessageId, Number, Pair, Pairs, Seconds, Text};
+use crate::admin::field::{Field, Place, body, key, local, path, query};
+
+const DOMAIN: Field = local("--topic-domain -td", "domain", Choice("persistent non-persistent"), "Only this kind");
+const PARTITIONS: Field = body("--partitions -p", Number, "How many partitions it has");
+const PROPERTY: Field = body("--property -p", Pair, "A property; once for each");
+const METADATA: Field = PROPERTY.called("--metadata -m").optional();
+const SCHEMA_TOO: Field = local("--deleteSchema -d", "schema", ON, "Makes no difference: the schema goes with it");
+const DELETE: [Field; 4] = [
+    FORCE,
+    local("--regex -r", "regex", ON, "The last part of the name is a pattern: all topics that match it whole"),
+    local("--from-file", "list", ON, "The argument is a file with one topic per line"),
+    SCHEMA_TOO,
+];
+const STATS: [Field; 5] = [
+    query("--get-precise-backlog -gpb", "getPreciseBacklog", ON, "Count the backlog exactly"),
+    query("--get-subscription-backlog-size -sbs", "subscriptionBacklogSize", ON, "With the bytes of each backlog"),
+    query("--get-earliest-time-in-backlog -etb", "getEarliestTimeInBacklog", ON, "With the age of each backlog"),
+    query("--exclude-publishers -ep", "excludePublishers", ON, "Without the producers"),
+    query("--exclude-consumers -ec", "excludeConsumers", ON, "Without the consumers"),
+];
+const WAIT: Field = local("--wait-complete -w", "wait", ON, "Wait until it has ended");
+const ID: Field = body("--message-id --messageId -m", MessageId, "A message, earliest or latest");
+const POSITION: Field = ID.called("--position -p");
+const EXCLUDE: Field = key("--exclude-reset-position -e", "excluded", ON, "Without that message itself");
+const SINCE: Field = path("--time -t", "time", Ago, "So long ago, or a date like 2026-06-28T16:53:08Z");
+const OLDER: Field = path("--expireTime --expire-time -t", "time", Seconds, "What is older than this");
+
+pub(super) fn all() -> Vec<Verb> {
+    [life(), state(), subscriptions(), messages(), policies::of_topics(GLOBAL)].into_iter().flatten().collect()
+}
+
+fn life() -> Vec<Verb> {
+    let grow = [
+        PARTITIONS,
+        query("--update-local-only -ulo", "updateLocalTopicOnly", ON, "Only in this region"),
+        Field { help: "Even if it has so many already", ..FORCE },
+    ];
+    let shadow = [
+        local("--source -s", "source", Text, "The original"),
+        local("--properties -p", "with", Pairs, "Its properties"),
+    ];
+    verbs! {
+        "list|list-in-bundle" GET "persistent/{ns}" [DOMAIN, BUNDLE.at(Place::Query).optional(), SYSTEM] Client "Topics of a namespace" -> "One name per line" => Deed::ListTopics;
+        "list-partitioned-topics" GET "persistent/{ns}/partitioned" [DOMAIN, SYSTEM] Client "Partitioned topics of a namespace" -> "One name per line" => Deed::ListTopics;
+        "create" PUT "{topic}" [METADATA] Admin "Make a topic without partitions" "--metadata owner=shop";
+        "create-partitioned-topic" PUT "{topic}/partitions" [PARTITIONS, Field { key: "properties", ..METADATA.at(Place::Local) }] Admin
+            "Make a topic with partitions" "--partitions 2" => Deed::CreatePartitions;
+        "update-partitioned-topic" POST "{topic}/partitions" grow Admin "Add partitions" "--partitions 4";
+        "create-missed-partitions" POST "{topic}/createMissedPartitions" [] Admin "Make the partitions that a topic lacks";
+        "get-partitioned-topic-metadata" GET "{topic}/partitions" [] Client "How many partitions" -> "Their number; 0 for a topic without";
+        "delete-partitioned-topic" DELETE "{topic}/partitions" [FORCE, SCHEMA_TOO] Admin "Remove a partitioned topic";
+        "delete" DELETE "{topic}" DELETE Admin "Remove a topic, or many" -> "Nothing for one; the names of many" => Deed::DeleteTopics;
+        "unload" PUT "{topic}/unload" [] Admin "Close it; clients come back";
+        "truncate" DELETE "{topic}/truncate" [] Admin "Drop all its messages";
+        "trim-topic" POST "{topic}/trim" [] Admin "Free now what neither a subscription nor retention holds";
+        "terminate" POST "{topic}/terminate" [] Admin "Refuse further messages for good" -> "The id of the last message";
+        "partitioned-terminate" POST "{topic}/terminate/partitions" [] Admin "Refuse further messages on all partitions" -> "The last id of each";
+        "compact" PUT "{topic}/compaction" [] Admin "Hide replaced messages from those who read the newest value of each key";
+        "compaction-status" GET "{topic}/compaction" [WAIT] Admin "How the last compaction went" "--wait-complete" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Deed::Progress;
+        "offload" PUT "{topic}/offload" [local("--size-threshold -s", "size", Bytes, "How much stays")] Admin "Move old ledgers to another store" "-s 10G"
+            => Deed::Absent("Meridian has no second store; bound a topic with `topicPolicies set-retention`");
+        "offload-status" GET "{topic}/offload" [WAIT] Admin "How the last move to another store went" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Deed::Progress;
+        "create-shadow-topic" PUT "{topic}" shadow Admin "Make a topic that mirrors another" "--source acme/orders/paid"
+            => Deed::Absent("Meridian has no shadow topics; subscribe to the original");
+        "get-shadow-source" GET "{topic}/properties" [] Admin "The topic that it mirrors" -> "Its name, or nothing" => Deed::Pick("PULSAR.SHADOW_SOURCE");
+        "enable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Drop repetitions" => Deed::Switch(true);
+        "disable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Store repetitions" => Deed::Switch(false);
+    }
+}
+
+fn state() -> Vec<Verb> {
+    let summed =
+        [&STATS[..], &[query("--per-partition", "perPartition", ON, "With each partition by itself")]].concat();
+    verbs! {
+        "stats" GET "{topic}/stats" STATS Client "Rates, producers, subscriptions, replication" -> "One line per figure";
+        "partitioned-stats" GET "{topic}/partitioned-stats" summed Client "The statistics of all partitions, summed" -> "One line per figure";
+        "stats-internal" GET "{topic}/internalStats" [query("--metadata -m", "metadata", ON, "With the metadata of ledgers")] Client "Ledgers and cursors" -> "One line per figure";
+        "partitioned-stats-internal" GET "{topic}/partitioned-internalStats" [] Client "Ledgers and cursors of all partitions" -> "One line per figure";
+        "info-internal" GET "{topic}/internal-info" [] Client "What the metadata holds about its log" -> "Ledgers and cursors";
+        "get-backlog-size" PUT "{topic}/backlogSize" [ID.or("earliest")] Client "How much is stored from a message on" -> "Bytes";
+        "lookup" GET "/lookup/v2/topic/{topic}" [] Client "The server that owns it" -> "Its addresses";
+        "partitioned-lookup" GET "{topic}/partitions" [local("--sort-by-broker -s", "sort", ON, "The partitions of each server")] Client
+            "The servers that own its partitions" -> "The address for each partition" => Deed::LookUpPartitions;
+        "bundle-range" GET "/lookup/v2/topic/{topic}/bundle" [] Client "The bundle that it belongs to" -> "The range";
+        "grant-permission" POST "{topic}/permissions/{role}" [ROLE, ACTIONS] Admin "Allow a role to produce or consume" "--role app --actions consume";
+        "permissions" GET "{topic}/permissions" [] Admin "Who may do what" -> "The actions of each role";
+        "revoke-permission" DELETE "{topic}/permissions/{role}" [ROLE] Admin "Take a role's permissions away" "--role app";
+        "update-properties" PUT "{topic}/properties" [PROPERTY] Admin "Note properties; others stay" "-p tier=1";
+        "get-properties" GET "{topic}/properties" [] Admin "All properties" -> "Keys and values";
+        "remove-properties" DELETE "{topic}/properties" [query("--key -k", "key", Text, "The property").required()] Admin "Remove one property" "--key tier";
+    }
+}
+
+fn subscriptions() -> Vec<Verb> {
+    let replicated = query("--replicated -r", "replicated", ON, "Acknowledgements count in other regions");
+    let create = [SUB, ID.or("latest"), replicated, Field { key: "properties", ..PROPERTY.at(Place::Key).optional() }];
+    let clear = local("--clear -c", "clear", ON, "None at all").either();
+    verbs! {
+        "create-subscription" PUT "{topic}/subscription/{sub}" create Consumer "Make a subscription, at the end or at a message" "-s billing -m earliest";
+        "subscriptions" GET "{topic}/subscriptions" [] Consumer "Names of its subscriptions" -> "One name per line";
+        "unsubscribe" DELETE "{topic}/subscription/{sub}" [SUB, FORCE] Consumer "Remove a subscription" "-s billing";
+        "update-subscription-properties" PUT "{topic}/subscription/{sub}/properties" [SUB, PROPERTY.either(), clear] Consumer
+            "Replace the properties of a subscription" "-s billing -p owner=finance";
+        "get-subscription-properties" GET "{topic}/subscription/{sub}/properties" [SUB] Consumer "The properties of a subscription" "-s billing" -> "Keys and values";
+        "analyze-backlog" POST "{topic}/subscription/{sub}/analyzeBacklog" [SUB, POSITION.optional()] Consumer
+            "Read a backlog and count it" "-s billing" -> "Entries and messages, and what filters make of them";
+        "skip" POST "{topic}/subscription/{sub}/skip/{count}" [SUB, path("--count -n", "count", Number, "How many")] Consumer "Skip messages" "-s billing -n 1";
+        "expire-messages" POST "{topic}/subscription/{sub}/expireMessages/{time}|{topic}/subscription/{sub}/expireMessages" [SUB, OLDER.either(), POSITION.either(), EXCLUDE] Consumer
+            "Skip what is older than a time or a message" "-s billing -t 1h";
+        "expire-messages-all-subscriptions" POST "{topic}/all_subscription/expireMessages/{time}" [OLDER] Admin "Skip what is older, in all subscriptions" "-t 1h";
+        "clear-backlog|skip-all" POST "{topic}/subscription/{sub}/skip_all" [SUB] Consumer "Skip everything" "-s billing";
+        "reset-cursor|reset-cursor-to-time|reset-cursor-to-id" POST "{topic}/subscription/{sub}/resetcursor/{time}|{topic}/subscription/{sub}/resetcursor"
+            [SUB, SINCE.either(), ID.either(), EXCLUDE] Consumer "Read again from a time or a message" "-s billing --time 3h";
+        "set-replicated-subscription-status" POST "{topic}/subscription/{sub}/replicatedSubscriptionStatus" [SUB, ENABLE, DISABLE] Consumer
+            "Let acknowledgements count in other regions, or not" "-s billing --enable";
+        "get-replicated-subscription-status" GET "{topic}/subscription/{sub}/replicatedSubscriptionStatus" [SUB] Consumer
+            "Whether acknowledgements count in other regions" "-s billing" -> "true or false for each partition";
+    }
+}
+
+fn messages() -> Vec<Verb> {
+    let levels = Choice("READ_COMMITTED READ_UNCOMMITTED");
+    let peek = [
+        SUB,
+        local("--count -n", "count", Number, "How many messages; a batch is shown whole").or("1"),
+        local("--position", "position", Number, "Begin at this entry of the backlog").or("1"),
+        local("--details", "details", ON, "With ids, times, keys and properties, as a terminal has it anyway"),
+        local("--show-server-marker -ssm", "markers", ON, "Also the entries that servers write"),
+        local("--transaction-isolation-level -til", "level", levels, "Makes no difference without transactions"),
+    ];
+    let examine = [
+        query("--initialPosition -i", "initialPosition", Choice("latest earliest"), "From which end").or("latest"),
+        query("--messagePosition -m", "messagePosition", Number, "Which entry from there").or("1"),
+    ];
+    let entry =
+        [path("--ledgerId -l", "ledger", Number, "The ledger"), path("--entryId -e", "entry", Number, "The entry")];
+    verbs! {
+        "peek-messages" GET "{topic}/subscription/{sub}/position" peek Consumer "Look at the next messages of a subscription without taking them" "-s billing -n 10 --details"
+            -> "The content of each: text, or a hex dump" => Deed::Peek;
+        "examine-messages" GET "{topic}/examinemessage" examine Consumer "Look at an entry, counted from one end" "-i earliest -m 1"
+            -> "Id, times, key, properties and content of its messages" => Deed::Entry;
+        "get-message-by-id" GET "{topic}/ledger/{ledger}/entry/{entry}" entry Consumer "Look at one entry" "-l 12 -e 0"
+            -> "Id, times, key, properties and content of its messages" => Deed::Entry;
+        "last-message-id" GET "{topic}/lastMessageId" [] Consumer "Id of the newest message" -> "Ledger and entry";
+        "get-message-id" GET "{topic}/messageid/{time}" [SINCE.called("--datetime --time -d")] Consumer
+            "Id of the first message since a time" "--datetime 2021-06-28T16:53:08Z" -> "Ledger and entry";
+        "get-message-id-by-index" GET "{topic}/getMessageIdByIndex" [query("--index -i", "index", Number, "Counted from 0").required()] Consumer
+            "Id of a message by its number in the topic" "--index 0" -> "Ledger and entry";
+    }
+}
+
+pub(super) fn policies() -> Vec<Verb> {
+    let mut verbs = verbs! {
+        "get|get-policies" GET "{topic}/policies" [APPLIED, GLOBAL] Admin "All policies of a topic" "--applied" -> "The value of each, and where it is set";
+        "delete" DELETE "{topic}/policies" [] Admin "Leave all policies to the namespace";
+    };
+    verbs.extend(policies::of_topics(GLOBAL.or("false")));
+    verbs
+}
+
+pub(super) fn schemas() -> Vec<Verb> {
+    let file = [body("--filename -f", File, "JSON or YAML with type, schema and properties")];
+    let get = [
+        path("--version -v", "version", Number, "This version").optional(),
+        local("--all-version -a", "all", ON, "All versions"),
+    ];
+    let extract = [
+        local("--jar -j", "jar", Text, "The archive"),
+        local("--classname -c", "class", Text, "The class"),
+        local("--type -t", "type", Text, "avro or json"),
+        local("--always-allow-null -a", "null", Text, "Whether every field may be null"),
+        local("--dry-run -n", "dry", ON, "Only show it"),
+    ];
+    verbs! {
+        "upload" POST "schemas/{subject}/schema" file Producer "Register a schema" "--filename order.json" -> "Its version";
+        "get" GET "schemas/{subject}/schema|schemas/{subject}/schema/{version}" get Client "The newest schema, or others" -> "Version, type, definition and properties" => Deed::Schemas;
+        "compatibility" POST "schemas/{subject}/compatibility" file Client "Whether a schema would be taken" "--filename order.json" -> "The verdict and the strategy";
+        "metadata" GET "schemas/{subject}/metadata" [] Client "Where the versions are stored" -> "The place of each version";
+        "delete" DELETE "schemas/{subject}/schema" [Field { help: "Erase it: old messages lose it too", ..FORCE }] Admin "Delete the schema of a topic" -> "The last version";
+        "extract" POST "schemas/{subject}/schema" extract Producer "Register the schema of a Java class" "--jar shop.jar --classname shop.Order --type avro"
+            => Deed::Absent("reading a Java class takes a Java machine; write the schema into a file and use `schemas upload`");
+    }
+}

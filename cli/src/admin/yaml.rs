@@ -1,0 +1,92 @@
+//! Files that people write, and YAML both ways. JSON is YAML too.
+
+use crate::exit::Failure;
+use serde::de::DeserializeSeed;
+use serde_json::Value;
+use std::io::{self, Read};
+
+/// Largest file, and the most text that its aliases may stand for.
+const FILE_BYTES_MAX: usize = 64 << 20;
+/// Deepest nesting.
+const DEPTH_MAX: usize = 32;
+/// Most keys and values: some hundred thousand topics with policies.
+const NODES_MAX: usize = 4_000_000;
+/// Most keys and values under all anchors together; it ends aliases of aliases early.
+const ANCHORED_MAX: usize = 50_000;
+/// Most keys and values that all aliases together stand for.
+const REPEATED_MAX: usize = 1_000_000;
+
+/// The text of a file, or of standard input for `-`.
+pub(super) fn text_of(file: &str) -> Result<String, Failure> {
+    let failed = |error| Failure::io(format!("cannot read {file}"), error);
+    let source: Box<dyn Read> = match file {
+        "-" => Box::new(io::stdin()),
+        _ => Box::new(std::fs::File::open(file).map_err(failed)?),
+    };
+    let mut bytes = Vec::new();
+    if source.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(failed)? > FILE_BYTES_MAX {
+        return Err(Failure::config(format!("{file} has more than {} MiB: divide it", FILE_BYTES_MAX >> 20)));
+    }
+    let text = tls::plain_text(&bytes).filter(|text| !text.contains('\0'));
+    text.ok_or_else(|| {
+        Failure::config(format!("{file} is neither UTF-8 nor UTF-16 with a byte-order mark: save it as UTF-8"))
+    })
+}
+
+/// Reads one document.
+pub(super) fn read<'a, S: DeserializeSeed<'a>>(text: &'a str, seed: S) -> Result<S::Value, String> {
+    let options = serde_saphyr::options! {
+        budget: serde_saphyr::budget! {
+            max_depth: DEPTH_MAX,
+            max_nodes: NODES_MAX,
+            max_events: 2 * NODES_MAX,
+            max_total_scalar_bytes: FILE_BYTES_MAX,
+            max_recorded_anchor_events: ANCHORED_MAX,
+            max_aliases: REPEATED_MAX,
+            max_merge_keys: REPEATED_MAX,
+            // One anchor for a thousand namespaces is what anchors are for.
+            enforce_alias_anchor_ratio: false,
+        },
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: REPEATED_MAX },
+        strict_booleans: true,
+        with_snippet: false,
+    };
+    serde_saphyr::with_deserializer_from_str_with_options(text, options, |from| seed.deserialize(from))
+        .map_err(|error| error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
+}
+
+/// One document without the end of its last line. Each text is on one line, so that files compare well.
+pub(super) fn write(value: &Value) -> Result<String, Failure> {
+    let text = serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false });
+    text.map(|text| text.trim_end_matches('\n').to_owned()).map_err(|error| Failure::io("cannot write YAML", error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::admin::show::harmless;
+    use serde_json::json;
+    use std::marker::PhantomData;
+
+    #[test]
+    fn texts_come_back_as_keys_and_as_values() {
+        let texts = [
+            "", "~", "null", "no", "007", "1.10", "<<", "a: b", "#", " a ", "*a", "a\nb\n", "\x1b[0m", "\u{9b}",
+            "\x7f", "\u{2028}", "\u{feff}",
+        ];
+        for text in texts {
+            let value = json!({ text: [text] });
+            assert_eq!(read(&harmless(&write(&value).unwrap()), PhantomData), Ok(value));
+        }
+    }
+
+    #[test]
+    fn nesting_and_aliases_have_bounds() {
+        let refusal = |text: &str| read(text, PhantomData::<Value>).map(drop).unwrap_err();
+        assert!(refusal(&format!("{}{}", "[".repeat(40), "]".repeat(40))).contains("line 1"));
+        let doubled: String = (1..20).map(|n| format!("- &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
+        assert!(refusal(&format!("- &a0 x\n{doubled}")).contains("too large"));
+        let large = format!("a: &a {}\nb: [{}]", "x".repeat(1 << 16), "*a,".repeat(2000));
+        assert!(refusal(&large).contains("line"));
+    }
+}
