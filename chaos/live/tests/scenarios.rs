@@ -276,6 +276,11 @@ fn the_command_line_says_what_it_did_and_why_it_did_not() -> anyhow::Result<()> 
 }
 
 #[test]
+fn every_admin_example_runs_and_an_export_sets_up_an_empty_region() -> anyhow::Result<()> {
+    live::run("admin_verbs.py")
+}
+
+#[test]
 fn data_folders_of_older_versions_open_whole_and_go_on() -> anyhow::Result<()> {
     live::run("old_folders.py")
 }
