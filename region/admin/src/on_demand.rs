@@ -24,9 +24,10 @@ pub(crate) fn rule(context: &Context<'_>, topic: &TopicName) -> Option<Kind> {
     let creation = directory.effective_of_namespace(topic.namespace())?.auto_topic_creation;
     // What was deleted here comes back as it is in other regions.
     let before = directory.deleted().topic(topic).and_then(|deleted| deleted.partitions);
-    let count = before.or_else(|| creation.partitions()).filter(|_| topic.partition().is_none());
-    let kind =
-        count.map_or(Kind::Plain, |count| Kind::Partitioned(count.clamp(1, directory.defaults().partitions_max())));
+    let is_partitioned = creation.topic_type.as_deref() == Some("partitioned");
+    let fresh =
+        is_partitioned.then(|| creation.partitions().unwrap_or(1).clamp(1, directory.defaults().partitions_max()));
+    let kind = before.or(fresh).filter(|_| topic.partition().is_none()).map_or(Kind::Plain, Kind::Partitioned);
     creation.allow_auto_topic_creation.then_some(kind)
 }
 

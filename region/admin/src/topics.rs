@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use tenancy::{PartitionedRecord, keys};
 
 /// Most partitions that a topic may have.
-pub(crate) const PARTITIONS_MAX: u32 = 10_000;
+const PARTITIONS_MAX: u32 = 10_000;
 
 pub(crate) fn command(topic: TopicName, op: TopicOp) -> AdminCommand {
     AdminCommand::Topic { topic, op }

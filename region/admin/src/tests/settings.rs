@@ -79,6 +79,16 @@ fn settings_bound_what_is_created() {
 }
 
 #[test]
+fn a_region_that_creates_partitioned_topics_gives_them_one_partition_unless_it_says_more() {
+    let mut bed = Bed::furnished();
+    for (setting, partitions) in [("allowAutoTopicCreationType/partitioned", 1), ("defaultNumPartitions/3", 3)] {
+        bed.ok(Post, &format!("{SETTINGS}/{setting}"), "");
+        let path = format!("/admin/v2/persistent/acme/orders/new{partitions}/partitions?checkAllowAutoCreation=true");
+        assert_eq!(bed.get(&path)["partitions"], partitions);
+    }
+}
+
+#[test]
 fn a_tenant_has_namespaces_in_its_allowed_clusters_only() {
     let mut bed = Bed::furnished();
     bed.ok(Put, "/admin/v2/clusters/far", r#"{"serviceUrl":"http://far.example:8080"}"#);
