@@ -356,6 +356,9 @@ impl Broker {
     /// Whether this node has lost the majority of its region.
     pub fn set_apart(&mut self, now: Now, apart: bool) {
         self.with_bundles(now, |bundles, env| bundles.note_apart(apart, env));
+        if apart {
+            self.with_health(now, Health::handle_apart);
+        }
         self.settle(now);
     }
 

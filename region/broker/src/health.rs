@@ -45,6 +45,8 @@ const LEDGER_AGE_MAX: Duration = Duration::from_secs(600);
 /// Longer than a probe takes.
 const KEPT: Retention = Retention { bytes: None, time: Some(Duration::from_secs(60)) };
 
+const APART: &str = "this node has lost the majority of its region: start the other nodes, or mend the network";
+
 type Verdict = Result<(), String>;
 
 pub(crate) struct Health {
@@ -83,7 +85,7 @@ impl Broker {
         let obstacle = if self.bundles.is_stopping() {
             "the server is stopping"
         } else if self.core.cluster.view().is_some_and(cluster::View::is_apart) {
-            "this node has lost the majority of its region: start the other nodes, or mend the network"
+            APART
         } else if self.core.is_log_full() {
             LOG_FULL
         } else {
@@ -125,6 +127,14 @@ impl Health {
                     self.begin_anew(env);
                 }
             }
+        }
+    }
+
+    /// This node has lost its majority: nobody waits for what cannot be stored.
+    pub(crate) fn handle_apart(&mut self, env: &mut HealthEnv<'_>) {
+        if self.probe.is_some() {
+            self.drop_log();
+            self.finish(Err(APART.to_owned()), env);
         }
     }
 

@@ -38,6 +38,9 @@ fn i2_what_keeps_a_message_from_being_stored_is_said_and_passes() {
     assert!(check(&mut bed).is_empty());
     bed.pass(PROBE_TIME_MAX);
     assert!(said(bed.replies())[0].contains("within 10 s"));
+    assert!(check(&mut bed).is_empty());
+    bed.broker.set_apart(bed.now, true);
+    assert_eq!(said(bed.command(AdminCommand::CheckHealth)), [APART; 2], "who waited is told at once");
     bed.release_storage();
     assert_eq!(check(&mut bed), ["ok"]);
     bed.set_disk_full(true);
