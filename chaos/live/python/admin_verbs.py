@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pulsar
+from cluster import Cluster
 from region import BINARY, Region, run
 from tokens import Keys
 
@@ -175,6 +176,20 @@ def check_changes(cli):
     assert "tenants far with" in cli("clusters delete west --all", USAGE)
 
 
+def check_three_nodes(folder):
+    """A topic is made by its owner, and its policies are set at once by a node that may not know it yet."""
+    topic = {"policies": {"maxProducers": 3}, "schemas": [{"type": "STRING"}]}
+    write_file({f"n{number}": {"topics": {"a": topic, "b": topic, "c": topic | {"partitions": 2}}} for number in range(16)})
+    cluster = Cluster(folder)
+    try:
+        where = ["--admin-url", f"http://127.0.0.1:{cluster.nodes[1].ports['http']}"]
+        for end in ("161 of 161 changes applied\n", "no changes\n"):
+            code, out, error = run("admin", *where, "apply", "file.json", "--yes")
+            assert code == 0 and out.endswith(end), (out[-500:], error)
+    finally:
+        cluster.stop()
+
+
 def check_size(one, other, namespaces, topics):
     def timed(cli, line):
         began = time.monotonic()
@@ -229,6 +244,7 @@ def main(folder, namespaces=20, topics=2):
     finally:
         one.region.kill()
         other.region.kill()
+    check_three_nodes(folder)
 
 
 if __name__ == "__main__":

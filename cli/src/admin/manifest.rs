@@ -24,8 +24,11 @@ use crate::exit::Failure;
 use crate::http::encode;
 use crate::term;
 use serde_json::{Map, Value, json};
+use std::time::Duration;
 use steps::{Outcome, Step};
 
+/// Pauses for a node that lags double up to this: five seconds in all.
+const PAUSE_MAX: Duration = Duration::from_secs(3);
 /// Most faults of a file that are listed.
 const FAULTS_SHOWN_MAX: usize = 20;
 
@@ -73,12 +76,21 @@ pub(super) async fn apply(api: &Api, request: &Request, form: Form) -> Result<()
         }
     }
     if acts {
-        steps::take(&mut steps, &async |request| {
-            Outcome::of(api.ask(request.method, &request.path, request.body.as_ref()).await)
-        })
-        .await;
+        steps::take(&mut steps, &async |request| send(api, request).await).await;
     }
     report(&steps, form)
+}
+
+/// What one node has just made, another may not know yet. A 404 has changed nothing, so the request is repeated.
+async fn send(api: &Api, request: &Request) -> Outcome {
+    let mut pause = Duration::from_millis(5);
+    loop {
+        match api.ask(request.method, &request.path, request.body.as_ref()).await {
+            Ok(answer) if answer.status == 404 && pause < PAUSE_MAX => tokio::time::sleep(pause).await,
+            answer => return Outcome::of(answer),
+        }
+        pause *= 2;
+    }
 }
 
 async fn planned(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Step>, Failure> {
