@@ -75,6 +75,7 @@ pub(super) async fn apply(api: &Api, request: &Request, form: Form) -> Result<()
             ));
         }
     }
+    // I1
     if acts {
         steps::take(&mut steps, &async |request| send(api, request).await).await;
     }

@@ -56,7 +56,7 @@ fn other_spellings_of_the_same_make_no_steps() {
     let wanted = "topics: {t: {policies: &hour {messageTTL: 1h}}}\nproperties: {007: 1.10, b: no, c: null}\n\
         policies: {<<: *hour, publishRate: {publishThrottlingRateInByte: 1K}, encryptionRequired: False, retention: null}\n\
         permissions: {app: [Produce, consume, consume], other: []}";
-    assert_eq!(diff(found, wanted), [""; 0]);
+    assert_eq!(diff(found, wanted), [""; 0]); // I3
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn null_unsets_a_policy_and_deletes_no_topic_and_a_limit_comes_after_the_topics(
         "+ topic persistent://a/b/u",
         "+ namespace a/b maxTopicsPerNamespace: 1",
     ];
-    assert_eq!(steps, expected);
+    assert_eq!(steps, expected); // I2
 }
 
 #[test]
