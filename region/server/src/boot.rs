@@ -390,7 +390,7 @@ fn spawn_node(
     let runtime = Builder::new_current_thread().enable_all().build().map_err(io_error("start the node thread"))?;
     let context = ConnContext { node, thread: runtime.handle().clone(), load: shard.load(), message_bytes_max };
     let run = async move {
-        let device = shard.run(inputs).await;
+        let device = Box::pin(shard.run(inputs)).await;
         // Connections that are read here go back to the pool with what their peers have not taken yet.
         for _ in 0..LAST_TURNS {
             tokio::task::yield_now().await;

@@ -7,7 +7,7 @@ use crate::config::tls::{HTTPS_PORT, PULSAR_TLS_PORT};
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
     // Pulsar's old switch stands behind the ports in its files, and counts when they say nothing.
-    "tls" "enabled" "tlsEnabled" |s, v| usual_ports(s, v);
+    "tls" "enabled" "tlsEnabled" usual_ports;
     "tls" "pulsar_port" "brokerServicePortTls" |s, v| port(&mut s.config.tls.pulsar_port, v);
     "tls" "https_port" "webServicePortTls" |s, v| port(&mut s.config.tls.https_port, v);
     "tls" "automatic" "" |s, v| flag(&mut s.config.tls.automatic, v);
