@@ -2,7 +2,7 @@
 //!
 //! **Not here**  Their names and values (`tenancy::RegionSetting`).
 
-use crate::answer::{Refusal, json, no_content, text};
+use crate::answer::{Refusal, json, no_content, unset};
 use crate::call::Call;
 use crate::record::{Edit, edit_record};
 use crate::step::{Context, Next, Step};
@@ -92,7 +92,8 @@ pub(crate) fn set_dynamic(context: &Context<'_>, call: Call) -> Next {
     let (key, value) = (keys::dynamic_config_key(setting.name), bytes::Bytes::from(value.to_owned()));
     edit_record(key.clone(), move |_, _| {
         let writes = vec![Write::Put { key: key.clone(), value: value.clone() }];
-        Ok(Edit { compare: Vec::new(), writes, answer: text("") })
+        // The Java client waits for ever behind an empty answer that is declared as plain text.
+        Ok(Edit { compare: Vec::new(), writes, answer: unset() })
     })
 }
 
