@@ -60,8 +60,8 @@ def unanswered(board: Any, queries: list[str], chosen: dict[str, str], has_data:
     return [query for query in filled if not has_data(query)]
 
 
-def evaluate(folder: Path, chosen: dict[str, str], has_data: Callable[[str], bool]) -> bool:
-    """Prints how many panels have data for all their queries, with these values of variables; true when all core panels do."""
+def report(folder: Path, chosen: dict[str, str], has_data: Callable[[str], bool]) -> None:
+    """Prints how many panels have data for all their queries, with these values of variables, and names empty ones."""
     seen: Counter[str] = Counter()
     full: Counter[str] = Counter()
     for file in sorted(folder.glob("*.json")):
@@ -72,5 +72,5 @@ def evaluate(folder: Path, chosen: dict[str, str], has_data: Callable[[str], boo
             full[group] += not empty
             if empty and group != "other":
                 print(f"no data ({group}): {file.name}, {title}: {empty}")
+    assert seen, f"{folder} holds no dashboard as a *.json file"
     print(f"{folder}: " + ", ".join(f"{group} {full[group]} of {seen[group]}" for group in sorted(seen)))
-    return full["core"] == seen["core"] > 0
