@@ -43,7 +43,7 @@ pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
             return Err(Refusal::new(409, format!("Cluster already exists: change {name} with POST")));
         }
         check(context, &name, &data)?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: unset() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
     })
 }
 
@@ -56,7 +56,7 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
         let old: ClusterData = decode(found.ok_or_else(|| missing(&name))?, &key)?;
         let data = merge(&name, &body, new.clone(), old)?;
         check(context, &name, &data)?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: unset() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
     })
 }
 
@@ -82,7 +82,6 @@ fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData
 }
 
 fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result<(), Refusal> {
-    check_urls(data)?;
     if let Some(url) = data.replicator_url.as_deref().filter(|url| !url.starts_with("quic://")) {
         let shown: String = url.chars().take(200).collect();
         let reason = format!("replicatorUrl '{shown}' of cluster {name} must be quic://host:port[,host:port]");
@@ -103,27 +102,6 @@ fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result
         )),
         None => Ok(()), // I1
     }
-}
-
-fn check_urls(data: &ClusterData) -> Result<(), Refusal> {
-    let (web, binary) = (["http", "https"], ["pulsar", "pulsar+ssl"]);
-    for (what, url, schemes) in [
-        ("service url", &data.service_url, web),
-        ("service tls url", &data.service_url_tls, web),
-        ("broker service url", &data.broker_service_url, binary),
-        ("broker service tls url", &data.broker_service_url_tls, binary),
-        ("proxy service url", &data.proxy_service_url, binary),
-    ] {
-        let fits = |url: &str| url.split_once("://").is_some_and(|(scheme, _)| schemes.contains(&scheme));
-        if url.as_deref().is_some_and(|url| !url.is_empty() && !fits(url)) {
-            let [plain, encrypted] = schemes;
-            return Err(Refusal::new(
-                400,
-                format!("Illegal {what}: write {plain}://host:port or {encrypted}://host:port"),
-            ));
-        }
-    }
-    Ok(())
 }
 
 /// 404, as on a Pulsar that was never told to migrate.

@@ -66,6 +66,7 @@ fn clusters_are_created_read_changed_and_deleted() {
     assert_eq!(bed.get("/admin/v2/clusters/west")["regionNumber"], json!(2));
     assert_eq!(bed.refused(Put, "/admin/v2/clusters/west", west).0, 409);
     // What Pulsar's tools do not know stays.
+    assert_eq!(bed.ok(Post, "/admin/v2/clusters/west", r#"{"serviceUrl":"w:8080"}"#).status, 204);
     bed.ok(Post, "/admin/v2/clusters/west", r#"{"serviceUrl":"http://w2:8080"}"#);
     let data = bed.get("/admin/v2/clusters/west");
     assert_eq!((&data["serviceUrl"], &data["replicatorUrl"]), (&json!("http://w2:8080"), &json!("quic://w:6660")));
