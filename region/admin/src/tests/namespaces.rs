@@ -85,6 +85,7 @@ fn sample(path: &str, shape: Shape) -> Value {
 #[test]
 fn every_policy_is_unset_set_read_and_removed() {
     let mut bed = Bed::furnished();
+    bed.ok(Put, "/admin/v2/resourcegroups/text", "{}");
     for policy in TABLE.iter().filter(|policy| super::policy_input::has_effect(policy.path)) {
         let path = format!("{NS}/{}", policy.path);
         let unset = bed.ok(Get, &path, "");

@@ -199,6 +199,7 @@ fn all_partitions_are_terminated_by_one_request() {
 #[test]
 fn every_topic_policy_is_unset_set_read_and_removed() {
     let mut bed = bed_with_topic();
+    bed.ok(Put, "/admin/v2/resourcegroups/text", "{}");
     for own in TABLE.iter().filter(|own| super::policy_input::has_effect(own.policy.path)) {
         let path = format!("{TP}/{}", own.policy.path);
         let unset = bed.ok(Get, &path, "");
