@@ -59,17 +59,8 @@ pub(crate) struct OutLink {
 
 impl OutLink {
     fn new(cursor: CursorId, creating: Option<u64>) -> Self {
-        let (awaited, tells_places) = (Awaited::default(), false);
-        Self {
-            cursor,
-            creating,
-            sender: None,
-            reading: None,
-            awaited,
-            tells_places,
-            is_filling: false,
-            is_resting: false,
-        }
+        let (awaited, tells_places, is_filling, is_resting) = (Awaited::default(), false, false, false);
+        Self { cursor, creating, sender: None, reading: None, awaited, tells_places, is_filling, is_resting }
     }
 }
 
