@@ -14,6 +14,9 @@ const SOURCES: &str = "chaos/live/clients";
 /// The conformance cases with the Java client, among its sources.
 const CASES: &str = "cases";
 
+/// The tour of all routes with the Java admin client, among them too.
+const TOUR: &str = "tour";
+
 /// Makes the clients in `folder`; answers what had to be left out, and why.
 pub(crate) fn prepare(root: &Path, folder: &Path) -> Vec<String> {
     let sources = root.join(SOURCES);
@@ -45,7 +48,7 @@ fn java(sources: &Path, folder: &Path) -> Result<(), String> {
     // `classfile` would tell of annotations that the client's own jars name and nobody needs.
     compile.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
     compile.arg("-cp").arg(classes.join("*")).arg("-d").arg(&classes);
-    compile.args(programs(&sources)?).args(programs(&sources.join(CASES))?);
+    compile.args(programs(&sources)?).args(programs(&sources.join(CASES))?).args(programs(&sources.join(TOUR))?);
     done(&mut compile, "it could not be compiled")
 }
 
@@ -61,7 +64,10 @@ fn go(sources: &Path, folder: &Path) -> Result<(), String> {
     let program: PathBuf = folder.join("go");
     let mut build = Command::new("go");
     build.arg("build").arg("-o").arg(program).arg(".").current_dir(sources.join("go"));
-    done(&mut build, "it could not be fetched or compiled")
+    done(&mut build, "it could not be fetched or compiled")?;
+    let mut admin = Command::new("go");
+    admin.args(["test", "-c", "-vet=off", "-o"]).arg(folder.join("go-admin")).arg("./admin");
+    done(admin.current_dir(sources.join("go")), "its admin client could not be fetched or compiled")
 }
 
 fn needs(tools: &[&str]) -> Result<(), String> {

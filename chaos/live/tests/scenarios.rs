@@ -16,6 +16,16 @@ fn every_case_with_the_official_java_client_holds() -> anyhow::Result<()> {
 }
 
 #[test]
+fn every_route_of_the_java_admin_client_answers_as_the_table_of_routes_says() -> anyhow::Result<()> {
+    live::run("admin_routes.py")
+}
+
+#[test]
+fn the_go_admin_client_and_the_calls_of_terraform_and_keda_work() -> anyhow::Result<()> {
+    live::run("go_admin.py")
+}
+
+#[test]
 fn consumers_by_pattern_get_a_topic_made_later_from_its_first_message() -> anyhow::Result<()> {
     live::run("pattern_consumers.py")
 }
