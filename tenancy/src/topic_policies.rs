@@ -6,6 +6,7 @@
 //! **Invariants**
 //! - I1  of each policy the local value holds, else the global one, else the one that any region set last.
 //! - I2  local values are never taken from another region.
+//! - I3  a local value gives way to a newer one of another region, unless it is pinned or stands against a global one.
 
 use crate::backlog::BacklogQuotas;
 use crate::fields::{Fields, Shape, Stamp, merge};
@@ -104,6 +105,9 @@ pub struct TopicPolicyRecord {
     /// What this region set for itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub local: Option<Box<TopicPolicies>>,
+    /// Those local values that were expressly set for this region alone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pinned: Option<Box<TopicPolicies>>,
     /// What was set for all regions, with a history of its own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub global: Option<Box<Self>>,
@@ -137,7 +141,7 @@ impl TopicPolicyRecord {
     /// The record as it travels between regions (I2).
     #[must_use]
     pub fn shared(&self) -> Self {
-        Self { local: None, ..self.clone() }
+        Self { local: None, pinned: None, ..self.clone() }
     }
 
     fn fields(&self) -> Fields {
@@ -152,6 +156,7 @@ impl TopicPolicyRecord {
         let noted = fields.note_changes((&before.policies, &self.policies), &now, shape);
         self.fields = noted.ok().map(|()| fields);
         self.local = self.local.filter(|local| !local.is_empty());
+        self.pinned = self.pinned.filter(|pinned| !pinned.is_empty());
         if self.global != before.global {
             let before = before.global.clone().unwrap_or_default();
             self.global = self.global.map(|global| Box::new(global.signed(&before, region)));
@@ -173,9 +178,31 @@ impl TopicPolicyRecord {
             (Some(ours), Some(theirs)) => Some(Box::new(ours.merged(theirs)?)),
             (ours, theirs) => ours.as_ref().or(theirs.as_ref()).cloned(),
         };
-        let local = self.local.clone(); // I2
-        Ok(Self { policies, local, global, version, writer, fields: (!is_one).then_some(fields) })
+        let (mut local, pinned) = (self.local.clone(), self.pinned.clone()); // I2
+        let merged =
+            Self { policies, local: None, pinned, global, version, writer, fields: (!is_one).then_some(fields) };
+        if let Some(local) = &mut local {
+            local.give_way(self, &merged);
+        }
+        Ok(Self { local: local.filter(|local| !local.is_empty()), ..merged })
     }
+}
+
+/// Calls a macro with the names of all policies: the single values, then the maps.
+macro_rules! with_policies {
+    ($then:ident) => {
+        $then! {
+            message_ttl_s subscription_expiration_minutes retention persistence delayed_delivery inactive_topics
+            offload_policies auto_subscription_creation entry_filters publish_rate dispatch_rate
+            subscription_dispatch_rate replicator_dispatch_rate subscribe_rate max_producers max_consumers
+            max_consumers_per_subscription max_subscriptions_per_topic max_message_size
+            max_unacked_messages_on_consumer max_unacked_messages_on_subscription compaction_threshold_bytes
+            deduplication_enabled deduplication_snapshot_interval_s schema_compatibility schema_validation_enforced
+            subscription_types_enabled replication_clusters replicate_subscription_state geo_durability
+            dispatcher_pause_on_ack_state_persistent resource_group;
+            backlog_quotas dispatch_rate_of_subscription
+        }
+    };
 }
 
 impl TopicPolicies {
@@ -189,17 +216,27 @@ impl TopicPolicies {
                 }
             };
         }
-        first_of! {
-            message_ttl_s subscription_expiration_minutes retention persistence delayed_delivery inactive_topics
-            offload_policies auto_subscription_creation entry_filters publish_rate dispatch_rate
-            subscription_dispatch_rate replicator_dispatch_rate subscribe_rate max_producers max_consumers
-            max_consumers_per_subscription max_subscriptions_per_topic max_message_size
-            max_unacked_messages_on_consumer max_unacked_messages_on_subscription compaction_threshold_bytes
-            deduplication_enabled deduplication_snapshot_interval_s schema_compatibility schema_validation_enforced
-            subscription_types_enabled replication_clusters replicate_subscription_state geo_durability
-            dispatcher_pause_on_ack_state_persistent resource_group;
-            backlog_quotas dispatch_rate_of_subscription
+        with_policies!(first_of)
+    }
+
+    /// Drops the local values that another region's change, from `before` to `after`, replaces (I3).
+    fn give_way(&mut self, before: &TopicPolicyRecord, after: &TopicPolicyRecord) {
+        let global = |record: &TopicPolicyRecord| record.global.clone().unwrap_or_default().policies;
+        let (global, pinned) = (global(before).over(global(after)), before.pinned.clone().unwrap_or_default());
+        let (before, after) = (&before.policies, &after.policies);
+        macro_rules! drop_replaced {
+            ($($value:ident)*; $($map:ident)*) => {
+                $(if before.$value != after.$value && global.$value.is_none() && pinned.$value != self.$value {
+                    self.$value = None;
+                })*
+                $(self.$map.retain(|key, value| {
+                    before.$map.get(key) == after.$map.get(key)
+                        || global.$map.contains_key(key)
+                        || pinned.$map.get(key) == Some(&*value)
+                });)*
+            };
         }
+        with_policies!(drop_replaced);
     }
 
     /// Whether nothing is overridden, so that the record may go.

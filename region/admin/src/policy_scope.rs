@@ -13,8 +13,10 @@ use tenancy::{TopicPolicies, TopicPolicyRecord};
 pub(crate) enum Scope {
     /// `isGlobal=false`: this one alone.
     Local,
-    /// Nothing is said: this one, and the others until they have a value of their own or a global one.
+    /// Nothing is said: all, and the newest change holds; where the policy has a global value, this one alone.
     Plain,
+    /// Both of these, for a removal.
+    NotGlobal,
     /// `isGlobal=true`: all that have no value of their own.
     Global,
     /// All, without exception.
@@ -35,14 +37,17 @@ impl Scope {
 
     /// The scope in which a policy is removed so that this one shows it no more.
     pub(crate) fn for_removal(self) -> Self {
-        if self == Self::Local { Self::Plain } else { self }
+        if matches!(self, Self::Local | Self::Plain) { Self::NotGlobal } else { self }
     }
 
     /// The parts of a record that a change goes to.
     pub(crate) fn parts(self, record: &mut TopicPolicyRecord) -> Vec<&mut TopicPolicies> {
-        let TopicPolicyRecord { policies, local, global, .. } = record;
+        let TopicPolicyRecord { policies, local, pinned, global, .. } = record;
         match self {
-            Self::Local => vec![local.get_or_insert_default().as_mut()],
+            Self::Local => vec![local.get_or_insert_default().as_mut(), pinned.get_or_insert_default().as_mut()],
+            Self::NotGlobal => {
+                vec![policies, local.get_or_insert_default().as_mut(), pinned.get_or_insert_default().as_mut()]
+            }
             Self::Plain => vec![policies, local.get_or_insert_default().as_mut()],
             Self::Global => vec![policies, &mut global.get_or_insert_default().policies],
             Self::Everywhere => vec![policies],
@@ -73,7 +78,7 @@ impl Scope {
     pub(crate) fn applied(self, record: &TopicPolicyRecord) -> TopicPolicies {
         match self {
             Self::Global => record.global.as_ref().map(|global| global.policies.clone()).unwrap_or_default(),
-            Self::Local | Self::Plain | Self::Everywhere => record.holding().into_owned(),
+            Self::Local | Self::Plain | Self::NotGlobal | Self::Everywhere => record.holding().into_owned(),
         }
     }
 }

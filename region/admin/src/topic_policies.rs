@@ -13,7 +13,7 @@ use crate::record::{Edit, decode, edit_record, put_json, require_namespace};
 use crate::step::{Context, Next, Step};
 use crate::topics::exists;
 use base::TopicName;
-use meta_api::Compare;
+use meta_api::{Compare, MetaRequest, MetaResponse};
 use serde_json::{Map, Value};
 use tenancy::{DispatchRate, TopicPolicies, TopicPolicyRecord, keys};
 
@@ -74,9 +74,23 @@ fn find(call: &Call) -> Result<&'static TopicPolicy, Refusal> {
     found.ok_or_else(|| unknown("a topic", word, TABLE.iter().map(|own| own.policy.path)))
 }
 
-/// The topic of the path, if it exists: policies belong to what is there.
-fn topic(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
-    let topic = call.topic()?;
+/// Goes on once this node has heard of a topic that its owner has just created, or knows that there is none.
+fn when_heard(
+    context: &Context<'_>,
+    topic: TopicName,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    if exists(context, &topic) {
+        return then(context);
+    }
+    Step::meta(MetaRequest::Get { key: keys::topic_key(&topic) }, move |context, response| match response {
+        MetaResponse::Value(Some(_)) => Step::wait(move |broker| broker.core().directory.has_topic(&topic), then),
+        _ => then(context),
+    })
+}
+
+/// The topic, if it exists: policies belong to what is there.
+fn existing(context: &Context<'_>, topic: TopicName) -> Result<TopicName, Refusal> {
     require_namespace(context, topic.namespace())?;
     if exists(context, &topic) { Ok(topic) } else { Err(Refusal::new(404, format!("Topic {topic} not found"))) }
 }
@@ -96,7 +110,7 @@ pub(crate) fn asked<'a>(
     context: &'a Context<'_>,
     call: &Call,
 ) -> Result<(TopicPolicies, Option<Inherited<'a>>), Refusal> {
-    let (topic, scope, nothing) = (topic(context, call)?, Scope::of(call)?, TopicPolicyRecord::default());
+    let (topic, scope, nothing) = (existing(context, call.topic()?)?, Scope::of(call)?, TopicPolicyRecord::default());
     let record = context.directory().topic_policies(&topic).unwrap_or(&nothing);
     if call.flag("applied") {
         return Ok((scope.applied(record), Some(Inherited::of(context, topic.namespace())?)));
@@ -105,7 +119,11 @@ pub(crate) fn asked<'a>(
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (row, (own, above)) = (find(&call)?, asked(context, &call)?);
+    when_heard(context, call.topic()?, move |context| show(context, &call))
+}
+
+fn show(context: &Context<'_>, call: &Call) -> Next {
+    let (row, (own, above)) = (find(call)?, asked(context, call)?);
     let own = fields(&own)?;
     let value = match above {
         Some(above) => row.applied(&own, &above).map(|(value, _)| value),
@@ -135,7 +153,15 @@ pub(crate) fn edit(
     call: &Call,
     change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), Refusal> + Send + Sync + 'static,
 ) -> Next {
-    let topic = topic(context, call)?;
+    let topic = call.topic()?;
+    when_heard(context, topic.clone(), |context| edit_existing(context, existing(context, topic)?, change))
+}
+
+fn edit_existing(
+    context: &Context<'_>,
+    topic: TopicName,
+    change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), Refusal> + Send + Sync + 'static,
+) -> Next {
     let base = topic.partitioned();
     let key = keys::topic_policies_key(&base);
     let home = match context.directory().partitions(&base) {
@@ -181,7 +207,7 @@ pub(crate) fn remove_all(context: &Context<'_>, call: Call) -> Next {
         return Ok(Step::Reply(no_content()));
     }
     edit(context, &call, |_, record| {
-        record.local = None;
+        (record.local, record.pinned) = (None, None);
         Scope::Global.parts(record).into_iter().for_each(|part| *part = TopicPolicies::default());
         Ok(())
     })

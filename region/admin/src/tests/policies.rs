@@ -153,3 +153,30 @@ fn another_tenant_cannot_tell_what_exists() {
         }
     }
 }
+
+#[test]
+fn the_newer_change_of_another_region_holds_but_against_what_is_local() {
+    let mut bed = bed();
+    for path in
+        ["maxProducers", "maxConsumers", "maxConsumers?isGlobal=false", "messageTTL", "messageTTL?isGlobal=true"]
+    {
+        bed.ok(Post, &format!("{TP}/{path}"), "1");
+    }
+    bed.ok(Post, &format!("{TP}/backlogQuota"), r#"{"limitSize":9}"#);
+    let ours = bed.broker.core().directory.topic_policies(&topic()).unwrap();
+    let mut theirs = ours.shared();
+    theirs.policies = serde_json::from_value(json!({"maxProducers": 2, "maxConsumers": 2, "messageTtlS": 2})).unwrap();
+    let merged = ours.merged(&theirs.signed(&ours.shared(), &base::RegionName::parse("west").unwrap())).unwrap();
+    assert_eq!(json!(merged.holding()), json!({"maxProducers": 2, "maxConsumers": 1, "messageTtlS": 1}));
+}
+
+#[test]
+fn a_topic_that_another_node_has_just_created_takes_a_policy() {
+    let mut bed = Bed::furnished();
+    let writes = vec![meta_api::Write::Put { key: keys::topic_key(&topic()), value: "{}".into() }];
+    let (_, events) = bed.meta.apply(&meta_api::MetaRequest::Txn { compare: Vec::new(), writes });
+    let asked = [Get, Post].map(|method| bed.start(method, &format!("{TP}/maxProducers"), "3"));
+    bed.hear(events);
+    assert_eq!(asked.map(|id| bed.answer_to(id).unwrap().status), [200, 204]);
+    assert_eq!(effective(&bed).limits.producers_per_topic, Some(3));
+}
