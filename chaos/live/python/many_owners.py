@@ -148,6 +148,12 @@ def terminated(cluster, client):
         sys.exit(f"{partition(index)} takes a producer after its end")
 
 
+def truncated(node):
+    assert done(node, "GET", f"{PATH}/backlog", status=200)["totalMessages"] == TOTAL
+    done(node, "DELETE", f"{PATH}/truncate")
+    assert done(node, "GET", f"{PATH}/backlog", status=200)["totalMessages"] == 0
+
+
 def main(folder):
     cluster, told = Cluster(folder), {}
     try:
@@ -180,6 +186,8 @@ def main(folder):
         got = [reader.read_next(10000).data().decode() for _ in range(EACH)]
         assert got == [f"0:{number}" for number in range(EACH)]
         terminated(cluster, client)
+        done(asked, "DELETE", f"{PATH}/partitions", status=412)  # The reader is connected.
+        truncated(asked)
         client.close()
         until("the deletion is done", lambda: asked.ask("DELETE", f"{PATH}/partitions")[0] in (204, 404))
         for node in cluster.nodes:
