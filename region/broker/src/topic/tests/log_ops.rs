@@ -107,7 +107,16 @@ fn i1_what_another_region_lacks_is_neither_truncated_nor_trimmed() {
     bed.ask(TopicOp::Log(LogOp::Trim));
     assert_eq!(entries(&mut bed), 1);
     assert!(bed.ask(TRUNCATE).is_empty());
-    from_west(&mut bed, RegionFrame::Ack { link, position, credit_bytes: 1 << 20 });
+    // The link has stalled meanwhile, and begins anew.
+    bed.hear(BrokerInput::Region(RegionEvent::Down { region: west(), reason: "no route".to_owned() }));
+    to_west(&mut bed);
+    bed.hear(BrokerInput::Region(RegionEvent::Up { region: west() }));
+    bed.pass(Duration::from_secs(1));
+    let [.., RegionFrame::Open { link, .. }] = to_west(&mut bed)[..] else { panic!("no new link") };
+    from_west(
+        &mut bed,
+        RegionFrame::Opened { link, incarnation: 42, watermark: Some(position), credit_bytes: 1 << 20 },
+    );
     assert!(matches!(later(&mut bed), AdminReply::Done));
     assert_eq!(entries(&mut bed), 0);
     bed.hear(BrokerInput::Region(RegionEvent::Down { region: west(), reason: "no route".to_owned() }));
