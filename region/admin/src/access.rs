@@ -8,6 +8,7 @@
 use crate::answer::Refusal;
 use crate::body::UnknownFields;
 use crate::call::{Call, query, segments};
+use crate::path_names::{Doubt, with_spaces};
 use crate::routes::{Access, Found, Target, find, nearest};
 use crate::step::{Context, Next, Step};
 use crate::{HttpRequest, deed, fleeting};
@@ -56,7 +57,7 @@ pub(crate) fn enter(
     told: &mut Option<Box<AuditEvent>>,
 ) -> Next {
     let path = segments(&request.path);
-    let found = path.as_deref().map(|path| crate::path_names::with_spaces(find(request.method, path), &request.path));
+    let found = path.as_deref().map(|path| with_spaces(find(request.method, path), &request.path));
     let (open, line) = match &found {
         Ok(Found::Route(route, params)) => {
             let open = match route.access {
@@ -85,12 +86,18 @@ pub(crate) fn enter(
             return Err(no_path(&request.path, path.as_deref().unwrap_or_default()));
         }
     };
+    let doubt = Doubt::of(&request, route.pattern, path.as_deref().unwrap_or_default(), &params);
     let (scheme, query) = (request.scheme, query(&request.query));
     let (host, pattern) = (request.host, route.pattern);
     let is_strict = context.directory().defaults().fail_on_unknown_properties;
     let unknown_fields = if is_strict { UnknownFields::Refused } else { UnknownFields::Ignored };
     let (query_text, body) = (request.query, request.body);
-    let call = Call { asking, scheme, host, pattern, params, query, query_text, body, unknown_fields };
+    let mut call = Call { asking, scheme, host, pattern, params, query, query_text, body, unknown_fields };
+    // Who has no right to the name with the plus does not learn whether it exists.
+    if let Some(doubt) = doubt.filter(|doubt| doubt.as_plus(&mut call, |call| is_allowed(context, route.access, call)))
+    {
+        return doubt.settle(context, call);
+    }
     if let (Some(asking), Access::On(operation, target)) = (&call.asking, route.access) {
         let (object, verdict) = check(context, asking, operation, target, &call)?;
         let object = crate::revoked::named(&call).unwrap_or(object);
@@ -103,6 +110,11 @@ pub(crate) fn enter(
     }
     fleeting::check(route.method, &call)?;
     (route.run)(context, call)
+}
+
+fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {
+    let (Some(asking), Access::On(operation, target)) = (&call.asking, access) else { return false };
+    matches!(check(context, asking, operation, target, call), Ok((_, Ok(()))))
 }
 
 /// The one place that says who asks.

@@ -342,6 +342,7 @@ impl AdminApi {
                 self.targets.remove(&http);
                 self.go_on(context, number, http, Ok(*step), fx);
             }
+            Step::Again(request) => self.enter(context, http, *request, Keys::Fetched, fx),
             Step::Keys { issuer, request } => {
                 let asked = self.next_number();
                 self.asked.insert(asked, (number, 0));

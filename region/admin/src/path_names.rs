@@ -2,8 +2,18 @@
 //!
 //! Pulsar's Java client encodes names as a form does, a space as `+`. The subscription of a topic it encodes so twice: there
 //! `%2B` is a space, and a bare `+` comes only from clients that mean a plus.
+//!
+//! Scripts and the Go client write a plus where Java writes a space. So where only the topic or subscription with the plus
+//! exists, that one is meant: the request enters again with a path that leaves no doubt, and is authorised and audited so.
 
+use crate::HttpRequest;
+use crate::call::{Call, Params};
 use crate::routes::Found;
+use crate::step::{Context, Next, Step};
+use crate::subscriptions::parts;
+use crate::topics::{command, exists};
+use base::TopicName;
+use broker::admin_command::{AdminReply, FailureKind, TopicOp};
 use tenancy::keys;
 
 /// Reads the names of topic and subscription again from the path as it came.
@@ -24,4 +34,64 @@ pub(crate) fn with_spaces(found: Found, path: &str) -> Found {
         params.extend(keys::decode(&spaced).map(|decoded| (name, decoded)));
     }
     Found::Route(route, params)
+}
+
+/// A name in a request about a topic that can be read in two ways.
+pub(crate) struct Doubt {
+    request: Box<HttpRequest>,
+    name: &'static str,
+    /// Which segment of the path it is.
+    place: usize,
+    with_plus: String,
+}
+
+impl Doubt {
+    /// The first one of a request.
+    pub(crate) fn of(request: &HttpRequest, pattern: &'static str, path: &[String], params: &Params) -> Option<Self> {
+        params.get("topic")?;
+        pattern.split('/').zip(path).enumerate().find_map(|(place, (word, segment))| {
+            let name = word.strip_prefix(':').filter(|name| params.get(name).is_some_and(|read| read != segment))?;
+            Some(Self { request: Box::new(request.clone()), name, place, with_plus: segment.clone() })
+        })
+    }
+
+    /// Looks at the call as it reads with a plus.
+    pub(crate) fn as_plus<R>(&self, call: &mut Call, look: impl FnOnce(&Call) -> R) -> R {
+        let with_space = call.params.insert(self.name, self.with_plus.clone());
+        let seen = look(call);
+        call.params.extend(with_space.map(|text| (self.name, text)));
+        seen
+    }
+
+    /// Finds out which of the two is meant.
+    pub(crate) fn settle(self, context: &Context<'_>, mut call: Call) -> Next {
+        if self.name == "topic" {
+            let (space, plus) = (call.topic()?, self.as_plus(&mut call, Call::topic)?);
+            let is_there =
+                |topic: &TopicName| exists(context, topic) || context.broker.schemas().latest(topic).is_some();
+            return Ok(self.again(if is_there(&plus) && !is_there(&space) { plus.local() } else { space.local() }));
+        }
+        let (space, plus) =
+            (call.subscription()?.to_string(), self.as_plus(&mut call, Call::subscription)?.to_string());
+        let used = parts(context, &call)?.into_iter().filter(|topic| context.directory().has_topic(topic));
+        Step::commands(used.map(|topic| command(topic, TopicOp::Subscriptions)).collect(), move |_, replies| {
+            let mut names = Vec::new();
+            for reply in replies {
+                match reply {
+                    AdminReply::Names(more) => names.extend(more),
+                    AdminReply::Failed(failure) if failure.kind != FailureKind::NotFound => return Err(failure.into()),
+                    _ => (),
+                }
+            }
+            Ok(self.again(&keys::encode(if names.contains(&plus) && !names.contains(&space) { &plus } else { &space })))
+        })
+    }
+
+    fn again(mut self, meant: &str) -> Step {
+        let meant = keys::encode(meant);
+        let segments = self.request.path.split('/').filter(|segment| !segment.is_empty()).enumerate();
+        let path = segments.flat_map(|(place, raw)| ["/", if place == self.place { meant.as_str() } else { raw }]);
+        self.request.path = path.collect();
+        Step::Again(self.request)
+    }
 }

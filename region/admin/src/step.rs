@@ -51,6 +51,8 @@ pub(crate) enum Step {
         issuer: String,
         request: Box<HttpRequest>,
     },
+    /// The request enters anew, in other words.
+    Again(Box<HttpRequest>),
     Meta {
         request: MetaRequest,
         then: Then<MetaResponse>,

@@ -93,3 +93,26 @@ fn the_limit_of_subscriptions_holds_for_operators_too() {
     let (status, reason) = bed.refused(Put, &format!("{ORDERS}/t/subscription/b"), "");
     assert!(status == 412 && reason.contains("limit of 1 subscriptions"), "{status} {reason}");
 }
+
+#[test]
+fn a_name_with_a_plus_is_reached_while_none_with_a_space_exists() {
+    let mut bed = Bed::furnished();
+    let (doubtful, list) = (format!("{ORDERS}/a+b/subscription/c%2Bd"), format!("{ORDERS}/a+b/subscriptions"));
+    for name in ["c%252Bd", "c%2520d"] {
+        bed.ok(Put, &format!("{ORDERS}/a%2Bb/subscription/{name}"), "");
+    }
+    bed.ok(Delete, &doubtful, "");
+    assert_eq!(bed.get(&list), json!(["c+d"]));
+    bed.ok(Post, &format!("{doubtful}/skip_all"), "");
+    bed.ok(Post, &format!("{ORDERS}/a+b/permissions/guest"), r#"["consume"]"#);
+    bed.become_role(Some("guest"));
+    assert_eq!(bed.get(&list), json!(["c+d"]));
+    bed.become_role(Some("stranger"));
+    let (status, reason) = bed.refused(Get, &list, "");
+    assert!(status == 403 && !reason.contains("a+b"), "{status} {reason}");
+    bed.become_role(Some("super"));
+    bed.ok(Put, &format!("{ORDERS}/a%20b"), "");
+    assert_eq!(bed.get(&list), json!([]));
+    bed.become_role(Some("guest"));
+    assert_eq!(bed.refused(Get, &list, "").0, 403, "the grant is for the other topic");
+}
