@@ -167,7 +167,7 @@ def check_brokers(ask):
     ask("GET", "/admin/v2/nonsense", status=404)
     ask("DELETE", "/admin/v2/brokers/health", status=405)
     status, answer = ask.region.ask("GET", "/admin/v2/worker-stats/metrics")
-    assert status == 501 and "not built" in answer["reason"], (status, answer)
+    assert status == 501 and "has no functions" in answer["reason"], (status, answer)
 
 
 def main():
