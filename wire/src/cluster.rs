@@ -261,7 +261,7 @@ mod tests {
         BundleUnits { namespace, lower, upper: lower + 1, units: 7 }
     }
 
-    fn all() -> [ClusterFrame; 7] {
+    fn all() -> [ClusterFrame; 8] {
         [
             ClusterFrame::RegionUp { region: west() },
             ClusterFrame::RegionDown { region: west(), reason: "the link is cut".to_owned() },
