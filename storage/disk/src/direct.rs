@@ -9,6 +9,7 @@
 //!
 //! **Not here**  Syncing: past the page cache is not yet past the disk's own cache.
 
+use crate::spares::Spares;
 use bookie::disk::FileId;
 use bookie::layout::{GROUP_ALIGN, WritePlan};
 use bytes::Bytes;
@@ -43,11 +44,11 @@ pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
 ///
 /// # Errors
 /// Of opening and reading, also when the volume cannot do that.
-pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize) -> io::Result<Bytes> {
+pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, spares: &Spares) -> io::Result<Bytes> {
     let file = OpenOptions::new().read(true).custom_flags(FLAGS).open(path)?;
     let before = (offset % ALIGN as u64) as usize;
     let whole = (before + len).next_multiple_of(ALIGN);
-    let mut memory = vec![0; whole + ALIGN];
+    let mut memory = spares.take(whole + ALIGN);
     let start = memory.as_ptr().align_offset(ALIGN).min(ALIGN);
     let mut got = 0;
     while got < whole {
@@ -57,7 +58,7 @@ pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize) -> io::Res
             read => got += read,
         }
     }
-    Ok(Bytes::from(memory).slice(start + before..start + got.clamp(before, before + len)))
+    Ok(spares.lend(memory).slice(start + before..start + got.clamp(before, before + len)))
 }
 
 /// Whether the volume says that it does not write past the page cache.
@@ -174,11 +175,12 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let all: Vec<u8> = (0..16_384_u32).flat_map(u32::to_le_bytes).collect();
         std::fs::write(&file, &all).unwrap();
+        let spares = Spares::default();
         let is_possible = open(file.path()).unwrap().is_some();
         for (offset, len) in [(0, 65_536), (1, 1), (4095, 20_000), (60_001, 20_000), (70_001, 10)] {
             for step in [ALIGN, usize::MAX] {
                 let expected = &all[offset.min(all.len())..(offset + len).min(all.len())];
-                let got = read(file.path(), offset as u64, len, step).ok();
+                let got = read(file.path(), offset as u64, len, step, &spares).ok();
                 assert!(got.as_deref() == is_possible.then_some(expected), "{len} bytes at {offset}");
             }
         }

@@ -24,6 +24,7 @@ mod preparer;
 mod reader;
 mod recovering;
 mod shared;
+mod spares;
 mod writer;
 
 pub use device::LogDevice;

@@ -3,7 +3,8 @@
 //! **What**  A file whose blocks were all written once is 3 to 4 times cheaper to sync than a growing or a merely allocated one,
 //! as long as groups are small. So new files are filled with zeros ahead of time. When groups are large the gain is small and
 //! the zeros would cost half the disk's bandwidth: then, or when the writer already waits, the file is only allocated. The
-//! zeros keep pace with the writer instead of coming in one burst, which its syncs would have to wait for.
+//! zeros keep pace with the writer instead of coming in one burst, which its syncs would have to wait for. The writer asks for each
+//! step right after a group, so that at a moderate rate the step is over before the next one comes.
 //!
 //! **Invariants**
 //! - I1  a full volume, a quota that is used up and a want of descriptors are waited for: none of them ends the device.
@@ -22,8 +23,8 @@ use std::time::Duration;
 const FILL_LEAD: u64 = 2;
 /// … and this much ahead of that, in bytes.
 const FILL_SLACK_BYTES: u64 = 1 << 20;
-/// How often the pace of the writer is looked at while a file is being filled, and a step of freed space given back.
-const PACE_EVERY: Duration = Duration::from_millis(5);
+/// How often a step of freed space is given back.
+const GIVE_BACK_EVERY: Duration = Duration::from_millis(5);
 /// How often the space is looked at, and a missing file tried again.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// With room for fewer files than these, freed space is given back at once.
@@ -65,14 +66,16 @@ impl Preparer {
             self.report_space();
             let mut inbox = self.shared.preparer.lock();
             let pause = match self.fill_pace() {
-                Some(Pace::Wait) => PACE_EVERY,
                 Some(Pace::Write | Pace::Stop) => Duration::ZERO,
-                None if self.pool.has_surplus() => PACE_EVERY,
-                None => LOOK_EVERY,
+                Some(Pace::Wait) | None if self.pool.has_surplus() => GIVE_BACK_EVERY,
+                Some(Pace::Wait) | None => LOOK_EVERY,
             };
-            if inbox.wanted.is_none() && inbox.freed.is_empty() && !inbox.closing && !pause.is_zero() {
+            let is_called = inbox.wanted.is_some() || !inbox.freed.is_empty() || inbox.zeros_due || inbox.closing;
+            if !is_called && !pause.is_zero() {
+                self.shared.zeros_below.store(self.zeros_below(), Ordering::Relaxed);
                 inbox = self.shared.preparer.wait_at_most(inbox, pause);
             }
+            inbox.zeros_due = false;
             if inbox.closing || self.shared.has_failed() {
                 return;
             }
@@ -177,9 +180,15 @@ impl Preparer {
         if filling.is_full() || (in_a_hurry && filling.may_stop()) {
             return Some(Pace::Stop);
         }
-        let used = shared.options.file_bytes.saturating_sub(shared.room.load(Ordering::Relaxed));
-        let due = used.saturating_mul(FILL_LEAD).saturating_add(FILL_SLACK_BYTES);
-        Some(if in_a_hurry || filling.at() < due { Pace::Write } else { Pace::Wait })
+        let is_due = shared.room.load(Ordering::Relaxed) < self.zeros_below();
+        Some(if in_a_hurry || is_due { Pace::Write } else { Pace::Wait })
+    }
+
+    /// The writer's room below which the next zeros are due.
+    fn zeros_below(&self) -> u64 {
+        let Some(filling) = &self.filling else { return 0 };
+        let lead = filling.at().checked_sub(FILL_SLACK_BYTES);
+        lead.map_or(u64::MAX, |lead| self.shared.options.file_bytes.saturating_sub(lead / FILL_LEAD))
     }
 
     /// Bytes of new files that the configured capacity allows.

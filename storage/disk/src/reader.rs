@@ -12,6 +12,7 @@ use crate::direct;
 use crate::log_files::read_block;
 use crate::passes::Passes;
 use crate::shared::{LARGE_GROUP_BYTES, ReadJob, Shared};
+use crate::spares::Spares;
 use bookie::disk::{DiskEvent, DiskReadError, FileId};
 use bytes::Bytes;
 use foyer::{Cache, CacheBuilder, S3FifoConfig};
@@ -52,6 +53,7 @@ pub(crate) struct Reader {
     shared: Arc<Shared>,
     cache: BlockCache,
     passes: Passes,
+    spares: Spares,
     /// Groups written up to the last long read.
     syncs: u64,
     /// Long reads that are still to be made in short requests.
@@ -60,7 +62,7 @@ pub(crate) struct Reader {
 
 impl Reader {
     pub(crate) fn new(shared: Arc<Shared>, cache: BlockCache) -> Self {
-        Self { shared, cache, passes: Passes::default(), syncs: 0, careful: 0 }
+        Self { shared, cache, passes: Passes::default(), spares: Spares::default(), syncs: 0, careful: 0 }
     }
 
     pub(crate) fn run(mut self) {
@@ -132,7 +134,7 @@ impl Reader {
         let are_small = self.shared.group_bytes.load(Ordering::Relaxed) < LARGE_GROUP_BYTES;
         self.careful = if has_written && are_small { CAREFUL_READS } else { self.careful.saturating_sub(1) };
         let step = if self.careful > 0 { SHORT_REQUEST_BYTES } else { usize::MAX };
-        direct::read(&self.shared.files.log_path(piece.file), piece.start, len, step).ok()
+        direct::read(&self.shared.files.log_path(piece.file), piece.start, len, step, &self.spares).ok()
     }
 }
 

@@ -78,6 +78,8 @@ pub(crate) struct FilesInbox {
     /// The file that the writer wants next.
     pub(crate) wanted: Option<FileId>,
     pub(crate) freed: Vec<FileId>,
+    /// The writer has caught up with the zeros, or waits for the file.
+    pub(crate) zeros_due: bool,
     pub(crate) closing: bool,
 }
 
@@ -109,6 +111,8 @@ pub(crate) struct Shared {
     frontier: Mutex<(FileId, u64)>,
     /// Bytes left in the file being written.
     pub(crate) room: AtomicU64,
+    /// With less room than this the next zeros are due; 0 when the files thread does not wait for that.
+    pub(crate) zeros_below: AtomicU64,
     /// Recent mean of bytes per group.
     pub(crate) group_bytes: AtomicU64,
     /// The writer has work and no file for it.
@@ -136,6 +140,7 @@ impl Shared {
             open,
             frontier: Mutex::new((FileId(0), 0)),
             room: AtomicU64::new(0),
+            zeros_below: AtomicU64::new(0),
             group_bytes: AtomicU64::new(0),
             starving: AtomicBool::new(false),
             syncs: AtomicU64::new(0),

@@ -66,6 +66,7 @@ impl Writer {
                 NextWrite::NeedFile if self.closed => return,
                 NextWrite::NeedFile => {
                     self.shared.starving.store(true, Ordering::Relaxed);
+                    self.shared.preparer.ring(|inbox| inbox.zeros_due = true);
                     self.wait_for_work(); // A file, or a free that brings one.
                     self.shared.starving.store(false, Ordering::Relaxed);
                 }
@@ -145,6 +146,10 @@ impl Writer {
         }
         if !plan.placements.is_empty() {
             self.shared.emit(DiskEvent::Appended { done: plan.placements });
+        }
+        if self.shared.room.load(Ordering::Relaxed) < self.shared.zeros_below.load(Ordering::Relaxed) {
+            self.shared.zeros_below.store(0, Ordering::Relaxed);
+            self.shared.preparer.ring(|inbox| inbox.zeros_due = true);
         }
     }
 

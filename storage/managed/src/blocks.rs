@@ -50,8 +50,7 @@ impl Blocks {
             first_rank = block.end_rank();
             entries.drain(..held);
         }
-        let inside = |block: &&Block| block.first_rank > first_rank;
-        if let Some(next) = self.blocks.iter().filter(inside).map(|block| block.first_rank).min() {
+        if let Some(next) = self.next_after(first_rank) {
             entries.truncate(usize::try_from(next - first_rank).unwrap_or(usize::MAX));
         }
         if entries.is_empty() {
@@ -61,6 +60,11 @@ impl Blocks {
         self.bytes += bytes;
         self.clock += 1;
         self.blocks.push(Block { first_rank, entries, bytes, used: self.clock });
+    }
+
+    /// Where the first block behind this rank begins.
+    pub(crate) fn next_after(&self, rank: u64) -> Option<u64> {
+        self.blocks.iter().map(|block| block.first_rank).filter(|first| *first > rank).min()
     }
 
     fn holder(&self, rank: u64) -> Option<&Block> {
@@ -78,9 +82,9 @@ impl Blocks {
         Some(BlockRead { entries, block_end: block.end_rank(), past_middle })
     }
 
-    /// The first rank from this one on that no block holds, unless `bytes` are held before it. The blocks up to there count as
-    /// used: their reader is coming.
-    pub(crate) fn gap_within(&mut self, mut rank: u64, bytes: u64) -> Option<u64> {
+    /// The first rank from this one on that no block holds and the bytes held before it, unless they are `bytes` or more. The
+    /// blocks up to there count as used: their reader is coming.
+    pub(crate) fn gap_within(&mut self, mut rank: u64, bytes: u64) -> Option<(u64, u64)> {
         let mut held = 0;
         while let Some(block) = self.blocks.iter_mut().find(|b| (b.first_rank..b.end_rank()).contains(&rank)) {
             (block.used, rank) = (self.clock, block.end_rank());
@@ -89,7 +93,7 @@ impl Blocks {
                 return None;
             }
         }
-        Some(rank)
+        Some((rank, held))
     }
 
     #[cfg(test)]
@@ -173,8 +177,8 @@ mod tests {
         let one = blocks.bytes();
         blocks.insert(0, entries(0..4));
         blocks.insert(8, entries(8..12));
-        assert_eq!([2 * one, 2 * one + 1].map(|bytes| blocks.gap_within(4, bytes)), [None, Some(12)]);
-        assert_eq!(blocks.gap_within(12, 0), Some(12), "one block is read ahead for anybody");
+        assert_eq!([2 * one, 2 * one + 1].map(|bytes| blocks.gap_within(4, bytes)), [None, Some((12, 2 * one))]);
+        assert_eq!(blocks.gap_within(12, 0), Some((12, 0)), "one block is read ahead for anybody");
         blocks.evict_to(2 * one);
         assert!(blocks.holds(4) && !blocks.holds(0));
     }

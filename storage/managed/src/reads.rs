@@ -2,7 +2,8 @@
 //!
 //! **What**  A read that memory cannot serve starts a fetch of one block (about `read_block_bytes`); every read that
 //! waits for an entry of the block is answered by it. When a reader is past the middle of a block the next ones are
-//! fetched ahead, one after the other: [`READS_AHEAD`] times what it took, which follows its permits, and at least one.
+//! fetched ahead: [`READS_AHEAD`] times what it took, which follows its permits, and at least one. These fetches ask for as many
+//! entries as filled the last block, so that their ends are known and several are under way: the disk reads one while another is checked.
 //!
 //! **Invariants**
 //! - I1  every waiting read is covered by a fetch, or waits for one of the fetches to end.
@@ -32,6 +33,8 @@ const ATTEMPTS_MAX: u32 = 3;
 
 /// So many reads like a reader's last one are fetched ahead, within a quarter of the budget.
 const READS_AHEAD: u64 = 8;
+/// Fetches that are under way at once ahead of one reader.
+const FETCHES_AHEAD_MAX: usize = 3;
 
 /// What a reader will want.
 #[derive(Clone, Copy, Debug)]
@@ -67,6 +70,14 @@ struct Fetch {
     attempts: u32,
     /// For whom to go on behind it.
     ahead: Option<Ahead>,
+    /// What it will bring, if its end was chosen so that all of it comes.
+    expected_bytes: Option<u64>,
+}
+
+impl Fetch {
+    fn covers(&self, rank: u64) -> bool {
+        (self.first_rank..self.end_rank).contains(&rank)
+    }
 }
 
 /// What a step of the reads needs of its surroundings.
@@ -89,6 +100,8 @@ pub(crate) struct Reads {
     next_id: u64,
     /// Entries and bytes fetched since they were last asked for.
     fetched: (u64, u64),
+    /// The mean cost of an entry in the last block; 0 before the first.
+    entry_bytes: u64,
 }
 
 impl Reads {
@@ -112,24 +125,44 @@ impl Reads {
         Read::Pending(id)
     }
 
-    /// Fetches the first block that is missing unless it is under way, beyond the log, or the budget is too small for two.
+    /// Fetches the first blocks that are missing unless they are under way, beyond the log, or the budget is too small for two.
     /// Nothing before `from`: what was evicted behind the last fetch would be fetched round and round.
     fn read_ahead(&mut self, ahead: Ahead, from: u64, scope: &mut ReadScope<'_>) {
         let budget = scope.site.options.cache_bytes_max;
-        let small = budget < u64::from(scope.site.options.read_block_bytes) * 2;
-        let gap = self.blocks.gap_within(ahead.rank, ahead.bytes.min(budget / 4));
-        let Some(rank) = gap.filter(|rank| !small && *rank >= from && !scope.cache.holds(*rank)) else { return };
-        self.fetch(rank, 0, 0, scope);
-        if let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.first_rank == rank) {
+        if budget < u64::from(scope.site.options.read_block_bytes) * 2 {
+            return;
+        }
+        let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4));
+        for _ in 0..FETCHES_AHEAD_MAX {
+            let gap = self.blocks.gap_within(rank, wanted);
+            let Some((gap, held)) = gap.filter(|(gap, _)| *gap >= from && !scope.cache.holds(*gap)) else { break };
+            self.fetch_measured(gap, scope);
+            let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.covers(gap)) else { break };
             fetch.ahead = Some(ahead);
+            let Some(expected) = fetch.expected_bytes else { break };
+            (rank, wanted) = (fetch.end_rank, wanted.saturating_sub(held + expected));
+            // Half of the fetches are left to those who wait.
+            if wanted == 0 || self.fetches.len() >= FETCHES_MAX / 2 {
+                break;
+            }
         }
         self.advance(scope);
+    }
+
+    /// Adds a fetch that leaves an eighth of its block for entries that are larger than those before.
+    fn fetch_measured(&mut self, rank: u64, scope: &ReadScope<'_>) {
+        let before = self.fetches.len();
+        self.fetch(rank, 0, 0, scope);
+        if let Some(fetch) = self.fetches.get_mut(before).filter(|_| self.entry_bytes > 0) {
+            let entries = (fetch.bytes_max / 8 * 7 / self.entry_bytes).clamp(1, fetch.end_rank - rank);
+            (fetch.end_rank, fetch.expected_bytes) = (rank + entries, Some(entries * self.entry_bytes));
+        }
     }
 
     /// Adds a fetch for this rank unless one covers it: of a whole block when memory keeps it, otherwise of what is asked
     /// for.
     fn fetch(&mut self, rank: u64, entries_max: u32, bytes_max: u64, scope: &ReadScope<'_>) {
-        let covered = self.fetches.iter().any(|fetch| (fetch.first_rank..fetch.end_rank).contains(&rank));
+        let covered = self.fetches.iter().any(|fetch| fetch.covers(rank));
         if covered || self.fetches.len() >= FETCHES_MAX {
             // I2
             return;
@@ -141,6 +174,8 @@ impl Reads {
         let (bytes_max, entries_max) =
             if wanted <= kept { (kept.max(1), u64::MAX) } else { (wanted, u64::from(entries_max.max(1))) };
         let end_rank = ledger_end.min(rank.saturating_add((bytes_max / ENTRY_BYTES_MIN).max(1).min(entries_max)));
+        let coming = self.fetches.iter().map(|fetch| fetch.first_rank).filter(|first| *first > rank);
+        let end_rank = coming.chain(self.blocks.next_after(rank)).fold(end_rank, u64::min);
         self.fetches.push(Fetch {
             ledger,
             first_rank: rank,
@@ -149,6 +184,7 @@ impl Reads {
             sent: None,
             attempts: 0,
             ahead: None,
+            expected_bytes: None,
         });
     }
 
@@ -187,6 +223,7 @@ impl Reads {
         let entries: Vec<Entry> = entries.into_iter().map(entry).collect();
         self.fetched.0 += entries.len() as u64;
         self.fetched.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
+        self.entry_bytes = entries.iter().map(cost).sum::<u64>() / entries.len().max(1) as u64;
         let (first, end) = (fetch.first_rank, fetch.first_rank + entries.len() as u64);
         let mut ahead = fetch.ahead;
         self.waits.retain(|wait| {
@@ -218,8 +255,7 @@ impl Reads {
         }
         self.waits.retain(|wait| {
             let position = scope.chain.at(wait.rank);
-            let hit = (fetch.first_rank..fetch.end_rank).contains(&wait.rank);
-            let (true, Some(position)) = (hit, position) else { return true };
+            let (true, Some(position)) = (fetch.covers(wait.rank), position) else { return true };
             let failed = ReadError::Unavailable { position, reason: error.to_string() };
             scope.fx.push(read_done(wait.id, Err(failed)));
             false

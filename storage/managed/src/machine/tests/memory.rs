@@ -1,7 +1,7 @@
 //! What a log keeps in memory for its readers.
 
 use super::rig::{Rig, options};
-use crate::{ManagedOptions, Read};
+use crate::{ManagedEffect, ManagedOptions, Read};
 use base::Position;
 
 fn rig(cache_bytes_max: u64) -> Rig {
@@ -37,4 +37,28 @@ fn more_is_read_ahead_for_a_reader_that_takes_more_within_the_budget() {
     };
     let (sipping, bounded, gulping) = (fetched(1, 1 << 20), fetched(10, 20_000), fetched(10, 1 << 20));
     assert!(sipping < bounded && bounded < gulping && gulping <= 100, "{sipping} {bounded} {gulping}");
+}
+
+#[test]
+fn several_fetches_are_under_way_ahead_of_a_reader_and_nothing_is_fetched_twice() {
+    let mut rig = rig(1 << 20);
+    let positions = rig.add(0..300);
+    rig.log.evict_to(0);
+    let (mut next, mut under_way_max) = (0, 0);
+    while next < positions.len() {
+        let read = rig.log.read(rig.now, positions[next], 10, 1 << 20, &mut rig.fx);
+        let asks = rig.fx.iter().filter(|effect| matches!(effect, ManagedEffect::Bookie { .. }));
+        under_way_max = under_way_max.max(asks.count());
+        if let Read::Ready(entries) = read {
+            assert_eq!(entries[0].position, positions[next]);
+            // Several reads in a row, as a reader makes them that is faster than the disk.
+            next += entries.len();
+            if next % 3 != 0 {
+                continue;
+            }
+        }
+        rig.drive();
+    }
+    assert!(under_way_max >= 2, "{under_way_max}");
+    assert_eq!(rig.log.take_read_counts().miss_entries, 300);
 }
