@@ -300,6 +300,13 @@ impl Directory {
         self.topics.get(topic.namespace()).is_some_and(|topics| topics.of(topic.domain()).contains(topic.local()))
     }
 
+    /// Whether the other domain has a topic of this name, with which it shares its schemas.
+    pub fn has_twin(&self, topic: &TopicName) -> bool {
+        let other = if topic.is_persistent() { Domain::NonPersistent } else { Domain::Persistent };
+        let twin = TopicName::new(other, topic.namespace().clone(), topic.local());
+        twin.is_ok_and(|twin| self.has_topic(&twin) || self.partitions(&twin).is_some())
+    }
+
     /// Topics of a namespace in `domain`, partitions one by one, sorted, those after `after` (which need not exist), at
     /// most `limit`. System topics are among them.
     pub fn topics_of(

@@ -43,12 +43,17 @@ pub(crate) fn start_at(value: &Value) -> Result<StartAt, Refusal> {
     }
 }
 
-/// The place behind the message that a body must name.
-pub(crate) fn behind(value: &Value) -> Result<StartAt, Refusal> {
+/// The place that a body must name: taking none for the latest would skip a whole backlog.
+pub(crate) fn named(value: &Value) -> Result<StartAt, Refusal> {
     if !value.is_string() && value.get("ledgerId").is_none() {
         return Err(no_id());
     }
-    Ok(match start_at(value)? {
+    start_at(value)
+}
+
+/// The place behind the message that a body must name.
+pub(crate) fn behind(value: &Value) -> Result<StartAt, Refusal> {
+    Ok(match named(value)? {
         StartAt::Position(position) => StartAt::After(position),
         other => other,
     })

@@ -230,13 +230,16 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// Erases the schemas of a topic that was deleted, as Pulsar does: a topic made anew under its name takes any. Not where other
-/// regions have the topic too: they go on with these schemas, and partitions go one by one.
+/// regions have the topic too, or the other domain has its name: they go on with these schemas, and partitions go one by one.
 pub(crate) fn forget(
     context: &Context<'_>,
     topic: &TopicName,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
-    if topic.partition().is_some() || context.broker.core().shares(topic).is_some() {
+    if topic.partition().is_some()
+        || context.broker.core().shares(topic).is_some()
+        || context.directory().has_twin(topic)
+    {
         return then(context);
     }
     purge(format!("{}/", keys::schema_key(topic)), then)

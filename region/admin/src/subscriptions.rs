@@ -198,7 +198,7 @@ pub(crate) fn reset_to_time(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn reset_to_id(context: &Context<'_>, call: Call) -> Next {
     let (body, name) = (call.value(), call.subscription()?);
-    let to = start_at(&body)?;
+    let to = crate::message_id::named(&body)?;
     let topic = single(context, &call)?;
     let op = match within_batch(&body, to) {
         Some((position, passed)) => TopicOp::Log(LogOp::ResetInBatch { name, position, passed }),

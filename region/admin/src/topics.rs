@@ -15,7 +15,7 @@ use crate::record::{Edit, decode, edit_record, edit_record_then, put_json, requi
 use crate::schemas;
 use crate::step::{Context, Next, Step};
 use base::{Domain, TopicName};
-use broker::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
+use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, Force, TopicOp};
 use meta_api::{Compare, Write};
 use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
@@ -350,6 +350,13 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
         if replies.iter().any(in_use) {
             let reason = format!("Topic {topic} has active producers/subscriptions; close them or use force");
             return Err(Refusal::bad_value(reason));
+        }
+        for reply in &replies {
+            if let AdminReply::Stats(stats) = reply
+                && let Some((region, link)) = stats.replication.iter().find(|(_, link)| link.replication_backlog > 0)
+            {
+                return Err(AdminFailure::not_replicated(&topic, region, link.replication_backlog).into());
+            }
         }
         delete_partitions(context, topic, existing)
     })

@@ -369,4 +369,13 @@ impl AdminFailure {
     pub fn new(kind: FailureKind, reason: impl Into<String>) -> Self {
         Self { kind, reason: reason.into() }
     }
+
+    /// A topic is not deleted without force, because another region would never get these messages.
+    pub fn not_replicated(topic: &TopicName, region: &str, messages: u64) -> Self {
+        let reason = format!(
+            "Delete forbidden: region {region} lacks {messages} messages of topic {topic}; wait for it, take it out of the \
+             replication clusters, or use force"
+        );
+        Self::new(FailureKind::Precondition, reason)
+    }
 }

@@ -82,3 +82,19 @@ fn what_needs_a_log_is_refused_with_the_status_of_pulsar_and_a_reason() {
     bed.ok(Post, &format!("{NP}/subscription/s/resetcursor/1"), "");
     assert_eq!(bed.refused(Delete, &format!("{NP}/subscription/s"), "").0, 404);
 }
+
+#[test]
+fn schemas_go_with_the_last_of_the_two_topics_that_share_them() {
+    const SCHEMA: &str = "/admin/v2/schemas/acme/orders/t/schema";
+    const STORED: &str = "/admin/v2/persistent/acme/orders/t";
+    for [first, second] in [[NP, STORED], [STORED, NP]] {
+        let mut bed = Bed::furnished();
+        bed.ok(Put, first, "");
+        bed.ok(Put, second, "");
+        bed.ok(Post, SCHEMA, r#"{"type":"STRING","schema":""}"#);
+        bed.ok(Delete, first, "");
+        assert_eq!(bed.get(SCHEMA)["type"], json!("STRING"));
+        bed.ok(Delete, second, "");
+        assert_eq!(bed.refused(Get, SCHEMA, "").0, 404);
+    }
+}

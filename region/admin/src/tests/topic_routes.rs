@@ -116,3 +116,13 @@ fn a_name_with_a_plus_is_reached_while_none_with_a_space_exists() {
     bed.become_role(Some("guest"));
     assert_eq!(bed.refused(Get, &list, "").0, 403, "the grant is for the other topic");
 }
+
+#[test]
+fn a_reset_that_names_no_place_is_refused() {
+    let mut bed = Bed::furnished();
+    bed.ok(Put, &format!("{ORDERS}/t/subscription/s"), "");
+    for body in ["", "null", "{}"] {
+        let (status, reason) = bed.refused(Post, &format!("{ORDERS}/t/subscription/s/resetcursor"), body);
+        assert!(status == 400 && reason.contains("ledgerId"), "'{body}': {status} {reason}");
+    }
+}

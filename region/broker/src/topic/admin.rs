@@ -353,6 +353,12 @@ impl Topic {
             let reason = format!("Topic {} has active producers/subscriptions; close them or use force", self.name);
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
+        if force == Force::No
+            && let Some(link) = self.lags(env.now).into_iter().find(|link| link.lag.messages > 0)
+        {
+            let failure = AdminFailure::not_replicated(&self.name, link.region.as_str(), link.lag.messages);
+            return reply(env.out, id, AdminReply::Failed(failure));
+        }
         self.disconnect_all(env);
         self.links.stop("the topic is deleted", env.out);
         self.admin.deleting.push(id);

@@ -8,7 +8,8 @@
 //! **Invariants**
 //! - I1  nothing ends early: only time that this process has seen pass counts, by the monotonic clock.
 //! - I2  what ends is judged again in the input that ends it, by the policies of that instant.
-//! - I3  a topic stays while another region lacks some of it, has a link to it, or cannot be reached.
+//! - I3  a topic stays while another region lacks some of it, has a link to it, or cannot be reached; a region that has
+//!   refused the topic does not count.
 //!
 //! **Not here**  Deleting a topic (`inactive`), topics without a log (`fleeting`).
 

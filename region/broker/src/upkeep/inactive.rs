@@ -12,7 +12,7 @@
 use crate::broker::{Broker, NOBODY};
 use crate::io::BrokerEffect;
 use crate::topic::{Phase, Topic, TopicEnv};
-use base::{Domain, Now, RequestId, TopicName};
+use base::{Now, RequestId, TopicName};
 use meta_api::{Compare, MetaRequest, Write};
 use tenancy::keys;
 
@@ -37,9 +37,7 @@ impl Broker {
         if name.partition().is_some() || self.core.is_replicated(name) {
             return Vec::new();
         }
-        let directory = &self.core.directory;
-        let twin = TopicName::new(Domain::NonPersistent, name.namespace().clone(), name.local());
-        let is_shared = twin.is_ok_and(|twin| directory.has_topic(&twin) || directory.partitions(&twin).is_some());
+        let is_shared = self.core.directory.has_twin(name);
         let versions = self.schemas.known.versions(name).filter(|all| !is_shared && all.len() <= TOGETHER_MAX as usize);
         let schemas = versions.into_iter().flatten().map(|(version, _)| keys::schema_version_key(name, *version));
         schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()

@@ -1,7 +1,7 @@
 //! Entries go to another region.
 
 use super::regions::{bed, from_west, to_west, west};
-use crate::admin_command::{AdminReply, TopicOp};
+use crate::admin_command::{AdminReply, FailureKind, Force, TopicOp};
 use crate::bed::{Bed, TOPIC};
 use crate::io::{BrokerInput, RegionEvent};
 use base::{Position, RegionName, TopicName};
@@ -89,7 +89,7 @@ fn a_link_ends_when_the_namespace_no_longer_replicates() {
 fn a_topic_its_namespace_and_its_tenant_send_no_faster_than_their_policies_say() {
     let rate = DispatchRate { dispatch_throttling_rate_in_msg: 10, ..DispatchRate::default() };
     let regions: BTreeSet<RegionName> = [RegionName::parse("east").unwrap(), west()].into();
-    for level in ["topic", "namespace", "tenant"] {
+    for level in ["topic", "namespace", "tenant", "region"] {
         let mut bed = bed();
         open(&mut bed, None);
         let set = |policies: &mut Policies| policies.replication_clusters = regions.clone();
@@ -102,6 +102,10 @@ fn a_topic_its_namespace_and_its_tenant_send_no_faster_than_their_policies_say()
                 set(policies);
                 policies.namespace_replication_rate = Some(rate);
             }),
+            "region" => {
+                let key = keys::dynamic_config_key("dispatchThrottlingRatePerReplicatorInMsg");
+                bed.write(meta_api::Write::Put { key, value: "10".into() });
+            }
             _ => {
                 let tenant = TenantInfo { replication_rate: Some(rate), ..TenantInfo::default() };
                 bed.put(keys::tenant_key(&TopicName::parse(TOPIC).unwrap().tenant().clone()), &tenant);
@@ -116,9 +120,22 @@ fn a_topic_its_namespace_and_its_tenant_send_no_faster_than_their_policies_say()
             assert!((10 * second - 1..=10 * second + 2).contains(&sent), "{level}: {sent} after {second} s");
         }
         bed.set_policies(set);
-        if level != "tenant" {
+        if matches!(level, "topic" | "namespace") {
             bed.pass(Duration::from_millis(200));
             assert_eq!(sent + entries(&mut bed).len(), 45, "{level}: without a limit the rest goes at once");
         }
     }
+}
+
+#[test]
+fn what_another_region_lacks_is_deleted_only_by_force_also_after_a_restart() {
+    let mut bed = bed();
+    bed.publish(1, 0, "a");
+    bed.close(1);
+    for _ in 0..2 {
+        let refused = bed.failure(TopicOp::Delete { force: Force::No }, &[TOPIC, "west lacks 1 messages", "force"]);
+        assert_eq!(refused, FailureKind::Precondition);
+        bed.restart();
+    }
+    assert!(matches!(bed.ask(TopicOp::Delete { force: Force::Yes })[..], [AdminReply::Done]));
 }
