@@ -18,8 +18,8 @@ pub struct ClusterData {
     pub broker_service_url_tls: Option<String>,
     pub proxy_service_url: Option<String>,
     pub proxy_protocol: Option<String>,
-    #[serde(deserialize_with = "lenient::or_default")]
-    pub peer_cluster_names: BTreeSet<RegionName>,
+    /// An empty list is shown as one, as in Pulsar.
+    pub peer_cluster_names: Option<BTreeSet<RegionName>>,
     pub authentication_plugin: Option<String>,
     pub authentication_parameters: Option<String>,
     #[serde(deserialize_with = "lenient::flag")]

@@ -23,11 +23,7 @@ pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     let data = context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
-    let mut shown = serde_json::json!(data);
-    if data.peer_cluster_names.is_empty() {
-        shown["peerClusterNames"] = Value::Null;
-    }
-    Ok(Step::Reply(json(&without_nulls(shown))))
+    Ok(Step::Reply(json(&without_nulls(serde_json::json!(data)))))
 }
 
 pub(crate) fn missing(name: &RegionName) -> Refusal {
@@ -126,7 +122,7 @@ pub(crate) fn set_migration(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn peers(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     let data = context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
-    Ok(Step::Reply(if data.peer_cluster_names.is_empty() { unset() } else { json(&data.peer_cluster_names) }))
+    Ok(Step::Reply(data.peer_cluster_names.as_ref().map_or_else(unset, json)))
 }
 
 pub(crate) fn set_peers(_context: &Context<'_>, call: Call) -> Next {
@@ -144,7 +140,7 @@ pub(crate) fn set_peers(_context: &Context<'_>, call: Call) -> Next {
             };
             return Err(Refusal::bad_value(reason));
         }
-        data.peer_cluster_names.clone_from(&peers);
+        data.peer_cluster_names = Some(peers.clone()).filter(|peers| !peers.is_empty());
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
     })
 }
