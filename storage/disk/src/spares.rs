@@ -76,7 +76,9 @@ mod tests {
         drop(lent);
         assert!(spares.lock().is_empty());
         drop(slice);
-        assert_eq!(spares.take(310_000).as_ptr(), place);
+        assert_eq!(spares.lock().len(), 1);
+        let again = spares.take(310_000);
+        assert_eq!(again.as_ptr(), place);
     }
 
     #[test]
