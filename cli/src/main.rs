@@ -13,6 +13,7 @@ mod clock;
 mod consume;
 mod context;
 mod exit;
+mod explain;
 mod geo;
 mod http;
 mod identity;
@@ -60,6 +61,11 @@ enum Command {
     /// How regions stand to each other: what lags, and whether they hold the same
     #[command(subcommand)]
     Geo(geo::GeoCommand),
+    /// Why a tenant is slow
+    Explain {
+        #[command(subcommand)]
+        what: Option<explain::ExplainCommand>,
+    },
     /// Name the regions that you work with: addresses, login, trust
     #[command(subcommand)]
     Context(context::ContextCommand),
@@ -81,9 +87,6 @@ enum Command {
         /// Milliseconds.
         limit: u64,
     },
-    /// Not built yet: explain subscription T S
-    #[command(hide = true)]
-    Explain(Unbuilt),
     /// Not built yet: trace MESSAGE-ID
     #[command(hide = true)]
     Trace(Unbuilt),
@@ -118,7 +121,7 @@ fn main() -> ExitCode {
                 .map_err(|error| Failure::io(format!("cannot watch process {process}"), error))
         }
         Command::Geo(command) => geo::run(command),
-        Command::Explain(_) => Err(Failure::unbuilt("meridian explain")),
+        Command::Explain { what } => explain::run(what),
         Command::Trace(_) => Err(Failure::unbuilt("meridian trace")),
         Command::Doctor(_) => Err(Failure::unbuilt("meridian doctor")),
     };

@@ -35,25 +35,25 @@ pub(crate) enum TokenCommand {
 pub(crate) struct CreateArgs {
     /// Shared secret: a file, file://…, data:;base64,… or base64
     #[arg(long, value_name = "FILE", conflicts_with = "private_key", required_unless_present = "private_key")]
-    secret_key: Option<String>,
+    pub(crate) secret_key: Option<String>,
     /// Private key: a file, file://… or data:;base64,…
     #[arg(long, value_name = "FILE")]
-    private_key: Option<String>,
+    pub(crate) private_key: Option<String>,
     /// Algorithm of the private key: RS256, RS384, RS512, ES256, ES384, …
     #[arg(long, value_name = "ALG", default_value = "RS256")]
-    alg: String,
+    pub(crate) alg: String,
     /// The role
     #[arg(long, value_name = "ROLE")]
-    subject: String,
+    pub(crate) subject: String,
     /// Valid for so long: 30s, 15m, 1h, 7d, 1y [default: for ever]
     #[arg(long, value_name = "TIME")]
-    expiry: Option<String>,
+    pub(crate) expiry: Option<String>,
     /// Claim `aud`
     #[arg(long, value_name = "NAME")]
-    audience: Option<String>,
+    pub(crate) audience: Option<String>,
     /// Claim `jti`: a name by which this one token can be revoked
     #[arg(long, value_name = "NAME")]
-    id: Option<String>,
+    pub(crate) id: Option<String>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -80,14 +80,15 @@ pub(crate) struct KeygenArgs {
 /// Runs one of the commands.
 pub(crate) fn run(command: TokenCommand) -> Result<(), Failure> {
     match command {
-        TokenCommand::Create(args) => create(&args),
+        TokenCommand::Create(args) => term::answer(&create(&args)?),
         TokenCommand::Keygen(args) => keygen(&args),
         TokenCommand::Show(args) => look::show(&args),
         TokenCommand::Validate(args) => look::validate(&args),
     }
 }
 
-fn create(args: &CreateArgs) -> Result<(), Failure> {
+/// A signed token.
+pub(crate) fn create(args: &CreateArgs) -> Result<String, Failure> {
     let key = match (&args.secret_key, &args.private_key) {
         (Some(source), _) => SigningKey::Hmac(read_key("--secret-key", source).map_err(Failure::config)?),
         (None, Some(source)) => SigningKey::Private {
@@ -110,8 +111,7 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
         token_id: args.id.clone(),
         ..TokenClaims::of_role(&args.subject)
     };
-    let token = create_token(&key, &claims).map_err(Failure::config)?;
-    term::answer(&token)
+    create_token(&key, &claims).map_err(Failure::config)
 }
 
 fn keygen(args: &KeygenArgs) -> Result<(), Failure> {

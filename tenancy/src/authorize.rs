@@ -10,6 +10,8 @@
 //! - I2  a refusal is built from the question alone, never from what exists: an unknown tenant and a forbidden one answer
 //!   alike, so that names of other tenants cannot be probed.
 //! - I3  system topics and the namespace `pulsar/system` are open to super users only.
+//! - I4  in a suspended tenant nobody produces or consumes, and its own roles may only read its record. Only who would
+//!   otherwise be allowed hears of the suspension.
 //!
 //! **Not here**  Proving who asks (`auth`), answering that an object is missing: that is asked only after a yes.
 //!
@@ -18,9 +20,10 @@
 use crate::caller::Caller;
 use crate::directory::Directory;
 use crate::operation::{Needs, Object, Operation};
+use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
 use auth::{Access, Action, Principal};
-use base::{ErrorClass, NamespaceName, TopicName};
+use base::{ErrorClass, NamespaceName, TenantName, TopicName};
 use std::collections::BTreeSet;
 
 /// Whether anything is refused at all.
@@ -55,6 +58,37 @@ impl Denied {
 /// # Errors
 /// [`Denied`] unless a rule allows it to each of them (I1).
 pub fn authorize(
+    directory: &Directory,
+    caller: Option<Caller<'_>>,
+    rules: &Authorization,
+    what: Operation,
+    on: Object<'_>,
+) -> Result<(), Denied> {
+    check_rights(directory, caller, rules, what, on)?;
+    let is_suspended = |tenant: &&TenantName| directory.tenant(tenant).is_some_and(TenantInfo::is_suspended);
+    let Some(tenant) = on.tenant().filter(is_suspended) else { return Ok(()) };
+    let is_operator = *rules == Authorization::Off || rules.is_super_user(caller);
+    if what == Operation::ReadTenant || (is_operator && !matches!(what, Operation::Produce | Operation::Consume)) {
+        return Ok(()); // I4
+    }
+    Err(Denied {
+        missing: format!("tenant {tenant} is suspended, and its data is kept"),
+        remedy: format!("a super user ends that with `meridian admin tenants resume {tenant}`"),
+        ..deny(caller.map(|caller| caller.original.unwrap_or(caller.principal)), what, on)
+    })
+}
+
+impl Authorization {
+    /// Whether rights are enforced, and everybody who asks has them all.
+    pub fn is_super_user(&self, caller: Option<Caller<'_>>) -> bool {
+        let (Self::Enforced { super_users }, Some(Caller { principal, original })) = (self, caller) else {
+            return false;
+        };
+        original.into_iter().chain([principal]).all(|one| super_users.contains(&one.role))
+    }
+}
+
+fn check_rights(
     directory: &Directory,
     caller: Option<Caller<'_>>,
     rules: &Authorization,

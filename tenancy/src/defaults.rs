@@ -41,6 +41,8 @@ pub struct BrokerDefaults {
     /// Of all topics of one node together.
     pub node_publish_rate: PublishRate,
     pub node_dispatch_rate: DispatchRate,
+    /// Bytes that tenants have on their way to the disks while several publish at one node; 0 is no limit.
+    pub shared_window_bytes: u64,
     /// Empty: all four kinds.
     pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
     /// 0 is no limit, here and below.
@@ -149,6 +151,7 @@ impl BrokerDefaults {
             replicator_dispatch_rate: DispatchRate::default(),
             subscribe_rate: SubscribeRate::default(),
             node_publish_rate: PublishRate::default(),
+            shared_window_bytes: 4 << 20,
             node_dispatch_rate: DispatchRate::default(),
             subscription_types_enabled: BTreeSet::new(),
             max_producers_per_topic: 0,

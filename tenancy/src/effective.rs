@@ -5,6 +5,8 @@
 //!
 //! **Invariants**
 //! - I1  a value set on the topic wins over the namespace's, a value set on the namespace over the broker's.
+//! - I2  no policy raises a limit above its tenant's.
+//! - I3  nothing of a suspended tenant ends because nobody uses it.
 
 use crate::backlog::{BacklogQuota, BacklogQuotaType};
 use crate::defaults::BrokerDefaults;
@@ -75,6 +77,11 @@ pub struct EffectiveRates {
     pub tenant_replication: Rate,
     pub tenant_publish: Rate,
     pub tenant_dispatch: Rate,
+    /// Of `tenant_publish`.
+    pub tenant_burst_s: u32,
+    pub producer_publish: Rate,
+    /// The tenant's part beside others when storage is the limit.
+    pub share_weight: u32,
     /// The group whose rates it shares, if the region has one of this name.
     pub resource_group: Option<String>,
 }
@@ -127,7 +134,7 @@ impl EffectivePolicies {
         let set = |strategy: &SchemaCompatibility| *strategy != SchemaCompatibility::Undefined;
         Self {
             rates: EffectiveRates::resolve(from),
-            limits: EffectiveLimits::resolve(from),
+            limits: EffectiveLimits::resolve(from).within(from.tenant),
             storage: EffectiveStorage::resolve(from),
             backlog_by_bytes: quota(BacklogQuotaType::DestinationStorage, defaults.backlog_by_bytes),
             backlog_by_age: quota(BacklogQuotaType::MessageAge, defaults.backlog_by_age),
@@ -151,7 +158,7 @@ impl EffectivePolicies {
                 .or(namespace.auto_subscription_creation)
                 .map_or(defaults.auto_subscription_creation, |own| own.allow_auto_subscription_creation),
             delayed_delivery: pick(topic.delayed_delivery, namespace.delayed_delivery, defaults.delayed_delivery),
-            inactive_topics: pick(topic.inactive_topics, namespace.inactive_topics, defaults.inactive_topics),
+            inactive_topics: inactive_topics(from),
             schema_compatibility: pick(
                 topic.schema_compatibility.filter(set),
                 Some(namespace.schema_compatibility).filter(set).or_else(|| {
@@ -180,6 +187,12 @@ impl EffectivePolicies {
             geo_durability: pick(topic.geo_durability, namespace.geo_durability, GeoDurability::Async),
         }
     }
+}
+
+fn inactive_topics(from: PolicySources<'_>) -> InactiveTopics {
+    let set = pick(from.topic.inactive_topics, from.namespace.inactive_topics, from.defaults.inactive_topics);
+    let is_suspended = from.tenant.is_some_and(TenantInfo::is_suspended);
+    InactiveTopics { delete_while_inactive: set.delete_while_inactive && !is_suspended, ..set } // I3
 }
 
 /// The regions of a topic: its own choice, of those that its namespace allows.
@@ -224,12 +237,30 @@ impl EffectiveRates {
             tenant_replication: tenant.and_then(|own| own.replication_rate).map_or(Rate::NONE, DispatchRate::rate),
             tenant_publish: tenant.and_then(|own| own.publish_rate).map_or(Rate::NONE, PublishRate::rate),
             tenant_dispatch: tenant.and_then(|own| own.dispatch_rate).map_or(Rate::NONE, DispatchRate::rate),
+            tenant_burst_s: tenant.and_then(|own| own.publish_burst_seconds).unwrap_or(0),
+            producer_publish: tenant.and_then(|own| own.producer_publish_rate).map_or(Rate::NONE, PublishRate::rate),
+            share_weight: tenant.and_then(|own| own.share_weight).unwrap_or(1).max(1),
             resource_group: topic.resource_group.as_ref().or(namespace.resource_group_name.as_ref()).cloned(),
         }
     }
 }
 
 impl EffectiveLimits {
+    /// I2
+    fn within(self, tenant: Option<&TenantInfo>) -> Self {
+        let Some(tenant) = tenant else { return self };
+        let least = |own: Option<u32>, most: Option<u32>| own.into_iter().chain(most.and_then(positive)).min();
+        Self {
+            subscriptions_per_topic: least(self.subscriptions_per_topic, tenant.max_subscriptions_per_topic),
+            unacked_messages_per_subscription: least(
+                self.unacked_messages_per_subscription,
+                tenant.max_unacked_messages_per_subscription,
+            ),
+            message_bytes: self.message_bytes.min(tenant.max_message_size.and_then(positive).unwrap_or(u32::MAX)),
+            ..self
+        }
+    }
+
     fn resolve(from: PolicySources<'_>) -> Self {
         let PolicySources { defaults, namespace, topic, .. } = from;
         Self {
@@ -289,7 +320,8 @@ impl EffectiveStorage {
                 topic.subscription_expiration_minutes,
                 namespace.subscription_expiration_minutes,
                 defaults.subscription_expiration_minutes,
-            ),
+            )
+            .filter(|_| !from.tenant.is_some_and(TenantInfo::is_suspended)), // I3
         }
     }
 }

@@ -26,6 +26,7 @@ mod operation;
 mod placement;
 mod policies;
 mod rates;
+mod request_rates;
 mod resource_group;
 mod revocation;
 mod settings;
@@ -58,6 +59,7 @@ pub use placement::{
 };
 pub use policies::{LocalPolicies, Policies, PolicyRecord};
 pub use rates::{DispatchRate, PublishRate, PublishRates, Rate, SubscribeRate};
+pub use request_rates::RequestRates;
 pub use resource_group::ResourceGroup;
 pub use revocation::{Revocation, Revocations, Revoked, RevokedToken};
 pub use settings::{Given, RegionSetting};

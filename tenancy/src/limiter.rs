@@ -14,6 +14,7 @@
 //! - I1  over any span, what passes (reserved, or charged when nobody must wait) is at most rate × span, one charge and
 //!   [`CREDIT`]; while somebody is always ready it is at least rate × span, less one charge.
 //! - I2  a pause, or waking up late, is made good for at most [`CREDIT`]; a new limiter starts with no credit.
+//!   A burst comes on top of that, here and in I1; it is there from the start, and what is left of it outlasts a change of the rate.
 //! - I3  a changed rate holds at once: a debt from before is never larger than it was, and is no more than the same amount
 //!   costs at the new rate.
 //! - I4  a debt is at most [`DEBT_MAX`]; a charge beyond that is answered with it and not recorded.
@@ -70,16 +71,18 @@ struct Meter {
     carry: u64,
     /// When everything that was charged is paid for.
     paid_at: Mono,
+    /// Unused time that is made good beyond [`CREDIT`].
+    burst: Duration,
 }
 
 impl Meter {
-    /// A meter that owes `debt` at `now`.
-    fn new(now: Mono, amount: u64, period_s: u32, debt: Duration) -> Self {
+    /// A meter that owes `debt` at `now`, of which its burst pays the first part.
+    fn new(now: Mono, amount: u64, period_s: u32, burst: Duration, debt: Duration) -> Self {
         let clock = ChargeClock { instant: Cell::new(now.0) };
         let quota = Quota::with_period(CELL).expect("RateLimiter: a cell is longer than nothing");
         let quota = quota.allow_burst(NonZeroU32::MAX);
         let counter = governor::RateLimiter::direct_with_clock(quota, clock).with_middleware();
-        let mut meter = Self { counter, amount, period_s, carry: 0, paid_at: now };
+        let mut meter = Self { counter, amount, period_s, carry: 0, paid_at: now, burst };
         // Governor starts idle, as if CREDIT had passed unused; I2 wants none of it.
         let owed = u32::try_from(debt.as_nanos() / CELL.as_nanos()).unwrap_or(u32::MAX);
         meter.take_cells(now, CREDIT_CELLS.saturating_add(owed));
@@ -100,7 +103,8 @@ impl Meter {
             Ok(Ok(after)) => {
                 let taken = u32::MAX - after.remaining_burst_capacity();
                 // Governor lets an idle payer run up CREDIT more than is paid for: that is what an idle payer has saved.
-                now + CELL * taken - CREDIT
+                let saved = u64::try_from((CREDIT + self.burst).as_nanos()).unwrap_or(u64::MAX);
+                Mono((now + CELL * taken).0.saturating_sub(saved))
             }
             Ok(Err(_)) | Err(_) => now + DEBT_MAX, // I4
         };
@@ -112,6 +116,11 @@ impl Meter {
         let owed = debt.as_nanos() * u128::from(self.amount) / u128::from(self.period_s);
         let at_new_rate = owed.saturating_mul(u128::from(period_s)) / u128::from(amount);
         debt.min(Duration::from_nanos(u64::try_from(at_new_rate).unwrap_or(u64::MAX)))
+    }
+
+    /// How much of a burst of this length is not there at `now`.
+    fn spent_of(&self, now: Mono, burst: Duration) -> Duration {
+        burst.saturating_sub(now.since(self.paid_at).saturating_sub(CREDIT).min(self.burst))
     }
 
     /// What CREDIT is worth, at least 1.
@@ -132,13 +141,14 @@ pub struct Burst {
 #[derive(Debug)]
 pub struct RateLimiter {
     rate: Rate,
+    burst_s: u32,
     messages: Option<Box<Meter>>,
     bytes: Option<Box<Meter>>,
 }
 
 impl RateLimiter {
     pub fn new(now: Mono, rate: Rate) -> Self {
-        let mut limiter = Self { rate: Rate::NONE, messages: None, bytes: None };
+        let mut limiter = Self { rate: Rate::NONE, burst_s: 0, messages: None, bytes: None };
         limiter.reconfigure(now, rate);
         limiter
     }
@@ -180,13 +190,23 @@ impl RateLimiter {
 
     /// Changes the rate from this instant on (I3). The same rate again changes nothing.
     pub fn reconfigure(&mut self, now: Mono, rate: Rate) {
-        if rate == self.rate {
-            return;
+        if rate != self.rate {
+            self.rate = rate;
+            self.renew(now);
         }
-        let period_s = rate.period_s.max(1);
-        renew(&mut self.messages, now, rate.messages, period_s);
-        renew(&mut self.bytes, now, rate.bytes, period_s);
-        self.rate = rate;
+    }
+
+    /// From this instant on, what was left unused for up to so many seconds may pass at once (I2).
+    pub fn set_burst(&mut self, now: Mono, seconds: u32) {
+        if std::mem::replace(&mut self.burst_s, seconds) != seconds {
+            self.renew(now);
+        }
+    }
+
+    fn renew(&mut self, now: Mono) {
+        let (period_s, burst) = (self.rate.period_s.max(1), Duration::from_secs(self.burst_s.into()));
+        renew(&mut self.messages, now, self.rate.messages, period_s, burst);
+        renew(&mut self.bytes, now, self.rate.bytes, period_s, burst);
     }
 
     pub fn rate(&self) -> Rate {
@@ -200,14 +220,17 @@ impl RateLimiter {
     }
 }
 
-fn renew(meter: &mut Option<Box<Meter>>, now: Mono, amount: Option<u64>, period_s: u32) {
+fn renew(meter: &mut Option<Box<Meter>>, now: Mono, amount: Option<u64>, period_s: u32, burst: Duration) {
     let Some(amount) = amount.filter(|amount| *amount > 0) else {
         *meter = None;
         return;
     };
     match meter {
-        Some(own) if own.amount == amount && own.period_s == period_s => (),
-        Some(own) => **own = Meter::new(now, amount, period_s, own.debt_at(now, amount, period_s)),
-        None => *meter = Some(Box::new(Meter::new(now, amount, period_s, Duration::ZERO))),
+        Some(own) if own.amount == amount && own.period_s == period_s && own.burst == burst => (),
+        Some(own) => {
+            let debt = own.debt_at(now, amount, period_s) + own.spent_of(now, burst);
+            **own = Meter::new(now, amount, period_s, burst, debt);
+        }
+        None => *meter = Some(Box::new(Meter::new(now, amount, period_s, burst, Duration::ZERO))),
     }
 }

@@ -128,6 +128,7 @@ const ROWS: &[RegionSetting] = rows! {
     AtRunTime "rates" "node_publish_bytes" "brokerPublisherThrottlingMaxByteRate" (limit node_publish_rate.publish_throttling_rate_in_byte)
     AtRunTime "rates" "node_dispatch_messages" "dispatchThrottlingRateInMsg" (limit node_dispatch_rate.dispatch_throttling_rate_in_msg)
     AtRunTime "rates" "node_dispatch_bytes" "dispatchThrottlingRateInByte" (limit node_dispatch_rate.dispatch_throttling_rate_in_byte)
+    AtRunTime "rates" "shared_window_bytes" "tenantSharedWindowInBytes" (limit shared_window_bytes)
     AtRunTime "rates" "subscribes_per_consumer" "subscribeThrottlingRatePerConsumer" (limit subscribe_rate.subscribe_throttling_rate_per_consumer)
     AtRunTime "rates" "subscribe_period_seconds" "subscribeRatePeriodPerConsumerInSecond" (positive subscribe_rate.rate_period_in_second)
 

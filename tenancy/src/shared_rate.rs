@@ -55,6 +55,17 @@ impl SharedRate {
         self.divide(now);
     }
 
+    /// As [`RateLimiter::set_burst`], of this node's share.
+    pub fn set_burst(&mut self, now: Mono, seconds: u32) {
+        self.limiter.set_burst(now, seconds);
+    }
+
+    /// Messages and bytes a second that all nodes used, as of their last beats.
+    pub fn used(&self) -> [u64; 2] {
+        let all = |index: usize| self.heard.values().map(move |(_, used)| used[index]).chain([self.used_before[index]]);
+        [0, 1].map(|index| all(index).fold(0, u64::saturating_add) / u64::from(PARTS))
+    }
+
     /// As [`RateLimiter::reserve`].
     pub fn reserve(&mut self, now: Mono, messages: u32, bytes: u64) -> Mono {
         for (untold, amount) in self.untold.iter_mut().zip([u64::from(messages), bytes]) {

@@ -7,9 +7,13 @@ use crate::fields::{Fields, Shape, Stamp, merge};
 use crate::lenient;
 use crate::rates::{DispatchRate, PublishRate};
 use crate::usage::TenantLimits;
+use crate::values::PolicyError;
 use base::RegionName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+
+const WEIGHT_MAX: u32 = 1_000;
+const BURST_SECONDS_MAX: u32 = 60;
 
 /// The metadata record of a tenant.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +40,31 @@ pub struct TenantInfo {
     pub max_consumers: Option<u32>,
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_connections: Option<u32>,
+    /// What each of its producers may publish.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub producer_publish_rate: Option<PublishRate>,
+    /// What it has left unused of `publish_rate` for up to so long, it may publish at once.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub publish_burst_seconds: Option<u32>,
+    /// Lookups a second at each node.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub lookup_rate: Option<u32>,
+    /// Admin requests a second at each node.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub admin_rate: Option<u32>,
+    /// Above this and the next two no policy of its namespaces and topics counts.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_message_size: Option<u32>,
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_subscriptions_per_topic: Option<u32>,
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_unacked_messages_per_subscription: Option<u32>,
+    /// Its part beside other tenants when storage is the limit; 1 unless given.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub share_weight: Option<u32>,
+    /// Nobody produces or consumes, and everything is kept.
+    #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
+    pub suspended: Option<bool>,
     /// Which administrators were added or removed, and when; not for clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fields: Option<Fields>,
@@ -76,6 +105,25 @@ impl TenantInfo {
     #[must_use]
     pub fn shown(&self) -> Self {
         Self { fields: None, ..self.clone() }
+    }
+
+    pub fn is_suspended(&self) -> bool {
+        self.suspended == Some(true)
+    }
+
+    /// # Errors
+    /// A number is beyond its bounds.
+    pub fn check(&self) -> Result<(), PolicyError> {
+        let bounded = [
+            ("shareWeight", self.share_weight, 1, WEIGHT_MAX),
+            ("publishBurstSeconds", self.publish_burst_seconds, 0, BURST_SECONDS_MAX),
+        ];
+        for (name, value, least, most) in bounded {
+            if let Some(value) = value.filter(|value| !(least..=most).contains(value)) {
+                return Err(PolicyError(format!("Invalid value for {name}: {value} is not from {least} to {most}")));
+            }
+        }
+        Ok(())
     }
 
     /// The tenant's own limits on what it may hold open at once.

@@ -211,3 +211,18 @@ proptest! {
         prop_assert!(limiter.try_charge(until, 1, 0).is_ok());
     }
 }
+
+#[test]
+fn what_is_left_of_a_burst_outlasts_changes_of_the_rate() {
+    let start = Mono(0) + TEN_S;
+    let mut limiter = RateLimiter::new(start, Rate::NONE);
+    limiter.set_burst(start, 2);
+    limiter.reconfigure(start, Rate::messages_per_s(100));
+    assert_eq!(limiter.charge(start, 100, 0), start, "I2");
+    for rate in [50, 100, 10] {
+        limiter.reconfigure(start, Rate::messages_per_s(rate));
+    }
+    let at_once = std::iter::from_fn(|| limiter.try_charge(start, 1, 0).ok()).count();
+    assert!((10..=11).contains(&at_once), "one of two seconds is left: {at_once}");
+    assert_eq!(limiter.wait_until(start + TEN_S), start + TEN_S);
+}

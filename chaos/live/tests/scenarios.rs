@@ -26,6 +26,11 @@ fn the_go_admin_client_and_the_calls_of_terraform_and_keda_work() -> anyhow::Res
 }
 
 #[test]
+fn a_team_has_its_quota_over_three_nodes_slows_no_other_and_can_be_suspended() -> anyhow::Result<()> {
+    live::run("teams.py")
+}
+
+#[test]
 fn consumers_by_pattern_get_a_topic_made_later_from_its_first_message() -> anyhow::Result<()> {
     live::run("pattern_consumers.py")
 }

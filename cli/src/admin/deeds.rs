@@ -4,7 +4,7 @@ use super::api::{Api, texts};
 use super::request::{Request, argument, merge};
 use super::show::{self, Form, scalar};
 use super::verbs::Deed;
-use super::{manifest, messages, nodes, yaml};
+use super::{manifest, messages, nodes, tenants, yaml};
 use crate::client::full_topic;
 use crate::exit::Failure;
 use crate::http::encode;
@@ -30,7 +30,8 @@ pub(super) async fn perform(api: &Api, deed: Deed, mut request: Request, form: F
         Deed::Send | Deed::Nodes => api.send(&request).await?,
         Deed::Pick(key) => api.send(&request).await?[key].clone(),
         Deed::Switch(on) => api.send(&Request { body: Some(json!(on)), ..request }).await?,
-        Deed::WriteTenant => write_tenant(api, request).await?,
+        Deed::WriteTenant => tenants::write(api, request).await?,
+        Deed::Suspend(on) => tenants::write(api, Request { body: Some(json!({ "suspended": on })), ..request }).await?,
         Deed::ListClusters => list_clusters(api, &request).await?,
         Deed::DeleteCluster => delete_cluster(api, &request).await?,
         Deed::ClearBacklog => clear_backlog(api, &request).await?,
@@ -62,15 +63,6 @@ fn body_in(file: &str) -> Result<Value, Failure> {
         *definition = json!(definition.to_string());
     }
     Ok(body)
-}
-
-/// A tenant's record is written whole: what the user leaves out comes from the server.
-async fn write_tenant(api: &Api, request: Request) -> Result<Value, Failure> {
-    let known = match request.method {
-        "POST" => api.get(&request.path).await?,
-        _ => json!({ "adminRoles": [], "allowedClusters": api.clusters().await? }),
-    };
-    api.send(&Request { body: Some(over(known, request.body)), ..request }).await
 }
 
 async fn list_clusters(api: &Api, request: &Request) -> Result<Value, Failure> {

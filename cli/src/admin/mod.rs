@@ -14,6 +14,7 @@ mod messages;
 mod nodes;
 mod request;
 mod show;
+mod tenants;
 #[cfg(test)]
 mod tests;
 mod verbs;
@@ -21,6 +22,7 @@ mod yaml;
 
 pub(crate) use completions::completions;
 pub(crate) use line::AdminArgs;
+pub(crate) use show::harmless;
 
 use crate::access::Words;
 use crate::exit::Failure;

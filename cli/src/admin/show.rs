@@ -28,7 +28,7 @@ pub(super) fn lines(lines: &[String]) -> Result<(), Failure> {
 }
 
 /// Spells control characters as JSON does, but for the ends of lines and tabs.
-pub(super) fn harmless(text: &str) -> String {
+pub(crate) fn harmless(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
         if letter.is_control() && !matches!(letter, '\n' | '\t') {

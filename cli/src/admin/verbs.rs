@@ -110,6 +110,7 @@ pub(super) enum Deed {
     /// Cannot be done here, for this reason.
     Absent(&'static str),
     WriteTenant,
+    Suspend(bool),
     Nodes,
     ListClusters,
     DeleteCluster,

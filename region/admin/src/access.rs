@@ -14,7 +14,8 @@ use crate::step::{Context, Next, Step};
 use crate::{HttpRequest, deed, fleeting};
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
-use tenancy::{Caller, Denied, Door, Object, Operation, authorize};
+use std::time::Duration;
+use tenancy::{Caller, Denied, Door, Object, Operation, RequestRates, authorize};
 
 /// Who asks.
 #[derive(Debug)]
@@ -54,6 +55,7 @@ pub(crate) fn enter(
     request: HttpRequest,
     authenticate_metrics: bool,
     keys: Keys,
+    rates: &mut RequestRates,
     told: &mut Option<Box<AuditEvent>>,
 ) -> Next {
     let path = segments(&request.path);
@@ -106,10 +108,31 @@ pub(crate) fn enter(
             *told = Some(deed::unpermitted(event, &refusal));
             return Err(refusal);
         }
+        take_turn(context, rates, asking, operation, &call)?;
         *told = deed::is_change(request.method, operation).then_some(event);
     }
     fleeting::check(route.method, &call)?;
     (route.run)(context, call)
+}
+
+/// Counts a request that was allowed against its tenant's rate. Super users, and the record that has the rate, stay within reach.
+fn take_turn(
+    context: &Context<'_>,
+    rates: &mut RequestRates,
+    asking: &Asking,
+    operation: Operation,
+    call: &Call,
+) -> Result<(), Refusal> {
+    let is_free = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
+        || context.broker.core().authorization.is_super_user(Some(asking.caller()));
+    let (Ok(tenant), false) = (call.tenant(), is_free) else { return Ok(()) };
+    rates.try_take(context.now.mono, &tenant, context.directory()).map_err(|rate| {
+        let reason = format!(
+            "tenant {tenant} has reached its limit adminRate of {rate} requests a second: try again, or have a super user \
+             raise it"
+        );
+        Refusal { retry_after: Some(Duration::from_secs(1)), ..Refusal::new(429, reason) }
+    })
 }
 
 fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {

@@ -91,6 +91,7 @@ pub struct AdminApi {
     asked: BTreeMap<u64, (u64, usize)>,
     last_number: u64,
     asks: Asks,
+    rates: tenancy::RequestRates,
     /// How requests that may be redirected came, with path and query; empty in a region of one node.
     targets: BTreeMap<HttpId, (Scheme, String)>,
     /// Changes that the audit log is told of once they are answered.
@@ -146,6 +147,7 @@ impl AdminApi {
             asked: BTreeMap::new(),
             last_number: 0,
             asks: Asks::default(),
+            rates: tenancy::RequestRates::new(|tenant| tenant.admin_rate),
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
         }
@@ -183,7 +185,7 @@ impl AdminApi {
             let reason = format!("{TASKS_MAX} admin requests are under way: try again in a moment"); // I3
             Err(Refusal::new(503, reason))
         } else {
-            access::enter(context, request, self.options.authenticate_metrics, keys, &mut told) // I2
+            access::enter(context, request, self.options.authenticate_metrics, keys, &mut self.rates, &mut told) // I2
         };
         match told {
             Some(event) if event.kind == AuditKind::Change => {

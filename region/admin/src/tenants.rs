@@ -2,11 +2,11 @@
 
 use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
-use crate::namespaces;
 use crate::policy::fields;
 use crate::policy_rules::check_numbers;
 use crate::record::{Edit, decode, edit_record, put_json};
 use crate::step::{Context, Next, Step};
+use crate::{Scheme, namespaces};
 use base::{NamespaceName, TenantName};
 use meta_api::{Compare, Write};
 use tenancy::{TenantInfo, keys};
@@ -25,10 +25,26 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&info.shown())))
 }
 
+/// What this node knows of the tenant's limits, and where the others are asked.
+pub(crate) fn throttling(context: &Context<'_>, call: Call) -> Next {
+    let core = context.broker.core();
+    let mut answer = fields(&context.broker.throttling(context.now, &call.tenant()?).ok_or_else(missing)?)?;
+    let others = core.cluster.view().into_iter().flat_map(|view| {
+        view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
+    });
+    let urls = others.filter_map(|node| match call.scheme {
+        Scheme::Http => Some(node.http_url.as_str()),
+        Scheme::Https => node.https_url.as_deref(),
+    });
+    answer.insert("node".to_owned(), core.options.node.0.into());
+    answer.insert("otherNodes".to_owned(), urls.collect());
+    Ok(Step::Reply(json(&answer)))
+}
+
 pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
-    let info = info.shown();
+    let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.shown() };
     let key = keys::tenant_key(&tenant);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {
@@ -48,7 +64,9 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     edit_record(key.clone(), move |context, found| {
         let old: TenantInfo = decode(found.ok_or_else(missing)?, &key)?;
         check(context, &info)?;
-        let record = info.clone().signed(&old, context.directory().cluster_name());
+        // Pulsar's tools write the fields that they know: that is not to end a suspension.
+        let suspended = info.suspended.or(old.suspended).filter(|on| *on);
+        let record = TenantInfo { suspended, ..info.clone() }.signed(&old, context.directory().cluster_name());
         let mut removed = old.allowed_clusters.difference(&info.allowed_clusters);
         let in_use = removed.find_map(|cluster| {
             let mut own = context.directory().namespaces_of(&tenant);
@@ -73,6 +91,7 @@ fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), Refusal> {
             "AdminRoles contains whitespace in the beginning or end: '{role:.64}'"
         )));
     }
+    info.check()?;
     fields(&info.shown())?.iter().try_for_each(|(name, rate)| check_numbers(name, rate, -1))?;
     let unknown = info.allowed_clusters.iter().find(|name| context.directory().cluster(name).is_none());
     match unknown {

@@ -19,6 +19,7 @@ mod placement;
 mod policies;
 mod policy_input;
 mod portions;
+mod quotas;
 mod region;
 mod revoked;
 mod settings;

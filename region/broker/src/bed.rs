@@ -343,6 +343,11 @@ impl Bed {
     /// Bookies answer again, and all that they were asked meanwhile in one input.
     pub(crate) fn release_storage_at_once(&mut self) {
         self.hold_storage = false;
+        self.answer_held_storage();
+    }
+
+    /// Bookies answer in one input all that they were asked so far, and nothing of what comes of that.
+    pub(crate) fn answer_held_storage(&mut self) {
         while let Some((to, request)) = self.held_storage.pop_front() {
             self.answer_storage(to, request);
         }

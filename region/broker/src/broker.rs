@@ -148,6 +148,7 @@ impl Broker {
             BrokerInput::Keys { issuer, fetched } => self.handle_keys(now, &issuer, fetched),
         }
         self.settle(now);
+        self.give_turns(now);
     }
 
     /// The members of the metadata changed.
@@ -176,7 +177,8 @@ impl Broker {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let clients = earliest(self.sessions.next_deadline(), self.ingress.next_deadline());
+        let clients = earliest(self.sessions.next_deadline(), self.sessions.lanes.next_deadline());
+        let clients = earliest(clients, self.limits.shares.next_deadline());
         let clients = earliest(clients, self.schema_questions.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
@@ -186,11 +188,10 @@ impl Broker {
 
     pub fn on_deadline(&mut self, now: Now) {
         self.limits.set_now(now.mono);
-        for conn in self.ingress.on_deadline(now, &mut self.out) {
-            self.release_held(now, conn);
-        }
+        self.on_lanes_deadline(now);
         if self.sessions.are_due(now) {
             self.check_sessions(now);
+            self.warn_of_quotas(now);
             let (topics, mut env) = self.topics_at(now);
             topics.refuse_overdue(&mut env);
         }
@@ -207,6 +208,7 @@ impl Broker {
         let (topics, mut env) = self.topics_at(now);
         topics.on_deadline(&mut env);
         self.settle(now);
+        self.give_turns(now);
     }
 
     /// The topics, and what they may use while they handle an input.

@@ -46,6 +46,8 @@ impl Requests {
 pub trait DispatchLimit {
     /// When dispatch may go on: `None` now, else not before this instant.
     fn blocked_until(&self, now: Mono) -> Option<Mono>;
+    /// Dispatch has stopped for that.
+    fn note_held(&mut self) {}
     /// Records what was sent.
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64);
 }

@@ -208,7 +208,7 @@ impl Fleeting {
     /// A policy that concerns this topic changed.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut TopicEnv<'_>) {
         self.settings = env.settings.of(&self.name, env.core);
-        env.limits.reconfigure(self.slot, &self.settings.policies.rates, env.core);
+        env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);
         self.idle_until = None; // Counted anew, by the policy that holds now.
         self.follow_home(env);
     }

@@ -1,14 +1,13 @@
 //! How much each connection has sent that is not answered yet, and which sockets are not read for now.
 //!
 //! **Invariants**
-//! - I1  a connection is paused exactly while it is throttled by a quota, over [`PENDING_BYTES_CONN_MAX`], or the broker is
+//! - I1  a connection is paused exactly while no more of its messages can be held back, it is over [`PENDING_BYTES_CONN_MAX`], or the broker is
 //!   over its total, or too many of its receipts wait; pause and resume are said once per change.
 //! - I2  `total` is the sum of all connections' pending bytes.
 //! - I3  `receipts` is the sum of all connections' receipts that wait for other regions.
 
 use crate::io::{BrokerEffect, ClientEffect, ConnId};
 use crate::outbox::Outbox;
-use base::{Mono, Now};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Bytes published on one connection and not yet durable before its socket is no longer read.
@@ -22,7 +21,7 @@ const RECEIPTS_MAX: u64 = 250_000;
 #[derive(Debug, Default)]
 struct ConnFlow {
     pending_bytes: u64,
-    throttled_until: Option<Mono>,
+    is_full: bool,
     receipts: u64,
     paused: bool,
 }
@@ -31,7 +30,6 @@ struct ConnFlow {
 #[derive(Debug)]
 pub(crate) struct Ingress {
     flows: BTreeMap<ConnId, ConnFlow>,
-    throttled: BTreeSet<(Mono, ConnId)>,
     total: u64,
     total_max: u64,
     /// Connections paused because of the total.
@@ -47,7 +45,6 @@ impl Ingress {
     pub(crate) fn new(total_max: u64) -> Self {
         Self {
             flows: BTreeMap::new(),
-            throttled: BTreeSet::new(),
             total: 0,
             total_max: total_max.max(PENDING_BYTES_CONN_MAX),
             stalled: BTreeSet::new(),
@@ -63,9 +60,6 @@ impl Ingress {
     pub(crate) fn close(&mut self, conn: ConnId) {
         if let Some(flow) = self.flows.remove(&conn) {
             self.total = self.total.saturating_sub(flow.pending_bytes);
-            if let Some(until) = flow.throttled_until {
-                self.throttled.remove(&(until, conn));
-            }
             self.stalled.remove(&conn);
             self.receipts -= flow.receipts;
             self.held_up.remove(&conn);
@@ -126,42 +120,16 @@ impl Ingress {
         self.update(conn, out);
     }
 
-    /// A quota is used up: the socket is not read before `until`.
-    pub(crate) fn throttle(&mut self, conn: ConnId, until: Mono, out: &mut Outbox) {
-        let Some(flow) = self.flows.get_mut(&conn) else { return };
-        if flow.throttled_until.is_some_and(|old| old >= until) {
-            return;
+    /// Whether no more messages of the connection can be held back.
+    pub(crate) fn set_full(&mut self, conn: ConnId, is_full: bool, out: &mut Outbox) {
+        if let Some(flow) = self.flows.get_mut(&conn).filter(|flow| flow.is_full != is_full) {
+            flow.is_full = is_full;
+            self.update(conn, out);
         }
-        if let Some(old) = flow.throttled_until.replace(until) {
-            self.throttled.remove(&(old, conn));
-        }
-        self.throttled.insert((until, conn));
-        self.update(conn, out);
     }
 
     pub(crate) fn pending_bytes(&self) -> u64 {
         self.total
-    }
-
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.throttled.first().map(|(at, _)| *at)
-    }
-
-    /// Ends the throttling whose time has come; answers whose.
-    pub(crate) fn on_deadline(&mut self, now: Now, out: &mut Outbox) -> Vec<ConnId> {
-        let mut released = Vec::new();
-        while let Some((at, conn)) = self.throttled.first().copied() {
-            if at > now.mono {
-                break;
-            }
-            self.throttled.pop_first();
-            released.push(conn);
-            if let Some(flow) = self.flows.get_mut(&conn) {
-                flow.throttled_until = None;
-            }
-            self.update(conn, out);
-        }
-        released
     }
 
     /// Whether the connection's socket is not read for now.
@@ -169,17 +137,12 @@ impl Ingress {
         self.flows.get(&conn).is_some_and(|flow| flow.paused)
     }
 
-    /// Whether the connection waits for a quota.
-    pub(crate) fn is_throttled(&self, conn: ConnId) -> bool {
-        self.flows.get(&conn).is_some_and(|flow| flow.throttled_until.is_some())
-    }
-
     fn update(&mut self, conn: ConnId, out: &mut Outbox) {
         let stalled = self.stalled.contains(&conn) || self.held_up.contains(&conn);
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         // Resume at half, so that a connection does not flap at the border.
         let bound = if flow.paused { PENDING_BYTES_CONN_MAX / 2 } else { PENDING_BYTES_CONN_MAX };
-        let pause = stalled || flow.throttled_until.is_some() || flow.pending_bytes >= bound; // I1
+        let pause = stalled || flow.is_full || flow.pending_bytes >= bound; // I1
         if pause != flow.paused {
             flow.paused = pause;
             let told = if pause { ClientEffect::PauseReads { conn } } else { ClientEffect::ResumeReads { conn } };
@@ -227,19 +190,6 @@ mod tests {
         ingress.release(ConnId(2), 1, &mut out);
         assert_eq!(effects(&mut out), ["resume"]);
         assert_eq!(ingress.pending_bytes(), 9);
-    }
-
-    #[test]
-    fn throttling_ends_at_its_instant_and_not_before() {
-        let (mut ingress, mut out) = (Ingress::new(u64::MAX), Outbox::new());
-        ingress.open(ConnId(1));
-        ingress.throttle(ConnId(1), Mono(50), &mut out);
-        ingress.throttle(ConnId(1), Mono(40), &mut out);
-        assert_eq!(ingress.next_deadline(), Some(Mono(50)));
-        ingress.on_deadline(Now { mono: Mono(49), wall_ms: 0 }, &mut out);
-        assert_eq!(effects(&mut out), ["pause"]);
-        ingress.on_deadline(Now { mono: Mono(50), wall_ms: 0 }, &mut out);
-        assert_eq!(effects(&mut out), ["resume"]);
     }
 
     #[test]

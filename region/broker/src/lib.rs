@@ -49,6 +49,7 @@ pub mod outbox;
 mod ownership;
 mod policy_sync;
 mod portion;
+pub mod quotas;
 mod rare;
 mod registrar;
 mod rights;

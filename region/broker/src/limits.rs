@@ -1,18 +1,25 @@
 //! The rates of every open topic: publishing, dispatching and sending to other regions, each composed with its namespace's and
-//! tenant's.
+//! tenant's; and the shares of tenants where no rate is the limit.
 
+pub(crate) mod bites;
+mod paying;
 mod pools;
+pub(crate) mod shares;
 mod subscribes;
+
+pub(crate) use paying::{Charge, Publish, Wait};
 
 use crate::core::Core;
 use crate::env::DispatchLimit;
-use base::{FixedMap, Mono, OwnerId, RegionName, TopicName};
+use crate::fact::{Refusal, Why};
+use base::{FixedMap, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
+use bites::{Bites, Bitten, Place};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tenancy::{Burst, HierarchicalLimit, LimitId, PathRates, RateLimiter};
+use tenancy::{Burst, Directory, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter, RequestRates};
 
 /// All trees of limits.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Limits {
     publish: HierarchicalLimit,
     dispatch: HierarchicalLimit,
@@ -22,6 +29,9 @@ pub(crate) struct Limits {
     topics: FixedMap<OwnerId, (LimitId, LimitId)>,
     pools: pools::Pools,
     pub(crate) subscribes: subscribes::Subscribes,
+    lookups: RequestRates,
+    pub(crate) shares: shares::Shares,
+    pub(crate) bites: Bites,
     now: Mono,
     /// When everything that was read for proofs will have taken its time.
     digested: Mono,
@@ -36,9 +46,27 @@ fn digest_time(bytes: u64) -> Duration {
     Duration::from_micros(bytes.saturating_mul(1_000_000) / DIGEST_BYTES_PER_SECOND)
 }
 
+/// A tenant's rate holds for all nodes together, so it is a pool.
+fn below_tenant(rates: PathRates) -> PathRates {
+    PathRates { tenant: Rate::NONE, ..rates }
+}
+
 impl Limits {
     pub(crate) fn new() -> Self {
-        Self::default()
+        Self {
+            publish: HierarchicalLimit::new(),
+            dispatch: HierarchicalLimit::new(),
+            replication: HierarchicalLimit::new(),
+            links: FixedMap::default(),
+            topics: FixedMap::default(),
+            pools: pools::Pools::default(),
+            subscribes: subscribes::Subscribes::default(),
+            lookups: RequestRates::new(|tenant| tenant.lookup_rate),
+            shares: shares::Shares::default(),
+            bites: Bites::default(),
+            now: Mono::default(),
+            digested: Mono::default(),
+        }
     }
 
     /// The instant of the input being handled; limiters are never told an earlier one.
@@ -49,25 +77,31 @@ impl Limits {
     /// Gives a topic its place; its rates are those of its policies.
     pub(crate) fn attach(&mut self, slot: OwnerId, name: &TopicName, core: &Core) {
         let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
-        let publish = self.publish.open(self.now, name, policies.rates.publish_path());
-        let dispatch = self.dispatch.open(self.now, name, policies.rates.dispatch_path());
+        let publish = self.publish.open(self.now, name, below_tenant(policies.rates.publish_path()));
+        let dispatch = self.dispatch.open(self.now, name, below_tenant(policies.rates.dispatch_path()));
         self.topics.insert(slot, (publish, dispatch));
-        self.pools.join(self.now, slot, policies.rates.resource_group.as_deref(), &core.directory);
+        self.pools.join(self.now, slot, name.tenant(), &policies.rates, &core.directory);
     }
 
     /// The policies changed.
-    pub(crate) fn reconfigure(&mut self, slot: OwnerId, rates: &tenancy::EffectiveRates, core: &Core) {
+    pub(crate) fn reconfigure(
+        &mut self,
+        slot: OwnerId,
+        name: &TopicName,
+        rates: &tenancy::EffectiveRates,
+        core: &Core,
+    ) {
         if let Some((publish, dispatch)) = self.topics.get(&slot) {
-            self.publish.reconfigure(self.now, *publish, rates.publish_path());
-            self.dispatch.reconfigure(self.now, *dispatch, rates.dispatch_path());
-            self.pools.join(self.now, slot, rates.resource_group.as_deref(), &core.directory);
+            self.publish.reconfigure(self.now, *publish, below_tenant(rates.publish_path()));
+            self.dispatch.reconfigure(self.now, *dispatch, below_tenant(rates.dispatch_path()));
+            self.pools.join(self.now, slot, name.tenant(), rates, &core.directory);
         }
     }
 
     /// The dispatch rates along a topic's path.
     pub(crate) fn set_dispatch(&mut self, slot: OwnerId, rates: PathRates) {
         if let Some((_, dispatch)) = self.topics.get(&slot) {
-            self.dispatch.reconfigure(self.now, *dispatch, rates);
+            self.dispatch.reconfigure(self.now, *dispatch, below_tenant(rates));
         }
     }
 
@@ -104,11 +138,35 @@ impl Limits {
         Some(TopicDispatch { limit: &mut self.replication, id: Some(id), pools: None })
     }
 
-    /// Charges a publish; answers from when it may pass.
-    pub(crate) fn reserve_publish(&mut self, now: Mono, slot: OwnerId, messages: u32, bytes: u64) -> Mono {
-        let Some((publish, _)) = self.topics.get(&slot) else { return now };
-        let own = self.publish.reserve(now, *publish, messages, bytes);
-        own.max(self.pools.reserve_publish(now, slot, messages, bytes))
+    /// Counts a lookup or a question for partitions.
+    ///
+    /// # Errors
+    /// The tenant's rate is used up. Clients ask again after a pause; `TooMany` would make some close their connection.
+    pub(crate) fn take_lookup(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), Refusal> {
+        self.lookups.try_take(now.mono, name.tenant(), directory).map_err(|rate| {
+            self.bites.note(now, name, Bitten::Lookups, now.mono);
+            let tenant = name.tenant();
+            let text = format!(
+                "tenant {tenant} has reached its limit lookupRate of {rate} a second: try again, keep producers and \
+                 consumers open, or have a super user raise it"
+            );
+            (Why::NotReady, text)
+        })
+    }
+
+    /// A subscription has messages that a rate keeps back; `own`: until when its own does.
+    pub(crate) fn note_dispatch_held(&mut self, now: Now, slot: OwnerId, name: &TopicName, own: Option<Mono>) {
+        let path = self.topics.get(&slot).and_then(|(_, id)| self.dispatch.waits_for(now.mono, *id));
+        let waits = [own.map(|until| (until, Place::Client)), path.map(|(until, level)| (until, level.into()))];
+        let longest = waits.into_iter().flatten().chain(self.pools.dispatch_wait(now.mono, slot)).max();
+        if let Some((until, place)) = longest.filter(|(until, _)| *until > now.mono) {
+            self.bites.note(now, name, Bitten::Dispatch(place), until);
+        }
+    }
+
+    /// Messages and bytes a second that a tenant with rates publishes and is sent in the whole region.
+    pub(crate) fn used_by(&self, tenant: &TenantName) -> [[u64; 2]; 2] {
+        self.pools.used_by(tenant)
     }
 
     /// Takes the time that reading so many bytes for proofs may take. Answers how long to wait first, in milliseconds; then nothing
@@ -170,12 +228,17 @@ impl DispatchLimit for TopicDispatch<'_> {
 pub(crate) struct SubscriptionDispatch<'a> {
     pub topic: TopicDispatch<'a>,
     pub own: Option<&'a mut RateLimiter>,
+    pub was_held: bool,
 }
 
 impl DispatchLimit for SubscriptionDispatch<'_> {
     fn blocked_until(&self, now: Mono) -> Option<Mono> {
         let own = self.own.as_ref().map(|own| own.wait_until(now)).filter(|until| *until > now);
         self.topic.blocked_until(now).max(own)
+    }
+
+    fn note_held(&mut self) {
+        self.was_held = true;
     }
 
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64) {

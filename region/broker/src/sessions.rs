@@ -10,6 +10,7 @@ use crate::fact::Refusal;
 use crate::io::ConnId;
 use crate::liveness::Liveness;
 use crate::session::keys::KeyWaiters;
+use crate::session::lanes::Lanes;
 use crate::session::lookup::{self, Creation};
 use crate::session::revoked::Suspects;
 use crate::session::watchers::Watchers;
@@ -30,6 +31,8 @@ pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
     /// What tenants hold open.
     pub(crate) usage: Usage,
+    /// Messages that are held back.
+    pub(crate) lanes: Lanes,
     /// Credentials that wait for keys of their issuers.
     pub(crate) key_waiters: KeyWaiters,
     /// Connections that may use what was taken back.
@@ -53,6 +56,7 @@ impl Sessions {
         Self {
             by_conn: BTreeMap::new(),
             usage: Usage::default(),
+            lanes: Lanes::default(),
             key_waiters: KeyWaiters::default(),
             suspects: Suspects::default(),
             liveness: Liveness::default(),

@@ -192,6 +192,8 @@ impl Topics {
             topic.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);
         }
         self.totals.add(env.now.mono, topic.meters.take_publishes(), reads);
+        let under_way = if topic.is_gone() { 0 } else { topic.ledger.pending_bytes() };
+        env.limits.shares.observe(env.now.mono, topic.name.tenant(), slot, under_way);
         if topic.is_gone() {
             self.forget(slot, env);
         } else {

@@ -9,6 +9,8 @@ use tenancy::{Directory, LimitReached, Resource, TenantUsage};
 #[derive(Debug, Default)]
 pub(crate) struct Usage {
     tenants: BTreeMap<TenantName, TenantUsage>,
+    /// Until when the operator is not told again that a tenant is near a limit, by its name and unit.
+    pub(crate) warned: BTreeMap<(TenantName, &'static str, &'static str), base::Mono>,
 }
 
 impl Usage {
@@ -39,6 +41,15 @@ impl Usage {
         }
         let why = if what == Resource::Producers { Why::ProducerBusy } else { Why::ConsumerBusy };
         self.take(directory, tenant, what).map_err(|limit| (why, limit.to_string()))
+    }
+
+    /// The tenants that have something open.
+    pub(crate) fn tenants(&self) -> impl Iterator<Item = &TenantName> {
+        self.tenants.keys()
+    }
+
+    pub(crate) fn used(&self, tenant: &TenantName, what: Resource) -> u32 {
+        self.tenants.get(tenant).map_or(0, |usage| usage.used(what))
     }
 
     fn release(&mut self, tenant: &TenantName, what: Resource) {

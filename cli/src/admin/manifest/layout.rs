@@ -58,6 +58,14 @@ const OF_TENANT: &[Key] = keys! {
     "maxProducers" COUNT;
     "maxConsumers" COUNT;
     "maxConnections" COUNT;
+    "producerPublishRate" PUBLISH;
+    "publishBurstSeconds" SECONDS;
+    "lookupRate" COUNT;
+    "adminRate" COUNT;
+    "maxMessageSize" Number(Kind::Bytes, 0, INT);
+    "maxSubscriptionsPerTopic" COUNT;
+    "maxUnackedMessagesPerSubscription" COUNT;
+    "shareWeight" COUNT;
 };
 const NAMESPACES: Shape = Named(|name| told(NamespaceName::new("tenant", name)), &NAMESPACE);
 const NAMESPACE: Shape = record! {

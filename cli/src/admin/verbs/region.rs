@@ -71,12 +71,29 @@ pub(super) fn tenants() -> Vec<Verb> {
     let tenant = [
         key("--admin-roles -r", "adminRoles", List, "Roles that administer it"),
         key("--allowed-clusters -c", "allowedClusters", List, "Regions that it may use"),
+        local("--quota", "quota", Pairs, crate::admin::tenants::QUOTA_HELP),
     ];
+    let token = [
+        local(
+            "--token",
+            "token",
+            ON,
+            "Also make the namespace TENANT/default, and print a token for the first admin role",
+        ),
+        local("--secret-key", "secret-key", Text, "Signs the token: the servers' shared secret"),
+        local("--private-key", "private-key", Text, "Signs the token: the private key of the servers' public one"),
+        local("--alg", "alg", Text, "Algorithm of the private key").or("RS256"),
+        local("--expiry", "expiry", Text, "The token is valid for so long, like 30d; without it for ever"),
+    ];
+    let new = [&tenant[..], &token[..]].concat();
     verbs! {
         "list" GET "tenants" [] Super "Names of all tenants" -> "One name per line";
-        "create" PUT "tenants/{tenant}" tenant Super "Make a tenant; without clusters it may use all" "--admin-roles boss" => Deed::WriteTenant;
+        "create" PUT "tenants/{tenant}" new Super "Make a tenant; without clusters it may use all" "--admin-roles boss"
+            -> "With --token: its namespace, role and token" => Deed::WriteTenant;
         "get" GET "tenants/{tenant}" [] Admin "Admin roles and clusters of a tenant" -> "adminRoles, allowedClusters and its limits";
         "update" POST "tenants/{tenant}" tenant Super "Change a tenant; what is not given stays" "--admin-roles boss,ops" => Deed::WriteTenant;
+        "suspend" POST "tenants/{tenant}" [] Super "Close a tenant's producers and consumers and let none in; its data stays" => Deed::Suspend(true);
+        "resume" POST "tenants/{tenant}" [] Super "End a suspension" => Deed::Suspend(false);
         "delete" DELETE "tenants/{tenant}" [FORCE] Super "Remove a tenant";
     }
 }

@@ -25,6 +25,7 @@ pub(super) const REGION: &[Route] = rows! { "admin/v2";
     Post "/clusters/:cluster/migrate" (Cluster WriteCluster) clusters::set_migration;
     Get "/tenants" (Broker ListTenants) tenants::list;
     Get "/tenants/:tenant" (Tenant ReadTenant) tenants::get;
+    Get "/tenants/:tenant/throttling" (Tenant ReadTenant) tenants::throttling;
     Put "/tenants/:tenant" (Tenant WriteTenant) tenants::create;
     Post "/tenants/:tenant" (Tenant WriteTenant) tenants::update;
     Delete "/tenants/:tenant" (Tenant WriteTenant) tenants::delete;

@@ -9,7 +9,7 @@
 use crate::ask::PublishAsk;
 use crate::fact::{Fact, Refusal, Why};
 use crate::fleeting::{Fleeting, Reason};
-use crate::session::held::Charge;
+use crate::limits::{Charge, Publish, Wait};
 use crate::subscription::FleetingMessage;
 use crate::topic::TopicEnv;
 use crate::topic::producers::ProducerKey;
@@ -26,15 +26,14 @@ impl Fleeting {
     /// A client sent a message. The session knows that the producer id belongs to this topic.
     ///
     /// # Errors
-    /// The instant from which the quotas let it pass, or a consumer may have room: the session keeps it until then and brings it again,
-    /// charged.
+    /// What it has to wait for.
     pub(crate) fn handle_publish(
         &mut self,
         key: ProducerKey,
         ask: &PublishAsk,
         charge: Charge,
         env: &mut TopicEnv<'_>,
-    ) -> Result<(), Mono> {
+    ) -> Result<(), Wait> {
         if !self.is_ready() || self.producers.get(key).is_none() {
             return Ok(());
         }
@@ -46,15 +45,15 @@ impl Fleeting {
             }
         };
         let (messages, bytes) = (hints.num_messages, ask.body.len() as u64);
-        if charge == Charge::Due {
-            let pass_at = env.limits.reserve_publish(env.now.mono, self.slot, messages, bytes);
-            if pass_at > env.now.mono {
-                self.meters.publish_rate_limited += 1;
-                return Err(pass_at);
-            }
+        let Some(producer) = self.producers.get(key) else { return Ok(()) };
+        let (rate, own) = (self.settings.policies.rates.producer_publish, &mut producer.limiter);
+        let publish = Publish { slot: self.slot, topic: &self.name, rate, own, messages, bytes };
+        if let Err(wait) = env.limits.pay(env.now, publish, charge) {
+            self.meters.publish_rate_limited += u64::from(charge == Charge::Due);
+            return Err(wait);
         }
         if let Some(until) = self.wait_for_room(&hints, env) {
-            return Err(until);
+            return Err(Wait::Room(until));
         }
         self.meters.record_in(env.now.mono, messages, bytes);
         self.meters.last_publish_ms = env.now.wall_ms;

@@ -1,30 +1,67 @@
-//! Rates that topics of any tenant have together: those of this node, and those of resource groups.
+//! Rates that topics have together beyond their namespace: those of this node, of resource groups and of tenants.
 //!
-//! **What**  A group is kept while one of its topics is loaded here, with this node's share of its rates.
+//! **What**  The rates of a group or a tenant hold for all nodes together. Its pool is kept while one of its topics is loaded here,
+//! with this node's share of them.
 //!
 //! **Invariants**
-//! - I1  of the topics that wait for a group's or the node's dispatch rate, the one that was served the longest ago wakes first.
+//! - I1  of the topics that wait for a pool's or the node's dispatch rate, the one that was served the longest ago wakes first.
 //!
 //! **Not here**  How shares are found (`tenancy::SharedRate`), sending to other nodes (`node`).
 
+use super::bites::Place;
 use crate::broker::Broker;
-use base::{FixedMap, Mono, NodeId, Now, OwnerId};
+use base::{FixedMap, Mono, NodeId, Now, OwnerId, TenantName};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tenancy::{Directory, RateLimiter, SharedRate};
+use tenancy::{Directory, EffectiveRates, Rate, RateLimiter, SharedRate};
 use wire::cluster::QuotaUse;
 
-/// What stands before a group's name when nodes speak of its rates.
-const PUBLISH: &str = "group/publish/";
-const DISPATCH: &str = "group/dispatch/";
+/// What stands between the kind of a pool and its name when nodes speak of its rates.
+const PUBLISH: &str = "publish";
+const DISPATCH: &str = "dispatch";
 /// So many turns back topics are told apart, each by a nanosecond (I1).
 const TURNS: u64 = 100_000;
 
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Name {
+    Group(String),
+    Tenant(TenantName),
+}
+
+impl Name {
+    fn place(&self) -> Place {
+        match self {
+            Self::Group(_) => Place::Group,
+            Self::Tenant(_) => Place::Tenant,
+        }
+    }
+
+    /// What nodes call one of its rates.
+    fn spoken(&self, traffic: &str) -> String {
+        match self {
+            Self::Group(name) => format!("group/{traffic}/{name}"),
+            Self::Tenant(name) => format!("tenant/{traffic}/{name}"),
+        }
+    }
+
+    fn heard(text: &str) -> Option<(Self, &str)> {
+        let (kind, rest) = text.split_once('/')?;
+        let (traffic, name) = rest.split_once('/')?;
+        match kind {
+            "group" => Some((Self::Group(name.to_owned()), traffic)),
+            "tenant" => Some((Self::Tenant(TenantName::parse(name).ok()?), traffic)),
+            _ => None,
+        }
+    }
+}
+
 #[derive(Debug)]
-struct Group {
+struct Pool {
     publish: SharedRate,
     dispatch: SharedRate,
     topics: usize,
+    /// The others last heard that nothing is used here; they need not hear it again.
+    is_quiet: bool,
 }
 
 /// All such rates.
@@ -32,8 +69,9 @@ struct Group {
 pub(crate) struct Pools {
     node_publish: Option<RateLimiter>,
     node_dispatch: Option<RateLimiter>,
-    groups: BTreeMap<String, Group>,
-    group_of: FixedMap<OwnerId, String>,
+    pools: BTreeMap<Name, Pool>,
+    /// Of the topics that have any.
+    pools_of: FixedMap<OwnerId, Box<[Name]>>,
     /// Counts how often another topic than the one before was served.
     turn: u64,
     last_turns: FixedMap<OwnerId, u64>,
@@ -41,57 +79,102 @@ pub(crate) struct Pools {
 }
 
 impl Pools {
-    /// A topic is attached to this group from now on, if the region has it; rates are those of the directory.
-    pub(super) fn join(&mut self, now: Mono, slot: OwnerId, name: Option<&str>, directory: &Directory) {
+    /// A topic has these rates from now on; those of its group and the node are the directory's.
+    pub(super) fn join(
+        &mut self,
+        now: Mono,
+        slot: OwnerId,
+        tenant: &TenantName,
+        rates: &EffectiveRates,
+        directory: &Directory,
+    ) {
         let defaults = directory.defaults();
-        let rates = [defaults.node_publish_rate.rate(), defaults.node_dispatch_rate.rate()];
-        for (limiter, rate) in [&mut self.node_publish, &mut self.node_dispatch].into_iter().zip(rates) {
+        let of_node = [defaults.node_publish_rate.rate(), defaults.node_dispatch_rate.rate()];
+        for (limiter, rate) in [&mut self.node_publish, &mut self.node_dispatch].into_iter().zip(of_node) {
             if rate.is_none() {
                 *limiter = None;
             } else {
                 limiter.get_or_insert_with(|| RateLimiter::new(now, rate)).reconfigure(now, rate);
             }
         }
-        let Some((name, rates)) = name.and_then(|name| Some((name, directory.resource_group(name)?))) else {
-            return self.leave(slot);
-        };
-        let fresh = || Group { publish: SharedRate::new(now), dispatch: SharedRate::new(now), topics: 0 };
-        let group = self.groups.entry(name.to_owned()).or_insert_with(fresh);
-        group.publish.reconfigure(now, rates.publish());
-        group.dispatch.reconfigure(now, rates.dispatch());
-        group.topics += 1;
-        self.leave(slot); // Afterwards: a group keeps its debt when its only topic stays.
-        self.group_of.insert(slot, name.to_owned());
+        let mut names = Vec::new();
+        if let Some((name, group)) =
+            rates.resource_group.as_ref().and_then(|name| Some((name, directory.resource_group(name)?)))
+        {
+            names.push(self.enter(now, Name::Group(name.clone()), [group.publish(), group.dispatch()], 0));
+        }
+        if !rates.tenant_publish.is_none() || !rates.tenant_dispatch.is_none() {
+            let both = [rates.tenant_publish, rates.tenant_dispatch];
+            names.push(self.enter(now, Name::Tenant(tenant.clone()), both, rates.tenant_burst_s));
+        }
+        self.leave(slot); // Afterwards: a pool keeps its debt when its only topic stays.
+        if !names.is_empty() {
+            self.pools_of.insert(slot, names.into());
+        }
+    }
+
+    fn enter(&mut self, now: Mono, name: Name, [publish, dispatch]: [Rate; 2], burst_s: u32) -> Name {
+        let fresh =
+            || Pool { publish: SharedRate::new(now), dispatch: SharedRate::new(now), topics: 0, is_quiet: false };
+        let pool = self.pools.entry(name.clone()).or_insert_with(fresh);
+        pool.publish.set_burst(now, burst_s);
+        pool.publish.reconfigure(now, publish);
+        pool.dispatch.reconfigure(now, dispatch);
+        pool.topics += 1;
+        name
     }
 
     pub(super) fn leave(&mut self, slot: OwnerId) {
         self.last_turns.remove(&slot);
-        let Some(name) = self.group_of.remove(&slot) else { return };
-        let Some(group) = self.groups.get_mut(&name) else { return };
-        group.topics -= 1;
-        if group.topics == 0 {
-            self.groups.remove(&name);
+        for name in self.pools_of.remove(&slot).unwrap_or_default() {
+            let Some(pool) = self.pools.get_mut(&name) else { continue };
+            pool.topics -= 1;
+            if pool.topics == 0 {
+                self.pools.remove(&name);
+            }
         }
-    }
-
-    fn group(&mut self, slot: OwnerId) -> Option<&mut Group> {
-        self.groups.get_mut(self.group_of.get(&slot)?)
     }
 
     /// Charges a publish; answers from when it may pass.
     pub(super) fn reserve_publish(&mut self, now: Mono, slot: OwnerId, messages: u32, bytes: u64) -> Mono {
-        let node = self.node_publish.as_mut().map_or(now, |limiter| limiter.reserve(now, messages, bytes));
-        self.group(slot).map_or(node, |group| node.max(group.publish.reserve(now, messages, bytes)))
+        let mut pass_at = self.node_publish.as_mut().map_or(now, |limiter| limiter.reserve(now, messages, bytes));
+        for name in self.pools_of.get(&slot).into_iter().flatten() {
+            if let Some(pool) = self.pools.get_mut(name) {
+                pass_at = pass_at.max(pool.publish.reserve(now, messages, bytes));
+            }
+        }
+        pass_at
+    }
+
+    /// Until when the publish rate that is the most in debt is, and whose it is.
+    pub(super) fn publish_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, Place)> {
+        self.longest_wait(now, slot, self.node_publish.as_ref(), |pool| &pool.publish)
+    }
+
+    /// The same of dispatch rates.
+    pub(super) fn dispatch_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, Place)> {
+        self.longest_wait(now, slot, self.node_dispatch.as_ref(), |pool| &pool.dispatch)
+    }
+
+    fn longest_wait(
+        &self,
+        now: Mono,
+        slot: OwnerId,
+        of_node: Option<&RateLimiter>,
+        rate: fn(&Pool) -> &SharedRate,
+    ) -> Option<(Mono, Place)> {
+        let names = self.pools_of.get(&slot).into_iter().flatten();
+        let pooled = names.filter_map(|name| Some((rate(self.pools.get(name)?).wait_until(now), name.place())));
+        let of_node = of_node.map(|limiter| (limiter.wait_until(now), Place::Node));
+        pooled.chain(of_node).max().filter(|(until, _)| *until > now)
     }
 
     pub(super) fn limits_dispatch(&self, slot: OwnerId) -> bool {
-        self.node_dispatch.is_some() || self.group_of.contains_key(&slot)
+        self.node_dispatch.is_some() || self.pools_of.contains_key(&slot)
     }
 
     pub(super) fn dispatch_blocked_until(&self, now: Mono, slot: OwnerId) -> Option<Mono> {
-        let group = self.group_of.get(&slot).and_then(|name| self.groups.get(name));
-        let node = self.node_dispatch.as_ref().map(|limiter| limiter.wait_until(now));
-        let until = group.map(|group| group.dispatch.wait_until(now)).max(node).filter(|until| *until > now)?;
+        let (until, _) = self.dispatch_wait(now, slot)?;
         let waited = self.last_turns.get(&slot).map_or(TURNS, |last| self.turn - last);
         Some(until + Duration::from_nanos(TURNS.saturating_sub(waited))) // I1
     }
@@ -100,31 +183,40 @@ impl Pools {
         if let Some(limiter) = &mut self.node_dispatch {
             limiter.charge(now, messages, bytes);
         }
-        if let Some(group) = self.group(slot) {
-            group.dispatch.reserve(now, messages, bytes);
+        for name in self.pools_of.get(&slot).into_iter().flatten() {
+            if let Some(pool) = self.pools.get_mut(name) {
+                pool.dispatch.reserve(now, messages, bytes);
+            }
         }
         if self.last_turns.get(&slot) != Some(&self.turn) {
             self.turn += 1;
             self.last_turns.insert(slot, self.turn);
         }
     }
+
+    pub(super) fn used_by(&self, tenant: &TenantName) -> [[u64; 2]; 2] {
+        let pool = self.pools.get(&Name::Tenant(tenant.clone()));
+        pool.map(|pool| [pool.publish.used(), pool.dispatch.used()]).unwrap_or_default()
+    }
 }
 
 impl Broker {
-    /// When other nodes are to hear what this one uses of rates that they share.
+    /// When this node next counts what it uses of rates that all share.
     pub fn use_due(&self) -> Option<Mono> {
         let pools = &self.limits.pools;
-        (!pools.groups.is_empty() && self.core.options.shared).then_some(pools.beat_due)
+        (!pools.pools.is_empty()).then_some(pools.beat_due)
     }
 
-    /// What to tell them.
+    /// What to tell the others.
     pub fn take_use(&mut self, now: Now) -> Vec<QuotaUse> {
         let pools = &mut self.limits.pools;
         pools.beat_due = now.mono + SharedRate::BEAT;
         let mut quotas = Vec::new();
-        for (name, group) in &mut pools.groups {
-            for (kind, rate) in [(PUBLISH, &mut group.publish), (DISPATCH, &mut group.dispatch)] {
-                quotas.push(QuotaUse { name: format!("{kind}{name}"), used: rate.on_beat(now.mono) });
+        for (name, pool) in &mut pools.pools {
+            let said = [(PUBLISH, pool.publish.on_beat(now.mono)), (DISPATCH, pool.dispatch.on_beat(now.mono))];
+            let is_quiet = said.iter().all(|(_, used)| *used == [0; 2]);
+            if !(std::mem::replace(&mut pool.is_quiet, is_quiet) && is_quiet) {
+                quotas.extend(said.map(|(traffic, used)| QuotaUse { name: name.spoken(traffic), used }));
             }
         }
         quotas
@@ -132,12 +224,12 @@ impl Broker {
 
     /// Another node told.
     pub fn handle_use(&mut self, now: Now, from: NodeId, quotas: &[QuotaUse]) {
-        let groups = &mut self.limits.pools.groups;
         for QuotaUse { name, used } in quotas {
-            if let Some(group) = name.strip_prefix(PUBLISH).and_then(|name| groups.get_mut(name)) {
-                group.publish.handle_use(now.mono, from, *used);
-            } else if let Some(group) = name.strip_prefix(DISPATCH).and_then(|name| groups.get_mut(name)) {
-                group.dispatch.handle_use(now.mono, from, *used);
+            let Some((name, traffic)) = Name::heard(name) else { continue };
+            match (self.limits.pools.pools.get_mut(&name), traffic) {
+                (Some(pool), PUBLISH) => pool.publish.handle_use(now.mono, from, *used),
+                (Some(pool), DISPATCH) => pool.dispatch.handle_use(now.mono, from, *used),
+                _ => (),
             }
         }
     }

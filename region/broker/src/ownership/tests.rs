@@ -3,6 +3,7 @@
 mod answers;
 mod fleeting;
 mod late;
+mod settings;
 
 use super::lookups::TAKEOVER_MAX;
 use crate::admin_command::{AdminCommand, AdminReply, SplitHow, TopicOp};

@@ -1,94 +1,89 @@
-//! Commands of a connection whose publish quota is used up, kept in order until it has paid.
+//! Producers that have to wait: for a quota, for their tenant's turn, or for room.
 //!
-//! **What**  The socket is not read meanwhile (`ingress`), so what is kept is at most what had been read already. A publish is
-//! charged once, when it first comes to its turn; the limiter says from when it may pass.
+//! **What**  The socket is read on, so that other producers and consumers of the connection do not wait with them, as long as what is
+//! held back stays within its bounds (`lanes`). A message is charged once, when it first comes to its turn.
 //!
 //! **Invariants**
-//! - I1  commands of one connection are handled in the order in which they came; only PING overtakes, so that a throttled
-//!   client does not take the connection for dead.
-//! - I2  a connection has held commands only while it is throttled.
+//! - I1  what names one producer is handled in the order in which it came: its messages, its end, and a new one under its number.
+//!
+//! **Tests**  `tests/throttled.rs`, `tests/shares.rs`.
 
 use crate::ask::{Ask, PublishAsk};
 use crate::broker::Broker;
 use crate::io::ConnId;
+use crate::limits::Charge;
 use crate::session::Phase;
-use base::{Mono, Now};
-use bytes::Bytes;
-use wire::pulsar::base_command::Command;
-
-/// A command that waits.
-#[derive(Debug)]
-pub(crate) enum Held {
-    /// Not looked at yet.
-    Fresh { command: Command, payload: Option<Bytes> },
-    /// The same of a client of another protocol.
-    Ask(Ask),
-    /// A publish that the quotas have charged already.
-    Charged(PublishAsk),
-}
-
-/// Whether the quotas were asked for a publish already.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Charge {
-    Due,
-    Taken,
-}
+use crate::session::lanes::Lane;
+use crate::topic::producers::ProducerKey;
+use base::Now;
 
 impl Broker {
-    /// Keeps a command when others of its connection wait already.
-    pub(crate) fn hold(
-        &mut self,
-        conn: ConnId,
-        command: Command,
-        payload: Option<Bytes>,
-    ) -> Option<(Command, Option<Bytes>)> {
-        let session = self.sessions.get_mut(&conn)?;
-        let overtakes = matches!(command, Command::Ping(_) | Command::Pong(_));
-        if session.held.is_empty() || overtakes {
-            return Some((command, payload));
+    /// Keeps an ask when others of its producer wait already (I1).
+    pub(crate) fn hold(&mut self, conn: ConnId, ask: Ask) -> Option<Ask> {
+        let producer_id = match &ask {
+            _ if self.sessions.lanes.is_empty() => return Some(ask),
+            Ask::Publish(ask) => ask.producer_id,
+            Ask::Produce(ask) => ask.producer_id,
+            Ask::CloseProducer { producer_id, .. } => *producer_id,
+            _ => return Some(ask),
+        };
+        let passing = self.sessions.lanes.push(ProducerKey { conn, producer_id }, ask);
+        if passing.is_none() {
+            self.pace_reading(conn);
         }
-        session.held.push_back(Held::Fresh { command, payload });
-        None
+        passing
     }
 
-    /// A publish must wait until `until`: it and what follows on its connection.
-    pub(crate) fn hold_publish(&mut self, conn: ConnId, ask: PublishAsk, until: Mono) {
-        if let Some(session) = self.sessions.get_mut(&conn) {
-            session.held.push_front(Held::Charged(ask));
-            self.ingress.throttle(conn, until, &mut self.out); // I2
+    /// A message of a producer of which nothing waits.
+    pub(crate) fn publish_or_hold(&mut self, now: Now, conn: ConnId, ask: PublishAsk) {
+        let Err(wait) = self.publish(now, conn, &ask, Charge::Due) else { return };
+        let key = ProducerKey { conn, producer_id: ask.producer_id };
+        let handle = self.sessions.get(&conn).and_then(|session| session.producers.get(&key.producer_id));
+        let Some(lane) = handle.map(|handle| Lane::new(handle.topic.tenant().clone())) else { return };
+        self.sessions.lanes.park(now.mono, key, lane, Ask::Publish(ask), wait);
+        self.pace_reading(conn);
+    }
+
+    /// Lets the lanes go on whose time has come.
+    pub(crate) fn on_lanes_deadline(&mut self, now: Now) {
+        for key in self.sessions.lanes.due(now.mono) {
+            self.release_lane(now, key);
+        }
+        self.limits.shares.on_deadline(now.mono);
+    }
+
+    /// Lets the lanes go on whose tenants have room again; all topics are settled before and after.
+    pub(crate) fn give_turns(&mut self, now: Now) {
+        while let Some((tenant, key)) = self.limits.shares.begin_turn(now.mono) {
+            self.release_lane(now, key);
+            self.limits.shares.end_turn(&tenant);
+            self.settle(now);
         }
     }
 
-    /// The client is gone. What it acknowledged behind a message that was held back counts; that message does not: it has no
-    /// receipt, and whoever sent it sends it again.
-    pub(crate) fn settle_held(&mut self, now: Now, conn: ConnId) {
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
-        for held in std::mem::take(&mut session.held) {
-            match held {
-                Held::Fresh { command: command @ (Command::Ack(_) | Command::Unsubscribe(_)), payload } => {
-                    self.handle_command(now, conn, command, payload);
+    /// The asks of a lane go on until one must wait again (I1).
+    fn release_lane(&mut self, now: Now, key: ProducerKey) {
+        let Some(mut lane) = self.sessions.lanes.take(key) else { return };
+        while self.sessions.get(&key.conn).is_some_and(|session| matches!(session.phase, Phase::Active(_))) {
+            match lane.pop() {
+                Some((Ask::Publish(ask), charge)) => {
+                    if let Err(wait) = self.publish(now, key.conn, &ask, charge) {
+                        self.sessions.lanes.park(now.mono, key, lane, Ask::Publish(ask), wait);
+                        break;
+                    }
                 }
-                Held::Ask(ask @ (Ask::Ack(_) | Ask::AckFor(_) | Ask::Unsubscribe { .. })) => {
-                    self.handle_ask(now, conn, ask);
+                Some((ask, _)) => {
+                    self.settle(now); // `runs` I1
+                    self.handle_ask(now, key.conn, ask);
+                    self.settle(now);
                 }
-                Held::Fresh { .. } | Held::Ask(_) | Held::Charged(_) => (),
+                None => break,
             }
         }
+        self.pace_reading(key.conn);
     }
 
-    /// The connection has paid: its commands go on until one must wait again (I1).
-    pub(crate) fn release_held(&mut self, now: Now, conn: ConnId) {
-        while !self.ingress.is_throttled(conn) {
-            let Some(session) = self.sessions.get_mut(&conn) else { return };
-            if !matches!(session.phase, Phase::Active(_)) {
-                session.held.clear();
-            }
-            match session.held.pop_front() {
-                Some(Held::Fresh { command, payload }) => self.handle_command(now, conn, command, payload),
-                Some(Held::Ask(ask)) => self.handle_ask(now, conn, ask),
-                Some(Held::Charged(ask)) => self.publish(now, conn, ask, Charge::Taken),
-                None => return,
-            }
-        }
+    fn pace_reading(&mut self, conn: ConnId) {
+        self.ingress.set_full(conn, self.sessions.lanes.pauses(conn), &mut self.out);
     }
 }

@@ -36,14 +36,18 @@ enum Partitions {
 
 impl Broker {
     pub(crate) fn find_owner_for(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str) {
-        let name = self
-            .permitted_topic(conn, topic, Operation::Lookup)
-            .and_then(|name| self.require_namespace(&name).map(|()| name));
+        let name =
+            self.permitted_lookup(now, conn, topic).and_then(|name| self.require_namespace(&name).map(|()| name));
         match name {
             Ok(name) if self.look_elsewhere(now, conn, request_id, &name) => (),
             Ok(name) => self.with_bundles(now, |bundles, env| bundles.look_up(conn, request_id, &name, env)),
             Err(refusal) => self.out.tell(conn, Fact::Owner { request_id, outcome: Err(refusal) }),
         }
+    }
+
+    fn permitted_lookup(&mut self, now: Now, conn: ConnId, topic: &str) -> Result<TopicName, Refusal> {
+        let name = self.permitted_topic(conn, topic, Operation::Lookup)?;
+        self.limits.take_lookup(now, &name, &self.core.directory).map(|()| name)
     }
 
     pub(crate) fn require_namespace(&self, name: &TopicName) -> Result<(), Refusal> {
@@ -53,9 +57,8 @@ impl Broker {
         Err((Why::NoTopic, format!("namespace {} does not exist; create it first", name.namespace())))
     }
 
-    pub(crate) fn find_partitions(&mut self, conn: ConnId, request_id: u64, topic: &str, create: bool) {
-        let partitions =
-            self.permitted_topic(conn, topic, Operation::Lookup).and_then(|name| self.partitions_of(&name, create));
+    pub(crate) fn find_partitions(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str, create: bool) {
+        let partitions = self.permitted_lookup(now, conn, topic).and_then(|name| self.partitions_of(&name, create));
         let outcome = match partitions {
             Ok(Partitions::Known(partitions)) => Ok(partitions),
             Ok(Partitions::ToCreate(name, partitions)) => {

@@ -13,8 +13,9 @@
 pub(crate) mod asks;
 mod connect;
 mod consume;
-pub(crate) mod held;
+mod held;
 pub(crate) mod keys;
+pub(crate) mod lanes;
 mod listing;
 mod login;
 pub(crate) mod lookup;
@@ -43,7 +44,7 @@ use crate::ownership::proof::Proof;
 use crate::topic::call::Handle;
 use ::auth::AuditCaller;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName, TopicName};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use tenancy::Caller;
 use wire::pulsar::FeatureFlags;
 
@@ -101,8 +102,6 @@ pub(crate) struct Session {
     pub pinged: Option<Mono>,
     pub next_auth_check: Mono,
     pub since_ms: u64,
-    /// Commands that wait for a quota.
-    pub held: VecDeque<held::Held>,
     /// Credentials that wait for keys.
     pub unproven: Option<keys::Waiting>,
 }
@@ -141,7 +140,6 @@ impl Broker {
             pinged: None,
             next_auth_check: now.mono + self.core.options.auth_check,
             since_ms: now.wall_ms,
-            held: VecDeque::new(),
             unproven: None,
         };
         self.sessions.insert(now, conn, session);
@@ -155,7 +153,7 @@ impl Broker {
     }
 
     pub(crate) fn close_session(&mut self, now: Now, conn: ConnId) {
-        self.settle_held(now, conn);
+        self.sessions.lanes.close(conn);
         let Some(session) = self.sessions.remove(&conn) else { return };
         self.out.drop_window(conn);
         self.ingress.close(conn);
@@ -225,23 +223,25 @@ impl Broker {
             (Phase::Handshaking { .. }, _) => {
                 self.refuse_connection(conn, Why::NotAllowed, "a client logs in before it asks for anything else");
             }
-            (Phase::Active(_), ask) if session.held.is_empty() => self.handle_ask(now, conn, ask),
-            (Phase::Active(_), ask) => session.held.push_back(held::Held::Ask(ask)),
+            (Phase::Active(_), ask) => self.handle_ask(now, conn, ask),
         }
     }
 
     /// What any client that has logged in may want.
     pub(crate) fn handle_ask(&mut self, now: Now, conn: ConnId, ask: Ask) {
+        let Some(ask) = self.hold(conn, ask) else { return };
         let Some(ask) = self.ask_fleeting(now, conn, ask) else { return };
         match ask {
-            Ask::Publish(ask) => self.publish(now, conn, ask, held::Charge::Due),
+            Ask::Publish(ask) => self.publish_or_hold(now, conn, ask),
             Ask::Ack(ask) => self.ack(now, conn, ask),
             Ask::AckFor(ask) => self.ack_for(now, conn, *ask),
             Ask::Flow { consumer_id, messages } => self.flow(now, conn, consumer_id, messages),
             Ask::GiveBack(ask) => self.give_back(now, conn, ask),
             Ask::Fail(ask) => self.fail(now, conn, ask),
             Ask::Owner { request_id, topic } => self.find_owner_for(now, conn, request_id, &topic),
-            Ask::Partitions { request_id, topic, create } => self.find_partitions(conn, request_id, &topic, create),
+            Ask::Partitions { request_id, topic, create } => {
+                self.find_partitions(now, conn, request_id, &topic, create)
+            }
             Ask::Produce(ask) => self.produce(now, conn, *ask, Proof::Missing),
             Ask::CloseProducer { request_id, producer_id } => self.close_producer(now, conn, request_id, producer_id),
             Ask::Subscribe(ask) => self.subscribe(now, conn, *ask, Proof::Missing),

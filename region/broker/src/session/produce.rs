@@ -4,9 +4,9 @@ use crate::ask::{ProduceAsk, PublishAsk};
 use crate::broker::Broker;
 use crate::fact::{Fact, Refusal, Why};
 use crate::io::ConnId;
+use crate::limits::{Charge, Wait};
 use crate::ownership::proof::{Held, Proof};
 use crate::registrar::SchemaWait;
-use crate::session::held::Charge;
 use crate::session::{HANDLES_MAX, ProducerHandle};
 use crate::topic::call::{Handle, TopicCall};
 use crate::topic::producers::{ProducerKey, ProducerSpec};
@@ -139,24 +139,24 @@ impl Broker {
         }
     }
 
-    pub(crate) fn publish(&mut self, now: Now, conn: ConnId, ask: PublishAsk, charge: Charge) {
-        let Some(session) = self.sessions.get(&conn) else { return };
+    /// # Errors
+    /// What the message has to wait for.
+    pub(crate) fn publish(&mut self, now: Now, conn: ConnId, ask: &PublishAsk, charge: Charge) -> Result<(), Wait> {
+        let Some(session) = self.sessions.get(&conn) else { return Ok(()) };
         let Some(handle) = session.producers.get(&ask.producer_id) else {
             if !session.closed_producers.contains_key(&ask.producer_id) {
                 let text = format!("producer {} had already been closed", ask.producer_id);
                 self.refuse_connection(conn, Why::Failed, &text);
             }
-            return;
+            return Ok(());
         };
         let (slot, key) = (handle.slot, ProducerKey { conn, producer_id: ask.producer_id });
         let wait = if handle.topic.is_persistent() {
-            self.with_topic(slot, now, |topic, env| topic.handle_publish(key, &ask, charge, env))
+            self.with_topic(slot, now, |topic, env| topic.handle_publish(key, ask, charge, env))
         } else {
-            self.with_fleeting(slot, now, |topic, env| topic.handle_publish(key, &ask, charge, env))
+            self.with_fleeting(slot, now, |topic, env| topic.handle_publish(key, ask, charge, env))
         };
-        if let Some(Err(until)) = wait {
-            self.hold_publish(conn, ask, until);
-        }
+        wait.unwrap_or(Ok(()))
     }
 
     pub(crate) fn close_producer(&mut self, now: Now, conn: ConnId, request_id: u64, producer_id: u64) {

@@ -42,16 +42,12 @@ impl Broker {
         match session.phase {
             Phase::Closing => (),
             Phase::Handshaking { .. } => self.handle_handshake(now, conn, command),
-            Phase::Active(_) => {
-                if let Some((command, payload)) = self.hold(conn, command, payload) {
-                    self.handle_command(now, conn, command, payload);
-                }
-            }
+            Phase::Active(_) => self.handle_command(now, conn, command, payload),
         }
     }
 
     /// What a Pulsar client says once it has logged in.
-    pub(crate) fn handle_command(&mut self, now: Now, conn: ConnId, command: Command, payload: Option<Bytes>) {
+    fn handle_command(&mut self, now: Now, conn: ConnId, command: Command, payload: Option<Bytes>) {
         let ask = match command {
             Command::Send(send) => Ask::Publish(asks::publish(&send, payload)),
             Command::Ack(ack) => match asks::ack(ack) {

@@ -77,7 +77,8 @@ pub(crate) struct TakenBack {
 /// Everything in one record that gives rights.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Rights {
-    admins: Option<BTreeSet<String>>,
+    /// With whether their tenant is suspended.
+    admins: Option<(BTreeSet<String>, bool)>,
     grants: Option<(Grants, SubscriptionAuthMode)>,
 }
 
@@ -105,13 +106,15 @@ enum Look {
 impl Broker {
     /// What the record of this key gives now; nothing where nobody can lose it.
     pub(crate) fn rights_at(&self, key: &str) -> Rights {
-        let concerns = key.starts_with(keys::TENANTS) || key.starts_with(keys::NAMESPACES);
-        if !concerns || self.sessions.is_empty() || self.core.authorization == Authorization::Off {
+        let has_grants = key.starts_with(keys::NAMESPACES) && self.core.authorization != Authorization::Off;
+        if !(has_grants || key.starts_with(keys::TENANTS)) || self.sessions.is_empty() {
             return Rights::default();
         }
         let directory = &self.core.directory;
         let (admins, grants) = match Key::parse(key) {
-            Some(Key::Tenant(tenant)) => (directory.tenant(&tenant).map(|info| info.admin_roles.clone()), None),
+            Some(Key::Tenant(tenant)) => {
+                (directory.tenant(&tenant).map(|info| (info.admin_roles.clone(), info.is_suspended())), None)
+            }
             Some(Key::Namespace(namespace)) => {
                 let policies = directory.namespace(&namespace);
                 (None, policies.map(|policies| (policies.grants.clone(), policies.subscription_auth_mode)))
@@ -184,9 +187,6 @@ impl Broker {
             let (caller, text) = (audited(Some(login.caller())), error.to_string());
             self.audit_login(conn, caller, &text);
             self.refuse_connection(conn, Why::Unauthenticated, &text);
-            return Look::Done;
-        }
-        if self.core.authorization == Authorization::Off {
             return Look::Done;
         }
         let mut look = Look::Done;

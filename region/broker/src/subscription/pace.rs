@@ -53,8 +53,11 @@ impl Pace {
     }
 
     /// Whether dispatch may go on now; notes when it may if not.
-    pub(super) fn may_go_on(&mut self, env: &Env<'_>) -> bool {
+    pub(super) fn may_go_on(&mut self, env: &mut Env<'_>) -> bool {
         self.resume_at = env.limit.blocked_until(env.now.mono);
+        if self.resume_at.is_some() {
+            env.limit.note_held();
+        }
         self.resume_at.is_none() && self.retry_at.is_none()
     }
 

@@ -358,7 +358,7 @@ impl Shared {
     }
 
     /// Who gets the entry now, if it may go at all.
-    fn choose(&mut self, slot: u16, source: Source, members: &Members<'_>, env: &Env<'_>) -> Option<ConsumerKey> {
+    fn choose(&mut self, slot: u16, source: Source, members: &Members<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
         if !self.may_send(members, env) {
             return None;
         }
@@ -404,7 +404,7 @@ impl Shared {
         Some(slot)
     }
 
-    fn may_send(&mut self, members: &Members<'_>, env: &Env<'_>) -> bool {
+    fn may_send(&mut self, members: &Members<'_>, env: &mut Env<'_>) -> bool {
         !self.is_full(members.options) && self.pace.may_go_on(env)
     }
 

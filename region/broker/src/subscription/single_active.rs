@@ -172,7 +172,7 @@ impl SingleActive {
     }
 
     /// The active consumer when something may be read for it now.
-    fn ready(&mut self, members: &Members<'_>, env: &Env<'_>) -> Option<ConsumerKey> {
+    fn ready(&mut self, members: &Members<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
         let active = self.active.filter(|active| members.can_take(env, *active))?; // I2
         let free = self.reading.is_none() && self.handover.is_none();
         (free && self.pace.may_go_on(env)).then_some(active)

@@ -206,7 +206,8 @@ impl Topic {
             self.settings.follow_published(self.slot, published, env.limits);
         }
         let mut own = sub.take_limiter(env.now.mono, rate.rate_above(published));
-        let mut limit = SubscriptionDispatch { topic: env.limits.dispatch(self.slot), own: own.as_deref_mut() };
+        let mut limit =
+            SubscriptionDispatch { topic: env.limits.dispatch(self.slot), own: own.as_deref_mut(), was_held: false };
         let mut sub_env = Env {
             now: env.now,
             ledger: &mut self.ledger,
@@ -220,6 +221,11 @@ impl Topic {
         };
         let before = sub.consumer_count();
         let done = act(sub, &mut sub_env);
+        let has_unread = |next| self.ledger.entries_after(self.ledger.previous_position(next)) > 0;
+        if limit.was_held && sub.read_position().is_some_and(has_unread) {
+            let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
+            env.limits.note_dispatch_held(env.now, self.slot, &self.name, until);
+        }
         sub.keep_limiter(own);
         if sub.consumer_count() < before {
             self.contests.note_left();

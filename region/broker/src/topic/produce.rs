@@ -3,6 +3,7 @@
 use crate::core::LOG_FULL;
 use crate::fact::{Fact, ProducerReady, Refusal, Why};
 use crate::io::BrokerEffect;
+use crate::limits::bites::Bitten;
 use crate::topic::call::{Handle, TopicCall};
 use crate::topic::contest::Silent;
 use crate::topic::producers::{Admission, ProducerKey, ProducerSpec};
@@ -33,6 +34,9 @@ impl Topic {
             return;
         }
         if let Err((why, text)) = self.check_producer(&spec, env) {
+            if matches!(why, Why::BacklogHolds | Why::BacklogRefuses) {
+                env.limits.bites.note(env.now, &self.name, Bitten::Backlog, env.now.mono);
+            }
             return self.refuse_producer(&spec, why, &text, env);
         }
         if let Some(name) = &spec.initial_subscription

@@ -47,6 +47,8 @@ pub(crate) struct Producer {
     pub bytes: RateMeter,
     /// Messages that came in chunks, once there was one.
     pub chunked: Option<Box<RateMeter>>,
+    /// Its own rate, where its tenant gives producers one.
+    pub limiter: Option<Box<tenancy::RateLimiter>>,
 }
 
 /// What to do with a newcomer that no rule refuses.
@@ -205,7 +207,7 @@ impl Producers {
         }
         self.by_name.insert(spec.name.clone(), spec.key);
         let (messages, bytes) = (RateMeter::new(), RateMeter::new());
-        self.by_key.insert(spec.key, Box::new(Producer { spec, messages, bytes, chunked: None }));
+        self.by_key.insert(spec.key, Box::new(Producer { spec, messages, bytes, chunked: None, limiter: None }));
     }
 
     /// A producer waits to become exclusive.

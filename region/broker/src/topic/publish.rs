@@ -13,12 +13,13 @@
 //!   time is in order, and an entry never looks older than it is because its node's clock was slow.
 
 mod overdue;
+mod passing;
 pub(super) mod regions;
 
 use crate::ask::PublishAsk;
 use crate::core::{Core, LOG_FULL};
 use crate::fact::{Fact, Refusal, Why};
-use crate::session::held::Charge;
+use crate::limits::{Charge, Wait};
 use crate::topic::dedup::{Chunk, DedupVerdict, Sequence};
 use crate::topic::log_state::{LastEntry, StoredNow, batch_index, sequence_of};
 use crate::topic::producers::ProducerKey;
@@ -28,7 +29,6 @@ use base::{EntryData, Mono, Position, RegionName};
 use bytes::{Bytes, BytesMut};
 use regions::{Answer, What};
 use std::collections::VecDeque;
-use std::time::Duration;
 use wire::payload::body_bytes_max;
 use wire::payload::{self, PayloadHints};
 use wire::stored::{EntryFormat, Origin, SentAs, StoredHead};
@@ -38,13 +38,6 @@ const HEAD_BYTES: usize = 40;
 
 /// What a refused message counts at least while its producer waits to hear of it, in bytes.
 const REFUSED_BYTES_MIN: u64 = 256;
-
-/// Entries and bytes on their way into a topic's log from which on clients wait. The log takes far more: that is left to
-/// other regions, which their windows bound.
-const CROWDED_ENTRIES: usize = 16_384;
-const CROWDED_BYTES: u64 = 48 << 20;
-/// After this a message that found the log crowded is brought again.
-const CROWDED_WAIT: Duration = Duration::from_millis(5);
 
 /// How the producers of Pulsar's replicators are called.
 const REPLICATOR: &str = "pulsar.repl";
@@ -233,7 +226,7 @@ pub(crate) fn check(ask: &PublishAsk, message_bytes_max: u32) -> Result<PayloadH
     let most = body_bytes_max(message_bytes_max);
     if body.len() as u64 > u64::from(most) {
         let text = format!(
-            "message of {} bytes exceeds the maximum message size: maxMessageSize of the broker or the topic is \
+            "message of {} bytes exceeds the maximum message size: maxMessageSize of the broker, the tenant or the topic is \
              {message_bytes_max}, and with metadata {most} bytes are taken; send smaller messages, enable chunking or raise it",
             body.len()
         );
@@ -247,15 +240,14 @@ impl Topic {
     /// A client sent a message. The session knows that the producer id belongs to this topic.
     ///
     /// # Errors
-    /// The instant from which the quotas let it pass, or the log may have room: the session keeps it until then and brings it
-    /// again, charged.
+    /// What it has to wait for.
     pub(crate) fn handle_publish(
         &mut self,
         key: ProducerKey,
         ask: &PublishAsk,
         charge: Charge,
         env: &mut TopicEnv<'_>,
-    ) -> Result<(), Mono> {
+    ) -> Result<(), Wait> {
         // While closing: the client will be told by CloseProducer and sends again after it reconnects.
         if !self.is_ready() || self.publishing.is_leaving() || self.producers.get(key).is_none() {
             return Ok(());
@@ -268,16 +260,7 @@ impl Topic {
             }
         };
         let bytes = ask.body.len() as u64;
-        if charge == Charge::Due {
-            let pass_at = env.limits.reserve_publish(env.now.mono, self.slot, hints.num_messages, bytes);
-            if pass_at > env.now.mono {
-                self.meters.publish_rate_limited += 1;
-                return Err(pass_at);
-            }
-        }
-        if self.ledger.pending_adds() >= CROWDED_ENTRIES || self.ledger.pending_bytes() >= CROWDED_BYTES {
-            return Err(env.now.mono + CROWDED_WAIT);
-        }
+        self.let_pass(key, hints.num_messages, bytes, charge, env)?;
         self.count_publish(key, &hints, bytes, env);
         let (sequence_id, highest_sequence_id) = (ask.sequence_id, ask.highest_sequence_id);
         let source = Source::Client { key, sequence_id, highest_sequence_id, only: self.named_regions(&hints) };

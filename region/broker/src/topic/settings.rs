@@ -167,7 +167,7 @@ impl crate::topic::Topic {
     pub(crate) fn handle_policies_changed(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
         let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
         self.settings = env.settings.of(&self.name, env.core);
-        env.limits.reconfigure(self.slot, &self.settings.policies.rates, env.core);
+        env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);
         if self.is_ready() && !self.settings.remote_regions.is_empty() && !derived {
             // What was stored so far must be replayed before replication can be exact. Until then the receipts of what is under way
             // leave as before: there is no link that they could wait for.

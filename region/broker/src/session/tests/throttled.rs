@@ -1,11 +1,16 @@
-//! A connection whose publish quota is used up.
+//! A producer whose quota is used up.
 
+use super::shares::acme;
+use crate::admin_command::TopicOp;
+use crate::bed::clients::named;
 use crate::bed::{Bed, TOPIC, options};
+use crate::session::lanes::{CONN_BYTES_MAX, TENANT_BYTES_MAX};
 use std::time::Duration;
 use tenancy::{Policies, PublishRate};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{
     CommandCloseProducer, CommandPartitionedTopicMetadata, CommandPing, CommandProducer, CommandSubscribe,
+    MessageMetadata,
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -37,33 +42,58 @@ fn exhaust(bed: &mut Bed) -> u64 {
 }
 
 #[test]
-fn commands_behind_a_held_message_keep_their_order_and_only_a_ping_overtakes() {
+fn what_names_a_held_producer_keeps_its_order_and_everything_else_overtakes() {
     let mut bed = bed();
     let held = exhaust(&mut bed);
-    assert!(bed.paused.contains(&1), "its socket is not read");
     bed.publish(1, held + 1, "y");
     bed.say(1, CommandPartitionedTopicMetadata { topic: TOPIC.to_owned(), request_id: 8, ..Default::default() });
     bed.say(1, CommandCloseProducer { producer_id: 1, request_id: 9, ..CommandCloseProducer::default() });
+    bed.produce(1, named(10, "again"));
     bed.say(1, CommandPing {});
-    assert_eq!(bed.said(1), ["pong"]);
+    assert_eq!(bed.said(1), ["partitions 8 0", "pong"]);
+    assert!(!bed.paused.contains(&1), "its socket is read on");
     bed.pass(SECOND);
     assert_eq!(bed.said(1), [format!("receipt 1:{held} at {held}")]);
-    assert!(bed.paused.contains(&1), "the next one waits");
     bed.pass(SECOND);
     let next = format!("receipt 1:{} at {}", held + 1, held + 1);
-    assert_eq!(bed.said(1), ["partitions 8 0", &next, "success 9"], "a receipt waits for storage, as always");
-    assert!(!bed.paused.contains(&1));
+    assert_eq!(bed.said(1), ["producer 10 again", &next, "success 9"], "I1; a receipt waits for storage, as always");
 }
 
 #[test]
-fn other_connections_are_read_on_until_they_publish_themselves() {
+fn sockets_are_not_read_while_their_connection_or_their_tenant_has_too_much_held_back() {
     let mut bed = bed();
-    exhaust(&mut bed);
-    bed.say(2, CommandPing {});
-    bed.say(2, CommandPartitionedTopicMetadata { topic: TOPIC.to_owned(), request_id: 8, ..Default::default() });
-    assert_eq!((bed.said(2), bed.paused.contains(&2)), (vec!["pong".to_owned(), "partitions 8 0".to_owned()], false));
-    bed.publish(2, 0, "x");
-    assert!(bed.said(2).is_empty() && bed.paused.contains(&2));
+    bed.connect(3);
+    bed.produce(3, CommandProducer::default());
+    let held = exhaust(&mut bed);
+    let large = vec![0; 1 << 20];
+    for conn in [1, 2] {
+        for sequence in 1..=CONN_BYTES_MAX >> 20 {
+            assert!(!bed.paused.contains(&conn));
+            bed.send(conn, held + sequence, MessageMetadata::default(), &large);
+        }
+        assert!(bed.paused.contains(&conn) && !bed.paused.contains(&3), "Lanes I3");
+    }
+    assert!(bed.broker.sessions.lanes.bytes_of(&acme()) > TENANT_BYTES_MAX);
+    bed.publish(3, 0, "x");
+    assert!(bed.paused.contains(&3));
+    bed.close(2);
+    bed.pass(20 * SECOND);
+    assert_eq!((bed.paused.contains(&1), bed.paused.contains(&3)), (false, false));
+    assert_eq!(bed.said(1).len() as u64, 1 + (CONN_BYTES_MAX >> 20));
+    assert!(bed.broker.sessions.lanes.is_empty() && bed.broker.sessions.lanes.bytes_of(&acme()) == 0, "Lanes I2");
+}
+
+#[test]
+fn what_was_held_for_a_topic_that_is_unloaded_is_dropped_and_its_producer_comes_back() {
+    let mut bed = bed();
+    let held = exhaust(&mut bed);
+    bed.ask(TopicOp::Unload);
+    bed.produce(1, named(7, "p"));
+    bed.pass(SECOND);
+    bed.publish(1, held, "again");
+    let said = bed.said(1);
+    assert_eq!((said.len(), &said[..2]), (3, &["close producer 1".to_owned(), "producer 7 p".to_owned()][..]));
+    assert!(said[2].starts_with(&format!("receipt 1:{held} ")) && bed.ended.is_empty(), "{said:?}");
 }
 
 #[test]
@@ -96,14 +126,16 @@ fn what_a_client_acknowledged_while_it_waited_counts_though_it_leaves() {
 }
 
 #[test]
-fn a_raised_quota_holds_nobody_for_longer_than_before() {
-    let mut bed = bed();
-    let held = exhaust(&mut bed);
-    bed.set_policies(|_| ());
-    bed.pass(SECOND);
-    assert_eq!(bed.said(1), [format!("receipt 1:{held} at {held}")]);
-    for sequence in held + 1..held + 20 {
-        bed.publish(1, sequence, "x");
+fn a_raised_quota_holds_within_a_second_however_long_the_wait_was() {
+    for raised in [1 << 30, -1] {
+        let per_second = |bytes| PublishRate { publish_throttling_rate_in_byte: bytes, ..PublishRate::default() };
+        let mut bed = bed();
+        bed.set_policies(|policies| policies.namespace_publish_rate = Some(per_second(1)));
+        (0..20).for_each(|sequence| bed.publish(1, sequence, &"x".repeat(1_000)));
+        bed.pass(10 * SECOND);
+        assert_eq!(bed.said(1).len(), 1);
+        bed.set_policies(|policies| policies.namespace_publish_rate = Some(per_second(raised)));
+        bed.pass(SECOND);
+        assert_eq!(bed.said(1).len(), 19);
     }
-    assert_eq!(bed.said(1).len(), 19, "there is no quota any more");
 }

@@ -14,8 +14,8 @@ use tenancy::{BrokerDefaults, Given, Policies, RegionSetting, TenantInfo, TopicP
 /// region that mean the same; and what a client notices.
 type Case = (&'static str, &'static str, &'static str, &'static str, fn(&mut Bed) -> bool);
 
-const PUBLISH: &str =
-    "namespace.publishMaxMessageRate[] topic.publishRate namespace.namespacePublishRate tenant.publishRate";
+const PUBLISH: &str = "namespace.publishMaxMessageRate[] topic.publishRate namespace.namespacePublishRate tenant.publishRate \
+                       tenant.producerPublishRate";
 const DISPATCH: &str = "namespace.topicDispatchRate[] namespace.clusterDispatchRate[] topic.dispatchRate \
                         namespace.namespaceDispatchRate tenant.dispatchRate";
 const OF_SUBSCRIPTION: &str = "namespace.subscriptionDispatchRate[] topic.subscriptionDispatchRate";
@@ -57,15 +57,15 @@ const CASES: &[Case] = &[
     ("deduplication", "namespace.deduplicationEnabled topic.deduplicationEnabled", "true", "", duplicate_is_dropped),
     ("delayedDelivery", DELAYS, r#"{"active":false}"#, "delayedDeliveryEnabled=false", delay_is_ignored),
     ("delayedDelivery", DELAYS, r#"{"active":true,"maxDeliveryDelayInMillis":5000}"#, "delayedDeliveryMaxDelayInMillis=5000", long_delay_is_refused),
-    ("maxMessageSize", "topic.maxMessageSize", "1000", "", large_message_is_refused),
+    ("maxMessageSize", "topic.maxMessageSize tenant.maxMessageSize", "1000", "", large_message_is_refused),
     ("maxProducersPerTopic", "namespace.max_producers_per_topic topic.maxProducers tenant.maxProducers", "1", "maxProducersPerTopic=1", producer_is_refused),
     ("maxConnections", "tenant.maxConnections", "2", "", producer_is_refused),
     ("maxConsumersPerTopic", "namespace.max_consumers_per_topic topic.maxConsumers tenant.maxConsumers", "1", "maxConsumersPerTopic=1", new_subscription_is_refused),
     ("maxConsumersPerSubscription", "namespace.max_consumers_per_subscription topic.maxConsumersPerSubscription", "1", "maxConsumersPerSubscription=1", consumer_is_refused),
-    ("maxSubscriptionsPerTopic", "namespace.max_subscriptions_per_topic topic.maxSubscriptionsPerTopic", "1", "maxSubscriptionsPerTopic=1", new_subscription_is_refused),
+    ("maxSubscriptionsPerTopic", "namespace.max_subscriptions_per_topic topic.maxSubscriptionsPerTopic tenant.maxSubscriptionsPerTopic", "1", "maxSubscriptionsPerTopic=1", new_subscription_is_refused),
     ("maxTopicsPerNamespace", "namespace.max_topics_per_namespace tenant.maxTopics", "1", "maxTopicsPerNamespace=1", new_topic_is_refused),
     ("maxUnackedMessagesPerConsumer", "namespace.max_unacked_messages_per_consumer topic.maxUnackedMessagesOnConsumer", "2", "maxUnackedMessagesPerConsumer=2", delivery_stops),
-    ("maxUnackedMessagesPerSubscription", "namespace.max_unacked_messages_per_subscription topic.maxUnackedMessagesOnSubscription", "2", "maxUnackedMessagesPerSubscription=2", delivery_stops),
+    ("maxUnackedMessagesPerSubscription", "namespace.max_unacked_messages_per_subscription topic.maxUnackedMessagesOnSubscription tenant.maxUnackedMessagesPerSubscription", "2", "maxUnackedMessagesPerSubscription=2", delivery_stops),
     ("autoTopicCreation", "namespace.autoTopicCreationOverride", r#"{"allowAutoTopicCreation":false}"#, "allowAutoTopicCreation=false", new_topic_is_refused),
     ("autoTopicCreation", "namespace.autoTopicCreationOverride", r#"{"allowAutoTopicCreation":true,"topicType":"partitioned","defaultNumPartitions":3}"#,
         "allowAutoTopicCreationType=partitioned defaultNumPartitions=5 maxNumPartitionsPerPartitionedTopic=3", new_topic_has_three_partitions),
@@ -96,6 +96,11 @@ const ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("persistence", "namespace.persistence topic.persistence", include_str!("unloaded.rs"), "the_next_ledger_has_the_copies_that_the_policies_ask_for"),
     ("permissions", "namespace.auth_policies tenant.adminRoles", include_str!("../../session/tests/revoked.rs"), "only_what_was_taken_back_is_closed"),
     ("subscriptionAuthMode", "namespace.subscription_auth_mode", include_str!("../../../../../tenancy/tests/authorize.rs"), "prefix_mode_demands_the_role_as_the_prefix"),
+    ("publishBurstSeconds", "tenant.publishBurstSeconds", include_str!("../../session/tests/quotas.rs"), "a_burst_passes_at_once_and_is_saved_up_again"),
+    ("lookupRate", "tenant.lookupRate", include_str!("../../session/tests/quotas.rs"), "lookups_over_the_rate_are_to_be_tried_again"),
+    ("suspended", "tenant.suspended", include_str!("../../session/tests/quotas.rs"), "a_suspended_tenant_loses_its_clients_and_nothing_else"),
+    ("shareWeight", "tenant.shareWeight", include_str!("../../session/tests/shares.rs"), "two_floods_get_through_by_their_weights"),
+    ("adminRate", "tenant.adminRate", include_str!("../../../../admin/src/tests/quotas.rs"), "requests_over_the_rate_are_refused_but_not_those_of_super_users_or_other_tenants"),
     ("bundles", "namespace.bundles", include_str!("../../ownership/tests.rs"), "a_division_goes_on_over_a_change_of_policies_and_not_over_a_loss_of_the_bundle"),
 ];
 

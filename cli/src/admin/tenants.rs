@@ -1,0 +1,144 @@
+//! Writing a tenant: its quotas in short words, and for a new team a namespace and a token.
+
+use super::api::{Api, entries};
+use super::field::{self, Kind};
+use super::help::meant;
+use super::request::{Request, merge};
+use super::show::scalar;
+use crate::exit::Failure;
+use crate::http::encode;
+use crate::token::{self, CreateArgs};
+use serde_json::{Value, json};
+
+pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. A second: publish-messages, publish-bytes, dispatch-messages, \
+    dispatch-bytes, replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, admin-requests. At most: \
+    burst (seconds), topics, producers, consumers, connections, message-size, subscriptions-per-topic, unacked. Beside others: weight";
+
+/// The word, the field of the record, the field within that if it is a rate, and how the value is written.
+const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
+    ("publish-messages", "publishRate", Some("publishThrottlingRateInMsg"), Kind::Number),
+    ("publish-bytes", "publishRate", Some("publishThrottlingRateInByte"), Kind::Bytes),
+    ("dispatch-messages", "dispatchRate", Some("dispatchThrottlingRateInMsg"), Kind::Number),
+    ("dispatch-bytes", "dispatchRate", Some("dispatchThrottlingRateInByte"), Kind::Bytes),
+    ("replication-messages", "replicationRate", Some("dispatchThrottlingRateInMsg"), Kind::Number),
+    ("replication-bytes", "replicationRate", Some("dispatchThrottlingRateInByte"), Kind::Bytes),
+    ("producer-messages", "producerPublishRate", Some("publishThrottlingRateInMsg"), Kind::Number),
+    ("producer-bytes", "producerPublishRate", Some("publishThrottlingRateInByte"), Kind::Bytes),
+    ("lookups", "lookupRate", None, Kind::Number),
+    ("admin-requests", "adminRate", None, Kind::Number),
+    ("burst", "publishBurstSeconds", None, Kind::Seconds),
+    ("topics", "maxTopics", None, Kind::Number),
+    ("producers", "maxProducers", None, Kind::Number),
+    ("consumers", "maxConsumers", None, Kind::Number),
+    ("connections", "maxConnections", None, Kind::Number),
+    ("message-size", "maxMessageSize", None, Kind::Bytes),
+    ("subscriptions-per-topic", "maxSubscriptionsPerTopic", None, Kind::Number),
+    ("unacked", "maxUnackedMessagesPerSubscription", None, Kind::Number),
+    ("weight", "shareWeight", None, Kind::Number),
+];
+
+/// A tenant's record is written whole: what the user leaves out comes from the server.
+pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure> {
+    set_quotas(&mut json!({}), &request.local["quota"]).map_err(Failure::usage)?; // Before a server is asked.
+    let mut given = request.body.clone().unwrap_or_else(|| json!({}));
+    let team = team(&request, &mut given)?;
+    let mut record = match request.method {
+        "POST" => api.get(&request.path).await?,
+        _ => json!({ "adminRoles": [], "allowedClusters": api.clusters().await? }),
+    };
+    merge(&mut record, given);
+    set_quotas(&mut record, &request.local["quota"]).map_err(Failure::usage)?;
+    let answer = api.send(&Request::new(request.method, request.path.clone(), Some(record))).await?;
+    let Some(team) = team else { return Ok(answer) };
+    let tenant = request.text("tenant");
+    let namespace = Request::new("PUT", format!("/admin/v2/namespaces/{}/default", encode(tenant)), Some(json!({})));
+    let left =
+        format!("tenant {tenant} is made; go on with `meridian admin namespaces create` and `meridian token create`");
+    api.send(&namespace).await.map_err(|failure| failure.hint(&left))?;
+    Ok(team)
+}
+
+/// What a new team is told, if a token is wanted; a record without admins gets one.
+fn team(request: &Request, given: &mut Value) -> Result<Option<Value>, Failure> {
+    let word = |key: &str| request.local[key].as_str().map(str::to_owned);
+    let (secret_key, private_key) = (word("secret-key"), word("private-key"));
+    match (request.is("token"), secret_key.iter().chain(&private_key).count()) {
+        (false, 0) if word("expiry").is_none() => return Ok(None),
+        (true, 1) => (),
+        _ => {
+            return Err(Failure::usage(
+                "--token goes with one of --secret-key and --private-key: the key that signs it",
+            ));
+        }
+    }
+    let tenant = request.text("tenant");
+    if given["adminRoles"][0].is_null() {
+        given["adminRoles"] = json!([format!("{tenant}-admin")]);
+    }
+    let (subject, alg) = (scalar(&given["adminRoles"][0]), request.text("alg").to_owned());
+    let args = CreateArgs { secret_key, private_key, alg, subject, expiry: word("expiry"), audience: None, id: None };
+    Ok(Some(json!({ "namespace": format!("{tenant}/default"), "role": args.subject, "token": token::create(&args)? })))
+}
+
+fn set_quotas(record: &mut Value, words: &Value) -> Result<(), String> {
+    for (word, text) in entries(words) {
+        let Some((_, name, within, kind)) = QUOTAS.iter().find(|(own, ..)| own.eq_ignore_ascii_case(word.trim()))
+        else {
+            return Err(format!(
+                "--quota {word} is unknown{}; --help lists them",
+                meant(word, QUOTAS.iter().map(|own| own.0))
+            ));
+        };
+        let text = text.as_str().unwrap_or_default().trim();
+        let wrong = |rule: String| format!("--quota {word}={text}: {rule}");
+        let value =
+            if text.eq_ignore_ascii_case("none") { Value::Null } else { field::read(*kind, text, 0).map_err(wrong)? };
+        // Of the others the server takes 0 for no limit, which is the opposite of what it seems to say.
+        let is_count = ["maxTopics", "maxProducers", "maxConsumers", "maxConnections"].contains(name);
+        if value.as_i64().is_some_and(|number| number < i64::from(!is_count)) {
+            return Err(wrong("it is too small; `none` lifts a limit".to_owned()));
+        }
+        match within {
+            Some(within) => record[name][within] = if value.is_null() { json!(-1) } else { value },
+            None => record[name] = value,
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_word_is_in_the_help_and_sets_a_field_that_the_server_keeps() {
+        for (word, name, ..) in QUOTAS {
+            let mut record = json!({});
+            set_quotas(&mut record, &json!({ *word: "7" })).unwrap();
+            let kept = serde_json::to_value(serde_json::from_value::<tenancy::TenantInfo>(record).unwrap()).unwrap();
+            assert!(QUOTA_HELP.contains(word) && kept[name].to_string().contains('7'), "{word}: {kept}");
+        }
+    }
+
+    #[test]
+    fn one_half_of_a_rate_changes_and_none_lifts_a_limit() {
+        let mut record = json!({ "publishRate": { "publishThrottlingRateInMsg": 5 }, "maxTopics": 3 });
+        set_quotas(&mut record, &json!({ "Publish-Bytes": "2M", "topics": "NONE", "producers": "0" })).unwrap();
+        let rate = json!({ "publishThrottlingRateInMsg": 5, "publishThrottlingRateInByte": 2 << 20 });
+        assert_eq!(record, json!({ "publishRate": rate, "maxTopics": null, "maxProducers": 0 }));
+    }
+
+    #[test]
+    fn what_is_no_quota_says_so() {
+        for (word, text, part) in [
+            ("topic", "1", "did you mean topics?"),
+            ("topics", "-1", "too small"),
+            ("publish-messages", "0", "too small"),
+            ("publish-bytes", "much", "write a size"),
+            ("lookups", "99999999999999999999", "not a whole number"),
+        ] {
+            let misuse = set_quotas(&mut json!({}), &json!({ word: text })).unwrap_err();
+            assert!(misuse.contains(part), "{misuse}");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! `meridian explain throttle`: which limits of a tenant bite, since when and by how much, at every node of a region.
+
+use crate::access::{DoorArgs, WebUrl, Words};
+use crate::admin::harmless;
+use crate::exit::Failure;
+use crate::http::{HttpClient, encode};
+use crate::runtime::block_on;
+use crate::{template, term};
+use serde_json::{Value, json};
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum ExplainCommand {
+    /// Which limits slow a tenant down or refuse it, since when, and what helps
+    Throttle(Box<ThrottleArgs>),
+    #[command(external_subcommand)]
+    Unbuilt(Vec<String>),
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "For the tenant's admins and for super users.\n\nExample:\n  meridian explain throttle acme")]
+pub(crate) struct ThrottleArgs {
+    tenant: String,
+    /// Address of the admin API, http://host:port or https://host:port [default: http://127.0.0.1:8080]
+    #[arg(long, value_name = "URL")]
+    admin_url: Option<String>,
+    #[command(flatten)]
+    door: DoorArgs,
+    /// Print JSON for programs
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs one command.
+pub(crate) fn run(command: Option<ExplainCommand>) -> Result<(), Failure> {
+    let args = match command {
+        Some(ExplainCommand::Throttle(args)) => args,
+        Some(ExplainCommand::Unbuilt(words)) => {
+            return Err(Failure::unbuilt(&format!("meridian explain {}", words.first().map_or("", String::as_str))));
+        }
+        None => return Err(Failure::with_code(64, "say what is to be explained: meridian explain throttle TENANT")),
+    };
+    let nodes = block_on(ask_all(&args)).map_err(|failure| failure.reworded(harmless))?;
+    let text = if args.json { format!("{:#}", json!(nodes)) } else { in_words(&args.tenant, &nodes).join("\n") };
+    term::answer(&harmless(&text))
+}
+
+/// The answer of each node; of one that gives none, why.
+async fn ask_all(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
+    let access = args.door.access(Words { admin_url: args.admin_url.clone(), ..Words::default() })?;
+    let path = format!("/admin/v2/tenants/{}/throttling", encode(&args.tenant));
+    let ask = async |url: WebUrl| {
+        let answer = Box::pin(HttpClient::new(url, access.caller.clone()).send("GET", &path, None)).await?;
+        if answer.is_success() { Ok(answer.json()) } else { Err(Failure::refused(answer.reason())) }
+    };
+    let first = ask(access.web.clone()).await?;
+    let mut nodes = vec![first.clone()];
+    for url in list(&first["otherNodes"]).filter_map(Value::as_str) {
+        let other = WebUrl::parse(url)?;
+        let answer = match other.wire == access.web.wire {
+            true => ask(other).await,
+            // A login that came over TLS is never sent in clear.
+            false => Err(Failure::refused("it is reached in another way than the first: ask it with --admin-url")),
+        };
+        nodes.push(answer.unwrap_or_else(|failure| json!({ "url": url, "error": failure.reason() })));
+    }
+    Ok(nodes)
+}
+
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn in_words(tenant: &str, nodes: &[Value]) -> Vec<String> {
+    let bites = nodes.iter().flat_map(|node| list(&node["throttles"])).any(|throttle| throttle["active"] == true);
+    let mut lines = vec![match (nodes.iter().any(|node| node["suspended"] == true), bites) {
+        (true, _) => format!(
+            "tenant {tenant} is suspended: a super user ends that with `meridian admin tenants resume {tenant}`"
+        ),
+        (false, true) => format!("tenant {tenant} is throttled"),
+        (false, false) => format!("tenant {tenant} is not throttled"),
+    }];
+    for node in nodes {
+        let mut own: Vec<String> = list(&node["throttles"]).flat_map(throttle).collect();
+        if node["heldBytes"].as_u64().is_some_and(|bytes| bytes > 0) {
+            own.push(format!("  {} bytes of its producers wait", node["heldBytes"]));
+        }
+        own.extend(list(&node["quotas"]).map(quota));
+        if let Some(error) = node["error"].as_str() {
+            lines.push(format!("\n{} is not known: {error}", text(&node["url"])));
+        } else if !own.is_empty() {
+            lines.push(format!("\nnode {}", node["node"]));
+            lines.extend(own);
+        }
+    }
+    lines
+}
+
+fn throttle(one: &Value) -> [String; 3] {
+    let verb = if one["active"] == true { "bites" } else { "has bitten" };
+    let since = template::rfc3339(one["since"].as_u64().unwrap_or(0));
+    let longest = one["longestWaitMs"].as_u64().filter(|ms| *ms > 0).map(|ms| format!(", waits of up to {ms} ms"));
+    [
+        format!("  {} of {} {verb}: {}", text(&one["limit"]), text(&one["owner"]), text(&one["value"])),
+        format!("    since {since}: {} times{}", one["times"], longest.unwrap_or_default()),
+        format!("    {}", text(&one["remedy"])),
+    ]
+}
+
+fn quota(one: &Value) -> String {
+    let warning = if one["near"] == true { "  (80 % or more)" } else { "" };
+    format!("  {:<15} {} of {} {}{warning}", text(&one["limit"]), one["used"], one["value"], text(&one["unit"]))
+}

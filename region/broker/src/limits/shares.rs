@@ -1,0 +1,184 @@
+//! How much each tenant may have on its way to the disks while several publish at this node.
+//!
+//! **What**  Disks and the lines between nodes take what comes first, so a message waits for all that is under way before it, and a
+//! tenant gets through in proportion to what it has under way. Both are bounded here by a window, which the tenants that have
+//! something under way divide by their weights. What they leave of it, one may take while no other waits.
+//!
+//! **Invariants**
+//! - I1  a tenant with less than its share under way never waits, and so neither does one with nothing.
+//! - I2  `bytes` and `weights` are the sums of the accounts; an account has something under way, or somebody who waits.
+//! - I3  what a topic has had under way for [`STUCK_AFTER`] without progress keeps nobody waiting.
+//! - I4  producers of one tenant get their turns in the order in which they began to wait.
+//!
+//! **Not here**  What those who wait have sent (`session::lanes`).
+//!
+//! **Tests**  `session/tests/shares.rs`.
+
+use crate::topic::producers::ProducerKey;
+use base::{FixedMap, Mono, OwnerId, TenantName};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+/// A tenant that has published is expected back for so long.
+const SHARED_FOR: Duration = Duration::from_secs(10);
+const STUCK_AFTER: Duration = Duration::from_millis(250);
+
+/// A message that wants to be under way.
+pub(crate) struct Claim<'a> {
+    pub tenant: &'a TenantName,
+    pub weight: u32,
+    pub slot: OwnerId,
+    pub producer: ProducerKey,
+    pub bytes: u64,
+}
+
+/// What one topic has under way, and when that last became less.
+#[derive(Debug)]
+struct Flight {
+    bytes: u64,
+    moved_at: Mono,
+}
+
+#[derive(Debug, Default)]
+struct Account {
+    weight: u64,
+    bytes: u64,
+    flights: BTreeMap<OwnerId, Flight>,
+    waiting: VecDeque<ProducerKey>,
+}
+
+/// The accounts of all tenants; none while one is alone.
+#[derive(Debug, Default)]
+pub(crate) struct Shares {
+    /// 0: nobody waits.
+    window: u64,
+    last: Option<(TenantName, Mono)>,
+    shared_until: Mono,
+    accounts: BTreeMap<TenantName, Account>,
+    bytes: u64,
+    weights: u64,
+    /// Tenants of which producers wait.
+    waiting: BTreeSet<TenantName>,
+    turn: Option<ProducerKey>,
+    /// Topics that make no progress, and what they have under way (I3).
+    stuck: FixedMap<OwnerId, u64>,
+    look_at: Option<Mono>,
+}
+
+impl Shares {
+    /// Counts the message if it may go; otherwise its producer waits for a turn.
+    pub(crate) fn try_take(&mut self, now: Mono, window: u64, claim: &Claim<'_>) -> bool {
+        self.window = window;
+        self.note_publisher(now, claim.tenant);
+        if !self.is_shared(now) || self.stuck.contains_key(&claim.slot) {
+            return true;
+        }
+        let account = self.accounts.entry(claim.tenant.clone()).or_default();
+        let weight = u64::from(claim.weight);
+        self.weights = self.weights + weight - std::mem::replace(&mut account.weight, weight);
+        let is_next = account.waiting.is_empty() || self.turn == Some(claim.producer); // I4
+        let may_go = is_next && self.has_room(now, claim.tenant);
+        let Some(account) = self.accounts.get_mut(claim.tenant) else { return true };
+        if may_go {
+            account.flights.entry(claim.slot).or_insert(Flight { bytes: 0, moved_at: now }).bytes += claim.bytes;
+            account.bytes += claim.bytes;
+            self.bytes += claim.bytes;
+        } else {
+            account.waiting.push_back(claim.producer);
+            self.waiting.insert(claim.tenant.clone());
+            self.look_at.get_or_insert(now + STUCK_AFTER);
+        }
+        may_go
+    }
+
+    /// A topic has settled with so much under way.
+    pub(crate) fn observe(&mut self, now: Mono, tenant: &TenantName, slot: OwnerId, bytes: u64) {
+        if let Some(before) = self.stuck.get_mut(&slot) {
+            if bytes < std::mem::replace(before, bytes) || bytes == 0 {
+                self.stuck.remove(&slot);
+            }
+            return;
+        }
+        let Some(account) = self.accounts.get_mut(tenant) else { return };
+        let Some(flight) = account.flights.get_mut(&slot) else { return };
+        let before = std::mem::replace(&mut flight.bytes, bytes);
+        if bytes < before {
+            flight.moved_at = now;
+        }
+        account.bytes = account.bytes + bytes - before;
+        self.bytes = self.bytes + bytes - before;
+        if bytes == 0 {
+            account.flights.remove(&slot);
+            self.close_if_empty(tenant);
+        }
+    }
+
+    /// A producer that may go on until its tenant has no more room, or [`Shares::end_turn`].
+    pub(crate) fn begin_turn(&mut self, now: Mono) -> Option<(TenantName, ProducerKey)> {
+        let tenant = self.waiting.iter().find(|tenant| self.has_room(now, tenant))?.clone();
+        let account = self.accounts.get_mut(&tenant)?;
+        self.turn = account.waiting.pop_front();
+        if account.waiting.is_empty() {
+            self.waiting.remove(&tenant);
+        }
+        Some((tenant, self.turn?))
+    }
+
+    pub(crate) fn end_turn(&mut self, tenant: &TenantName) {
+        self.turn = None;
+        self.close_if_empty(tenant);
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.look_at
+    }
+
+    /// Finds the topics that make no progress (I3).
+    pub(crate) fn on_deadline(&mut self, now: Mono) {
+        if self.look_at.is_none_or(|at| at > now) {
+            return;
+        }
+        self.look_at = (!self.waiting.is_empty()).then_some(now + STUCK_AFTER);
+        for tenant in self.accounts.keys().cloned().collect::<Vec<_>>() {
+            let Some(account) = self.accounts.get_mut(&tenant) else { continue };
+            for (slot, flight) in account.flights.extract_if(.., |_, flight| flight.moved_at + STUCK_AFTER <= now) {
+                account.bytes -= flight.bytes;
+                self.bytes -= flight.bytes;
+                self.stuck.insert(slot, flight.bytes);
+            }
+            self.close_if_empty(&tenant);
+        }
+    }
+
+    fn note_publisher(&mut self, now: Mono, tenant: &TenantName) {
+        match &mut self.last {
+            Some((last, at)) if last == tenant => *at = now,
+            last => {
+                if let Some((_, at)) = last.replace((tenant.clone(), now)) {
+                    self.shared_until = at + SHARED_FOR;
+                }
+            }
+        }
+    }
+
+    fn is_shared(&self, now: Mono) -> bool {
+        self.window > 0 && now < self.shared_until
+    }
+
+    fn has_room(&self, now: Mono, tenant: &TenantName) -> bool {
+        let Some(account) = self.accounts.get(tenant).filter(|_| self.is_shared(now)) else { return true };
+        let share = u128::from(self.window) * u128::from(account.weight) / u128::from(self.weights.max(1));
+        let is_alone = self.waiting.iter().all(|waiting| waiting == tenant);
+        u128::from(account.bytes) < share.max(1) || (is_alone && self.bytes < self.window) // I1
+    }
+
+    fn close_if_empty(&mut self, tenant: &TenantName) {
+        let is_empty = |account: &Account| account.flights.is_empty() && account.waiting.is_empty();
+        if self.accounts.get(tenant).is_some_and(is_empty)
+            && let Some(account) = self.accounts.remove(tenant)
+        {
+            assert!(account.bytes == 0, "Shares I2: {} bytes of no topic", account.bytes);
+            self.weights -= account.weight;
+        }
+    }
+}

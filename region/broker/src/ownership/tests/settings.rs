@@ -1,0 +1,42 @@
+//! Settings that are changed at run time say when a bundle is divided.
+
+use super::*;
+use wire::payload::build_body;
+use wire::pulsar::{CommandSend, MessageMetadata};
+
+/// Whether a bundle with two topics, each with one message, is divided under these settings.
+fn is_divided(settings: &str) -> bool {
+    let mut bed = Bed::new(true);
+    bed.give(1);
+    bed.connect();
+    let bundle = bed.broker.core().bundle_of(&topic());
+    let names = (0..).map(|number| TopicName::parse(&format!("{}{number}", topic())).unwrap());
+    let names: Vec<_> = names.filter(|name| bed.broker.core().bundle_of(name) == bundle).take(2).collect();
+    for (producer_id, name) in (1..).zip(names) {
+        bed.frame(CommandProducer { topic: name.to_string(), producer_id, ..CommandProducer::default() });
+        let command = encode_command(&CommandSend { producer_id, ..CommandSend::default() }.into()).slice(8..);
+        let frames = vec![RawFrame { command, payload: Some(build_body(&MessageMetadata::default(), b"m")) }];
+        bed.hear(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames }));
+    }
+    for (name, value) in settings.split_whitespace().map(|pair| pair.split_once('=').unwrap()) {
+        bed.put(keys::dynamic_config_key(&format!("loadBalancer{name}")), value.to_owned().into());
+    }
+    bed.broker.take_effects();
+    let later = Now { mono: NOW.mono + std::time::Duration::from_secs(2), ..NOW };
+    (0..3).for_each(|_| drop(bed.broker.sample_load(later)));
+    bed.broker.topics.by_slot.values().any(|topic| !topic.is_ready())
+}
+
+#[test]
+fn each_limit_of_a_bundle_divides_it_unless_that_is_off_or_there_are_enough() {
+    for (settings, expected) in [
+        ("", false),
+        ("NamespaceBundleMaxTopics=1", true),
+        ("NamespaceBundleMaxMsgRate=0", true),
+        ("NamespaceBundleMaxBandwidthMbytes=0", true),
+        ("NamespaceBundleMaxTopics=1 AutoBundleSplitEnabled=false", false),
+        ("NamespaceBundleMaxTopics=1 NamespaceMaximumBundles=4", false),
+    ] {
+        assert_eq!(is_divided(settings), expected, "{settings}");
+    }
+}
