@@ -273,3 +273,25 @@ fn absurd_arguments_are_refused() {
     }
     server.bench("publish --out nowhere/raw.json").fails(70, "a folder that exists");
 }
+
+#[test]
+fn isolation_measures_every_aggressor_beside_its_control_and_only_on_servers_of_its_own() {
+    let folder = tempfile::tempdir().unwrap();
+    let chart = folder.path().join("chart.svg");
+    let words = format!("isolation --rounds 1 --seconds 0.2 --backlog-mib 4 --chart {}", chart.display());
+    let (end, raw) = Run::start(&words).succeeds();
+    let chart = std::fs::read_to_string(chart).unwrap();
+    let rows = raw["rows"].as_object().unwrap();
+    assert_eq!(rows.len(), 10, "{}", end.figures);
+    for (name, row) in rows {
+        for leg in ["alone", "beside", "control"] {
+            let felt = &row["rounds"][0][leg];
+            assert!(
+                felt["receipt"]["count"].as_u64() >= Some(200) && felt["delivery"]["count"] == felt["receipt"]["count"]
+            );
+        }
+        assert!(end.figures.contains(name) && row["rounds"][0]["ratio_receipt"].as_f64() > Some(0.0), "{name}");
+        assert!(chart.contains(&format!(">{name}<")) && !chart.contains("NaN"), "{chart}");
+    }
+    assert_eq!(Run::start("isolation --service-url pulsar://127.0.0.1:6650").end().code, Some(2));
+}

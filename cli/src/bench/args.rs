@@ -31,6 +31,8 @@ pub(super) enum Scenario {
     CatchUp(CatchUpArgs),
     /// One topic's tail to many subscriptions, beside loopback TCP
     FanOut(FanOutArgs),
+    /// What a quiet tenant feels of a noisy one, with quotas and shares and without, on servers that are started for it
+    Isolation(IsolationArgs),
     /// Topics created one by one, and many in flight
     Topics(TopicsArgs),
     /// Clients that are let in at a fixed rate, and what they cost while they say nothing
@@ -226,6 +228,26 @@ pub(super) struct FanOutArgs {
     pub(super) volume_mib: u64,
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct IsolationArgs {
+    #[command(flatten)]
+    pub(super) common: Common,
+    /// Aggressors, with commas between them [default: all]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub(super) aggressors: Vec<super::isolation::Aggressor>,
+    /// Length of each of the three legs
+    #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
+    pub(super) seconds: Duration,
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = rounds)]
+    pub(super) rounds: u32,
+    /// MiB that the cold catch-up reads: several times the server's caches
+    #[arg(long, value_name = "N", default_value_t = 512, value_parser = mebibytes)]
+    pub(super) backlog_mib: u64,
+    /// Also draws the medians, as SVG
+    #[arg(long, value_name = "FILE")]
+    pub(super) chart: Option<PathBuf>,
 }
 
 #[derive(Debug, clap::Args)]

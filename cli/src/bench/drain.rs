@@ -59,6 +59,19 @@ impl Drain {
         })
     }
 
+    /// Takes so many entries of one message each and acknowledges every second one, each by a command of its own.
+    pub(super) async fn leave_holes(&mut self, entries: u32) -> Result<(), ClientError> {
+        self.flow(entries).await?;
+        for number in 0..entries {
+            let (id, _) = self.entry(clock::now()).await?;
+            if number % 2 == 1 {
+                self.unacked.push(id);
+                self.ack().await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Leaves, and the subscription stays.
     pub(super) async fn close(mut self) -> Result<(), Failure> {
         let request_id = self.connection.next_request();

@@ -14,6 +14,7 @@ mod connections;
 mod drain;
 mod fan_out;
 mod geo;
+mod isolation;
 mod latency;
 mod many_topics;
 mod own;
@@ -62,6 +63,7 @@ pub(crate) fn run(args: BenchArgs) -> Result<(), Failure> {
             &args.servers,
             args.rounds,
         ),
+        Scenario::Isolation(args) => isolation::run(&args),
         Scenario::Topics(args) => topics::run(&args),
         Scenario::Connections(args) => connections::run(&args),
         Scenario::Geo(args) => geo::run(&args),

@@ -7,14 +7,15 @@ use super::sides::Target;
 use crate::access::{Caller, ServiceUrl};
 use crate::clock;
 use crate::exit::Failure;
-use serde_json::json;
+use crate::http::HttpClient;
+use serde_json::{Value, json};
 use std::net::TcpListener;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-const REGION: &str = "bench";
+pub(super) const REGION: &str = "bench";
 /// Founders know each other's ports before they listen. These lie below the ports that the system hands out meanwhile.
 const PEER_PORTS: Range<u16> = 10_000..21_000;
 
@@ -27,6 +28,8 @@ pub(super) struct OwnRegion {
     nodes: Vec<Child>,
     /// `host:port` of each node, for clients.
     addresses: Vec<String>,
+    /// The same for the admin API.
+    admin_addresses: Vec<String>,
     patience: Duration,
 }
 
@@ -35,8 +38,15 @@ impl OwnRegion {
     pub(super) fn start(rig: &Rig, program: &Path, count: usize) -> Result<Self, Failure> {
         let (program, folder) = (program.to_owned(), rig.scratch.join("region"));
         let places = (0..count).map(|node| folder.join(format!("node-{node}"))).collect();
-        let mut region =
-            Self { program, folder, places, nodes: Vec::new(), addresses: Vec::new(), patience: rig.patience };
+        let mut region = Self {
+            program,
+            folder,
+            places,
+            nodes: Vec::new(),
+            addresses: Vec::new(),
+            admin_addresses: Vec::new(),
+            patience: rig.patience,
+        };
         region.configure()?;
         region.launch()?;
         until_at_rest(&region.target()?.pids)?;
@@ -47,6 +57,7 @@ impl OwnRegion {
     pub(super) fn kill(&mut self) {
         self.nodes.clear();
         self.addresses.clear();
+        self.admin_addresses.clear();
     }
 
     /// Starts all nodes and waits until they say that they are ready.
@@ -58,9 +69,12 @@ impl OwnRegion {
         }
         for node in &self.nodes {
             let said = node.until_ready()?;
-            let port = said.split(' ').find_map(|word| word.strip_prefix("pulsar=")?.rsplit(':').next());
-            let port = port.ok_or_else(|| Failure::refused(format!("a server is ready and names no port: {said}")))?;
-            self.addresses.push(format!("127.0.0.1:{port}"));
+            for (name, addresses) in [("pulsar=", &mut self.addresses), ("http=", &mut self.admin_addresses)] {
+                let port = said.split_whitespace().find_map(|word| word.strip_prefix(name)?.rsplit(':').next());
+                let port =
+                    port.ok_or_else(|| Failure::refused(format!("a server is ready and names no port: {said}")))?;
+                addresses.push(format!("127.0.0.1:{port}"));
+            }
         }
         Ok(())
     }
@@ -72,6 +86,17 @@ impl OwnRegion {
             pids: self.nodes.iter().map(Child::pid).collect(),
             data: Some(self.folder.clone()),
         })
+    }
+
+    /// Changes something by the admin API.
+    pub(super) async fn administer(&self, method: &str, path: &str, body: &Value) -> Result<(), Failure> {
+        let http = HttpClient::in_clear(&format!("http://{}", self.admin_addresses.join(",")))?;
+        let answer = Box::pin(http.send(method, &format!("/admin/v2/{path}"), Some(body))).await?;
+        if answer.is_success() {
+            Ok(())
+        } else {
+            Err(Failure::refused(format!("{method} {path}: {}", answer.reason())))
+        }
     }
 
     /// A line for each node.

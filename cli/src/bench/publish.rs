@@ -304,7 +304,7 @@ impl Publisher {
 }
 
 /// Checksum, metadata and payload; half of every message is random, as OpenMessaging Benchmark has it.
-fn body(load: Load, rng: &mut Rng) -> Bytes {
+pub(super) fn body(load: Load, rng: &mut Rng) -> Bytes {
     let mut payload = || {
         let mut payload = vec![b'm'; load.message_bytes];
         for chunk in payload.chunks_mut(16) {

@@ -1,0 +1,150 @@
+//! The noisy tenant: each kind takes all that it gets, and has a quota of a small part of what the machine could give it.
+
+use crate::bench::args::Reading;
+use crate::bench::drain::Drain;
+use crate::bench::publish::{Load, Publisher, UNTIL_DONE};
+use crate::bench::sides::Target;
+use crate::client::{ClientError, Connection};
+use crate::clock;
+use crate::exit::Failure;
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+pub(super) const TENANT: &str = "aggressor";
+const BYTES_PER_S: u64 = 20_000_000;
+/// What fan-out reads again and again, in MiB: less than a topic's cache.
+const WARM_MIB: u64 = 8;
+/// Entries of which the ack storm acknowledges every second.
+const HOLED_ENTRIES: u32 = 50_000;
+const STORED: &str = "stored";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Aggressor {
+    PublishFlood,
+    /// The same without a quota: only shares stand in its way.
+    UnlimitedFlood,
+    /// Ten times its quota, over the victim's own connection.
+    OneConnection,
+    HugeMessages,
+    FanOut,
+    CatchUp,
+    AckStorm,
+    LookupStorm,
+    ConnectionStorm,
+    TopicCreation,
+}
+
+pub(super) fn topic(name: &str) -> String {
+    format!("persistent://{TENANT}/default/{name}")
+}
+
+impl Aggressor {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::PublishFlood => "publish-flood",
+            Self::UnlimitedFlood => "unlimited-flood",
+            Self::OneConnection => "one-connection",
+            Self::HugeMessages => "huge-messages",
+            Self::FanOut => "fan-out",
+            Self::CatchUp => "catch-up",
+            Self::AckStorm => "ack-storm",
+            Self::LookupStorm => "lookup-storm",
+            Self::ConnectionStorm => "connection-storm",
+            Self::TopicCreation => "topic-creation",
+        }
+    }
+
+    /// Fields of its tenant's record.
+    pub(super) fn quota(self) -> Value {
+        match self {
+            Self::PublishFlood | Self::HugeMessages => {
+                json!({ "publishRate": { "publishThrottlingRateInByte": BYTES_PER_S } })
+            }
+            Self::UnlimitedFlood => json!({}),
+            Self::OneConnection => json!({ "publishRate": { "publishThrottlingRateInMsg": 1_000 } }),
+            Self::FanOut | Self::CatchUp => json!({ "dispatchRate": { "dispatchThrottlingRateInByte": BYTES_PER_S } }),
+            Self::AckStorm => json!({ "dispatchRate": { "dispatchThrottlingRateInMsg": 10_000 } }),
+            Self::LookupStorm => json!({ "lookupRate": 1_000 }),
+            Self::ConnectionStorm => json!({ "maxConnections": 2 }),
+            Self::TopicCreation => json!({ "maxTopics": 100 }),
+        }
+    }
+
+    fn clients(self) -> u32 {
+        match self {
+            Self::OneConnection => 0,
+            Self::CatchUp | Self::HugeMessages => 1,
+            Self::PublishFlood | Self::UnlimitedFlood | Self::AckStorm => 4,
+            Self::FanOut | Self::LookupStorm | Self::ConnectionStorm | Self::TopicCreation => 10,
+        }
+    }
+
+    /// What it reads, if it does.
+    fn backlog(self, cold_mib: u64) -> Result<Option<Load>, Failure> {
+        let small = Reading { message_size: 64, batch: 1, ..Reading::USUAL };
+        match self {
+            Self::FanOut => Load::to_be_read(Reading::USUAL, WARM_MIB).map(Some),
+            Self::CatchUp => Load::to_be_read(Reading::USUAL, cold_mib).map(Some),
+            Self::AckStorm => Ok(Some(Load { batches_max: HOLED_ENTRIES.into(), ..Load::to_be_read(small, 1)? })),
+            _ => Ok(None),
+        }
+    }
+
+    /// Stores its backlog, under a subscription that keeps it.
+    pub(super) async fn prepare(self, target: &Target, cold_mib: u64) -> Result<(), Failure> {
+        let Some(load) = self.backlog(cold_mib)? else { return Ok(()) };
+        let publisher = Publisher::open(target, &topic(STORED), load, 1).await?;
+        Drain::open(target, &topic(STORED), "keeps").await?.close().await?;
+        publisher.run(clock::now()).await.map(drop)
+    }
+
+    /// Its clients, which go on until they are dropped.
+    pub(super) fn attack(self, target: &Target, leg: &str, cold_mib: u64) -> JoinSet<Result<(), Failure>> {
+        let client = |number| Box::pin(self.one_client(target.clone(), format!("{leg}-{number}"), cold_mib));
+        (0..self.clients()).map(client).collect()
+    }
+
+    async fn one_client(self, target: Target, name: String, cold_mib: u64) -> Result<(), Failure> {
+        let flood = Load { connections: 1, ..Load::batched(UNTIL_DONE) };
+        let load = match (self, self.backlog(cold_mib)?) {
+            (_, Some(backlog)) => return self.read(&target, &name, backlog).await,
+            (Self::PublishFlood | Self::UnlimitedFlood, _) => flood,
+            (Self::HugeMessages, _) => Load { message_bytes: 4 << 20, batch: 1, window: 8, ..flood },
+            _ => return self.storm(&target, &name).await.map_err(|error| target.failed("during a storm", error)),
+        };
+        Publisher::open(&target, &topic(&name), load, 1).await?.run(clock::now()).await.map(drop)
+    }
+
+    async fn read(self, target: &Target, subscription: &str, backlog: Load) -> Result<(), Failure> {
+        loop {
+            let mut drain = Drain::open(target, &topic(STORED), subscription).await?;
+            if self == Self::AckStorm {
+                drain.leave_holes(HOLED_ENTRIES).await.map_err(|error| target.failed("during a storm", error))?;
+            } else {
+                drain.take(backlog, Reading::USUAL.permits, || ()).await?;
+            }
+            drain.unsubscribe().await?;
+        }
+    }
+
+    /// Asks again at once, whatever the answer.
+    async fn storm(self, target: &Target, name: &str) -> Result<(), ClientError> {
+        let mut connection = Connection::open(&target.url, &target.caller).await?;
+        for number in 1.. {
+            let asked = match self {
+                Self::LookupStorm => connection.server_of(&topic(name)).await.map(drop),
+                Self::ConnectionStorm => {
+                    connection = Connection::open(&target.url, &target.caller).await?;
+                    connection.create_producer(1, &topic(name), None).await.map(drop)
+                }
+                _ => connection.create_producer(number, &topic(&format!("{name}-{number}")), None).await.map(drop),
+            };
+            if let Err(error) = asked
+                && !matches!(error, ClientError::Refused { .. })
+            {
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+}

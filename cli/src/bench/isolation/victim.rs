@@ -1,0 +1,134 @@
+//! The quiet tenant: single messages at a fixed rate, and their consumer, on one connection.
+
+use crate::bench::publish::{Load, UNTIL_DONE, body};
+use crate::bench::report::Latencies;
+use crate::bench::sides::Target;
+use crate::client::{ClientError, Connection, Incoming};
+use crate::clock;
+use crate::exit::Failure;
+use base::Rng;
+use bytes::{Bytes, BytesMut};
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+use wire::frame::encode_send_start;
+use wire::pulsar::{CommandFlow, CommandSend, CommandSubscribe};
+
+pub(super) const TENANT: &str = "victim";
+/// Messages a second.
+pub(super) const RATE: u32 = 1_000;
+/// A companion on the same connection sends so many for each of them, with at most so many unanswered, as stock clients do.
+const COMPANION_TIMES: u64 = 10;
+const COMPANION_WINDOW: u64 = 1_000;
+/// Its numbers begin here, which tells its receipts from the victim's.
+const COMPANION_FIRST: u64 = 1 << 40;
+
+/// Latencies from the send.
+#[derive(Debug)]
+pub(super) struct Felt {
+    pub(super) receipt: Latencies,
+    pub(super) delivery: Latencies,
+    /// Receipts that came before the leg was over.
+    pub(super) in_time: u64,
+}
+
+impl Felt {
+    pub(super) fn json(&self) -> Value {
+        json!({ "receipt": self.receipt.json(), "delivery": self.delivery.json(), "receipts_in_time": self.in_time })
+    }
+}
+
+/// One leg. `companion` is another tenant's topic, which is flooded over the victim's connection.
+pub(super) async fn feel(
+    target: &Target,
+    leg: &str,
+    lasting: Duration,
+    companion: Option<&str>,
+) -> Result<Felt, Failure> {
+    let topic = format!("persistent://{TENANT}/default/{leg}");
+    let felt = async {
+        let mut victim = Victim::open(target, &topic, companion).await?;
+        // The first message of a topic pays for its ledger.
+        victim.run(Duration::from_secs(1) / RATE).await?;
+        victim.run(lasting).await
+    };
+    Box::pin(felt).await.map_err(|error| target.failed(&format!("while the victim published to {topic}"), error))
+}
+
+struct Victim {
+    connection: Connection,
+    body: Bytes,
+    sent: u64,
+    /// What the companion has sent, and of that what is answered.
+    companion: Option<(u64, u64)>,
+}
+
+impl Victim {
+    async fn open(target: &Target, topic: &str, companion: Option<&str>) -> Result<Self, ClientError> {
+        let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await?;
+        for (producer_id, topic) in (1..).zip(std::iter::once(topic).chain(companion)) {
+            connection.create_producer(producer_id, topic, None).await?;
+        }
+        let (request_id, topic, subscription) = (connection.next_request(), topic.to_owned(), "bench".to_owned());
+        let subscribe = CommandSubscribe { topic, subscription, consumer_id: 1, request_id, ..Default::default() };
+        connection.call(&subscribe.into(), request_id).await?;
+        connection.send(&CommandFlow { consumer_id: 1, message_permits: 1 << 30 }.into()).await?;
+        let body = body(Load::unbatched(UNTIL_DONE), &mut Rng::new(1));
+        Ok(Self { connection, body, sent: 0, companion: companion.map(|_| (0, 0)) })
+    }
+
+    async fn run(&mut self, lasting: Duration) -> Result<Felt, ClientError> {
+        let mut felt = Felt { receipt: Latencies::new(), delivery: Latencies::new(), in_time: 0 };
+        let (mut unanswered, mut undelivered) = (VecDeque::<Instant>::new(), VecDeque::<Instant>::new());
+        let (mut due, end) = (clock::now(), clock::now() + lasting);
+        while due < end || !unanswered.is_empty() || !undelivered.is_empty() {
+            let owed = unanswered.front().into_iter().chain(undelivered.front()).copied().fold(due, Instant::min);
+            let incoming = tokio::select! {
+                biased;
+                incoming = self.connection.next_owed(owed) => Some(incoming?),
+                () = tokio::time::sleep_until(due.into()), if due < end => None,
+            };
+            let now = clock::now();
+            match incoming {
+                None => {
+                    unanswered.push_back(now);
+                    undelivered.push_back(now);
+                    self.send().await?;
+                    due += Duration::from_secs(1) / RATE;
+                }
+                Some(Incoming::Receipt { sequence_id }) if sequence_id >= COMPANION_FIRST => {
+                    self.companion.iter_mut().for_each(|(_, answered)| *answered += 1);
+                }
+                Some(Incoming::Receipt { .. }) => {
+                    unanswered.pop_front().into_iter().for_each(|sent| felt.receipt.record(now - sent));
+                    felt.in_time += u64::from(now <= end);
+                }
+                Some(Incoming::Message { .. }) => {
+                    undelivered.pop_front().into_iter().for_each(|sent| felt.delivery.record(now - sent));
+                }
+                Some(Incoming::SendError { code, message, .. }) => return Err(ClientError::Refused { code, message }),
+                Some(Incoming::Closed) => return Err(ClientError::Ended),
+                Some(Incoming::Other(_)) => (),
+            }
+        }
+        Ok(felt)
+    }
+
+    /// The companion's messages, and behind them the victim's.
+    async fn send(&mut self) -> Result<(), ClientError> {
+        let mut sends = Vec::new();
+        if let Some((sent, answered)) = &mut self.companion {
+            let end = (*sent + COMPANION_TIMES).min(*answered + COMPANION_WINDOW);
+            sends.extend((std::mem::replace(sent, end)..end).map(|number| (2, COMPANION_FIRST + number)));
+        }
+        sends.push((1, self.sent));
+        self.sent += 1;
+        let mut frames = BytesMut::new();
+        for (producer_id, sequence_id) in sends {
+            let command = CommandSend { producer_id, sequence_id, ..CommandSend::default() };
+            encode_send_start(&command, self.body.len(), &mut frames);
+            frames.extend_from_slice(&self.body);
+        }
+        self.connection.send_bytes(&frames).await
+    }
+}
