@@ -11,12 +11,16 @@ from kept import ABROAD, COPIED, PLANS, Loopback
 from region import Region, until
 
 KEPT = os.path.join(os.path.dirname(__file__), "..", "data-folders")
+# A namespace that has not set this policy shows the region's, as in Pulsar; the manifests of format 1 have null.
+AUTO_UPDATE = "is_allow_auto_update_schema"
 
 
 def check(what, server, held):
     client = server.client()
     for path, value in held["policies"].items():
         now = server.http("GET", f"/admin/v2/{path}")
+        if isinstance(value, dict) and value.get(AUTO_UPDATE, False) is None:
+            value = {**value, AUTO_UPDATE: True}
         assert contains(now, value), (what, path, value, now)
     schema = server.http("GET", "/admin/v2/schemas/acme/orders/placed/schema")["data"]
     assert json.loads(schema) == json.loads(held["schema"]), (what, schema)
