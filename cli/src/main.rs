@@ -18,6 +18,7 @@ mod geo;
 mod http;
 mod identity;
 mod logging;
+mod master_key;
 mod playground;
 mod produce;
 mod runtime;
@@ -75,6 +76,9 @@ enum Command {
     /// Make the certificates that the nodes of a region share
     #[command(subcommand)]
     Identity(identity::IdentityCommand),
+    /// Make the key under which messages are encrypted at rest
+    #[command(subcommand)]
+    MasterKey(master_key::MasterKeyCommand),
     /// Print the script that completes commands in a shell: source <(meridian completions bash)
     Completions {
         /// The shell
@@ -116,6 +120,7 @@ fn main() -> ExitCode {
         Command::Context(command) => context::run(command),
         Command::Token(command) => token::run(command),
         Command::Identity(command) => identity::run(command),
+        Command::MasterKey(command) => master_key::run(command),
         Command::Watchdog { process, limit } => {
             server::watchdog::watch(process, std::time::Duration::from_millis(limit))
                 .map_err(|error| Failure::io(format!("cannot watch process {process}"), error))

@@ -14,6 +14,7 @@
 //! /cookies/HEX                    /stamps/ID                       /counters/node
 //! /revoked-tokens/id/ID           /revoked-tokens/subject/ROLE      /homes/T/N
 //! /deleted/T/N                    /deleted/T/N/DOMAIN/LOCAL        /resource-groups/NAME
+//! /encryption/tenants/T           /encryption/nodes/ID             /encryption/master
 //! ```
 //!
 //! **Invariants**
@@ -61,6 +62,14 @@ pub const HOMES: &str = "/homes/";
 pub const REVOKED_TOKENS: &str = "/revoked-tokens/";
 /// Topics and namespaces that were deleted here and may live on in other regions.
 pub const DELETED: &str = "/deleted/";
+/// Encryption at rest: …
+pub const ENCRYPTION: &str = "/encryption/";
+/// … the wrapped keys of tenants, …
+pub const TENANT_KEYS: &str = "/encryption/tenants/";
+/// … which master keys each node has, …
+pub const NODE_MASTER_KEYS: &str = "/encryption/nodes/";
+/// … and under which one keys are made.
+pub const MASTER_KEY: &str = "/encryption/master";
 /// The counter of ledger numbers, for `MetaRequest::Reserve`.
 pub const LEDGER_COUNTER: &str = "/counters/ledger";
 /// The counter of node numbers, for `MetaRequest::Reserve`.
@@ -194,6 +203,10 @@ impl Key {
             Self::DeletedTopic(topic) => deleted_topic_key(topic),
         }
     }
+}
+
+pub fn tenant_keys_key(tenant: &TenantName) -> String {
+    format!("{TENANT_KEYS}{tenant}")
 }
 
 pub fn tenant_key(tenant: &TenantName) -> String {

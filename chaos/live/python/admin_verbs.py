@@ -23,10 +23,11 @@ from tokens import Keys
 REFUSED, USAGE, UNBUILT, CONFIG = 1, 2, 64, 78
 NEW = "persistent://acme/orders/new"
 NOUNS = "topics schemas topicPolicies resource-quotas namespaces ns-isolation-policy bookies broker-stats brokers cluster tokens"
-NOUNS += " tenants resourcegroups clusters"
+NOUNS += " tenants master-keys resourcegroups clusters"
 ROLES = {"An admin": "boss", "produce": "writer", "consume": "reader", "Any role": "nobody", "None": "nobody", "A super": "admin"}
 FIRST = ["clusters create", "resourcegroups create", "tenants create", "namespaces create", "topics create"]
-LAST = ["topics delete", "namespaces delete", "tenants delete", "resourcegroups delete", "clusters delete", "brokers shutdown"]
+LAST = ["tenants delete-key", "topics delete", "namespaces delete", "tenants delete", "resourcegroups delete", "clusters delete"]
+LAST += ["brokers shutdown"]
 UNDOES = re.compile(r" (remove|delete|clear|revoke-|unsubscribe|truncate|skip|reset-namespace)")
 # The examples that this region refuses, and a word of the reason.
 REFUSALS = {
@@ -214,6 +215,9 @@ def main(folder, namespaces=20, topics=2):
     folder = os.path.abspath(folder)
     keys = Keys(folder, "secret")
     config, tokens = keys.config(f"{folder}/auth.toml"), {role: keys.token(role) for role in ROLES.values()}
+    assert run("master-key", "create", "--out", f"{folder}/master.key")[0] == 0
+    with open(config, "a") as file:
+        file.write(f'\n[encryption]\nmaster_key_file = "{folder}/master.key"\n')
     one, other = (Cli(f"{folder}/{name}", config, tokens) for name in ("one", "other"))
     try:
         os.chdir(folder)

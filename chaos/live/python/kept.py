@@ -2,7 +2,7 @@
 
 `python kept.py OUT` fills a server alone and a region of three with the binary of `MERIDIAN_BIN`, and packs their folders and a
 manifest of what they hold into OUT. One such folder is kept for each format version (docs/operating.md); `old_folders.py`
-opens them all.
+opens them all. With `--encrypted` behind OUT all tenants are encrypted, under a master key that is packed with the folders.
 """
 
 import json
@@ -14,7 +14,7 @@ import tempfile
 import pulsar
 from cluster import Cluster
 from pulsar.schema import Integer, JsonSchema, Record, String
-from region import Region
+from region import Region, run
 from wire import payload
 
 BACKLOG = "persistent://public/default/backlog"
@@ -154,6 +154,19 @@ def leave_for_another_region(server, client):
     return {f"{COPIED} here": texts}
 
 
+def encryption_in(folder):
+    """The settings of servers whose master key is in the folder; none without one."""
+    key = os.path.join(folder, "master.key")
+    return f'[encryption]\nmaster_key_file = "{key}"\nall_tenants = true\n' if os.path.exists(key) else ""
+
+
+def alone_in(folder):
+    config = os.path.join(folder, "alone.toml")
+    with open(config, "w") as file:
+        file.write(encryption_in(folder))
+    return Region(folder, "standalone", "--config", config)
+
+
 def pack(out, name, folders, held):
     """One archive: the folders under their names, and `manifest.json`."""
     path = os.path.join(out, f"{name}.tar.xz")
@@ -178,16 +191,21 @@ def main():
     out = sys.argv[1]
     os.makedirs(out, exist_ok=True)
     with tempfile.TemporaryDirectory() as folder:
-        alone = Region(folder)
+        key = {"master.key": os.path.join(folder, "master.key")} if sys.argv[2:] == ["--encrypted"] else {}
+        if key:
+            assert run("master-key", "create", "--out", key["master.key"])[0] == 0
+        alone = alone_in(folder)
         held = fill(alone)
+        if key:
+            alone.http("POST", "/admin/v2/tenants/acme/encryption/rotate")
         held["unread"] |= leave_numbered_by_hand(alone)
         alone.stop()
-        pack(out, "alone", {"data": alone.folder}, held)
-        region = Cluster(folder, net=Loopback(), plans=PLANS)
+        pack(out, "alone", {"data": alone.folder} | key, held)
+        region = Cluster(folder, extra=encryption_in(folder), net=Loopback(), plans=PLANS)
         held = fill(region.nodes[0])
         region.stop()
         folders = {f"data-{node.index}": os.path.join(node.folder, "data") for node in region.nodes}
-        pack(out, "three", folders | {"identity": region.identity}, held)
+        pack(out, "three", folders | {"identity": region.identity} | key, held)
 
 
 if __name__ == "__main__":

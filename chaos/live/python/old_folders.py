@@ -7,8 +7,8 @@ import tarfile
 
 import pulsar
 from cluster import Cluster
-from kept import ABROAD, COPIED, PLANS, Loopback
-from region import Region, until
+from kept import ABROAD, COPIED, PLANS, Loopback, alone_in, encryption_in
+from region import until
 
 KEPT = os.path.join(os.path.dirname(__file__), "..", "data-folders")
 # A namespace that has not set this policy shows the region's, as in Pulsar; the manifests of format 1 have null.
@@ -56,7 +56,7 @@ def open_alone(folder, archive):
     with tarfile.open(archive) as kept:
         kept.extractall(folder, filter="data")
     os.rename(os.path.join(folder, "data"), os.path.join(folder, "standalone"))
-    return Region(folder)
+    return alone_in(folder)
 
 
 def open_three(folder, archive):
@@ -66,7 +66,7 @@ def open_three(folder, archive):
     for index in range(3):
         os.makedirs(os.path.join(folder, f"east-{index}"))
         os.rename(os.path.join(folder, f"data-{index}"), os.path.join(folder, f"east-{index}", "data"))
-    return Cluster(folder, net=Loopback(), plans=PLANS)
+    return Cluster(folder, extra=encryption_in(folder), net=Loopback(), plans=PLANS)
 
 
 def main():

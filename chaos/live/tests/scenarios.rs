@@ -296,6 +296,11 @@ fn every_admin_example_runs_and_an_export_sets_up_an_empty_region() -> anyhow::R
 }
 
 #[test]
+fn encrypted_tenants_leave_no_message_on_any_disk_and_go_with_their_keys() -> anyhow::Result<()> {
+    live::run("encryption.py")
+}
+
+#[test]
 fn data_folders_of_older_versions_open_whole_and_go_on() -> anyhow::Result<()> {
     live::run("old_folders.py")
 }

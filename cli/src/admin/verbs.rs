@@ -24,6 +24,7 @@ macro_rules! verbs {
     (@ $deed:expr) => { $deed };
 }
 
+mod encryption;
 pub(super) mod flags;
 mod namespaces;
 mod policies;
@@ -47,7 +48,7 @@ const fn noun(names: &'static str, verbs: fn() -> Vec<Verb>, help: &'static str)
 }
 
 pub(super) const NOUNS: &[Noun] = &[
-    noun("tenants|properties", region::tenants, "Teams, their admins and their regions"),
+    noun("tenants|properties", tenants, "Teams, their admins and their regions"),
     noun("namespaces", namespaces::all, "Groups of topics, with their policies and permissions"),
     noun("topics|persistent|non-persistent", topics::all, "Topics, subscriptions and messages"),
     noun("topicPolicies|topic-policies", topics::policies, "What holds for one topic"),
@@ -60,8 +61,13 @@ pub(super) const NOUNS: &[Noun] = &[
     noun("brokers", region::brokers, "Health and settings of servers"),
     noun("broker-stats", region::broker_stats, "Figures of the node that is asked"),
     noun("bookies", region::bookies, "The nodes that store entries, and their racks"),
+    noun("master-keys", encryption::master_keys, "What wraps the keys of encrypted tenants"),
     noun("tokens", region::tokens, "Tokens that are no longer believed"),
 ];
+
+fn tenants() -> Vec<Verb> {
+    region::tenants().into_iter().chain(encryption::of_tenants()).collect()
+}
 
 /// Nouns of pulsar-admin for what Meridian does not have.
 pub(super) const UNBUILT: &str =

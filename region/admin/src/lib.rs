@@ -21,6 +21,7 @@ mod call;
 mod clusters;
 mod deed;
 mod elsewhere;
+mod encryption;
 mod entry;
 mod fleeting;
 mod geo;

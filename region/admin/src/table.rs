@@ -18,6 +18,7 @@ macro_rules! rows {
 }
 
 mod absent;
+mod encryption;
 mod groups;
 mod namespace;
 mod region;
@@ -28,6 +29,7 @@ mod topic;
 pub(crate) const GROUPS: &[&[Route]] = &[
     region::PROBES,
     region::REGION,
+    encryption::ENCRYPTION,
     region::PLACEMENT,
     region::BROKERS,
     region::NODES,

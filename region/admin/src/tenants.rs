@@ -127,6 +127,7 @@ fn delete_record(tenant: TenantName) -> Next {
         let none = Compare::NoneWithPrefix { prefix: keys::namespaces_prefix(&tenant) };
         let reason = format!("The tenant still has active namespaces: {tenant}");
         let compare = vec![(none, Refusal::new(409, reason))];
-        Ok(Edit { compare, writes: vec![Write::Delete { key: key.clone() }], answer: no_content() })
+        let writes = [key.clone(), keys::tenant_keys_key(&tenant)].map(|key| Write::Delete { key }).into();
+        Ok(Edit { compare, writes, answer: no_content() })
     })
 }

@@ -125,7 +125,7 @@ impl Bed {
     }
 
     /// A broker without any metadata.
-    fn over(core: impl Fn() -> Core + 'static) -> Self {
+    pub(crate) fn over(core: impl Fn() -> Core + 'static) -> Self {
         Self {
             broker: Broker::new(core(), Rng::new(7)),
             core: Box::new(core),

@@ -1,6 +1,7 @@
 //! What every part of a broker reads and only the broker changes: options, the metadata view, who may do what.
 
 use crate::home::Doubts;
+use crate::keyring::Keyring;
 use crate::survey::Way;
 use auth::Authenticator;
 use base::{FixedSet, Mono, NodeId, RegionId, RegionName, TopicName};
@@ -109,6 +110,8 @@ pub struct Core {
     pub clients_stay: bool,
     /// Who may connect for others; nobody until it is set.
     pub proxies: ProxyRules,
+    /// The keys of encrypted tenants; without a master key until it is set.
+    pub keyring: Keyring,
     /// Nodes that may take new ledgers.
     pub bookies: Vec<NodeId>,
     /// Where they stand.
@@ -205,6 +208,7 @@ impl Core {
             authorization,
             clients_stay: false,
             proxies: ProxyRules::default(),
+            keyring: Keyring::default(),
             region_numbers: BTreeMap::new(),
             region_names: BTreeMap::new(),
             regions_up: FixedSet::default(),

@@ -13,6 +13,7 @@
 //! | `Bundles` (`ownership`) | which topics this node serves, who waits for an owner |
 //! | `Health` | the log that health checks write and read |
 //! | `Registrar` | schemas, and those that are being registered |
+//! | `Keyring` | the keys under which tenants are encrypted at rest |
 //! | `PolicySync` | records on their way between regions |
 //! | `upkeep` | what policies ask while no client does: changes under way, what nobody uses |
 //! | `Outbox`, `Ingress`, `Limits` | what leaves, how much is under way in, and how fast it may come |
@@ -40,6 +41,7 @@ mod health;
 mod home;
 mod ingress;
 pub mod io;
+pub mod keyring;
 mod ledger_ids;
 mod limits;
 mod liveness;

@@ -17,11 +17,13 @@ use base::{Mono, Now, earliest};
 
 impl Broker {
     pub(crate) fn upkeep_deadline(&self) -> Option<Mono> {
-        earliest(self.refresh.next_deadline(), earliest(self.rounds.next_deadline(), self.topics.idle.next_deadline()))
+        let changes = earliest(self.refresh.next_deadline(), self.keys_deadline());
+        earliest(changes, earliest(self.rounds.next_deadline(), self.topics.idle.next_deadline()))
     }
 
     pub(crate) fn on_upkeep_deadline(&mut self, now: Now) {
         self.refresh_portion(now);
+        self.on_keys_deadline(now);
         self.on_rounds_deadline(now);
         self.on_idle_deadline(now);
     }

@@ -16,6 +16,7 @@ impl Broker {
     pub fn watched_prefixes() -> Vec<&'static str> {
         let mut prefixes = keys::DIRECTORY_PREFIXES.to_vec();
         prefixes.push(keys::SCHEMAS);
+        prefixes.push(keys::ENCRYPTION);
         prefixes.push(keys::PLACEMENT);
         prefixes.extend(cluster::VIEW_PREFIXES);
         prefixes
@@ -28,8 +29,7 @@ impl Broker {
         for event in events {
             let before = self.bundles_at(&event.key);
             self.core.note_revision(event.revision);
-            if event.key.starts_with(keys::SCHEMAS) {
-                self.handle_schema_changed(now, &event);
+            if self.handle_beside_directory(now, &event) {
                 continue;
             }
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
@@ -89,6 +89,21 @@ impl Broker {
         self.with_bundles(now, |bundles, env| bundles.end_batch(&namespaces, env));
         self.suspect_users_of(now, &taken_back);
         self.tell_watchers(now);
+    }
+
+    /// Takes a record that has a keeper of its own; false for all others.
+    fn handle_beside_directory(&mut self, now: Now, event: &MetaEvent) -> bool {
+        match event.key.as_str() {
+            key if key.starts_with(keys::SCHEMAS) => self.handle_schema_changed(now, event),
+            key if key.starts_with(keys::ENCRYPTION) => self.handle_key_record(now, event),
+            key => {
+                if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
+                    self.look_at_keys(now);
+                }
+                return false;
+            }
+        }
+        true
     }
 
     fn report_damaged(&mut self, key: &str, reason: &str) {

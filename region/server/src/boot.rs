@@ -24,6 +24,7 @@ use admin::{AdminApi, AdminOptions};
 use auth::Authenticator;
 use base::{NodeId, RegionId, RegionName, Rng};
 use bookie::{Bookie, BookieOptions, LedgerListing};
+use broker::keyring::Keyring;
 use broker::{Broker, BrokerOptions, Core};
 use disk::{DiskOptions, LogDevice};
 use folders::Folders;
@@ -111,7 +112,7 @@ impl Server {
     /// [`BootError`] with its exit code.
     pub fn start(mut config: ServerConfig) -> Result<Self, BootError> {
         config.check()?;
-        let authenticator = config.authenticator()?;
+        let secrets = (config.authenticator()?, crate::master_key::keyring(&config)?);
         let issuer_client = IssuerClient::of(&config)?;
         let (lock, folders) = take_folder(&config)?;
         let pool = io_threads().map_err(io_error("start threads"))?;
@@ -145,7 +146,7 @@ impl Server {
         pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared))?;
 
         let options = broker_options(&config, &urls, storage.number, me);
-        let broker = Broker::new(core(&config, options, authenticator, named_itself), Rng::new(seed).fork("broker"));
+        let broker = Broker::new(core(&config, options, secrets, named_itself), Rng::new(seed).fork("broker"));
         let bookie = Bookie::new(me.node, bookie_options(me), log);
         let (mut machines, mut first) = assemble(&config, clock, me.node, (broker, bookie), &storage.ledgers);
         let clusters = feed_snapshot(&mut machines, clock, &storage.watch, &mut first);
@@ -311,10 +312,12 @@ fn open_quic(
 }
 
 /// What all parts of the broker know.
-fn core(config: &ServerConfig, options: BrokerOptions, authenticator: Authenticator, named_itself: bool) -> Core {
+fn core(config: &ServerConfig, options: BrokerOptions, secrets: (Authenticator, Keyring), named_itself: bool) -> Core {
+    let (authenticator, keyring) = secrets;
     let clients_stay = named_itself && !options.shared;
     let mut core = Core::new(options, defaults(config), authenticator, config.authorization());
     core.proxies = config.auth.proxies.clone();
+    core.keyring = keyring;
     core.clients_stay = clients_stay;
     core
 }

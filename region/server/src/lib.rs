@@ -23,6 +23,7 @@ mod issuers;
 pub mod limits;
 mod load;
 mod lock;
+pub mod master_key;
 mod numbers;
 mod outlet;
 mod shard;

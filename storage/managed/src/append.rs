@@ -7,6 +7,7 @@
 //!   its end is in the metadata, and within a ledger confirmations come in entry order.
 //! - I2  unconfirmed adds ≤ `pending_adds_max`, their bytes ≤ `pending_bytes_max` (one add is always taken).
 //! - I3  a new ledger's id stands above every id of the chain.
+//! - I4  an entry goes only to a ledger under the newest version of the log's keys; in clear only while the log has no keys.
 //!
 //! **Not here**  Replication (`ledger`), what is readable (`chain`), when a consumed ledger is given up (`trim`).
 //!
@@ -17,7 +18,8 @@ use crate::record::LedgerRecord;
 use crate::site::{Fx, Site, relay_all};
 use crate::store::{Change, RecordStore};
 use crate::{AddRefused, ManagedEffect};
-use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, RequestId};
+use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
+use crypt::LedgerCipher;
 use ledger::{LedgerMetadata, LedgerWriter, MetadataOutcome, VersionedMetadata, WriterEffects, WriterEvent};
 use std::collections::VecDeque;
 use wire::bookie::BookieResponse;
@@ -33,6 +35,7 @@ pub(crate) struct PendingAdd {
 #[derive(Debug)]
 struct Current {
     writer: LedgerWriter,
+    cipher: Option<Box<LedgerCipher>>,
     /// Entries and bytes given to the writer.
     entries: u64,
     bytes: u64,
@@ -42,7 +45,7 @@ struct Current {
 #[derive(Debug)]
 enum Tail {
     None,
-    Creating,
+    Creating(Option<Box<LedgerCipher>>),
     Open(Box<Current>),
     Closing(Box<Current>),
 }
@@ -74,7 +77,7 @@ impl Appender {
 
     /// Whether a ledger is being made, and whether one is being closed.
     pub(crate) fn creates_and_closes(&self) -> (bool, bool) {
-        (matches!(self.tail, Tail::Creating), matches!(self.tail, Tail::Closing(_)))
+        (matches!(self.tail, Tail::Creating(_)), matches!(self.tail, Tail::Closing(_)))
     }
 
     /// Takes one add; `flush` sends it.
@@ -99,13 +102,18 @@ impl Appender {
     ) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
         while let Tail::Open(current) = &mut self.tail {
-            if current.is_full(now, site) {
+            // A new key ends a ledger only when an entry comes: a rotation would end those of all resting logs at once.
+            if current.is_full(now, site) || (!self.waiting.is_empty() && !current.has_newest_key(site)) {
                 self.begin_close(now, &mut inner);
                 break;
             }
             let Some(add) = self.waiting.pop_front() else { break };
-            match current.writer.add_entry(now, add.ctx, add.data.clone(), &mut inner) {
-                Ok(_) => {
+            let next = EntryId(current.entries.cast_signed());
+            let stored =
+                current.cipher.as_ref().map_or_else(|| add.data.clone(), |cipher| cipher.encrypt(next, &add.data));
+            match current.writer.add_entry(now, add.ctx, stored, &mut inner) {
+                Ok(entry) => {
+                    assert!(entry == next, "Appender I1: entry {entry} is the next, {next}");
                     current.entries += 1;
                     current.bytes += add.data.len() as u64;
                     self.sent.push_back(add);
@@ -134,10 +142,18 @@ impl Appender {
             Fresh::Asked(_) => (),
             Fresh::Drawn(ledger) => {
                 if let Tail::None = self.tail {
-                    // Without enough bookies the adds wait; every later input tries again.
+                    // Without a key (I4) or enough bookies the adds wait; every later input tries again.
+                    let cipher = site.keys.as_ref().and_then(|keys| keys.cipher(&site.key, ledger, keys.mark()?));
+                    if site.keys.is_some() && cipher.is_none() {
+                        return;
+                    }
                     let Some(metadata) = site.new_ledger(now) else { return };
-                    store.change(Change::StartLedger { ledger, metadata });
-                    (self.tail, self.fresh) = (Tail::Creating, Fresh::None);
+                    store.change(Change::StartLedger {
+                        ledger,
+                        metadata,
+                        key: cipher.as_ref().map(LedgerCipher::mark),
+                    });
+                    (self.tail, self.fresh) = (Tail::Creating(cipher.map(Box::new)), Fresh::None);
                 }
             }
         }
@@ -190,9 +206,11 @@ impl Appender {
         version: u64,
         site: &mut Site,
     ) {
-        assert!(matches!(self.tail, Tail::Creating), "Appender I1: one ledger at a time");
+        let Tail::Creating(cipher) = std::mem::replace(&mut self.tail, Tail::None) else {
+            panic!("Appender I1: one ledger at a time")
+        };
         let writer = site.writer(ledger, VersionedMetadata { metadata, version });
-        self.tail = Tail::Open(Box::new(Current { writer, entries: 0, bytes: 0, opened: now.mono }));
+        self.tail = Tail::Open(Box::new(Current { writer, cipher, entries: 0, bytes: 0, opened: now.mono }));
     }
 
     /// The writer confirmed the oldest add.
@@ -218,6 +236,7 @@ impl Appender {
             bytes: current.writer.length(),
             closed_ms: Some(now.wall_ms),
             bookies: current.writer.metadata().bookies().into_iter().collect(),
+            key: None,
         }
     }
 
@@ -242,14 +261,14 @@ impl Appender {
     fn current_mut(&mut self) -> Option<&mut Current> {
         match &mut self.tail {
             Tail::Open(current) | Tail::Closing(current) => Some(current),
-            Tail::None | Tail::Creating => None,
+            Tail::None | Tail::Creating(_) => None,
         }
     }
 
     fn current(&self) -> Option<&Current> {
         match &self.tail {
             Tail::Open(current) | Tail::Closing(current) => Some(current),
-            Tail::None | Tail::Creating => None,
+            Tail::None | Tail::Creating(_) => None,
         }
     }
 
@@ -327,7 +346,7 @@ impl Appender {
     pub(crate) fn opened(&self) -> Option<Mono> {
         match &self.tail {
             Tail::Open(current) => Some(current.opened),
-            Tail::None | Tail::Creating | Tail::Closing(_) => None,
+            Tail::None | Tail::Creating(_) | Tail::Closing(_) => None,
         }
     }
 
@@ -344,6 +363,10 @@ impl Appender {
 }
 
 impl Current {
+    fn has_newest_key(&self, site: &Site) -> bool {
+        site.keys.as_ref().map(|keys| keys.mark()) == self.cipher.as_ref().map(|cipher| Some(cipher.mark())) // I4
+    }
+
     fn is_full(&self, now: Now, site: &Site) -> bool {
         let options = &site.options;
         let too_old = now.mono.since(self.opened) >= options.ledger_age_max;

@@ -73,7 +73,7 @@ impl Chain {
             chain.push(LedgerInfo {
                 ledger: ledger.id,
                 entries: ledger.entries,
-                bytes: ledger.bytes,
+                bytes: ledger.plain_bytes(),
                 closed_ms: ledger.closed_ms,
             });
         }

@@ -11,7 +11,7 @@
 //! - I3  when fenced, every add and cursor operation that was not answered is answered as unknown, once.
 //!
 //! **Not here**  One file per procedure: `open`, `recover`, `replay`, `append`, `reads`, `cursor_log`, `roll`, `trim`,
-//! `discard`, `store`. The machine's own methods by theme: `machine/{adds,cursors,shape,care}`.
+//! `discard`, `store`. The machine's own methods by theme: `machine/{adds,cursors,keys,shape,care}`.
 //!
 //! **Tests**  `machine/tests`: seeded crashes between any two effects against a reference model, takeovers, seeded bugs.
 
@@ -19,6 +19,7 @@ mod adds;
 mod care;
 mod cursors;
 pub(crate) mod inside;
+mod keys;
 mod shape;
 #[cfg(test)]
 mod tests;
@@ -275,7 +276,8 @@ impl ManagedLedger {
     /// The reads and what they need of the rest.
     fn reading<'a>(&'a mut self, now: Now, fx: &'a mut Fx) -> (&'a mut Reads, ReadScope<'a>) {
         let (chain, appender, cache) = (&self.chain, &self.appender, &self.cache);
-        (&mut self.reads, ReadScope { now, site: &mut self.site, chain, appender, cache, fx })
+        let record = self.store.record();
+        (&mut self.reads, ReadScope { now, site: &mut self.site, record, chain, appender, cache, fx })
     }
 
     // ---- outcomes ----

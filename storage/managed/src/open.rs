@@ -321,7 +321,7 @@ impl Opening {
         if entries == 0 {
             self.discards.push((ledger, bookies.clone()));
         }
-        LedgerRecord { id: ledger, entries, bytes, closed_ms: Some(now.wall_ms), bookies }
+        LedgerRecord { id: ledger, entries, bytes, closed_ms: Some(now.wall_ms), bookies, key: None }
     }
 
     /// Reads the cursor ledger, if there is one with content.

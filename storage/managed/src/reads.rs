@@ -17,9 +17,11 @@ use crate::blocks::Blocks;
 use crate::cache::{EntryCache, cost, take_within};
 use crate::chain::Chain;
 use crate::readers::{ReaderState, Readers};
+use crate::record::ManagedRecord;
 use crate::site::{Fx, Site};
 use crate::{Entry, ManagedEffect, ManagedEvent, Read, ReadError, ReadId};
 use base::{EntryData, EntryId, LedgerId, Mono, NodeId, Now, Position, RequestId};
+use crypt::KeyMark;
 use ledger::ReaderEvent;
 use meta_api::MetaResponse;
 use wire::bookie::BookieResponse;
@@ -61,6 +63,8 @@ struct Wait {
 #[derive(Debug)]
 struct Fetch {
     ledger: LedgerId,
+    /// Kept here: the ledger may have left the record when the answer comes.
+    key: Option<KeyMark>,
     /// Ranks asked for; the answer may end earlier.
     first_rank: u64,
     end_rank: u64,
@@ -78,12 +82,23 @@ impl Fetch {
     fn covers(&self, rank: u64) -> bool {
         (self.first_rank..self.end_rank).contains(&rank)
     }
+
+    /// The entries as they were added.
+    fn decrypt(&self, stored: Vec<(EntryId, EntryData)>, site: &Site) -> Result<Vec<(EntryId, EntryData)>, String> {
+        let Some(mark) = self.key else { return Ok(stored) };
+        let cipher = site.keys.as_ref().and_then(|keys| keys.cipher(&site.key, self.ledger, mark));
+        let cipher =
+            cipher.ok_or_else(|| format!("it is encrypted under key version {}, which is not there", mark.version))?;
+        let plain = stored.into_iter().map(|(entry, data)| cipher.decrypt(entry, &data).map(|data| (entry, data)));
+        plain.collect::<Result<_, _>>().map_err(|error| error.to_string())
+    }
 }
 
 /// What a step of the reads needs of its surroundings.
 pub(crate) struct ReadScope<'a> {
     pub(crate) now: Now,
     pub(crate) site: &'a mut Site,
+    pub(crate) record: &'a ManagedRecord,
     pub(crate) chain: &'a Chain,
     pub(crate) appender: &'a Appender,
     pub(crate) cache: &'a EntryCache,
@@ -178,6 +193,7 @@ impl Reads {
         let end_rank = coming.chain(self.blocks.next_after(rank)).fold(end_rank, u64::min);
         self.fetches.push(Fetch {
             ledger,
+            key: scope.record.key_of(ledger),
             first_rank: rank,
             end_rank,
             bytes_max,
@@ -208,7 +224,7 @@ impl Reads {
             let found = self.fetches.iter().position(|fetch| fetch.ledger == ledger && fetch.sent == Some(id));
             let Some(index) = found else { continue };
             let fetch = self.fetches.swap_remove(index);
-            match result {
+            match result.map_err(|error| error.to_string()).and_then(|stored| fetch.decrypt(stored, scope.site)) {
                 Ok(entries) => self.take_block(&fetch, entries, scope),
                 Err(error) => self.retry(fetch, &error, scope),
             }
@@ -245,7 +261,7 @@ impl Reads {
     }
 
     /// Tries a failed fetch again with fresh metadata, or gives its readers the reason.
-    fn retry(&mut self, mut fetch: Fetch, error: &ledger::ReadError, scope: &mut ReadScope<'_>) {
+    fn retry(&mut self, mut fetch: Fetch, error: &str, scope: &mut ReadScope<'_>) {
         self.forget_reader(fetch.ledger);
         fetch.attempts += 1;
         let gone = scope.chain.at(fetch.first_rank).is_none_or(|at| at.ledger != fetch.ledger);
@@ -256,7 +272,7 @@ impl Reads {
         self.waits.retain(|wait| {
             let position = scope.chain.at(wait.rank);
             let (true, Some(position)) = (fetch.covers(wait.rank), position) else { return true };
-            let failed = ReadError::Unavailable { position, reason: error.to_string() };
+            let failed = ReadError::Unavailable { position, reason: error.to_owned() };
             scope.fx.push(read_done(wait.id, Err(failed)));
             false
         });

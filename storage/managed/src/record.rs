@@ -2,8 +2,13 @@
 //!
 //! **Invariants**
 //! - I1  ledger ids in the chain strictly ascend, above everything trimmed.
+//! - I2  a record with an encrypted ledger is stored so that a program that knows no encryption cannot read it: that would take
+//!   ciphertext for messages, and drop the marks with its first write.
 
+use crate::site::encode_json;
 use base::{Epoch, LedgerId, NodeId, Position};
+use bytes::Bytes;
+use crypt::{KeyMark, TAG_BYTES};
 use meta_api::{Compare, Write};
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +23,16 @@ pub struct LedgerRecord {
     pub closed_ms: Option<u64>,
     /// Every node that holds a part of it, so that its copies can be deleted; empty while the ledger is written.
     pub bookies: Vec<NodeId>,
+    /// What its entries are encrypted under; given when it begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<KeyMark>,
+}
+
+impl LedgerRecord {
+    /// Its entries' bytes as they were added, before encryption made them longer.
+    pub(crate) fn plain_bytes(&self) -> u64 {
+        self.bytes.saturating_sub(self.key.map_or(0, |_| self.entries * TAG_BYTES as u64))
+    }
 }
 
 /// What stands under the managed ledger's key. Changed only by compare-and-put.
@@ -35,6 +50,16 @@ pub struct ManagedRecord {
     /// The last entry that was ever trimmed: positions never start anew.
     pub trimmed: Position,
 }
+
+/// How a record with an encrypted ledger is stored (I2). An older program expects a number as the epoch, and quotes what it finds.
+#[derive(Serialize, Deserialize)]
+struct Encrypted<R> {
+    #[serde(skip_deserializing)]
+    epoch: &'static str,
+    encrypted: R,
+}
+
+const FOR_OLDER_PROGRAMS: &str = "not damaged but encrypted (data format 3): run a newer Meridian";
 
 /// What creates a managed ledger as part of a larger transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,9 +96,20 @@ impl ManagedRecord {
         Self { epoch: Epoch(1), ..Self::empty() }
     }
 
+    pub(crate) fn encode(&self) -> Bytes {
+        match self.ledgers.iter().any(|ledger| ledger.key.is_some()) {
+            true => encode_json(&Encrypted { epoch: FOR_OLDER_PROGRAMS, encrypted: self }), // I2
+            false => encode_json(self),
+        }
+    }
+
     /// Decodes and checks a record.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
-        let record: Self = serde_json::from_slice(bytes).map_err(|error| RecordError::Json(error.to_string()))?;
+        let record = match bytes.starts_with(br#"{"epoch":""#) {
+            true => serde_json::from_slice(bytes).map(|stored: Encrypted<Self>| stored.encrypted),
+            false => serde_json::from_slice(bytes),
+        };
+        let record = record.map_err(|error| RecordError::Json(error.to_string()))?;
         let mut before = record.trimmed.ledger;
         for ledger in &record.ledgers {
             if ledger.id <= before {
@@ -83,6 +119,11 @@ impl ManagedRecord {
             before = ledger.id;
         }
         Ok(record)
+    }
+
+    /// What a ledger of the chain is encrypted under.
+    pub(crate) fn key_of(&self, ledger: LedgerId) -> Option<KeyMark> {
+        self.ledgers[self.ledgers.binary_search_by_key(&ledger, |known| known.id).ok()?].key
     }
 
     /// Whether both are the same write of the same owner.

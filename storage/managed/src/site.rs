@@ -8,6 +8,7 @@
 use crate::{ManagedEffect, ManagedOptions};
 use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
 use bytes::Bytes;
+use crypt::LogKeys;
 use ledger::{
     LedgerEffect, LedgerMetadata, LedgerWriter, MetadataOutcome, Placement, ReaderOptions, RecoveryOptions, RequestIds,
     VersionedMetadata, WriterOptions, Zones,
@@ -36,6 +37,8 @@ pub(crate) struct Site {
     pub(crate) bookies: Vec<NodeId>,
     /// Where they stand: copies are spread over as many zones as there are.
     pub(crate) zones: Zones,
+    /// `None`: new ledgers are not encrypted.
+    pub(crate) keys: Option<Arc<LogKeys>>,
     owner: OwnerId,
     /// Ids of the requests that no ledger machine makes; machine number 0.
     ids: RequestIds,
@@ -46,7 +49,8 @@ pub(crate) struct Site {
 impl Site {
     pub(crate) fn new(owner: OwnerId, key: String, options: Arc<ManagedOptions>, bookies: Vec<NodeId>) -> Self {
         let rng = Rng::new(owner.0).fork(&key);
-        Self { key, options, bookies, zones: Zones::default(), owner, ids: RequestIds::new(owner, 0), machines: 0, rng }
+        let ids = RequestIds::new(owner, 0);
+        Self { key, options, bookies, zones: Zones::default(), keys: None, owner, ids, machines: 0, rng }
     }
 
     /// Changes the options. They stay shared with other logs when that changes nothing.

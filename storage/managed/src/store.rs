@@ -21,6 +21,7 @@ use crate::record::{LedgerRecord, ManagedRecord};
 use crate::site::{Fx, META_PAUSE, META_TIMEOUT, Site, encode_json, is_due};
 use crate::{ManagedEffect, SeededBug};
 use base::{Epoch, LedgerId, Mono, Now, Position, RequestId};
+use crypt::KeyMark;
 use ledger::LedgerMetadata;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 
@@ -30,8 +31,8 @@ pub(crate) enum Change {
     /// A new owner: raise the epoch. Creates the record when there is none.
     TakeOver,
     /// Append a new, open ledger to the chain.
-    StartLedger { ledger: LedgerId, metadata: LedgerMetadata },
-    /// A ledger of the chain is closed; an empty one leaves the chain.
+    StartLedger { ledger: LedgerId, metadata: LedgerMetadata, key: Option<KeyMark> },
+    /// A ledger of the chain is closed; an empty one leaves the chain. It keeps the key that it began with.
     EndLedger { record: LedgerRecord },
     /// The first cursor ledger: it may be used as soon as it is registered, because there is nothing to take over.
     FirstCursorLedger { ledger: LedgerId, metadata: LedgerMetadata },
@@ -128,7 +129,7 @@ impl RecordStore {
         let key = site.key.clone();
         writes.push(match removes {
             Removes::Record => Write::Delete { key },
-            Removes::Nothing => Write::Put { key, value: encode_json(&wanted) },
+            Removes::Nothing => Write::Put { key, value: wanted.encode() },
         });
         let request = MetaRequest::Txn { compare, writes };
         let guarded = site.options.guard.is_some();
@@ -242,11 +243,11 @@ fn apply_change(
     match change {
         Change::TakeOver if site.options.seeded.has(SeededBug::TakeoverWithoutEpoch) => (),
         Change::TakeOver => (wanted.epoch, wanted.serial) = (Epoch(wanted.epoch.0 + 1), 0),
-        Change::StartLedger { ledger, metadata } => {
+        Change::StartLedger { ledger, metadata, key } => {
             put_ledger(*ledger, metadata, compare, writes);
-            let bookies = Vec::new();
+            let (bookies, key) = (Vec::new(), *key);
             wanted.ledgers.reserve_exact(1);
-            wanted.ledgers.push(LedgerRecord { id: *ledger, entries: 0, bytes: 0, closed_ms: None, bookies });
+            wanted.ledgers.push(LedgerRecord { id: *ledger, entries: 0, bytes: 0, closed_ms: None, bookies, key });
         }
         Change::EndLedger { record } if record.entries == 0 => {
             wanted.ledgers.retain(|ledger| ledger.id != record.id);
@@ -254,7 +255,7 @@ fn apply_change(
         }
         Change::EndLedger { record } => {
             if let Some(ledger) = wanted.ledgers.iter_mut().find(|ledger| ledger.id == record.id) {
-                *ledger = record.clone();
+                *ledger = LedgerRecord { key: ledger.key, ..record.clone() };
             }
         }
         Change::FirstCursorLedger { ledger, metadata } => {

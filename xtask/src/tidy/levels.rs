@@ -16,10 +16,11 @@ const fn room(name: &'static str, level: u8, kind: &'static str) -> Room {
 }
 
 /// The levels of docs/ARCHITECTURE.md. A crate depends only on crates of strictly lower levels.
-const ROOMS: [Room; 31] = [
+const ROOMS: [Room; 32] = [
     room("base", 0, "core"),
     room("wire", 1, "core"),
     room("auth", 1, "core"),
+    room("crypt", 1, "core"),
     room("tenancy", 2, "core"),
     room("ledger", 2, "core"),
     room("bookie", 2, "core"),
@@ -71,7 +72,7 @@ const SHELL_CRATES: [&str; 12] = [
 ];
 
 /// What source below the line cannot say: files, sockets, threads, clocks, entropy, tasks.
-const SHELL_WORDS: [&str; 13] = [
+const SHELL_WORDS: [&str; 14] = [
     "std::fs",
     "std::net",
     "std::thread",
@@ -84,6 +85,7 @@ const SHELL_WORDS: [&str; 13] = [
     "socket2",
     "rustix",
     "OsRng",
+    "SystemRandom",
     "thread_rng",
 ];
 

@@ -26,6 +26,7 @@ mod deduplication;
 pub(crate) mod digest;
 mod dispatch_rates;
 pub(crate) mod elsewhere;
+mod encryption;
 pub(crate) mod expel;
 pub(crate) mod incoming;
 mod inquiry;

@@ -214,6 +214,9 @@ impl Topic {
 
     /// The log is open: restore the checkpoint, then replay what came after it.
     pub(crate) fn handle_log_opened(&mut self, checkpoint: Option<Checkpoint>, env: &mut TopicEnv<'_>) {
+        if self.end_without_key(env) {
+            return;
+        }
         let had_checkpoint = checkpoint.is_some();
         if let Some(checkpoint) = checkpoint {
             match LogState::restore(env.core.options.region, checkpoint.position, &checkpoint.bytes) {

@@ -165,6 +165,7 @@ impl crate::topic::Topic {
 
     /// A policy that concerns this topic changed: rates, limits, retention and links follow at once.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
+        self.follow_keys(env);
         let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
         self.settings = env.settings.of(&self.name, env.core);
         env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);

@@ -22,6 +22,7 @@ pub use audit::{AuditConfig, AuditTarget};
 pub use node::NodeConfig;
 pub use settings::{Settings, read_key};
 
+use crate::master_key::EncryptionConfig;
 use base::{RegionId, RegionName};
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -51,6 +52,7 @@ pub struct ServerConfig {
     pub create_defaults: bool,
     pub auth: AuthConfig,
     pub tls: TlsConfig,
+    pub encryption: EncryptionConfig,
     pub message_bytes_max: u32,
     /// The region's settings, such as what holds for topics and namespaces without policies of their own.
     pub topics: BrokerDefaults,
@@ -116,6 +118,7 @@ impl ServerConfig {
             create_defaults: true,
             auth: AuthConfig::default(),
             tls: TlsConfig { refresh_check_s: 300, ..TlsConfig::default() },
+            encryption: EncryptionConfig::default(),
             message_bytes_max: 5 * 1024 * 1024,
             topics: BrokerDefaults::standalone(),
             auth_check_s: 60,

@@ -7,6 +7,7 @@
 mod audit;
 mod auth;
 mod deduplication;
+mod encryption;
 mod metrics;
 mod node;
 mod replication;
@@ -76,7 +77,7 @@ static OF_REGION: LazyLock<Vec<Setting>> = LazyLock::new(|| {
 /// Every setting that a server has.
 pub(super) fn all() -> impl Iterator<Item = &'static Setting> {
     let rest = [node::ROWS, replication::ROWS, deduplication::ROWS, tls::ROWS, audit::ROWS, metrics::ROWS];
-    [server::ROWS, OF_REGION.as_slice(), auth::ROWS].into_iter().chain(rest).flatten()
+    [server::ROWS, OF_REGION.as_slice(), auth::ROWS, encryption::ROWS].into_iter().chain(rest).flatten()
 }
 
 impl Settings {

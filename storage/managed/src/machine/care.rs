@@ -214,7 +214,7 @@ impl ManagedLedger {
     fn handle_change(&mut self, now: Now, change: Change, version: u64, fx: &mut Fx) {
         if let Phase::Deleting(doomed) = &mut self.phase {
             match change {
-                Change::StartLedger { ledger, metadata }
+                Change::StartLedger { ledger, metadata, .. }
                 | Change::FirstCursorLedger { ledger, metadata }
                 | Change::NextCursorLedger { ledger, metadata } => {
                     doomed.push((ledger, metadata.bookies().into_iter().collect()));
@@ -233,7 +233,7 @@ impl ManagedLedger {
             return;
         }
         match change {
-            Change::StartLedger { ledger, metadata } => {
+            Change::StartLedger { ledger, metadata, .. } => {
                 self.chain.start(ledger);
                 self.appender.handle_started(now, ledger, metadata, version, &mut self.site);
                 // From now on the ledger ages.

@@ -3,6 +3,7 @@
 mod checks;
 mod crash;
 mod cursors;
+mod keys;
 mod log;
 mod memory;
 mod model;

@@ -1,0 +1,28 @@
+//! Verbs about encryption at rest.
+
+use super::Verb;
+use crate::admin::field::Kind::Text;
+use crate::admin::field::query;
+
+pub(super) fn of_tenants() -> Vec<Verb> {
+    let confirm = query("--confirm", "confirm", Text, "The tenant's name once more").required();
+    verbs! {
+        "encrypt" PUT "tenants/{tenant}/encryption" [] Super "Give a tenant a key: its new messages are encrypted on disk"
+            -> "The versions of its key";
+        "get-encryption" GET "tenants/{tenant}/encryption" [] Admin "Whether a tenant is encrypted on disk" -> "The versions of its key";
+        "rotate-key" POST "tenants/{tenant}/encryption/rotate" [] Super "Encrypt new messages under a new version; old ones stay readable"
+            -> "The versions of its key";
+        "delete-key" DELETE "tenants/{tenant}/encryption" [confirm] Super
+            "Delete all versions of a tenant's key: nothing encrypted under them can be read again" "--confirm acme"
+            -> "Which master keys have wrapped it";
+    }
+}
+
+pub(super) fn master_keys() -> Vec<Verb> {
+    verbs! {
+        "status" GET "meridian/master-keys" [] Super "Which master keys the nodes have, and which wrap the keys of tenants"
+            -> "Their ids, with nodes and counts of tenants";
+        "rewrap" POST "meridian/master-keys/rewrap" [] Super "Wrap the keys of all tenants with the newest master key"
+            -> "The same as status";
+    }
+}

@@ -1,0 +1,33 @@
+//! `meridian master-key`: the key that wraps the keys of tenants whose messages are encrypted at rest.
+
+use crate::exit::Failure;
+use crate::term;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum MasterKeyCommand {
+    /// Make a master key
+    #[command(
+        after_help = "Copy the file to every node of the region, outside of the data folder, and name it in node.toml:\n  \
+[encryption]\n  master_key_file = \"/etc/meridian/master.key\"\n\nKeep a copy: without it no encrypted message can be read.\n\n\
+Example:\n  meridian master-key create --out master.key"
+    )]
+    Create {
+        /// The file, which must not exist
+        #[arg(long, value_name = "FILE")]
+        out: PathBuf,
+    },
+}
+
+/// Runs one command.
+pub(crate) fn run(MasterKeyCommand::Create { out }: MasterKeyCommand) -> Result<(), Failure> {
+    let file = out.display();
+    let id = server::master_key::create(&out).map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists => {
+            Failure::refused(format!("{file} exists, and a key is never overwritten: name another file"))
+        }
+        _ => Failure::io(format!("cannot write {file}"), error),
+    })?;
+    term::answer(&format!("master key {id} in {file}: copy it to every node of the region, and keep a copy elsewhere"))
+}

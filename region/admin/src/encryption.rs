@@ -1,0 +1,176 @@
+//! Encryption at rest: the keys of tenants, and the master key that wraps them. No answer holds a key, wrapped or not.
+//!
+//! **Not here**  What may be done with which master key (`broker::keyring`).
+
+use crate::answer::{Refusal, json};
+use crate::call::Call;
+use crate::record::{Edit, decode, edit_record_then, put_json, transact};
+use crate::step::{Context, Next, Step};
+use crate::tenants::missing;
+use base::TenantName;
+use broker::keyring::{Encrypted, KeyringError};
+use crypt::{KeyRecord, MasterId};
+use meta_api::{Compare, Write};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use tenancy::keys;
+
+/// Records in one transaction of a rewrap: with all their versions they stay below what one may write.
+const REWRAPPED_TOGETHER_MAX: usize = 32;
+
+/// What is asked of a tenant's key.
+#[derive(Clone, Copy)]
+enum Wish {
+    Have,
+    Rotate,
+    Delete,
+}
+
+impl From<KeyringError> for Refusal {
+    fn from(error: KeyringError) -> Self {
+        Self::new(409, error.to_string())
+    }
+}
+
+pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
+    show(context, &call.tenant()?)
+}
+
+pub(crate) fn enable(_context: &Context<'_>, call: Call) -> Next {
+    change(call.tenant()?, Wish::Have)
+}
+
+pub(crate) fn rotate(_context: &Context<'_>, call: Call) -> Next {
+    change(call.tenant()?, Wish::Rotate)
+}
+
+pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
+    let tenant = call.tenant()?;
+    if call.asked("confirm") != Some(tenant.as_str()) {
+        let reason =
+            format!("no message that is encrypted under it can be read again: if that is meant, give confirm={tenant}");
+        return Err(Refusal::bad_value(format!("the key of tenant {tenant} is not deleted, because {reason}")));
+    }
+    change(tenant, Wish::Delete)
+}
+
+fn show(context: &Context<'_>, tenant: &TenantName) -> Next {
+    context.directory().tenant(tenant).ok_or_else(missing)?;
+    let keyring = &context.broker.core().keyring;
+    let Some(key) = keyring.tenant(tenant) else {
+        let state = if keyring.encrypted() == Encrypted::All { "awaited" } else { "off" };
+        return Ok(Step::Reply(json(&json!({ "state": state, "versions": [] }))));
+    };
+    let versions = key.record.versions();
+    let state = match (key.trouble(), versions.last()) {
+        (Some(_), _) => "locked",
+        (None, Some(_)) => "on",
+        (None, None) => "deleted",
+    };
+    let mut answer = json!({
+        "state": state,
+        "reason": key.trouble().map(ToString::to_string),
+        "currentVersion": versions.last().map(|last| last.version),
+        "versions": versions,
+        "masterKey": key.record.master(),
+        "deleted": key.record.deletion(),
+    });
+    if let Value::Object(fields) = &mut answer {
+        fields.retain(|_, value| !value.is_null());
+    }
+    Ok(Step::Reply(json(&answer)))
+}
+
+fn change(tenant: TenantName, wish: Wish) -> Next {
+    let (key, shown) = (keys::tenant_keys_key(&tenant), tenant.clone());
+    let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
+        context.directory().tenant(&tenant).ok_or_else(missing)?;
+        let (core, key) = (context.broker.core(), keys::tenant_keys_key(&tenant));
+        let record: KeyRecord = found.map(|found| decode(found, &key)).transpose()?.unwrap_or_default();
+        let mut compare = vec![(Compare::Exists { key: keys::tenant_key(&tenant) }, missing())];
+        let writes = match (wish, record.versions().is_empty()) {
+            (Wish::Have, false) => Vec::new(),
+            (Wish::Delete, true) if record.deletion().is_some() => Vec::new(),
+            (Wish::Rotate | Wish::Delete, true) => {
+                let reason =
+                    format!("tenant {tenant} has no key: make one with `meridian admin tenants encrypt {tenant}`");
+                return Err(Refusal::new(409, reason));
+            }
+            (Wish::Delete, false) => vec![put_json(key, &record.emptied(context.now.wall_ms))?],
+            (Wish::Have, true) | (Wish::Rotate, false) => {
+                let (record, master_unchanged, first) =
+                    core.keyring.rotate((&tenant, &record), core.cluster.view(), context.now.wall_ms)?;
+                compare.push((master_unchanged, changed_meanwhile()));
+                first.into_iter().chain([put_json(key, &record)?]).collect()
+            }
+        };
+        Ok(Edit { compare, writes, answer: crate::answer::no_content() })
+    };
+    edit_record_then(key, edit, move |context, _| show(context, &shown))
+}
+
+/// Which master keys there are, and which of them still wrap something.
+pub(crate) fn master_keys(context: &Context<'_>, _call: Call) -> Next {
+    show_masters(context)
+}
+
+fn show_masters(context: &Context<'_>) -> Next {
+    let core = context.broker.core();
+    let (keyring, own) = (&core.keyring, core.keyring.master_ids());
+    let mut wrapped: BTreeMap<&MasterId, u64> = BTreeMap::new();
+    for master in keyring.tenants(None).filter_map(|(_, key)| key.record.master()) {
+        *wrapped.entry(master).or_default() += 1;
+    }
+    let nodes = keyring.masters_of_others(core.cluster.view()).chain([(core.options.node, &own[..])]);
+    Ok(Step::Reply(json(&json!({
+        "masterKey": keyring.region_master(),
+        "allTenants": keyring.encrypted() == Encrypted::All,
+        "tenantsByMasterKey": wrapped,
+        "masterKeysByNode": nodes.map(|(node, masters)| (node.to_string(), masters)).collect::<BTreeMap<_, _>>(),
+    }))))
+}
+
+/// Makes this node's newest master key the region's, and wraps every tenant's key with it. What was cut short goes on when asked again.
+pub(crate) fn rewrap(context: &Context<'_>, _call: Call) -> Next {
+    let core = context.broker.core();
+    let (compare, write) = core.keyring.adopt_newest(core.cluster.view())?;
+    transact(vec![compare], vec![write], changed_meanwhile(), |context| rewrap_after(context, None, None))
+}
+
+fn rewrap_after(context: &Context<'_>, after: Option<&TenantName>, mut failure: Option<String>) -> Next {
+    let core = context.broker.core();
+    let keyring = &core.keyring;
+    let (mut compare, mut writes, mut last) = (vec![keyring.master_unchanged()], Vec::<Write>::new(), None);
+    let others = keyring
+        .tenants(after)
+        .filter(|(_, key)| key.record.master().is_some_and(|own| Some(own) != keyring.region_master()));
+    for (tenant, known) in others {
+        match keyring.rewrap(tenant, &known.record, core.cluster.view()) {
+            Ok(record) => {
+                let key = keys::tenant_keys_key(tenant);
+                compare.push(Compare::Version { key: key.clone(), version: known.version });
+                writes.push(put_json(key, &record)?);
+                last = Some(tenant.clone());
+            }
+            Err(error) => {
+                failure = failure.or_else(|| Some(format!("the key of tenant {tenant} is not rewrapped: {error}")))
+            }
+        }
+        if writes.len() == REWRAPPED_TOGETHER_MAX {
+            break;
+        }
+    }
+    match (last, failure) {
+        (Some(last), failure) => {
+            transact(compare, writes, changed_meanwhile(), move |context| rewrap_after(context, Some(&last), failure))
+        }
+        (None, Some(first)) => {
+            Err(Refusal::new(409, format!("{first}; it was done wherever nothing stood in the way")))
+        }
+        (None, None) => show_masters(context),
+    }
+}
+
+fn changed_meanwhile() -> Refusal {
+    Refusal::new(409, "Concurrent modification: a key was changed meanwhile, try again")
+}

@@ -1,0 +1,13 @@
+//! Rows of encryption at rest.
+
+use crate::encryption;
+use crate::routes::Route;
+
+pub(super) const ENCRYPTION: &[Route] = rows! { "admin/v2";
+    Get "/tenants/:tenant/encryption" (Tenant ReadTenant) encryption::get;
+    Put "/tenants/:tenant/encryption" (Tenant WriteTenant) encryption::enable;
+    Post "/tenants/:tenant/encryption/rotate" (Tenant WriteTenant) encryption::rotate;
+    Delete "/tenants/:tenant/encryption" (Tenant WriteTenant) encryption::delete;
+    Get "/meridian/master-keys" (Broker ReadBroker) encryption::master_keys;
+    Post "/meridian/master-keys/rewrap" (Broker WriteBroker) encryption::rewrap;
+};

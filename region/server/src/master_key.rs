@@ -1,0 +1,127 @@
+//! The files of master keys, and the system's entropy for all keys at rest.
+
+use crate::config::{ConfigError, ServerConfig};
+use broker::keyring::{Encrypted, Keyring};
+use crypt::{MasterKey, Secret};
+use ring::rand::{SecureRandom, SystemRandom};
+use std::fs::File;
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use zeroize::Zeroizing;
+
+const NEWEST: &str = "[encryption] master_key_file";
+const PREVIOUS: &str = "[encryption] previous_master_key_files";
+/// What is read of a file: one that is longer is something else.
+const FILE_BYTES_MAX: u16 = 4096;
+
+/// Where the master keys are. The default encrypts nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EncryptionConfig {
+    pub master_key_file: Option<PathBuf>,
+    /// Those that may still wrap keys.
+    pub previous_files: Vec<PathBuf>,
+    /// Every tenant gets a key unasked.
+    pub all_tenants: bool,
+}
+
+/// Writes a new master key, durably and for its owner alone, and answers its id.
+///
+/// # Errors
+/// When the file exists or cannot be written.
+pub fn create(path: &Path) -> io::Result<String> {
+    let key = MasterKey::new(fresh_secret()?);
+    let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+    file.write_all(key.text().as_bytes())?;
+    file.sync_all()?;
+    files::sync_folder(path.parent().filter(|folder| *folder != Path::new("")).unwrap_or_else(|| Path::new(".")))?;
+    Ok(key.id().to_string())
+}
+
+/// The keyring of a node with these settings.
+pub(crate) fn keyring(config: &ServerConfig) -> Result<Keyring, ConfigError> {
+    let EncryptionConfig { master_key_file, previous_files, all_tenants } = &config.encryption;
+    let Some(newest) = master_key_file else {
+        if *all_tenants || !previous_files.is_empty() {
+            let rule =
+                "the other settings of [encryption] need it: make one with `meridian master-key create --out FILE`";
+            return Err(ConfigError::new(NEWEST, rule));
+        }
+        return Ok(Keyring::default());
+    };
+    let newest = read(newest, &config.data).map_err(|rule| ConfigError::new(NEWEST, rule))?;
+    let previous =
+        previous_files.iter().map(|path| read(path, &config.data).map_err(|rule| ConfigError::new(PREVIOUS, rule)));
+    let seed = fresh_secret().map_err(|error| ConfigError::new(NEWEST, error.to_string()))?;
+    let encrypted = if *all_tenants { Encrypted::All } else { Encrypted::OnRequest };
+    Ok(Keyring::new(newest, previous.collect::<Result<_, _>>()?, encrypted, seed))
+}
+
+fn read(path: &Path, data: &Path) -> Result<MasterKey, String> {
+    let shown = path.display().to_string();
+    if MasterKey::parse(&shown).is_ok() {
+        return Err("this is a key, which settings do not hold: name the file that it is in".to_owned());
+    }
+    let unreadable = |error: io::Error| format!("cannot read the file {shown}: {error}");
+    let file = File::open(path).map_err(unreadable)?;
+    let mut bytes = Zeroizing::new(Vec::with_capacity(2 * usize::from(FILE_BYTES_MAX)));
+    (&file).take(FILE_BYTES_MAX.into()).read_to_end(&mut bytes).map_err(unreadable)?;
+    let text = Zeroizing::new(tls::plain_text(&bytes).unwrap_or_default());
+    let key = MasterKey::parse(&text)
+        .map_err(|error| format!("{shown}: {error}, as `meridian master-key create` writes it"))?;
+    // A group may read it: so containers are given their secrets.
+    if file.metadata().map_err(unreadable)?.permissions().mode() & 0o007 != 0 {
+        return Err(format!("{shown} is open to every user of this machine: run `chmod 600` on it"));
+    }
+    if path.canonicalize().is_ok_and(|path| data.canonicalize().is_ok_and(|data| path.starts_with(data))) {
+        return Err(format!(
+            "{shown} is in the data folder, every copy of which would hold its key: keep it elsewhere"
+        ));
+    }
+    Ok(key)
+}
+
+fn fresh_secret() -> io::Result<Secret> {
+    Secret::filled(|bytes| SystemRandom::new().fill(bytes))
+        .map_err(|_| io::Error::other("the system gives no random bytes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::RegionName;
+    use std::fs::{self, Permissions};
+
+    #[test]
+    fn a_key_is_made_once_read_as_editors_leave_it_and_refused_where_it_protects_nothing() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, data) = (dir.path().join("master.key"), dir.path().join("data"));
+        let id = create(&path).unwrap();
+        assert_eq!(create(&path).unwrap_err().kind(), io::ErrorKind::AlreadyExists);
+        assert_ne!(create(&dir.path().join("other.key")).unwrap(), id);
+        let text = fs::read_to_string(&path).unwrap();
+        let digits = text.lines().last().unwrap();
+        fs::write(&path, format!("\u{feff}{}", text.replace('\n', "\r\n"))).unwrap();
+        assert_eq!(read(&path, &data).unwrap().id().to_string(), id);
+
+        let refused = |path: &Path, data: &Path, words: &str| {
+            let rule = read(path, data).unwrap_err();
+            assert!(rule.contains(words) && !rule.contains(&digits[2..]), "{rule}");
+        };
+        refused(&path, dir.path(), "in the data folder");
+        refused(Path::new(digits), &data, "name the file");
+        refused(&data, &data, "cannot read");
+        fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
+        refused(&path, &data, "chmod 600");
+        fs::write(&path, &digits[1..]).unwrap();
+        refused(&path, &data, "64 hexadecimal digits");
+    }
+
+    #[test]
+    fn all_tenants_are_not_encrypted_without_a_master_key() {
+        let mut config = ServerConfig::standalone("data".into(), RegionName::parse("east").unwrap());
+        assert_eq!(keyring(&config).unwrap().master_ids(), []);
+        config.encryption.all_tenants = true;
+        assert_eq!(keyring(&config).unwrap_err().setting, NEWEST);
+    }
+}

@@ -1,0 +1,147 @@
+//! The keys of a log, and what the key of one ledger does to its entries.
+//!
+//! **What**  Head and body are encrypted as one text; the border between them stays, and the tag follows the body.
+//!
+//! **Invariants**
+//! - I1  no nonce is used twice under one key. The key is derived from the log, the ledger and a salt; the nonce is the entry's id,
+//!   which a ledger's one writer gives once. The salt is drawn by each process, because metadata that was put back from a backup
+//!   gives ledger ids a second time.
+//! - I2  an entry decrypts only in the log and ledger, and at the place, for which it was encrypted.
+
+use crate::secret::Secret;
+use base::{EntryData, EntryId, LedgerId};
+use bytes::Bytes;
+use ring::aead::{Aad, LessSafeKey, NONCE_LEN, Nonce};
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// What an entry grows by.
+pub const TAG_BYTES: usize = 16;
+
+/// Counts the keys of one owner, from 1; never given twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct KeyVersion(pub u32);
+
+impl fmt::Display for KeyVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// What must be remembered of an encrypted ledger to derive its key again; no secret.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyMark {
+    pub version: KeyVersion,
+    pub salt: u64,
+}
+
+/// The versions of a key that logs read with; they write with the last. Without any they do neither.
+#[derive(Debug, Default)]
+pub struct LogKeys {
+    versions: Vec<(KeyVersion, Secret)>,
+    salt: u64,
+}
+
+impl LogKeys {
+    pub(crate) fn new(versions: Vec<(KeyVersion, Secret)>, salt: u64) -> Self {
+        Self { versions, salt }
+    }
+
+    /// Of a ledger that begins now.
+    pub fn mark(&self) -> Option<KeyMark> {
+        self.versions.last().map(|(version, _)| KeyMark { version: *version, salt: self.salt })
+    }
+
+    pub fn has(&self, version: KeyVersion) -> bool {
+        self.secret(version).is_some()
+    }
+
+    /// The cipher of a ledger of the log named `log`; `None` without that version.
+    pub fn cipher(&self, log: &str, ledger: LedgerId, mark: KeyMark) -> Option<LedgerCipher> {
+        let purpose = [b"meridian ledger ", &mark.salt.to_be_bytes()[..], &ledger.0.to_be_bytes(), log.as_bytes()]; // I1
+        Some(LedgerCipher { key: self.secret(mark.version)?.derive_key(&purpose), ledger, mark })
+    }
+
+    fn secret(&self, version: KeyVersion) -> Option<&Secret> {
+        let index = self.versions.binary_search_by_key(&version, |(version, _)| *version).ok()?;
+        Some(&self.versions[index].1)
+    }
+}
+
+/// An entry that is not what was encrypted for its place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "entry {ledger}:{entry} does not decrypt under key version {version}: it was changed, or written under another key"
+)]
+pub struct DecryptError {
+    pub ledger: LedgerId,
+    pub entry: EntryId,
+    pub version: KeyVersion,
+}
+
+/// Encrypts and decrypts the entries of one ledger.
+pub struct LedgerCipher {
+    key: LessSafeKey,
+    ledger: LedgerId,
+    mark: KeyMark,
+}
+
+impl LedgerCipher {
+    pub fn mark(&self) -> KeyMark {
+        self.mark
+    }
+
+    /// What is stored of `plain`. The caller gives each `entry` once (I1).
+    pub fn encrypt(&self, entry: EntryId, plain: &EntryData) -> EntryData {
+        let mut text = joined(plain, TAG_BYTES);
+        let sealed = self.key.seal_in_place_append_tag(nonce(entry), self.identity(entry, plain), &mut text);
+        assert!(sealed.is_ok(), "an entry is far below the 64 GiB that AES-GCM takes");
+        parted(text, plain.head.len())
+    }
+
+    /// What was encrypted.
+    ///
+    /// # Errors
+    /// When `stored` was changed or belongs elsewhere.
+    pub fn decrypt(&self, entry: EntryId, stored: &EntryData) -> Result<EntryData, DecryptError> {
+        let mut text = joined(stored, 0);
+        match self.key.open_in_place(nonce(entry), self.identity(entry, stored), &mut text) {
+            Ok(_) => text.truncate(stored.len() - TAG_BYTES),
+            Err(_) => return Err(DecryptError { ledger: self.ledger, entry, version: self.mark.version }),
+        }
+        Ok(parted(text, stored.head.len()))
+    }
+
+    /// Where the entry stands, and where its head ends (I2).
+    fn identity(&self, entry: EntryId, data: &EntryData) -> Aad<[u8; 24]> {
+        let mut bytes = [0; 24];
+        bytes[..8].copy_from_slice(&self.ledger.0.to_be_bytes());
+        bytes[8..16].copy_from_slice(&entry.0.to_be_bytes());
+        bytes[16..].copy_from_slice(&(data.head.len() as u64).to_be_bytes());
+        Aad::from(bytes)
+    }
+}
+
+impl fmt::Debug for LedgerCipher {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "LedgerCipher({}, version {})", self.ledger, self.mark.version)
+    }
+}
+
+fn nonce(entry: EntryId) -> Nonce {
+    let mut bytes = [0; NONCE_LEN];
+    bytes[4..].copy_from_slice(&entry.0.to_be_bytes());
+    Nonce::assume_unique_for_key(bytes)
+}
+
+fn joined(data: &EntryData, room: usize) -> Vec<u8> {
+    let mut text = Vec::with_capacity(data.len() + room);
+    text.extend_from_slice(&data.head);
+    text.extend_from_slice(&data.body);
+    text
+}
+
+fn parted(text: Vec<u8>, head_bytes: usize) -> EntryData {
+    let mut body = Bytes::from(text);
+    EntryData::new(body.split_to(head_bytes), body)
+}

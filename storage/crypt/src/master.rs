@@ -1,0 +1,62 @@
+//! The key that wraps all others, its text in a file, and the name by which it is spoken of.
+
+use crate::hex;
+use crate::secret::Secret;
+use ring::aead::LessSafeKey;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use zeroize::Zeroizing;
+
+/// Names a master key and tells nothing of it: 16 digits that are derived from it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct MasterId(String);
+
+impl fmt::Display for MasterId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// A text that is no master key. Nothing of it is repeated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a master key is one line of 64 hexadecimal digits")]
+pub struct MasterKeyError;
+
+/// Wraps the keys of owners.
+#[derive(Clone, Debug)]
+pub struct MasterKey {
+    id: MasterId,
+    secret: Secret,
+}
+
+impl MasterKey {
+    pub fn new(secret: Secret) -> Self {
+        let id = MasterId(hex::encode(&secret.derive(&[b"meridian master id"]).publish::<8>()));
+        Self { id, secret }
+    }
+
+    /// Reads [`Self::text`]. Empty lines, and those that begin with `#`, are passed over.
+    ///
+    /// # Errors
+    /// Unless one line is left, which is a key.
+    pub fn parse(text: &str) -> Result<Self, MasterKeyError> {
+        let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        let (Some(line), None) = (lines.next(), lines.next()) else { return Err(MasterKeyError) };
+        Secret::filled(|bytes| hex::decode(line, bytes).ok_or(MasterKeyError)).map(Self::new)
+    }
+
+    /// The content of its file.
+    pub fn text(&self) -> Zeroizing<String> {
+        let digits = Zeroizing::new(hex::encode(self.secret.bytes()));
+        Zeroizing::new(["# Meridian master key ", &self.id.0, "\n", &digits, "\n"].concat())
+    }
+
+    pub fn id(&self) -> &MasterId {
+        &self.id
+    }
+
+    /// What wraps the keys of this owner, and of no other.
+    pub(crate) fn wrapper(&self, owner: &str) -> LessSafeKey {
+        self.secret.derive_key(&[b"meridian wrap ", owner.as_bytes()])
+    }
+}
