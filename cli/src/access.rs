@@ -116,6 +116,11 @@ impl ServiceArgs {
 }
 
 impl DoorArgs {
+    /// For a command whose own flags have some of the names of these.
+    pub(crate) fn new(context: Option<String>, words: DoorWords) -> Self {
+        Self { context, words }
+    }
+
     /// Puts all sources together; `flags` are those beside these.
     ///
     /// # Errors

@@ -1,4 +1,7 @@
-//! `meridian explain throttle`: which limits of a tenant bite, since when and by how much, at every node of a region.
+//! `meridian explain`. Here `throttle`: which limits of a tenant bite, since when and by how much, at every node of a region.
+
+mod causes;
+mod subscription;
 
 use crate::access::{DoorArgs, WebUrl, Words};
 use crate::admin::harmless;
@@ -12,8 +15,8 @@ use serde_json::{Value, json};
 pub(crate) enum ExplainCommand {
     /// Which limits slow a tenant down or refuse it, since when, and what helps
     Throttle(Box<ThrottleArgs>),
-    #[command(external_subcommand)]
-    Unbuilt(Vec<String>),
+    /// Why nothing arrives at a subscription, and what helps
+    Subscription(Box<subscription::SubscriptionArgs>),
 }
 
 #[derive(Debug, clap::Args)]
@@ -31,13 +34,10 @@ pub(crate) struct ThrottleArgs {
 }
 
 /// Runs one command.
-pub(crate) fn run(command: Option<ExplainCommand>) -> Result<(), Failure> {
+pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
     let args = match command {
-        Some(ExplainCommand::Throttle(args)) => args,
-        Some(ExplainCommand::Unbuilt(words)) => {
-            return Err(Failure::unbuilt(&format!("meridian explain {}", words.first().map_or("", String::as_str))));
-        }
-        None => return Err(Failure::with_code(64, "say what is to be explained: meridian explain throttle TENANT")),
+        ExplainCommand::Throttle(args) => args,
+        ExplainCommand::Subscription(args) => return subscription::run(&args),
     };
     let nodes = block_on(ask_all(&args)).map_err(|failure| failure.reworded(harmless))?;
     let text = if args.json { format!("{:#}", json!(nodes)) } else { in_words(&args.tenant, &nodes).join("\n") };

@@ -8,12 +8,15 @@
 mod access;
 mod admin;
 mod bench;
+mod bundle;
 mod client;
 mod clock;
 mod consume;
 mod context;
+mod doctor;
 mod exit;
 mod explain;
+mod finding;
 mod geo;
 mod http;
 mod identity;
@@ -21,12 +24,15 @@ mod logging;
 mod master_key;
 mod playground;
 mod produce;
+mod questions;
 mod runtime;
 mod server_cmd;
 mod stream;
 mod template;
 mod term;
 mod token;
+mod top;
+mod trace;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use exit::Failure;
@@ -62,11 +68,18 @@ enum Command {
     /// How regions stand to each other: what lags, and whether they hold the same
     #[command(subcommand)]
     Geo(geo::GeoCommand),
-    /// Why a tenant is slow
-    Explain {
-        #[command(subcommand)]
-        what: Option<explain::ExplainCommand>,
-    },
+    /// Why nothing arrives at a subscription, or why a tenant is slow
+    #[command(subcommand)]
+    Explain(explain::ExplainCommand),
+    /// Follow one message: its producer, copies, regions, consumers and acknowledgements
+    Trace(trace::TraceArgs),
+    /// Check this machine before a start, or a region that runs
+    #[command(after_help = doctor::HELP)]
+    Doctor(Box<doctor::DoctorArgs>),
+    /// Watch the nodes of a region and its busiest topics
+    Top(top::TopArgs),
+    /// Write one archive with what support needs, without secrets
+    Bundle(bundle::BundleArgs),
     /// Name the regions that you work with: addresses, login, trust
     #[command(subcommand)]
     Context(context::ContextCommand),
@@ -91,19 +104,6 @@ enum Command {
         /// Milliseconds.
         limit: u64,
     },
-    /// Not built yet: trace MESSAGE-ID
-    #[command(hide = true)]
-    Trace(Unbuilt),
-    /// Not built yet: doctor
-    #[command(hide = true)]
-    Doctor(Unbuilt),
-}
-
-/// Takes whatever is said to a command that does not exist yet.
-#[derive(Debug, clap::Args)]
-struct Unbuilt {
-    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-    words: Vec<String>,
 }
 
 fn main() -> ExitCode {
@@ -126,9 +126,11 @@ fn main() -> ExitCode {
                 .map_err(|error| Failure::io(format!("cannot watch process {process}"), error))
         }
         Command::Geo(command) => geo::run(command),
-        Command::Explain { what } => explain::run(what),
-        Command::Trace(_) => Err(Failure::unbuilt("meridian trace")),
-        Command::Doctor(_) => Err(Failure::unbuilt("meridian doctor")),
+        Command::Explain(command) => explain::run(command),
+        Command::Trace(args) => trace::run(&args),
+        Command::Doctor(args) => doctor::run(&args),
+        Command::Top(args) => top::run(&args),
+        Command::Bundle(args) => bundle::run(&args),
     };
     exit::end(done)
 }

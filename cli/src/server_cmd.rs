@@ -57,10 +57,10 @@ pub(crate) struct ServerArgs {
     https_port: Option<String>,
     /// Certificate and those between it and its authority, PEM or DER; read again when the file changes
     #[arg(long, value_name = "FILE")]
-    tls_cert: Option<String>,
+    pub(crate) tls_cert: Option<String>,
     /// Its private key [default: in the same file]
     #[arg(long, value_name = "FILE")]
-    tls_key: Option<String>,
+    pub(crate) tls_key: Option<String>,
     /// Certificates of the authorities that vouch for clients: clients may then log in by certificate
     #[arg(long, value_name = "FILE")]
     tls_client_ca: Option<String>,
@@ -153,7 +153,7 @@ fn stop_with_stdin() {
 }
 
 impl ServerArgs {
-    fn settings(&self) -> Result<(ServerConfig, Vec<String>), ConfigError> {
+    pub(crate) fn settings(&self) -> Result<(ServerConfig, Vec<String>), ConfigError> {
         let region =
             RegionName::parse("standalone").map_err(|error| ConfigError::new("--region", error.to_string()))?;
         let mut settings = Settings::new(ServerConfig::standalone(PathBuf::from("./data"), region));

@@ -146,6 +146,16 @@ fn two_regions_hold_the_same_messages_after_kills_and_a_freeze() -> anyhow::Resu
 }
 
 #[test]
+fn each_reason_for_which_nothing_arrives_is_explained() -> anyhow::Result<()> {
+    live::run("explained.py")
+}
+
+#[test]
+fn doctor_trace_top_and_bundle_tell_of_a_machine_three_nodes_and_two_regions() -> anyhow::Result<()> {
+    live::run("diagnosing.py")
+}
+
+#[test]
 fn three_regions_in_a_row_and_with_a_cut_hold_the_same() -> anyhow::Result<()> {
     live::run("three_regions.py")
 }

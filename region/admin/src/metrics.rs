@@ -22,9 +22,11 @@ use crate::{HttpBody, HttpResponse, ProcessUsage};
 
 const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-pub(crate) fn page(context: &Context<'_>, _call: Call) -> Next {
-    census::take(context, |_, census| {
-        let body = HttpBody::Metrics(Box::new(MetricsPage { census: Some(census), usage: ProcessUsage::default() }));
+pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
+    let node_only = call.flag("nodeOnly");
+    census::take(context, move |_, census| {
+        let page = MetricsPage { census: Some(census), node_only, usage: ProcessUsage::default() };
+        let body = HttpBody::Metrics(Box::new(page));
         Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: CONTENT_TYPE, body }))
     })
 }

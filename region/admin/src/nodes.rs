@@ -53,6 +53,7 @@ fn describe(core: &Core, node: NodeId, record: &NodeRecord, up: bool, bundles: u
         "zone": zone.map(|(_, zone)| zone),
         "up": up,
         "draining": record.draining,
+        "diskFull": core.cluster.view().map_or_else(|| core.is_bookie_full(), |view| view.is_full(node)),
         "incarnation": record.incarnation,
         "metadata": metadata,
         "gateway": is_leader,

@@ -35,6 +35,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     region::NODES,
     region::REVOKED,
     stats::BROKER_STATS,
+    stats::INSIGHT,
     region::GEO,
     groups::RESOURCE_GROUPS,
     topic::LOOKUP,

@@ -2,6 +2,7 @@
 //!
 //! **What**  The admin REST API and the command line speak these; they carry no HTTP. Authorisation happened before.
 
+use crate::insight::{Dispatching, Journey};
 use crate::log_command::{Analysis, LogOp, LogShape};
 use crate::stats::{BalanceCounts, Dated, InternalStats, TopicFigures, TopicStats};
 use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};
@@ -237,6 +238,8 @@ pub enum AdminReply {
     Heard(Vec<TopicHeard>),
     Failed(AdminFailure),
     Compaction(CompactionStatus),
+    Dispatching(Box<Dispatching>),
+    Journey(Box<Journey>),
 }
 
 /// How the last compaction of a topic went.

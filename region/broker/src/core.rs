@@ -272,7 +272,7 @@ impl Core {
     }
 
     /// Whether this node's disk takes no entries.
-    pub(crate) fn is_bookie_full(&self) -> bool {
+    pub fn is_bookie_full(&self) -> bool {
         self.bookie_full
     }
 

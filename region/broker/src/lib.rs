@@ -40,6 +40,7 @@ mod geo;
 mod health;
 mod home;
 mod ingress;
+pub mod insight;
 pub mod io;
 pub mod keyring;
 mod ledger_ids;

@@ -46,6 +46,13 @@ pub enum LogOp {
     /// Deletes every message.
     Truncate,
     ChangeProperties(PropertyChange),
+    /// What a subscription's dispatcher waits for.
+    Dispatching(SubscriptionName),
+    /// What is known of the message that a client knows by this id, and this index in its batch.
+    Follow {
+        id: Position,
+        index: Option<u32>,
+    },
 }
 
 /// One end of a log.

@@ -243,7 +243,7 @@ impl View {
     }
 
     /// Such a node is given bundles last: where its metadata log has no room either, it does not hear of them.
-    pub(crate) fn is_full(&self, node: NodeId) -> bool {
+    pub fn is_full(&self, node: NodeId) -> bool {
         self.loads.get(&node).is_some_and(|load| load.read_only)
     }
 

@@ -262,11 +262,11 @@ fn open_log(
 }
 
 /// Where the region's identity is: in this data folder, or in one that all of its nodes share.
-fn identity_folder(config: &ServerConfig) -> PathBuf {
+pub(crate) fn identity_folder(config: &ServerConfig) -> PathBuf {
     config.node.identity.clone().unwrap_or_else(|| config.data.join("identity"))
 }
 
-fn load_identity(config: &ServerConfig) -> Result<Identity, BootError> {
+pub(crate) fn load_identity(config: &ServerConfig) -> Result<Identity, BootError> {
     let folder = identity_folder(config);
     if config.node.is_of_several() && !folder.join("key.pem").exists() {
         let rule = format!(

@@ -26,6 +26,7 @@ mod lock;
 pub mod master_key;
 mod numbers;
 mod outlet;
+pub mod preflight;
 mod shard;
 pub mod signals;
 pub mod stop;

@@ -121,6 +121,11 @@ impl ManagedRecord {
         Ok(record)
     }
 
+    /// Whether a stored record has this ledger in its chain.
+    pub fn lists(stored: &[u8], ledger: LedgerId) -> bool {
+        Self::decode(stored).is_ok_and(|record| record.ledgers.iter().any(|known| known.id == ledger))
+    }
+
     /// What a ledger of the chain is encrypted under.
     pub(crate) fn key_of(&self, ledger: LedgerId) -> Option<KeyMark> {
         self.ledgers[self.ledgers.binary_search_by_key(&ledger, |known| known.id).ok()?].key

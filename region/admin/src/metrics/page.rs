@@ -25,6 +25,8 @@ use std::fmt;
 #[derive(Clone, Default)]
 pub struct MetricsPage {
     pub(super) census: Option<Census>,
+    /// Without the series of tenants, namespaces and topics.
+    pub(super) node_only: bool,
     /// The shell fills it in.
     pub usage: ProcessUsage,
 }
@@ -41,7 +43,9 @@ impl MetricsPage {
         let mut families = Families::default();
         if let Some(census) = &self.census {
             let cluster = Labels::default().and("cluster", census.options.region_name.as_str());
-            add_namespaces(&mut families, &cluster, census);
+            if !self.node_only {
+                add_namespaces(&mut families, &cluster, census);
+            }
             whole::add(&mut families, &cluster, census, &self.usage);
         }
         families

@@ -1,7 +1,7 @@
-//! Rows of what the node that is asked tells of itself.
+//! Rows of what the node that is asked tells of itself, and of what the tools for finding faults ask.
 
-use crate::broker_stats;
 use crate::routes::Route;
+use crate::{broker_stats, busiest, insight};
 
 pub(super) const BROKER_STATS: &[Route] = rows! { "admin/v2/broker-stats";
     Get "/metrics" (Broker ReadBroker) broker_stats::metrics;
@@ -11,4 +11,13 @@ pub(super) const BROKER_STATS: &[Route] = rows! { "admin/v2/broker-stats";
     Get "/bookieops" (Broker ReadBroker) broker_stats::ledger_work;
     Get "/load-report" (Broker ReadBroker) broker_stats::load_report;
     Get "/broker-resource-availability/:tenant/:namespace" (Broker ReadBroker) broker_stats::availability;
+};
+
+pub(super) const INSIGHT: &[Route] = rows! { "admin/v2/meridian";
+    Get "/top" (Broker ReadBroker) busiest::of_node;
+    Get "/top/:tenant" (Tenant ReadTenant) busiest::of_tenant;
+    Get "/dispatch/:domain/:tenant/:namespace/:topic/:subscription" (Subscription Peek) insight::dispatch;
+    Get "/consumers/:domain/:tenant/:namespace/:topic/:subscription" (Topic ReadTopicPermissions) insight::consumers;
+    Get "/message/:domain/:tenant/:namespace/:topic/:ledger/:entry" (Topic ReadMessages) insight::message;
+    Get "/ledger/:ledger" (Broker ReadBroker) insight::ledger;
 };

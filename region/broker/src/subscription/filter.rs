@@ -79,6 +79,10 @@ impl Filter {
         self.rule.is_some() || self.slots.is_some()
     }
 
+    pub(super) fn names_keys(&self) -> bool {
+        self.slots.is_some()
+    }
+
     /// A consumer comes: an Exclusive one may name the hashes of the keys that it wants.
     ///
     /// # Errors

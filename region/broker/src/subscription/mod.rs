@@ -35,6 +35,7 @@ mod filter_rule;
 mod filter_text;
 mod fleeting;
 mod home;
+mod insight;
 mod joining;
 mod key_shared;
 mod merge;

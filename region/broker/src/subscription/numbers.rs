@@ -144,7 +144,7 @@ impl Subscription {
     }
 
     /// The consumer that gets everything, where there is such a one.
-    fn active_consumer(&self) -> Option<&Consumer> {
+    pub(super) fn active_consumer(&self) -> Option<&Consumer> {
         match &self.dispatcher {
             Dispatcher::Single(single) => single.active().and_then(|key| self.consumers.get(key)),
             Dispatcher::Idle | Dispatcher::Shared(_) => None,

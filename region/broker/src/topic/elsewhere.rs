@@ -29,7 +29,7 @@ fn other_region(position: Position, names: &NameIndex) -> Option<RegionId> {
 
 impl Topic {
     /// The entry that an id of another region names.
-    fn find(&self, id: Position) -> Found {
+    pub(super) fn find(&self, id: Position) -> Found {
         let there = self.log.elsewhere.get(&id.ledger.region());
         self.log.names.find(there.and_then(|there| there.name_of(id)).unwrap_or(id))
     }

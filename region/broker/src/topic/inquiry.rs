@@ -22,6 +22,7 @@ pub(super) enum Inquiry {
     Index(IndexSearch),
     Analysis(SubscriptionName),
     Reset { name: SubscriptionName, position: Position, passed: u32 },
+    Journey { position: Position, index: Option<u32> },
 }
 
 /// A binary search: the message numbered `index` is behind `after` and not behind `up_to`, if the log still has it.
@@ -84,7 +85,14 @@ impl Topic {
         true
     }
 
-    fn inquire(&mut self, id: AdminId, inquiry: Inquiry, from: Position, entries: u32, env: &mut TopicEnv<'_>) {
+    pub(super) fn inquire(
+        &mut self,
+        id: AdminId,
+        inquiry: Inquiry,
+        from: Position,
+        entries: u32,
+        env: &mut TopicEnv<'_>,
+    ) {
         match self.ledger.read(env.now, from, entries, PIECE_BYTES, &mut self.ledger_fx) {
             Read::Ready(entries) => self.resume_inquiry(id, inquiry, &entries, env),
             Read::AtTail => self.resume_inquiry(id, inquiry, &[], env),
@@ -110,6 +118,15 @@ impl Topic {
                     fail(env.out, id, FailureKind::Unavailable, reason);
                 }
             },
+            Inquiry::Journey { position, index } => {
+                self.report_journey(
+                    id,
+                    position,
+                    index,
+                    entries.first().filter(|entry| entry.position == position),
+                    env,
+                );
+            }
             Inquiry::Analysis(name) => {
                 let Some(cursor) = self.cursor_named(&name) else { return self.no_such_subscription(id, &name, env) };
                 let mut analysis = analyze(cursor, entries);

@@ -32,6 +32,8 @@ impl Topic {
             }
             LogOp::Truncate => self.truncate(id, env),
             LogOp::ChangeProperties(change) => self.change_properties(id, &change, env),
+            LogOp::Dispatching(name) => self.report_dispatching(id, &name, env),
+            LogOp::Follow { id: asked, index } => self.follow(id, asked, index, env),
         }
     }
 

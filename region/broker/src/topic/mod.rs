@@ -30,6 +30,7 @@ mod encryption;
 pub(crate) mod expel;
 pub(crate) mod incoming;
 mod inquiry;
+mod insight;
 pub(crate) mod lags;
 mod link_rates;
 pub(crate) mod links;

@@ -70,7 +70,7 @@ impl Folders {
     ///
     /// # Errors
     /// When a folder cannot be read.
-    pub(super) fn look(data: &Path) -> Result<Self, BootError> {
+    pub(crate) fn look(data: &Path) -> Result<Self, BootError> {
         let any = |name: &str, counts: fn(&str) -> bool| {
             let dir = data.join(name);
             holds(&dir, counts).map_err(io_error(format!("read the folder {}", dir.display())))
@@ -86,7 +86,7 @@ impl Folders {
     ///
     /// # Errors
     /// [`BootError::Config`], which names the folder, the rule and the remedy.
-    pub(super) fn check(self, config: &ServerConfig) -> Result<(), BootError> {
+    pub(crate) fn check(self, config: &ServerConfig) -> Result<(), BootError> {
         let passport = Passport::load(&config.data).map_err(io_error("read node.json"))?;
         let several = config.node.is_of_several();
         let may_found = config.node.founders.first() == Some(&config.peer_address());

@@ -1,0 +1,149 @@
+//! `meridian doctor`: whether a server can start well on this machine, or whether a running region is well.
+//!
+//! **What**  `machine` and `region` gather facts; `start` and `health` judge them.
+
+mod health;
+mod machine;
+pub(crate) mod region;
+mod start;
+
+pub(crate) use health::judge as judge_region;
+
+use crate::access::{DoorArgs, DoorWords};
+use crate::exit::Failure;
+use crate::finding::{Finding, Level, print_json};
+use crate::questions::{PATIENCE_S, RegionArgs};
+use crate::runtime::block_on;
+use crate::server_cmd::ServerArgs;
+use crate::{clock, term};
+use parity::count;
+use serde_json::{Value, json};
+
+/// A day in seconds.
+const DAY_S: u64 = 24 * 3600;
+/// The server's log warns as early.
+const WARN_BEFORE_DAYS: u64 = 30;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct DoctorArgs {
+    /// Print JSON for programs
+    #[arg(long)]
+    json: bool,
+    /// End with 1 after warnings, too
+    #[arg(long)]
+    strict: bool,
+    #[command(flatten, next_help_heading = "Before a start: the flags of `meridian server`")]
+    server: ServerArgs,
+    #[command(flatten, next_help_heading = "A running region, for super users")]
+    running: RunningArgs,
+}
+
+/// Any of these turns the doctor to a running region. The flags that others share have names in common with the server's.
+#[derive(Debug, clap::Args)]
+#[group(id = "asked", multiple = true, conflicts_with_all = ["data", "config", "broker_conf"])]
+struct RunningArgs {
+    /// Ask the region that `meridian admin` would ask
+    #[arg(long)]
+    running: bool,
+    /// Address of the admin API of any node; --tls-cert and --tls-key are then those to log in with
+    #[arg(long, value_name = "URL")]
+    admin_url: Option<String>,
+    /// Ask the region of this context (see `meridian context`)
+    #[arg(long, value_name = "NAME")]
+    context: Option<String>,
+    /// File with a token (or token:… for the token itself)
+    #[arg(long, value_name = "FILE")]
+    auth_token: Option<String>,
+    /// Pulsar's way to name a login: token, basic, tls or its class names
+    #[arg(long, value_name = "NAME", hide_short_help = true)]
+    auth_plugin: Option<String>,
+    /// What the login needs: token:…, file:…, key:value,… or JSON
+    #[arg(long, value_name = "TEXT", hide_short_help = true)]
+    auth_params: Option<String>,
+    /// Certificates of the authorities that vouch for servers
+    #[arg(long, value_name = "FILE")]
+    tls_trust_certs: Option<String>,
+    /// Seconds that each answer may take [default: 5]
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3600))]
+    timeout: Option<u64>,
+}
+
+/// What `--help` ends with.
+pub(crate) const HELP: &str = "Exit code 0: no problem; 1: a problem, and what to do is printed; 69: the region cannot be reached.\n\n\
+Examples:\n  meridian doctor --config node.toml\n  meridian doctor --admin-url http://127.0.0.1:8080 --json";
+
+impl DoctorArgs {
+    fn region(&self) -> Option<RegionArgs> {
+        let RunningArgs { running, admin_url, context, auth_token, auth_plugin, auth_params, tls_trust_certs, timeout } =
+            &self.running;
+        let said = [admin_url, context, auth_token, auth_plugin, auth_params, tls_trust_certs];
+        (*running || timeout.is_some() || said.iter().any(|word| word.is_some())).then(|| {
+            let words = DoorWords {
+                auth_token: auth_token.clone(),
+                auth_plugin: auth_plugin.clone(),
+                auth_params: auth_params.clone(),
+                tls_trust_certs: tls_trust_certs.clone(),
+                tls_cert: self.server.tls_cert.clone(),
+                tls_key: self.server.tls_key.clone(),
+                ..DoorWords::default()
+            };
+            let door = DoorArgs::new(context.clone(), words);
+            RegionArgs { admin_url: admin_url.clone(), door, timeout: timeout.unwrap_or(PATIENCE_S) }
+        })
+    }
+}
+
+/// Runs the command.
+pub(crate) fn run(args: &DoctorArgs) -> Result<(), Failure> {
+    let (checked, findings) = match args.region() {
+        Some(asked) => {
+            let node = asked.node()?;
+            let facts = block_on(region::gather(&node))?;
+            (format!("region {}", facts.status.region), health::judge(&facts))
+        }
+        None => ("a start on this machine".to_owned(), before_start(&args.server)),
+    };
+    let of_level = |level| findings.iter().filter(|finding| finding.level == level).count() as u64;
+    let (problems, warnings) = (of_level(Level::Problem), of_level(Level::Warning));
+    let summary = format!("{checked}: {}, {}", count(problems, "problem"), count(warnings, "warning"));
+    let fails = problems > 0 || (args.strict && warnings > 0);
+    if args.json {
+        print_json(&report(&checked, &findings))?;
+    } else {
+        let lines = findings.iter().flat_map(Finding::lines).chain((!fails).then(|| summary.clone()));
+        term::answer(&lines.collect::<Vec<_>>().join("\n"))?;
+    }
+    if fails { Err(Failure::refused(summary)) } else { Ok(()) }
+}
+
+/// Findings for programs.
+pub(crate) fn report(checked: &str, findings: &[Finding]) -> Value {
+    json!({ "checked": checked, "level": Level::worst(findings), "findings": findings })
+}
+
+fn before_start(server: &ServerArgs) -> Vec<Finding> {
+    match server.settings() {
+        Ok((config, ignored)) => start::judge(&machine::look(&config, ignored, clock::wall_ms())),
+        Err(error) => vec![
+            Level::Problem.of("config", error.to_string()).remedy("mend it, and ask again: the other checks need it"),
+        ],
+    }
+}
+
+/// `name` is its label in the metrics; `whose` says where it is.
+fn certificate(name: &str, whose: &str, ends_s: u64, now_s: u64) -> Finding {
+    let (what, remedy) = match name {
+        "region" => {
+            ("the region's certificate", "`meridian identity renew --region NAME --out DIR`, and copy it to every node")
+        }
+        _ => ("the certificate of the ports for TLS", "put a new one in its place: it is used without a restart"),
+    };
+    let date = tls::date(ends_s);
+    match ends_s.checked_sub(now_s).map(|left_s| left_s / DAY_S) {
+        None => Level::Problem.of("certificate", format!("{what}{whose} ended on {date}")).remedy(remedy),
+        Some(days) if days < WARN_BEFORE_DAYS => Level::Warning
+            .of("certificate", format!("{what}{whose} ends on {date}, in {}", count(days, "day")))
+            .remedy(remedy),
+        Some(_) => Level::Ok.of("certificate", format!("{what}{whose} holds until {date}")),
+    }
+}

@@ -1,0 +1,276 @@
+//! Whether a running region is well. A *problem* refuses clients, or leaves data one more loss from being gone.
+
+use super::certificate;
+use super::region::{Facts, Member, Report};
+use crate::finding::Level::{Note, Problem, Warning};
+use crate::finding::{Finding, Level, some};
+use parity::{Survey, count, span};
+use std::collections::BTreeMap;
+
+/// The oldest message that another region may lack, as in the alerts.
+const LAG_MAX_MS: u64 = 60_000;
+/// What the clocks of nodes may differ by, and what they may from this machine's.
+const SKEW_MAX_MS: i64 = 1_000;
+const OFFSET_MAX_MS: i64 = 5_000;
+
+/// Metrics that are 0 while all copies are there, and what it means when they are not.
+#[rustfmt::skip]
+const COPIES: [(&str, Level, &str, &str); 5] = [
+    ("meridian_ledgers_without_copies", Problem, "ledgers have entries that no copy gives", "start the node that has them: the leader's log names them"),
+    ("meridian_entries_below_ack_quorum", Problem, "entries have fewer copies than a receipt needs", "start the node that is away at once"),
+    ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on one node", "if that lasts, look at its disk and at the leader's log"),
+    ("meridian_under_replicated_entries", Warning, "entries lack a copy", "restart no node until that is 0; if it lasts, start or replace the node that is away"),
+    ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their copies are not all checked", "restart no node until that is 0"),
+];
+
+pub(crate) fn judge(facts: &Facts) -> Vec<Finding> {
+    let mut found = nodes(facts);
+    found.push(quorum(facts));
+    found.extend(storage(facts));
+    found.extend(repair(facts));
+    found.extend(lag(facts));
+    found.extend(clocks(facts));
+    found.extend(certificates(facts));
+    found
+}
+
+fn reports(facts: &Facts) -> impl Iterator<Item = (u64, &Report)> {
+    facts.reports.iter().filter_map(|(id, report)| Some((*id, report.as_ref().ok()?)))
+}
+
+/// The labels and values of one name, with the node that has them.
+fn samples<'a>(facts: &'a Facts, name: &'a str) -> impl Iterator<Item = (u64, &'a str, u64)> {
+    let pages = reports(facts).filter_map(|(id, report)| Some((id, report.metrics.as_ref().ok()?)));
+    pages.flat_map(move |(id, page)| {
+        page.lines().filter_map(move |line| {
+            let (labels, value) = line.strip_prefix(name)?.strip_prefix('{')?.rsplit_once("} ")?;
+            Some((id, labels, value.parse::<f64>().ok()? as u64))
+        })
+    })
+}
+
+fn nodes(facts: &Facts) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for member in &facts.status.nodes {
+        let node = format!("node {} ({})", member.id, member.http_url);
+        match facts.reports.get(&member.id) {
+            None => found.push(Problem.of("nodes", format!("{node} is down")).remedy(format!(
+                "start it on its data folder; if that is gone for good: meridian admin cluster remove-node {}",
+                member.id
+            ))),
+            Some(Err(why)) => found.push(
+                Problem
+                    .of("nodes", format!("{node} counts as up, and gives no answer: {why}"))
+                    .remedy("see whether it runs, and whether this machine reaches its address"),
+            ),
+            Some(Ok(report)) => {
+                let untold = report.metrics.as_ref().err().into_iter().chain(report.survey.as_ref().err());
+                found.extend(untold.map(|why| {
+                    Warning.of("nodes", format!("{node} is not checked in full: {why}")).remedy("ask again")
+                }));
+                found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is giving its topics away"))));
+            }
+        }
+    }
+    if found.is_empty() {
+        found.push(Level::Ok.of("nodes", format!("{} of {0} are up", facts.status.nodes.len())));
+    }
+    found
+}
+
+/// Without a majority nobody can write down that a node is gone: who answers counts, not who is said to be up.
+fn quorum(facts: &Facts) -> Finding {
+    let voters: Vec<&Member> =
+        facts.status.nodes.iter().filter(|one| ["leader", "voter"].contains(&one.metadata.as_str())).collect();
+    let (up, majority) = (voters.iter().filter(|voter| facts.silence(voter).is_none()).count(), voters.len() / 2 + 1);
+    let leader = voters.iter().find(|voter| voter.metadata == "leader" && facts.silence(voter).is_none());
+    let votes = format!("{up} of {} voters of the metadata answer", voters.len());
+    match leader {
+        _ if up < majority => Problem
+            .of("quorum", format!("{votes}, which is no majority: topics are refused"))
+            .remedy("start the nodes that are down"),
+        None => Problem
+            .of("quorum", format!("{votes}, and none of them leads"))
+            .remedy("ask again in a moment; if it lasts, see whether nodes reach each other's peer_port"),
+        Some(_) if up == majority && voters.len() > 1 => Warning
+            .of("quorum", format!("{votes}: the next loss stops the region"))
+            .remedy("have three voters running before any is restarted"),
+        Some(leader) => Level::Ok.of("quorum", format!("{votes}, and node {} leads", leader.id)),
+    }
+}
+
+fn storage(facts: &Facts) -> Vec<Finding> {
+    let failed = reports(facts).filter_map(|(id, report)| Some((id, report.probe.as_ref().err()?)));
+    let remedy = "it needs a majority, and room on enough nodes; a restart mends neither";
+    let mut found: Vec<Finding> = failed
+        .map(|(id, why)| {
+            Problem.of("storage", format!("node {id} cannot store a message and read it back: {why}")).remedy(remedy)
+        })
+        .collect();
+    let full = facts.status.nodes.iter().filter(|member| member.up && member.disk_full);
+    let remedy = "free space on its volume, or consume or delete topics";
+    found.extend(full.map(|member| {
+        Problem.of("disk", format!("the disk of node {} is full: it takes no entries", member.id)).remedy(remedy)
+    }));
+    if found.is_empty() && reports(facts).next().is_some() {
+        found.push(Level::Ok.of("storage", "each node that answers has stored a message and read it back"));
+    }
+    found
+}
+
+/// Only the leader counts copies.
+fn repair(facts: &Facts) -> Vec<Finding> {
+    let lacks = COPIES.iter().filter_map(|(name, level, what, remedy)| {
+        let most = samples(facts, name).map(|(.., value)| value).max().filter(|most| *most > 0)?;
+        Some(level.of("repair", format!("{most} {what}")).remedy(*remedy))
+    });
+    let mut found: Vec<Finding> = lacks.collect();
+    let leads = |id: u64| facts.status.nodes.iter().any(|member| member.id == id && member.metadata == "leader");
+    if found.is_empty() {
+        found.push(match samples(facts, COPIES[0].0).any(|(id, ..)| leads(id)) {
+            true => Level::Ok.of("repair", "no entry is known to lack a copy"),
+            false => Note.of("repair", "not known: no leader tells of copies"),
+        });
+    }
+    found
+}
+
+fn lag(facts: &Facts) -> Vec<Finding> {
+    let surveys = reports(facts).filter_map(|(_, report)| report.survey.clone().ok());
+    let whole = surveys.reduce(|mut whole: Survey, survey| {
+        whole.add(survey, 0);
+        whole
+    });
+    let judge = |(name, remote): (String, parity::Remote)| {
+        let behind = format!(
+            "region {name} lacks {}, the oldest {} old",
+            count(remote.lag.messages, "message"),
+            span(remote.lag.age_ms)
+        );
+        let advice = remote.advice.unwrap_or_else(|| "`meridian geo status` names the topics".to_owned());
+        match (remote.is_well, remote.held) {
+            (false, _) => Problem
+                .of(
+                    "lag",
+                    format!(
+                        "the way to region {name}: {}; it lacks {}",
+                        remote.state,
+                        count(remote.lag.messages, "message")
+                    ),
+                )
+                .remedy(advice),
+            (true, held @ 1..) => Warning
+                .of("lag", format!("{behind}; publishing to {} waits for it", count(held, "topic")))
+                .remedy(advice),
+            (true, 0) if remote.lag.age_ms > LAG_MAX_MS => Warning.of("lag", behind).remedy(advice),
+            (true, 0) => Level::Ok.of("lag", format!("the way to region {name}: {}", remote.state)),
+        }
+    };
+    whole.into_iter().flat_map(|whole| whole.regions).map(judge).collect()
+}
+
+/// A node's clock is ahead of this machine's by something between two bounds: only what the time of an answer cannot explain counts.
+fn clocks(facts: &Facts) -> Option<Finding> {
+    let bounds = reports(facts).filter_map(|(id, report)| {
+        let (taken_at, (before, after)) = (report.survey.as_ref().ok()?.taken_at, report.asked_ms);
+        Some((id, taken_at.cast_signed() - after.cast_signed(), taken_at.cast_signed() - before.cast_signed()))
+    });
+    let bounds: Vec<(u64, i64, i64)> = bounds.collect();
+    let (fast, least, _) = bounds.iter().max_by_key(|(_, least, _)| *least)?;
+    let (slow, _, most) = bounds.iter().min_by_key(|(.., most)| *most)?;
+    let (remedy, offset) =
+        ("keep all clocks by NTP: tokens, expiry, delays and retention go by them", (*least).max(-most));
+    Some(match least - most {
+        skew if skew > SKEW_MAX_MS => Warning
+            .of("clock", format!("that of node {fast} is {} ahead of that of node {slow}", span(skew.unsigned_abs())))
+            .remedy(remedy),
+        _ if offset > OFFSET_MAX_MS => Warning
+            .of("clock", format!("the region's is {} off this machine's", span(offset.unsigned_abs())))
+            .remedy(remedy),
+        _ => Level::Ok.of("clock", "the clocks agree"),
+    })
+}
+
+/// Of each kind those that end soon, or else the one that ends first.
+fn certificates(facts: &Facts) -> Vec<Finding> {
+    let mut ends: BTreeMap<(&str, u64), Vec<u64>> = BTreeMap::new();
+    for (id, labels, ends_s) in samples(facts, "meridian_certificate_end_seconds") {
+        let name = labels.split_once("certificate=\"").and_then(|(_, rest)| rest.split('"').next()).unwrap_or_default();
+        ends.entry((name, ends_s)).or_default().push(id);
+    }
+    let (mut found, mut last) = (Vec::new(), None);
+    for ((name, ends_s), nodes) in ends {
+        let finding = certificate(name, &format!(" on node {}", some(nodes)), ends_s, facts.now_ms / 1000);
+        if last.replace(name) != Some(name) || finding.level > Level::Ok {
+            found.push(finding);
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::region::Status;
+    use super::*;
+    use parity::{Lag, Remote};
+
+    const NOW_MS: u64 = 1_000_000_000;
+
+    fn well() -> Facts {
+        let role = |id| if id == 1 { "leader" } else { "voter" }.to_owned();
+        let nodes = (1..=3).map(|id| Member { id, up: true, metadata: role(id), ..Member::default() }).collect();
+        let report = Report {
+            probe: Ok(()),
+            metrics: Ok("# HELP x\nmeridian_ledgers_without_copies{cluster=\"east\"} 0\n".to_owned()),
+            survey: Ok(Survey { taken_at: NOW_MS, ..Survey::default() }),
+            asked_ms: (NOW_MS - 5, NOW_MS + 5),
+        };
+        let reports = (1..=3).map(|id| (id, Ok(report.clone()))).collect();
+        Facts { status: Status { region: "east".to_owned(), nodes }, reports, now_ms: NOW_MS }
+    }
+
+    fn of(facts: &mut Facts, id: u64) -> &mut Report {
+        facts.reports.get_mut(&id).unwrap().as_mut().unwrap()
+    }
+
+    fn tell(facts: &mut Facts, line: &str) {
+        of(facts, 1).metrics.as_mut().unwrap().push_str(line);
+    }
+
+    fn alone_with(facts: &mut Facts, is_well: bool, age_ms: u64) {
+        facts.status.nodes.truncate(1);
+        facts.reports.retain(|id, _| *id == 1);
+        let remote = Remote { is_well, lag: Lag { messages: 3, bytes: 9, age_ms }, ..Remote::default() };
+        of(facts, 1).survey.as_mut().unwrap().regions.insert("west".to_owned(), remote);
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn each_fault_of_a_region_has_its_findings_and_no_others() {
+        type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
+        let rows: [Row; 15] = [
+            (|_| (), &[], ""),
+            (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
+            (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "no majority"),
+            (|f| f.status.nodes[0].metadata = "voter".into(), &[(Problem, "quorum"), (Note, "repair")], "none of them leads"),
+            (|f| of(f, 2).metrics = Err("busy".into()), &[(Warning, "nodes")], "not checked in full: busy"),
+            (|f| of(f, 2).probe = Err("no room".into()), &[(Problem, "storage")], "no room"),
+            (|f| f.status.nodes[1].disk_full = true, &[(Problem, "disk")], "node 2 is full"),
+            (|f| tell(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries lack a copy"),
+            (|f| tell(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
+            (|f| tell(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS on node 1 ends"),
+            (|f| alone_with(f, false, 1), &[(Problem, "lag")], "lacks 3 messages"),
+            (|f| alone_with(f, true, 300_000), &[(Warning, "lag")], "5 min old"),
+            (|f| alone_with(f, true, 300), &[], ""),
+            (|f| of(f, 3).asked_ms = (NOW_MS - 3015, NOW_MS - 3005), &[(Warning, "clock")], "node 3 is 3.0 s ahead"),
+            (|f| of(f, 3).asked_ms = (NOW_MS - 4000, NOW_MS + 4000), &[], ""),
+        ];
+        for (spoil, expected, words) in rows {
+            let mut facts = well();
+            spoil(&mut facts);
+            let ill: Vec<Finding> = judge(&facts).into_iter().filter(|found| found.level > Level::Ok).collect();
+            assert_eq!(ill.iter().map(|found| (found.level, found.code)).collect::<Vec<_>>(), expected, "{ill:?}");
+            assert!(ill.iter().flat_map(Finding::lines).collect::<String>().contains(words), "{ill:?}");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! What the nodes of a running region say of themselves. All are asked at once, and one that is silent hides nothing of the rest.
+
+use crate::access::Wire;
+use crate::clock;
+use crate::exit::Failure;
+use crate::questions::Node;
+use futures_util::future::join_all;
+use parity::Survey;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+pub(crate) const STATUS: &str = "/admin/v2/cluster/status";
+pub(crate) const METRICS: &str = "/metrics?nodeOnly=true";
+
+#[derive(Clone, Debug, Default, Deserialize)]
+pub(crate) struct Status {
+    pub(crate) region: String,
+    pub(crate) nodes: Vec<Member>,
+}
+
+/// A node as the one that was asked first sees it.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(crate) struct Member {
+    pub(crate) id: u64,
+    pub(crate) up: bool,
+    pub(super) draining: bool,
+    pub(super) disk_full: bool,
+    /// `leader`, `voter`, `learner` or `none`.
+    pub(super) metadata: String,
+    pub(super) http_url: String,
+    pub(super) https_url: Option<String>,
+}
+
+/// What one node said, or why it did not.
+#[derive(Clone, Debug)]
+pub(super) struct Report {
+    /// Whether it stored a message and read it back.
+    pub(super) probe: Result<(), String>,
+    pub(super) metrics: Result<String, String>,
+    pub(super) survey: Result<Survey, String>,
+    /// Between these two readings of this machine's clock the survey was taken.
+    pub(super) asked_ms: (u64, u64),
+}
+
+/// Everything that `health` judges.
+#[derive(Clone, Debug)]
+pub(crate) struct Facts {
+    pub(crate) status: Status,
+    /// Of the nodes that count as up; an error where one gave no answer at all.
+    pub(super) reports: BTreeMap<u64, Result<Report, String>>,
+    pub(super) now_ms: u64,
+}
+
+impl Status {
+    /// How a node is asked. One that is alone may be known by a name that only its own network has.
+    pub(crate) fn way(&self, member: &Member, first: &Node) -> Result<Node, Failure> {
+        match (self.nodes.len(), first.wire, &member.https_url) {
+            (1, ..) => Ok(first.clone()),
+            (_, Wire::Tls, Some(url)) => first.other(url),
+            _ => first.other(&member.http_url),
+        }
+    }
+}
+
+impl Facts {
+    /// Why a node gave no answer.
+    pub(crate) fn silence(&self, member: &Member) -> Option<String> {
+        self.reports.get(&member.id).map_or_else(|| Some("it is down".to_owned()), |told| told.as_ref().err().cloned())
+    }
+}
+
+pub(crate) async fn gather(first: &Node) -> Result<Facts, Failure> {
+    let status: Status = first.get(STATUS).await?;
+    let ask = async |member: &Member| {
+        let told = async { report(&status.way(member, first)?).await };
+        (member.id, told.await.map_err(|failure| failure.to_string()))
+    };
+    let reports = join_all(status.nodes.iter().filter(|member| member.up).map(ask)).await;
+    Ok(Facts { status, reports: reports.into_iter().collect(), now_ms: clock::wall_ms() })
+}
+
+async fn report(node: &Node) -> Result<Report, Failure> {
+    let timed = async {
+        let before_ms = clock::wall_ms();
+        let survey = node.get("/admin/v2/meridian/geo/status?topics=0").await;
+        (survey, (before_ms, clock::wall_ms()))
+    };
+    let (probe, metrics, (survey, asked_ms)) =
+        tokio::join!(node.text("/admin/v2/brokers/health"), node.text(METRICS), timed);
+    let words = |failure: Failure| failure.to_string();
+    match (metrics, survey) {
+        (Err(_), Err(failure)) if failure.is_unreachable() => Err(failure),
+        (metrics, survey) => Ok(Report {
+            probe: probe.map(drop).map_err(words),
+            metrics: metrics.map_err(words),
+            survey: survey.map_err(words),
+            asked_ms,
+        }),
+    }
+}

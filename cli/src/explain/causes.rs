@@ -1,0 +1,269 @@
+//! Why nothing arrives at a subscription, decided from what the admin API says of one topic. A *problem* holds messages
+//! back until somebody acts; what passes by itself is less.
+//!
+//! **Invariants**
+//! - I1  there is always a finding, and the gravest comes first.
+//!
+//! **Not here**  Asking (`subscription`); what holds back messages that wait for connected consumers (`held`).
+
+mod held;
+#[cfg(test)]
+mod tests;
+
+use crate::finding::Level::{Note, Problem, Warning};
+use crate::finding::{Finding, Level, quoted, some};
+use base::TopicName;
+use broker::insight::Dispatching;
+use broker::stats::{SubscriptionStats, TopicStats};
+use broker::subscription::RULE_PROPERTY;
+use parity::{count, size, span};
+use serde::Deserialize;
+use std::cmp::Reverse;
+
+/// What the topic's node says beyond stats.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Inside {
+    #[serde(flatten)]
+    pub(super) dispatch: Dispatching,
+    pub(super) rates: Vec<Rate>,
+    pub(super) suspended: bool,
+    pub(super) region: String,
+    /// By its clock, as all times of stats are.
+    pub(super) now: u64,
+}
+
+/// A dispatch rate that has just held the topic back.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Rate {
+    limit: String,
+    owner: String,
+    value: String,
+    remedy: String,
+}
+
+/// Who may consume the subscription.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Rights {
+    enforced: bool,
+    roles: Vec<String>,
+    /// Of the role that was named.
+    refusal: Option<String>,
+}
+
+/// Everything that is known.
+#[derive(Debug)]
+pub(super) struct Case<'a> {
+    pub(super) topic: &'a TopicName,
+    pub(super) name: &'a str,
+    pub(super) stats: &'a TopicStats,
+    pub(super) inside: Option<&'a Inside>,
+    pub(super) rights: &'a Rights,
+    /// Why the asker may not consume it.
+    pub(super) denied: Option<String>,
+    pub(super) now_ms: u64,
+}
+
+impl Case<'_> {
+    fn ago(&self, at_ms: u64) -> String {
+        if at_ms == 0 { "never".to_owned() } else { format!("{} ago", span(self.now_ms.saturating_sub(at_ms))) }
+    }
+
+    /// At the end of a terminated topic none is needed.
+    fn lacks_consumer(&self, own: &SubscriptionStats) -> bool {
+        own.consumers.is_empty() && !(own.backlog.msg_backlog == 0 && self.is(|inside| inside.dispatch.terminated))
+    }
+
+    fn is(&self, state: impl Fn(&Inside) -> bool) -> bool {
+        self.inside.is_some_and(state)
+    }
+}
+
+/// What it means that the stats of a topic are refused; `None` when it says nothing of the subscription.
+pub(super) fn of_refusal(topic: &TopicName, status: u16, reason: &str) -> Option<Finding> {
+    Some(match status {
+        403 if reason.contains("is suspended") => suspended(topic),
+        403 => no_right(Problem, reason),
+        404 => Problem.of("no-topic", reason).remedy(format!(
+            "see how producers spell it, and in which region: meridian admin topics list {}",
+            quoted(topic.namespace())
+        )),
+        503 => {
+            Problem.of("unavailable", reason).remedy("`meridian doctor --admin-url URL` tells what the region lacks")
+        }
+        _ => return None,
+    })
+}
+
+/// All that keeps messages from arriving.
+pub(super) fn find(case: &Case<'_>) -> Vec<Finding> {
+    let own = case.stats.subscriptions.get(case.name);
+    let mut found = Vec::new();
+    if case.is(|inside| inside.suspended) {
+        return vec![suspended(case.topic)];
+    }
+    found.extend(rights(case, own.is_some_and(|own| !case.lacks_consumer(own))));
+    match own {
+        None => found.push(no_subscription(case)),
+        Some(own) => {
+            found.extend(standing(case, own));
+            if !own.consumers.is_empty() && !case.is(|inside| inside.dispatch.paused) {
+                found.extend(held::find(case, own));
+            }
+            found.extend(taken_away(case, own));
+            if own.backlog.msg_backlog == 0 {
+                found.extend(no_supply(case));
+            }
+        }
+    }
+    found.sort_by_key(|finding| Reverse(finding.level));
+    assert!(!found.is_empty(), "causes I1: a backlog or the lack of one is always told");
+    found
+}
+
+fn suspended(topic: &TopicName) -> Finding {
+    let tenant = topic.tenant();
+    Problem
+        .of("suspended", format!("tenant {tenant} is suspended: nobody produces or consumes, and its data is kept"))
+        .remedy(format!("a super user ends that: meridian admin tenants resume {}", quoted(tenant)))
+}
+
+/// A refusal has its remedy behind the last semicolon.
+fn no_right(level: Level, refusal: &str) -> Finding {
+    match refusal.rsplit_once("; ") {
+        Some((cause, remedy)) => level.of("no-right", cause).remedy(remedy.trim_end_matches(" (HTTP 403)")),
+        None => level.of("no-right", refusal),
+    }
+}
+
+fn rights(case: &Case<'_>, is_served: bool) -> Option<Finding> {
+    let Rights { enforced, roles, refusal } = case.rights;
+    match (refusal, &case.denied) {
+        (Some(refusal), _) => Some(no_right(Problem, refusal)),
+        // Others have the right, if they are connected.
+        (None, Some(denied)) => Some(no_right(if is_served { Note } else { Problem }, denied)),
+        _ if is_served || !enforced => None,
+        _ if roles.is_empty() => {
+            let namespace = quoted(case.topic.namespace());
+            let grant = format!("meridian admin namespaces grant-permission {namespace} --role ROLE --actions consume");
+            Some(Warning.of("no-right", "no role has a grant to consume it: only admins can").remedy(grant))
+        }
+        _ => Some(Note.of("rights", format!("beside admins, only {} may consume it", some(roles)))),
+    }
+}
+
+fn no_subscription(case: &Case<'_>) -> Finding {
+    let mut others: Vec<&String> = case.stats.subscriptions.keys().collect();
+    others.sort_by_key(|other| strsim::levenshtein(other, case.name));
+    let has = if others.is_empty() { "none".to_owned() } else { some(others) };
+    let remedy = match case.topic.is_persistent() {
+        true => format!(
+            "start its consumer, and see how that spells it. A new subscription begins at the end, unless it is made so: \
+             meridian admin topics create-subscription {} -s {} -m earliest",
+            quoted(case.topic),
+            quoted(&case.name)
+        ),
+        false => "start its consumer: a non-persistent topic has a subscription only while one is connected".to_owned(),
+    };
+    Problem.of("no-subscription", format!("the topic has no subscription {}; it has {has}", case.name)).remedy(remedy)
+}
+
+/// Whether it is served here, and to anybody.
+fn standing(case: &Case<'_>, own: &SubscriptionStats) -> Option<Finding> {
+    let home = case.stats.home.as_ref().filter(|home| case.is(|inside| inside.region != **home));
+    if case.is(|inside| inside.dispatch.paused) || (own.is_replicated && home.is_some()) {
+        let place =
+            home.map_or_else(|| "is moving to another region".to_owned(), |home| format!("is at home in {home}"));
+        let cause = format!("its namespace {place}, and nothing of it is delivered here");
+        return Some(
+            Problem.of("elsewhere", cause).remedy("ask that region; `meridian geo status` shows homes and moves"),
+        );
+    }
+    if case.is(|inside| inside.dispatch.resetting) {
+        return Some(
+            Warning.of("seeking", "its cursor is being moved").remedy("wait: consumers connect again by themselves"),
+        );
+    }
+    case.lacks_consumer(own).then(|| {
+        let last = match own.times.last_consumed_timestamp {
+            0 => "nothing was delivered since the topic was loaded".to_owned(),
+            at_ms => format!("the last delivery was {}", case.ago(at_ms)),
+        };
+        Problem.of("no-consumer", format!("no consumer is connected; {last}")).remedy(
+            "start one. If one runs, see which region, topic and subscription it names, and whether its role is let in \
+             (--role ROLE; the audit log has refused logins)",
+        )
+    })
+}
+
+/// What goes without being delivered.
+fn taken_away(case: &Case<'_>, own: &SubscriptionStats) -> Vec<Finding> {
+    let mut found = Vec::new();
+    if let Some(rule) = own.subscription_properties.get(RULE_PROPERTY).filter(|rule| !rule.trim().is_empty()) {
+        let (passed, rejected) = (own.filters.filter_accepted_msg_count, own.filters.filter_rejected_msg_count);
+        let level = if rejected > 0 && passed == 0 { Problem } else { Note };
+        let cause = format!("its filter `{rule}` has rejected {} and let {passed} pass", count(rejected, "message"));
+        found.push(level.of("filter", cause).remedy(format!(
+            "compare the rule in the subscription property {RULE_PROPERTY} with the properties of the messages; what it \
+             rejects counts as acknowledged"
+        )));
+    }
+    if own.traffic.total_msg_expired > 0 {
+        let (expired, last) =
+            (count(own.traffic.total_msg_expired, "message"), case.ago(own.times.last_expire_timestamp));
+        let remedy = "consume sooner, or raise the message TTL of the topic or its namespace";
+        found.push(Warning.of("expired", format!("{expired} expired unacknowledged, the last {last}")).remedy(remedy));
+    }
+    if let Some(dropped) = own.dropped.as_ref().filter(|dropped| dropped.msg_drop_counter > 0) {
+        let reasons = some(dropped.msg_drop_reasons.iter().map(|(reason, messages)| format!("{reason} {messages}")));
+        let cause = format!("it missed {} ({reasons})", count(dropped.msg_drop_counter, "message"));
+        found.push(
+            Warning.of("dropped", cause).remedy("read faster, with a larger receiver queue, or use a persistent topic"),
+        );
+    }
+    found
+}
+
+/// Nothing waits: why nothing new comes.
+fn no_supply(case: &Case<'_>) -> Vec<Finding> {
+    let (stats, mut found) = (case.stats, Vec::new());
+    let last = case.ago(stats.last_publish_time_stamp);
+    if case.is(|inside| inside.dispatch.terminated) {
+        found.push(
+            Note.of("terminated", "the topic is terminated: it takes no more messages")
+                .remedy("go on with another topic"),
+        );
+    } else if stats.publishers.is_empty() && stats.replication.is_empty() {
+        let cause = format!("nothing waits, and no producer is connected; last message: {last}");
+        found.push(Note.of("no-producer", cause).remedy("start the producer, and see which topic and region it names"));
+    } else {
+        found.push(Level::Ok.of("caught-up", format!("nothing waits; last message: {last}")));
+    }
+    let (held, limit) = (stats.storage.backlog_size, u64::try_from(stats.storage.backlog_quota_limit_size).ok());
+    let slowest = stats.subscriptions.iter().max_by_key(|(_, other)| other.backlog.backlog_size);
+    if let (Some(limit), Some((slowest, _))) = (limit.filter(|limit| held > 0 && held >= *limit), slowest) {
+        let cause =
+            format!("subscription {slowest} fills the backlog quota of {}: producers may be stopped", size(limit));
+        found.push(
+            Problem.of("backlog-quota", cause).remedy("consume, skip or delete that subscription, or raise the quota"),
+        );
+    }
+    found.extend(
+        stats.publishing_held.iter().map(|why| Warning.of("publishing-held", why).remedy("see `meridian geo status`")),
+    );
+    let cut: Vec<&String> =
+        stats.replication.iter().filter(|(_, link)| is_cut(link)).map(|(region, _)| region).collect();
+    if !cut.is_empty() {
+        let cause = format!("the link with {} is down: what is published there does not come", some(cut));
+        found.push(Warning.of("region-cut", cause).remedy("`meridian geo status` says what to do"));
+    }
+    found
+}
+
+/// A link that rests has no state, and is not down.
+fn is_cut(link: &broker::stats::ReplicatorStats) -> bool {
+    !link.connected
+        && link.watch.as_ref().is_some_and(|watch| watch.replicator_state.as_deref() == Some("DISCONNECTED"))
+}

@@ -1,0 +1,154 @@
+//! `meridian explain subscription`: asks a region what it knows of a subscription, and says why nothing arrives.
+//!
+//! **Not here**  What the answers mean (`causes`).
+
+use super::causes::{self, Case, Inside, Rights};
+use crate::exit::Failure;
+use crate::finding::{Finding, Level, one_line, print_json};
+use crate::http::{Answer, encode};
+use crate::questions::{Node, RegionArgs, read, topic_named, topic_path};
+use crate::runtime::block_on;
+use crate::{clock, term};
+use base::{SubscriptionName, TopicName};
+use broker::stats::TopicStats;
+use futures_util::{StreamExt, stream};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Partitions that are asked at once.
+const AT_ONCE: usize = 16;
+/// Partitions that people read of, the gravest.
+const SHOWN_MAX: usize = 8;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "For whoever may consume the subscription; --role for admins of its tenant.\n\
+Exit code 0: nothing holds messages back; 1: something does, and what to do is printed.\n\n\
+Examples:\n  meridian explain subscription acme/orders/paid billing\n  \
+meridian explain subscription acme/orders/paid billing --role billing-app --json")]
+pub(crate) struct SubscriptionArgs {
+    /// The topic, with or without partitions, or one partition
+    topic: String,
+    subscription: String,
+    /// Also see whether this role may consume it
+    #[arg(long, value_name = "ROLE")]
+    role: Option<String>,
+    #[command(flatten)]
+    region: RegionArgs,
+    /// Print JSON for programs
+    #[arg(long)]
+    json: bool,
+}
+
+/// What was found on a topic, or on one partition.
+#[derive(Debug, Serialize)]
+struct Part {
+    topic: TopicName,
+    backlog: u64,
+    consumers: usize,
+    findings: Vec<Finding>,
+}
+
+#[derive(Deserialize)]
+struct Partitioned {
+    partitions: BTreeMap<TopicName, TopicStats>,
+}
+
+pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
+    let topic = topic_named(&args.topic)?;
+    let name = SubscriptionName::parse(&args.subscription).map_err(Failure::usage)?;
+    let node = args.region.node()?;
+    let mut parts = block_on(look(&node, &topic, name.as_str(), args.role.as_deref()))?;
+    parts.sort_by_key(|part| (Reverse(Level::worst(&part.findings)), Reverse(part.backlog), part.topic.partition()));
+    let first = parts.first().and_then(|part| part.findings.first());
+    if args.json {
+        let (level, verdict) = (first.map(|first| first.level), first.map(|first| first.code));
+        print_json(
+            &json!({ "topic": topic, "subscription": name.as_str(), "level": level, "verdict": verdict, "topics": parts }),
+        )?;
+    } else {
+        term::answer(&lines(name.as_str(), &parts).join("\n"))?;
+    }
+    match first.filter(|first| first.level == Level::Problem) {
+        Some(first) => Err(Failure::refused(format!("subscription {name} is held up: {}", first.code))),
+        None => Ok(()),
+    }
+}
+
+async fn look(node: &Node, topic: &TopicName, name: &str, role: Option<&str>) -> Result<Vec<Part>, Failure> {
+    let (stats, rights) = tokio::join!(stats(node, topic), rights(node, topic, name, role));
+    let stats = match stats? {
+        Ok(stats) => stats,
+        Err(refusal) => {
+            // The refusal of stats would have the asker granted `produce`.
+            let denied = if refusal.status == 403 { inside(node, topic, name).await.1 } else { None };
+            let finding = causes::of_refusal(topic, refusal.status, &denied.unwrap_or_else(|| refusal.reason()));
+            let findings = vec![finding.ok_or_else(|| Failure::refused(refusal.reason()))?];
+            return Ok(vec![Part { topic: topic.clone(), backlog: 0, consumers: 0, findings }]);
+        }
+    };
+    let rights = &rights?;
+    let judge = async |(topic, stats): (TopicName, TopicStats)| {
+        let (inside, denied) = inside(node, &topic, name).await;
+        let now_ms = inside.as_ref().map_or_else(clock::wall_ms, |inside| inside.now);
+        let case = Case { topic: &topic, name, stats: &stats, inside: inside.as_ref(), rights, denied, now_ms };
+        let (findings, own) = (causes::find(&case), stats.subscriptions.get(name));
+        let (backlog, consumers) = own.map_or((0, 0), |own| (own.backlog.msg_backlog, own.consumers.len()));
+        Part { topic, backlog, consumers, findings }
+    };
+    Ok(stream::iter(stats).map(judge).buffered(AT_ONCE).collect().await)
+}
+
+/// Of the topic, or of each of its partitions; else the answer that refuses them.
+async fn stats(node: &Node, topic: &TopicName) -> Result<Result<BTreeMap<TopicName, TopicStats>, Answer>, Failure> {
+    let path = format!("/admin/v2/{}", topic_path(topic));
+    let answer = node.ask(&format!("{path}/stats")).await?;
+    if answer.is_success() {
+        return Ok(Ok(BTreeMap::from([(topic.clone(), read(answer)?)])));
+    }
+    if answer.status != 404 || !answer.reason().contains("it is partitioned") {
+        return Ok(Err(answer));
+    }
+    let answer = node.ask(&format!("{path}/partitioned-stats")).await?;
+    if !answer.is_success() {
+        return Ok(Err(answer));
+    }
+    let Partitioned { partitions } = read(answer)?;
+    // A partition that nobody has used yet has no stats.
+    Ok(Ok(if partitions.is_empty() { BTreeMap::from([(topic.clone(), TopicStats::default())]) } else { partitions }))
+}
+
+/// Only admins are told; that matters when a role was named.
+async fn rights(node: &Node, topic: &TopicName, name: &str, role: Option<&str>) -> Result<Rights, Failure> {
+    let query = role.map(|role| format!("?role={}", encode(role))).unwrap_or_default();
+    match node.get(&format!("/admin/v2/meridian/consumers/{}/{}{query}", topic_path(topic), encode(name))).await {
+        Err(failure) if role.is_some() => {
+            Err(failure.reworded(|why| format!("the rights of --role cannot be seen: {why}")))
+        }
+        found => Ok(found.unwrap_or_default()),
+    }
+}
+
+/// What the dispatcher says, or why the asker may not consume. Of an older node there is neither, and stats have to do.
+async fn inside(node: &Node, topic: &TopicName, name: &str) -> (Option<Inside>, Option<String>) {
+    match node.ask(&format!("/admin/v2/meridian/dispatch/{}/{}", topic_path(topic), encode(name))).await {
+        Ok(answer) if answer.status == 403 => {
+            (None, answer.json().get("reason").and_then(Value::as_str).map(str::to_owned))
+        }
+        answer => (answer.and_then(read).ok(), None),
+    }
+}
+
+fn lines(name: &str, parts: &[Part]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for Part { topic, backlog, consumers, findings } in parts.iter().take(SHOWN_MAX) {
+        let consumers = parity::count(*consumers as u64, "consumer");
+        lines.push(one_line(&format!("subscription {name} of {topic}: backlog {backlog}, {consumers}")));
+        lines.extend(findings.iter().flat_map(Finding::lines));
+    }
+    if let Some(more) = parts.len().checked_sub(SHOWN_MAX).filter(|more| *more > 0) {
+        lines.push(format!("… and {more} more partitions, none of them worse: see --json"));
+    }
+    lines
+}

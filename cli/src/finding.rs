@@ -1,0 +1,101 @@
+//! What the commands that look for faults have found: how grave it is, its cause, its remedy, and how that is shown.
+
+use crate::admin::harmless;
+use crate::exit::Failure;
+use crate::term;
+use serde::Serialize;
+use serde_json::Value;
+
+/// How grave something is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Level {
+    Ok,
+    Note,
+    Warning,
+    Problem,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Finding {
+    pub(crate) level: Level,
+    /// For programs; it stays when the words change.
+    pub(crate) code: &'static str,
+    pub(crate) cause: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) remedy: Option<String>,
+}
+
+impl Level {
+    pub(crate) fn of(self, code: &'static str, cause: impl Into<String>) -> Finding {
+        Finding { level: self, code, cause: cause.into(), remedy: None }
+    }
+
+    /// The gravest of them.
+    pub(crate) fn worst<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Self {
+        findings.into_iter().map(|finding| finding.level).max().unwrap_or(Self::Ok)
+    }
+}
+
+impl Finding {
+    pub(crate) fn remedy(self, remedy: impl Into<String>) -> Self {
+        Self { remedy: Some(remedy.into()), ..self }
+    }
+
+    pub(crate) fn lines(&self) -> Vec<String> {
+        let (colour, word) = match self.level {
+            Level::Ok => ("32", "ok     "),
+            Level::Note => ("36", "note   "),
+            Level::Warning => ("33", "warning"),
+            Level::Problem => ("31", "problem"),
+        };
+        let mut lines = vec![format!("{}  {}: {}", term::paint(colour, word), self.code, one_line(&self.cause))];
+        lines.extend(self.remedy.iter().map(|remedy| format!("         what to do: {}", one_line(remedy))));
+        lines
+    }
+}
+
+/// What clients have named can neither steer a terminal nor begin a line of its own.
+pub(crate) fn one_line(text: &str) -> String {
+    harmless(text).replace('\n', "\\n")
+}
+
+/// A name as one word of a command that somebody may copy into a shell.
+pub(crate) fn quoted(name: &impl ToString) -> String {
+    let name = name.to_string();
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:=@,".contains(&byte);
+    if !name.is_empty() && name.bytes().all(is_plain) { name } else { format!("'{}'", name.replace('\'', r"'\''")) }
+}
+
+/// A list for a sentence, however long it is.
+pub(crate) fn some(names: impl IntoIterator<Item = impl ToString>) -> String {
+    const NAMED: usize = 5;
+    let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
+    match names.split_at_checked(NAMED) {
+        Some((named, rest)) if !rest.is_empty() => format!("{} and {} more", named.join(", "), rest.len()),
+        _ => names.join(", "),
+    }
+}
+
+/// Prints JSON for programs.
+///
+/// # Errors
+/// When it cannot be written.
+pub(crate) fn print_json(value: &Value) -> Result<(), Failure> {
+    term::answer(&harmless(&format!("{value:#}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_stay_text_in_lines_and_in_commands() {
+        let lines = Level::Note.of("standby", "a\nproblem \x1b[2J").remedy("wait").lines();
+        assert!(lines[0].ends_with("standby: a\\nproblem \\u001b[2J"), "{lines:?}");
+        assert_eq!(lines[1], "         what to do: wait");
+        assert_eq!(quoted(&"persistent://a/b/c-1"), "persistent://a/b/c-1");
+        assert_eq!(quoted(&"it's $(x)"), r"'it'\''s $(x)'");
+        assert_eq!([some(1..=5), some(1..=7)], ["1, 2, 3, 4, 5", "1, 2, 3, 4, 5 and 2 more"]);
+    }
+}

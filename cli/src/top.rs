@@ -1,0 +1,202 @@
+//! `meridian top`: the nodes of a region and its busiest topics, again and again.
+
+use crate::exit::Failure;
+use crate::finding::{one_line, print_json};
+use crate::http::encode;
+use crate::questions::{Node, RegionArgs};
+use crate::runtime::block_on;
+use crate::template::rfc3339;
+use crate::{clock, term};
+use ::admin::{Activity, Busiest, Busy};
+use futures_util::future::join_all;
+use parity::size;
+use serde::Serialize;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Home, and nothing behind it.
+const CLEAR: &str = "\x1b[H\x1b[J";
+const TITLES: [&str; 9] =
+    ["in/s", "out/s", "bytes in/s", "bytes out/s", "backlog", "stored", "producers", "consumers", "lag"];
+
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Rates are those of about the last minute. At a terminal it goes on until Ctrl-C; elsewhere it prints once.\n\
+For super users; with --tenant for that tenant's admins, too.\n\nExamples:\n  meridian top --sort backlog\n  \
+meridian top --tenant acme --json"
+)]
+pub(crate) struct TopArgs {
+    /// What makes a topic busy
+    #[arg(long, default_value = "traffic", ignore_case = true, value_parser = Busy::NAMES.map(|(name, _)| name))]
+    sort: String,
+    /// Only topics of this tenant
+    #[arg(long, value_name = "TENANT")]
+    tenant: Option<String>,
+    /// Topics that are shown
+    #[arg(long, value_name = "N", default_value_t = 15, value_parser = clap::value_parser!(u16).range(..=1000))]
+    limit: u16,
+    /// Seconds between two looks
+    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    interval: u64,
+    /// End after so many looks
+    #[arg(long, short = 'n', value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    count: Option<u64>,
+    /// Look once, also at a terminal
+    #[arg(long, conflicts_with = "count")]
+    once: bool,
+    #[command(flatten)]
+    region: RegionArgs,
+    /// Print JSON for programs, one object for each look
+    #[arg(long)]
+    json: bool,
+}
+
+/// One look at a region.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Look {
+    region: String,
+    taken_at: u64,
+    total: Activity,
+    nodes: BTreeMap<u64, Activity>,
+    topics: Vec<Activity>,
+    /// Why nodes are not counted.
+    silent: Vec<String>,
+}
+
+/// Runs the command.
+pub(crate) fn run(args: &TopArgs) -> Result<(), Failure> {
+    let node = args.region.node()?;
+    let redraws = term::is_terminal() && !args.json && !args.once && args.count != Some(1);
+    let looks = args.count.unwrap_or(if redraws { u64::MAX } else { 1 });
+    block_on(async {
+        for number in 1..=looks {
+            let clear = if redraws { CLEAR } else { "" };
+            match look(&node, args).await {
+                Ok(look) if args.json => print_json(&json!(look)).and_then(|()| whole(&look, number == looks))?,
+                Ok(look) => term::answer(&format!("{clear}{}", lines(&look).join("\n")))
+                    .and_then(|()| whole(&look, number == looks))?,
+                // A restart is no reason to end what somebody watches.
+                Err(failure) if redraws && number > 1 => {
+                    term::answer(&format!("{clear}{}", one_line(failure.reason())))?
+                }
+                Err(failure) => return Err(failure.reworded(one_line)),
+            }
+            if number < looks {
+                tokio::time::sleep(Duration::from_secs(args.interval)).await;
+            }
+        }
+        Ok(())
+    })
+}
+
+/// The last look decides the exit code.
+fn whole(look: &Look, is_last: bool) -> Result<(), Failure> {
+    match look.silent.first().filter(|_| is_last) {
+        Some(why) => Err(Failure::refused(one_line(&format!("topics of a node are not counted: {why}")))),
+        None => Ok(()),
+    }
+}
+
+async fn look(node: &Node, args: &TopArgs) -> Result<Look, Failure> {
+    let by = Busy::parse(&args.sort).ok_or_else(|| Failure::usage(format!("nothing is sorted by {}", args.sort)))?;
+    let tenant = args.tenant.as_ref().map(|tenant| format!("/{}", encode(tenant))).unwrap_or_default();
+    let path = &format!("/admin/v2/meridian/top{tenant}?by={}&limit={}", args.sort, args.limit);
+    let first: Busiest = node.get(path).await?;
+    let ask = async |url: &String| node.other(url)?.get::<Busiest>(path).await;
+    let others = join_all(first.other_nodes.iter().map(ask)).await;
+    Ok(add_up([Ok(first)].into_iter().chain(others), by, args.limit.into(), clock::wall_ms()))
+}
+
+fn add_up(answers: impl Iterator<Item = Result<Busiest, Failure>>, by: Busy, limit: usize, now_ms: u64) -> Look {
+    let mut look = Look { taken_at: now_ms, ..Look::default() };
+    for answer in answers {
+        match answer {
+            Ok(Busiest { region, node, total, topics, .. }) => {
+                look.region = region;
+                look.total.add(&total);
+                look.nodes.insert(node, total);
+                look.topics.extend(topics);
+            }
+            Err(failure) => look.silent.push(failure.to_string()),
+        }
+    }
+    by.keep(&mut look.topics, limit);
+    look
+}
+
+fn lines(look: &Look) -> Vec<String> {
+    let loaded =
+        |name: String, sum: &Activity| (cells(sum), format!("{name}, {}", parity::count(sum.topics, "loaded topic")));
+    let mut rows = vec![
+        (TITLES.map(str::to_owned), rfc3339(look.taken_at)),
+        loaded(format!("region {}", look.region), &look.total),
+    ];
+    rows.extend(
+        look.nodes.iter().filter(|_| look.nodes.len() > 1).map(|(node, sum)| loaded(format!("node {node}"), sum)),
+    );
+    let sums = rows.len();
+    rows.extend(look.topics.iter().map(|row| (cells(row), row.topic.trim_start_matches("persistent://").to_owned())));
+    let width = |column: usize| rows.iter().map(|(cells, _)| cells[column].len()).max().unwrap_or(0);
+    let widths: [usize; TITLES.len()] = std::array::from_fn(width);
+    let line = |(cells, name): &([String; TITLES.len()], String)| {
+        let cells: String = cells.iter().zip(widths).map(|(cell, width)| format!("{cell:>width$}  ")).collect();
+        format!("{cells}{}", one_line(name))
+    };
+    let mut lines: Vec<String> = rows.iter().map(line).collect();
+    lines.insert(sums, String::new());
+    lines.extend(look.silent.iter().map(|why| format!("not counted: {}", one_line(why))));
+    lines
+}
+
+fn cells(row: &Activity) -> [String; TITLES.len()] {
+    [
+        format!("{:.1}", row.msg_rate_in),
+        format!("{:.1}", row.msg_rate_out),
+        size(row.msg_throughput_in as u64),
+        size(row.msg_throughput_out as u64),
+        row.backlog.to_string(),
+        size(row.storage_size),
+        row.producers.to_string(),
+        row.consumers.to_string(),
+        row.replication_backlog.to_string(),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_add_up_the_busiest_of_all_come_first_and_a_silent_one_is_named() {
+        let row = |name: &str, backlog| Activity {
+            topic: format!("persistent://{name}"),
+            topics: 1,
+            backlog,
+            ..Activity::default()
+        };
+        let node = |node, topics: Vec<Activity>| {
+            let mut total = Activity::default();
+            topics.iter().for_each(|row| total.add(row));
+            Ok(Busiest { region: "east".to_owned(), node, total, topics, other_nodes: Vec::new() })
+        };
+        let answers = [
+            node(1, vec![row("a", 5), row("b", 1)]),
+            Err(Failure::unreachable("h:3 hangs")),
+            node(2, vec![row("c", 70)]),
+        ];
+        let look = add_up(answers.into_iter(), Busy::Backlog, 2, 0);
+        let expected = "\
+in/s  out/s  bytes in/s  bytes out/s  backlog  stored  producers  consumers  lag  1970-01-01T00:00:00.000Z
+ 0.0    0.0         0 B          0 B       76     0 B          0          0    0  region east, 3 loaded topics
+ 0.0    0.0         0 B          0 B        6     0 B          0          0    0  node 1, 2 loaded topics
+ 0.0    0.0         0 B          0 B       70     0 B          0          0    0  node 2, 1 loaded topic
+
+ 0.0    0.0         0 B          0 B       70     0 B          0          0    0  c
+ 0.0    0.0         0 B          0 B        5     0 B          0          0    0  a
+not counted: h:3 hangs";
+        assert_eq!(lines(&look).join("\n"), expected);
+        assert!(whole(&look, true).is_err() && whole(&look, false).is_ok());
+    }
+}

@@ -1,0 +1,127 @@
+//! `meridian trace`: where one message came from, where it is kept, and how far each subscription has come with it.
+//!
+//! **What**  The region that is asked tells what it knows; then the others that have the message are asked, too.
+//!
+//! **Not here**  Spellings of ids (`id`), words (`story`), spans for OpenTelemetry (`server`).
+
+mod id;
+mod story;
+
+use crate::access::Wire;
+use crate::exit::Failure;
+use crate::finding::{one_line, print_json};
+use crate::http::encode;
+use crate::questions::{Node, RegionArgs, read, topic_named, topic_path};
+use crate::runtime::block_on;
+use crate::term;
+use base::{Position, TopicName};
+use broker::insight::Abroad;
+use futures_util::future::join_all;
+use id::MessageId;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use story::Account;
+
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "An id is LEDGER:ENTRY[:PARTITION[:INDEX]] as Java and Go print it, (LEDGER,ENTRY,PARTITION,INDEX) as Python \
+and C++ do, or Base64.\nFor whoever may consume the topic; super users may leave the topic out.\n\
+Exit code 0: found; 1: no such message.\n\nExamples:\n  meridian trace 1099511627777:41 --topic acme/orders/paid\n  \
+meridian trace '(1099511627777,41,-1,3)' --json"
+)]
+pub(crate) struct TraceArgs {
+    #[arg(value_name = "MESSAGE-ID")]
+    id: String,
+    /// The same as --topic
+    #[arg(value_name = "TOPIC", conflicts_with = "topic")]
+    of: Option<String>,
+    /// The topic [default: the one that has the id's ledger]
+    #[arg(long, short, value_name = "TOPIC")]
+    topic: Option<String>,
+    /// Do not ask other regions
+    #[arg(long)]
+    local: bool,
+    #[command(flatten)]
+    region: RegionArgs,
+    /// Print JSON for programs
+    #[arg(long)]
+    json: bool,
+}
+
+/// What other regions said, or why they did not.
+type Others = BTreeMap<String, Result<Account, String>>;
+
+/// Runs the command.
+pub(crate) fn run(args: &TraceArgs) -> Result<(), Failure> {
+    let (here, others) = block_on(follow(args)).map_err(|failure| failure.reworded(one_line))?;
+    if !args.json {
+        return term::answer(
+            &story::lines(&here, &others).iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n"),
+        );
+    }
+    let mut all = json!(here);
+    let told =
+        |told: &Result<Account, String>| told.as_ref().map_or_else(|why| json!({ "error": why }), |told| json!(told));
+    all["elsewhere"] = others.iter().map(|(region, said)| (region.clone(), told(said))).collect();
+    print_json(&all)
+}
+
+async fn follow(args: &TraceArgs) -> Result<(Account, Others), Failure> {
+    let id = MessageId::parse(&args.id).map_err(Failure::usage)?;
+    let named = args.topic.as_ref().or(args.of.as_ref()).map(|topic| topic_named(topic)).transpose()?;
+    let node = args.region.node()?;
+    let topic = match (named, id.partition) {
+        (Some(topic), Some(partition)) if topic.partition().is_none() => topic.with_partition(partition),
+        (Some(topic), _) => topic,
+        (None, _) => owner(&node, id).await?,
+    };
+    let answer = node.ask(&path(&topic, id.position, id.index)).await?;
+    if answer.status == 405 && topic.is_persistent() {
+        let reason = format!(
+            "{topic} has partitions, and the id names none: write LEDGER:ENTRY:PARTITION, or name the partition"
+        );
+        return Err(Failure::usage(reason));
+    }
+    let here: Account = read(answer)?;
+    // Every region knows an entry by its place where it was published.
+    let name =
+        here.journey.publication.as_ref().and_then(|found| found.origin_position).unwrap_or(here.journey.position);
+    let may_have =
+        |state: &Abroad| !args.local && matches!(state, Abroad::Origin | Abroad::Confirmed | Abroad::Unknown);
+    let (node, path) = (&node, &path(&topic, name, id.index));
+    let asked = here.journey.regions.iter().filter(|(_, state)| may_have(state)).map(|(region, _)| async move {
+        (region.clone(), abroad(node, region, path).await.map_err(|failure| failure.to_string()))
+    });
+    let others = join_all(asked).await.into_iter().collect();
+    Ok((here, others))
+}
+
+fn path(topic: &TopicName, position: Position, index: Option<u32>) -> String {
+    let query = index.map(|index| format!("?index={index}")).unwrap_or_default();
+    format!("/admin/v2/meridian/message/{}/{}/{}{query}", topic_path(topic), position.ledger, position.entry)
+}
+
+async fn owner(node: &Node, id: MessageId) -> Result<TopicName, Failure> {
+    match node.get::<Value>(&format!("/admin/v2/meridian/ledger/{}", id.position.ledger)).await {
+        Ok(found) => topic_named(found["topic"].as_str().unwrap_or_default()),
+        Err(failure) if failure.is_unreachable() => Err(failure),
+        Err(failure) => {
+            Err(failure.reworded(|why| format!("name the topic with --topic, since it cannot be found: {why}")))
+        }
+    }
+}
+
+/// Asks another region at the address with which it is registered.
+async fn abroad(node: &Node, region: &str, path: &str) -> Result<Account, Failure> {
+    let answer = node.ask(&format!("/admin/v2/clusters/{}", encode(region))).await?;
+    if answer.status == 401 {
+        return Err(Failure::refused("only super users are told its address: ask it with --admin-url"));
+    }
+    let cluster: Value = read(answer)?;
+    let url = cluster[if node.wire == Wire::Tls { "serviceUrlTls" } else { "serviceUrl" }]
+        .as_str()
+        .filter(|url| !url.is_empty());
+    let url =
+        url.ok_or_else(|| Failure::refused("it is registered without such an address: ask it with --admin-url"))?;
+    node.other(url)?.get(path).await
+}

@@ -1,0 +1,171 @@
+//! What regions know of a message, in words.
+
+use super::Others;
+use crate::finding::quoted;
+use crate::template::rfc3339;
+use broker::insight::{Abroad, Journey, Publication, Stage, Whereabouts};
+use parity::{count, size};
+use serde::{Deserialize, Serialize};
+
+/// The answer of one region.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Account {
+    topic: String,
+    region: String,
+    #[serde(flatten)]
+    pub(super) journey: Journey,
+    copies: Option<Copies>,
+}
+
+/// The nodes to which the entry was written.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Copies {
+    wanted: usize,
+    ack_quorum: usize,
+    nodes: Vec<Seat>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Seat {
+    id: u64,
+    up: bool,
+}
+
+pub(super) fn lines(here: &Account, others: &Others) -> Vec<String> {
+    let mut lines = vec![format!("message {} of {}", here.journey.position, here.topic)];
+    match &here.journey.publication {
+        Some(found) => lines.extend(published(found, &here.region)),
+        None => lines.push(
+            "  it is not in the log, whose messages are all newer: if it was this topic's, every subscription was done with \
+             it, and retention has let it go"
+                .to_owned(),
+        ),
+    }
+    lines.extend(of_region(here));
+    for (region, state) in &here.journey.regions {
+        match others.get(region) {
+            Some(Ok(there)) => lines.extend(of_region(there)),
+            unasked => {
+                lines.push(format!("region {region}: {}", abroad(*state)));
+                lines.extend(
+                    unasked.and_then(|said| said.as_ref().err()).map(|why| format!("  it tells nothing more: {why}")),
+                );
+            }
+        }
+    }
+    lines
+}
+
+fn published(found: &Publication, here: &str) -> Vec<String> {
+    let elsewhere = if found.origin_position.is_some() { "a region that is not registered any more" } else { here };
+    let region = found.origin_region.as_deref().unwrap_or(elsewhere);
+    let batch = if found.messages > 1 { format!("a batch of {}, ", found.messages) } else { String::new() };
+    let mut lines = vec![
+        format!("  published {} (its clock) by producer {} in {region}", rfc3339(found.published_at), found.producer),
+        format!("  sequence id {}, {batch}{}", found.sequence_id, size(found.bytes)),
+    ];
+    lines.extend(found.deliver_at.map(|at| format!("  not to be delivered before {}", rfc3339(at))));
+    lines
+}
+
+fn of_region(told: &Account) -> Vec<String> {
+    let Account { topic, region, journey, copies } = told;
+    let Some(found) = &journey.publication else { return vec![format!("region {region}: no longer stored")] };
+    let mut lines = vec![format!("region {region}: stored {} as {}", rfc3339(found.stored_at), journey.position)];
+    lines.push(copies.as_ref().map_or_else(|| "  copies: the metadata does not tell now".to_owned(), of_copies));
+    if journey.subscriptions.is_empty() {
+        lines.push("  no subscription".to_owned());
+    }
+    lines.extend(
+        journey
+            .subscriptions
+            .iter()
+            .map(|(name, place)| format!("  subscription {name}: {}", stage(topic, name, place))),
+    );
+    lines
+}
+
+fn of_copies(Copies { wanted, ack_quorum, nodes }: &Copies) -> String {
+    let up = nodes.iter().filter(|seat| seat.up).count();
+    let seats: Vec<String> =
+        nodes.iter().map(|seat| format!("node {}{}", seat.id, if seat.up { "" } else { " (down)" })).collect();
+    let verdict = match up {
+        _ if up >= *wanted => "",
+        _ if up >= *ack_quorum => "; it is made again when a node can take it",
+        _ => "; fewer than a receipt needs: start the nodes that are down",
+    };
+    format!("  copies: {up} of {wanted} within reach, on {}{verdict}", seats.join(", "))
+}
+
+fn abroad(state: Abroad) -> &'static str {
+    match state {
+        Abroad::Origin => "it was published there",
+        Abroad::Confirmed => "has confirmed it",
+        Abroad::Waiting => "has not confirmed it yet: `meridian geo status` says why",
+        Abroad::Excluded => "does not get it: its producer named other regions",
+        Abroad::Unknown => "gets it from the region where it was published",
+    }
+}
+
+fn stage(topic: &str, name: &str, place: &Whereabouts) -> String {
+    let who = format!(
+        "{} ({})",
+        place.consumer.as_deref().unwrap_or("a consumer"),
+        place.address.as_deref().unwrap_or("gone")
+    );
+    let why = format!("`meridian explain subscription {} {}` says why", quoted(&topic), quoted(&name));
+    let mut words = match place.stage {
+        Stage::Acknowledged => "acknowledged, or passed over".to_owned(),
+        Stage::Delivered => format!("delivered to {who}, not acknowledged"),
+        Stage::Offered => format!("read for {who}, which gets some keys or the newest values only; not acknowledged"),
+        Stage::Delayed => "waits for its time".to_owned(),
+        Stage::Waiting => format!("waits for a consumer that can take it; {why}"),
+        Stage::Unread => format!("not acknowledged, and with no consumer; {why}"),
+    };
+    if place.redeliveries > 0 {
+        words.push_str(&format!("; came back {}", count(place.redeliveries.into(), "time")));
+    }
+    words.extend(place.unacked_in_batch.map(|left| format!("; of its batch {left} are not acknowledged")));
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+
+    fn account(region: &str, up: [bool; 3], subscriptions: &Value) -> Account {
+        let nodes: Value = (1..).zip(up).map(|(id, up)| json!({ "id": id, "up": up })).collect();
+        let told = json!({
+            "topic": "persistent://a/b/t", "region": region, "position": { "ledger": 7, "entry": 1 },
+            "publication": { "producer": "till", "messages": 3, "bytes": 100, "publishedAt": 1000, "storedAt": 1002 },
+            "copies": { "wanted": 3, "ackQuorum": 2, "nodes": nodes }, "subscriptions": subscriptions,
+            "regions": { "north": "waiting", "south": "confirmed", "west": "confirmed" },
+        });
+        serde_json::from_value(told).unwrap()
+    }
+
+    #[test]
+    fn a_message_is_told_from_its_producer_to_the_consumers_of_every_region() {
+        let held = json!({ "stage": "delivered", "consumer": "c", "address": "h:1", "redeliveries": 2 });
+        let here = account("east", [true, true, false], &json!({ "a": held, "b c": { "stage": "unread" } }));
+        let west = account("west", [true, false, false], &json!({ "a": { "stage": "acknowledged" } }));
+        let others = [("west".to_owned(), Ok(west)), ("south".to_owned(), Err("it is down".to_owned()))];
+        let expected = "\
+message 7:1 of persistent://a/b/t
+  published 1970-01-01T00:00:01.000Z (its clock) by producer till in east
+  sequence id 0, a batch of 3, 100 B
+region east: stored 1970-01-01T00:00:01.002Z as 7:1
+  copies: 2 of 3 within reach, on node 1, node 2, node 3 (down); it is made again when a node can take it
+  subscription a: delivered to c (h:1), not acknowledged; came back 2 times
+  subscription b c: not acknowledged, and with no consumer; `meridian explain subscription persistent://a/b/t 'b c'` says why
+region north: has not confirmed it yet: `meridian geo status` says why
+region south: has confirmed it
+  it tells nothing more: it is down
+region west: stored 1970-01-01T00:00:01.002Z as 7:1
+  copies: 1 of 3 within reach, on node 1, node 2 (down), node 3 (down); fewer than a receipt needs: start the nodes that are down
+  subscription a: acknowledged, or passed over";
+        assert_eq!(lines(&here, &others.into()).join("\n"), expected);
+    }
+}

@@ -1,0 +1,145 @@
+//! What `meridian explain subscription` and `meridian trace` ask beyond stats. Meridian's own; Pulsar has no such requests.
+//!
+//! **Not here**  What a topic knows (`broker::insight`), verdicts (the command line).
+
+use crate::answer::{Refusal, json};
+use crate::call::Call;
+use crate::record::{no_namespace, refused, require_namespace};
+use crate::step::{Context, Next, Step};
+use crate::topics::{command, require_persistent, single, unexpected};
+use auth::{AuthMethod, Principal};
+use base::{LedgerId, Position, TopicName};
+use broker::admin_command::{AdminReply, TopicOp};
+use broker::log_command::LogOp;
+use broker::quotas::Throttle;
+use ledger::{LedgerMetadata, VACANT};
+use managed::ManagedRecord;
+use meta_api::{MetaRequest, MetaResponse};
+use serde_json::{Value, json as object};
+use std::collections::BTreeSet;
+use tenancy::keys::{self, Key};
+use tenancy::{Authorization, Caller, Object, Operation, authorize};
+
+/// Logs whose records are looked through at once.
+const PAGE: u32 = 256;
+
+fn with_log(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
+    let topic = single(context, call)?;
+    require_persistent(&topic)?;
+    require_namespace(context, topic.namespace())?;
+    Ok(topic)
+}
+
+/// What a subscription's dispatcher waits for, and the rates that have lately held its topic back.
+pub(crate) fn dispatch(context: &Context<'_>, call: Call) -> Next {
+    let topic = with_log(context, &call)?;
+    let op = TopicOp::Log(LogOp::Dispatching(call.subscription()?));
+    Step::command(command(topic.clone(), op), move |context, reply| {
+        let AdminReply::Dispatching(found) = reply else { return Err(unexpected()) };
+        let throttling = context.broker.throttling(context.now, topic.tenant());
+        let throttles = throttling.iter().flat_map(|throttling| &throttling.throttles);
+        let mut answer = object!(found);
+        answer["rates"] = throttles.filter(|one| holds_dispatch(one, &topic)).map(|one| object!(one)).collect();
+        answer["suspended"] = throttling.is_some_and(|throttling| throttling.suspended).into();
+        answer["region"] = context.directory().cluster_name().as_str().into();
+        answer["now"] = context.now.wall_ms.into();
+        Ok(Step::Reply(json(&answer)))
+    })
+}
+
+/// Who may read one topic is not told the names of others.
+fn holds_dispatch(throttle: &Throttle, topic: &TopicName) -> bool {
+    let is_own = match throttle.owner.split_once(' ') {
+        Some(("topic", name)) => name == topic.to_string(),
+        Some(("namespace", name)) => name == topic.namespace().to_string(),
+        _ => true,
+    };
+    throttle.active && is_own && throttle.limit.to_ascii_lowercase().contains("dispatch")
+}
+
+/// The roles with a grant that lets them consume a subscription, and why `role` may not.
+pub(crate) fn consumers(context: &Context<'_>, call: Call) -> Next {
+    let (topic, subscription, core) = (call.topic()?, call.subscription()?, context.broker.core());
+    let policies = context.directory().namespace(topic.namespace());
+    let grants = &policies.ok_or_else(|| no_namespace(context, topic.namespace()))?.grants;
+    let asker = call.asking.as_ref().map(|asking| asking.caller());
+    // Only super users learn who else is one.
+    let without = Authorization::Enforced { super_users: BTreeSet::new() };
+    let is_enforced = core.authorization != Authorization::Off;
+    let rules = if is_enforced && !core.authorization.is_super_user(asker) { &without } else { &core.authorization };
+    let refusal = |role: &str| {
+        let principal = Principal::new(role, AuthMethod::Anonymous);
+        let (caller, on) =
+            (Caller { principal: &principal, original: None }, Object::Subscription(&topic, &subscription));
+        authorize(&core.directory, Some(caller), rules, Operation::Consume, on).err().map(|denied| denied.to_string())
+    };
+    let of_topic = grants.topic_grants(&topic);
+    let granted = grants.namespace_grants().keys().chain(of_topic.keys());
+    let roles: BTreeSet<_> = granted.filter(|role| refusal(role).is_none()).collect();
+    let refusal = call.asked("role").and_then(refusal);
+    Ok(Step::Reply(json(&object!({ "enforced": is_enforced, "roles": roles, "refusal": refusal }))))
+}
+
+/// What this region knows of one message.
+pub(crate) fn message(context: &Context<'_>, call: Call) -> Next {
+    let topic = with_log(context, &call)?;
+    let entry = i64::from(call.number::<u32>("entry")?);
+    let id = Position::new(LedgerId(call.number("ledger")?), entry);
+    let index = call.asked("index").map(str::parse).transpose();
+    let index = index.map_err(|_| Refusal::bad_value("index is the number of a message in its batch, from 0"))?;
+    Step::command(command(topic.clone(), TopicOp::Log(LogOp::Follow { id, index })), move |context, reply| {
+        let AdminReply::Journey(journey) = reply else { return Err(unexpected()) };
+        let mut answer = object!(journey);
+        answer["topic"] = topic.to_string().into();
+        answer["region"] = context.directory().cluster_name().as_str().into();
+        if journey.publication.is_none() {
+            return Ok(Step::Reply(json(&answer)));
+        }
+        Step::meta(MetaRequest::Get { key: journey.position.ledger.key() }, move |context, response| {
+            // Without the metadata the rest is still worth telling.
+            if let MetaResponse::Value(Some(found)) = response
+                && let Ok(record) = serde_json::from_slice::<LedgerMetadata>(&found.value)
+                && record.check().is_ok()
+            {
+                answer["copies"] = copies(context, &record, journey.position);
+            }
+            Ok(Step::Reply(json(&answer)))
+        })
+    })
+}
+
+fn copies(context: &Context<'_>, record: &LedgerMetadata, position: Position) -> Value {
+    let (replication, view) = (record.replication, context.broker.core().cluster.view());
+    let seats = &record.fragment_of(position.entry).bookies;
+    let nodes =
+        (0..replication.write_quorum()).filter_map(|copy| seats.get(replication.slot(position.entry, copy) as usize));
+    let nodes: BTreeSet<_> = nodes.filter(|node| **node != VACANT).collect();
+    let nodes =
+        nodes.iter().map(|node| object!({ "id": node.0, "up": view.is_none_or(|view| view.alive(**node).is_some()) }));
+    object!({ "wanted": replication.write_quorum(), "ackQuorum": replication.ack_quorum(), "nodes": nodes.collect::<Value>() })
+}
+
+/// The topic to which a ledger belongs. No index says so: the records of all logs are looked through.
+pub(crate) fn ledger(_context: &Context<'_>, call: Call) -> Next {
+    search(LedgerId(call.number("ledger")?), None)
+}
+
+fn search(ledger: LedgerId, after: Option<String>) -> Next {
+    let request = MetaRequest::Range { prefix: keys::MANAGED_LEDGERS.to_owned(), after, limit: PAGE };
+    Step::meta(request, move |_, response| {
+        let MetaResponse::Range { items, more } = response else {
+            return Err(refused(keys::MANAGED_LEDGERS, response));
+        };
+        let found = items.iter().find(|(_, record)| ManagedRecord::lists(&record.value, ledger));
+        if let Some(Key::ManagedLedger(topic)) = found.and_then(|(key, _)| Key::parse(key)) {
+            return Ok(Step::Reply(json(&object!({ "topic": topic }))));
+        }
+        match items.into_iter().next_back().filter(|_| more) {
+            Some((last, _)) => search(ledger, Some(last)),
+            None => Err(Refusal::new(
+                404,
+                format!("no topic of this region has ledger {ledger}: it is deleted, or another region's"),
+            )),
+        }
+    })
+}

@@ -1,0 +1,110 @@
+//! What a topic knows of one entry, and of one subscription's dispatch.
+//!
+//! **Not here**  Reading the entry (`inquiry`), its copies in this region, which the metadata knows (`admin`).
+
+use crate::admin_command::{AdminReply, FailureKind};
+use crate::insight::{Abroad, Journey, Publication};
+use crate::io::AdminId;
+use crate::topic::admin::{fail, reply};
+use crate::topic::inquiry::Inquiry;
+use crate::topic::links::{CURSOR_PREFIX, chosen};
+use crate::topic::{Topic, TopicEnv};
+use base::{Position, RegionName, SubscriptionName};
+use cursors::Found;
+use link::Forward;
+use managed::Entry;
+use std::collections::BTreeMap;
+use wire::payload::PayloadHints;
+use wire::stored::StoredHead;
+
+impl Topic {
+    pub(super) fn report_dispatching(&mut self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
+        let sub = self.subs.by_name.get(name).copied();
+        match sub.and_then(|sub| self.with_sub(sub, env, |sub, sub_env| sub.dispatching(sub_env))) {
+            Some(found) => reply(env.out, id, AdminReply::Dispatching(Box::new(found))),
+            None => self.no_such_subscription(id, name, env),
+        }
+    }
+
+    /// `asked` is an id that a client got, in this region or in another one.
+    pub(super) fn follow(&mut self, id: AdminId, asked: Position, index: Option<u32>, env: &mut TopicEnv<'_>) {
+        let (first, last) = (self.ledger.first_position(), self.ledger.last_confirmed());
+        let why = match self.find(asked) {
+            Found::At(position) if self.ledger.contains(position) => {
+                return self.inquire(id, Inquiry::Journey { position, index }, position, 1, env);
+            }
+            // Ledgers are numbered over all topics: of one that is gone nobody knows whose it was.
+            Found::At(position) if position < first && position <= last => {
+                return self.report_journey(id, position, index, None, env);
+            }
+            Found::At(_) if self.ledger.total_entries() == 0 => "it is empty".to_owned(),
+            Found::At(_) => format!("it has {first} to {last}; name the topic or the partition that gave this id"),
+            Found::Before(_) | Found::Within(..) => {
+                "another region gave this id, and the message has not come here, is \
+                                                     gone, or is too old to be found by it: ask that region"
+                    .to_owned()
+            }
+        };
+        let reason = format!("Message not found: topic {} holds no entry {asked}: {why}", self.name);
+        fail(env.out, id, FailureKind::NotFound, reason);
+    }
+
+    pub(super) fn report_journey(
+        &self,
+        id: AdminId,
+        position: Position,
+        index: Option<u32>,
+        entry: Option<&Entry>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let publication = entry.and_then(|entry| publication(entry, env));
+        if let Some((index, found)) = index.zip(publication.as_ref()).filter(|(index, found)| *index >= found.messages)
+        {
+            let reason =
+                format!("Message not found: entry {position} has {} messages, none of index {index}", found.messages);
+            return fail(env.out, id, FailureKind::NotFound, reason);
+        }
+        let regions = entry.zip(publication.as_ref()).map(|(entry, found)| self.abroad(entry, found));
+        let subs = self.subs.by_id.values();
+        let subscriptions =
+            subs.map(|sub| (sub.name().to_string(), sub.whereabouts(position, index, &self.ledger))).collect();
+        let journey = Journey { position, publication, regions: regions.unwrap_or_default(), subscriptions };
+        reply(env.out, id, AdminReply::Journey(Box::new(journey)));
+    }
+
+    fn abroad(&self, entry: &Entry, publication: &Publication) -> BTreeMap<String, Abroad> {
+        let state = |region: &RegionName| match chosen(entry, region) {
+            Forward::Yes if publication.origin_position.is_some() => Abroad::Unknown,
+            Forward::Yes if self.is_confirmed_by(region, entry.position) => Abroad::Confirmed,
+            Forward::Yes => Abroad::Waiting,
+            Forward::Skip => Abroad::Excluded,
+        };
+        let others = self.links.out.keys().map(|region| (region.to_string(), state(region)));
+        others.chain(publication.origin_region.clone().map(|region| (region, Abroad::Origin))).collect()
+    }
+
+    /// The sender knows it first; a link that rests has its cursor alone.
+    fn is_confirmed_by(&self, region: &RegionName, position: Position) -> bool {
+        let sender = self.links.out.get(region).and_then(|link| link.sender.as_ref());
+        let is_its = |name: &str| name.strip_prefix(CURSOR_PREFIX) == Some(region.as_str());
+        sender.is_some_and(|sender| position <= sender.resume().mark_delete)
+            || self.ledger.cursors().any(|(_, cursor)| is_its(cursor.name()) && cursor.is_acked(position))
+    }
+}
+
+fn publication(entry: &Entry, env: &TopicEnv<'_>) -> Option<Publication> {
+    let head = StoredHead::decode(&entry.data.head).ok()?;
+    let hints = PayloadHints::scan(&entry.data.body).unwrap_or_default();
+    let region = head.origin.and_then(|origin| env.core.region_names.get(&origin.region));
+    Some(Publication {
+        producer: String::from_utf8_lossy(&hints.producer_name).into_owned(),
+        sequence_id: hints.sequence_id,
+        published_at: hints.publish_time_ms,
+        stored_at: head.broker_timestamp_ms,
+        deliver_at: hints.deliver_at_ms.and_then(|at| u64::try_from(at).ok()),
+        messages: head.messages,
+        bytes: entry.data.body.len() as u64,
+        origin_position: head.origin.map(|origin| origin.position),
+        origin_region: region.map(ToString::to_string),
+    })
+}

@@ -1,0 +1,111 @@
+//! What a start with a configuration would meet, found without starting: nothing is made, and nothing stays open.
+//!
+//! **Not here**  The machine's disk, limits and clock, and what all of it means (`meridian doctor`).
+
+use crate::boot::folders::Folders;
+use crate::boot::{identity_folder, load_identity};
+use crate::config::ServerConfig;
+use crate::issuers::IssuerClient;
+use crate::lock::DataLock;
+use bookie::BookieOptions;
+use disk::DiskOptions;
+use std::io;
+use std::net::{SocketAddr, TcpListener, UdpSocket};
+use tls::{ServerTls, Validity};
+
+/// One port that the server would open.
+#[derive(Debug)]
+pub struct Port {
+    /// The flag or key that chooses it.
+    pub setting: &'static str,
+    pub address: SocketAddr,
+    pub bound: io::Result<()>,
+}
+
+/// One certificate that it would show.
+#[derive(Debug)]
+pub struct Certificate {
+    /// Its label in the metrics.
+    pub name: &'static str,
+    /// When it ends, Unix seconds, or why it cannot be used.
+    pub ends_s: Result<u64, String>,
+    pub doubts: Vec<String>,
+}
+
+/// Free bytes below which publishing is refused.
+pub fn reserve_bytes() -> u64 {
+    BookieOptions::standard().reserve_bytes
+}
+
+/// The size of the log's files.
+pub fn file_bytes() -> u64 {
+    DiskOptions::standard().file_bytes
+}
+
+/// Whether keys and users can be used.
+///
+/// # Errors
+/// What a start would say.
+pub fn check_keys(config: &ServerConfig) -> Result<(), String> {
+    let keys = config.authenticator().and_then(|_| crate::master_key::keyring(config));
+    keys.and_then(|_| IssuerClient::of(config)).map(|_| ()).map_err(|error| error.to_string())
+}
+
+/// Whether a server runs on the data folder.
+pub fn is_running(config: &ServerConfig) -> bool {
+    config.data.join("LOCK").exists() && matches!(DataLock::take(&config.data), Ok(None))
+}
+
+/// Whether what the data folder holds belongs together.
+///
+/// # Errors
+/// What a start would say.
+pub fn check_folders(config: &ServerConfig) -> Result<(), String> {
+    Folders::look(&config.data).and_then(|folders| folders.check(config)).map_err(|error| error.to_string())
+}
+
+/// Opens all ports at once, so that two settings with one number meet, and closes them.
+pub fn ports(config: &ServerConfig) -> Vec<Port> {
+    let wanted = [
+        ("--pulsar-port", config.pulsar_port),
+        ("--http-port", config.http_port),
+        ("--pulsar-tls-port", config.tls.pulsar_port),
+        ("--https-port", config.tls.https_port),
+        ("[node] peer_port", config.node.is_of_several().then_some(config.node.peer_port)),
+    ];
+    let (mut ports, mut held) = (Vec::new(), Vec::new());
+    for (setting, port) in wanted {
+        let Some(address) = port.map(|port| SocketAddr::new(config.bind, port)) else { continue };
+        ports.push(Port { setting, address, bound: TcpListener::bind(address).map(|listener| held.push(listener)) });
+    }
+    let address = SocketAddr::new(config.bind, config.quic_port);
+    ports.push(Port { setting: "--quic-port", address, bound: UdpSocket::bind(address).map(drop) });
+    ports
+}
+
+/// Those that the server does not make itself at its start.
+pub fn certificates(config: &ServerConfig) -> Vec<Certificate> {
+    let mut found = Vec::new();
+    if let Some(options) = config.tls.options() {
+        let mut doubts = Vec::new();
+        let loaded = ServerTls::load(options, &mut doubts).map_err(|error| config.tls.name(&error).to_string());
+        let host = (config.advertised.is_some() || !config.bind.is_unspecified()).then(|| config.host());
+        if let (Ok(tls), Some(host)) = (&loaded, host)
+            && let Some(names) = tls.misnamed(&host)
+        {
+            doubts.push(format!(
+                "clients are sent to {host}, which is not among its names ({names}): set --advertised to one of them"
+            ));
+        }
+        found.push(Certificate { name: "client-port", ends_s: loaded.map(|tls| tls.ends_s()), doubts });
+    }
+    // Without a key a node that is alone would make an identity here.
+    if config.node.is_of_several() || identity_folder(config).join("key.pem").exists() {
+        let ends_s = load_identity(config).map_err(|error| error.to_string()).and_then(|identity| {
+            let validity = Validity::of(&identity.certificate());
+            validity.map(|validity| validity.ends_s).ok_or_else(|| "its time of validity cannot be read".to_owned())
+        });
+        found.push(Certificate { name: "region", ends_s, doubts: Vec::new() });
+    }
+    found
+}
