@@ -282,9 +282,9 @@ fn isolation_measures_every_aggressor_beside_its_control_and_only_on_servers_of_
     let (end, raw) = Run::start(&words).succeeds();
     let chart = std::fs::read_to_string(chart).unwrap();
     let rows = raw["rows"].as_object().unwrap();
-    assert_eq!(rows.len(), 10, "{}", end.figures);
+    assert_eq!(rows.len(), 11, "{}", end.figures);
     for (name, row) in rows {
-        for leg in ["alone", "beside", "control"] {
+        for leg in ["alone", "again", "beside", "control"] {
             let felt = &row["rounds"][0][leg];
             assert!(
                 felt["receipt"]["count"].as_u64() >= Some(200) && felt["delivery"]["count"] == felt["receipt"]["count"]
@@ -293,5 +293,6 @@ fn isolation_measures_every_aggressor_beside_its_control_and_only_on_servers_of_
         assert!(end.figures.contains(name) && row["rounds"][0]["ratio_receipt"].as_f64() > Some(0.0), "{name}");
         assert!(chart.contains(&format!(">{name}<")) && !chart.contains("NaN"), "{chart}");
     }
+    assert!(rows["replication-backlog"]["rounds"][0]["backlog_left"].is_u64());
     assert_eq!(Run::start("isolation --service-url pulsar://127.0.0.1:6650").end().code, Some(2));
 }

@@ -237,12 +237,16 @@ pub(super) struct IsolationArgs {
     /// Aggressors, with commas between them [default: all]
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub(super) aggressors: Vec<super::isolation::Aggressor>,
-    /// Length of each of the three legs
+    /// With --service-url: the admin API of a server that runs, Apache Pulsar too. It gets the tenants victim and aggressor, and the
+    /// publish flood with Pulsar's rate for each topic
+    #[arg(long, value_name = "URL")]
+    pub(super) admin_url: Option<String>,
+    /// Length of each of the four legs
     #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = rounds)]
     pub(super) rounds: u32,
-    /// MiB that the cold catch-up reads: several times the server's caches
+    /// MiB that the cold catch-up reads: several times the server's caches. Three times as many wait for the other region
     #[arg(long, value_name = "N", default_value_t = 512, value_parser = mebibytes)]
     pub(super) backlog_mib: u64,
     /// Also draws the medians, as SVG

@@ -8,7 +8,7 @@ use crate::access::{Caller, ServiceUrl};
 use crate::clock;
 use crate::exit::Failure;
 use crate::http::HttpClient;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::net::TcpListener;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -16,11 +16,14 @@ use std::process::Command;
 use std::time::Duration;
 
 pub(super) const REGION: &str = "bench";
+pub(super) const FAR_REGION: &str = "far";
 /// Founders know each other's ports before they listen. These lie below the ports that the system hands out meanwhile.
 const PEER_PORTS: Range<u16> = 10_000..21_000;
 
 #[derive(Debug)]
 pub(super) struct OwnRegion {
+    name: &'static str,
+    number: u8,
     program: PathBuf,
     folder: PathBuf,
     /// One folder for each node.
@@ -36,9 +39,20 @@ pub(super) struct OwnRegion {
 impl OwnRegion {
     /// Starts `count` nodes and waits until they have made their first files.
     pub(super) fn start(rig: &Rig, program: &Path, count: usize) -> Result<Self, Failure> {
-        let (program, folder) = (program.to_owned(), rig.scratch.join("region"));
+        Self::start_as((REGION, 1), rig, program, count)
+    }
+
+    /// Another region of one node, which the two know nothing of yet.
+    pub(super) fn start_far(&self, rig: &Rig) -> Result<Self, Failure> {
+        Self::start_as((FAR_REGION, 2), rig, &self.program, 1)
+    }
+
+    fn start_as((name, number): (&'static str, u8), rig: &Rig, program: &Path, count: usize) -> Result<Self, Failure> {
+        let (program, folder) = (program.to_owned(), rig.scratch.join(format!("region-{name}")));
         let places = (0..count).map(|node| folder.join(format!("node-{node}"))).collect();
         let mut region = Self {
+            name,
+            number,
             program,
             folder,
             places,
@@ -88,15 +102,8 @@ impl OwnRegion {
         })
     }
 
-    /// Changes something by the admin API.
-    pub(super) async fn administer(&self, method: &str, path: &str, body: &Value) -> Result<(), Failure> {
-        let http = HttpClient::in_clear(&format!("http://{}", self.admin_addresses.join(",")))?;
-        let answer = Box::pin(http.send(method, &format!("/admin/v2/{path}"), Some(body))).await?;
-        if answer.is_success() {
-            Ok(())
-        } else {
-            Err(Failure::refused(format!("{method} {path}: {}", answer.reason())))
-        }
+    pub(super) fn admin(&self) -> Result<HttpClient, Failure> {
+        HttpClient::in_clear(&format!("http://{}", self.admin_addresses.join(",")))
     }
 
     /// A line for each node.
@@ -107,10 +114,11 @@ impl OwnRegion {
     fn configure(&self) -> Result<(), Failure> {
         let _uninterrupted = child::living();
         let sections = if self.places.len() > 1 { self.founding()? } else { vec![String::new()] };
+        let (name, number) = (self.name, self.number);
         for (place, section) in self.places.iter().zip(sections) {
             let data = json!(place.join("data").to_string_lossy());
             let text = format!(
-                "[server]\ndata = {data}\nregion = \"{REGION}\"\nregion_number = 1\nbind = \"127.0.0.1\"\n\
+                "[server]\ndata = {data}\nregion = \"{name}\"\nregion_number = {number}\nbind = \"127.0.0.1\"\n\
                  pulsar_port = 0\nhttp_port = 0\nquic_port = 0\n{section}"
             );
             let written = std::fs::create_dir_all(place).and_then(|()| std::fs::write(place.join("node.toml"), text));
@@ -122,7 +130,7 @@ impl OwnRegion {
     /// The section `[node]` of each founder.
     fn founding(&self) -> Result<Vec<String>, Failure> {
         let identity = self.folder.join("identity");
-        let region = base::RegionName::parse(REGION).map_err(Failure::config)?;
+        let region = base::RegionName::parse(self.name).map_err(Failure::config)?;
         server::create_identity(&identity, &region).map_err(|error| Failure::io("cannot make an identity", error))?;
         let first = usize::try_from(clock::wall_us()).unwrap_or(0) % PEER_PORTS.len();
         let ports = PEER_PORTS.cycle().skip(first).take(PEER_PORTS.len());

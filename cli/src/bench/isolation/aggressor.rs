@@ -16,7 +16,7 @@ const BYTES_PER_S: u64 = 20_000_000;
 const WARM_MIB: u64 = 8;
 /// Entries of which the ack storm acknowledges every second.
 const HOLED_ENTRIES: u32 = 50_000;
-const STORED: &str = "stored";
+pub(super) const STORED: &str = "stored";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Aggressor {
@@ -32,6 +32,8 @@ pub(crate) enum Aggressor {
     LookupStorm,
     ConnectionStorm,
     TopicCreation,
+    /// What it has stored goes to another region, where the victim consumes.
+    ReplicationBacklog,
 }
 
 pub(super) fn topic(name: &str) -> String {
@@ -51,6 +53,7 @@ impl Aggressor {
             Self::LookupStorm => "lookup-storm",
             Self::ConnectionStorm => "connection-storm",
             Self::TopicCreation => "topic-creation",
+            Self::ReplicationBacklog => "replication-backlog",
         }
     }
 
@@ -65,14 +68,20 @@ impl Aggressor {
             Self::FanOut | Self::CatchUp => json!({ "dispatchRate": { "dispatchThrottlingRateInByte": BYTES_PER_S } }),
             Self::AckStorm => json!({ "dispatchRate": { "dispatchThrottlingRateInMsg": 10_000 } }),
             Self::LookupStorm => json!({ "lookupRate": 1_000 }),
-            Self::ConnectionStorm => json!({ "maxConnections": 2 }),
+            Self::ConnectionStorm => json!({ "connectionRate": 100 }),
             Self::TopicCreation => json!({ "maxTopics": 100 }),
+            Self::ReplicationBacklog => json!({ "replicationRate": { "dispatchThrottlingRateInByte": BYTES_PER_S } }),
         }
+    }
+
+    /// The quota of a flood where only topics can have one: each of its clients has its own.
+    pub(super) fn rate_of_each_topic(self) -> Value {
+        json!({ "publishThrottlingRateInMsg": -1, "publishThrottlingRateInByte": BYTES_PER_S / u64::from(self.clients().max(1)) })
     }
 
     fn clients(self) -> u32 {
         match self {
-            Self::OneConnection => 0,
+            Self::OneConnection | Self::ReplicationBacklog => 0,
             Self::CatchUp | Self::HugeMessages => 1,
             Self::PublishFlood | Self::UnlimitedFlood | Self::AckStorm => 4,
             Self::FanOut | Self::LookupStorm | Self::ConnectionStorm | Self::TopicCreation => 10,
@@ -85,6 +94,7 @@ impl Aggressor {
         match self {
             Self::FanOut => Load::to_be_read(Reading::USUAL, WARM_MIB).map(Some),
             Self::CatchUp => Load::to_be_read(Reading::USUAL, cold_mib).map(Some),
+            Self::ReplicationBacklog => Load::to_be_read(Reading::USUAL, 3 * cold_mib).map(Some),
             Self::AckStorm => Ok(Some(Load { batches_max: HOLED_ENTRIES.into(), ..Load::to_be_read(small, 1)? })),
             _ => Ok(None),
         }

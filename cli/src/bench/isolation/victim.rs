@@ -1,8 +1,8 @@
-//! The quiet tenant: single messages at a fixed rate, and their consumer, on one connection.
+//! The quiet tenant: single messages at a fixed rate, and their consumer, on one connection or in another region.
 
+use super::stage::Stage;
 use crate::bench::publish::{Load, UNTIL_DONE, body};
 use crate::bench::report::Latencies;
-use crate::bench::sides::Target;
 use crate::client::{ClientError, Connection, Incoming};
 use crate::clock;
 use crate::exit::Failure;
@@ -40,23 +40,24 @@ impl Felt {
 
 /// One leg. `companion` is another tenant's topic, which is flooded over the victim's connection.
 pub(super) async fn feel(
-    target: &Target,
+    stage: &Stage,
     leg: &str,
     lasting: Duration,
     companion: Option<&str>,
 ) -> Result<Felt, Failure> {
     let topic = format!("persistent://{TENANT}/default/{leg}");
     let felt = async {
-        let mut victim = Victim::open(target, &topic, companion).await?;
+        let mut victim = Victim::open(stage, &topic, companion).await?;
         // The first message of a topic pays for its ledger.
         victim.run(Duration::from_secs(1) / RATE).await?;
         victim.run(lasting).await
     };
-    Box::pin(felt).await.map_err(|error| target.failed(&format!("while the victim published to {topic}"), error))
+    Box::pin(felt).await.map_err(|error| stage.target.failed(&format!("while the victim published to {topic}"), error))
 }
 
 struct Victim {
     connection: Connection,
+    far: Option<Connection>,
     body: Bytes,
     sent: u64,
     /// What the companion has sent, and of that what is answered.
@@ -64,17 +65,23 @@ struct Victim {
 }
 
 impl Victim {
-    async fn open(target: &Target, topic: &str, companion: Option<&str>) -> Result<Self, ClientError> {
+    async fn open(stage: &Stage, topic: &str, companion: Option<&str>) -> Result<Self, ClientError> {
+        let target = &stage.target;
         let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await?;
         for (producer_id, topic) in (1..).zip(std::iter::once(topic).chain(companion)) {
             connection.create_producer(producer_id, topic, None).await?;
         }
-        let (request_id, topic, subscription) = (connection.next_request(), topic.to_owned(), "bench".to_owned());
+        let mut far = match &stage.far {
+            Some(far) => Some(Connection::open_for_topic(&far.url, &far.caller, topic).await?),
+            None => None,
+        };
+        let reading = far.as_mut().unwrap_or(&mut connection);
+        let (request_id, topic, subscription) = (reading.next_request(), topic.to_owned(), "bench".to_owned());
         let subscribe = CommandSubscribe { topic, subscription, consumer_id: 1, request_id, ..Default::default() };
-        connection.call(&subscribe.into(), request_id).await?;
-        connection.send(&CommandFlow { consumer_id: 1, message_permits: 1 << 30 }.into()).await?;
+        reading.call(&subscribe.into(), request_id).await?;
+        reading.send(&CommandFlow { consumer_id: 1, message_permits: 1 << 30 }.into()).await?;
         let body = body(Load::unbatched(UNTIL_DONE), &mut Rng::new(1));
-        Ok(Self { connection, body, sent: 0, companion: companion.map(|_| (0, 0)) })
+        Ok(Self { connection, far, body, sent: 0, companion: companion.map(|_| (0, 0)) })
     }
 
     async fn run(&mut self, lasting: Duration) -> Result<Felt, ClientError> {
@@ -86,6 +93,7 @@ impl Victim {
             let incoming = tokio::select! {
                 biased;
                 incoming = self.connection.next_owed(owed) => Some(incoming?),
+                Some(incoming) = async { Some(self.far.as_mut()?.next().await) } => Some(incoming?),
                 () = tokio::time::sleep_until(due.into()), if due < end => None,
             };
             let now = clock::now();
