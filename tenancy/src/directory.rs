@@ -329,10 +329,18 @@ impl Directory {
 
     /// How many topics the tenant has in all its namespaces.
     pub fn topic_count_of_tenant(&self, tenant: &TenantName) -> usize {
+        self.topics_in(tenant).map(|topics| topics.persistent.len() + topics.non_persistent.len()).sum()
+    }
+
+    /// How many partitioned topics it has, whether or not their partitions were made.
+    pub fn partitioned_count_of_tenant(&self, tenant: &TenantName) -> usize {
+        self.topics_in(tenant).map(|topics| topics.partitioned.len()).sum()
+    }
+
+    fn topics_in<'a>(&'a self, tenant: &'a TenantName) -> impl Iterator<Item = &'a Topics> {
         let from = NamespaceName::new(tenant.as_str(), "-").ok();
-        let all = from.map(|from| self.topics.range(from..));
-        let own = all.into_iter().flatten().take_while(|(name, _)| name.tenant() == tenant);
-        own.map(|(_, topics)| topics.persistent.len() + topics.non_persistent.len()).sum()
+        let all = from.map(|from| self.topics.range(from..)).into_iter().flatten();
+        all.take_while(move |(name, _)| name.tenant() == tenant).map(|(_, topics)| topics)
     }
 
     /// Partitioned topics of a namespace, sorted, those after `after`, at most `limit`.

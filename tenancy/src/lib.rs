@@ -33,6 +33,7 @@ mod settings;
 mod shared_rate;
 mod tenant;
 mod topic_policies;
+mod turns;
 mod usage;
 mod values;
 
@@ -63,9 +64,10 @@ pub use request_rates::RequestRates;
 pub use resource_group::ResourceGroup;
 pub use revocation::{Revocation, Revocations, Revoked, RevokedToken};
 pub use settings::{Given, RegionSetting};
-pub use shared_rate::{SharedRate, Thousandths};
+pub use shared_rate::{SharedRate, Sharer, Thousandths};
 pub use tenant::TenantInfo;
 pub use topic_policies::{TopicPolicies, TopicPolicyRecord};
+pub use turns::Turns;
 pub use usage::{LimitReached, Resource, TenantLimits, TenantUsage};
 pub use values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters,

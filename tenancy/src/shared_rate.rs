@@ -1,4 +1,4 @@
-//! One node's part of a rate that holds for all nodes of a region together.
+//! One node's part of a rate that holds for all nodes of a region, or of all regions, together.
 //!
 //! **What**  At each [`SharedRate::BEAT`] every node tells the others what it used. A node allows itself what it would get if the rate
 //! were divided fairly and it wanted all it can have: those that use less than an even share keep what they use, the others
@@ -8,7 +8,7 @@
 //! - I1  a share is at least the rate divided by the nodes that use it, this one included: who begins does not wait for a beat.
 //! - I2  under steady demand the nodes together use the rate, or all they want if that is less. A node whose demand rises adds to
 //!   that until its next beat.
-//! - I3  what a node said counts for [`HEARD_FOR`]: the share of one that is gone returns to the others.
+//! - I3  what a node said counts for [`SharedRate::HEARD_FOR`]: the share of one that is gone returns to the others.
 //!
 //! **Not here**  Who is charged, and how words reach other nodes (`broker`, `node`).
 //!
@@ -16,16 +16,18 @@
 
 use crate::limiter::RateLimiter;
 use crate::rates::Rate;
-use base::{Mono, NodeId};
+use base::{Mono, NodeId, RegionName};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-const HEARD_FOR: Duration = Duration::from_millis(2_500);
 /// Amounts are counted in thousandths, so that three nodes can share one message a second.
 const PARTS: u32 = 1_000;
 
 /// Messages and bytes, in thousandths; as a use, per second.
 pub type Thousandths = [u64; 2];
+
+/// Another node, with its region unless that is this one.
+pub type Sharer = (Option<RegionName>, NodeId);
 
 /// A limiter whose rate follows what other nodes use.
 #[derive(Debug)]
@@ -36,12 +38,13 @@ pub struct SharedRate {
     untold: Thousandths,
     used_before: Thousandths,
     beat_at: Mono,
-    heard: BTreeMap<NodeId, (Mono, Thousandths)>,
+    heard: BTreeMap<Sharer, (Mono, Thousandths)>,
 }
 
 impl SharedRate {
     /// How often nodes tell what they use.
     pub const BEAT: Duration = Duration::from_secs(1);
+    pub const HEARD_FOR: Duration = Duration::from_millis(2_500);
 
     /// Without a limit.
     pub fn new(now: Mono) -> Self {
@@ -80,7 +83,7 @@ impl SharedRate {
     }
 
     /// Another node said what it uses.
-    pub fn handle_use(&mut self, now: Mono, from: NodeId, used: Thousandths) {
+    pub fn handle_use(&mut self, now: Mono, from: Sharer, used: Thousandths) {
         self.heard.insert(from, (now, used));
         self.divide(now);
     }
@@ -102,7 +105,7 @@ impl SharedRate {
     }
 
     fn divide(&mut self, now: Mono) {
-        self.heard.retain(|_, (at, _)| now.since(*at) < HEARD_FOR); // I3
+        self.heard.retain(|_, (at, _)| now.since(*at) < Self::HEARD_FOR); // I3
         let part = |whole: Option<u64>, index: usize| {
             let whole = whole?.saturating_mul(PARTS.into()) / u64::from(self.whole.period_s.max(1));
             Some(share(whole, self.heard.values().map(|(_, used)| used[index]).collect()))

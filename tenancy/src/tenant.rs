@@ -49,6 +49,9 @@ pub struct TenantInfo {
     /// Lookups a second at each node.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub lookup_rate: Option<u32>,
+    /// Connections that begin to produce or consume for it, a second at each node.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub connection_rate: Option<u32>,
     /// Admin requests a second at each node.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub admin_rate: Option<u32>,
@@ -59,9 +62,12 @@ pub struct TenantInfo {
     pub max_subscriptions_per_topic: Option<u32>,
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_unacked_messages_per_subscription: Option<u32>,
-    /// Its part beside other tenants when storage is the limit; 1 unless given.
+    /// Its part beside other tenants when a node is the limit; 1 unless given.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub share_weight: Option<u32>,
+    /// Its rates of publishing and dispatch and its numbers of clients count what its other regions tell, and are told to them.
+    #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
+    pub quotas_over_all_regions: Option<bool>,
     /// Nobody produces or consumes, and everything is kept.
     #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
     pub suspended: Option<bool>,
@@ -105,6 +111,11 @@ impl TenantInfo {
     #[must_use]
     pub fn shown(&self) -> Self {
         Self { fields: None, ..self.clone() }
+    }
+
+    /// The regions with which it shares its quotas, this one among them.
+    pub fn quota_regions(&self) -> Option<&BTreeSet<RegionName>> {
+        (self.quotas_over_all_regions == Some(true)).then_some(&self.allowed_clusters)
     }
 
     pub fn is_suspended(&self) -> bool {

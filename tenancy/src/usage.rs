@@ -100,12 +100,12 @@ impl TenantUsage {
         Self { tenant, topics: 0, producers: 0, consumers: 0, connections: 0 }
     }
 
-    /// Takes one of `resource`.
+    /// Takes one of `resource`, of which other nodes have `elsewhere`.
     ///
     /// # Errors
     /// [`LimitReached`] when the limit is used up; nothing is taken then.
-    pub fn try_take(&mut self, resource: Resource, limits: &TenantLimits) -> Result<(), LimitReached> {
-        let used = self.used(resource);
+    pub fn try_take(&mut self, resource: Resource, limits: &TenantLimits, elsewhere: u32) -> Result<(), LimitReached> {
+        let used = self.used(resource).saturating_add(elsewhere);
         match limits.of(resource) {
             // I1
             Some(limit) if used >= limit => Err(LimitReached { tenant: self.tenant.clone(), resource, used, limit }),
@@ -164,8 +164,8 @@ mod tests {
     fn a_full_limit_refuses_and_a_release_makes_room() {
         let limits = TenantLimits { producers_max: Some(1), ..TenantLimits::default() };
         let mut usage = TenantUsage::new(TenantName::parse("acme").unwrap());
-        assert_eq!(usage.try_take(Resource::Producers, &limits), Ok(()));
-        let refused = usage.try_take(Resource::Producers, &limits).unwrap_err();
+        assert_eq!(usage.try_take(Resource::Producers, &limits, 0), Ok(()));
+        let refused = usage.try_take(Resource::Producers, &limits, 0).unwrap_err();
         assert_eq!(
             refused.to_string(),
             "tenant acme has 1 producers open, its limit maxProducers is 1: close some or raise maxProducers of the tenant"
@@ -173,7 +173,7 @@ mod tests {
         assert_eq!(usage.used(Resource::Producers), 1);
         usage.release(Resource::Producers);
         assert!(usage.is_idle());
-        assert_eq!(usage.try_take(Resource::Producers, &limits), Ok(()));
+        assert_eq!(usage.try_take(Resource::Producers, &limits, 0), Ok(()));
     }
 
     #[test]
@@ -182,11 +182,11 @@ mod tests {
         usage.take(Resource::Topics);
         usage.take(Resource::Topics);
         let limits = TenantLimits { topics_max: Some(1), ..TenantLimits::default() };
-        assert!(usage.try_take(Resource::Topics, &limits).is_err());
-        assert!(usage.try_take(Resource::Consumers, &limits).is_ok());
+        assert!(usage.try_take(Resource::Topics, &limits, 0).is_err());
+        assert!(usage.try_take(Resource::Consumers, &limits, 0).is_ok());
         usage.release(Resource::Topics);
         usage.release(Resource::Topics);
-        assert!(usage.try_take(Resource::Topics, &limits).is_ok());
+        assert!(usage.try_take(Resource::Topics, &limits, 0).is_ok());
     }
 
     #[test]

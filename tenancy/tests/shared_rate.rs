@@ -34,7 +34,7 @@ impl Region {
                 if ms % 1_000 == phase && self.silent != Some(index) {
                     let used = node.on_beat(self.now);
                     for other in [1, 2] {
-                        self.nodes[(index + other) % 3].handle_use(self.now, NodeId(index as u64), used);
+                        self.nodes[(index + other) % 3].handle_use(self.now, (None, NodeId(index as u64)), used);
                     }
                 }
             }

@@ -31,6 +31,11 @@ fn a_team_has_its_quota_over_three_nodes_slows_no_other_and_can_be_suspended() -
 }
 
 #[test]
+fn limits_hold_over_nodes_and_regions_and_against_a_storm_of_names() -> anyhow::Result<()> {
+    live::run("tenant_limits.py")
+}
+
+#[test]
 fn consumers_by_pattern_get_a_topic_made_later_from_its_first_message() -> anyhow::Result<()> {
     live::run("pattern_consumers.py")
 }

@@ -11,8 +11,9 @@ use crate::token::{self, CreateArgs};
 use serde_json::{Value, json};
 
 pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. A second: publish-messages, publish-bytes, dispatch-messages, \
-    dispatch-bytes, replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, admin-requests. At most: \
-    burst (seconds), topics, producers, consumers, connections, message-size, subscriptions-per-topic, unacked. Beside others: weight";
+    dispatch-bytes, replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, connects, admin-requests. At most: \
+    burst (seconds), topics, producers, consumers, connections, message-size, subscriptions-per-topic, unacked. Beside others: weight. \
+    Shared with the other regions: regions=all";
 
 /// The word, the field of the record, the field within that if it is a rate, and how the value is written.
 const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
@@ -25,6 +26,7 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("producer-messages", "producerPublishRate", Some("publishThrottlingRateInMsg"), Kind::Number),
     ("producer-bytes", "producerPublishRate", Some("publishThrottlingRateInByte"), Kind::Bytes),
     ("lookups", "lookupRate", None, Kind::Number),
+    ("connects", "connectionRate", None, Kind::Number),
     ("admin-requests", "adminRate", None, Kind::Number),
     ("burst", "publishBurstSeconds", None, Kind::Seconds),
     ("topics", "maxTopics", None, Kind::Number),
@@ -35,6 +37,7 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("subscriptions-per-topic", "maxSubscriptionsPerTopic", None, Kind::Number),
     ("unacked", "maxUnackedMessagesPerSubscription", None, Kind::Number),
     ("weight", "shareWeight", None, Kind::Number),
+    ("regions", "quotasOverAllRegions", None, Kind::Choice("all=true own=false")),
 ];
 
 /// A tenant's record is written whole: what the user leaves out comes from the server.
@@ -113,10 +116,11 @@ mod tests {
     #[test]
     fn every_word_is_in_the_help_and_sets_a_field_that_the_server_keeps() {
         for (word, name, ..) in QUOTAS {
-            let mut record = json!({});
-            set_quotas(&mut record, &json!({ *word: "7" })).unwrap();
+            let (mut record, (given, value)) =
+                (json!({}), if *word == "regions" { ("All", "true") } else { ("7", "7") });
+            set_quotas(&mut record, &json!({ *word: given })).unwrap();
             let kept = serde_json::to_value(serde_json::from_value::<tenancy::TenantInfo>(record).unwrap()).unwrap();
-            assert!(QUOTA_HELP.contains(word) && kept[name].to_string().contains('7'), "{word}: {kept}");
+            assert!(QUOTA_HELP.contains(word) && kept[name].to_string().contains(value), "{word}: {kept}");
         }
     }
 

@@ -9,13 +9,13 @@ use crate::answer::Refusal;
 use crate::body::UnknownFields;
 use crate::call::{Call, query, segments};
 use crate::path_names::{Doubt, with_spaces};
+use crate::places::Places;
 use crate::routes::{Access, Found, Target, find, nearest};
 use crate::step::{Context, Next, Step};
-use crate::{HttpRequest, deed, fleeting};
+use crate::{HttpId, HttpRequest, deed, fleeting};
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
-use std::time::Duration;
-use tenancy::{Caller, Denied, Door, Object, Operation, RequestRates, authorize};
+use tenancy::{Caller, Denied, Door, Object, Operation, authorize};
 
 /// Who asks.
 #[derive(Debug)]
@@ -55,7 +55,7 @@ pub(crate) fn enter(
     request: HttpRequest,
     authenticate_metrics: bool,
     keys: Keys,
-    rates: &mut RequestRates,
+    place: (&mut Places, HttpId),
     told: &mut Option<Box<AuditEvent>>,
 ) -> Next {
     let path = segments(&request.path);
@@ -108,17 +108,17 @@ pub(crate) fn enter(
             *told = Some(deed::unpermitted(event, &refusal));
             return Err(refusal);
         }
-        take_turn(context, rates, asking, operation, &call)?;
+        take_turn(context, place, asking, operation, &call)?;
         *told = deed::is_change(request.method, operation).then_some(event);
     }
     fleeting::check(route.method, &call)?;
     (route.run)(context, call)
 }
 
-/// Counts a request that was allowed against its tenant's rate. Super users, and the record that has the rate, stay within reach.
+/// Counts a request that was allowed against its tenant's limits. Super users, and the record that has the rate, stay within reach.
 fn take_turn(
     context: &Context<'_>,
-    rates: &mut RequestRates,
+    place: (&mut Places, HttpId),
     asking: &Asking,
     operation: Operation,
     call: &Call,
@@ -126,13 +126,8 @@ fn take_turn(
     let is_free = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
         || context.broker.core().authorization.is_super_user(Some(asking.caller()));
     let (Ok(tenant), false) = (call.tenant(), is_free) else { return Ok(()) };
-    rates.try_take(context.now.mono, &tenant, context.directory()).map_err(|rate| {
-        let reason = format!(
-            "tenant {tenant} has reached its limit adminRate of {rate} requests a second: try again, or have a super user \
-             raise it"
-        );
-        Refusal { retry_after: Some(Duration::from_secs(1)), ..Refusal::new(429, reason) }
-    })
+    let (places, id) = place;
+    places.take(context, id, tenant)
 }
 
 fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {

@@ -19,6 +19,7 @@ use crate::access::{self, Keys};
 use crate::answer::Refusal;
 use crate::asks::{Asker, Asks};
 use crate::elsewhere;
+use crate::places::Places;
 use crate::step::{Context, Next, Step, Then, Until};
 use crate::{HttpId, HttpRequest, HttpResponse, Scheme, deed};
 use auth::{AuditEvent, AuditKind};
@@ -91,7 +92,7 @@ pub struct AdminApi {
     asked: BTreeMap<u64, (u64, usize)>,
     last_number: u64,
     asks: Asks,
-    rates: tenancy::RequestRates,
+    places: Places,
     /// How requests that may be redirected came, with path and query; empty in a region of one node.
     targets: BTreeMap<HttpId, (Scheme, String)>,
     /// Changes that the audit log is told of once they are answered.
@@ -147,7 +148,7 @@ impl AdminApi {
             asked: BTreeMap::new(),
             last_number: 0,
             asks: Asks::default(),
-            rates: tenancy::RequestRates::new(|tenant| tenant.admin_rate),
+            places: Places::new(),
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
         }
@@ -185,7 +186,8 @@ impl AdminApi {
             let reason = format!("{TASKS_MAX} admin requests are under way: try again in a moment"); // I3
             Err(Refusal::new(503, reason))
         } else {
-            access::enter(context, request, self.options.authenticate_metrics, keys, &mut self.rates, &mut told) // I2
+            let place = (&mut self.places, id);
+            access::enter(context, request, self.options.authenticate_metrics, keys, place, &mut told) // I2
         };
         match told {
             Some(event) if event.kind == AuditKind::Change => {
@@ -326,6 +328,7 @@ impl AdminApi {
     /// Answers a request, and has the audit log told of a change.
     fn reply(&mut self, id: HttpId, response: HttpResponse, fx: &mut Effects<AdminEffect>) {
         self.targets.remove(&id);
+        self.places.give_back(id);
         let told = self.changes.remove(&id).and_then(|event| deed::answered(event, &response));
         told.into_iter().for_each(|event| fx.push(AdminEffect::Audit(event)));
         fx.push(AdminEffect::Reply { id, response });

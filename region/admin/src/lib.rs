@@ -45,6 +45,7 @@ mod only_copies;
 mod path_names;
 mod permissions;
 mod placement;
+mod places;
 mod policy;
 mod policy_rules;
 mod policy_scope;

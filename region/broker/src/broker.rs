@@ -179,6 +179,7 @@ impl Broker {
     pub fn next_deadline(&self) -> Option<Mono> {
         let clients = earliest(self.sessions.next_deadline(), self.sessions.lanes.next_deadline());
         let clients = earliest(clients, self.limits.shares.next_deadline());
+        let clients = earliest(clients, self.sessions.refusals.next_deadline());
         let clients = earliest(clients, self.schema_questions.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
@@ -189,6 +190,7 @@ impl Broker {
     pub fn on_deadline(&mut self, now: Now) {
         self.limits.set_now(now.mono);
         self.on_lanes_deadline(now);
+        self.tell_refusals(now);
         if self.sessions.are_due(now) {
             self.check_sessions(now);
             self.warn_of_quotas(now);
@@ -245,6 +247,13 @@ impl Broker {
     pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
         if let Err((why, text)) =
             self.bundles.require_ours(&self.core, name).and_then(|()| self.core.require_copies(name))
+        {
+            return call.refuse(why, &text, &mut self.out);
+        }
+        // Others may have taken the room while a client's schema was stored.
+        if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_))
+            && !(self.topics.has(name) || self.core.directory.has_topic(name) || self.core.is_existing_partition(name))
+            && let Err((why, text)) = self.check_topic_limits(name, 1)
         {
             return call.refuse(why, &text, &mut self.out);
         }
@@ -351,6 +360,9 @@ impl Broker {
 
     /// A connection with another node of the region exists, or has ended.
     pub fn set_peer(&mut self, now: Now, node: NodeId, connected: bool) {
+        if !connected {
+            self.sessions.usage.counts.forget_node(node);
+        }
         self.with_bundles(now, |bundles, env| bundles.note_peer(node, connected, env));
         self.settle(now);
     }

@@ -1,32 +1,61 @@
-//! How much memory the caches of all topics hold together, and which topic was touched the longest ago.
+//! How much memory the caches of all topics hold together, and which topic gives its own up next.
 //!
 //! **Invariants**
-//! - I1  `total` is the sum of what is recorded; a topic with nothing cached is not listed.
+//! - I1  `total` is the sum of what is recorded; a topic or a tenant with nothing cached is not listed.
+//! - I2  a tenant within its share of the total loses nothing to another. Of a tenant's topics, the one that was touched the longest
+//!   ago goes first.
 
+use crate::payers::{Payer, Share};
 use base::OwnerId;
 use std::collections::BTreeMap;
 
-/// Cached bytes by topic, in the order of their last use.
+#[derive(Debug, Default)]
+struct Account {
+    weight: u64,
+    bytes: u64,
+    by_age: BTreeMap<u64, OwnerId>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Cached {
+    payer: Payer,
+    age: u64,
+    bytes: u64,
+}
+
+/// Cached bytes by tenant and topic, in the order of their last use.
 #[derive(Debug, Default)]
 pub(crate) struct CacheUse {
-    by_topic: BTreeMap<OwnerId, (u64, u64)>,
-    by_age: BTreeMap<u64, OwnerId>,
+    by_topic: BTreeMap<OwnerId, Cached>,
+    accounts: BTreeMap<Payer, Account>,
     total: u64,
+    weights: u64,
     clock: u64,
+    /// Who gave last, and goes on while it is over its share: that saves a look at all.
+    giver: Payer,
 }
 
 impl CacheUse {
     /// A topic was touched and holds this much now.
-    pub(crate) fn record(&mut self, topic: OwnerId, bytes: u64) {
-        if let Some((age, old)) = self.by_topic.remove(&topic) {
-            self.by_age.remove(&age);
-            self.total -= old; // I1
+    pub(crate) fn record(&mut self, topic: OwnerId, Share { payer, weight }: Share, bytes: u64) {
+        if bytes == 0 {
+            return self.forget(topic);
         }
-        if bytes > 0 {
-            self.clock += 1;
-            self.by_topic.insert(topic, (self.clock, bytes));
-            self.by_age.insert(self.clock, topic);
-            self.total += bytes;
+        self.clock += 1;
+        let account = self.accounts.entry(payer).or_default();
+        self.weights = self.weights + u64::from(weight) - std::mem::replace(&mut account.weight, weight.into());
+        account.by_age.insert(self.clock, topic);
+        account.bytes += bytes;
+        self.total += bytes;
+        if let Some(before) = self.by_topic.insert(topic, Cached { payer, age: self.clock, bytes }) {
+            self.take_off(before);
+        }
+    }
+
+    /// A topic holds nothing.
+    pub(crate) fn forget(&mut self, topic: OwnerId) {
+        if let Some(before) = self.by_topic.remove(&topic) {
+            self.take_off(before);
         }
     }
 
@@ -34,9 +63,29 @@ impl CacheUse {
         self.total
     }
 
-    /// The topic with cached entries that was touched the longest ago.
-    pub(crate) fn oldest(&self) -> Option<OwnerId> {
-        self.by_age.first_key_value().map(|(_, topic)| *topic)
+    pub(crate) fn bytes_of(&self, payer: Payer) -> u64 {
+        self.accounts.get(&payer).map_or(0, |account| account.bytes)
+    }
+
+    /// The topic that gives its cache up next (I2).
+    pub(crate) fn next_to_give(&mut self) -> Option<OwnerId> {
+        let even = self.total / self.weights.max(1);
+        let held = |account: &Account| account.bytes / account.weight.max(1);
+        if self.accounts.get(&self.giver).is_none_or(|account| held(account) <= even) {
+            self.giver = *self.accounts.iter().max_by_key(|(_, account)| held(account))?.0;
+        }
+        self.accounts.get(&self.giver)?.by_age.first_key_value().map(|(_, topic)| *topic)
+    }
+
+    fn take_off(&mut self, Cached { payer, age, bytes }: Cached) {
+        let Some(account) = self.accounts.get_mut(&payer) else { panic!("CacheUse I1: a topic is in its account") };
+        account.by_age.remove(&age);
+        account.bytes -= bytes;
+        self.total -= bytes;
+        if account.by_age.is_empty() {
+            self.weights -= account.weight;
+            self.accounts.remove(&payer);
+        }
     }
 }
 
@@ -44,14 +93,34 @@ impl CacheUse {
 mod tests {
     use super::*;
 
+    fn share(payer: u64, weight: u32) -> Share {
+        Share { payer: Payer(payer), weight }
+    }
+
     #[test]
     fn the_total_follows_every_record_and_the_oldest_is_the_longest_untouched() {
         let mut cache = CacheUse::default();
-        cache.record(OwnerId(1), 10);
-        cache.record(OwnerId(2), 20);
-        cache.record(OwnerId(1), 5);
-        assert_eq!((cache.total(), cache.oldest()), (25, Some(OwnerId(2))), "I1");
-        cache.record(OwnerId(2), 0);
-        assert_eq!((cache.total(), cache.oldest()), (5, Some(OwnerId(1))), "I1");
+        for (topic, bytes) in [(1, 10), (2, 20), (1, 5)] {
+            cache.record(OwnerId(topic), share(1, 1), bytes);
+        }
+        assert_eq!((cache.total(), cache.next_to_give()), (25, Some(OwnerId(2))), "I1");
+        cache.record(OwnerId(2), share(1, 1), 0);
+        assert_eq!((cache.total(), cache.next_to_give()), (5, Some(OwnerId(1))), "I1");
+    }
+
+    #[test]
+    fn a_tenant_that_reads_much_pushes_out_only_its_own_and_shares_go_by_weight() {
+        let mut cache = CacheUse::default();
+        cache.record(OwnerId(1), share(1, 3), 70);
+        for topic in 2..100 {
+            cache.record(OwnerId(topic), share(2, 1), 10);
+            while cache.total() > 100 {
+                let giver = cache.next_to_give().unwrap();
+                cache.forget(giver);
+            }
+        }
+        assert_eq!([1, 2].map(|payer| cache.bytes_of(Payer(payer))), [70, 30], "CacheUse I2");
+        cache.record(OwnerId(1), share(1, 3), 100);
+        assert_eq!(cache.next_to_give(), Some(OwnerId(1)));
     }
 }

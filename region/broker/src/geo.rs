@@ -7,6 +7,7 @@
 
 use crate::broker::Broker;
 use crate::io::{BrokerEffect, RegionEvent};
+use crate::limits::telling::USE_KEY;
 use crate::outbox::Outbox;
 use crate::policy_sync;
 use crate::topic::TopicEnv;
@@ -14,7 +15,7 @@ use crate::topic::call::TopicCall;
 use crate::topic::links::RegionState;
 use crate::topic::open::CreateTopic;
 use crate::topics::Topics;
-use base::{Now, OwnerId, RegionId, RegionName, TopicName};
+use base::{NodeId, Now, OwnerId, RegionId, RegionName, TopicName};
 use cluster::Owner;
 use link::link_number;
 use std::collections::BTreeMap;
@@ -126,6 +127,9 @@ impl Broker {
             }
             RegionEvent::Routed { region, by } => self.core.note_region_routed(region, by),
             RegionEvent::Unreachable { region, reason } => self.core.note_region_unreachable(region, reason),
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } if key == USE_KEY => {
+                self.handle_far_use(now, &from, NodeId(version), &value.unwrap_or_default());
+            }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {
                 self.note_home_told(now, &key, value.as_deref());
                 self.take_record(&from, key, value);

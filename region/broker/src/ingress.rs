@@ -2,12 +2,14 @@
 //!
 //! **Invariants**
 //! - I1  a connection is paused exactly while no more of its messages can be held back, it is over [`PENDING_BYTES_CONN_MAX`], or the broker is
-//!   over its total, or too many of its receipts wait; pause and resume are said once per change.
+//!   over its total and its tenant over its part of that, or too many of its receipts wait; pause and resume are said once per change.
 //! - I2  `total` is the sum of all connections' pending bytes.
 //! - I3  `receipts` is the sum of all connections' receipts that wait for other regions.
 
+use crate::holdings::{Holding, Holdings};
 use crate::io::{BrokerEffect, ClientEffect, ConnId};
 use crate::outbox::Outbox;
+use crate::payers::Payer;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Bytes published on one connection and not yet durable before its socket is no longer read.
@@ -21,6 +23,7 @@ const RECEIPTS_MAX: u64 = 250_000;
 #[derive(Debug, Default)]
 struct ConnFlow {
     pending_bytes: u64,
+    holding: Holding,
     is_full: bool,
     receipts: u64,
     paused: bool,
@@ -32,6 +35,7 @@ pub(crate) struct Ingress {
     flows: BTreeMap<ConnId, ConnFlow>,
     total: u64,
     total_max: u64,
+    by_payer: Holdings,
     /// Connections paused because of the total.
     stalled: BTreeSet<ConnId>,
     /// Receipts that wait for other regions.
@@ -47,6 +51,7 @@ impl Ingress {
             flows: BTreeMap::new(),
             total: 0,
             total_max: total_max.max(PENDING_BYTES_CONN_MAX),
+            by_payer: Holdings::default(),
             stalled: BTreeSet::new(),
             receipts: 0,
             held_up: BTreeSet::new(),
@@ -58,11 +63,18 @@ impl Ingress {
     }
 
     pub(crate) fn close(&mut self, conn: ConnId) {
-        if let Some(flow) = self.flows.remove(&conn) {
+        if let Some(mut flow) = self.flows.remove(&conn) {
+            self.by_payer.set(&mut flow.holding, 0);
             self.total = self.total.saturating_sub(flow.pending_bytes);
             self.stalled.remove(&conn);
             self.receipts -= flow.receipts;
             self.held_up.remove(&conn);
+        }
+    }
+
+    pub(crate) fn set_payer(&mut self, conn: ConnId, payer: Payer) {
+        if let Some(flow) = self.flows.get_mut(&conn) {
+            self.by_payer.hand_over(&mut flow.holding, payer);
         }
     }
 
@@ -100,8 +112,13 @@ impl Ingress {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         flow.pending_bytes += bytes;
         self.total += bytes;
+        self.by_payer.set(&mut flow.holding, flow.pending_bytes);
         if self.total >= self.total_max {
-            self.stalled.insert(conn);
+            // Those below half an even share add at most half the total; who hides in small connections meets the second bound.
+            let is_modest = self.by_payer.of(flow.holding.payer) < self.total_max / 2 / self.by_payer.payers().max(1);
+            if !is_modest || self.total / 2 >= self.total_max {
+                self.stalled.insert(conn);
+            }
         }
         self.update(conn, out);
     }
@@ -112,6 +129,7 @@ impl Ingress {
         let released = bytes.min(flow.pending_bytes);
         flow.pending_bytes -= released;
         self.total -= released; // I2
+        self.by_payer.set(&mut flow.holding, flow.pending_bytes);
         if self.total < self.total_max / 2 && !self.stalled.is_empty() {
             for stalled in std::mem::take(&mut self.stalled) {
                 self.update(stalled, out);
@@ -130,6 +148,10 @@ impl Ingress {
 
     pub(crate) fn pending_bytes(&self) -> u64 {
         self.total
+    }
+
+    pub(crate) fn pending_of(&self, payer: Payer) -> u64 {
+        self.by_payer.of(payer)
     }
 
     /// Whether the connection's socket is not read for now.
@@ -190,6 +212,19 @@ mod tests {
         ingress.release(ConnId(2), 1, &mut out);
         assert_eq!(effects(&mut out), ["resume"]);
         assert_eq!(ingress.pending_bytes(), 9);
+    }
+
+    #[test]
+    fn the_total_pauses_the_tenant_that_fills_it_and_not_a_modest_one() {
+        let (mut ingress, mut out) = (Ingress::new(PENDING_BYTES_CONN_MAX), Outbox::new());
+        for (conn, payer, bytes) in [(1, 1, PENDING_BYTES_CONN_MAX - 1), (2, 1, 10), (3, 2, 1 << 20)] {
+            ingress.open(ConnId(conn));
+            ingress.set_payer(ConnId(conn), Payer(payer));
+            ingress.charge(ConnId(conn), bytes, &mut out);
+        }
+        assert_eq!([2, 3].map(|conn| ingress.is_paused(ConnId(conn))), [true, false]);
+        ingress.close(ConnId(3));
+        assert_eq!(ingress.pending_of(Payer(2)), 0);
     }
 
     #[test]

@@ -6,12 +6,14 @@ mod paying;
 mod pools;
 pub(crate) mod shares;
 mod subscribes;
+pub(crate) mod telling;
 
 pub(crate) use paying::{Charge, Publish, Wait};
 
 use crate::core::Core;
 use crate::env::DispatchLimit;
 use crate::fact::{Refusal, Why};
+use crate::payers::Payers;
 use base::{FixedMap, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
 use bites::{Bites, Bitten, Place};
 use std::collections::BTreeMap;
@@ -30,6 +32,8 @@ pub(crate) struct Limits {
     pools: pools::Pools,
     pub(crate) subscribes: subscribes::Subscribes,
     lookups: RequestRates,
+    connections: RequestRates,
+    pub(crate) payers: Payers,
     pub(crate) shares: shares::Shares,
     pub(crate) bites: Bites,
     now: Mono,
@@ -62,6 +66,8 @@ impl Limits {
             pools: pools::Pools::default(),
             subscribes: subscribes::Subscribes::default(),
             lookups: RequestRates::new(|tenant| tenant.lookup_rate),
+            connections: RequestRates::new(|tenant| tenant.connection_rate),
+            payers: Payers::default(),
             shares: shares::Shares::default(),
             bites: Bites::default(),
             now: Mono::default(),
@@ -80,6 +86,7 @@ impl Limits {
         let publish = self.publish.open(self.now, name, below_tenant(policies.rates.publish_path()));
         let dispatch = self.dispatch.open(self.now, name, below_tenant(policies.rates.dispatch_path()));
         self.topics.insert(slot, (publish, dispatch));
+        self.payers.attach(slot, name.tenant(), &core.directory);
         self.pools.join(self.now, slot, name.tenant(), &policies.rates, &core.directory);
     }
 
@@ -107,6 +114,7 @@ impl Limits {
 
     pub(crate) fn detach(&mut self, slot: OwnerId) {
         self.pools.leave(slot);
+        self.payers.detach(slot);
         if let Some((publish, dispatch)) = self.topics.remove(&slot) {
             self.publish.close(publish);
             self.dispatch.close(dispatch);
@@ -143,15 +151,24 @@ impl Limits {
     /// # Errors
     /// The tenant's rate is used up. Clients ask again after a pause; `TooMany` would make some close their connection.
     pub(crate) fn take_lookup(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), Refusal> {
-        self.lookups.try_take(now.mono, name.tenant(), directory).map_err(|rate| {
-            self.bites.note(now, name, Bitten::Lookups, now.mono);
-            let tenant = name.tenant();
-            let text = format!(
-                "tenant {tenant} has reached its limit lookupRate of {rate} a second: try again, keep producers and \
-                 consumers open, or have a super user raise it"
-            );
-            (Why::NotReady, text)
-        })
+        let taken = self.lookups.try_take(now.mono, name.tenant(), directory);
+        taken.map_err(|rate| self.refuse_over(now, name, Bitten::Lookups, ("lookupRate", rate)))
+    }
+
+    /// The same of a new connection.
+    pub(crate) fn take_connection(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), Refusal> {
+        let taken = self.connections.try_take(now.mono, name.tenant(), directory);
+        taken.map_err(|rate| self.refuse_over(now, name, Bitten::Connects, ("connectionRate", rate)))
+    }
+
+    fn refuse_over(&mut self, now: Now, name: &TopicName, what: Bitten, (limit, rate): (&str, u32)) -> Refusal {
+        self.bites.note(now, name, what, now.mono);
+        let text = format!(
+            "tenant {} has reached its limit {limit} of {rate} a second: try again, keep producers and consumers open, or have \
+             a super user raise it",
+            name.tenant()
+        );
+        (Why::NotReady, text)
     }
 
     /// A subscription has messages that a rate keeps back; `own`: until when its own does.

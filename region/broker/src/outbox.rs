@@ -4,11 +4,15 @@
 //! - I1  `outstanding(conn)` is the number of bytes sent to a connection and not yet reported written.
 //! - I2  dispatch stops at [`WINDOW_BYTES`]; only answers to the client's own commands may pass it, and those are bounded
 //!   because reading pauses.
+//! - I3  while a tenant's connections hold [`TENANT_UNSENT_BYTES_MAX`], dispatch to each stops at [`GRAIN_BYTES`]: those that read go on.
+//!   A window opens only by what its own connection has written, which wakes its consumers.
 
 mod leaving;
 
 use crate::fact::{Delivered, Delivery, Fact, Refusal};
+use crate::holdings::{GRAIN_BYTES, Holding, Holdings};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
+use crate::payers::Payer;
 use crate::session::speech;
 use base::{FixedMap, OwnerId, RegionName};
 use bytes::BytesMut;
@@ -19,6 +23,7 @@ use wire::pulsar::BaseCommand;
 /// Bytes that may be under way to one connection before dispatch to it pauses: far less than the server lets wait for a socket
 /// before it cuts it, so that answers fit beside the messages.
 pub const WINDOW_BYTES: u64 = 4 * 1024 * 1024;
+pub(crate) const TENANT_UNSENT_BYTES_MAX: u64 = 256 << 20;
 
 /// What one part of the broker must tell another after the current input is handled.
 #[derive(Debug)]
@@ -52,9 +57,25 @@ pub enum Speech {
 struct Window {
     outstanding: u64,
     speech: Speech,
+    holding: Holding,
+    bytes_max: u64,
 }
 
 impl Window {
+    fn new(speech: Speech) -> Self {
+        Self { outstanding: 0, speech, holding: Holding::default(), bytes_max: WINDOW_BYTES }
+    }
+
+    fn is_writable(&self) -> bool {
+        self.outstanding < self.bytes_max
+    }
+
+    fn count(&mut self, unsent: &mut Holdings) {
+        if let Some(sum) = unsent.set(&mut self.holding, self.outstanding) {
+            self.bytes_max = if sum < TENANT_UNSENT_BYTES_MAX { WINDOW_BYTES } else { GRAIN_BYTES }; // I3
+        }
+    }
+
     fn send(&mut self, conn: ConnId, bytes: Outgoing, effects: &mut Leaving) {
         self.outstanding += bytes.len() as u64; // I1
         effects.push(BrokerEffect::Client(ClientEffect::Send { conn, bytes }));
@@ -76,6 +97,7 @@ pub struct Outbox {
     effects: Leaving,
     notes: Vec<Note>,
     windows: FixedMap<ConnId, Window>,
+    unsent: Holdings,
     /// Where the beginnings of MESSAGE frames are written.
     frames: BytesMut,
 }
@@ -87,12 +109,25 @@ impl Outbox {
 
     /// A connection exists from now on, or is spoken to in another way.
     pub fn open_window(&mut self, conn: ConnId, speech: Speech) {
-        self.windows.entry(conn).or_insert(Window { outstanding: 0, speech }).speech = speech;
+        self.windows.entry(conn).or_insert_with(|| Window::new(speech)).speech = speech;
     }
 
     /// A connection is gone; what is still sent to it is dropped.
     pub fn drop_window(&mut self, conn: ConnId) {
-        self.windows.remove(&conn);
+        if let Some(mut window) = self.windows.remove(&conn) {
+            self.unsent.set(&mut window.holding, 0);
+        }
+    }
+
+    pub(crate) fn set_payer(&mut self, conn: ConnId, payer: Payer) {
+        if let Some(window) = self.windows.get_mut(&conn) {
+            self.unsent.hand_over(&mut window.holding, payer);
+        }
+    }
+
+    /// What a tenant's consumers were sent and their sockets have not taken.
+    pub(crate) fn unsent_of(&self, payer: Payer) -> u64 {
+        self.unsent.of(payer)
     }
 
     /// Tells a client something; dropped when its connection is gone.
@@ -126,12 +161,13 @@ impl Outbox {
 
     /// Sends an entry to a consumer.
     pub fn deliver(&mut self, conn: ConnId, delivery: Delivery<'_>) {
-        let Self { windows, effects, frames, .. } = self;
+        let Self { windows, effects, frames, unsent, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
         match window.speech {
             Speech::Pulsar { .. } => window.send(conn, speech::message(delivery, frames), effects),
             Speech::Facts => window.tell(conn, Fact::Entry(Box::new(Delivered::from(delivery))), effects),
         }
+        window.count(unsent);
     }
 
     /// Sends one command of Pulsar's protocol: for its session alone.
@@ -153,7 +189,7 @@ impl Outbox {
 
     /// Whether dispatch to this connection may go on (I2).
     pub fn writable(&self, conn: ConnId) -> bool {
-        self.windows.get(&conn).is_some_and(|window| window.outstanding < WINDOW_BYTES)
+        self.windows.get(&conn).is_some_and(Window::is_writable)
     }
 
     pub fn outstanding(&self, conn: ConnId) -> u64 {
@@ -162,10 +198,11 @@ impl Outbox {
 
     /// Bytes left the process; true when the connection became writable again.
     pub fn handle_written(&mut self, conn: ConnId, bytes: u64) -> bool {
-        let Some(Window { outstanding, .. }) = self.windows.get_mut(&conn) else { return false };
-        let blocked = *outstanding >= WINDOW_BYTES;
-        *outstanding = outstanding.saturating_sub(bytes);
-        blocked && *outstanding < WINDOW_BYTES
+        let Some(window) = self.windows.get_mut(&conn) else { return false };
+        let blocked = !window.is_writable();
+        window.outstanding = window.outstanding.saturating_sub(bytes);
+        window.count(&mut self.unsent);
+        blocked && window.is_writable()
     }
 
     pub fn effect(&mut self, effect: BrokerEffect) {

@@ -26,6 +26,12 @@ pub struct Throttling {
     pub suspended: bool,
     /// Of messages that its producers have sent and that wait.
     pub held_bytes: u64,
+    /// Of those that are on their way to the disks, …
+    pub unstored_bytes: u64,
+    /// … that its topics have cached, …
+    pub cached_bytes: u64,
+    /// … and that wait for the sockets of its consumers.
+    pub unsent_bytes: u64,
     pub quotas: Vec<Quota>,
     pub throttles: Vec<Throttle>,
 }
@@ -67,7 +73,11 @@ impl Broker {
     /// `None` for a tenant that does not exist.
     pub fn throttling(&self, now: Now, tenant: &TenantName) -> Option<Throttling> {
         let info = self.core.directory.tenant(tenant)?;
+        let payer = self.limits.payers.named(tenant);
         Some(Throttling {
+            unstored_bytes: payer.map_or(0, |payer| self.ingress.pending_of(payer)),
+            cached_bytes: payer.map_or(0, |payer| self.topics.cache_bytes_of(payer)),
+            unsent_bytes: payer.map_or(0, |payer| self.out.unsent_of(payer)),
             suspended: info.is_suspended(),
             held_bytes: self.sessions.lanes.bytes_of(tenant),
             quotas: self.quotas(tenant, info),
@@ -112,7 +122,7 @@ impl Broker {
             let used = match what {
                 Resource::Topics => self.core.directory.topic_count_of_tenant(tenant) as u64,
                 Resource::Producers | Resource::Consumers | Resource::Connections => {
-                    self.sessions.usage.used(tenant, what).into()
+                    self.sessions.usage.used_by_all(tenant, what).into()
                 }
             };
             quotas.push(Quota::new(what.setting(), what.as_str(), value.into(), used));
@@ -137,6 +147,7 @@ impl Broker {
             Bitten::Dispatch(Place::Tenant) => raise("dispatch-messages=N,dispatch-bytes"),
             Bitten::Publish(Place::Client) => raise("producer-messages=N,producer-bytes"),
             Bitten::Lookups => raise("lookups"),
+            Bitten::Connects => raise("connects"),
             Bitten::Share => format!("the storage of this node is the limit: add nodes, or {}", raise("weight")),
             Bitten::Backlog => {
                 "consume or skip the backlog, or raise the quota of the topic or its namespace".to_owned()
@@ -173,6 +184,9 @@ impl Broker {
             Bitten::Dispatch(Place::Client) => return ("subscriptionDispatchRate", "set by subscription".to_owned()),
             Bitten::Share => return ("shareWeight", rates.share_weight.to_string()),
             Bitten::Lookups => return ("lookupRate", in_words([(info.lookup_rate.map(u64::from), "lookups/s")])),
+            Bitten::Connects => {
+                return ("connectionRate", in_words([(info.connection_rate.map(u64::from), "connections/s")]));
+            }
             Bitten::Backlog => {
                 let limits = [(policies.backlog_by_bytes.limit_bytes, "bytes"), (policies.backlog_by_age.limit_s, "s")];
                 return ("backlogQuota", in_words(limits));

@@ -53,6 +53,7 @@ impl Broker {
         let name = parse_topic(text)?;
         // Also where the tenant is missing: nobody learns which there are.
         self.permit(conn, what, Object::Topic(&name))?;
+        self.set_payer(conn, name.tenant());
         Ok(name)
     }
 
@@ -71,6 +72,7 @@ impl Broker {
         let subscription =
             SubscriptionName::parse(subscription).map_err(|error| (Why::ProducerBusy, error.to_string()))?;
         self.permit(conn, what, Object::Subscription(&name, &subscription))?;
+        self.set_payer(conn, name.tenant());
         Ok((name, subscription))
     }
 }

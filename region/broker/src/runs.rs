@@ -19,6 +19,7 @@ use wire::pulsar::base_command::Command;
 impl Broker {
     pub(crate) fn handle_frames(&mut self, now: Now, conn: ConnId, frames: Vec<RawFrame>) {
         self.note_heard(now, conn);
+        self.note_at_work(now.mono, conn);
         self.settle_touched(now);
         for RawFrame { command, payload } in frames {
             if let Some(send) = decode_usual_send(&command) {

@@ -12,6 +12,7 @@ use crate::liveness::Liveness;
 use crate::session::keys::KeyWaiters;
 use crate::session::lanes::Lanes;
 use crate::session::lookup::{self, Creation};
+use crate::session::refusals::Refusals;
 use crate::session::revoked::Suspects;
 use crate::session::watchers::Watchers;
 use crate::session::{HANDLES_MAX, SentAway, Session};
@@ -33,6 +34,8 @@ pub(crate) struct Sessions {
     pub(crate) usage: Usage,
     /// Messages that are held back.
     pub(crate) lanes: Lanes,
+    /// Refusals that are held back.
+    pub(crate) refusals: Refusals,
     /// Credentials that wait for keys of their issuers.
     pub(crate) key_waiters: KeyWaiters,
     /// Connections that may use what was taken back.
@@ -57,6 +60,7 @@ impl Sessions {
             by_conn: BTreeMap::new(),
             usage: Usage::default(),
             lanes: Lanes::default(),
+            refusals: Refusals::default(),
             key_waiters: KeyWaiters::default(),
             suspects: Suspects::default(),
             liveness: Liveness::default(),

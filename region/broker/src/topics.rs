@@ -18,11 +18,13 @@ use crate::fleeting::Fleeting;
 use crate::geo::LinkRoutes;
 use crate::io::BrokerEffect;
 use crate::ledger_ids::LedgerIds;
+use crate::payers::{Payer, Payers};
 use crate::tally::Tally;
 use crate::timers::Timers;
 use crate::topic::open::CreateTopic;
 use crate::topic::record::TOPIC_OWN;
 use crate::topic::{Topic, TopicEnv};
+use crate::topic_limits::Coming;
 use crate::totals::Totals;
 use crate::upkeep::idle::Idle;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
@@ -47,6 +49,7 @@ pub(crate) struct Topics {
     pub(crate) totals: Totals,
     pub(crate) idle: Idle,
     pub(crate) tally: Tally,
+    pub(crate) coming: Coming,
     timers: Timers,
     cache: CacheUse,
     /// Topics that may hold spare room, in the order in which they began to.
@@ -67,6 +70,7 @@ impl Topics {
             totals: Totals::default(),
             idle: Idle::default(),
             tally: Tally::default(),
+            coming: Coming::default(),
             timers: Timers::default(),
             cache: CacheUse::default(),
             roomy: VecDeque::new(),
@@ -90,6 +94,10 @@ impl Topics {
         self.cache.total()
     }
 
+    pub(crate) fn cache_bytes_of(&self, payer: Payer) -> u64 {
+        self.cache.bytes_of(payer)
+    }
+
     /// Runs `act` on a topic and marks it for settling.
     pub(crate) fn with<'e, R>(
         &mut self,
@@ -111,6 +119,9 @@ impl Topics {
     /// Loads a topic that is not loaded.
     pub(crate) fn open(&mut self, name: &TopicName, create: CreateTopic, env: &mut TopicEnv<'_>) -> OwnerId {
         let slot = self.new_slot();
+        if create != CreateTopic::Never && !env.core.directory.has_topic(name) {
+            self.coming.begin(name);
+        }
         if name.is_persistent() {
             let rng = self.rng.fork(&format!("topic {slot:?}"));
             let topic = Topic::open(slot, name.clone(), create, rng, env);
@@ -198,35 +209,36 @@ impl Topics {
             self.forget(slot, env);
         } else {
             self.timers.set(slot, topic.next_deadline());
-            self.cache.record(slot, topic.ledger.cache_bytes());
+            let payers = &env.limits.payers;
+            self.cache.record(slot, payers.share(payers.of_topic(slot)), topic.ledger.cache_bytes());
             if !std::mem::replace(&mut topic.is_roomy, true) {
-                self.bound_room(slot);
+                self.bound_room(slot, payers);
             }
             self.bound_caches(env.core.options.cache_bytes_max);
         }
     }
 
-    /// Over the budget of all caches together, the topics that were touched the longest ago give theirs up (I3).
+    /// Over the budget of all caches together, topics of the tenants that hold the most give theirs up (I3).
     fn bound_caches(&mut self, bytes_max: u64) {
         while self.cache.total() > bytes_max
-            && let Some(slot) = self.cache.oldest()
+            && let Some(slot) = self.cache.next_to_give()
         {
             if let Some(topic) = self.by_slot.get_mut(&slot) {
                 topic.ledger.evict_to(0);
             }
-            self.cache.record(slot, 0);
+            self.cache.forget(slot);
         }
     }
 
     /// One more topic holds spare room: beyond the bound, the one that has done so the longest gives it back (I4).
-    fn bound_room(&mut self, slot: OwnerId) {
+    fn bound_room(&mut self, slot: OwnerId, payers: &Payers) {
         let longest = if self.roomy.len() < ROOMY_MAX { None } else { self.roomy.pop_front() };
         if let Some(topic) = longest.and_then(|longest| self.by_slot.get_mut(&longest)) {
             topic.is_roomy = false;
             let cached = topic.ledger.cache_bytes();
             topic.shrink();
             if topic.ledger.cache_bytes() != cached {
-                self.cache.record(topic.slot, topic.ledger.cache_bytes());
+                self.cache.record(topic.slot, payers.share(payers.of_topic(topic.slot)), topic.ledger.cache_bytes());
             }
         }
         self.roomy.push_back(slot);
@@ -236,6 +248,7 @@ impl Topics {
         if let Some(topic) = self.fleeting.remove(&slot) {
             self.tally.end(slot, &topic.figures(env), env.core);
             self.by_name.remove(&topic.name);
+            self.coming.end(&topic.name);
             self.timers.set(slot, None);
             self.touched.remove(&slot);
             env.limits.detach(slot);
@@ -246,8 +259,9 @@ impl Topics {
         if let Some(topic) = self.by_slot.remove(&slot) {
             self.tally.end(slot, &topic.figures(env), env.core);
             self.by_name.remove(&topic.name);
+            self.coming.end(&topic.name);
             self.timers.set(slot, None);
-            self.cache.record(slot, 0);
+            self.cache.forget(slot);
             self.touched.remove(&slot);
             self.links.forget(slot);
             env.limits.detach(slot);

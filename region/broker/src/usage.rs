@@ -1,5 +1,6 @@
 //! How much each tenant holds open on this broker.
 
+use crate::counts::Counts;
 use crate::fact::{Refusal, Why};
 use base::TenantName;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +10,7 @@ use tenancy::{Directory, LimitReached, Resource, TenantUsage};
 #[derive(Debug, Default)]
 pub(crate) struct Usage {
     tenants: BTreeMap<TenantName, TenantUsage>,
+    pub(crate) counts: Counts,
     /// Until when the operator is not told again that a tenant is near a limit, by its name and unit.
     pub(crate) warned: BTreeMap<(TenantName, &'static str, &'static str), base::Mono>,
 }
@@ -19,7 +21,9 @@ impl Usage {
     fn take(&mut self, directory: &Directory, tenant: &TenantName, what: Resource) -> Result<(), LimitReached> {
         let limits = directory.tenant(tenant).map(tenancy::TenantInfo::limits).unwrap_or_default();
         let usage = self.tenants.entry(tenant.clone()).or_insert_with(|| TenantUsage::new(tenant.clone()));
-        usage.try_take(what, &limits)
+        usage.try_take(what, &limits, self.counts.elsewhere(tenant, what))?;
+        self.counts.follow(tenant, directory);
+        Ok(())
     }
 
     /// Counts a producer or consumer of a connection, and the connection itself the first time it touches the tenant; `touched`:
@@ -52,7 +56,18 @@ impl Usage {
         self.tenants.get(tenant).map_or(0, |usage| usage.used(what))
     }
 
+    /// Here and at the nodes with which the limit is shared.
+    pub(crate) fn used_by_all(&self, tenant: &TenantName, what: Resource) -> u32 {
+        self.used(tenant, what).saturating_add(self.counts.elsewhere(tenant, what))
+    }
+
+    /// The tenants of whose clients the other nodes are to hear now.
+    pub(crate) fn take_due(&mut self, now: base::Mono) -> BTreeSet<TenantName> {
+        self.counts.take_due(now, |tenant| self.tenants.contains_key(tenant))
+    }
+
     fn release(&mut self, tenant: &TenantName, what: Resource) {
+        self.counts.note_released(tenant);
         if let Some(usage) = self.tenants.get_mut(tenant) {
             usage.release(what);
             if usage.is_idle() {

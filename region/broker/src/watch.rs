@@ -5,7 +5,7 @@ use crate::fleeting::Fleeting;
 use crate::policy_sync;
 use crate::session::revoked::TakenBack;
 use crate::upkeep::refresh::Scope;
-use base::{NamespaceName, Now, RegionName};
+use base::{NamespaceName, Now, RegionName, TopicName};
 use meta_api::MetaEvent;
 use std::collections::BTreeSet;
 use tenancy::keys::{self, Key};
@@ -52,6 +52,8 @@ impl Broker {
                     self.refresh_topics(now, Scope::Region);
                 }
                 Change::Tenant(tenant) => {
+                    self.limits.payers.follow(&tenant, &self.core.directory);
+                    self.sessions.usage.counts.follow(&tenant, &self.core.directory);
                     self.sessions.watchers.note_rights(now, &tenant);
                     self.refresh_topics(now, Scope::Tenant(tenant));
                 }
@@ -71,13 +73,11 @@ impl Broker {
                     self.refresh_topics(now, Scope::Topic(topic.partitioned()));
                 }
                 Change::Damaged { key, reason } => self.report_damaged(&key, &reason),
-                Change::Partitioned(topic) => self.sessions.watchers.note_partitioned(now, &topic),
-                Change::Topic(topic) => {
-                    self.sessions.watchers.note_topic(now, &topic);
-                    if gone {
-                        self.handle_topic_gone(now, &topic);
-                    }
+                Change::Partitioned(topic) => {
+                    self.topics.coming.end(&topic);
+                    self.sessions.watchers.note_partitioned(now, &topic);
                 }
+                Change::Topic(topic) => self.handle_topic_changed(now, &topic, gone),
                 Change::Home(namespace) => self.handle_home_changed(now, &namespace),
                 Change::DynamicConfig(_) | Change::ResourceGroup(_) => self.refresh_topics(now, Scope::Region),
                 Change::RevokedTokens(_) | Change::Unrelated => (),
@@ -104,6 +104,15 @@ impl Broker {
             }
         }
         true
+    }
+
+    fn handle_topic_changed(&mut self, now: Now, topic: &TopicName, gone: bool) {
+        self.sessions.watchers.note_topic(now, topic);
+        if gone {
+            self.handle_topic_gone(now, topic);
+        } else {
+            self.topics.coming.end(topic);
+        }
     }
 
     fn report_damaged(&mut self, key: &str, reason: &str) {

@@ -180,8 +180,8 @@ impl Gateway {
             | RegionFrame::Relay { .. } => return,
             // Records go into the metadata, which every node sees.
             RegionFrame::Policy { key, .. } => {
-                if key.starts_with(HOMES) {
-                    // A node that has just started serves no namespace as its home before another region has spoken.
+                // A node that has just started serves no namespace as its home before another region has spoken.
+                if key.starts_with(HOMES) || key == broker::USE_KEY {
                     self.tell_nodes(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
                 Some(self.me)

@@ -6,6 +6,7 @@
 //!
 //! **Not here**  Decisions of any protocol; sockets, files, clocks.
 
+mod gate;
 mod gateway;
 mod requests;
 mod route;

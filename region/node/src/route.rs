@@ -6,6 +6,7 @@
 
 mod balance;
 mod bookies;
+mod gates;
 mod operators;
 mod others;
 mod transit;
@@ -195,6 +196,7 @@ pub struct Node {
     alone: Option<View>,
     /// What other nodes' bookies were asked.
     requests: Requests,
+    gates: gates::Gates,
     steps: VecDeque<Step>,
     /// Empty between calls; kept for its memory.
     bookie_fx: Effects<BookieEffect>,
@@ -224,6 +226,7 @@ impl Node {
             transit: Transit::new(region),
             alone: None,
             requests: Requests::default(),
+            gates: gates::Gates::new(),
             steps: VecDeque::new(),
             bookie_fx: Effects::new(),
         };
@@ -266,7 +269,10 @@ impl Node {
                 AUDITOR_OWNER => self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx)),
                 BOOKIE_OWNER => self.take_proof(id, &response),
                 BALANCER_OWNER => self.take_move(id, &response),
-                _ => self.tell(now, BrokerInput::Meta { id, response }),
+                _ => {
+                    self.gates.writes.leave(id);
+                    self.tell(now, BrokerInput::Meta { id, response });
+                }
             },
             Input::MetaEvents(events) => {
                 self.tell(now, BrokerInput::MetaEvents(events));
@@ -300,6 +306,7 @@ impl Node {
         let leader = earliest(self.controller.next_deadline(), self.auditor.next_deadline());
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
         let broker = earliest(self.broker.next_deadline(), self.broker.use_due());
+        let broker = earliest(broker, self.gates.next_deadline());
         earliest(leader, earliest(broker, self.bookie.next_deadline()))
     }
 
@@ -317,6 +324,7 @@ impl Node {
         self.control_deadline(now);
         self.beat(now, out);
         self.say_use(now);
+        self.on_gates_deadline(now, out);
         if self.auditor.next_deadline().is_some_and(|at| at <= now.mono) {
             self.audit(|auditor, view, fx| auditor.on_deadline(now, view, fx));
         }
@@ -365,6 +373,13 @@ impl Node {
 
     /// Passes effects on, first come first served, until only outputs are left (I1, I2).
     fn route(&mut self, now: Now, out: &mut Vec<Output>) {
+        self.route_steps(now, out);
+        while self.open_gates(now, out) {
+            self.route_steps(now, out);
+        }
+    }
+
+    fn route_steps(&mut self, now: Now, out: &mut Vec<Output>) {
         while let Some(step) = self.steps.pop_front() {
             match step {
                 Step::Broker(effect) => self.route_broker(now, effect, out),
@@ -382,8 +397,8 @@ impl Node {
     fn route_broker(&mut self, now: Now, effect: BrokerEffect, out: &mut Vec<Output>) {
         match effect {
             BrokerEffect::Client(effect) => out.push(Output::Client(effect)),
-            BrokerEffect::Bookie { to, request } => self.ask_bookie(now, to, request, out),
-            BrokerEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
+            BrokerEffect::Bookie { to, request } => self.ask_bookie_in_turn(now, to, request, out),
+            BrokerEffect::Meta { id, request } => self.ask_meta_in_turn(now, id, request, out),
             BrokerEffect::Region { to, group, frame } if self.view().is_none() => {
                 self.send_region(now, (to, group), frame, out);
             }

@@ -3,7 +3,9 @@
 //! **What**  One thread owns the [`Node`]. Others reach it through [`NodeHandle`]; what the node wants is handed on without
 //! waiting: the log device and the outlets take it at once, metadata requests and HTTP answers go to their own tasks. While it
 //! is not busy, the thread also reads the connections that bring little (`conn`, `peer::bulk`): they get their turn between two
-//! batches.
+//! batches. Several tenants take turns (`waiting`).
+
+mod waiting;
 
 use crate::audit::AuditLog;
 use crate::clock::{Alarm, Clock};
@@ -30,6 +32,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use waiting::Waiting;
 use wire::bookie::BookieResponse;
 use wire::cluster::ClusterFrame;
 use wire::frame::RawFrame;
@@ -38,6 +41,8 @@ use wire::frame::RawFrame;
 const INPUTS_MAX: usize = 4096;
 /// Inputs handled before effects are flushed to sockets.
 const BATCH_MAX: usize = 512;
+/// For so long tenants take turns before effects are flushed and new inputs are looked at.
+const SLICE: Duration = Duration::from_micros(200);
 
 /// What other threads tell the node thread.
 #[derive(Debug)]
@@ -148,6 +153,7 @@ pub(crate) struct Shard {
     addressed: BTreeSet<NodeId>,
     /// What could not be handed over, of what the node is to hear of that.
     unsent: Vec<Input>,
+    waiting: Waiting,
     stopping: bool,
 }
 
@@ -169,6 +175,7 @@ impl Shard {
             meter: LoadMeter::default(),
             addressed: BTreeSet::new(),
             unsent: Vec::new(),
+            waiting: Waiting::new(),
             stopping: false,
         }
     }
@@ -186,13 +193,14 @@ impl Shard {
         self.execute();
         loop {
             let deadline = self.node.next_deadline();
-            let is_due = !self.written.is_empty() || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
+            let has_work = !self.written.is_empty() || !self.waiting.is_empty();
+            let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
             if is_due || !inputs.is_empty() {
                 tokio::task::yield_now().await; // Connections that are read here have their turn.
             }
             tokio::select! {
                 biased;
-                count = inputs.recv_many(&mut batch, BATCH_MAX) => {
+                count = inputs.recv_many(&mut batch, BATCH_MAX), if !self.waiting.is_full() => {
                     if count == 0 {
                         return self.executors.device;
                     }
@@ -200,10 +208,7 @@ impl Shard {
                 () = std::future::ready(()), if is_due => (),
                 () = alarm.ring_by(deadline) => (),
             }
-            for input in batch.drain(..) {
-                self.take(input);
-            }
-            self.take_answers();
+            self.take_batch(&mut batch);
             let now = self.executors.clock.now();
             let worked = threads.worker_total_busy_duration(0);
             self.meter.note(Duration::from_nanos(now.mono.0), worked);
@@ -221,6 +226,32 @@ impl Shard {
                 }
                 return self.executors.device;
             }
+        }
+    }
+
+    fn take_batch(&mut self, batch: &mut Vec<ShardInput>) {
+        let in_turns = !self.waiting.is_empty() || self.node.broker().is_shared(self.executors.clock.now().mono);
+        for input in batch.drain(..) {
+            let share_of = |conn| self.node.broker().share_of_connection(conn);
+            if let Some(input) = if in_turns { self.waiting.offer(input, share_of) } else { Some(input) } {
+                self.take(input);
+            }
+        }
+        self.take_answers();
+        if in_turns {
+            self.take_turns();
+        }
+    }
+
+    fn take_turns(&mut self) {
+        let mut before = self.executors.clock.now().mono;
+        let end = before + SLICE;
+        while before < end
+            && let Some((payer, input)) = self.waiting.pop()
+        {
+            self.take(input);
+            let after = self.executors.clock.now().mono;
+            self.waiting.charge(payer, after.since(std::mem::replace(&mut before, after)));
         }
     }
 

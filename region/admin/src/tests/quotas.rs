@@ -2,6 +2,7 @@
 
 use super::bed::Bed;
 use crate::Method::{Get, Post, Put};
+use crate::places::PLACES_MAX;
 use serde_json::json;
 use std::time::Duration;
 
@@ -69,4 +70,17 @@ fn a_quota_that_is_none_changes_nothing_and_one_below_the_use_deletes_nothing() 
     let quota = json!({ "limit": "maxTopics", "unit": "topics", "value": 1, "used": 2, "near": true });
     assert_eq!(bed.get(&format!("{ACME}/throttling"))["quotas"], json!([quota]));
     assert_eq!(bed.refused(Get, "/admin/v2/tenants/nobody/throttling", "").0, 404);
+}
+
+#[test]
+fn a_tenant_has_only_some_of_the_places_for_requests_under_way_and_gets_them_back() {
+    let mut bed = Bed::furnished();
+    let namespaces: Vec<String> = (0..PLACES_MAX + 5).map(|number| format!("{ORDERS}{number}")).collect();
+    bed.become_role(Some("boss"));
+    namespaces.iter().for_each(|path| drop(bed.ok(Put, path, "")));
+    for _ in 0..2 {
+        let posts = namespaces.iter().map(|path| (format!("{path}/messageTTL"), "60".to_owned()));
+        let statuses = bed.post_together(posts);
+        assert_eq!(statuses.iter().filter(|status| **status == 429).count(), 5, "Places I1");
+    }
 }

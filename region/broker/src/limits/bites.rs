@@ -45,13 +45,14 @@ pub(crate) enum Bitten {
     Share,
     Backlog,
     Lookups,
+    Connects,
 }
 
 impl Bitten {
     pub(crate) fn place(self) -> Place {
         match self {
             Self::Publish(place) | Self::Dispatch(place) => place,
-            Self::Share | Self::Lookups => Place::Tenant,
+            Self::Share | Self::Lookups | Self::Connects => Place::Tenant,
             Self::Backlog => Place::Topic,
         }
     }

@@ -6,24 +6,19 @@
 //! **Invariants**
 //! - I1  of the topics that wait for a pool's or the node's dispatch rate, the one that was served the longest ago wakes first.
 //!
-//! **Not here**  How shares are found (`tenancy::SharedRate`), sending to other nodes (`node`).
+//! **Not here**  How shares are found (`tenancy::SharedRate`), telling other nodes (`telling`).
 
 use super::bites::Place;
-use crate::broker::Broker;
-use base::{FixedMap, Mono, NodeId, Now, OwnerId, TenantName};
+use base::{FixedMap, Mono, OwnerId, TenantName};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tenancy::{Directory, EffectiveRates, Rate, RateLimiter, SharedRate};
-use wire::cluster::QuotaUse;
+use tenancy::{Directory, EffectiveRates, Rate, RateLimiter, SharedRate, Thousandths};
 
-/// What stands between the kind of a pool and its name when nodes speak of its rates.
-const PUBLISH: &str = "publish";
-const DISPATCH: &str = "dispatch";
 /// So many turns back topics are told apart, each by a nanosecond (I1).
 const TURNS: u64 = 100_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Name {
+pub(super) enum Name {
     Group(String),
     Tenant(TenantName),
 }
@@ -33,24 +28,6 @@ impl Name {
         match self {
             Self::Group(_) => Place::Group,
             Self::Tenant(_) => Place::Tenant,
-        }
-    }
-
-    /// What nodes call one of its rates.
-    fn spoken(&self, traffic: &str) -> String {
-        match self {
-            Self::Group(name) => format!("group/{traffic}/{name}"),
-            Self::Tenant(name) => format!("tenant/{traffic}/{name}"),
-        }
-    }
-
-    fn heard(text: &str) -> Option<(Self, &str)> {
-        let (kind, rest) = text.split_once('/')?;
-        let (traffic, name) = rest.split_once('/')?;
-        match kind {
-            "group" => Some((Self::Group(name.to_owned()), traffic)),
-            "tenant" => Some((Self::Tenant(TenantName::parse(name).ok()?), traffic)),
-            _ => None,
         }
     }
 }
@@ -198,39 +175,30 @@ impl Pools {
         let pool = self.pools.get(&Name::Tenant(tenant.clone()));
         pool.map(|pool| [pool.publish.used(), pool.dispatch.used()]).unwrap_or_default()
     }
-}
 
-impl Broker {
-    /// When this node next counts what it uses of rates that all share.
-    pub fn use_due(&self) -> Option<Mono> {
-        let pools = &self.limits.pools;
-        (!pools.pools.is_empty()).then_some(pools.beat_due)
+    pub(super) fn next_beat(&self) -> Option<Mono> {
+        (!self.pools.is_empty()).then_some(self.beat_due)
     }
 
-    /// What to tell the others.
-    pub fn take_use(&mut self, now: Now) -> Vec<QuotaUse> {
-        let pools = &mut self.limits.pools;
-        pools.beat_due = now.mono + SharedRate::BEAT;
-        let mut quotas = Vec::new();
-        for (name, pool) in &mut pools.pools {
-            let said = [(PUBLISH, pool.publish.on_beat(now.mono)), (DISPATCH, pool.dispatch.on_beat(now.mono))];
-            let is_quiet = said.iter().all(|(_, used)| *used == [0; 2]);
+    /// What each pool has used of publishing and of dispatch, when it is time to tell.
+    pub(super) fn take_use(&mut self, now: Mono) -> Vec<(Name, [Thousandths; 2])> {
+        if now < self.beat_due {
+            return Vec::new();
+        }
+        self.beat_due = now + SharedRate::BEAT;
+        let mut used = Vec::new();
+        for (name, pool) in &mut self.pools {
+            let both = [pool.publish.on_beat(now), pool.dispatch.on_beat(now)];
+            let is_quiet = both == [[0; 2]; 2];
             if !(std::mem::replace(&mut pool.is_quiet, is_quiet) && is_quiet) {
-                quotas.extend(said.map(|(traffic, used)| QuotaUse { name: name.spoken(traffic), used }));
+                used.push((name.clone(), both));
             }
         }
-        quotas
+        used
     }
 
-    /// Another node told.
-    pub fn handle_use(&mut self, now: Now, from: NodeId, quotas: &[QuotaUse]) {
-        for QuotaUse { name, used } in quotas {
-            let Some((name, traffic)) = Name::heard(name) else { continue };
-            match (self.limits.pools.pools.get_mut(&name), traffic) {
-                (Some(pool), PUBLISH) => pool.publish.handle_use(now.mono, from, *used),
-                (Some(pool), DISPATCH) => pool.dispatch.handle_use(now.mono, from, *used),
-                _ => (),
-            }
-        }
+    /// The rates of publishing and of dispatch of a pool that is kept here.
+    pub(super) fn rates(&mut self, name: &Name) -> Option<[&mut SharedRate; 2]> {
+        self.pools.get_mut(name).map(|pool| [&mut pool.publish, &mut pool.dispatch])
     }
 }

@@ -14,13 +14,12 @@
 //!
 //! **Tests**  `session/tests/shares.rs`.
 
+use crate::payers::SHARED_FOR;
 use crate::topic::producers::ProducerKey;
 use base::{FixedMap, Mono, OwnerId, TenantName};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-/// A tenant that has published is expected back for so long.
-const SHARED_FOR: Duration = Duration::from_secs(10);
 const STUCK_AFTER: Duration = Duration::from_millis(250);
 
 /// A message that wants to be under way.

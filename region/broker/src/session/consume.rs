@@ -9,6 +9,7 @@ use crate::ownership::proof::{Held, Proof};
 use crate::registrar::SchemaWait;
 use crate::session::ConsumerHandle;
 use crate::session::produce::{check_handles, check_metadata};
+use crate::session::refusals::is_final;
 use crate::subscription::{ConsumerKey, ConsumerSpec, SubType, check_rule, distance};
 use crate::topic::call::{Handle, TopicCall};
 use crate::topic::replicated::is_own_property;
@@ -26,7 +27,8 @@ impl Broker {
         if self.sessions.get(&conn).is_some_and(|session| session.consumers.contains_key(&consumer_id)) {
             return self.out.refuse(conn, request_id, (why, text)); // The other consumer goes on.
         }
-        self.out.tell(conn, Fact::ConsumerRefused { request_id, consumer_id, why, text });
+        let refusal = Fact::ConsumerRefused { request_id, consumer_id, why, text };
+        if is_final(why) { self.turn_down(now, conn, refusal) } else { self.out.tell(conn, refusal) }
     }
 
     fn begin_subscribe(&mut self, now: Now, conn: ConnId, mut ask: SubscribeAsk, proof: Proof) -> Result<(), Refusal> {
@@ -43,6 +45,11 @@ impl Broker {
             return self.repeat_consumer(now, conn, &ask, same);
         }
         check_handles(self.handles(conn))?;
+        if let Err((why, text)) = self.take_connection(now, conn, &name) {
+            let (request_id, consumer_id) = (ask.request_id, ask.consumer_id);
+            self.turn_down(now, conn, Fact::ConsumerRefused { request_id, consumer_id, why, text });
+            return Ok(());
+        }
         if ask.read_compacted {
             check_compacted(&name, ask.sub_type)?;
         }

@@ -36,18 +36,20 @@ enum Partitions {
 
 impl Broker {
     pub(crate) fn find_owner_for(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str) {
-        let name =
-            self.permitted_lookup(now, conn, topic).and_then(|name| self.require_namespace(&name).map(|()| name));
-        match name {
+        let name = self.permitted_topic(conn, topic, Operation::Lookup);
+        if let Err(refusal) = self.take_lookup(now, &name) {
+            return self.turn_down(now, conn, Fact::Owner { request_id, outcome: Err(refusal) });
+        }
+        match name.and_then(|name| self.require_namespace(&name).map(|()| name)) {
             Ok(name) if self.look_elsewhere(now, conn, request_id, &name) => (),
             Ok(name) => self.with_bundles(now, |bundles, env| bundles.look_up(conn, request_id, &name, env)),
             Err(refusal) => self.out.tell(conn, Fact::Owner { request_id, outcome: Err(refusal) }),
         }
     }
 
-    fn permitted_lookup(&mut self, now: Now, conn: ConnId, topic: &str) -> Result<TopicName, Refusal> {
-        let name = self.permitted_topic(conn, topic, Operation::Lookup)?;
-        self.limits.take_lookup(now, &name, &self.core.directory).map(|()| name)
+    /// Who has no right to ask uses nothing up.
+    fn take_lookup(&mut self, now: Now, name: &Result<TopicName, Refusal>) -> Result<(), Refusal> {
+        name.as_ref().map_or(Ok(()), |name| self.limits.take_lookup(now, name, &self.core.directory))
     }
 
     pub(crate) fn require_namespace(&self, name: &TopicName) -> Result<(), Refusal> {
@@ -58,8 +60,11 @@ impl Broker {
     }
 
     pub(crate) fn find_partitions(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str, create: bool) {
-        let partitions = self.permitted_lookup(now, conn, topic).and_then(|name| self.partitions_of(&name, create));
-        let outcome = match partitions {
+        let name = self.permitted_topic(conn, topic, Operation::Lookup);
+        if let Err(refusal) = self.take_lookup(now, &name) {
+            return self.turn_down(now, conn, Fact::Partitions { request_id, outcome: Err(refusal) });
+        }
+        let outcome = match name.and_then(|name| self.partitions_of(&name, create)) {
             Ok(Partitions::Known(partitions)) => Ok(partitions),
             Ok(Partitions::ToCreate(name, partitions)) => {
                 return self.create_partitioned(conn, request_id, &name, partitions);
@@ -92,7 +97,9 @@ impl Broker {
         if !partitioned || count == 0 {
             return Ok(Partitions::Known(0));
         }
-        Ok(Partitions::ToCreate(name.clone(), count.min(directory.defaults().partitions_max())))
+        let count = count.min(directory.defaults().partitions_max());
+        self.check_topic_limits(name, count as usize)?;
+        Ok(Partitions::ToCreate(name.clone(), count))
     }
 
     fn create_partitioned(&mut self, conn: ConnId, request_id: u64, name: &TopicName, partitions: u32) {
@@ -105,6 +112,7 @@ impl Broker {
         writes.extend(self.core.unmark_topic(name));
         let request = MetaRequest::Txn { compare, writes };
         let creation = Creation { conn, request_id, topic: name.clone(), partitions };
+        self.topics.coming.begin(name);
         if let Err(creation) = self.sessions.creations.ask(request, creation, &mut self.out) {
             self.refuse_creation(&creation, "too many topics are being created; try again");
         }
@@ -115,6 +123,7 @@ impl Broker {
         let partitions = match response {
             MetaResponse::Committed { .. } => creation.partitions,
             MetaResponse::Conflict { .. } => {
+                self.topics.coming.end(&creation.topic);
                 self.core.directory.partitions(&creation.topic).unwrap_or(creation.partitions)
             }
             other => return self.refuse_creation(&creation, &format!("{other:?}")),
@@ -124,6 +133,7 @@ impl Broker {
     }
 
     fn refuse_creation(&mut self, creation: &Creation, reason: &str) {
+        self.topics.coming.end(&creation.topic);
         let text = format!("topic {} could not be created: {reason}", creation.topic);
         let outcome = Err((Why::NotReady, text));
         self.out.tell(creation.conn, Fact::Partitions { request_id: creation.request_id, outcome });
@@ -166,7 +176,7 @@ impl Broker {
         if self.core.is_surplus_partition(name) {
             return Err(self.refuse_partition(name, proof));
         }
-        self.check_topic_limits(name, policies.and_then(|policies| policies.limits.topics_per_namespace))?;
+        self.check_topic_limits(name, 1)?;
         Ok(fresh)
     }
 
@@ -179,27 +189,5 @@ impl Broker {
             Proof::Had => (Why::NotAllowed, format!("{text}: raise their number first")),
             Proof::Missing | Proof::Denied => (Why::NotReady, format!("{text} as far as this node knows: try again")),
         }
-    }
-
-    fn check_topic_limits(&self, name: &TopicName, namespace_max: Option<u32>) -> Result<(), Refusal> {
-        let directory = &self.core.directory;
-        if namespace_max.is_some_and(|max| directory.topic_count(name.namespace()) >= max as usize) {
-            let text = format!(
-                "Exceed maximum number of topics in namespace {}: its limit maxTopicsPerNamespace is {}",
-                name.namespace(),
-                namespace_max.unwrap_or(0)
-            );
-            return Err((Why::NotAllowed, text));
-        }
-        let limit = directory.tenant(name.tenant()).and_then(|tenant| tenant.limits().topics_max);
-        if limit.is_some_and(|max| directory.topic_count_of_tenant(name.tenant()) >= max as usize) {
-            let text = format!(
-                "tenant {} has reached its limit maxTopics of {}: delete topics or raise it",
-                name.tenant(),
-                limit.unwrap_or(0)
-            );
-            return Err((Why::NotAllowed, text));
-        }
-        Ok(())
     }
 }

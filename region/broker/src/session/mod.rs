@@ -23,6 +23,7 @@ mod pattern;
 mod produce;
 mod pulsar;
 mod queries;
+pub(crate) mod refusals;
 mod renewal;
 pub(crate) mod revoked;
 pub(crate) mod schema;
@@ -41,6 +42,7 @@ use crate::fact::{Fact, Why};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, ConnInfo};
 use crate::outbox::Speech;
 use crate::ownership::proof::Proof;
+use crate::payers::Payer;
 use crate::topic::call::Handle;
 use ::auth::AuditCaller;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName, TopicName};
@@ -98,6 +100,7 @@ pub(crate) struct Session {
     pub sent_away: BTreeMap<u64, SentAway>,
     /// Tenants that count this connection.
     pub tenants: BTreeSet<TenantName>,
+    pub payer: Payer,
     pub last_heard: Mono,
     pub pinged: Option<Mono>,
     pub next_auth_check: Mono,
@@ -136,6 +139,7 @@ impl Broker {
             closed_producers: BTreeMap::new(),
             sent_away: BTreeMap::new(),
             tenants: BTreeSet::new(),
+            payer: Payer::NOBODY,
             last_heard: now.mono,
             pinged: None,
             next_auth_check: now.mono + self.core.options.auth_check,
@@ -214,6 +218,7 @@ impl Broker {
     /// A client of another protocol wants something.
     pub(crate) fn handle_asker(&mut self, now: Now, conn: ConnId, ask: Ask) {
         self.note_heard(now, conn);
+        self.note_at_work(now.mono, conn);
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         session.last_heard = now.mono;
         session.pinged = None;

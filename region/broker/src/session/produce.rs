@@ -7,6 +7,7 @@ use crate::io::ConnId;
 use crate::limits::{Charge, Wait};
 use crate::ownership::proof::{Held, Proof};
 use crate::registrar::SchemaWait;
+use crate::session::refusals::is_final;
 use crate::session::{HANDLES_MAX, ProducerHandle};
 use crate::topic::call::{Handle, TopicCall};
 use crate::topic::producers::{ProducerKey, ProducerSpec};
@@ -43,8 +44,10 @@ pub(crate) fn check_handles(count: usize) -> Result<(), Refusal> {
 impl Broker {
     pub(crate) fn produce(&mut self, now: Now, conn: ConnId, ask: ProduceAsk, proof: Proof) {
         let request_id = ask.request_id;
-        if let Err(refusal) = self.begin_producer(now, conn, ask, proof) {
-            self.out.refuse(conn, request_id, refusal);
+        match self.begin_producer(now, conn, ask, proof) {
+            Ok(()) => (),
+            Err((why, text)) if is_final(why) => self.turn_down(now, conn, Fact::Refused { request_id, why, text }),
+            Err(refusal) => self.out.refuse(conn, request_id, refusal),
         }
     }
 
@@ -64,6 +67,10 @@ impl Broker {
             return self.repeat_producer(now, conn, slot, &name, &ask);
         }
         check_handles(self.handles(conn))?;
+        if let Err((why, text)) = self.take_connection(now, conn, &name) {
+            self.turn_down(now, conn, Fact::Refused { request_id: ask.request_id, why, text });
+            return Ok(());
+        }
         let create = self.creation_rule(&name, true, proof)?;
         let schema = ask.schema.take();
         self.check_schema_is_there(&name, schema.as_ref())?;

@@ -19,6 +19,7 @@ impl Node {
                 let frame = ClusterFrame::Use { quotas: quotas.to_vec() };
                 self.with_gateway(|gateway, passes| gateway.tell_nodes(&frame, passes));
             }
+            self.collect();
         }
     }
 

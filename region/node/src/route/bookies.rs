@@ -72,6 +72,7 @@ impl Node {
             self.take_bookie_answer(now, from, response);
         }
         if !answers.is_empty() {
+            answers.iter().for_each(|(_, response)| self.note_read(response));
             self.tell(now, BrokerInput::Bookies(answers));
         }
     }
@@ -89,7 +90,14 @@ impl Node {
         if response.id().owner == AUDITOR_OWNER {
             self.audit(|auditor, view, fx| auditor.handle_bookie(now, from, response, view, fx));
         } else {
+            self.note_read(&response);
             self.tell(now, BrokerInput::Bookie { from, response });
+        }
+    }
+
+    fn note_read(&mut self, response: &BookieResponse) {
+        if let BookieResponse::Read { id, .. } = response {
+            self.gates.reads.leave(*id);
         }
     }
 

@@ -98,6 +98,8 @@ const ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("subscriptionAuthMode", "namespace.subscription_auth_mode", include_str!("../../../../../tenancy/tests/authorize.rs"), "prefix_mode_demands_the_role_as_the_prefix"),
     ("publishBurstSeconds", "tenant.publishBurstSeconds", include_str!("../../session/tests/quotas.rs"), "a_burst_passes_at_once_and_is_saved_up_again"),
     ("lookupRate", "tenant.lookupRate", include_str!("../../session/tests/quotas.rs"), "lookups_over_the_rate_are_to_be_tried_again"),
+    ("connectionRate", "tenant.connectionRate", include_str!("../../session/tests/storms.rs"), "new_connections_over_the_rate_are_to_try_again_and_those_that_are_in_go_on"),
+    ("quotasOverAllRegions", "tenant.quotasOverAllRegions", include_str!("../../session/tests/far_quotas.rs"), "a_rate_over_all_regions_holds_for_two_together_and_for_each_while_they_are_apart"),
     ("suspended", "tenant.suspended", include_str!("../../session/tests/quotas.rs"), "a_suspended_tenant_loses_its_clients_and_nothing_else"),
     ("shareWeight", "tenant.shareWeight", include_str!("../../session/tests/shares.rs"), "two_floods_get_through_by_their_weights"),
     ("adminRate", "tenant.adminRate", include_str!("../../../../admin/src/tests/quotas.rs"), "requests_over_the_rate_are_refused_but_not_those_of_super_users_or_other_tenants"),

@@ -1,0 +1,49 @@
+//! What one tenant's admins may ask: so much a second, and so much at once.
+//!
+//! **Invariants**
+//! - I1  a tenant has at most [`PLACES_MAX`] requests under way, which leaves places for all others.
+
+use crate::HttpId;
+use crate::answer::Refusal;
+use crate::step::Context;
+use base::TenantName;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::RequestRates;
+
+pub(crate) const PLACES_MAX: usize = 256;
+
+#[derive(Debug)]
+pub(crate) struct Places {
+    rates: RequestRates,
+    holders: BTreeMap<HttpId, TenantName>,
+}
+
+impl Places {
+    pub(crate) fn new() -> Self {
+        Self { rates: RequestRates::new(|tenant| tenant.admin_rate), holders: BTreeMap::new() }
+    }
+
+    /// # Errors
+    /// 429 with the limit.
+    pub(crate) fn take(&mut self, context: &Context<'_>, id: HttpId, tenant: TenantName) -> Result<(), Refusal> {
+        let too_many = |reason| Refusal { retry_after: Some(Duration::from_secs(1)), ..Refusal::new(429, reason) };
+        self.give_back(id);
+        if self.holders.values().filter(|holder| **holder == tenant).count() >= PLACES_MAX {
+            let reason = format!("tenant {tenant} has {PLACES_MAX} admin requests under way: wait for their answers"); // I1
+            return Err(too_many(reason));
+        }
+        self.rates.try_take(context.now.mono, &tenant, context.directory()).map_err(|rate| {
+            too_many(format!(
+                "tenant {tenant} has reached its limit adminRate of {rate} requests a second: try again, or have a super \
+                 user raise it"
+            ))
+        })?;
+        self.holders.insert(id, tenant);
+        Ok(())
+    }
+
+    pub(crate) fn give_back(&mut self, id: HttpId) {
+        self.holders.remove(&id);
+    }
+}

@@ -1,0 +1,70 @@
+//! How many topics a namespace and a tenant may have.
+//!
+//! **Invariants**
+//! - I1  topics that this node is creating count, so that asking for many at once passes no limit.
+//!
+//! **Tests**  `session/tests/storms.rs`.
+
+use crate::broker::Broker;
+use crate::fact::{Refusal, Why};
+use base::{NamespaceName, TenantName, TopicName};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Topics that are being created here, until the directory shows them.
+#[derive(Debug, Default)]
+pub(crate) struct Coming(BTreeMap<NamespaceName, BTreeSet<TopicName>>);
+
+impl Coming {
+    pub(crate) fn begin(&mut self, topic: &TopicName) {
+        self.0.entry(topic.namespace().clone()).or_default().insert(topic.clone());
+    }
+
+    pub(crate) fn end(&mut self, topic: &TopicName) {
+        if self.0.get_mut(topic.namespace()).is_some_and(|topics| topics.remove(topic) && topics.is_empty()) {
+            self.0.remove(topic.namespace());
+        }
+    }
+
+    fn has(&self, topic: &TopicName) -> bool {
+        self.0.get(topic.namespace()).is_some_and(|topics| topics.contains(topic))
+    }
+
+    fn of_namespace(&self, namespace: &NamespaceName) -> usize {
+        self.0.get(namespace).map_or(0, BTreeSet::len)
+    }
+
+    fn of_tenant(&self, tenant: &TenantName) -> usize {
+        self.0.iter().filter(|(namespace, _)| namespace.tenant() == tenant).map(|(_, topics)| topics.len()).sum()
+    }
+}
+
+impl Broker {
+    /// Whether there is room for a new topic, which counts as `more`.
+    ///
+    /// # Errors
+    /// The limit that it would pass.
+    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), Refusal> {
+        let (directory, coming) = (&self.core.directory, &self.topics.coming);
+        let (namespace, tenant) = (name.namespace(), name.tenant());
+        if coming.has(name) {
+            return Ok(());
+        }
+        let limit =
+            directory.effective_of_namespace(namespace).and_then(|policies| policies.limits.topics_per_namespace);
+        let count = || directory.topic_count(namespace) + coming.of_namespace(namespace); // I1
+        if let Some(max) = limit.filter(|max| count() + more > *max as usize) {
+            let text = format!(
+                "Exceed maximum number of topics in namespace {namespace}: its limit maxTopicsPerNamespace is {max}"
+            );
+            return Err((Why::NotAllowed, text));
+        }
+        let limit = directory.tenant(tenant).and_then(|tenant| tenant.max_topics);
+        // A question for partitions makes a partitioned topic and none of them.
+        let count = || directory.topic_count_of_tenant(tenant).max(directory.partitioned_count_of_tenant(tenant));
+        if let Some(max) = limit.filter(|max| count() + coming.of_tenant(tenant) + more > *max as usize) {
+            let text = format!("tenant {tenant} has reached its limit maxTopics of {max}: delete topics or raise it");
+            return Err((Why::NotAllowed, text));
+        }
+        Ok(())
+    }
+}
