@@ -160,11 +160,23 @@ pub(crate) fn delete_all(
         namespaces.push(namespace.clone());
         return hand_over(context, namespace, View::gather, |context| delete_all(context, namespaces, then));
     }
+    Step::command(AdminCommand::EndNamespace { namespace: namespace.clone() }, move |_, _| {
+        let ending = namespace.clone();
+        Step::wait(
+            move |broker| !broker.is_creating_in(&ending),
+            move |context| delete_whole(context, namespace, move |context| delete_all(context, namespaces, then)),
+        )
+    })
+}
+
+fn delete_whole(
+    context: &Context<'_>,
+    namespace: NamespaceName,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
     let sweep = Sweep::of(namespace.clone(), &[Domain::Persistent, Domain::NonPersistent], BundleRange::FULL);
     sweep.each(context, TopicOp::Delete { force: Force::Yes }, move |_| {
-        purge(keys::partitioned_prefix(&namespace), move |context| {
-            delete_record(context, namespace, move |context| delete_all(context, namespaces, then))
-        })
+        purge(keys::partitioned_prefix(&namespace), move |context| delete_record(context, namespace, then))
     })
 }
 

@@ -24,6 +24,10 @@ pub enum AdminCommand {
     UnloadNamespace {
         namespace: NamespaceName,
     },
+    /// Its topics are about to be deleted: clients and other regions open none any more.
+    EndNamespace {
+        namespace: NamespaceName,
+    },
     /// Makes sure that a node serves the topic; answered once the view shows which.
     FindOwner {
         topic: TopicName,

@@ -11,6 +11,8 @@
 use crate::admin_command::BrokerStats;
 use crate::closings::Closings;
 use crate::core::{BrokerOptions, Core, Members};
+use crate::endings::Endings;
+use crate::fact::Refusal;
 use crate::fleeting::Fleeting;
 use crate::health::Health;
 use crate::home::moves::Homes;
@@ -62,6 +64,7 @@ pub struct Broker {
     pub(crate) ingress: Ingress,
     pub(crate) limits: Limits,
     closings: Closings,
+    pub(crate) endings: Endings,
     pub(crate) settings: SharedSettings,
     pub(crate) schemas: Registrar,
     pub(crate) bundles: Bundles,
@@ -84,6 +87,7 @@ impl Broker {
             ingress: Ingress::new(pending),
             limits: Limits::new(),
             closings: Closings::default(),
+            endings: Endings::default(),
             settings: SharedSettings::default(),
             schemas: Registrar::new(),
             bundles: Bundles::default(),
@@ -245,16 +249,7 @@ impl Broker {
 
     /// Passes a call to a topic, loading it first when it is not loaded; a topic that another node serves refuses it.
     pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
-        if let Err((why, text)) =
-            self.bundles.require_ours(&self.core, name).and_then(|()| self.core.require_copies(name))
-        {
-            return call.refuse(why, &text, &mut self.out);
-        }
-        // Others may have taken the room while a client's schema was stored.
-        if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_))
-            && !(self.topics.has(name) || self.core.directory.has_topic(name) || self.core.is_existing_partition(name))
-            && let Err((why, text)) = self.check_topic_limits(name, 1)
-        {
+        if let Err((why, text)) = self.check_call(now, name, &call) {
             return call.refuse(why, &text, &mut self.out);
         }
         self.refresh_early(now, name);
@@ -266,6 +261,21 @@ impl Broker {
         } else {
             topics.with_fleeting(slot, &mut env, |topic, env| topic.handle_call(call, env));
         }
+    }
+
+    fn check_call(&self, now: Now, name: &TopicName, call: &TopicCall) -> Result<(), Refusal> {
+        self.bundles.require_ours(&self.core, name)?;
+        self.core.require_copies(name)?;
+        if !matches!(call, TopicCall::Admin { .. }) {
+            self.endings.require_open(now.mono, name.namespace())?;
+        }
+        // Others may have taken the room while a client's schema was stored.
+        let is_new =
+            || !(self.topics.has(name) || self.core.directory.has_topic(name) || self.core.is_existing_partition(name));
+        if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_)) && is_new() {
+            self.check_topic_limits(name, 1)?;
+        }
+        Ok(())
     }
 
     /// Settles every touched topic and delivers notes until nothing is left (I1).

@@ -34,6 +34,7 @@ pub mod compression;
 mod core;
 mod counts;
 mod deleted;
+mod endings;
 pub mod env;
 pub mod fact;
 pub mod fleeting;

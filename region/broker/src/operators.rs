@@ -22,6 +22,10 @@ impl Broker {
                 self.close_namespace(now, &namespace);
                 admin::reply(&mut self.out, id, AdminReply::Done);
             }
+            AdminCommand::EndNamespace { namespace } => {
+                self.endings.begin(now.mono, namespace);
+                admin::reply(&mut self.out, id, AdminReply::Done);
+            }
             AdminCommand::FindOwner { topic } => {
                 self.with_bundles(now, |bundles, env| bundles.find_owner(id, &topic, env));
             }

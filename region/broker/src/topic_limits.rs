@@ -39,6 +39,11 @@ impl Coming {
 }
 
 impl Broker {
+    /// Whether this node is creating a topic of the namespace that the directory does not show yet.
+    pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
+        self.topics.coming.of_namespace(namespace) > 0
+    }
+
     /// Whether there is room for a new topic, which counts as `more`.
     ///
     /// # Errors

@@ -109,6 +109,7 @@ impl Broker {
     fn handle_topic_changed(&mut self, now: Now, topic: &TopicName, gone: bool) {
         self.sessions.watchers.note_topic(now, topic);
         if gone {
+            self.endings.note_progress(now.mono, topic.namespace());
             self.handle_topic_gone(now, topic);
         } else {
             self.topics.coming.end(topic);
@@ -153,6 +154,7 @@ impl Broker {
 
     fn handle_namespace_changed(&mut self, now: Now, namespace: &NamespaceName, gone: bool) {
         if gone {
+            self.endings.end(namespace);
             self.settings.forget(namespace);
             self.with_fleeting_topics(now, |name| name.namespace() == namespace, Fleeting::close);
             return self.close_namespace(now, namespace);

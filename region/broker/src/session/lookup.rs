@@ -66,9 +66,10 @@ impl Broker {
         }
         let outcome = match name.and_then(|name| self.partitions_of(&name, create)) {
             Ok(Partitions::Known(partitions)) => Ok(partitions),
-            Ok(Partitions::ToCreate(name, partitions)) => {
-                return self.create_partitioned(conn, request_id, &name, partitions);
-            }
+            Ok(Partitions::ToCreate(name, partitions)) => match self.endings.require_open(now.mono, name.namespace()) {
+                Ok(()) => return self.create_partitioned(conn, request_id, &name, partitions),
+                Err(refusal) => Err(refusal),
+            },
             Err(refusal) => Err(refusal),
         };
         self.out.tell(conn, Fact::Partitions { request_id, outcome });

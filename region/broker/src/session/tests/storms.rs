@@ -1,6 +1,7 @@
 //! A tenant that asks without end, beside another.
 
 use super::shares::{OTHER, acme, two_tenants};
+use crate::admin_command::{AdminCommand, Force, TopicOp};
 use crate::bed::clients::earliest;
 use crate::bed::{Bed, TOPIC};
 use crate::holdings::GRAIN_BYTES;
@@ -110,6 +111,22 @@ fn questions_for_partitions_make_no_more_partitioned_topics_than_the_limit() {
     }
     bed.release_meta();
     assert_eq!((bed.broker.core.directory.partitioned_count_of_tenant(&acme()), bed.said(1).len()), (9, 50));
+}
+
+#[test]
+fn a_client_does_not_create_its_topic_again_while_the_namespace_is_deleted_unless_that_is_given_up() {
+    let mut bed = two_tenants();
+    let namespace = base::NamespaceName::parse("acme/orders").unwrap();
+    bed.command(AdminCommand::EndNamespace { namespace });
+    bed.pass(9 * SECOND);
+    bed.ask(TopicOp::Delete { force: Force::Yes });
+    bed.pass(9 * SECOND);
+    bed.taken(1);
+    bed.produce(1, CommandProducer::default());
+    assert!(bed.refusal(1, &["namespace acme/orders is being deleted"]).contains("ServiceNotReady"));
+    bed.pass(SECOND);
+    bed.produce(1, CommandProducer::default());
+    assert_eq!(count(&bed.said(1), "producer"), 1, "Endings I1");
 }
 
 #[test]
