@@ -90,7 +90,8 @@ impl TopicCall {
                 out.effect(BrokerEffect::Admin { id, reply });
             }
             Self::LinkOpen { from, link, .. } => {
-                let retry = why == Why::NotReady;
+                // Told that it is final, the other region keeps nothing more for this one.
+                let retry = why != Why::NoTopic;
                 let frame = RegionFrame::Refused { link, retry, reason: reason.to_owned() };
                 out.effect(BrokerEffect::Region { to: from, group: link, frame });
             }

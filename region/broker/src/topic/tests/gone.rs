@@ -170,3 +170,15 @@ fn entries_of_a_lost_region_are_taken_from_whoever_has_them_and_from_itself_when
     let texts = ["w0", "w1", "w2", "w3"].map(|text| said.matches(&format!(" {text} ")).count());
     assert_eq!(texts, [1; 4], "{said}");
 }
+
+#[test]
+fn a_topic_that_cannot_be_opened_is_not_taken_for_deleted_by_another_region() {
+    let mut bed = bed();
+    bed.ask(TopicOp::Unload);
+    bed.put(keys::managed_ledger_key(&topic()), &"damaged");
+    to_north(&mut bed);
+    hear(&mut bed, "north", RegionFrame::Open { link: OF_NORTH, topic: topic() });
+    let answers = to_north(&mut bed);
+    let [RegionFrame::Refused { retry, reason, .. }] = &answers[..] else { panic!("{answers:?}") };
+    assert!(*retry && reason.contains("cannot be opened"), "it keeps its messages and asks again: {reason}");
+}
