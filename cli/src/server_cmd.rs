@@ -5,7 +5,7 @@ use crate::{logging, term};
 use base::RegionName;
 use server::config::{ConfigError, Settings};
 use server::signals::Signals;
-use server::{Ports, Server, ServerConfig, init, limits, stop};
+use server::{Ports, Server, ServerConfig, init, limits, notify, stop};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -97,8 +97,11 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     let server = Server::start(config).map_err(|error| Failure::with_code(error.exit_code(), error))?;
     let mut lines = own.map_or_else(Vec::new, |(trust, host)| introduction(&trust, &host, &server.ports));
     lines.push(server.ready_line());
+    signals.serving();
     announce(lines);
+    notify::ready(&server.ready_line());
     signals.wait_for_stop();
+    notify::stopping();
     server.stop();
     tracing::info!("stopped");
     Ok(())

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-const HEADS: [&str; 8] = ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients"];
+const HEADS: [&str; 9] = ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version"];
 
 /// The lines.
 pub(super) fn table(status: &Value) -> Vec<String> {
@@ -11,14 +11,14 @@ pub(super) fn table(status: &Value) -> Vec<String> {
     lines.extend(nodes.iter().map(line));
     let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..HEADS.len()).map(width).collect();
-    let padded = |line: &[String; 8]| {
+    let padded = |line: &[String; 9]| {
         let cells = line.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
         cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
     };
     lines.iter().map(padded).collect()
 }
 
-fn line(node: &Value) -> [String; 8] {
+fn line(node: &Value) -> [String; 9] {
     let text = |key: &str| match &node[key] {
         Value::String(text) => text.clone(),
         Value::Null => "-".to_owned(),
@@ -41,6 +41,7 @@ fn line(node: &Value) -> [String; 8] {
         gateway,
         text("bundles"),
         text("pulsarUrl"),
+        text("version"),
     ]
 }
 
@@ -53,11 +54,11 @@ mod tests {
     fn each_node_is_a_line_of_aligned_columns() {
         let node = |id: u64, up: bool| {
             json!({ "id": id, "zone": null, "up": up, "draining": false, "incarnation": 12, "metadata": "voter",
-                "gateway": false, "bundles": 3, "pulsarUrl": "pulsar://a:1" })
+                "gateway": false, "bundles": 3, "pulsarUrl": "pulsar://a:1", "version": up.then_some("0.1.0") })
         };
         let lines = table(&json!({ "nodes": [node(1, true), node(10, false)] }));
-        assert_eq!(lines[0], "node  zone  state  start  metadata  gateway  bundles  clients");
-        assert_eq!(lines[1], "1     -     up     12     voter     -        3        pulsar://a:1");
-        assert_eq!(lines[2], "10    -     down   12     voter     -        3        pulsar://a:1");
+        assert_eq!(lines[0], "node  zone  state  start  metadata  gateway  bundles  clients       version");
+        assert_eq!(lines[1], "1     -     up     12     voter     -        3        pulsar://a:1  0.1.0");
+        assert_eq!(lines[2], "10    -     down   12     voter     -        3        pulsar://a:1  -");
     }
 }

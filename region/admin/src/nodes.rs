@@ -26,7 +26,8 @@ pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
         let bundles =
             context.directory().namespaces().map(|(_, record)| record.policies.bundles.ranges().count()).sum();
         let (http_url, https_url) = (core.options.http_url.clone(), core.options.https_url.clone());
-        let mut record = NodeRecord { http_url, https_url, ..NodeRecord::default() };
+        let version = Some(cluster::VERSION.to_owned());
+        let mut record = NodeRecord { http_url, https_url, version, ..NodeRecord::default() };
         record.set_broker_urls(core.options.urls.clone());
         let node = describe(core, core.options.node, &record, true, bundles);
         return Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": [node] }))));
@@ -55,6 +56,7 @@ fn describe(core: &Core, node: NodeId, record: &NodeRecord, up: bool, bundles: u
         "draining": record.draining,
         "diskFull": core.cluster.view().map_or_else(|| core.is_bookie_full(), |view| view.is_full(node)),
         "incarnation": record.incarnation,
+        "version": record.version,
         "metadata": metadata,
         "gateway": is_leader,
         "bundles": bundles,

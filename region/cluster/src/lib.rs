@@ -19,5 +19,5 @@ pub use balance::{BUNDLES_SAID_MAX, BalanceEffect, BalanceOptions, Balancer, HOT
 pub use balance::{SHEDDING_EXCLUDED, namespaces};
 pub use controller::{Controller, ControllerEffect, ControllerInput, SILENCE_MAX};
 pub use isolation::{Isolation, Pool, Role};
-pub use records::{AliveRecord, NodeRecord, OwnerRecord, address_of};
+pub use records::{AliveRecord, NodeRecord, OwnerRecord, VERSION, address_of};
 pub use view::{Assignment, BundleId, Owner, OwnerChange, Ownership, Rule, VIEW_PREFIXES, View, ViewChange, written};

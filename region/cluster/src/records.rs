@@ -8,6 +8,9 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use wire::commands::BrokerUrls;
 
+/// The version of this program.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// `/nodes/ID`: what a node is and where it is reached. The node itself writes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -35,6 +38,9 @@ pub struct NodeRecord {
     pub zone: Option<String>,
     /// The node gives its bundles away and gets no new ones, nor new ledgers.
     pub draining: bool,
+    /// Of the program at the node's last start. One of the first version drops it, so that it is never stale.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
 }
 
 impl NodeRecord {

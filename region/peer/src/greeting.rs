@@ -102,12 +102,20 @@ fn parse_opening(body: &Bytes) -> Result<Opening, String> {
     #[derive(Deserialize)]
     struct Version {
         version: u32,
+        /// Whatever that is in its version.
+        #[serde(default)]
+        hello: serde_json::Value,
     }
     let damaged = |error: serde_json::Error| format!("the opening cannot be read: {error}");
-    let Version { version } = serde_json::from_slice(body).map_err(damaged)?;
+    let Version { version, hello } = serde_json::from_slice(body).map_err(damaged)?;
     if version != VERSION {
-        let text = format!("the other node speaks version {version} between nodes and this one speaks {VERSION}");
-        return Err(text + ": run builds that are at most one release apart");
+        // Both nodes log this sentence.
+        let who = hello["address"].as_str().map_or_else(|| "that dialled".to_owned(), |at| format!("at {at}"));
+        return Err(format!(
+            "the node {who} speaks version {version} between nodes, and the one that it dialled speaks {VERSION} (Meridian \
+             {}): run builds that are at most one release apart",
+            env!("CARGO_PKG_VERSION")
+        ));
     }
     serde_json::from_slice(body).map_err(damaged)
 }
@@ -199,7 +207,9 @@ mod tests {
         let opening = Opening::new(Lane::Bulk, 7, Some(NodeId(2)), hello("eu", Some(1), 5));
         assert_eq!(parse_opening(&encode(&opening)), Ok(opening.clone()));
         let newer = Opening { version: 2, ..opening };
-        assert!(parse_opening(&encode(&newer)).unwrap_err().contains("speaks version 2"));
+        assert!(parse_opening(&encode(&newer)).unwrap_err().contains("node at 10.0.0.1:6650 speaks version 2"));
+        let strange = parse_opening(&r#"{"version":3,"hello":7}"#.into()).unwrap_err();
+        assert!(strange.contains("the node that dialled speaks version 3"), "{strange}");
     }
 
     #[test]

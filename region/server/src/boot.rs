@@ -1,6 +1,7 @@
 //! Starting a server, in the order in which its parts need each other, and stopping it.
 
 pub(crate) mod folders;
+mod format;
 pub(crate) mod listeners;
 mod records;
 pub(crate) mod urls;
@@ -16,7 +17,7 @@ use crate::conn::ConnContext;
 use crate::geo::{self, GeoHandle};
 use crate::issuers::{IssuerClient, Issuers};
 use crate::lock::DataLock;
-use crate::numbers::ShellNumbers;
+use crate::numbers::{ShellNumbers, volume};
 use crate::shard::{Executors, NodeHandle, Shard, ShardInput};
 use crate::watch::{feed_snapshot, watch};
 use crate::{cluster, stop, task};
@@ -177,6 +178,7 @@ impl Server {
         }
         let (ports, quic) = (listeners.ports, urls.quic);
         listeners.serve(certificates.ports().as_ref(), connections, numbers.clone(), server_pool);
+        task::spawn(server_pool, "volume", volume::watch(config.data.clone(), numbers.clone()));
         task::spawn(server_pool, "certificates", certificates.watch(clock, numbers));
         let (region, data) = (config.region, config.data);
         Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, _lock: lock })
@@ -238,8 +240,10 @@ fn take_folder(config: &ServerConfig) -> Result<(DataLock, Folders), BootError> 
     files::create_folder(&config.data).map_err(io_error(format!("create the data folder {data}")))?;
     let lock = DataLock::take(&config.data).map_err(io_error(format!("lock the data folder {data}")))?;
     let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
+    format::check(&config.data)?;
     let folders = Folders::look(&config.data)?;
     folders.check(config)?;
+    format::mark(&config.data)?;
     Ok((lock, folders))
 }
 

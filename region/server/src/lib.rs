@@ -24,6 +24,7 @@ pub mod limits;
 mod load;
 mod lock;
 pub mod master_key;
+pub mod notify;
 mod numbers;
 mod outlet;
 pub mod preflight;

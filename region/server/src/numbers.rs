@@ -10,6 +10,7 @@
 
 mod page;
 mod process;
+pub(crate) mod volume;
 
 use crate::clock::Clock;
 use crate::task;

@@ -82,20 +82,28 @@ impl Signals {
         Ok(signals)
     }
 
-    /// The server answers. Returns when it is asked to stop.
-    pub fn wait_for_stop(&self) {
+    /// The server answers; to be called before anybody is told so, who may stop it at once.
+    pub fn serving(&self) {
         let mut phase = self.lock();
         if *phase == Phase::Starting {
             *phase = Phase::Serving;
         }
-        drop(self.phase.1.wait_while(phase, |phase| *phase != Phase::Stopping));
+    }
+
+    /// Returns when the server is asked to stop.
+    pub fn wait_for_stop(&self) {
+        drop(self.phase.1.wait_while(self.lock(), |phase| *phase != Phase::Stopping));
     }
 
     async fn run(self, mut caught: Caught, had_terminal: bool) {
         loop {
             match caught.next().await {
                 "SIGHUP" if had_terminal && !io::stderr().is_terminal() => self.stop("SIGHUP: the terminal is gone"),
-                "SIGHUP" if RELOADS.send(()).is_ok() => tracing::info!("SIGHUP: certificates are read if they changed"),
+                "SIGHUP" => {
+                    // Whoever does not listen yet begins with a look.
+                    RELOADS.send_replace(());
+                    tracing::info!("SIGHUP: certificates are read if they changed");
+                }
                 name @ ("SIGTERM" | "SIGINT" | ASKED) => self.stop(name),
                 name => tracing::info!("{name}: nothing to do; SIGTERM stops the server"),
             }

@@ -140,7 +140,12 @@ fn a_long_page_comes_in_pieces_that_say_the_same() {
 fn the_numbers_that_operators_are_told_to_watch_are_there() {
     const OPERATING: &str = include_str!("../../../../docs/operating.md");
     /// These come from the server around the machines.
-    const OF_THE_SERVER: [&str; 2] = ["meridian_certificate_end_seconds", "meridian_audit_dropped_total"];
+    const OF_THE_SERVER: [&str; 4] = [
+        "meridian_certificate_end_seconds",
+        "meridian_audit_dropped_total",
+        "meridian_volume_free_bytes",
+        "meridian_volume_size_bytes",
+    ];
     let page = page();
     let alerts = OPERATING.split("\n## ").find(|section| section.starts_with("Alerts")).unwrap();
     let words = alerts.split(|c: char| !c.is_alphanumeric() && c != '_');

@@ -42,6 +42,7 @@ fn the_status_shows_what_each_node_is_to_the_region() {
     assert_eq!(shown("zone"), ["z1", "z2", "z3"]);
     let alone = Bed::furnished().get("/admin/v2/cluster/status");
     assert_eq!(alone["nodes"][0]["metadata"], json!("leader"));
+    assert_eq!(alone["nodes"][0]["version"], json!(cluster::VERSION));
 }
 
 #[test]

@@ -155,6 +155,7 @@ impl Entry {
             };
             if said != reason {
                 tracing::info!("waiting for the region's metadata: {reason}");
+                crate::notify::waiting(&format!("waiting for the region's metadata: {reason}"));
                 said = reason;
             }
             if meta.status().standing == Standing::Removed {
@@ -188,6 +189,7 @@ impl Entry {
             record.quic_url = urls.quic_url();
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
+            record.version = Some(cluster::VERSION.to_owned());
         });
         let record = record.await?;
         let me = Me { node: self.place.node, incarnation: record.incarnation, shared: true };

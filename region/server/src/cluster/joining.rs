@@ -59,6 +59,7 @@ impl Waiting {
     async fn round(&mut self, text: String) {
         if self.said != text || self.rounds.is_multiple_of(SAY_AGAIN) {
             tracing::info!("waiting for the region: {text}");
+            crate::notify::waiting(&format!("waiting for the region: {text}"));
         }
         self.rounds += 1;
         self.said = text;

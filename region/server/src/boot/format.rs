@@ -1,0 +1,121 @@
+//! Which format a data folder has: `format.json`, looked at before anything else in it.
+//!
+//! **What**  Every file and record carries its own version too, but is met only when it is used, perhaps days after a start. This file
+//! lets a program that is too old say so at once. A folder without it is of no later format than 3.
+//!
+//! **Invariants**
+//! - I1  a folder of a later format than [`FORMAT`] is refused, and stays as it is.
+//! - I2  the file is replaced whole or not at all, and a full disk keeps no server from starting.
+
+use super::{BootError, io_error};
+use crate::config::ConfigError;
+use serde::{Deserialize, Serialize};
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
+const FILE: &str = "format.json";
+/// The latest format that this program reads and writes; docs/operating.md lists them.
+const FORMAT: u32 = 3;
+
+/// The file's content. Later versions may say more.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Mark {
+    format: u32,
+    /// Of the last program that opened the folder and knew this file.
+    #[serde(default)]
+    version: String,
+}
+
+impl Mark {
+    fn own() -> Self {
+        Self { format: FORMAT, version: cluster::VERSION.to_owned() }
+    }
+}
+
+/// Sees that this program can read the folder (I1).
+///
+/// # Errors
+/// [`BootError::Config`], which names both formats and the remedy.
+pub(super) fn check(data: &Path) -> Result<(), BootError> {
+    let path = data.join(FILE);
+    let bytes = match fs::read(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        read => read.map_err(io_error(format!("read {}", path.display())))?,
+    };
+    let Some(rule) = objection(&bytes) else { return Ok(()) };
+    Err(ConfigError::new(&path.display().to_string(), rule).into())
+}
+
+fn objection(bytes: &[u8]) -> Option<String> {
+    let own = cluster::VERSION;
+    match serde_json::from_slice(bytes) {
+        Ok(Mark { format, version }) if format > FORMAT => Some(format!(
+            "this data folder has format {format}, written by Meridian {version}, and this is Meridian {own}, which reads \
+             formats up to {FORMAT}: start Meridian {version} or a later one. Nothing was changed"
+        )),
+        Ok(Mark { .. }) => None,
+        Err(error) => Some(format!(
+            "it does not say which format this data folder has ({error}): delete the file if no later version than \
+             Meridian {own} has run here"
+        )),
+    }
+}
+
+/// Writes down that this program uses the folder, unless the file says so already (I2).
+///
+/// # Errors
+/// When the disk has failed.
+pub(super) fn mark(data: &Path) -> Result<(), BootError> {
+    let path = data.join(FILE);
+    let found = fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+    if found == Some(Mark::own()) {
+        return Ok(());
+    }
+    let draft = path.with_extension("new");
+    match write(&draft).and_then(|()| fs::rename(&draft, &path)).and_then(|()| files::sync_folder(data)) {
+        Err(error) if files::is_full(&error) => {
+            // There may be none.
+            let _ = fs::remove_file(draft);
+            tracing::info!("{} is written at the next start with space", path.display());
+            Ok(())
+        }
+        written => written.map_err(io_error(format!("write {}", path.display()))),
+    }
+}
+
+fn write(path: &Path) -> io::Result<()> {
+    let mut file = File::create(path)?;
+    file.write_all((serde_json::to_string(&Mark::own())? + "\n").as_bytes())?;
+    file.sync_all()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i1_a_later_format_is_refused_with_both_versions_whatever_else_its_file_says() {
+        let later = format!(r#"{{"format":{},"version":"9.1.0","more":[1]}}"#, FORMAT + 1);
+        let said = objection(later.as_bytes()).unwrap();
+        assert!(said.contains("written by Meridian 9.1.0") && said.contains(&format!("up to {FORMAT}")), "{said}");
+        let same = format!(r#"{{"format":{FORMAT},"version":"9.1.0","more":[1]}}"#);
+        assert_eq!(objection(same.as_bytes()), None, "a later version that wrote nothing new");
+        assert_eq!(objection(br#"{"format":1}"#), None);
+        for damaged in [&b""[..], b"{}", br#"{"format":"two"}"#] {
+            assert!(objection(damaged).unwrap().contains("delete the file if"));
+        }
+    }
+
+    #[test]
+    fn i2_a_folder_is_marked_over_what_a_crash_left() {
+        let dir = tempfile::tempdir().unwrap();
+        check(dir.path()).unwrap();
+        fs::write(dir.path().join("format.new"), b"{\"form").unwrap();
+        fs::write(dir.path().join(FILE), br#"{"format":1,"version":"0.0.1"}"#).unwrap();
+        mark(dir.path()).unwrap();
+        let written: Mark = serde_json::from_slice(&fs::read(dir.path().join(FILE)).unwrap()).unwrap();
+        assert_eq!((written, fs::read_dir(dir.path()).unwrap().count()), (Mark::own(), 1));
+        check(dir.path()).unwrap();
+    }
+}
