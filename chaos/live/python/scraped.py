@@ -10,8 +10,10 @@ import sys
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
+from typing import Any
 
 import dashboards
 import pulsar
@@ -29,20 +31,24 @@ SPELLINGS = re.compile(r"pulsar_entry_size_le_\d+_[km]b .* abbreviated units|pul
 class Prometheus:
     """Scrapes with the labels that Pulsar's Helm chart adds."""
 
-    def __init__(self, program: str, folder: Path, regions: dict[str, Region]) -> None:
+    def __init__(self, program: str, folder: Path, regions: dict[str, Region], rules: Sequence[Path] = ()) -> None:
         targets = [
             {"targets": [f"127.0.0.1:{region.ports['http']}"], "labels": {"kubernetes_pod_name": f"{name}-0"}}
             for name, region in regions.items()
         ]
         folder.mkdir()
         job = {"job_name": "broker", "scrape_interval": "1s", "static_configs": targets}
-        (folder / "prometheus.yml").write_text(json.dumps({"scrape_configs": [job]}))
+        config = {"global": {"evaluation_interval": "1s"}, "rule_files": list(map(str, rules)), "scrape_configs": [job]}
+        (folder / "prometheus.yml").write_text(json.dumps(config))
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={self.address}"]
         with (folder / "server.log").open("wb") as log:
             self.process = subprocess.Popen([program, *flags], cwd=folder, stderr=log)
 
     def values(self, query: str) -> list[float]:
+        return [float(one["value"][1]) for one in self.series(query)]
+
+    def series(self, query: str) -> list[Any]:
         """Nothing while it starts, or for a query that it refuses."""
         url = f"http://{self.address}/api/v1/query?{urllib.parse.urlencode({'query': query})}"
         try:
@@ -50,7 +56,7 @@ class Prometheus:
                 data = json.load(answer)["data"]
         except urllib.error.URLError:
             return []
-        return [float(one["value"][1]) for one in data["result"]] if data["resultType"] == "vector" else []
+        return data["result"] if data["resultType"] == "vector" else []
 
     def expect(self, query: str, *values: float) -> None:
         until(f"{query} gives {values}", lambda: self.values(query) == list(values))

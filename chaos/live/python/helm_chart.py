@@ -1,0 +1,243 @@
+"""The Helm chart: what it renders fits the schemas of Kubernetes, values that cannot work are refused, and real nodes run from
+it, with TLS and tokens. They start at once before their names exist, form a region, and go on when they get other addresses or
+lose a volume."""
+
+import base64
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+import kubernetes_validate
+import pulsar
+import yaml
+from pods import Pod, one, publish_names, step_apart
+from region import QUIET, drain, run, until
+
+ROOT = Path(__file__).resolve().parents[3]
+CHART = ROOT / "deploy/helm/meridian"
+# `.ci/helm` puts one there.
+HELM = shutil.which("helm", path=os.pathsep.join([os.environ["PATH"], str(ROOT / "target/helm/bin")]))
+TOPIC = "persistent://public/default/moving"
+IMAGE = {"images": {"broker": {"repository": "meridian"}}}
+OPEN = {**IMAGE, "meridian": {"insecure": True}}
+GUARDED = {
+    **IMAGE,
+    "clusterName": "east",
+    "tls": {"enabled": True, "broker": {"enabled": True}},
+    "auth": {
+        "authentication": {"enabled": True, "jwt": {"enabled": True, "usingSecretKey": True}},
+        "authorization": {"enabled": True},
+    },
+    "meridian": {"regionNumber": 7, "config": {"node": {"watchdog_ms": 0}}},
+    "broker": {"configData": {"PULSAR_MEM": "-Xms128m\n-Xmx256m\n", "PULSAR_PREFIX_maxMessageSize": 2097152}},
+}
+# As a user of Pulsar's chart has them.
+ACCUSTOMED = {
+    "namespace": "pulsar",
+    "labels": {"team": "1"},
+    "components": {"zookeeper": True},
+    "images": {"imagePullSecrets": ["pull"], "broker": {"repository": "meridian", "tag": 20270101}},
+    "volumes": {"persistence": False},
+    "meridian": {"identitySecret": "mine"},
+    "auth": {"authentication": {"enabled": True, "openid": {"enabled": True, "openIDAllowedAudiences": ["a", "b"]}}},
+    "broker": {
+        "replicaCount": 1,
+        "affinity": {"type": "preferredDuringSchedulingIgnoredDuringExecution"},
+        "nodeSelector": {"pool": "fast"},
+        "tolerations": [{"key": "fast", "operator": "Exists"}],
+        "extraEnvs": [{"name": "RUST_LOG", "value": "warn"}],
+        "extraVolumes": [{"name": "more", "emptyDir": {}}],
+        "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
+        "pdb": {"maxUnavailable": "34%"},
+    },
+}
+REFUSED = [
+    ({"meridian": {"insecure": True}}, "images.broker.repository"),
+    ({"meridian": {"insecure": True}, "defaultPulsarImageRepository": "apachepulsar/pulsar-all"}, "an image of Meridian"),
+    (IMAGE, "meridian.insecure=true"),
+    ({**OPEN, "broker": {"replicaCount": 2}}, "broker.replicaCount"),
+    ({**OPEN, "broker": {"autoscaling": {"enabled": True}}}, "broker.autoscaling"),
+    ({**OPEN, "auth": {"authorization": {"enabled": True}}}, "needs auth.authentication.enabled"),
+    ({**GUARDED, "certs": {"internal_issuer": {"enabled": True}}}, "Secret east-tls-broker"),
+    ({**OPEN, "fullnameOverride": "m" * 46}, "set fullnameOverride"),
+]
+
+
+def helm(values, *words):
+    return subprocess.run([HELM, *words, "-f", "-"], input=json.dumps(values), capture_output=True, text=True, timeout=120)
+
+
+def render(values):
+    done = helm(values, "template", "east", CHART, "--namespace", "messages", "--api-versions", "monitoring.coreos.com/v1")
+    assert done.returncode == 0, done.stderr
+    objects = [it for it in yaml.safe_load_all(done.stdout) if it]
+    for it in objects:
+        if it["kind"] != "PodMonitor":  # No part of Kubernetes.
+            for version in ("1.25", "1.35"):
+                kubernetes_validate.validate(it, version, strict=True)
+    return objects
+
+
+def check_wiring(objects):
+    """What only a cluster would show, as far as it can be read."""
+    stateful = one(objects, "StatefulSet")["spec"]
+    labels = stateful["template"]["metadata"]["labels"].items()
+    ports = {(port["name"], port["containerPort"]) for port in stateful["template"]["spec"]["containers"][0]["ports"]}
+    for it in objects:
+        if selector := it.get("spec", {}).get("selector"):
+            assert selector.get("matchLabels", selector).items() <= labels, it
+        if it["kind"] == "Service":
+            assert {(port["name"], port["port"]) for port in it["spec"]["ports"]} <= ports, it
+    headless = one(objects, "Service", stateful["serviceName"])["spec"]
+    assert headless["clusterIP"] == "None" and headless["publishNotReadyAddresses"], headless
+    assert stateful["podManagementPolicy"] == "Parallel"
+    assert one(objects, "PodMonitor")["spec"]["podMetricsEndpoints"][0]["port"] in dict(ports)
+    assert "maxUnavailable" in one(objects, "PodDisruptionBudget")["spec"]
+
+
+def check_values():
+    linted = helm(OPEN, "lint", "--strict", CHART)
+    assert linted.returncode == 0, linted.stdout
+    assert yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"] == run("--version")[1].split()[1]
+    for values, words in REFUSED:
+        done = helm(values, "template", "east", CHART)
+        assert done.returncode != 0 and words in done.stderr, (values, done.stderr)
+    objects = render(ACCUSTOMED)
+    check_wiring(objects)
+    assert {it["metadata"]["namespace"] for it in objects} == {"pulsar"} and "Secret" not in [it["kind"] for it in objects]
+    assert one(objects, "StatefulSet")["spec"]["template"]["spec"]["containers"][0]["image"] == "meridian:20270101"
+    files = one(objects, "ConfigMap")["data"]
+    assert "founders" not in tomllib.loads(files["meridian.toml"])["node"], files
+    assert "openIDAllowedAudiences=a,b" in files["broker.conf"].splitlines(), files
+
+
+def secrets(folder):
+    """What the user brings: a key for tokens, and a certificate for the names that docs/installing.md asks for."""
+    assert run("token", "keygen", "--out", str(folder / "SECRETKEY"))[0] == 0
+    names = "subjectAltName=DNS:*.east-meridian-broker-headless.messages.svc.cluster.local"
+    words = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=east", "-addext", names]
+    subprocess.run([*words, "-keyout", "tls.key", "-out", "tls.crt"], cwd=folder, check=True, capture_output=True)
+    for name, keys in (("east-token-symmetric-key", ["SECRETKEY"]), ("east-tls-broker", ["tls.crt", "tls.key"])):
+        data = {key: base64.b64encode((folder / key).read_bytes()) for key in keys}
+        yield {"kind": "Secret", "metadata": {"name": name}, "data": data}
+
+
+class Release:
+    """Three pods, and a client of theirs that has numbered its messages."""
+
+    def __init__(self, folder, objects):
+        self.folder, self.objects, self.sent = folder, objects, []
+        self.token = run("token", "create", "--secret-key", str(folder / "SECRETKEY"), "--subject", "admin")[1].strip()
+        self.pods = [self.pod(index, f"127.62.0.{index + 1}") for index in range(3)]
+
+    def pod(self, index, address):
+        pod = Pod(self.folder, self.objects, index, address)
+        pod.token = self.token
+        return pod
+
+    def client(self):
+        url = "pulsar+ssl://" + ",".join(f"{pod.host}:{pod.ports['pulsarssl']}" for pod in self.pods if pod.running())
+        trust = {"tls_trust_certs_file_path": str(self.folder / "tls.crt"), "tls_validate_hostname": True}
+        return pulsar.Client(url, pulsar.AuthenticationToken(self.token), logger=QUIET, **trust)
+
+    def publish(self, text):
+        client = self.client()
+        client.subscribe(TOPIC, "keeps").close()
+        client.create_producer(TOPIC).send(text.encode())
+        self.sent.append(text)
+        client.close()
+
+    def nodes(self, asked):
+        status, shown = asked.ask("GET", "/admin/v2/cluster/status")
+        return shown["nodes"] if status == 200 else []
+
+    def until_whole(self):
+        def votes(asked):
+            return sum(node["up"] and node["metadata"] in ("voter", "leader") for node in self.nodes(asked))
+
+        until("three nodes are up and vote", lambda: all(votes(pod) == 3 for pod in self.pods), 60)
+
+    def start(self, pods, waits_for):
+        """All at once, and DNS learns of them only when they have missed each other."""
+        said = {pod: len(pod.logged()) if pod.process else 0 for pod in pods}
+        for pod in reversed(pods):
+            pod.launch()
+        until(f"pods say: {waits_for}", lambda: all(waits_for in pod.logged()[said[pod] :] for pod in pods))
+        publish_names(self.folder, self.pods)
+        for pod in pods:
+            pod.ready()
+
+
+def form(release):
+    release.start(release.pods, "does not resolve")
+    release.until_whole()
+    first = release.pods[0]
+    for pod in release.pods:
+        pod.check_probes()
+        assert "mean nothing here" not in pod.logged() and not pod.watchdogs(), pod.logged()
+    assert first.ask("GET", "/admin/v2/tenants", token="none")[0] == 401
+    assert first.http("GET", "/admin/v2/clusters/east")["regionNumber"] == 7
+    assert first.http("GET", "/admin/v2/brokers/configuration/runtime")["maxMessageSize"] == "2097152"
+    release.publish("formed")
+
+
+def move(release):
+    first, second, third = release.pods
+    second.kill()
+    second.address = "127.62.1.2"
+    second.launch()
+    publish_names(release.folder, release.pods)
+    second.ready()
+    release.until_whole()
+    first.stop()
+    release.publish("the pod that moved is needed for a majority")
+    second.kill()
+    third.kill()
+    # Each name leads to another pod for a while.
+    first.address, second.address, third.address = second.address, third.address, first.address
+    release.start(release.pods, "waiting for the region")
+    release.until_whole()
+    release.publish("all have moved")
+
+
+def lose_volume(release):
+    first, second, _ = release.pods
+    [lost] = [node["id"] for node in release.nodes(second) if node["peerAddress"].startswith(first.host)]
+    first.kill()
+    shutil.rmtree(first.moved("/var/lib/meridian"))
+    first.start()
+    until("the old node is removed", lambda: second.ask("DELETE", f"/admin/v2/cluster/nodes/{lost}")[0] == 204, 60)
+    release.until_whole()
+    release.publish("the first founder has joined as a new node")
+
+
+def main(folder):
+    if not HELM:
+        print("NOT RUN: there is no helm; .ci/helm fetches it")
+        return
+    apart = shutil.which("openssl") and step_apart(folder)
+    check_values()
+    objects = render(GUARDED)
+    check_wiring(objects)
+    if not apart:
+        print("NOT RUN: nodes from the chart need openssl, ip, and namespaces of mounts and networks (unshare)")
+        return
+    release = Release(folder, [*objects, *secrets(folder)])
+    try:
+        for step in (form, move, lose_volume):
+            step(release)
+        assert drain(release.client(), TOPIC, len(release.sent)) == release.sent
+    finally:
+        for pod in release.pods:
+            if pod.running():
+                pod.kill()
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))
+    sys.stdout.flush()
+    os._exit(0)

@@ -1,0 +1,91 @@
+"""Runs what a chart has rendered as a kubelet would, with real processes: volumes are folders, and the cluster's DNS is the file
+/etc/hosts of a network and a file tree that the scenario has to itself."""
+
+import base64
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from cluster import Node
+from region import BINARY
+
+APART = ["unshare", "--map-root-user", "--mount", "--net"]
+INSIDE = "MERIDIAN_TEST_APART"
+
+
+def step_apart(folder):
+    """Runs the scenario again where it has only a loopback and its own names; False where the machine does not allow that."""
+    if INSIDE not in os.environ:
+        try:
+            subprocess.run([*APART, "ip", "link", "set", "lo", "up"], check=True, capture_output=True)
+        except (OSError, subprocess.CalledProcessError):
+            return False
+        sys.stdout.flush()
+        os.execvpe(APART[0], [*APART, sys.executable, *sys.orig_argv[1:]], {**os.environ, INSIDE: "1"})
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    for name, text in (("hosts", ""), ("nsswitch.conf", "hosts: files\n")):
+        (folder / name).write_text(text)
+        subprocess.run(["mount", "--bind", folder / name, f"/etc/{name}"], check=True)
+    return True
+
+
+def publish_names(folder, pods):
+    (folder / "hosts").write_text("".join(f"{pod.address} {pod.host}\n" for pod in pods))
+
+
+def one(objects, kind, name=None):
+    [found] = [it for it in objects if it["kind"] == kind and name in (None, it["metadata"]["name"])]
+    return found
+
+
+def files_of(volume, objects):
+    if "configMap" in volume:
+        return {name: text.encode() for name, text in one(objects, "ConfigMap", volume["configMap"]["name"])["data"].items()}
+    data = one(objects, "Secret", volume["secret"]["secretName"])["data"]
+    items = volume["secret"].get("items", [{"key": key, "path": key} for key in data])
+    return {item["path"]: base64.b64decode(data[item["key"]]) for item in items}
+
+
+class Pod(Node):
+    """One pod of the StatefulSet. Its address is one of loopback, which it listens on in place of all."""
+
+    def __init__(self, folder, objects, index, address):
+        stateful = one(objects, "StatefulSet")
+        self.spec, self.index, self.address = stateful["spec"]["template"]["spec"], index, address
+        [self.container] = self.spec["containers"]
+        self.name = f"{stateful['metadata']['name']}-{index}"
+        self.host = f"{self.name}.{stateful['spec']['serviceName']}.{stateful['metadata']['namespace']}.svc.cluster.local"
+        self.ports = {port["name"]: port["containerPort"] for port in self.container["ports"]}
+        self.folder = self.logs = folder / self.name
+        self.mounts = {mount["name"]: mount["mountPath"] for mount in self.container["volumeMounts"]}
+        self.token, self.process, self.unwell = None, None, False
+        for volume in self.spec["volumes"]:
+            place = Path(self.moved(self.mounts[volume["name"]]))
+            place.mkdir(parents=True, exist_ok=True)
+            for name, content in files_of(volume, objects).items():
+                (place / name).write_bytes(self.moved(content.decode()).encode() if "configMap" in volume else content)
+                (place / name).chmod(0o640)
+
+    def moved(self, text):
+        """With the paths of the container below this pod's folder."""
+        for path in self.mounts.values():
+            text = text.replace(path, f"{self.folder}{path}")
+        return text
+
+    def launch(self):
+        [name] = self.container["env"]
+        assert name["valueFrom"] == {"fieldRef": {"fieldPath": "metadata.name"}}, name
+        words = [self.moved(word.replace(f"$({name['name']})", self.name)) for word in self.container["args"]]
+        self.log = (self.folder / "server.log").open("ab")
+        environment = {**os.environ, "MERIDIAN_SERVER__BIND": self.address}
+        self.process = subprocess.Popen([BINARY, *words], env=environment, stdout=subprocess.PIPE, stderr=self.log)
+
+    def check_probes(self):
+        """As the kubelet asks: without credentials."""
+        token, self.token = self.token, None
+        for kind in ("startup", "liveness", "readiness"):
+            probe = self.container[f"{kind}Probe"]["httpGet"]
+            assert probe["port"] == "http" and self.ask("GET", probe["path"])[0] == 200, probe
+        assert self.ask("GET", "/metrics")[0] == 200
+        self.token = token

@@ -1,0 +1,56 @@
+{{/* The two files that all nodes share. */}}
+
+{{/* Helm holds numbers of a values file as floats, and would print 5242880 as 5.24288e+06. */}}
+{{- define "meridian.text" -}}
+{{- if kindIs "slice" . }}{{ join "," . }}{{ else if kindIs "string" . }}{{ trim . | replace "\n" " " }}{{ else }}{{ toJson . }}{{ end -}}
+{{- end }}
+
+{{- define "meridian.toml" -}}
+{{- $ports := .Values.broker.ports }}
+{{- $server := dict "data" "/var/lib/meridian/data" "region" (include "meridian.region" .) "bind" "0.0.0.0" }}
+{{- $_ := merge $server (dict "pulsar_port" $ports.pulsar "http_port" $ports.http "quic_port" $ports.quic) }}
+{{- if .Values.meridian.insecure }}{{ $_ := set $server "insecure" true }}{{ end }}
+{{- with .Values.meridian.regionNumber }}{{ $_ := set $server "region_number" . }}{{ end }}
+{{- $node := dict "identity" "/etc/meridian/identity" "peer_port" $ports.peer }}
+{{- if gt (int .Values.broker.replicaCount) 1 }}
+{{- /* Every pod is listed: one that comes later finds the others to be members, and joins them. */}}
+{{- $founders := list }}
+{{- range until (int .Values.broker.replicaCount) }}
+{{- $founders = append $founders (printf "%s-%d.%s:%d" (include "meridian.broker" $) . (include "meridian.domain" $) (int $ports.peer)) }}
+{{- end }}
+{{- $_ := set $node "founders" $founders }}
+{{- end }}
+{{- $all := dict "server" $server "node" $node }}
+{{- if include "meridian.tls" . }}
+{{- $files := dict "certificate_file" "/etc/meridian/tls/tls.crt" "key_file" "/etc/meridian/tls/tls.key" }}
+{{- $_ := set $all "tls" (merge $files (dict "pulsar_port" $ports.pulsarssl "https_port" $ports.https)) }}
+{{- end }}
+{{- range $section, $settings := mergeOverwrite $all .Values.meridian.config }}
+[{{ $section }}]
+{{- range $key, $value := $settings }}
+{{ $key }} = {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "meridian.brokerConf" -}}
+{{- $auth := .Values.auth }}
+{{- $all := dict }}
+{{- if $auth.authentication.enabled }}
+{{- $_ := set $all "authenticationEnabled" true }}
+{{- $_ := set $all "authorizationEnabled" $auth.authorization.enabled }}
+{{- $_ := set $all "superUserRoles" (values $auth.superUsers | compact | sortAlpha) }}
+{{- if include "meridian.jwt" . }}
+{{- $_ := set $all (ternary "tokenSecretKey" "tokenPublicKey" $auth.authentication.jwt.usingSecretKey) "file:///etc/meridian/token/key" }}
+{{- end }}
+{{- if $auth.authentication.openid.enabled }}{{ $_ := merge $all (omit $auth.authentication.openid "enabled") }}{{ end }}
+{{- end }}
+{{- range $key, $value := omit .Values.broker.configData "PULSAR_MEM" "PULSAR_GC" "PULSAR_EXTRA_OPTS" }}
+{{- $_ := set $all (trimPrefix "PULSAR_PREFIX_" $key) $value }}
+{{- end }}
+{{- range $key, $value := $all }}
+{{- if not (kindIs "invalid" $value) }}
+{{ $key }}={{ include "meridian.text" $value }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,56 @@
+{{/* Names and labels, formed as in Pulsar's chart. */}}
+
+{{- define "meridian.name" -}}
+{{ .Values.nameOverride | default .Chart.Name }}
+{{- end }}
+
+{{- define "meridian.fullname" -}}
+{{- $name := include "meridian.name" . -}}
+{{ .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" .Release.Name $name) (contains $name .Release.Name)) }}
+{{- end }}
+
+{{- define "meridian.broker" -}}
+{{ include "meridian.fullname" . }}-{{ .Values.broker.component }}
+{{- end }}
+
+{{- define "meridian.namespace" -}}
+{{ .Values.namespace | default .Release.Namespace }}
+{{- end }}
+
+{{- define "meridian.region" -}}
+{{ .Values.clusterName | default (include "meridian.fullname" .) }}
+{{- end }}
+
+{{/* What follows a pod's name in the name that it keeps wherever it runs. */}}
+{{- define "meridian.domain" -}}
+{{ include "meridian.broker" . }}-headless.{{ include "meridian.namespace" . }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "meridian.identity" -}}
+{{ .Values.meridian.identitySecret | default (printf "%s-identity" (include "meridian.fullname" .)) }}
+{{- end }}
+
+{{- define "meridian.tls" -}}
+{{ if and .Values.tls.enabled .Values.tls.broker.enabled }}true{{ end }}
+{{- end }}
+
+{{- define "meridian.jwt" -}}
+{{ if and .Values.auth.authentication.enabled .Values.auth.authentication.jwt.enabled }}true{{ end }}
+{{- end }}
+
+{{- define "meridian.selector" -}}
+app: {{ include "meridian.name" . | quote }}
+release: {{ .Release.Name | quote }}
+component: {{ .Values.broker.component | quote }}
+{{- end }}
+
+{{/* No label `cluster`: every series has its own. */}}
+{{- define "meridian.labels" -}}
+{{ merge (include "meridian.selector" . | fromYaml) .Values.labels | toYaml }}
+{{- end }}
+
+{{- define "meridian.ports" -}}
+{{- $names := list "pulsar" "http" -}}
+{{- if include "meridian.tls" . }}{{ $names = concat $names (list "pulsarssl" "https") }}{{ end -}}
+{{ join " " $names }}
+{{- end }}

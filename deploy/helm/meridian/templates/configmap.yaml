@@ -1,0 +1,11 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "meridian.broker" . }}
+  namespace: {{ include "meridian.namespace" . | quote }}
+  labels: {{- include "meridian.labels" . | nindent 4 }}
+data:
+  meridian.toml: |
+    {{- include "meridian.toml" . | trim | nindent 4 }}
+  broker.conf: |
+    {{- include "meridian.brokerConf" . | trim | nindent 4 }}

@@ -1,0 +1,36 @@
+# Gives each pod its name. Nodes need each other's names to become ready, so these exist before.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "meridian.broker" . }}-headless
+  namespace: {{ include "meridian.namespace" . | quote }}
+  labels: {{- include "meridian.labels" . | nindent 4 }}
+  annotations: {{- toYaml .Values.broker.headlessService.annotations | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "meridian.selector" . | nindent 4 }}
+  ports:
+    {{- range append (include "meridian.ports" . | splitList " ") "peer" }}
+    - {name: {{ . }}, port: {{ get $.Values.broker.ports . | int }}}
+    {{- end }}
+    - {name: quic, port: {{ int .Values.broker.ports.quic }}, protocol: UDP}
+---
+# Where clients begin: only nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "meridian.broker" . }}
+  namespace: {{ include "meridian.namespace" . | quote }}
+  labels: {{- include "meridian.labels" . | nindent 4 }}
+  annotations: {{- toYaml .Values.broker.service.annotations | nindent 4 }}
+spec:
+  type: {{ .Values.broker.service.type }}
+  {{- with .Values.broker.service.clusterIP }}
+  clusterIP: {{ . | quote }}
+  {{- end }}
+  selector: {{- include "meridian.selector" . | nindent 4 }}
+  ports:
+    {{- range include "meridian.ports" . | splitList " " }}
+    - {name: {{ . }}, port: {{ get $.Values.broker.ports . | int }}}
+    {{- end }}

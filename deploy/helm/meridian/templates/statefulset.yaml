@@ -1,0 +1,138 @@
+{{- $broker := .Values.broker }}
+{{- $image := .Values.images.broker }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "meridian.broker" . }}
+  namespace: {{ include "meridian.namespace" . | quote }}
+  labels: {{- include "meridian.labels" . | nindent 4 }}
+  annotations: {{- toYaml $broker.appAnnotations | nindent 4 }}
+spec:
+  serviceName: {{ include "meridian.broker" . }}-headless
+  replicas: {{ int $broker.replicaCount }}
+  # No node is ready without the others: one after the other they would never start.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ int $broker.minReadySeconds }}
+  updateStrategy: {{- toYaml $broker.updateStrategy | nindent 4 }}
+  selector:
+    matchLabels: {{- include "meridian.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "meridian.labels" . | nindent 8 }}
+      {{- $annotations := deepCopy $broker.annotations }}
+      {{- if $broker.restartPodsOnConfigMapChange }}
+      {{- $_ := set $annotations "checksum/config" (print (include "meridian.toml" .) (include "meridian.brokerConf" .) | sha256sum) }}
+      {{- end }}
+      annotations: {{- toYaml $annotations | nindent 8 }}
+    spec:
+      terminationGracePeriodSeconds: {{ int $broker.gracePeriod }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      {{- $user := dict "runAsNonRoot" true "runAsUser" 10000 "runAsGroup" 10000 "seccompProfile" (dict "type" "RuntimeDefault") }}
+      securityContext: {{- mergeOverwrite $user $broker.securityContext | toYaml | nindent 8 }}
+      {{- range $key, $value := pick $broker "nodeSelector" "priorityClassName" "tolerations" "topologySpreadConstraints" "initContainers" }}
+      {{- with $value }}
+      {{ $key }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      {{- with .Values.images.imagePullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . | quote }}
+        {{- end }}
+      {{- end }}
+      {{- if and .Values.affinity.anti_affinity $broker.affinity.anti_affinity }}
+      {{- $selector := dict "matchLabels" (include "meridian.selector" . | fromYaml) }}
+      {{- $term := dict "labelSelector" $selector "topologyKey" $broker.affinity.anti_affinity_topology_key }}
+      affinity:
+        podAntiAffinity:
+          {{ $broker.affinity.type }}:
+            {{- ternary $term (dict "weight" 100 "podAffinityTerm" $term) (hasPrefix "required" $broker.affinity.type) | list | toYaml | nindent 12 }}
+      {{- end }}
+      containers:
+        - name: meridian
+          image: "{{ $image.repository | default .Values.defaultPulsarImageRepository }}:{{ $image.tag | default .Values.defaultPulsarImageTag | default .Chart.AppVersion | include "meridian.text" }}"
+          imagePullPolicy: {{ $image.pullPolicy | default .Values.defaultPullPolicy }}
+          args:
+            - server
+            - --config=/etc/meridian/config/meridian.toml
+            - --broker-conf=/etc/meridian/config/broker.conf
+            - --advertised=$(POD_NAME).{{ include "meridian.domain" . }}
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- with $broker.extraEnvs }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            {{- range append (include "meridian.ports" . | splitList " ") "peer" }}
+            - {name: {{ . }}, containerPort: {{ get $broker.ports . | int }}}
+            {{- end }}
+            - {name: quic, containerPort: {{ int $broker.ports.quic }}, protocol: UDP}
+          {{- range $kind, $path := dict "startup" "/readyz" "liveness" "/livez" "readiness" "/readyz" }}
+          {{- $probe := get $broker.probe $kind }}
+          {{- if $probe.enabled }}
+          {{ $kind }}Probe:
+            httpGet: {path: {{ $path }}, port: http}
+            {{- omit $probe "enabled" | toYaml | nindent 12 }}
+          {{- end }}
+          {{- end }}
+          resources: {{- toYaml $broker.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/meridian}
+            - {name: config, mountPath: /etc/meridian/config, readOnly: true}
+            - {name: identity, mountPath: /etc/meridian/identity, readOnly: true}
+            {{- if include "meridian.tls" . }}
+            - {name: tls, mountPath: /etc/meridian/tls, readOnly: true}
+            {{- end }}
+            {{- if include "meridian.jwt" . }}
+            - {name: token, mountPath: /etc/meridian/token, readOnly: true}
+            {{- end }}
+            {{- with $broker.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ include "meridian.broker" . }}}
+        - name: identity
+          secret:
+            secretName: {{ include "meridian.identity" . }}
+            defaultMode: 288 # 0440
+            # The authority's key is for renewing: no node needs it.
+            items: [{key: ca.pem, path: ca.pem}, {key: cert.pem, path: cert.pem}, {key: key.pem, path: key.pem}]
+        {{- if include "meridian.tls" . }}
+        - name: tls
+          secret: {secretName: {{ .Release.Name }}-{{ .Values.tls.broker.cert_name }}, defaultMode: 288}
+        {{- end }}
+        {{- if include "meridian.jwt" . }}
+        {{- $shared := .Values.auth.authentication.jwt.usingSecretKey }}
+        - name: token
+          secret:
+            secretName: {{ .Release.Name }}-token-{{ ternary "symmetric" "asymmetric" $shared }}-key
+            defaultMode: 288
+            items: [{key: {{ ternary "SECRETKEY" "PUBLICKEY" $shared }}, path: key}]
+        {{- end }}
+        {{- with $broker.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if not .Values.volumes.persistence }}
+        - name: data
+          emptyDir: {}
+        {{- end }}
+  {{- if .Values.volumes.persistence }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.bookkeeper.volumes.ledgers.storageClassName }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.bookkeeper.volumes.ledgers.size }}
+  {{- end }}

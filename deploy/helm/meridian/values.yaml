@@ -1,0 +1,151 @@
+# Names are those of Apache Pulsar's chart, but for the section `meridian`. Values of parts that Meridian does not have
+# (zookeeper, proxy, toolset, ...) are ignored. docs/installing.md has the steps.
+
+meridian:
+  # Without auth.authentication.enabled the chart wants to hear that everybody in the network may do everything.
+  insecure: false
+  # 1 to 255, unlike those of joined regions, never changed. Empty: made from clusterName.
+  regionNumber:
+  # A Secret with ca.pem, cert.pem and key.pem of `meridian identity create`. Empty: the chart makes one and keeps it, which
+  # needs `helm install`; with `helm template` or Argo CD, name one.
+  identitySecret: ""
+  # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
+  config: {}
+
+# Empty: that of the release.
+namespace: ""
+clusterDomain: cluster.local
+# The region's name, never changed. Empty: the chart's full name.
+clusterName: ""
+nameOverride: ""
+fullnameOverride: ""
+labels: {}
+
+# Build the image from deploy/Dockerfile and push it where the cluster finds it.
+defaultPulsarImageRepository: ""
+# Empty: the chart's appVersion.
+defaultPulsarImageTag: ""
+defaultPullPolicy: IfNotPresent
+images:
+  imagePullSecrets: []
+  broker:
+    repository:
+    tag:
+    pullPolicy:
+
+volumes:
+  # false is for trying it out: a pod that is deleted loses its data.
+  persistence: true
+
+# The one volume of a node, which holds all that it stores.
+bookkeeper:
+  volumes:
+    ledgers:
+      size: 50Gi
+      storageClassName:
+
+affinity:
+  anti_affinity: true
+
+tls:
+  enabled: false
+  broker:
+    enabled: false
+    # The Secret RELEASE-CERT_NAME holds tls.crt and tls.key.
+    cert_name: tls-broker
+
+auth:
+  authentication:
+    enabled: false
+    jwt:
+      enabled: false
+      # true: the Secret RELEASE-token-symmetric-key holds SECRETKEY. false: RELEASE-token-asymmetric-key holds PUBLICKEY.
+      usingSecretKey: false
+    openid:
+      # Every other key here is a setting of broker.conf.
+      enabled: false
+      openIDAllowedTokenIssuers: []
+      openIDAllowedAudiences: []
+  authorization:
+    enabled: false
+  superUsers:
+    client: admin
+
+podMonitor:
+  customLabels: {}
+
+broker:
+  component: broker
+  # 1, or 3 and more.
+  replicaCount: 3
+  updateStrategy:
+    type: RollingUpdate
+  # Time for a restarted node to get the copies that it missed, before the next one is restarted.
+  minReadySeconds: 30
+  restartPodsOnConfigMapChange: true
+  gracePeriod: 30
+  ports:
+    http: 8080
+    https: 8443
+    pulsar: 6650
+    pulsarssl: 6651
+    peer: 6655
+    quic: 6660
+  probe:
+    # A node gives no answer until it has reached the others; a restart after ten minutes of that does no harm.
+    startup:
+      enabled: true
+      failureThreshold: 300
+      initialDelaySeconds: 0
+      periodSeconds: 2
+      timeoutSeconds: 2
+    liveness:
+      enabled: true
+      failureThreshold: 6
+      initialDelaySeconds: 0
+      periodSeconds: 10
+      timeoutSeconds: 5
+    readiness:
+      enabled: true
+      failureThreshold: 3
+      initialDelaySeconds: 0
+      periodSeconds: 5
+      timeoutSeconds: 5
+  pdb:
+    usePolicy: true
+    maxUnavailable: 1
+  podMonitor:
+    # Made where the cluster knows PodMonitors.
+    enabled: true
+    interval: 30s
+    scrapeTimeout: 30s
+    metricRelabelings: []
+  affinity:
+    anti_affinity: true
+    anti_affinity_topology_key: kubernetes.io/hostname
+    # Each node holds a copy. preferredDuringSchedulingIgnoredDuringExecution lets them share a machine.
+    type: requiredDuringSchedulingIgnoredDuringExecution
+  resources:
+    requests:
+      memory: 1Gi
+      cpu: 500m
+  securityContext:
+    fsGroup: 10000
+    fsGroupChangePolicy: OnRootMismatch
+  service:
+    type: ClusterIP
+    annotations: {}
+  headlessService:
+    annotations: {}
+  appAnnotations: {}
+  annotations: {}
+  nodeSelector: {}
+  priorityClassName: ""
+  tolerations: []
+  topologySpreadConstraints: []
+  initContainers: []
+  extraEnvs: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  # Settings of Pulsar's broker.conf, with or without PULSAR_PREFIX_.
+  configData: {}

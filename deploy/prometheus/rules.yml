@@ -1,0 +1,124 @@
+# Alerts for Meridian. Each has its line under "Alerts" in docs/operating.md; rules_test.yml shows when it fires.
+groups:
+  - name: meridian-nodes
+    rules:
+      - alert: MeridianNodeDown
+        expr: up{job="broker"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} gives no metrics'
+      - alert: MeridianNotScraped
+        expr: absent(up{job="broker"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Prometheus knows no node'
+      - alert: MeridianVolumeFilling
+        expr: meridian_volume_free_bytes / meridian_volume_size_bytes < 0.15
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the data volume of {{ $labels.instance }} has less than 15 % free'
+      - alert: MeridianVolumeFull
+        expr: meridian_volume_free_bytes < 512 * 1024 * 1024
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'the data volume of {{ $labels.instance }} has less than 512 MiB free'
+      - alert: MeridianCertificateEnding
+        expr: meridian_certificate_end_seconds - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the {{ $labels.certificate }} certificate of {{ $labels.instance }} ends within two weeks'
+      - alert: MeridianVersionsDiffer
+        expr: count by (cluster) (count by (cluster, version) (pulsar_version_info)) > 1
+        for: 6h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the nodes of {{ $labels.cluster }} run {{ $value }} versions'
+      - alert: MeridianAuditDropping
+        expr: increase(meridian_audit_dropped_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} drops lines of its audit log'
+  - name: meridian-copies
+    rules:
+      - alert: MeridianSingleCopy
+        expr: max by (cluster) (meridian_entries_below_ack_quorum) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} entries of {{ $labels.cluster }} have fewer copies than a receipt needs'
+      - alert: MeridianCopiesLacking
+        expr: max by (cluster) (meridian_under_replicated_entries) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} entries of {{ $labels.cluster }} lack copies'
+      - alert: MeridianEntriesUnreadable
+        expr: max by (cluster) (meridian_ledgers_without_copies) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} ledgers of {{ $labels.cluster }} have entries without any copy in reach'
+      - alert: MeridianLedgersInLimbo
+        expr: max by (cluster) (meridian_ledgers_in_limbo) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'a node of {{ $labels.cluster }} may have lost entries of {{ $value }} ledgers'
+      - alert: MeridianRepairsFailing
+        expr: sum by (cluster) (increase(meridian_failed_repairs_total[15m])) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: 'repairs in {{ $labels.cluster }} fail'
+  - name: meridian-topics
+    rules:
+      - alert: MeridianBacklogNearQuota
+        expr: pulsar_storage_backlog_size{topic!=""} / (pulsar_storage_backlog_quota_limit > 0) > 0.8
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.topic }} has used over 80 % of its backlog quota'
+      - alert: MeridianSubscriptionBlocked
+        expr: pulsar_subscription_blocked_on_unacked_messages == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ or $labels.subscription "a subscription" }} of {{ or $labels.topic $labels.namespace }} is blocked'
+  - name: meridian-regions
+    rules:
+      - alert: MeridianReplicationDisconnected
+        expr: count by (cluster, remote_cluster) (pulsar_replication_connected_count == 0)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'links from {{ $labels.cluster }} to {{ $labels.remote_cluster }} are not connected'
+      - alert: MeridianReplicationLagging
+        expr: max by (cluster, remote_cluster) (meridian_replication_lag_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.remote_cluster }} is {{ $value }} s behind {{ $labels.cluster }}'
+      - alert: MeridianPublishingHeld
+        expr: meridian_publishing_held == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'producers of {{ or $labels.topic $labels.namespace }} wait for another region'

@@ -1,0 +1,201 @@
+# promtool test rules deploy/prometheus/rules_test.yml
+# Beside each series that is wrong stands one that is well, and alerts are looked at before their time as well.
+rule_files: [rules.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: a node that is away for longer than a restart
+    interval: 1m
+    input_series:
+      - {series: 'up{job="broker", instance="a"}', values: 1 0 1 1 0 0 0}
+      - {series: 'up{job="broker", instance="b"}', values: 1x20}
+      - {series: 'up{job="other", instance="c"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: MeridianNodeDown, eval_time: 1m}
+      - alertname: MeridianNodeDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: broker, instance: a}
+            exp_annotations: {summary: a gives no metrics}
+      - {alertname: MeridianNotScraped, eval_time: 10m}
+
+  - name: a job of another name
+    interval: 1m
+    input_series:
+      - {series: 'up{job="meridian", instance="a"}', values: 1x10}
+    alert_rule_test:
+      - {alertname: MeridianNotScraped, eval_time: 4m}
+      - alertname: MeridianNotScraped
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: broker}
+            exp_annotations: {summary: Prometheus knows no node}
+
+  - name: a volume that fills
+    interval: 1m
+    input_series:
+      - {series: 'meridian_volume_size_bytes{instance="a"}', values: 1e10x20}
+      - {series: 'meridian_volume_free_bytes{instance="a"}', values: 1.4e9x11 5e8x8}
+      - {series: 'meridian_volume_size_bytes{instance="b"}', values: 1e10x20}
+      - {series: 'meridian_volume_free_bytes{instance="b"}', values: 1.6e9x20}
+    alert_rule_test:
+      - {alertname: MeridianVolumeFilling, eval_time: 9m}
+      - alertname: MeridianVolumeFilling
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: the data volume of a has less than 15 % free}
+      - {alertname: MeridianVolumeFull, eval_time: 12m}
+      - alertname: MeridianVolumeFull
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: the data volume of a has less than 512 MiB free}
+
+  - name: a certificate that has two weeks and five minutes left
+    interval: 1m
+    input_series:
+      - {series: 'meridian_certificate_end_seconds{instance="a", certificate="region"}', values: 1209900x10}
+    alert_rule_test:
+      - {alertname: MeridianCertificateEnding, eval_time: 5m}
+      - alertname: MeridianCertificateEnding
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, certificate: region}
+            exp_annotations: {summary: the region certificate of a ends within two weeks}
+
+  - name: an upgrade that is left half done, beside a region that is behind as a whole
+    interval: 1m
+    input_series:
+      - {series: 'pulsar_version_info{cluster="east", instance="a", version="1"}', values: 1x400}
+      - {series: 'pulsar_version_info{cluster="east", instance="b", version="2"}', values: 1x400}
+      - {series: 'pulsar_version_info{cluster="west", instance="c", version="1"}', values: 1x400}
+      - {series: 'pulsar_version_info{cluster="west", instance="d", version="1"}', values: 1x400}
+    alert_rule_test:
+      - {alertname: MeridianVersionsDiffer, eval_time: 5h}
+      - alertname: MeridianVersionsDiffer
+        eval_time: 6h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations: {summary: the nodes of east run 2 versions}
+
+  - name: lines of the audit log that are dropped once
+    interval: 1m
+    input_series:
+      - {series: 'meridian_audit_dropped_total{instance="a"}', values: 0x4 7x30}
+    alert_rule_test:
+      - {alertname: MeridianAuditDropping, eval_time: 4m}
+      - alertname: MeridianAuditDropping
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: a drops lines of its audit log}
+      - {alertname: MeridianAuditDropping, eval_time: 25m}
+
+  - name: copies lack while the lead goes from one node to another
+    interval: 1m
+    input_series:
+      - {series: 'meridian_under_replicated_entries{cluster="east", instance="a"}', values: 40x7 0x12}
+      - {series: 'meridian_under_replicated_entries{cluster="east", instance="b"}', values: 0x7 40x12}
+      - {series: 'meridian_under_replicated_entries{cluster="west", instance="c"}', values: 9x5 0x14}
+      - {series: 'meridian_entries_below_ack_quorum{cluster="east", instance="a"}', values: 0 3 3 0x17}
+      - {series: 'meridian_ledgers_without_copies{cluster="east", instance="a"}', values: 0 2 0x18}
+      - {series: 'meridian_ledgers_in_limbo{cluster="east", instance="a"}', values: 5x7 0x12}
+      - {series: 'meridian_ledgers_in_limbo{cluster="east", instance="b"}', values: 0x7 5x12}
+      - {series: 'meridian_failed_repairs_total{cluster="east", instance="a"}', values: 0x2 2x17}
+      - {series: 'meridian_failed_repairs_total{cluster="east", instance="b"}', values: 0x9 2x10}
+    alert_rule_test:
+      - {alertname: MeridianCopiesLacking, eval_time: 14m}
+      - alertname: MeridianCopiesLacking
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations: {summary: 40 entries of east lack copies}
+      - {alertname: MeridianSingleCopy, eval_time: 1m}
+      - alertname: MeridianSingleCopy
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east}
+            exp_annotations: {summary: 3 entries of east have fewer copies than a receipt needs}
+      - {alertname: MeridianEntriesUnreadable, eval_time: 0m}
+      - alertname: MeridianEntriesUnreadable
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east}
+            exp_annotations: {summary: 2 ledgers of east have entries without any copy in reach}
+      - {alertname: MeridianLedgersInLimbo, eval_time: 14m}
+      - alertname: MeridianLedgersInLimbo
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations: {summary: a node of east may have lost entries of 5 ledgers}
+      - {alertname: MeridianRepairsFailing, eval_time: 9m}
+      - alertname: MeridianRepairsFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations: {summary: repairs in east fail}
+
+  - name: a backlog near its quota, one without a quota, and a folded namespace, whose sum says nothing of its topics
+    interval: 1m
+    input_series:
+      - {series: 'pulsar_storage_backlog_size{namespace="a/b", topic="near"}', values: 80 81}
+      - {series: 'pulsar_storage_backlog_quota_limit{namespace="a/b", topic="near"}', values: 100 100}
+      - {series: 'pulsar_storage_backlog_size{namespace="a/b", topic="free"}', values: 900 900}
+      - {series: 'pulsar_storage_backlog_quota_limit{namespace="a/b", topic="free"}', values: -1 0}
+      - {series: 'pulsar_storage_backlog_size{namespace="a/folded"}', values: 900 900}
+      - {series: 'pulsar_storage_backlog_quota_limit{namespace="a/folded"}', values: 100 100}
+    alert_rule_test:
+      - {alertname: MeridianBacklogNearQuota, eval_time: 0m}
+      - alertname: MeridianBacklogNearQuota
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a/b, topic: near}
+            exp_annotations: {summary: near has used over 80 % of its backlog quota}
+
+  - name: blocked subscriptions, also in a folded namespace
+    interval: 1m
+    input_series:
+      - {series: 'pulsar_subscription_blocked_on_unacked_messages{namespace="a/b", topic="t", subscription="s"}', values: 1x9}
+      - {series: 'pulsar_subscription_blocked_on_unacked_messages{namespace="a/b", topic="t", subscription="well"}', values: 0x9}
+      - {series: 'pulsar_subscription_blocked_on_unacked_messages{namespace="a/folded"}', values: 1x9}
+    alert_rule_test:
+      - {alertname: MeridianSubscriptionBlocked, eval_time: 4m}
+      - alertname: MeridianSubscriptionBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a/b, topic: t, subscription: s}
+            exp_annotations: {summary: s of t is blocked}
+          - exp_labels: {severity: warning, namespace: a/folded}
+            exp_annotations: {summary: a subscription of a/folded is blocked}
+
+  - name: a region that is cut off gives one alert of each kind, however many topics there are
+    interval: 1m
+    input_series:
+      - {series: 'pulsar_replication_connected_count{cluster="east", remote_cluster="west", topic="t"}', values: 0x9}
+      - {series: 'pulsar_replication_connected_count{cluster="east", remote_cluster="west", topic="u"}', values: 0x9}
+      - {series: 'pulsar_replication_connected_count{cluster="east", remote_cluster="north", topic="t"}', values: 1x9}
+      - {series: 'meridian_replication_lag_seconds{cluster="east", remote_cluster="west", tenant="a"}', values: 0+60x9}
+      - {series: 'meridian_replication_lag_seconds{cluster="east", remote_cluster="west", tenant="a", topic="t"}', values: 0+60x9}
+      - {series: 'meridian_replication_lag_seconds{cluster="east", remote_cluster="north", tenant="a"}', values: 60x9}
+      - {series: 'meridian_publishing_held{cluster="east", namespace="a/b", topic="t"}', values: 1x9}
+      - {series: 'meridian_publishing_held{cluster="east", namespace="a/b", topic="u"}', values: 0x9}
+    alert_rule_test:
+      - {alertname: MeridianReplicationDisconnected, eval_time: 4m}
+      - alertname: MeridianReplicationDisconnected
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east, remote_cluster: west}
+            exp_annotations: {summary: links from east to west are not connected}
+      - {alertname: MeridianReplicationLagging, eval_time: 6m}
+      - alertname: MeridianReplicationLagging
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, remote_cluster: west}
+            exp_annotations: {summary: west is 420 s behind east}
+      - {alertname: MeridianPublishingHeld, eval_time: 0m}
+      - alertname: MeridianPublishingHeld
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east, namespace: a/b, topic: t}
+            exp_annotations: {summary: producers of t wait for another region}
