@@ -7,6 +7,7 @@ mod bugs;
 mod clients;
 mod codegen;
 mod metadata;
+mod oldest;
 mod proving;
 mod source;
 mod steps;
@@ -41,6 +42,8 @@ enum Task {
     },
     /// Hurt a region of three real nodes for a stated time, and write a report with the history.
     Chaos(proving::Chaos),
+    /// Build the oldest version that can be upgraded from, as `test` does for the test of upgrades.
+    Oldest,
     /// Plant each seeded bug and tell who catches it (some minutes).
     Bugs(bugs::Bugs),
     /// Generate the Rust code of the Pulsar protocol from wire/proto/pulsar.proto.
@@ -57,6 +60,7 @@ fn main() -> Result<ExitCode> {
         Task::Test => proving::run(&root),
         Task::Bench { out, parts } => proving::bench(&root, &out, &parts),
         Task::Chaos(chaos) => proving::chaos(&root, &chaos),
+        Task::Oldest => proving::oldest(&root),
         Task::Bugs(wanted) => bugs::run(&root, &wanted),
         Task::Tidy => tidy::run(&root),
         Task::Codegen { check } => {

@@ -37,6 +37,15 @@ pub(crate) struct Dependency {
     pub(crate) name: String,
     /// None is an ordinary dependency; else `dev` or `build`.
     pub(crate) kind: Option<String>,
+    /// None for packages of this workspace.
+    pub(crate) source: Option<String>,
+    /// The versions that will do.
+    #[serde(default)]
+    pub(crate) req: String,
+    #[serde(default)]
+    pub(crate) features: Vec<String>,
+    #[serde(default)]
+    pub(crate) uses_default_features: bool,
 }
 
 /// One target.

@@ -6,6 +6,7 @@
 
 use crate::clients;
 use crate::metadata::{Metadata, Scope};
+use crate::oldest;
 use crate::steps::{self, Outcome, Steps};
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
@@ -50,12 +51,24 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
         without = clients::prepare(root, &metadata.target_directory.join(CLIENTS));
         Outcome::Passed
     });
+    steps.run("the oldest version", || oldest::build(root, &metadata));
     let not_run = metadata.target_directory.join(NOT_RUN);
     // What an earlier run left; when it cannot be removed, the list is longer than it should be.
     let _ = std::fs::remove_file(&not_run);
     steps.run("live tests", || live(root, &metadata, &not_run, &python));
     let scenarios = std::fs::read_to_string(&not_run).unwrap_or_default();
     scenarios.lines().chain(without.iter().map(String::as_str)).for_each(|what| steps.leave_out(what));
+    Ok(steps.finish())
+}
+
+/// Builds the oldest version alone.
+///
+/// # Errors
+/// When cargo cannot describe the workspace; a failing step is the exit code, not an error.
+pub(crate) fn oldest(root: &Path) -> Result<ExitCode> {
+    let metadata = Metadata::read(root, Scope::Workspace)?;
+    let mut steps = Steps::default();
+    steps.run("the oldest version", || oldest::build(root, &metadata));
     Ok(steps.finish())
 }
 
@@ -167,6 +180,7 @@ fn live(root: &Path, metadata: &Metadata, not_run: &Path, python: &Outcome) -> O
     command.args(["test", "--profile", PROFILE, "-p", "live", "--no-fail-fast"]);
     command.env("MERIDIAN_BIN", binary(metadata, PROFILE)).env("MERIDIAN_PYTHON", venv_python(root));
     command.env("MERIDIAN_NOT_RUN", not_run).env("MERIDIAN_CLIENTS", metadata.target_directory.join(CLIENTS));
+    command.env("MERIDIAN_OLDEST_BIN", oldest::program(metadata));
     steps::execute(&mut command)
 }
 

@@ -11,6 +11,8 @@ from region import BINARY, QUIET, Region, first_line, free_ports, parse, run, un
 class Node(Region):
     """One server of a cluster, with a configuration file of its own."""
 
+    program = BINARY
+
     def __init__(self, folder, name, index, ports, config, host, before=()):
         self.name, self.index, self.host, self.before = name, index, host, list(before)
         self.unwell = False
@@ -26,7 +28,7 @@ class Node(Region):
     def launch(self):
         """Starts the process and does not wait for it."""
         self.log = open(os.path.join(self.logs, "server.log"), "ab")
-        self.process = subprocess.Popen([*self.before, BINARY, "server", "--config", self.config], stdout=subprocess.PIPE,
+        self.process = subprocess.Popen([*self.before, self.program, "server", "--config", self.config], stdout=subprocess.PIPE,
                                         stderr=self.log)
 
     def ready(self):
@@ -45,7 +47,7 @@ class Cluster:
     """A region of `count` nodes that found it together; with a `net` of `count` machines, each on one of its own. `plans` are
     the ports of each, free ones unless said."""
 
-    def __init__(self, folder, name="east", count=3, number=1, extra="", net=None, plans=None):
+    def __init__(self, folder, name="east", count=3, number=1, extra="", net=None, plans=None, program=BINARY):
         self.name, self.extra = name, extra
         identity = os.path.join(folder, f"{name}-identity")
         code, _, said = run("identity", "create", "--region", name, "--out", identity)
@@ -58,6 +60,7 @@ class Cluster:
         self.nodes = [Node(folder, name, i, plan, self.config(i, plan), self.hosts[i], net.command(i) if net else ())
                       for i, plan in enumerate(plans)]
         for node in self.nodes:
+            node.program = program
             node.launch()
         for node in self.nodes:
             node.ready()

@@ -85,5 +85,6 @@ def main():
             print(what, "opened whole")
 
 
-main()
-os._exit(0)
+if __name__ == "__main__":
+    main()
+    os._exit(0)

@@ -54,9 +54,9 @@ class Newcomers(threading.Thread):
 class Writer(threading.Thread):
     """Publishes numbers one by one under a fixed producer name, so that a try of unknown outcome can be tried again."""
 
-    def __init__(self, client, topic):
+    def __init__(self, client, topic, rest_s=0):
         super().__init__(daemon=True)
-        self.client, self.topic = client, topic
+        self.client, self.topic, self.rest_s = client, topic, rest_s
         self.name = "writer-" + topic.rsplit("/", 1)[1]
         self.receipts, self.errors, self.over = [], [], threading.Event()
 
@@ -74,6 +74,7 @@ class Writer(threading.Thread):
                 continue
             self.receipts.append(time.monotonic())
             number += 1
+            self.over.wait(self.rest_s)
 
     def since(self, began):
         """Receipts after a moment."""

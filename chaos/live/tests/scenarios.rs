@@ -256,6 +256,16 @@ fn signals_stop_a_server_in_order_or_not_at_all_also_as_process_one() -> anyhow:
 }
 
 #[test]
+fn the_unit_of_the_debian_package_starts_reloads_and_stops_a_server_that_tells_how_it_stands() -> anyhow::Result<()> {
+    live::run("packaged.py")
+}
+
+#[test]
+fn pods_of_the_helm_chart_form_a_region_and_find_each_other_when_they_move() -> anyhow::Result<()> {
+    live::run("helm_chart.py")
+}
+
+#[test]
 fn running_out_of_files_costs_new_connections_and_neither_messages_nor_the_server() -> anyhow::Result<()> {
     live::run("few_files.py")
 }
@@ -301,6 +311,11 @@ fn a_real_prometheus_has_data_for_every_core_name() -> anyhow::Result<()> {
 }
 
 #[test]
+fn every_alert_has_its_line_and_its_test_and_every_panel_its_data() -> anyhow::Result<()> {
+    live::run("monitoring.py")
+}
+
+#[test]
 fn the_command_line_says_what_it_did_and_why_it_did_not() -> anyhow::Result<()> {
     live::run("admin_cli.py")
 }
@@ -318,6 +333,16 @@ fn encrypted_tenants_leave_no_message_on_any_disk_and_go_with_their_keys() -> an
 #[test]
 fn data_folders_of_older_versions_open_whole_and_go_on() -> anyhow::Result<()> {
     live::run("old_folders.py")
+}
+
+#[test]
+fn three_nodes_are_upgraded_from_the_oldest_version_and_rolled_back_under_load() -> anyhow::Result<()> {
+    live::run("upgrade.py")
+}
+
+#[test]
+fn a_folder_and_a_node_of_a_later_version_are_refused_by_name() -> anyhow::Result<()> {
+    live::run("too_new.py")
 }
 
 #[test]
