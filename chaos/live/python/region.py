@@ -166,7 +166,9 @@ def joined(folder, *flags, token=None):
         for other in regions.keys() - {name}:
             region.http("PUT", f"/admin/v2/clusters/{other}", records[other])
         region.http("PUT", "/admin/v2/tenants/acme", {"adminRoles": [], "allowedClusters": list(regions)})
-        region.http("PUT", "/admin/v2/namespaces/acme/orders", {"replication_clusters": list(regions)})
+        # The first region may have told the second of it already.
+        status, answer = region.ask("PUT", "/admin/v2/namespaces/acme/orders", {"replication_clusters": list(regions)})
+        assert status == 204 or (name, status) == ("west", 409), (name, status, answer)
     return regions
 
 

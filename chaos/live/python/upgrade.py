@@ -1,6 +1,7 @@
 """Three nodes of the oldest version are upgraded, restarted and rolled back, one after the other and under load, by the steps of
 docs/operating.md: nothing acknowledged is lost, publishing pauses as in a restart, and the oldest version finds all that the new
-one wrote. Prints the pauses as JSON. `MERIDIAN_OLDEST_BIN` names the old program; `cargo xtask oldest` builds it."""
+one wrote. Prints the pauses as JSON. `MERIDIAN_OLDEST_BIN` names the old program; `cargo xtask oldest` builds it.
+`--old-too` after the folder measures a restart of the old program as well."""
 
 import json
 import os
@@ -18,8 +19,8 @@ OLDEST = os.environ.get("MERIDIAN_OLDEST_BIN", "")
 TOPICS = [f"persistent://public/default/rolling-{index}" for index in range(4)]
 LACKING = re.compile(r"^meridian_(?:under_replicated_entries|ledgers_unchecked)\{.*\} (\S+)$", re.MULTILINE)
 REST_S = 0.02
-# Clients double their waits, so a pause comes in steps; one that waits for a time-out of the server is longer still.
-SLACK_S = 2.0
+# Clients double their waits, and the old program is built unoptimised. A pause that waits for a time-out of 5 s is longer still.
+SLACK_S = 3.0
 
 
 def is_whole(cluster):
@@ -79,7 +80,7 @@ def check_kept(node, held):
     old_folders.check("rolled back", node, {**held, "policies": {}})
 
 
-def main(folder):
+def main(folder, *flags):
     if not os.path.exists(OLDEST):
         print("NOT RUN: there is no program of the oldest version; `cargo xtask oldest` builds it from the git history")
         return
@@ -92,7 +93,8 @@ def main(folder):
             one.start()
         go_on(writers)
         until("the region is whole", lambda: is_whole(cluster))
-        pauses = {"upgrade": roll(cluster, writers, BINARY)}
+        pauses = {"restart_old": roll(cluster, writers, OLDEST)} if "--old-too" in flags else {}
+        pauses["upgrade"] = roll(cluster, writers, BINARY)
         held = kept.fill(cluster.nodes[0])
         pauses |= {"restart": roll(cluster, writers, BINARY), "back": roll(cluster, writers, OLDEST)}
         for writer in writers:
@@ -112,5 +114,5 @@ def main(folder):
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(*sys.argv[1:])
     os._exit(0)
