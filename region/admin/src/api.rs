@@ -18,6 +18,7 @@ mod commands;
 use crate::access::{self, Keys};
 use crate::answer::Refusal;
 use crate::asks::{Asker, Asks};
+use crate::console::snapshot::Snapshot;
 use crate::elsewhere;
 use crate::places::Places;
 use crate::step::{Context, Next, Step, Then, Until};
@@ -31,6 +32,7 @@ use bytes::Bytes;
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Requests under way at once.
@@ -93,6 +95,7 @@ pub struct AdminApi {
     last_number: u64,
     asks: Asks,
     places: Places,
+    snapshot: Option<Arc<Snapshot>>,
     /// How requests that may be redirected came, with path and query; empty in a region of one node.
     targets: BTreeMap<HttpId, (Scheme, String)>,
     /// Changes that the audit log is told of once they are answered.
@@ -149,6 +152,7 @@ impl AdminApi {
             last_number: 0,
             asks: Asks::default(),
             places: Places::new(),
+            snapshot: None,
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
         }
@@ -373,6 +377,11 @@ impl AdminApi {
             }
             Step::Queue { then } => {
                 self.tasks.insert(number, Task { http, deadline: now, state: State::Queue { then } });
+            }
+            Step::Snapshot { new, then } => {
+                let kept = self.snapshot.clone();
+                self.snapshot = new.or_else(|| kept.clone());
+                self.go_on(context, number, http, then(context, kept), fx);
             }
             Step::Wait { until, then } => {
                 let task = Task { http, deadline: now + VISIBLE_TIME_MAX, state: State::Wait { until, then } };

@@ -14,7 +14,7 @@ use crate::topics::{command, exists, require_persistent, single, unexpected};
 use base::{NamespaceName, OwnerId, RegionName, TopicName};
 use broker::Core;
 use broker::admin_command::{AdminCommand, AdminReply, LagScope, TopicOp};
-use parity::{NodeAddress, Surveyor};
+use parity::{Connection, NodeAddress, Surveyor};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Topics that an answer names for each region, unless the query says otherwise, and at most.
@@ -66,21 +66,29 @@ fn status(context: &Context<'_>, call: &Call, scope: LagScope) -> Next {
         Some(Ok(count)) if count <= TOPICS_MAX => count,
         Some(_) => return Err(Refusal::bad_value(format!("topics must be a number up to {TOPICS_MAX}"))),
     };
+    let (regions, alone) = connections(context, |namespace| covers(&scope, namespace));
+    let mut surveyor = Surveyor::new(context.now.wall_ms, topics_max);
+    regions.into_iter().for_each(|(region, connection)| surveyor.add_region(&region, connection));
+    gather(Box::new(surveyor), scope, alone, None)
+}
+
+/// How the other regions are connected, and how many of the namespaces that are meant are replicated nowhere.
+pub(crate) fn connections(
+    context: &Context<'_>,
+    is_meant: impl Fn(&NamespaceName) -> bool,
+) -> (Vec<(RegionName, Connection)>, u64) {
     let core = context.broker.core();
     let own = &core.options.region_name;
     let (mut needed, mut alone) = (BTreeSet::new(), 0);
-    for (_, record) in context.directory().namespaces().filter(|(name, _)| covers(&scope, name)) {
+    for (_, record) in context.directory().namespaces().filter(|(name, _)| is_meant(name)) {
         let others: Vec<&RegionName> =
             record.policies.replication_clusters.iter().filter(|region| *region != own).collect();
         alone += u64::from(others.is_empty());
         needed.extend(others);
     }
-    let mut surveyor = Surveyor::new(context.now.wall_ms, topics_max);
-    for (region, _) in context.directory().clusters().filter(|(region, data)| *region != own && data.number.is_some()) {
-        let connection = core.connection(region);
-        surveyor.add_region(region, parity::Connection { is_needed: needed.contains(region), ..connection });
-    }
-    gather(Box::new(surveyor), scope, alone, None)
+    let regions = context.directory().clusters().filter(|(region, data)| *region != own && data.number.is_some());
+    let connected = |region: &RegionName| Connection { is_needed: needed.contains(region), ..core.connection(region) };
+    (regions.map(|(region, _)| (region.clone(), connected(region))).collect(), alone)
 }
 
 fn gather(mut surveyor: Box<Surveyor>, scope: LagScope, alone: u64, after: Option<OwnerId>) -> Next {

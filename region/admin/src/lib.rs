@@ -20,6 +20,7 @@ mod bundles;
 mod busiest;
 mod call;
 mod clusters;
+mod console;
 mod deed;
 mod elsewhere;
 mod encryption;

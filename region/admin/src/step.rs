@@ -7,11 +7,13 @@
 //! **Not here**  Who keeps the steps and matches outcomes to them (`api`).
 
 use crate::answer::Refusal;
+use crate::console::snapshot::Snapshot;
 use crate::{HttpRequest, HttpResponse};
 use base::Now;
 use broker::Broker;
 use broker::admin_command::{AdminCommand, AdminReply};
 use meta_api::{MetaRequest, MetaResponse};
+use std::sync::Arc;
 use tenancy::Directory;
 
 /// What a handler may read.
@@ -72,6 +74,11 @@ pub(crate) enum Step {
     /// The same for any number of requests: the oldest goes on until it is done, so the others hold little.
     Queue {
         then: Then<()>,
+    },
+    /// Goes on with the console's snapshot as it was kept until now; `new` is kept in its place.
+    Snapshot {
+        new: Option<Arc<Snapshot>>,
+        then: Then<Option<Arc<Snapshot>>>,
     },
     /// Goes on when the condition holds, or when it has not held for long: what is waited for is durable already.
     Wait {

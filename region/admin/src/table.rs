@@ -18,6 +18,7 @@ macro_rules! rows {
 }
 
 mod absent;
+mod console;
 mod encryption;
 mod groups;
 mod namespace;
@@ -38,6 +39,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     stats::INSIGHT,
     region::GEO,
     groups::RESOURCE_GROUPS,
+    console::CONSOLE,
     topic::LOOKUP,
     topic::SCHEMAS,
     namespace::BATCHES,

@@ -5,6 +5,7 @@
 mod asks;
 mod audit;
 mod bed;
+mod console;
 mod fleeting;
 mod gather;
 mod geo;

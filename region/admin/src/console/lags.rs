@@ -1,0 +1,48 @@
+//! How far other regions are behind, out of the snapshot; and the namespaces that live in several.
+//!
+//! **Not here**  Sums and words (`parity`).
+
+use super::Scope;
+use super::scope::Search;
+use super::snapshot;
+use crate::call::Call;
+use crate::geo::connections;
+use crate::report::Report;
+use crate::step::{Context, Next};
+use parity::Surveyor;
+use serde_json::{Value, json, to_vec};
+use std::collections::BTreeMap;
+
+/// Lagging topics that are named for each region, and replicated namespaces.
+const TOPICS: usize = 10;
+const NAMESPACES: usize = 50;
+
+pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
+    let (scope, search, directory) = (Scope::of(context, &call)?, Search::of(&call), context.directory());
+    let (regions, alone) = connections(context, |namespace| scope.covers(namespace));
+    let mut replicated = directory.namespaces().filter(|(name, record)| {
+        record.policies.replication_clusters.len() > 1 && scope.covers(name) && search.finds(name, "")
+    });
+    let shown = replicated.by_ref().take(NAMESPACES).map(|(name, record)| {
+        json!({ "name": name, "regions": record.policies.replication_clusters, "home": directory.home(name) })
+    });
+    let namespaces: Vec<Value> = shown.collect();
+    let (has_more, own) = (replicated.next().is_some(), directory.cluster_name().clone());
+    snapshot::with(context, move |context, lent| {
+        let now_ms = context.now.wall_ms;
+        Report::reply(move |_| {
+            let (snapshot, mut surveyor) = (lent.snapshot(), Surveyor::new(now_ms, TOPICS));
+            regions.iter().for_each(|(region, connection)| surveyor.add_region(region, connection.clone()));
+            let topics = snapshot.links.iter().flatten().filter(|(topic, _)| scope.covers(topic.namespace()));
+            topics.for_each(|(topic, links)| surveyor.add_topic(topic, links.clone())); // console I2
+            let mut flows: BTreeMap<&str, (f64, f64)> = BTreeMap::new();
+            let groups = snapshot.namespaces.iter().filter(|(name, _)| scope.covers(name));
+            for (region, (from, to)) in groups.flat_map(|(_, group)| &group.flows) {
+                let flow = flows.entry(region).or_default();
+                *flow = (flow.0 + from, flow.1 + to);
+            }
+            let survey = surveyor.finish(&own, alone, Vec::new());
+            to_vec(&json!({ "survey": survey, "flows": flows, "namespaces": namespaces, "hasMore": has_more }))
+        })
+    })
+}

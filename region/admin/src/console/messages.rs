@@ -1,0 +1,153 @@
+//! A stretch of a topic's log, or of what a subscription has not acknowledged. Nothing is consumed.
+//!
+//! **Invariants**
+//! - I1  a request reads one entry at a time, and none more once it holds [`BYTES_MAX`].
+//!
+//! **Not here**  What an entry holds (`opened`).
+
+use super::opened::{self, Payloads};
+use super::scope::limit;
+use crate::answer::Refusal;
+use crate::call::Call;
+use crate::report::Report;
+use crate::step::{Context, Next, Step};
+use crate::topics::{command, require_persistent, single, unexpected};
+use base::{LedgerId, Position, TopicName};
+use broker::admin_command::{AdminReply, FailureKind, FoundEntry, TopicOp};
+use broker::log_command::{LedgerShape, LogOp, LogShape};
+use serde_json::{json, to_vec};
+use std::collections::VecDeque;
+
+const ENTRIES: usize = 50;
+const ENTRIES_MAX: usize = 200;
+/// Of entries as they are stored, and again as they are shown.
+const BYTES_MAX: usize = 4 << 20;
+
+/// The entries after `after`, oldest first; else those before `before` or the end, newest first.
+pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
+    let after = call.asked("after").map(position).transpose()?;
+    let before = call.asked("before").map_or(Ok(Position::LATEST), position)?;
+    read(context, &call, move |shape, count| {
+        let positions = match after {
+            Some(after) => following(&shape.ledgers, after, count),
+            None => preceding(&shape.ledgers, before, count),
+        };
+        Ok(positions.into_iter().map(|position| TopicOp::Entry { position }).collect())
+    })
+}
+
+/// The backlog but for its first `skip` entries, oldest first.
+pub(crate) fn of_subscription(context: &Context<'_>, call: Call) -> Next {
+    let (topic, name) = (call.topic()?, call.subscription()?);
+    let skip = call.asked("skip").map_or(Ok(0), str::parse::<u64>);
+    let skip = skip.map_err(|_| Refusal::bad_value("skip is a number of entries"))?;
+    read(context, &call, move |shape, count| {
+        let missing = || Refusal::new(404, format!("topic {topic} has no durable subscription {name}"));
+        let backlog = shape.cursors.get(name.as_str()).ok_or_else(missing)?.backlog;
+        Ok((skip..backlog).take(count).map(|before| TopicOp::Peek { name: name.clone(), nth: before + 1 }).collect())
+    })
+}
+
+fn position(text: &str) -> Result<Position, Refusal> {
+    let parse =
+        |(ledger, entry): (&str, &str)| Some(Position::new(LedgerId(ledger.parse().ok()?), entry.parse().ok()?));
+    text.split_once(':').and_then(parse).ok_or_else(|| Refusal::bad_value("a position is written LEDGER:ENTRY"))
+}
+
+fn end_of(ledger: &LedgerShape) -> i64 {
+    i64::try_from(ledger.entries).unwrap_or(i64::MAX)
+}
+
+fn following(ledgers: &[LedgerShape], after: Position, count: usize) -> Vec<Position> {
+    let positions = ledgers.iter().filter(|ledger| ledger.id >= after.ledger).flat_map(|ledger| {
+        let first = if ledger.id == after.ledger { after.entry.0.saturating_add(1).max(0) } else { 0 };
+        (first..end_of(ledger)).map(|entry| Position::new(ledger.id, entry))
+    });
+    positions.take(count).collect()
+}
+
+fn preceding(ledgers: &[LedgerShape], before: Position, count: usize) -> Vec<Position> {
+    let positions = ledgers.iter().rev().filter(|ledger| ledger.id <= before.ledger).flat_map(|ledger| {
+        let end = if ledger.id == before.ledger { before.entry.0.min(end_of(ledger)) } else { end_of(ledger) };
+        (0..end).rev().map(|entry| Position::new(ledger.id, entry))
+    });
+    positions.take(count).collect()
+}
+
+/// `plan` says how up to so many entries are asked for.
+fn read(
+    context: &Context<'_>,
+    call: &Call,
+    plan: impl FnOnce(&LogShape, usize) -> Result<VecDeque<TopicOp>, Refusal> + Send + 'static,
+) -> Next {
+    let (topic, limit) = (single(context, call)?, limit(call, ENTRIES, ENTRIES_MAX)?);
+    require_persistent(&topic)?;
+    let payloads = if call.flag("whole") { Payloads::Whole } else { Payloads::Cut };
+    Step::command(command(topic.clone(), TopicOp::Log(LogOp::Shape)), move |_, reply| {
+        let AdminReply::Shape(shape) = reply else { return Err(unexpected()) };
+        // The one beyond the limit is not read: it says that there are more.
+        Reading { topic, left: plan(&shape, limit + 1)?, limit, payloads, found: Vec::new() }.go_on()
+    })
+}
+
+struct Reading {
+    topic: TopicName,
+    left: VecDeque<TopicOp>,
+    limit: usize,
+    payloads: Payloads,
+    found: Vec<FoundEntry>,
+}
+
+impl Reading {
+    fn go_on(mut self) -> Next {
+        let bytes: usize = self.found.iter().map(|entry| entry.body.len()).sum();
+        let has_room = self.found.len() < self.limit && bytes < BYTES_MAX; // I1
+        let Some(op) = has_room.then(|| self.left.pop_front()).flatten() else { return self.answer() };
+        Step::commands(vec![command(self.topic.clone(), op)], move |_, mut replies| {
+            match replies.pop() {
+                Some(AdminReply::Entry(entry)) => self.found.push(*entry),
+                // It was trimmed or acknowledged meanwhile.
+                Some(AdminReply::Failed(failure)) if failure.kind == FailureKind::NotFound => (),
+                Some(AdminReply::Failed(failure)) => return Err(failure.into()),
+                _ => return Err(unexpected()),
+            }
+            self.go_on()
+        })
+    }
+
+    fn answer(self) -> Next {
+        Report::reply(move |_| {
+            let (mut entries, mut bytes) = (Vec::new(), 0);
+            for found in &self.found {
+                if bytes >= BYTES_MAX {
+                    break;
+                }
+                let entry = opened::open(found, self.payloads);
+                bytes += entry.bytes();
+                entries.push(entry);
+            }
+            let has_more = !self.left.is_empty() || entries.len() < self.found.len();
+            to_vec(&json!({ "entries": entries, "hasMore": has_more }))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stretches_cross_ledgers_in_both_directions() {
+        let ledger = |id, entries| LedgerShape { id: LedgerId(id), entries, bytes: 0, closed_ms: None };
+        let ledgers = [ledger(3, 2), ledger(5, 0), ledger(8, 3)];
+        let shown = |positions: Vec<Position>| positions.iter().map(Position::to_string).collect::<Vec<_>>().join(" ");
+        let at = |text| position(text).unwrap();
+        assert_eq!(shown(following(&ledgers, at("0:-1"), 9)), "3:0 3:1 8:0 8:1 8:2");
+        assert_eq!(shown(following(&ledgers, at("3:0"), 2)), "3:1 8:0");
+        assert_eq!(shown(following(&ledgers, at("8:9223372036854775807"), 2)), "");
+        assert_eq!(shown(preceding(&ledgers, Position::LATEST, 4)), "8:2 8:1 8:0 3:1");
+        assert_eq!(shown(preceding(&ledgers, at("8:1"), 9)), "8:0 3:1 3:0");
+        assert_eq!(shown(preceding(&ledgers, at("3:70"), 9)), "3:1 3:0");
+        assert!(position("8").is_err() && position("-1:0").is_err());
+    }
+}

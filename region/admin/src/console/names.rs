@@ -1,0 +1,112 @@
+//! One page of the names of topics, loaded or not: by namespace, the persistent ones first, a partitioned topic once.
+//!
+//! **What**  A page begins behind a name, so the last costs what the first does. A search walks on until the page is full, in
+//! portions between which others have their turn.
+
+use super::Scope;
+use super::scope::{Search, limit};
+use crate::answer::json;
+use crate::call::Call;
+use crate::step::{Context, Next, Step};
+use base::{Domain, NamespaceName, TopicName};
+use serde_json::json as object;
+use tenancy::Directory;
+
+const PAGE: usize = 50;
+const PAGE_MAX: usize = 1_000;
+/// Names that are read in one step, and before others have their turn.
+const STEP_NAMES: usize = 100;
+const PORTION_NAMES: usize = 500;
+
+/// The next names are those of this namespace and domain that follow `after`.
+struct Place {
+    namespace: NamespaceName,
+    domain: Domain,
+    after: Option<TopicName>,
+}
+
+struct Walk {
+    scope: Scope,
+    search: Search,
+    limit: usize,
+    /// `None` at the end.
+    place: Option<Place>,
+    /// With their partitions; 0 for a topic without.
+    found: Vec<(TopicName, u32)>,
+}
+
+pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
+    let (scope, directory) = (Scope::of(context, &call)?, context.directory());
+    let after = call.asked("after").filter(|text| !text.is_empty()).map(TopicName::parse).transpose()?;
+    let place = match (after.filter(|after| scope.covers(after.namespace())), &scope) {
+        (Some(after), _) => {
+            Some(Place { namespace: after.namespace().clone(), domain: after.domain(), after: Some(after) })
+        }
+        (None, Scope::Region) => directory.namespace_after(None).map(Place::first_of),
+        (None, Scope::Tenant(tenant)) => directory.namespaces_of(tenant).next().map(|(name, _)| Place::first_of(name)),
+        (None, Scope::Namespace(namespace)) => Some(Place::first_of(namespace)),
+    };
+    let (search, limit) = (Search::of(&call), limit(&call, PAGE, PAGE_MAX)?);
+    Walk { scope, search, limit, place, found: Vec::new() }.go_on(context)
+}
+
+impl Place {
+    fn first_of(namespace: &NamespaceName) -> Self {
+        Self { namespace: namespace.clone(), domain: Domain::Persistent, after: None }
+    }
+
+    /// The next names of both kinds in one order, and the last of them if more may follow.
+    fn read(&self, directory: &Directory) -> (Vec<(TopicName, u32)>, Option<TopicName>) {
+        let after = self.after.as_ref().map(TopicName::local);
+        let mut names = directory.partitioned_of(&self.namespace, self.domain, after, STEP_NAMES);
+        let single = directory.topics_of(&self.namespace, self.domain, after, STEP_NAMES);
+        names.extend(single.into_iter().map(|name| (name, 0)));
+        names.sort_by(|a, b| a.0.local().cmp(b.0.local()));
+        names.truncate(STEP_NAMES);
+        let last = names.get(STEP_NAMES - 1).map(|(name, _)| name.clone());
+        (names, last)
+    }
+}
+
+impl Walk {
+    fn go_on(mut self, context: &Context<'_>) -> Next {
+        let mut handled = 0;
+        while handled < PORTION_NAMES {
+            // One more than a page says that there is another page.
+            let Some(place) = self.place.take().filter(|_| self.found.len() <= self.limit) else {
+                return self.answer();
+            };
+            handled += 1 + self.step(place, context.directory());
+        }
+        Ok(Step::Queue { then: Box::new(move |context, ()| self.go_on(context)) })
+    }
+
+    /// Answers how many names it has read.
+    fn step(&mut self, place: Place, directory: &Directory) -> usize {
+        let (mut names, last) =
+            if self.scope.covers(&place.namespace) { place.read(directory) } else { (Vec::new(), None) };
+        let count = names.len();
+        let is_part =
+            |name: &TopicName| name.partition().is_some() && directory.partitions(&name.partitioned()).is_some();
+        names.retain(|(name, _)| {
+            self.search.finds(name.namespace(), name.local()) && !name.is_system() && !is_part(name)
+        });
+        self.found.extend(names);
+        self.place = match (last, place.domain) {
+            (Some(last), _) => Some(Place { after: Some(last), ..place }),
+            (None, Domain::Persistent) => Some(Place { domain: Domain::NonPersistent, after: None, ..place }),
+            (None, Domain::NonPersistent) => {
+                let next = directory.namespace_after(Some(&place.namespace));
+                next.filter(|next| self.scope.covers_tenant(next.tenant())).map(Place::first_of)
+            }
+        };
+        count
+    }
+
+    fn answer(self) -> Next {
+        let page = self.found.iter().take(self.limit);
+        let topics: Vec<_> =
+            page.map(|(name, partitions)| object!({ "name": name, "partitions": partitions })).collect();
+        Ok(Step::Reply(json(&object!({ "topics": topics, "hasMore": self.found.len() > self.limit }))))
+    }
+}

@@ -1,0 +1,81 @@
+//! What a request of the console is about, and what it looks for in there.
+
+use crate::answer::Refusal;
+use crate::call::Call;
+use crate::record::require_namespace;
+use crate::step::Context;
+use crate::tenants;
+use base::{NamespaceName, TenantName};
+
+/// What the path names.
+#[derive(Clone, Debug)]
+pub(super) enum Scope {
+    Region,
+    Tenant(TenantName),
+    Namespace(NamespaceName),
+}
+
+impl Scope {
+    /// # Errors
+    /// 404 when there is no such thing.
+    pub(super) fn of(context: &Context<'_>, call: &Call) -> Result<Self, Refusal> {
+        if call.params.contains_key("namespace") {
+            let namespace = call.namespace()?;
+            require_namespace(context, &namespace)?;
+            return Ok(Self::Namespace(namespace));
+        }
+        if !call.params.contains_key("tenant") {
+            return Ok(Self::Region);
+        }
+        let tenant = call.tenant()?;
+        context.directory().tenant(&tenant).ok_or_else(tenants::missing)?;
+        Ok(Self::Tenant(tenant))
+    }
+
+    pub(super) fn covers(&self, namespace: &NamespaceName) -> bool {
+        match self {
+            Self::Region => true,
+            // That one is for super users, whoever administers its tenant.
+            Self::Tenant(tenant) => {
+                namespace.tenant() == tenant && (tenant.as_str(), namespace.local()) != ("pulsar", "system")
+            }
+            Self::Namespace(own) => own == namespace,
+        }
+    }
+
+    pub(super) fn covers_tenant(&self, tenant: &TenantName) -> bool {
+        match self {
+            Self::Region => true,
+            Self::Tenant(own) => own == tenant,
+            Self::Namespace(_) => false,
+        }
+    }
+}
+
+/// A piece of `tenant/namespace/topic`, in any letter case.
+#[derive(Clone, Debug)]
+pub(super) struct Search(String);
+
+impl Search {
+    pub(super) fn of(call: &Call) -> Self {
+        let text = call.asked("search").unwrap_or_default().trim();
+        Self(text.split_once("://").map_or(text, |(_, rest)| rest).to_lowercase())
+    }
+
+    pub(super) fn finds(&self, namespace: &NamespaceName, local: &str) -> bool {
+        let parts = [namespace.tenant().as_str(), namespace.local(), local];
+        self.0.is_empty() || parts.join("/").to_lowercase().contains(&self.0)
+    }
+}
+
+/// How many rows are wanted.
+///
+/// # Errors
+/// 412 beyond `max`.
+pub(super) fn limit(call: &Call, usual: usize, max: usize) -> Result<usize, Refusal> {
+    match call.asked("limit").map(str::parse) {
+        None => Ok(usual),
+        Some(Ok(count)) if (1..=max).contains(&count) => Ok(count),
+        Some(_) => Err(Refusal::bad_value(format!("limit must be a number from 1 to {max}"))),
+    }
+}

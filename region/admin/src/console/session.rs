@@ -1,0 +1,80 @@
+//! Who looks and what they may look at; which nodes there are; how this one is.
+
+use crate::Scheme;
+use crate::answer::json;
+use crate::call::Call;
+use crate::report::Report;
+use crate::step::{Context, Next, Step};
+use auth::Action;
+use serde_json::{Value, json as object, to_vec};
+use tenancy::{Object, Operation, authorize};
+
+/// An operator sees all; anybody else is told the tenants and namespaces that are open to them.
+pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
+    let (core, directory) = (context.broker.core(), context.directory());
+    let caller = call.asking.as_ref().map(|asking| asking.caller());
+    let may = |operation, object| authorize(directory, caller, &core.authorization, operation, object).is_ok();
+    let (role, is_operator) = (caller.map_or("", |caller| caller.role()), may(Operation::ReadBroker, Object::Broker));
+    // The role is looked for first: `authorize` words each refusal.
+    let tenants = directory.tenants().filter(|(name, info)| {
+        !is_operator && info.admin_roles.contains(role) && may(Operation::ReadTenant, Object::Tenant(name))
+    });
+    let namespaces = directory.namespaces().filter(|(name, record)| {
+        let is_granted = |action| record.policies.grants.allows_namespace(role, action);
+        let has_grant = is_granted(Action::Produce) || is_granted(Action::Consume);
+        !is_operator && has_grant && may(Operation::ListTopics, Object::Namespace(name))
+    });
+    Ok(Step::Reply(json(&object!({
+        "region": core.options.region_name,
+        "version": env!("CARGO_PKG_VERSION"),
+        "role": core.authenticator.is_enabled().then_some(role),
+        "isOperator": is_operator,
+        "tenants": tenants.map(|(name, _)| name).collect::<Vec<_>>(),
+        "namespaces": namespaces.map(|(name, _)| name).collect::<Vec<_>>(),
+    }))))
+}
+
+/// The nodes at the addresses that lookups name too: whoever came encrypted is told no other.
+pub(crate) fn nodes(context: &Context<'_>, call: Call) -> Next {
+    let core = context.broker.core();
+    let node = |id: u64, is_up: bool, http: &str, https: Option<&str>| {
+        let url = match call.scheme {
+            Scheme::Http => Some(http),
+            Scheme::Https => https,
+        };
+        object!({ "id": id, "isUp": is_up, "url": url.filter(|url| !url.is_empty()) })
+    };
+    let own = &core.options;
+    let nodes: Vec<Value> = match core.cluster.view() {
+        Some(view) => view
+            .nodes()
+            .map(|(id, record, _)| node(id.0, view.alive(id).is_some(), &record.http_url, record.https_url.as_deref()))
+            .collect(),
+        None => vec![node(own.node.0, true, &own.http_url, own.https_url.as_deref())],
+    };
+    Ok(Step::Reply(json(&object!({ "here": own.node.0, "nodes": nodes }))))
+}
+
+/// What this node uses, and what it knows of ledgers with too few copies.
+pub(crate) fn health(context: &Context<'_>, _call: Call) -> Next {
+    let stats = context.broker.stats(context.now);
+    Report::reply(move |measure| {
+        let (usage, audit) = (measure(), stats.audit);
+        to_vec(&object!({
+            "version": env!("CARGO_PKG_VERSION"),
+            "connections": stats.connections,
+            "topics": stats.topics,
+            "cpu": usage.cpu,
+            "memory": usage.memory,
+            "ledgers": {
+                "underReplicated": audit.ledgers,
+                "entriesUnderReplicated": audit.entries,
+                "entriesBelowAckQuorum": audit.entries_below_ack_quorum,
+                "withoutCopies": audit.ledgers_without_copies,
+                "inLimbo": audit.ledgers_in_limbo,
+                "repaired": audit.repaired_ledgers_total,
+                "failedRepairs": audit.failed_repairs_total,
+            },
+        }))
+    })
+}

@@ -1,0 +1,232 @@
+//! The numbers of all loaded topics as they were a moment ago, shared by all who look.
+//!
+//! **What**  The request that finds the snapshot too old takes a new one, portion by portion with room for others in between. Who
+//! comes meanwhile queues behind it and finds it fresh. Nothing is taken while nobody looks.
+//!
+//! **Invariants**
+//! - I1  a snapshot serves the longer the more topics it has: the node's thread spends a bounded share of its time on them,
+//!   however many pages are open.
+//! - I2  one that was replaced is freed with an answer, which is not written on the node's thread.
+
+use crate::step::{Context, Next, Step, Then};
+use crate::topics::unexpected;
+use base::{Mono, NamespaceName, OwnerId, SubscriptionName, TenantName, TopicName};
+use broker::admin_command::{AdminCommand, AdminReply, LagScope};
+use broker::stats::TopicFigures;
+use parity::TopicLink;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a snapshot serves for each of its topics, at least, and at most (I1).
+const AGE_EACH: Duration = Duration::from_micros(500);
+const AGE_MIN: Duration = Duration::from_millis(1_500);
+const AGE_MAX: Duration = Duration::from_secs(60);
+/// Tenants that are looked at before others have their turn.
+const PORTION_TENANTS: usize = 200;
+
+#[derive(Debug, Default)]
+pub(crate) struct Snapshot {
+    /// When it was begun, Unix milliseconds.
+    pub(super) taken_ms: u64,
+    fresh_until: Mono,
+    pub(super) namespaces: BTreeMap<NamespaceName, Group>,
+    pub(super) tenants: BTreeMap<TenantName, Tenant>,
+    /// In portions, as they came.
+    pub(super) links: Vec<Vec<(TopicName, Vec<TopicLink>)>>,
+}
+
+/// The loaded topics of one namespace.
+#[derive(Debug, Default)]
+pub(super) struct Group {
+    pub sum: Sum,
+    /// Partitions are added up under their topic.
+    pub topics: BTreeMap<TopicName, Sum>,
+    /// By remote region: messages a second from there, and to there.
+    pub flows: BTreeMap<String, (f64, f64)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Tenant {
+    /// Loaded or not, partitions one by one.
+    pub topics: usize,
+    pub throttling: broker::quotas::Throttling,
+}
+
+/// Of one topic or of many. Rates are per second, over about the last minute; counters begin when a topic is loaded.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Sum {
+    pub loaded: u64,
+    pub rate_in: f64,
+    pub rate_out: f64,
+    pub throughput_in: f64,
+    pub throughput_out: f64,
+    pub messages_in: u64,
+    pub messages_out: u64,
+    pub bytes_in: u64,
+    pub bytes_out: u64,
+    pub stored: u64,
+    pub backlog: u64,
+    pub producers: u64,
+    pub consumers: u64,
+    pub subscriptions: u64,
+    /// Topics whose producers wait for their receipts.
+    pub held: u64,
+    /// The largest backlog of a subscription on one topic or partition, and whose it is.
+    pub slowest: Option<(u64, SubscriptionName)>,
+}
+
+impl Sum {
+    fn of(topic: &TopicFigures) -> Self {
+        let (traffic, counters) = (&topic.traffic, &topic.counters);
+        let backlogs = topic.subscriptions.iter().map(|sub| (sub.backlog.msg_backlog, &sub.name));
+        Self {
+            loaded: 1,
+            rate_in: traffic.msg_rate_in,
+            rate_out: traffic.msg_rate_out,
+            throughput_in: traffic.msg_throughput_in,
+            throughput_out: traffic.msg_throughput_out,
+            messages_in: counters.messages_in,
+            messages_out: counters.messages_out,
+            bytes_in: counters.bytes_in,
+            bytes_out: counters.bytes_out,
+            stored: topic.storage.storage_size,
+            backlog: topic.backlog(),
+            producers: topic.producers,
+            consumers: topic.consumers(),
+            subscriptions: topic.subscriptions.len() as u64,
+            held: topic.is_publishing_held.into(),
+            slowest: backlogs.max().filter(|(count, _)| *count > 0).map(|(count, name)| (count, name.clone())),
+        }
+    }
+
+    pub(super) fn add(&mut self, other: &Self) {
+        self.loaded += other.loaded;
+        self.rate_in += other.rate_in;
+        self.rate_out += other.rate_out;
+        self.throughput_in += other.throughput_in;
+        self.throughput_out += other.throughput_out;
+        self.messages_in += other.messages_in;
+        self.messages_out += other.messages_out;
+        self.bytes_in += other.bytes_in;
+        self.bytes_out += other.bytes_out;
+        self.stored += other.stored;
+        self.backlog += other.backlog;
+        self.producers += other.producers;
+        self.consumers += other.consumers;
+        self.subscriptions += other.subscriptions;
+        self.held += other.held;
+        if other.slowest > self.slowest {
+            self.slowest.clone_from(&other.slowest);
+        }
+    }
+}
+
+/// A snapshot in the hands of one request.
+pub(super) struct Lent {
+    snapshot: Arc<Snapshot>,
+    _replaced: Option<Arc<Snapshot>>, // I2
+}
+
+impl Lent {
+    pub(super) fn snapshot(&self) -> &Snapshot {
+        &self.snapshot
+    }
+}
+
+/// Goes on with a snapshot that is fresh enough.
+pub(super) fn with(context: &Context<'_>, then: impl FnOnce(&Context<'_>, Lent) -> Next + Send + 'static) -> Next {
+    let snapshot = Snapshot { taken_ms: context.now.wall_ms, ..Snapshot::default() };
+    Taking { snapshot, then: Box::new(then) }.unless_fresh(Stage::Topics(None))
+}
+
+/// What is taken next, and behind what.
+#[derive(Clone, Copy)]
+enum Stage {
+    Topics(Option<OwnerId>),
+    Links(Option<OwnerId>),
+    Tenants,
+}
+
+struct Taking {
+    snapshot: Snapshot,
+    then: Then<Lent>,
+}
+
+impl Taking {
+    fn unless_fresh(self, stage: Stage) -> Next {
+        let then: Then<Option<Arc<Snapshot>>> =
+            Box::new(move |context, kept| match kept.filter(|kept| context.now.mono < kept.fresh_until) {
+                Some(snapshot) => (self.then)(context, Lent { snapshot, _replaced: None }),
+                None => self.take(context, stage),
+            });
+        Ok(Step::Snapshot { new: None, then })
+    }
+
+    fn after_others(self, stage: Stage) -> Next {
+        Ok(Step::Queue { then: Box::new(move |_, ()| self.unless_fresh(stage)) })
+    }
+
+    fn take(mut self, context: &Context<'_>, stage: Stage) -> Next {
+        match stage {
+            Stage::Topics(after) => Step::command(AdminCommand::Figures { after }, move |context, reply| {
+                let AdminReply::Figures { list, last } = reply else { return Err(unexpected()) };
+                list.iter().filter(|topic| !topic.name.is_system()).for_each(|topic| self.add_topic(context, topic));
+                match last {
+                    Some(_) => self.after_others(Stage::Topics(last)),
+                    None if context.directory().clusters().nth(1).is_some() => self.take(context, Stage::Links(None)),
+                    None => self.take(context, Stage::Tenants),
+                }
+            }),
+            Stage::Links(after) => {
+                Step::command(AdminCommand::Lags { after, scope: LagScope::Region }, move |context, reply| {
+                    let AdminReply::Lags { list, last } = reply else { return Err(unexpected()) };
+                    self.snapshot.links.push(list);
+                    if last.is_some() {
+                        self.after_others(Stage::Links(last))
+                    } else {
+                        self.take(context, Stage::Tenants)
+                    }
+                })
+            }
+            Stage::Tenants if self.add_tenants(context) == PORTION_TENANTS => self.after_others(Stage::Tenants),
+            Stage::Tenants => self.keep(context),
+        }
+    }
+
+    fn add_topic(&mut self, context: &Context<'_>, topic: &TopicFigures) {
+        let whole = topic.name.partitioned();
+        let is_part = topic.name.partition().is_some() && context.directory().partitions(&whole).is_some();
+        let (group, sum) = (self.snapshot.namespaces.entry(whole.namespace().clone()).or_default(), Sum::of(topic));
+        group.sum.add(&sum);
+        group.topics.entry(if is_part { whole } else { topic.name.clone() }).or_default().add(&sum);
+        for (region, link) in &topic.replication {
+            let flow = group.flows.entry(region.clone()).or_default();
+            *flow = (flow.0 + link.msg_rate_in, flow.1 + link.msg_rate_out);
+        }
+    }
+
+    /// Answers how many it has added.
+    fn add_tenants(&mut self, context: &Context<'_>) -> usize {
+        let (directory, tenants) = (context.directory(), &mut self.snapshot.tenants);
+        let (before, last) = (tenants.len(), tenants.last_key_value().map(|(name, _)| name.clone()));
+        let next = directory.tenants().skip_while(|(name, _)| Some(*name) <= last.as_ref()).take(PORTION_TENANTS);
+        tenants.extend(next.filter_map(|(name, _)| {
+            let throttling = context.broker.throttling(context.now, name)?;
+            Some((name.clone(), Tenant { topics: directory.topic_count_of_tenant(name), throttling }))
+        }));
+        tenants.len() - before
+    }
+
+    fn keep(self, context: &Context<'_>) -> Next {
+        let Self { mut snapshot, then } = self;
+        let loaded: u64 = snapshot.namespaces.values().map(|group| group.sum.loaded).sum();
+        let age = AGE_EACH.saturating_mul(u32::try_from(loaded).unwrap_or(u32::MAX));
+        snapshot.fresh_until = context.now.mono + age.clamp(AGE_MIN, AGE_MAX); // I1
+        let snapshot = Arc::new(snapshot);
+        let new = Some(Arc::clone(&snapshot));
+        Ok(Step::Snapshot { new, then: Box::new(move |context, old| then(context, Lent { snapshot, _replaced: old })) })
+    }
+}

@@ -1,0 +1,20 @@
+//! Rows of what the console's pages ask.
+
+use crate::console::{figures, lags, messages, names, session};
+use crate::routes::Route;
+
+pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
+    Get "/caller" any session::caller;
+    Get "/nodes" any session::nodes;
+    Get "/health" (Broker ReadBroker) session::health;
+    Get "/topics" (Broker ReadBroker) names::page;
+    Get "/topics/:tenant" (Tenant ListNamespaces) names::page;
+    Get "/topics/:tenant/:namespace" (Namespace ListTopics) names::page;
+    Get "/figures" (Broker ReadBroker) figures::get;
+    Get "/figures/:tenant" (Tenant ListNamespaces) figures::get;
+    Get "/figures/:tenant/:namespace" (Namespace ListTopics) figures::get;
+    Get "/lags" (Broker ReadBroker) lags::get;
+    Get "/lags/:tenant" (Tenant ListNamespaces) lags::get;
+    Get "/messages/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) messages::of_topic;
+    Get "/messages/:domain/:tenant/:namespace/:topic/:subscription" (Subscription Peek) messages::of_subscription;
+};
