@@ -169,6 +169,14 @@ impl Access {
         Ok(())
     }
 
+    /// Of somebody who only speaks HTTP.
+    ///
+    /// # Errors
+    /// When `url` is no address.
+    pub(crate) fn of_admin(url: &str, caller: Caller) -> Result<Self, Failure> {
+        Ok(Self { service: ServiceUrl::parse(SERVICE_URL)?, web: WebUrl::parse(url)?, caller })
+    }
+
     /// What a context says by itself.
     ///
     /// # Errors

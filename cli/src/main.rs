@@ -11,6 +11,7 @@ mod bench;
 mod bundle;
 mod client;
 mod clock;
+mod console;
 mod consume;
 mod context;
 mod doctor;

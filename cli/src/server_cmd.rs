@@ -1,5 +1,6 @@
 //! `meridian server`: one region in this process.
 
+use crate::console::Console;
 use crate::exit::Failure;
 use crate::{logging, term};
 use base::RegionName;
@@ -8,13 +9,14 @@ use server::signals::Signals;
 use server::{Ports, Server, ServerConfig, init, limits, notify, stop};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Flags of `meridian server`. Whatever is not given comes from the environment, then from --config,
 /// then from --broker-conf, then from the embedded defaults.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Every key of the TOML file is also an environment variable MERIDIAN_SECTION__KEY.\n\n\
 Examples:\n  meridian server\n  meridian server --data /var/lib/meridian --region east --config node.toml\n  \
-curl http://127.0.0.1:8080/admin/v2/brokers/health")]
+curl http://127.0.0.1:8080/admin/v2/brokers/health\n\nThe console is at http://127.0.0.1:8080/ui/")]
 pub(crate) struct ServerArgs {
     /// Data folder, created when missing; one process at a time [default: ./data]
     #[arg(long, value_name = "DIR")]
@@ -94,7 +96,9 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     guarded
         .map_err(|error| Failure::io("cannot start the watchdog: set [node] watchdog_ms = 0 to do without", error))?;
     let own = config.own_certificates().map(|folder| (folder.join("ca.pem"), client_host(&config)));
-    let server = Server::start(config).map_err(|error| Failure::with_code(error.exit_code(), error))?;
+    let console = Arc::new(Console::of(&config));
+    let server =
+        Server::start_with(config, Some(console)).map_err(|error| Failure::with_code(error.exit_code(), error))?;
     let mut lines = own.map_or_else(Vec::new, |(trust, host)| introduction(&trust, &host, &server.ports));
     lines.push(server.ready_line());
     signals.serving();

@@ -301,6 +301,16 @@ fn the_admin_api_works_on_topics_while_clients_use_them() -> anyhow::Result<()> 
 }
 
 #[test]
+fn the_console_shows_and_does_everything_in_a_real_browser() -> anyhow::Result<()> {
+    live::run("console.py")
+}
+
+#[test]
+fn the_console_asks_other_nodes_only_with_the_rights_of_its_visitor() -> anyhow::Result<()> {
+    live::run("console_doors.py")
+}
+
+#[test]
 fn metrics_are_prometheus_text_with_the_names_of_dashboards() -> anyhow::Result<()> {
     live::run("metrics.py")
 }

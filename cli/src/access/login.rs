@@ -18,6 +18,8 @@ pub(crate) enum Login {
     },
     /// The certificate that the connection shows.
     Certificate,
+    /// The `Authorization` header of somebody in whose name HTTP is spoken: it never names a file.
+    Passed(String),
 }
 
 impl fmt::Debug for Login {
@@ -79,7 +81,7 @@ impl Login {
     /// What the protocol calls it.
     pub(crate) fn method(&self) -> Option<&'static str> {
         match self {
-            Self::Nobody => None,
+            Self::Nobody | Self::Passed(_) => None,
             Self::Token(_) => Some("token"),
             Self::Basic { .. } => Some("basic"),
             Self::Certificate => Some("tls"),
@@ -92,7 +94,7 @@ impl Login {
     /// When a token's file cannot be read.
     pub(crate) fn data(&self) -> Result<String, String> {
         match self {
-            Self::Nobody | Self::Certificate => Ok(String::new()),
+            Self::Nobody | Self::Certificate | Self::Passed(_) => Ok(String::new()),
             Self::Token(source) => read_token(source),
             Self::Basic { user, password } => Ok(format!("{user}:{password}")),
         }
@@ -105,6 +107,7 @@ impl Login {
     pub(crate) fn header(&self) -> Result<Option<String>, String> {
         Ok(match self {
             Self::Nobody | Self::Certificate => None,
+            Self::Passed(header) => Some(header.clone()),
             Self::Token(_) => Some(format!("Bearer {}", self.data()?)),
             Self::Basic { .. } => Some(format!("Basic {}", STANDARD.encode(self.data()?))),
         })

@@ -15,6 +15,8 @@ mod status;
 mod told;
 mod verify;
 
+pub(crate) use moving::one as move_one;
+
 use crate::access::{Access, DoorArgs, Words};
 use crate::exit::Failure;
 use clap::Subcommand;

@@ -264,7 +264,7 @@ fn described_missing(missing: &[Missing]) -> Value {
     missing.iter().map(one).collect()
 }
 
-fn described(namespace: &NamespaceName, outcome: &Outcome) -> Value {
+pub(super) fn described(namespace: &NamespaceName, outcome: &Outcome) -> Value {
     let obstacle = |obstacle: &Obstacle| json!({ "what": obstacle.to_string(), "advice": obstacle.remedy() });
     let obstacles = |list: &[Obstacle]| list.iter().map(obstacle).collect::<Vec<_>>();
     let mut value = match outcome {

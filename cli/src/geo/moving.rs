@@ -9,10 +9,11 @@
 use super::CommonArgs;
 use super::atlas::Atlas;
 use super::courier;
-use super::moved::Tally;
+use super::moved::{Tally, described};
 use super::regions::named;
 use super::scope::Scope;
 use super::verify;
+use crate::access::Access;
 use crate::clock;
 use crate::exit::Failure;
 use crate::runtime::block_on;
@@ -121,6 +122,18 @@ fn run(args: &MoveArgs, plan: Plan) -> Result<(), Failure> {
         convoy.run(namespaces.into_iter().collect(), usize::from(args.parallel), &mut tally).await
     })?;
     tally.end(clock::now() - began)
+}
+
+/// Moves one namespace, and answers what `--json` prints of it.
+///
+/// # Errors
+/// When the first region does not say where the namespace and the others are.
+pub(crate) async fn one(first: Access, namespace: NamespaceName, plan: Plan) -> Result<serde_json::Value, Failure> {
+    let atlas = Atlas::find(first, &Scope::Namespace(namespace.clone()).path(), &[]).await?;
+    let convoy = Arc::new(Convoy { atlas, plan, is_one: true, began: clock::now() });
+    let (tell, _) = mpsc::channel(1);
+    let outcome = convoy.drive(&namespace, &tell).await?;
+    Ok(outcome.map(|outcome| described(&namespace, &outcome)).unwrap_or_default())
 }
 
 /// What the moves of one command share.

@@ -15,6 +15,7 @@ use crate::cluster::entry::{Entry, Me};
 use crate::config::{ConfigError, DeduplicationConfig, ServerConfig};
 use crate::conn::ConnContext;
 use crate::geo::{self, GeoHandle};
+use crate::http::pages::Pages;
 use crate::issuers::{IssuerClient, Issuers};
 use crate::lock::DataLock;
 use crate::numbers::{ShellNumbers, volume};
@@ -111,7 +112,15 @@ impl Server {
     ///
     /// # Errors
     /// [`BootError`] with its exit code.
-    pub fn start(mut config: ServerConfig) -> Result<Self, BootError> {
+    pub fn start(config: ServerConfig) -> Result<Self, BootError> {
+        Self::start_with(config, None)
+    }
+
+    /// The same, with somebody who answers under `/ui`.
+    ///
+    /// # Errors
+    /// [`BootError`] with its exit code.
+    pub fn start_with(mut config: ServerConfig, pages: Option<Arc<dyn Pages>>) -> Result<Self, BootError> {
         config.check()?;
         let secrets = (config.authenticator()?, crate::master_key::keyring(&config)?);
         let issuer_client = IssuerClient::of(&config)?;
@@ -123,7 +132,7 @@ impl Server {
         // It names this server as it was just found.
         let mut certificates = Certificates::open(&config)?;
         let clock = Clock::start();
-        let listeners = pool.block_on(Listeners::open(&config))?;
+        let listeners = pool.block_on(Listeners::open(&config, pages))?;
         let (node, inputs) = NodeHandle::channel();
         let (device, log) = open_log(&config, folders, node.clone())?;
         let identity = load_identity(&config)?;

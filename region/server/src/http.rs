@@ -5,6 +5,7 @@ mod desk;
 mod ending;
 pub(crate) mod inbox;
 mod lines;
+pub(crate) mod pages;
 mod relay;
 mod socket;
 mod spelling;
@@ -29,6 +30,7 @@ use ending::Ending;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
+use pages::{Pages, Visit};
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -64,6 +66,7 @@ pub(crate) struct Web {
     entrance: Arc<Entrance>,
     room: Arc<Semaphore>,
     desk: Desk,
+    pages: Option<Arc<dyn Pages>>,
 }
 
 impl Web {
@@ -71,7 +74,12 @@ impl Web {
     pub(crate) fn new(context: &ConnContext, conns: Arc<AtomicU64>, numbers: ShellNumbers, pool: Handle) -> Self {
         let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         let (node, desk) = (context.node.clone(), Desk::new(context, conns, pool.clone()));
-        Self { node, numbers, pool, entrance: Entrance::new("http", HTTP_GUESTS), room, desk }
+        Self { node, numbers, pool, entrance: Entrance::new("http", HTTP_GUESTS), room, desk, pages: None }
+    }
+
+    /// The same, with somebody who answers under `/ui`.
+    pub(crate) fn with_pages(self, pages: Option<Arc<dyn Pages>>) -> Self {
+        Self { pages, ..self }
     }
 }
 
@@ -88,6 +96,7 @@ struct Peer {
     scheme: Scheme,
     tls_common_name: Option<String>,
     desk: Desk,
+    pages: Option<Arc<dyn Pages>>,
 }
 
 /// Serves one port as long as the server runs.
@@ -115,7 +124,8 @@ async fn serve_connection(stream: TcpStream, from: SocketAddr, door: &Door, web:
     let Some(Visitor { reader, tls, tls_common_name }) = door.let_in(stream, from).await else { return };
     let scheme = if tls { Scheme::Https } else { Scheme::Http };
     let (node, numbers, guest) = (web.node, web.numbers, Arc::new(Mutex::new(Some(guest))));
-    let peer = Peer { node, numbers, here, address: from, guest, scheme, tls_common_name, desk: web.desk };
+    let peer =
+        Peer { node, numbers, here, address: from, guest, scheme, tls_common_name, desk: web.desk, pages: web.pages };
     let app = Router::new().fallback(handle).with_state(peer);
     let mut builder = Builder::new(TokioExecutor::new()).http1_only();
     builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
@@ -132,7 +142,7 @@ async fn handle(State(peer): State<Peer>, request: Request) -> Response {
         Ok(response) => return response,
         Err(request) => request,
     };
-    let Peer { node, numbers, address, guest, scheme, tls_common_name, .. } = peer;
+    let Peer { node, numbers, address, guest, scheme, tls_common_name, pages, .. } = peer;
     let (parts, body) = request.into_parts();
     let Some(method) = method_of(&parts.method) else {
         return plain(StatusCode::METHOD_NOT_ALLOWED, "use GET, PUT, POST or DELETE");
@@ -162,12 +172,20 @@ async fn handle(State(peer): State<Peer>, request: Request) -> Response {
         tls_common_name,
         body,
     };
+    match pages.filter(|_| pages::is_theirs(&request.path)) {
+        Some(pages) => pages.answer(Visit::new(request, parts.headers, node, numbers)).await,
+        None => ask(&node, &numbers, request).await,
+    }
+}
+
+/// Has the admin API answer.
+async fn ask(node: &NodeHandle, numbers: &ShellNumbers, request: HttpRequest) -> Response {
     let (reply, answer) = oneshot::channel();
     if node.send(ShardInput::Http { request, reply }).await.is_err() {
         return plain(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping");
     }
     match tokio::time::timeout(ANSWER_MAX, answer).await {
-        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), &numbers).await).await,
+        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), numbers).await).await,
         Ok(Err(_)) => plain(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
         Err(_) => plain(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),
     }

@@ -37,6 +37,7 @@ pub mod watchdog;
 
 pub use boot::{BootError, Ports, Server};
 pub use config::ServerConfig;
+pub use http::pages::{Pages, Visit};
 
 /// Makes the identity of a region in `dir`, unless it is there: all of its nodes share it.
 ///

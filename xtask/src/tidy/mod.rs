@@ -99,8 +99,10 @@ impl Tree {
             for entry in entries {
                 let path = entry?.path();
                 let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-                // Build output, data and hidden folders hold no source of ours.
-                if path.is_dir() && (name == "target" || name == "data" || name.starts_with('.')) {
+                // Build output, data, packages of others and hidden folders hold no source of ours.
+                if path.is_dir()
+                    && (matches!(name.as_str(), "target" | "data" | "node_modules") || name.starts_with('.'))
+                {
                     continue;
                 }
                 paths.insert(relative(root, &path));

@@ -7,6 +7,7 @@ use crate::config::ServerConfig;
 use crate::conn::{self, Arrival, ConnContext};
 use crate::door::{Door, HANDSHAKE_TIME_MAX, Protocol, TURNS};
 use crate::entrance::{Entrance, EntranceLimits};
+use crate::http::pages::Pages;
 use crate::http::{self, Web};
 use crate::limits::Places;
 use crate::numbers::ShellNumbers;
@@ -53,6 +54,7 @@ pub(super) struct Listeners {
     http: Option<TcpListener>,
     https: Option<TcpListener>,
     pub(super) ports: Ports,
+    pages: Option<Arc<dyn Pages>>,
 }
 
 impl Listeners {
@@ -60,7 +62,7 @@ impl Listeners {
     ///
     /// # Errors
     /// Names the port that is taken, and its flag.
-    pub(super) async fn open(config: &ServerConfig) -> Result<Self, BootError> {
+    pub(super) async fn open(config: &ServerConfig, pages: Option<Arc<dyn Pages>>) -> Result<Self, BootError> {
         let bind = |port: Option<u16>, what: &'static str| async move {
             let Some(port) = port else { return Ok((None, None)) };
             let address = SocketAddr::new(config.bind, port);
@@ -75,7 +77,7 @@ impl Listeners {
         let (http, for_http) = bind(config.http_port, "HTTP (--http-port)").await?;
         let (https, for_https) = bind(config.tls.https_port, "HTTPS (--https-port)").await?;
         let ports = Ports { pulsar, pulsar_tls, http, https };
-        Ok(Self { pulsar: for_pulsar, pulsar_tls: for_pulsar_tls, http: for_http, https: for_https, ports })
+        Ok(Self { pulsar: for_pulsar, pulsar_tls: for_pulsar_tls, http: for_http, https: for_https, ports, pages })
     }
 
     /// Serves every port as long as the process runs. `tls` is there if a port needs it.
@@ -88,7 +90,7 @@ impl Listeners {
             Arc::new(Door { protocol, port, tls, other_port, turns: Arc::clone(&turns), time_max, complaints, clock })
         };
         let last = Arc::new(AtomicU64::new(0));
-        let web = Web::new(&connections, Arc::clone(&last), numbers, pool.clone());
+        let web = Web::new(&connections, Arc::clone(&last), numbers, pool.clone()).with_pages(self.pages);
         if let Some(listener) = self.http {
             let door = door(Protocol::Http, ports.http, ports.https, None);
             task::spawn(pool, "http", http::serve(listener, door, Places::new("http"), web.clone()));

@@ -21,6 +21,8 @@ pub struct TlsConfig {
     pub key: Option<PathBuf>,
     /// Who vouches for clients.
     pub client_trust: Option<PathBuf>,
+    /// Who vouches for the HTTPS ports of other nodes and regions, which the console asks.
+    pub server_trust: Option<PathBuf>,
     pub demand: Demand,
     pub pulsar_rules: Rules,
     pub web_rules: Rules,

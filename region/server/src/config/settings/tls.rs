@@ -14,6 +14,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "certificate_file" "tlsCertificateFilePath" |s, v| path(&mut s.config.tls.certificate, v);
     "tls" "key_file" "tlsKeyFilePath" |s, v| path(&mut s.config.tls.key, v);
     "tls" "trust_certs_file" "tlsTrustCertsFilePath" |s, v| path(&mut s.config.tls.client_trust, v);
+    "tls" "server_trust_certs_file" "brokerClientTrustCertsFilePath" |s, v| path(&mut s.config.tls.server_trust, v);
     "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" |s, v| flag(&mut s.config.tls.demand.certificate, v);
     "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" |s, v| flag(&mut s.config.tls.demand.strangers, v);
     "tls" "protocols" "tlsProtocols" |s, v| s.config.tls.pulsar_rules.set_versions(&names(v), &mut s.config.tls.ignored);

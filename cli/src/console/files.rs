@@ -1,0 +1,78 @@
+//! The files of the console, which are part of the program.
+
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::LazyLock;
+
+macro_rules! files {
+    ($($name:literal)*) => { &[$(($name, include_bytes!(concat!("../../../console/ui/", $name)))),*] };
+}
+
+const FILES: &[(&str, &[u8])] = files! {
+    "app.js" "icon.svg" "index.html" "style.css"
+    "lib/api.js" "lib/avro.js" "lib/csv.js" "lib/decode.js" "lib/format.js" "lib/html.js" "lib/kept.js"
+    "lib/load.js" "lib/names.js" "lib/rates.js" "lib/redrive.js" "lib/region.js" "lib/route.js" "lib/scan.js"
+    "lib/sums.js"
+    "parts/bits.js" "parts/chart.js" "parts/dialog.js" "parts/map.js" "parts/table.js"
+    "vendor/LICENSES.txt" "vendor/hooks.js" "vendor/htm.js" "vendor/preact.js"
+    "views/login.js" "views/messages.js" "views/nodes.js" "views/overview.js" "views/redrive.js" "views/regions.js"
+    "views/subscriptions.js" "views/switchover.js" "views/tenant.js" "views/tenants.js" "views/topic.js"
+    "views/topics.js"
+};
+
+/// Differs between programs whose files differ.
+pub(super) fn build() -> &'static str {
+    static BUILD: LazyLock<String> = LazyLock::new(|| {
+        let mut hasher = DefaultHasher::new();
+        FILES.hash(&mut hasher);
+        format!("\"{:016x}\"", hasher.finish())
+    });
+    &BUILD
+}
+
+/// `known`: the build of which the browser has this file.
+pub(super) fn serve(name: &str, known: Option<&str>) -> Option<Response> {
+    let name = if name.is_empty() { "index.html" } else { name };
+    let (_, bytes) = FILES.iter().find(|(own, _)| *own == name)?;
+    let kind = match name.rsplit('.').next() {
+        Some("html") => "text/html; charset=utf-8",
+        Some("js") => "text/javascript; charset=utf-8",
+        Some("css") => "text/css; charset=utf-8",
+        Some("svg") => "image/svg+xml",
+        _ => "text/plain; charset=utf-8",
+    };
+    let headers = [(header::CONTENT_TYPE, kind), (header::ETAG, build()), (header::CACHE_CONTROL, "no-cache")];
+    Some(match known == Some(build()) {
+        true => (StatusCode::NOT_MODIFIED, headers).into_response(),
+        false => (headers, *bytes).into_response(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+    use std::path::Path;
+
+    fn names_in(folder: &Path, prefix: &str, found: &mut BTreeSet<String>) {
+        for entry in folder.read_dir().unwrap().map(Result::unwrap) {
+            let name = format!("{prefix}{}", entry.file_name().display());
+            if entry.path().is_dir() {
+                names_in(&entry.path(), &format!("{name}/"), found);
+            } else if !name.ends_with(".d.ts") {
+                found.insert(name);
+            }
+        }
+    }
+
+    #[test]
+    fn every_file_of_the_folder_is_served_and_all_are_small() {
+        let mut found = BTreeSet::new();
+        names_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../console/ui"), "", &mut found);
+        assert_eq!(found, FILES.iter().map(|(name, _)| (*name).to_owned()).collect());
+        assert!(FILES.iter().map(|(_, bytes)| bytes.len()).sum::<usize>() < 500 << 10);
+        assert_eq!(serve("", Some(build())).unwrap().status(), StatusCode::NOT_MODIFIED);
+        assert!(serve("../package.json", None).is_none());
+    }
+}

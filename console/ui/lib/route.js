@@ -1,0 +1,32 @@
+// Where the user is, behind the # of the address: it can be kept, shared and gone back to.
+import { useEffect, useState } from "../vendor/hooks.js";
+
+/** @param {string} view @param {Record<string, string | undefined>} [values] */
+export function link(view, values = {}) {
+  const query = String(
+    new URLSearchParams(Object.entries(values).flatMap(([key, value]) => (value ? [[key, value]] : []))),
+  );
+  return `#/${view}${query && `?${query}`}`;
+}
+
+function current() {
+  const [view, ...query] = location.hash.replace(/^#\/?/, "").split("?");
+  return { view: view || "overview", query: new URLSearchParams(query.join("?")) };
+}
+
+/** Changes values of the present address, without a new step in the history. @param {Record<string, string>} values */
+export function amend(values) {
+  const { view, query } = current();
+  location.replace(link(view, { ...Object.fromEntries(query), ...values }));
+}
+
+export function useRoute() {
+  const [route, setRoute] = useState(current);
+  useEffect(() => {
+    const follow = () => setRoute(current());
+    addEventListener("hashchange", follow);
+    follow();
+    return () => removeEventListener("hashchange", follow);
+  }, []);
+  return route;
+}

@@ -1,0 +1,250 @@
+// What the server answers, as far as the pages read it.
+
+export interface Caller {
+  region: string;
+  version: string;
+  /** Null where nobody is asked who they are. */
+  role: string | null;
+  isOperator: boolean;
+  tenants: string[];
+  namespaces: string[];
+}
+
+/** What every view is given. `scope` is empty for the whole region, else `tenant` or `tenant/namespace`. */
+export interface ViewProps {
+  caller: Caller;
+  scope: string;
+  query: URLSearchParams;
+}
+
+export interface Nodes {
+  here: number;
+  nodes: { id: number; isUp: boolean }[];
+}
+
+export interface Gap {
+  node: number;
+  reason: string;
+}
+
+export interface Counts {
+  loaded: number;
+  rateIn: number;
+  rateOut: number;
+  throughputIn: number;
+  throughputOut: number;
+  messagesIn: number;
+  messagesOut: number;
+  bytesIn: number;
+  bytesOut: number;
+  stored: number;
+  backlog: number;
+  producers: number;
+  consumers: number;
+  subscriptions: number;
+  held: number;
+}
+
+export interface Sum extends Counts {
+  slowest: [number, string] | null;
+}
+
+export interface Quota {
+  limit: string;
+  unit: string;
+  value: number;
+  used: number;
+  near: boolean;
+}
+
+export interface Throttle {
+  limit: string;
+  owner: string;
+  value: string;
+  active: boolean;
+  since: number;
+  times: number;
+  longestWaitMs: number;
+  remedy: string;
+}
+
+export interface Throttling {
+  suspended: boolean;
+  heldBytes: number;
+  quotas: Quota[];
+  throttles: Throttle[];
+}
+
+export interface Figures {
+  takenAt: number;
+  topicCount: number;
+  total: Sum;
+  topics: Record<string, Sum>;
+  throttled: string[];
+  tenants: Record<string, { topicCount: number; total: Sum; throttling: Throttling }>;
+}
+
+export interface Lag {
+  messages: number;
+  bytes: number;
+  ageMs: number;
+}
+
+export interface Remote {
+  isWell: boolean;
+  state: string;
+  advice: string | null;
+  connection: { isUp: boolean; isNeeded: boolean };
+  lag: Lag;
+  laggingTopics: (Lag & { name: string; trouble: string | null })[];
+}
+
+export interface Replicated {
+  name: string;
+  regions: string[];
+  home: { home: string | null; phase: string; to?: string; by?: string; changedMs?: number } | null;
+}
+
+export interface Lags {
+  survey: { regions: Record<string, Remote>; onlyHere: { lag: Lag; unreplicatedNamespaces: number } };
+  /** Messages a second from a region, and to it. */
+  flows: Record<string, [number, number]>;
+  namespaces: Replicated[];
+  hasMore: boolean;
+}
+
+export interface Obstacle {
+  what: string;
+  advice: string;
+}
+
+export interface Outcome {
+  outcome: "would" | "moved" | "there" | "stays";
+  steps?: string[];
+  obstacles?: Obstacle[];
+  obstacle?: Obstacle;
+  pauseMs?: number;
+  redelivered?: number;
+}
+
+export interface Use {
+  usage: number;
+  limit: number;
+}
+
+export interface Health {
+  version: string;
+  connections: number;
+  topics: number;
+  cpu: Use;
+  memory: Use;
+  disk?: Use;
+  ledgers: Record<string, number>;
+}
+
+export interface Member {
+  id: number;
+  zone: string | null;
+  up: boolean;
+  draining: boolean;
+  metadata: string;
+  bundles: number;
+  httpUrl: string;
+}
+
+export interface Client {
+  address: string;
+  connectedSince: string;
+  clientVersion: string;
+}
+
+export interface Producer extends Client {
+  producerName: string;
+  accessMode: string;
+  msgRateIn: number;
+  msgThroughputIn: number;
+}
+
+export interface Consumer extends Client {
+  consumerName: string;
+  msgRateOut: number;
+  unackedMessages: number;
+  availablePermits: number;
+  blockedConsumerOnUnackedMsgs: boolean;
+  lastAckedTimestamp: number;
+}
+
+export interface Subscription {
+  type: string | null;
+  isDurable: boolean;
+  isReplicated: boolean;
+  msgBacklog: number;
+  msgDelayed: number;
+  unackedMessages: number;
+  msgRateOut: number;
+  blockedSubscriptionOnUnackedMsgs: boolean;
+  lastAckedTimestamp: number;
+  consumers: Consumer[];
+}
+
+export interface Stats {
+  msgRateIn: number;
+  msgRateOut: number;
+  msgThroughputIn: number;
+  msgThroughputOut: number;
+  storageSize: number;
+  backlogSize: number;
+  oldestBacklogMessageAgeSeconds: number;
+  publishingHeld?: string;
+  publishers: Producer[];
+  subscriptions: Record<string, Subscription>;
+  replication: Record<string, { connected: boolean; replicationBacklog: number }>;
+}
+
+/** What the tabs of a topic are given. `parts` are its partitions, or itself alone. */
+export interface TabProps {
+  topic: string;
+  parts: string[];
+  stats: Stats;
+  query: URLSearchParams;
+  reload: () => void;
+}
+
+export interface Ledger {
+  ledgerId: number;
+  entries: number;
+  size: number;
+  underReplicated: boolean;
+  metadata: string | null;
+}
+
+export interface Schema {
+  version?: number;
+  type: string;
+  data: string;
+  properties?: Record<string, string>;
+}
+
+export interface Message {
+  index: number | null;
+  key: string | null;
+  properties: Record<string, string>;
+  eventTime: number | null;
+  size: number;
+  payload: string | null;
+  hasBinaryKey: boolean;
+}
+
+export interface Entry {
+  id: string;
+  publishTime: number;
+  producer: string;
+  schemaVersion: number | null;
+  sealed: string | null;
+  messages: Message[];
+}
+
+export interface Stretch {
+  entries: Entry[];
+  hasMore: boolean;
+}

@@ -1,0 +1,71 @@
+// The nodes of the region, their disks, and whether ledgers have their copies.
+/** @import { Use } from "../lib/types.js" */
+/** @import { NodeRow } from "../lib/region.js" */
+/** @import { Column } from "../parts/table.js" */
+import { count, counted, rate, size } from "../lib/format.js";
+import { html } from "../lib/html.js";
+import { CALM_MS, useLoad } from "../lib/load.js";
+import * as region from "../lib/region.js";
+import { Heading, Panel, Trouble, gauge, state } from "../parts/bits.js";
+import { Table } from "../parts/table.js";
+
+/** @param {Use | undefined} use @param {(value: number) => string} format */
+const used = (use, format) =>
+  use?.limit ? gauge(use.usage, use.limit, `${format(use.usage)} of ${format(use.limit)}`) : "";
+
+/** @type {Column<NodeRow>[]} */
+const NODES = [
+  {
+    title: "Node",
+    cell: (row) =>
+      html`<strong>${row.id}</strong> <span class="dim extra">${row.httpUrl.replace(/^\w+:\/\//, "")}</span> ${row.zone && html`<span class="tag">${row.zone}</span>`}`,
+  },
+  {
+    title: "State",
+    cell: (row) => (!row.up ? state("bad", "down") : row.draining ? state("warn", "draining") : state("good", "up")),
+  },
+  { title: "Metadata", kind: "extra", cell: (row) => (row.metadata === "none" ? "" : row.metadata) },
+  { title: "Disk", cell: (row) => used(row.health?.disk, size) },
+  { title: "Memory", kind: "extra", cell: (row) => used(row.health?.memory, size) },
+  { title: "Cores", kind: "extra", cell: (row) => used(row.health?.cpu, rate) },
+  { title: "Bundles", kind: "number extra", cell: (row) => count(row.bundles) },
+  { title: "Topics", kind: "number extra", cell: (row) => row.health && count(row.health.topics) },
+  { title: "Connections", kind: "number extra", cell: (row) => row.health && count(row.health.connections) },
+  { title: "Version", kind: "extra", cell: (row) => row.health?.version },
+];
+
+/** What is counted, how bad any of it is, and in words. @type {[string, import("../parts/bits.js").Tone, string][]} */
+const LEDGERS = [
+  ["underReplicated", "warn", "Ledgers with too few copies"],
+  ["entriesBelowAckQuorum", "bad", "Entries with fewer copies than the ack quorum"],
+  ["withoutCopies", "bad", "Ledgers with entries that no node has"],
+  ["inLimbo", "warn", "Ledgers of which a node may lack entries"],
+  ["failedRepairs", "warn", "Repairs that failed since the nodes started"],
+  ["repaired", "good", "Ledgers repaired since the nodes started"],
+];
+
+export function Nodes() {
+  const nodes = useLoad(region.nodes, [], CALM_MS);
+  const { rows, ledgers } = nodes.data ?? {};
+  /** @type {Column<(typeof LEDGERS)[number]>[]} */
+  const columns = [
+    { title: "In the region", kind: "wide", cell: ([, , words]) => words },
+    {
+      title: "Count",
+      kind: "number",
+      cell: ([key, tone]) => (ledgers?.(key) ? state(tone, count(ledgers(key))) : "0"),
+    },
+  ];
+  return html`
+    <${Heading} title="Nodes" about=${rows && `${rows.filter((row) => row.up).length} of ${counted(rows.length, "node")} up`} />
+    <${Trouble} of=${nodes} />
+    ${
+      rows &&
+      html`
+      <${Panel} title="Nodes and disks"><${Table} columns=${NODES} rows=${rows} /><//>
+      <${Panel} title="Ledgers">
+        <${Table} columns=${columns} rows=${LEDGERS} />
+        <footer><span class="dim">Each topic lists its own ledgers, and the nodes that hold them.</span></footer>
+      <//>`
+    }`;
+}

@@ -1,0 +1,172 @@
+// The list of topics. Names are asked for once a page, numbers again and again; no topic is loaded for it.
+/** @import { Caller, Sum, ViewProps } from "../lib/types.js" */
+/** @import { Rank, TopicRow } from "../lib/region.js" */
+/** @import { Column } from "../parts/table.js" */
+import { useRef, useState } from "../vendor/hooks.js";
+import { CONSOLE, ask } from "../lib/api.js";
+import { count, counted, rate, size } from "../lib/format.js";
+import { html, withFields, withValue } from "../lib/html.js";
+import { forGood } from "../lib/kept.js";
+import { LIVE_MS, useLoad } from "../lib/load.js";
+import { scopePath, splitTopic } from "../lib/names.js";
+import * as region from "../lib/region.js";
+import { amend, link } from "../lib/route.js";
+import { Heading, Notice, Search, Trouble, state, topicLink } from "../parts/bits.js";
+import { Export, Table } from "../parts/table.js";
+
+const PAGE = 50;
+const ORDERS = new Map([
+  ["", "All, by name"],
+  ["favourites", "Favourites"],
+  ["backlog", "Largest backlog"],
+  ["rateIn", "Most published"],
+  ["rateOut", "Most delivered"],
+  ["stored", "Most stored"],
+]);
+const EXPORTED = /** @type {const} */ ([
+  "backlog",
+  "rateIn",
+  "rateOut",
+  "producers",
+  "consumers",
+  "subscriptions",
+  "stored",
+]);
+
+/** Each role has its own, in this browser. @param {Caller} caller */
+export function useFavourites(caller) {
+  const key = `favourites.${caller.role ?? ""}`;
+  const read = () => forGood.get(key).split("\n").filter(splitTopic);
+  const [names, setNames] = useState(read);
+  /** @param {string} name */
+  const toggle = (name) => {
+    const others = read().filter((one) => one !== name);
+    forGood.set(key, (names.includes(name) ? others : [...others, name].sort()).join("\n"));
+    setNames(read());
+  };
+  /** @param {string} name */
+  const star = (name) => html`<button class="star" aria-label="Favourite ${name}" aria-pressed=${names.includes(name)}
+    onClick=${() => toggle(name)}>${names.includes(name) ? "★" : "☆"}</button>`;
+  return { names, star };
+}
+
+/** @param {(sum: Sum) => unknown} show @returns {(row: TopicRow) => any} */
+const loaded = (show) => (row) => (row.sum ? show(row.sum) : html`<span class="dim" title="Not loaded">–</span>`);
+
+/** @param {(name: string) => unknown} star @returns {Column<TopicRow>[]} */
+const columns = (star) => [
+  {
+    title: "Topic",
+    kind: "wide",
+    cell: (row) => html`${star(row.name)}${topicLink(row.name)}
+      ${row.partitions ? html` <span class="tag">${counted(row.partitions, "partition")}</span>` : null}
+      ${row.sum?.held ? html` ${state("warn", "producers wait")}` : null}`,
+  },
+  {
+    title: "Backlog",
+    kind: "number",
+    cell: loaded((sum) => html`<span class=${sum.backlog ? "strong" : "dim"}>${count(sum.backlog)}</span>`),
+  },
+  { title: "Slowest subscription", kind: "extra name", cell: (row) => row.sum?.slowest?.[1] },
+  { title: "In/s", kind: "number", cell: loaded((sum) => rate(sum.rateIn)) },
+  { title: "Out/s", kind: "number extra", cell: loaded((sum) => rate(sum.rateOut)) },
+  { title: "Producers", kind: "number extra", cell: loaded((sum) => count(sum.producers)) },
+  { title: "Consumers", kind: "number extra", cell: loaded((sum) => count(sum.consumers)) },
+  { title: "Stored", kind: "number extra", cell: loaded((sum) => size(sum.stored)) },
+];
+
+/** @param {string} scope @param {TopicRow[]} topics */
+async function withFigures(scope, topics) {
+  const { sums, ...rest } = await region.figuresOf(
+    scope,
+    topics.map((topic) => topic.name),
+  );
+  return { ...rest, rows: topics.map((topic) => ({ ...topic, sum: sums.get(topic.name) })) };
+}
+
+/** @param {string} scope @param {Rank} rank @param {string} search */
+async function ranked(scope, rank, search) {
+  const { answers, gaps } = await region.figures(
+    scope,
+    String(new URLSearchParams({ rank, search, limit: `${PAGE}` })),
+  );
+  return {
+    gaps,
+    topicCount: [...answers.values()][0].topicCount,
+    rows: await region.largest(scope, answers, rank, PAGE),
+  };
+}
+
+/** For a role with rights on single topics only. */
+function ByName() {
+  const open = withFields((fields) => (location.hash = link("topic", { name: String(fields.get("name")).trim() })));
+  return html`
+    <${Heading} title="Topics" />
+    <${Notice} tone="idle">Your role administers no tenant and has no right on a whole namespace. Open a topic that it was granted by its name.<//>
+    <form class="tools" onSubmit=${open}>
+      <input name="name" aria-label="Topic" placeholder="tenant/namespace/topic" required /><button class="primary">Open</button>
+    </form>`;
+}
+
+/** @param {ViewProps} props */
+function List({ caller, scope, query }) {
+  const [search, after] = [query.get("search") ?? "", query.get("after") ?? ""];
+  const order = ORDERS.has(query.get("order") ?? "") ? (query.get("order") ?? "") : "";
+  const favourites = useFavourites(caller);
+  /** Where the page before each page begins. */
+  const earlier = useRef(new Map()).current;
+  const path = `${CONSOLE}/topics${scopePath(scope)}?${new URLSearchParams({ search, after })}`;
+  const page = useLoad(async () => (order ? null : ask(path)), [path, order]);
+  const liked = favourites.names.filter(
+    (name) => name.includes(scope && `//${scope}/`) && name.toLowerCase().includes(search.trim().toLowerCase()),
+  );
+  /** @type {TopicRow[] | undefined} */
+  const named = order === "favourites" ? liked.map((name) => ({ name })) : page.data?.topics;
+  const load = async () =>
+    named ? withFigures(scope, named) : order ? ranked(scope, /** @type {Rank} */ (order), search) : undefined;
+  const list = useLoad(load, [scope, order, search, named], LIVE_MS);
+  const rows = list.data?.rows;
+  const next = () => {
+    const last = page.data.topics.at(-1).name;
+    earlier.set(last, after);
+    amend({ after: last });
+  };
+  const exported = () => [
+    ["topic", ...EXPORTED],
+    ...(rows ?? []).map((row) => [row.name, ...EXPORTED.map((key) => row.sum?.[key])]),
+  ];
+  const nothing =
+    order === "favourites"
+      ? "No favourites: press the star beside a topic."
+      : order
+        ? "No loaded topic has any."
+        : "There is no topic yet.";
+  return html`
+    <${Heading} title="Topics" about=${list.data ? `${counted(list.data.topicCount, "topic")}; partitions count one by one, once they are used` : "\u00a0"}>
+      <${Search} label="Search topics" value=${search} />
+      <select aria-label="Show" value=${order} onChange=${withValue((order) => amend({ order, after: "" }))}>
+        ${[...ORDERS].map(([value, words]) => html`<option value=${value}>${words}</option>`)}
+      </select>
+      <${Export} name="topics" rows=${exported} />
+    <//>
+    <${Trouble} of=${{ ...list, error: page.error ?? list.error }} />
+    <section class="panel" hidden=${!rows && !after}>
+      ${
+        rows &&
+        html`<${Table} columns=${columns(favourites.star)} rows=${rows} id=${(/** @type {TopicRow} */ row) => row.name}
+        empty=${search ? html`No topic here matches “<bdi>${search}</bdi>”.` : nothing} />`
+      }
+      <footer>
+        <span class="dim">Backlogs count entries; rates are those of the last minute. A dash: no client has loaded the topic.</span>
+        ${
+          !order &&
+          html`
+          <button disabled=${!after} onClick=${() => amend({ after: earlier.get(after) ?? "" })}>${!after || earlier.has(after) ? "Previous" : "First"}</button>
+          <button disabled=${!page.data?.hasMore} onClick=${next}>Next</button>`
+        }
+      </footer>
+    </section>`;
+}
+
+/** @param {ViewProps} props */
+export const Topics = (props) => (props.scope === undefined ? html`<${ByName} />` : html`<${List} ...${props} />`);
