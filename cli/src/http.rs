@@ -1,6 +1,9 @@
 //! A small HTTP client: one request at a time on a connection. Enough for admin calls and the playground's control port.
 
 mod kept;
+mod transfer;
+
+pub(crate) use transfer::{Transfer, Transfers};
 
 use crate::access::{Caller, WebUrl, Wire};
 use crate::exit::Failure;
@@ -179,7 +182,7 @@ impl HttpClient {
         let talk = async {
             stream.write_all(request.as_bytes()).await?;
             stream.flush().await?;
-            receive(&mut stream).await
+            receive(&mut stream, ANSWER_BYTES_MAX).await
         };
         let late =
             |_| io::Error::new(io::ErrorKind::TimedOut, format!("no answer within {} s", self.patience.as_secs()));
@@ -192,9 +195,9 @@ impl HttpClient {
 }
 
 /// Reads one answer, and says whether the connection can take another request.
-async fn receive(stream: &mut Stream) -> io::Result<(Answer, bool)> {
+async fn receive(stream: &mut Stream, bytes_max: usize) -> io::Result<(Answer, bool)> {
     let mut raw = Vec::with_capacity(4096);
-    while raw.len() <= ANSWER_BYTES_MAX {
+    while raw.len() <= bytes_max {
         let count = match stream.read_buf(&mut raw).await {
             // Not every server says good-bye under TLS: whether the answer is whole is seen by its length.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => 0,
@@ -212,7 +215,7 @@ async fn receive(stream: &mut Stream) -> io::Result<(Answer, bool)> {
             return Ok((answer, !closes && raw.starts_with(b"HTTP/1.1")));
         }
     }
-    Err(io::Error::other(format!("the answer has more than {} MiB", ANSWER_BYTES_MAX >> 20)))
+    Err(io::Error::other(format!("the answer has more than {} MiB", bytes_max >> 20)))
 }
 
 /// `https://host:port/path` in two.

@@ -7,6 +7,7 @@
 
 mod access;
 mod admin;
+mod backup;
 mod bench;
 mod bundle;
 mod client;
@@ -64,6 +65,10 @@ enum Command {
     Produce(produce::ProduceArgs),
     /// Print messages of a topic
     Consume(consume::ConsumeArgs),
+    /// Copy a region or a tenant to a folder or an S3 bucket; list, verify and prune such backups
+    Backup(Box<backup::BackupArgs>),
+    /// Bring a backup back, into the same tenant or another
+    Restore(Box<backup::RestoreArgs>),
     /// Measure a server beside what the disk and the loopback allow
     Bench(bench::BenchArgs),
     /// How regions stand to each other: what lags, and whether they hold the same
@@ -115,6 +120,8 @@ fn main() -> ExitCode {
         Command::Playground(args) => playground::run(args),
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
+        Command::Backup(args) => backup::run(&args),
+        Command::Restore(args) => backup::restore(&args),
         Command::Bench(args) => bench::run(args),
         Command::Admin(args) => admin::run(args),
         Command::Completions { shell } => admin::completions(Cli::command(), shell),

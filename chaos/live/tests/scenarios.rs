@@ -326,6 +326,31 @@ fn every_alert_has_its_line_and_its_test_and_every_panel_its_data() -> anyhow::R
 }
 
 #[test]
+fn a_backup_comes_back_the_same_elsewhere_and_to_a_moment() -> anyhow::Result<()> {
+    live::run("backup_restore.py")
+}
+
+#[test]
+fn backups_of_three_nodes_outlast_kills_trimming_and_each_other() -> anyhow::Result<()> {
+    live::run("backup_faults.py")
+}
+
+#[test]
+fn a_standby_is_backed_up_and_a_restore_replicates_only_when_asked() -> anyhow::Result<()> {
+    live::run("backup_regions.py")
+}
+
+#[test]
+fn backups_go_to_a_real_s3_server_and_come_back() -> anyhow::Result<()> {
+    live::run("backup_s3.py")
+}
+
+#[test]
+fn a_backup_that_fills_its_disk_leaves_the_earlier_ones_whole() -> anyhow::Result<()> {
+    live::run("backup_full_disk.py")
+}
+
+#[test]
 fn the_command_line_says_what_it_did_and_why_it_did_not() -> anyhow::Result<()> {
     live::run("admin_cli.py")
 }

@@ -1,29 +1,51 @@
 //! The admin API in values and refusals, on kept connections.
 
 use super::request::Request;
+use crate::clock;
 use crate::exit::Failure;
 use crate::http::{Answer, HttpClient};
 use serde_json::Value;
+use std::time::Duration;
 use tokio::sync::Semaphore;
 
 /// Most requests under way at once.
 pub(super) const REQUESTS_MAX: usize = 16;
+/// Between two tries of a request.
+const PAUSE: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
-pub(super) struct Api {
+pub(crate) struct Api {
     http: HttpClient,
     turns: Semaphore,
+    /// For how long a request is tried again.
+    persistence: Duration,
 }
 
 impl Api {
-    pub(super) fn new(http: HttpClient) -> Self {
-        Self { http: http.keeping(), turns: Semaphore::new(REQUESTS_MAX) }
+    pub(crate) fn new(http: HttpClient) -> Self {
+        Self { http: http.keeping(), turns: Semaphore::new(REQUESTS_MAX), persistence: Duration::ZERO }
+    }
+
+    /// Asks again for so long where a rate is exceeded, and where a request that changes nothing finds no server ready.
+    pub(crate) fn persisting(self, persistence: Duration) -> Self {
+        Self { persistence, ..self }
     }
 
     /// The answer, whatever it says.
-    pub(super) async fn ask(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Answer, Failure> {
+    pub(crate) async fn ask(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Answer, Failure> {
         let _turn = self.turns.acquire().await;
-        Box::pin(self.http.send(method, path, body)).await
+        let until = clock::now() + self.persistence;
+        loop {
+            let answer = Box::pin(self.http.send(method, path, body)).await;
+            let may_pass = match &answer {
+                Ok(answer) => answer.status == 429 || (answer.status == 503 && method == "GET"),
+                Err(failure) => failure.is_unreachable() && method == "GET",
+            };
+            if !may_pass || clock::now() >= until {
+                return answer;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
     }
 
     pub(super) async fn send(&self, request: &Request) -> Result<Value, Failure> {
@@ -35,7 +57,7 @@ impl Api {
     }
 
     /// Null for what is not there. A refusal names the path, which is one of many.
-    pub(super) async fn find(&self, path: &str) -> Result<Value, Failure> {
+    pub(crate) async fn find(&self, path: &str) -> Result<Value, Failure> {
         match self.ask("GET", path, None).await? {
             answer if answer.status == 404 => Ok(Value::Null),
             answer if answer.is_success() => Ok(value(&answer)),
@@ -44,7 +66,7 @@ impl Api {
     }
 
     /// The regions that a tenant can be given.
-    pub(super) async fn clusters(&self) -> Result<Value, Failure> {
+    pub(crate) async fn clusters(&self) -> Result<Value, Failure> {
         Ok(texts(&self.get("/admin/v2/clusters").await?).filter(|name| *name != "global").collect())
     }
 }
@@ -64,11 +86,11 @@ fn value(answer: &Answer) -> Value {
 }
 
 /// The texts of a list.
-pub(super) fn texts(list: &Value) -> impl Iterator<Item = &str> {
+pub(crate) fn texts(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 
 /// The keys and values of an object.
-pub(super) fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+pub(crate) fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     object.as_object().into_iter().flatten()
 }

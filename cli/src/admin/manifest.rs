@@ -1,7 +1,7 @@
 //! `meridian admin export` and `apply`: what a region is set up to be, as one file.
 //!
 //! **What**  `layout` says what a file may hold and `shape` reads it. `survey` reads a region into the same form, `plan` makes steps
-//! of the difference, `steps` takes them.
+//! of the difference, `steps` takes them. `setup` is the same for other commands.
 //!
 //! **Invariants**
 //! - I1  nothing is changed before the whole file is read, held against the region, and the steps are shown.
@@ -10,6 +10,7 @@
 
 mod layout;
 mod plan;
+pub(crate) mod setup;
 mod shape;
 mod steps;
 mod survey;

@@ -20,8 +20,11 @@ mod tests;
 mod verbs;
 mod yaml;
 
+pub(crate) use api::{Api, entries, texts};
 pub(crate) use completions::completions;
 pub(crate) use line::AdminArgs;
+pub(crate) use manifest::setup;
+pub(crate) use request::argument;
 pub(crate) use show::harmless;
 
 use crate::access::Words;

@@ -157,7 +157,7 @@ fn path(verb: &Verb, parts: &BTreeMap<&str, String>) -> Result<String, Misuse> {
 }
 
 /// A part of a path. An empty one is refused: the path would be that of something larger.
-pub(super) fn argument(name: &str, text: &str) -> Result<String, Misuse> {
+pub(crate) fn argument(name: &str, text: &str) -> Result<String, Misuse> {
     let joined = |parts: Vec<&str>, count: usize| {
         let is_whole = parts.len() == count && !parts.contains(&"");
         is_whole.then(|| parts.into_iter().map(encode).collect::<Vec<_>>().join("/"))

@@ -37,6 +37,7 @@ const NEXT_SERVER_AFTER: Duration = Duration::from_secs(3);
 pub(crate) enum Incoming {
     Receipt {
         sequence_id: u64,
+        id: Option<MessageIdData>,
     },
     SendError {
         sequence_id: u64,
@@ -336,7 +337,9 @@ impl Connection {
                 self.prove_again().await?;
                 return Ok(None);
             }
-            Command::SendReceipt(receipt) => Incoming::Receipt { sequence_id: receipt.sequence_id },
+            Command::SendReceipt(receipt) => {
+                Incoming::Receipt { sequence_id: receipt.sequence_id, id: receipt.message_id }
+            }
             Command::SendError(error) => {
                 let code = code_name(error.error);
                 Incoming::SendError { sequence_id: error.sequence_id, code, message: error.message }
@@ -377,6 +380,7 @@ fn answers(command: &Command) -> Option<u64> {
         Command::Success(answer) => Some(answer.request_id),
         Command::ProducerSuccess(answer) => Some(answer.request_id),
         Command::LookupTopicResponse(answer) => Some(answer.request_id),
+        Command::AckResponse(answer) => answer.request_id,
         _ => None,
     }
 }

@@ -143,7 +143,7 @@ impl Producer {
     pub(crate) async fn confirmed(&mut self) -> Result<u64, ClientError> {
         loop {
             match self.connection.next().await? {
-                Incoming::Receipt { sequence_id } => {
+                Incoming::Receipt { sequence_id, .. } => {
                     // Receipts come in order; a receipt of something that was confirmed before is a repetition.
                     if self.pending.front().is_some_and(|front| front.first == sequence_id)
                         && let Some(done) = self.pending.pop_front()

@@ -25,7 +25,9 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
         let listener: String = listener.chars().take(64).collect();
         return Err(Refusal::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
     }
-    match context.broker.core().asked_for(&topic) {
+    // Whoever reads this region's own copy is not sent to the home of the namespace.
+    let asked = if call.flag("local") { Asked::Here } else { context.broker.core().asked_for(&topic) };
+    match asked {
         Asked::Here if topic.is_persistent() && on_demand::rule(context, &topic).is_none() => {
             on_demand::catch_up(context, topic, |context| existing(context, &call).and_then(|_| here(context, call)))
         }

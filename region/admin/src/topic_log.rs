@@ -34,10 +34,11 @@ pub(crate) fn trim(context: &Context<'_>, call: Call) -> Next {
 fn with_shapes(
     context: &Context<'_>,
     call: &Call,
+    op: &LogOp,
     show: impl FnOnce(&Context<'_>, BTreeMap<TopicName, LogShape>) -> Value + Send + 'static,
 ) -> Next {
     let parts = parts(context, call)?;
-    let commands = parts.iter().map(|topic| command(topic.clone(), TopicOp::Log(LogOp::Shape))).collect();
+    let commands = parts.iter().map(|topic| command(topic.clone(), TopicOp::Log(op.clone()))).collect();
     Step::commands(commands, move |context, replies| {
         let shapes = parts.into_iter().zip(replies).map(|(topic, reply)| match reply {
             AdminReply::Shape(shape) => Ok((topic, *shape)),
@@ -50,28 +51,48 @@ fn with_shapes(
 
 pub(crate) fn internal_info(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    with_shapes(context, &call, move |_, shapes| match shapes.get(&topic) {
-        Some(shape) => info(shape),
+    let (op, show): (_, fn(&LogShape) -> Value) =
+        if call.flag("whole") { (LogOp::WholeShape, whole_info) } else { (LogOp::Shape, info) };
+    with_shapes(context, &call, &op, move |_, shapes| match shapes.get(&topic) {
+        Some(shape) => show(shape),
         None => {
-            let partitions: Map<_, _> = shapes.iter().map(|(name, shape)| (name.to_string(), info(shape))).collect();
+            let partitions: Map<_, _> = shapes.iter().map(|(name, shape)| (name.to_string(), show(shape))).collect();
             object!({ "partitions": partitions })
         }
     })
 }
 
+/// As Pulsar shows it.
 fn info(shape: &LogShape) -> Value {
+    let mut info = outline(shape);
+    for (name, cursor) in shape.cursors.iter().filter(|(_, cursor)| !cursor.acked.is_empty()) {
+        let at = |ledger, entry| position(Position::new(ledger, entry));
+        let ranges = cursor.acked.iter().map(|&(id, first, last)| (at(id, first - 1), at(id, last)));
+        info["cursors"][name]["individualDeletedMessages"] =
+            ranges.map(|(from, to)| object!({ "from": from, "to": to })).collect();
+    }
+    info
+}
+
+/// With every acknowledgement, in rows: there may be 100,000 for each cursor.
+fn whole_info(shape: &LogShape) -> Value {
+    let mut info = outline(shape);
+    info["trimmedPosition"] = shape.trimmed.map(position).into();
+    for (name, cursor) in &shape.cursors {
+        let batches = cursor.batches.iter().map(|(at, left)| object!([at.ledger, at.entry, left]));
+        info["cursors"][name]["acknowledgedRanges"] = object!(cursor.acked);
+        info["cursors"][name]["partlyAcknowledged"] = batches.collect();
+    }
+    info
+}
+
+fn outline(shape: &LogShape) -> Value {
     let mut ledgers: Vec<Value> = shape.ledgers.iter().map(ledger).collect();
     ledgers.iter_mut().for_each(|ledger| ledger["isOffloaded"] = false.into());
     let mut info = object!({ "creationDate": iso_time(shape.created_ms), "ledgers": ledgers, "cursors": {} });
     for (name, cursor) in &shape.cursors {
-        let mut shown =
+        info["cursors"][name] =
             object!({ "cursorsLedgerId": cursor_ledger(shape), "markDelete": position(cursor.mark_delete) });
-        if !cursor.acked.is_empty() {
-            let at = |ledger, entry| position(Position::new(ledger, entry));
-            let ranges = cursor.acked.iter().map(|&(id, first, last)| (at(id, first - 1), at(id, last)));
-            shown["individualDeletedMessages"] = ranges.map(|(from, to)| object!({ "from": from, "to": to })).collect();
-        }
-        info["cursors"][name] = shown;
     }
     if let Some(last) = shape.terminated {
         info["terminatedPosition"] = position(last);
@@ -95,7 +116,7 @@ fn cursor_ledger(shape: &LogShape) -> i64 {
 
 pub(crate) fn backlog(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    with_shapes(context, &call, move |context, shapes| {
+    with_shapes(context, &call, &LogOp::Shape, move |context, shapes| {
         let ledgers = || shapes.values().flat_map(|shape| &shape.ledgers);
         let mut backlogs: BTreeMap<&String, u64> = BTreeMap::new();
         for (name, cursor) in shapes.values().flat_map(|shape| &shape.cursors) {

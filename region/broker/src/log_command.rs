@@ -15,6 +15,8 @@ const PROPERTIES_BYTES_MAX: usize = 64 << 10;
 pub enum LogOp {
     /// Its ledgers and cursors.
     Shape,
+    /// The same with every acknowledgement, however many there are.
+    WholeShape,
     /// The stored bytes from there on.
     BytesFrom(StartAt),
     /// The `nth` (from 1) entry from one end, or the one at the other end when there are fewer.
@@ -75,6 +77,9 @@ pub struct LogShape {
     pub created_ms: u64,
     pub properties: BTreeMap<String, String>,
     pub terminated: Option<Position>,
+    /// The last entry that the log has let go of; nodes of earlier versions do not tell.
+    #[serde(default)]
+    pub trimmed: Option<Position>,
     pub ledgers: Vec<LedgerShape>,
     pub cursor_ledger: Option<LedgerId>,
     pub cursors: BTreeMap<String, CursorShape>,
@@ -96,6 +101,9 @@ pub struct CursorShape {
     pub backlog: u64,
     /// The first ranges that are acknowledged beyond the mark-delete: ledger, first and last entry.
     pub acked: Vec<(LedgerId, i64, i64)>,
+    /// Of a whole shape: batches that are acknowledged in part, with a bit for each message that is left.
+    #[serde(default)]
+    pub batches: Vec<(Position, Vec<i64>)>,
 }
 
 /// What a stretch of a backlog holds.

@@ -311,7 +311,7 @@ fn quota(given: &Value) -> Value {
 }
 
 /// Whether a server takes the two for one version.
-fn is_same_schema(one: &Value, other: &Value) -> bool {
+pub(crate) fn is_same_schema(one: &Value, other: &Value) -> bool {
     let (Ok(one), Ok(other)) = (layout::schema(one), layout::schema(other)) else { return false };
     let parsed = |text: &[u8]| serde_json::from_slice::<Value>(text).ok();
     match (one.r#type(), other.r#type()) {

@@ -104,7 +104,7 @@ impl Victim {
                     self.send().await?;
                     due += Duration::from_secs(1) / RATE;
                 }
-                Some(Incoming::Receipt { sequence_id }) if sequence_id >= COMPANION_FIRST => {
+                Some(Incoming::Receipt { sequence_id, .. }) if sequence_id >= COMPANION_FIRST => {
                     self.companion.iter_mut().for_each(|(_, answered)| *answered += 1);
                 }
                 Some(Incoming::Receipt { .. }) => {

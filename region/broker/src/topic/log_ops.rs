@@ -16,7 +16,11 @@ const RANGES_SHOWN_MAX: usize = 1_000;
 impl Topic {
     pub(super) fn handle_log_op(&mut self, id: AdminId, op: LogOp, env: &mut TopicEnv<'_>) {
         match op {
-            LogOp::Shape => reply(env.out, id, AdminReply::Shape(Box::new(self.shape()))),
+            LogOp::Shape => {
+                let ranges_max = RANGES_SHOWN_MAX / self.ledger.cursors().count().max(1);
+                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(ranges_max, 0))));
+            }
+            LogOp::WholeShape => reply(env.out, id, AdminReply::Shape(Box::new(self.shape(usize::MAX, usize::MAX)))),
             LogOp::BytesFrom(start) => {
                 reply(env.out, id, AdminReply::Size(self.ledger.bytes_after(self.mark_delete_for(start))));
             }
@@ -37,24 +41,26 @@ impl Topic {
         }
     }
 
-    fn shape(&self) -> LogShape {
+    /// The limits are those of each cursor.
+    fn shape(&self, ranges_max: usize, batches_max: usize) -> LogShape {
         let ledgers = self.ledger.ledgers().into_iter().map(|info| LedgerShape {
             id: info.ledger,
             entries: info.entries,
             bytes: info.bytes,
             closed_ms: info.closed_ms,
         });
-        let ranges_max = RANGES_SHOWN_MAX / self.ledger.cursors().count().max(1);
         let shape_of = |cursor: &Cursor| CursorShape {
             mark_delete: cursor.mark_delete(),
             backlog: cursor.backlog_entries(&self.ledger),
             acked: cursor.individually_acked().take(ranges_max).collect(),
+            batches: cursor.batch_acks().take(batches_max).map(|(at, left)| (at, left.to_wire())).collect(),
         };
         let durable = self.ledger.cursors().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
         LogShape {
             created_ms: self.record.value.created_ms,
             properties: self.record.value.properties.clone(),
             terminated: self.terminated,
+            trimmed: Some(self.ledger.trimmed_up_to()),
             ledgers: ledgers.collect(),
             cursor_ledger: self.ledger.cursor_ledger(),
             cursors: durable.map(|(_, cursor)| (cursor.name().to_owned(), shape_of(cursor))).collect(),

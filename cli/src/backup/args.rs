@@ -1,0 +1,179 @@
+//! The command lines of `meridian backup` and `meridian restore`.
+
+use super::names::{BackupId, Part};
+use super::time;
+use crate::access::DoorArgs;
+use crate::token::duration;
+use base::TenantName;
+use std::path::PathBuf;
+use std::time::Duration;
+
+#[derive(Debug, clap::Args)]
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub(crate) struct BackupArgs {
+    #[command(subcommand)]
+    pub(super) command: Option<BackupCommand>,
+    #[command(flatten)]
+    pub(super) take: TakeArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum BackupCommand {
+    /// Show the backups of a place, the oldest first
+    List(ListArgs),
+    /// Read a backup whole and compare every checksum; no region is asked
+    Verify(VerifyArgs),
+    /// Delete old backups, and the pieces that no other one needs
+    Prune(PruneArgs),
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct TakeArgs {
+    /// A folder, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "PLACE", required = true)]
+    pub(super) to: Option<String>,
+    /// One tenant [default: the whole region]
+    #[arg(long, value_parser = TenantName::parse)]
+    pub(super) tenant: Option<TenantName>,
+    /// Keep only the settings of TENANT, TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = Part::parse)]
+    pub(super) without: Vec<Part>,
+    /// Copy every message again, also those that the last backup has
+    #[arg(long)]
+    pub(super) full: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) region: RegionArgs,
+    #[command(flatten)]
+    pub(super) s3: S3Args,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ListArgs {
+    /// Print JSON
+    #[arg(long)]
+    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct VerifyArgs {
+    /// One backup [default: all]
+    #[arg(long, value_name = "ID", value_parser = BackupId::parse)]
+    pub(super) backup: Option<BackupId>,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct PruneArgs {
+    /// How many of the newest backups stay, of the region and of each tenant
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(super) keep: u32,
+    /// Those that are younger stay too: 12h, 30d
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "0s", hide_default_value = true)]
+    pub(super) keep_within: Duration,
+    /// A backup that has given no sign of life for so long counts as dead
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10m")]
+    pub(super) dead_after: Duration,
+    /// Say what would go, and delete nothing
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct RestoreArgs {
+    /// This backup [default: the newest]
+    #[arg(long, value_name = "ID", value_parser = BackupId::parse, conflicts_with = "at")]
+    pub(super) backup: Option<BackupId>,
+    /// What was published until then: 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for so long ago
+    #[arg(long, value_name = "TIME", value_parser = time::moment)]
+    pub(super) at: Option<u64>,
+    /// One tenant of the backup [default: all]
+    #[arg(long, value_parser = TenantName::parse)]
+    pub(super) tenant: Option<TenantName>,
+    /// Only TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC, as the backup calls it; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = Part::parse)]
+    pub(super) only: Vec<Part>,
+    /// The name that the tenant gets
+    #[arg(long, value_name = "TENANT", value_parser = TenantName::parse)]
+    pub(super) into: Option<TenantName>,
+    /// What holds where a tenant, namespace or resource group exists with other settings [default: nothing is restored]
+    #[arg(long, value_name = "WHICH", ignore_case = true)]
+    pub(super) existing: Option<Existing>,
+    /// Replicate as the settings say: other regions get the restored messages as new ones
+    #[arg(long)]
+    pub(super) replicate: bool,
+    /// Restore a tenant that was encrypted at rest also where it is not
+    #[arg(long)]
+    pub(super) in_clear: bool,
+    /// Say what would be restored, and change nothing
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// Change nothing, and compare the region with what these flags restore
+    #[arg(long, conflicts_with = "dry_run")]
+    pub(super) verify: bool,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+    #[command(flatten)]
+    pub(super) region: RegionArgs,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Existing {
+    /// The region's settings
+    Keep,
+    /// The backup's settings
+    Replace,
+}
+
+/// Where backups are read.
+#[derive(Debug, clap::Args)]
+pub(super) struct SourceArgs {
+    /// A folder, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "PLACE")]
+    pub(super) from: String,
+    #[command(flatten)]
+    pub(super) s3: S3Args,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Region")]
+pub(super) struct RegionArgs {
+    /// Address of the admin API, http://host:port[,host:port] [default: http://127.0.0.1:8080]
+    #[arg(long, value_name = "URL")]
+    pub(super) admin_url: Option<String>,
+    /// Where messages go through, for a proxy [default: the server that the admin API names for each topic]
+    #[arg(long, value_name = "URL")]
+    pub(super) service_url: Option<String>,
+    /// Topics at once
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
+    pub(super) jobs: u8,
+    #[command(flatten)]
+    pub(super) door: DoorArgs,
+}
+
+#[derive(Debug, Default, clap::Args)]
+#[command(next_help_heading = "S3")]
+pub(super) struct S3Args {
+    /// http(s)://host:port [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else Amazon's for the region]
+    #[arg(long, value_name = "URL")]
+    pub(super) s3_endpoint: Option<String>,
+    /// The bucket's region [default: AWS_REGION, AWS_DEFAULT_REGION]
+    #[arg(long, value_name = "NAME")]
+    pub(super) s3_region: Option<String>,
+    /// The id of an access key [default: AWS_ACCESS_KEY_ID, with AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN]
+    #[arg(long, value_name = "ID", requires = "s3_secret_file")]
+    pub(super) s3_access_key_id: Option<String>,
+    /// File with the secret of that key
+    #[arg(long, value_name = "FILE", requires = "s3_access_key_id")]
+    pub(super) s3_secret_file: Option<PathBuf>,
+    /// Certificates of the authorities that vouch for the endpoint [default: AWS_CA_BUNDLE, else this machine's]
+    #[arg(long, value_name = "FILE")]
+    pub(super) s3_trust_certs: Option<PathBuf>,
+}

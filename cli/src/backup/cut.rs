@@ -1,0 +1,185 @@
+//! What a backup takes of one log. Asks nobody.
+//!
+//! **What**  Every log is looked at twice: all of them for their acknowledgements, then all of them for their ends. So whatever
+//! was published before an acknowledgement that the backup holds lies before the end of its own log, in whichever topic.
+//!
+//! **Invariants**
+//! - I1  no acknowledgement is from the second look, and so none is beyond the end.
+//! - I2  a piece of an earlier backup is used again only for the same topic, and only while the region has its ledger.
+
+use super::manifest::{Acks, Log, Piece};
+use base::{LedgerId, Position};
+use std::collections::{BTreeMap, VecDeque};
+
+/// A log at one instant.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Shape {
+    pub(super) created_ms: u64,
+    pub(super) properties: BTreeMap<String, String>,
+    pub(super) terminated: bool,
+    /// The entries of each ledger that has some.
+    pub(super) ledgers: BTreeMap<LedgerId, i64>,
+    /// The last entry that the log has let go of.
+    pub(super) trimmed: Option<Position>,
+    /// Of durable subscriptions, compaction and other regions.
+    pub(super) cursors: BTreeMap<String, Acks>,
+    /// The server has told acknowledgements beyond the first hole.
+    pub(super) is_whole: bool,
+}
+
+/// Entries of one ledger, from `next` to `last`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Span {
+    pub(super) next: Position,
+    pub(super) last: Position,
+}
+
+/// Both looks as one.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Cut {
+    /// The ledgers of both, and the acknowledgements of the first.
+    pub(super) shape: Shape,
+    /// Whole ledgers came and went between the two.
+    has_blind_spot: bool,
+}
+
+impl Shape {
+    pub(super) fn end(&self) -> Option<Position> {
+        let last = self.ledgers.last_key_value().map(|(ledger, entries)| Position::new(*ledger, entries - 1));
+        last.or(self.trimmed)
+    }
+
+    pub(super) fn entries(&self) -> u64 {
+        self.ledgers.values().map(|entries| entries.cast_unsigned()).sum()
+    }
+
+    /// The entries behind a place; all of them behind none.
+    pub(super) fn spans_after(&self, after: Option<Position>) -> VecDeque<Span> {
+        let spans = self.ledgers.iter().map(|(ledger, entries)| Span {
+            next: Position::new(*ledger, 0).max(after.unwrap_or(Position::EARLIEST).next()),
+            last: Position::new(*ledger, entries - 1),
+        });
+        spans.filter(|span| span.next <= span.last).collect()
+    }
+}
+
+impl Cut {
+    /// `first` is absent for a topic that was made between the looks.
+    pub(super) fn of(first: Option<Shape>, second: Shape) -> Self {
+        let first = first.filter(|first| first.created_ms == second.created_ms).unwrap_or_default();
+        let seen = first.end();
+        let has_blind_spot = second.trimmed > seen;
+        let mut shape = second;
+        for (name, acks) in &mut shape.cursors {
+            // I1. A subscription that is new has passed at most what was there at the first look.
+            let new = || Acks { up_to: acks.up_to.min(seen), ..Acks::default() };
+            *acks = first.cursors.get(name).cloned().unwrap_or_else(new);
+        }
+        for (ledger, entries) in first.ledgers {
+            shape.ledgers.entry(ledger).or_insert(entries);
+        }
+        Self { shape, has_blind_spot }
+    }
+
+    /// The pieces of an earlier backup that need not be copied again (I2).
+    pub(super) fn reusable(&self, before: Option<&Log>, is_there: impl Fn(&Piece) -> bool) -> Vec<Piece> {
+        let pieces =
+            before.filter(|log| log.created_ms == self.shape.created_ms).into_iter().flat_map(|log| &log.pieces);
+        let mut wanted = self.shape.spans_after(None);
+        let mut kept = Vec::new();
+        for piece in pieces.filter(|piece| self.shape.ledgers.contains_key(&piece.ledger)) {
+            // A ledger that is trimmed cannot be read again: a piece behind it still counts.
+            while wanted.front().is_some_and(|span| span.last < piece.start() && Some(span.last) <= self.shape.trimmed)
+            {
+                wanted.pop_front();
+            }
+            let Some(span) = wanted.front_mut().filter(|span| span.next == piece.start() && piece.end() <= span.last)
+            else {
+                break;
+            };
+            if !is_there(piece) {
+                break;
+            }
+            span.next = piece.end().next();
+            if span.next > span.last {
+                wanted.pop_front();
+            }
+            kept.push(piece.clone());
+        }
+        kept
+    }
+
+    /// Whether the region has let go of entries that a subscription of `log` had before it, and that were not copied by then.
+    pub(super) fn is_overtaken(&self, log: &Log) -> bool {
+        let Some(passed) = log.subscriptions.values().map(|one| one.acknowledged.up_to).min() else { return false };
+        let mut copied = BTreeMap::new();
+        copied.extend(log.pieces.iter().map(|piece| (piece.ledger, piece.end())));
+        let is_lacking = |span: &Span| copied.get(&span.last.ledger) != Some(&span.last);
+        self.has_blind_spot || self.shape.spans_after(passed).iter().any(is_lacking)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::manifest::Subscription;
+    use super::super::samples::{log, piece};
+    use super::*;
+    use base::SubscriptionName;
+
+    fn at(ledger: u64, entry: i64) -> Position {
+        Position::new(LedgerId(ledger), entry)
+    }
+
+    fn up_to(ledger: u64, entry: i64) -> Acks {
+        Acks { up_to: Some(at(ledger, entry)), ..Acks::default() }
+    }
+
+    fn shape(ledgers: &[(u64, i64)], cursors: &[(&str, Acks)]) -> Shape {
+        Shape {
+            created_ms: 5,
+            ledgers: ledgers.iter().map(|(ledger, entries)| (LedgerId(*ledger), *entries)).collect(),
+            cursors: cursors.iter().map(|(name, acks)| ((*name).to_owned(), acks.clone())).collect(),
+            ..Shape::default()
+        }
+    }
+
+    fn subscribed(mut log: Log, acknowledged: Acks) -> Log {
+        log.subscriptions
+            .insert(SubscriptionName::parse("s").unwrap(), Subscription { acknowledged, ..Default::default() });
+        log
+    }
+
+    #[test]
+    fn acknowledgements_are_those_of_the_first_look_and_the_end_is_that_of_the_second() {
+        let first = shape(&[(7, 4)], &[("old", up_to(7, 1)), ("gone", up_to(7, 0))]);
+        let second = shape(&[(7, 9), (8, 2)], &[("old", up_to(8, 0)), ("new", up_to(8, 1))]);
+        let cut = Cut::of(Some(first.clone()), second.clone());
+        assert_eq!(cut.shape, shape(&[(7, 9), (8, 2)], &[("old", up_to(7, 1)), ("new", up_to(7, 3))]));
+        let made_again = Cut::of(Some(Shape { created_ms: 4, ..first }), second);
+        assert!(made_again.shape.cursors.values().all(|acks| *acks == Acks::default()));
+    }
+
+    #[test]
+    fn pieces_are_used_again_up_to_the_first_that_is_lacking() {
+        let before = log(5, [piece(6, 0, 2), piece(7, 0, 3), piece(7, 3, 1), piece(8, 0, 2)]);
+        let cut = Cut::of(None, shape(&[(7, 4), (8, 5), (9, 1)], &[]));
+        assert_eq!(cut.reusable(Some(&before), |_| true), before.pieces[1..]);
+        assert_eq!(cut.reusable(Some(&before), |piece| piece.first != 3), before.pieces[1..2]);
+        assert_eq!(cut.reusable(Some(&Log { created_ms: 4, ..before }), |_| true), [], "it was deleted and made again");
+        assert_eq!(cut.reusable(Some(&log(5, [piece(7, 0, 3), piece(8, 0, 2)])), |_| true), [piece(7, 0, 3)]);
+        let rest = [Span { next: at(8, 2), last: at(8, 4) }, Span { next: at(9, 0), last: at(9, 0) }];
+        assert_eq!(cut.shape.spans_after(Some(at(8, 1))), rest);
+    }
+
+    #[test]
+    fn trimming_matters_only_where_a_subscription_had_the_entries_before_it() {
+        let second = Shape { trimmed: Some(at(7, 3)), ..shape(&[(8, 2)], &[]) };
+        let cut = Cut::of(Some(shape(&[(7, 4)], &[])), second.clone());
+        let half = log(5, [piece(7, 0, 2), piece(8, 0, 2)]);
+        assert!(cut.is_overtaken(&subscribed(half.clone(), up_to(7, 2))));
+        assert!(!cut.is_overtaken(&subscribed(half.clone(), up_to(7, 3))) && !cut.is_overtaken(&half));
+        let all = subscribed(log(5, [piece(7, 0, 4), piece(8, 0, 2)]), Acks::default());
+        assert!(!cut.is_overtaken(&all));
+        assert!(Cut::of(Some(shape(&[(7, 3)], &[])), second).is_overtaken(&all), "7:3 came and went unseen");
+    }
+}

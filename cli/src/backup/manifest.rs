@@ -1,0 +1,282 @@
+//! The file that says what a backup holds. docs/backup.md describes it for readers without this program.
+//!
+//! **What**  A first line with the format and a checksum, then JSON. Each manifest is whole: it names every piece that its
+//! backup needs, also those that earlier backups wrote.
+
+use super::names::BackupId;
+use super::settings::Settings;
+use base::{LedgerId, Position, SubscriptionName, TenantName, TopicName};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+const MAGIC: &str = "meridian-backup";
+const FORMAT: u32 = 1;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Manifest {
+    pub(super) id: BackupId,
+    pub(super) region: String,
+    /// `None`: the whole region.
+    pub(super) tenant: Option<TenantName>,
+    /// Every message that had its receipt by then lies before the ends of the logs.
+    pub(super) begun_ms: u64,
+    /// Nothing in it happened later.
+    pub(super) cut_ms: u64,
+    /// What a user has to know of it.
+    pub(super) notes: Vec<String>,
+    #[serde(flatten)]
+    pub(super) contents: Contents,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Contents {
+    pub(super) settings: Settings,
+    /// The tenants that the region encrypts at rest.
+    pub(super) encrypted: BTreeSet<TenantName>,
+    /// Of topics, which stand for their partitions; by version.
+    pub(super) schemas: BTreeMap<TopicName, Vec<Schema>>,
+    /// Of topics without partitions, and of each partition.
+    pub(super) logs: BTreeMap<TopicName, Log>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Schema {
+    pub(super) version: u64,
+    pub(super) registered_ms: u64,
+    /// Otherwise it was deleted, and messages still name it.
+    pub(super) in_force: bool,
+    /// As the admin API takes it.
+    pub(super) definition: Value,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Log {
+    /// Tells it from a topic of the same name that was deleted.
+    pub(super) created_ms: u64,
+    pub(super) properties: BTreeMap<String, String>,
+    pub(super) terminated: bool,
+    pub(super) compacted: bool,
+    /// In the order of the log.
+    pub(super) pieces: Vec<Piece>,
+    pub(super) subscriptions: BTreeMap<SubscriptionName, Subscription>,
+}
+
+/// Entries that follow each other in one ledger, and their file.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Piece {
+    /// The backup that wrote it.
+    pub(super) backup: BackupId,
+    pub(super) number: u64,
+    pub(super) ledger: LedgerId,
+    pub(super) first: i64,
+    pub(super) entries: u32,
+    pub(super) messages: u32,
+    pub(super) bytes: u32,
+    pub(super) crc32c: u32,
+    /// Of its last entry alone.
+    pub(super) last_crc32c: u32,
+    /// The lowest publish time.
+    pub(super) earliest_ms: u64,
+    pub(super) schema_versions: BTreeSet<u64>,
+    /// In a restore to a moment: entries with a later publish time are left out.
+    #[serde(skip)]
+    pub(super) until_ms: Option<u64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Subscription {
+    pub(super) properties: BTreeMap<String, String>,
+    pub(super) replicated: bool,
+    pub(super) acknowledged: Acks,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Acks {
+    /// Everything up to and including this entry.
+    pub(super) up_to: Option<Position>,
+    /// Beyond it: ledger, first and last entry.
+    pub(super) ranges: Vec<(LedgerId, i64, i64)>,
+    /// Ledger, entry, and a bit for each message of that batch that is left.
+    pub(super) batches: Vec<(LedgerId, i64, Vec<i64>)>,
+}
+
+/// Sums over pieces.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub(super) struct Size {
+    pub(super) messages: u64,
+    pub(super) bytes: u64,
+}
+
+impl Manifest {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        // Texts, numbers and maps with texts for keys always serialise.
+        let json = serde_json::to_vec(self).unwrap_or_default();
+        let mut file = format!("{MAGIC} {FORMAT} {:08x}\n", crc32c::crc32c(&json)).into_bytes();
+        file.extend(json);
+        file
+    }
+
+    /// # Errors
+    /// What is wrong with the file, as the end of a sentence about it.
+    pub(super) fn decode(file: &[u8]) -> Result<Self, String> {
+        let (line, json) = file.split_at(file.iter().position(|byte| *byte == b'\n').map_or(0, |at| at + 1));
+        let line = String::from_utf8_lossy(line);
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let [MAGIC, format, checksum, ..] = words[..] else {
+            return Err("does not begin as a manifest does".to_owned());
+        };
+        if format != FORMAT.to_string() {
+            return Err(format!("has format {format:.10}, and this program reads {FORMAT}: use a newer one"));
+        }
+        if checksum != format!("{:08x}", crc32c::crc32c(json)) {
+            return Err("is damaged: its checksum is wrong".to_owned());
+        }
+        let manifest: Self = serde_json::from_slice(json).map_err(|error| format!("cannot be read: {error}"))?;
+        manifest.check().map(|()| manifest)
+    }
+
+    /// Nothing in it reaches beyond what it says that it is a backup of, and pieces are in order.
+    fn check(&self) -> Result<(), String> {
+        let Contents { settings, schemas, logs, .. } = &self.contents;
+        let foreign = settings.tenants.keys().find(|name| self.tenant.as_ref().is_some_and(|own| own != *name));
+        let homeless = settings.namespaces.keys().find(|name| !settings.tenants.contains_key(name.tenant()));
+        if let Some(tenant) = foreign.or_else(|| homeless.map(base::NamespaceName::tenant)) {
+            return Err(format!("names tenant {tenant}, which it is no backup of"));
+        }
+        let mut topics = settings.topics.keys().chain(schemas.keys()).chain(logs.keys());
+        if let Some(topic) = topics.find(|topic| !settings.namespaces.contains_key(topic.namespace())) {
+            return Err(format!("names {topic} without its namespace"));
+        }
+        for (topic, log) in logs {
+            let is_sound = |piece: &Piece| piece.entries > 0 && (0..1 << 48).contains(&piece.first);
+            if !log.pieces.iter().all(is_sound) || !log.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
+                return Err(format!("has the pieces of {topic} out of order"));
+            }
+        }
+        Ok(())
+    }
+
+    /// What it is a backup of.
+    pub(super) fn scope(&self) -> String {
+        self.tenant.as_ref().map_or_else(|| format!("region {}", self.region), |tenant| format!("tenant {tenant}"))
+    }
+
+    /// What it has written itself.
+    pub(super) fn added(&self) -> Size {
+        Size::of(self.contents.pieces().map(|(_, piece)| piece).filter(|piece| piece.backup == self.id))
+    }
+}
+
+impl Contents {
+    pub(super) fn pieces(&self) -> impl Iterator<Item = (&TopicName, &Piece)> {
+        self.logs.iter().flat_map(|(topic, log)| log.pieces.iter().map(move |piece| (topic, piece)))
+    }
+
+    pub(super) fn size(&self) -> Size {
+        Size::of(self.pieces().map(|(_, piece)| piece))
+    }
+
+    /// The versions that the messages of a topic name.
+    pub(super) fn named_versions(&self) -> BTreeMap<TopicName, BTreeSet<u64>> {
+        let mut named = BTreeMap::<_, BTreeSet<u64>>::new();
+        for (topic, piece) in self.pieces().filter(|(_, piece)| !piece.schema_versions.is_empty()) {
+            named.entry(topic.partitioned()).or_default().extend(&piece.schema_versions);
+        }
+        named
+    }
+}
+
+impl Piece {
+    pub(super) fn key(&self) -> String {
+        format!("pieces/{}/{}", self.backup, self.number)
+    }
+
+    pub(super) fn start(&self) -> Position {
+        Position::new(self.ledger, self.first)
+    }
+
+    /// Its last entry.
+    pub(super) fn end(&self) -> Position {
+        Position::new(self.ledger, self.first + i64::from(self.entries) - 1)
+    }
+}
+
+impl Size {
+    pub(super) fn of<'a>(pieces: impl Iterator<Item = &'a Piece>) -> Self {
+        pieces.fold(Self::default(), |sum, piece| Self {
+            messages: sum.messages + u64::from(piece.messages),
+            bytes: sum.bytes + u64::from(piece.bytes),
+        })
+    }
+}
+
+impl std::fmt::Display for Size {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} messages in {:.1} MB", self.messages, self.bytes as f64 / 1e6)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::samples::{log, manifest, piece, topic};
+    use super::*;
+
+    fn sample() -> Manifest {
+        manifest(1_000, [("new", log(5, [piece(7, 0, 3), piece(7, 3, 2)]))])
+    }
+
+    #[test]
+    fn a_manifest_is_read_as_written_and_no_changed_or_cut_one_is() {
+        let file = sample().encode();
+        assert_eq!(Manifest::decode(&file), Ok(sample()));
+        for at in 0..file.len() {
+            let mut changed = file.clone();
+            changed[at] ^= 4;
+            assert!(Manifest::decode(&changed).is_err() && Manifest::decode(&file[..at]).is_err(), "{at}");
+        }
+        assert!(Manifest::decode(b"meridian-backup 2 0\n{}").unwrap_err().contains("use a newer one"));
+    }
+
+    #[test]
+    fn format_1_stays_readable() {
+        let json = r#"{"id":"19700101T000001Z-00000000","region":"east","tenant":"acme","begunMs":1000,"cutMs":1010,"notes":[],
+            "settings":{"tenants":{"acme":{}},"namespaces":{"acme/orders":{}},"topics":{"persistent://acme/orders/new":{}}},
+            "encrypted":[],"schemas":{},"logs":{"persistent://acme/orders/new":{"createdMs":5,"properties":{},"terminated":false,"compacted":false,
+            "pieces":[{"backup":"19700101T000000Z-00000000","number":0,"ledger":7,"first":0,"entries":3,"messages":3,"bytes":0,
+            "crc32c":0,"lastCrc32c":0,"earliestMs":0,"schemaVersions":[]}],"subscriptions":{"s":{"properties":{},"replicated":false,
+            "acknowledged":{"upTo":{"ledger":7,"entry":0},"ranges":[[7,2,2]],"batches":[[7,1,[6]]]}}}}}}"#;
+        let file = format!("meridian-backup 1 {:08x}\n{json}", crc32c::crc32c(json.as_bytes()));
+        let mut log = log(5, [piece(7, 0, 3)]);
+        let ledger = LedgerId(7);
+        let acknowledged = Acks {
+            up_to: Some(Position::new(ledger, 0)),
+            ranges: vec![(ledger, 2, 2)],
+            batches: vec![(ledger, 1, vec![6])],
+        };
+        log.subscriptions
+            .insert(SubscriptionName::parse("s").unwrap(), Subscription { acknowledged, ..Default::default() });
+        assert_eq!(Manifest::decode(file.as_bytes()), Ok(manifest(1_000, [("new", log)])));
+    }
+
+    #[test]
+    fn a_manifest_of_one_tenant_names_nothing_of_another_and_no_path() {
+        let mut stray = sample();
+        stray.contents.logs.insert(TopicName::parse("other/orders/new").unwrap(), Log::default());
+        assert!(Manifest::decode(&stray.encode()).unwrap_err().contains("without its namespace"));
+        let mut foreign = sample();
+        foreign.contents.settings.tenants.insert(TenantName::parse("other").unwrap(), Default::default());
+        assert!(Manifest::decode(&foreign.encode()).unwrap_err().contains("tenant other"));
+        let mut twice = sample();
+        twice.contents.logs.insert(topic("new"), log(5, [piece(7, 0, 3), piece(7, 2, 2)]));
+        assert!(Manifest::decode(&twice.encode()).unwrap_err().contains("out of order"));
+        let json = serde_json::to_string(&sample()).unwrap().replace("19700101T000000Z-00000000", "../..");
+        let file = format!("meridian-backup 1 {:08x}\n{json}", crc32c::crc32c(json.as_bytes()));
+        assert!(Manifest::decode(file.as_bytes()).unwrap_err().contains("no id of a backup"));
+    }
+}

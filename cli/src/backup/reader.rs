@@ -1,0 +1,159 @@
+//! Reads given entries of one log as they are stored, by a subscription that ends with its connection.
+//!
+//! **Invariants**
+//! - I1  entries come in order, each once, over lost connections too.
+//! - I2  an entry is left out only when the region says that it has let go of its ledger, or of the topic.
+
+use super::cut::Span;
+use super::piece::Glance;
+use super::region::{PATIENCE, PAUSE, Region, lost};
+use crate::client::{ClientError, Connection, Incoming};
+use crate::clock;
+use crate::exit::Failure;
+use base::{Position, TopicName};
+use bytes::Bytes;
+use std::collections::VecDeque;
+use std::time::Duration;
+use wire::commands;
+use wire::pulsar::command_subscribe::SubType;
+use wire::pulsar::{CommandFlow, CommandSubscribe};
+
+/// Messages that may be under way; it is the socket that bounds their bytes.
+const PERMITS: u32 = 200_000;
+/// After so long without an entry the region is asked whether it still has it.
+const SILENCE: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+pub(super) struct Reader<'a> {
+    region: &'a Region,
+    topic: &'a TopicName,
+    created_ms: u64,
+    wanted: VecDeque<Span>,
+    connection: Option<Connection>,
+    /// Permits that are used up.
+    spent: u32,
+}
+
+#[derive(Debug)]
+pub(super) struct Entry {
+    pub(super) position: Position,
+    pub(super) body: Bytes,
+    pub(super) glance: Glance,
+}
+
+impl<'a> Reader<'a> {
+    /// Connects when the first entry is asked for.
+    pub(super) fn new(region: &'a Region, topic: &'a TopicName, created_ms: u64, wanted: VecDeque<Span>) -> Self {
+        Self { region, topic, created_ms, wanted, connection: None, spent: 0 }
+    }
+
+    pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
+        let mut stuck_since = None;
+        while let Some(span) = self.wanted.front().copied() {
+            let trouble = match self.receive(span.next).await {
+                // I1
+                Ok(Some(entry)) if entry.position == span.next => {
+                    self.wanted.pop_front();
+                    if span.next < span.last {
+                        self.wanted.push_front(Span { next: span.next.next(), ..span });
+                    }
+                    return Ok(Some(entry));
+                }
+                Ok(Some(entry)) => {
+                    self.connection = None;
+                    Failure::refused(format!("the server sent entry {} in place of {}", entry.position, span.next))
+                }
+                Ok(None) => {
+                    Failure::unreachable(format!("entry {} does not come: is a dispatch rate used up?", span.next))
+                }
+                Err(failure) => {
+                    self.connection = None;
+                    failure
+                }
+            };
+            if Box::pin(self.pass_what_is_gone()).await? {
+                self.connection = None;
+                continue;
+            }
+            if !trouble.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= PATIENCE {
+                return Err(trouble);
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        self.connection = None;
+        Ok(None)
+    }
+
+    /// `None`: nothing came for a while.
+    async fn receive(&mut self, next: Position) -> Result<Option<Entry>, Failure> {
+        let connection = match &mut self.connection {
+            Some(connection) => connection,
+            None => {
+                self.spent = PERMITS;
+                self.connection.insert(Box::pin(subscribe(self.region, self.topic, next)).await?)
+            }
+        };
+        if self.spent >= PERMITS / 2 {
+            let flow = CommandFlow { consumer_id: 1, message_permits: std::mem::take(&mut self.spent) };
+            connection.send(&flow.into()).await?;
+        }
+        loop {
+            let Ok(incoming) = tokio::time::timeout(SILENCE, connection.next()).await else { return Ok(None) };
+            match incoming? {
+                Incoming::Message { id, body, .. } => {
+                    let glance = Glance::of(&body);
+                    self.spent += glance.messages();
+                    return Ok(Some(Entry { position: commands::position(&id), body, glance }));
+                }
+                Incoming::Closed => return Err(ClientError::Ended.into()),
+                Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
+            }
+        }
+    }
+
+    /// I2. Says whether there was any such entry.
+    async fn pass_what_is_gone(&mut self) -> Result<bool, Failure> {
+        let shape = self.region.shape(self.topic).await?.filter(|shape| shape.created_ms == self.created_ms);
+        let before = self.wanted.len();
+        self.wanted.retain(|span| shape.as_ref().is_some_and(|shape| shape.ledgers.contains_key(&span.next.ledger)));
+        Ok(self.wanted.len() < before)
+    }
+}
+
+async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result<Connection, Failure> {
+    let mut connection = region.connect(topic).await?;
+    let wish = CommandSubscribe {
+        topic: topic.to_string(),
+        subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
+        durable: Some(false),
+        start_message_id: Some(commands::message_id(from)),
+        ..CommandSubscribe::default()
+    };
+    join(&mut connection, wish).await?;
+    Ok(connection)
+}
+
+/// Subscribes as consumer 1, by a type that gets every entry in order. Creates no topic.
+pub(super) async fn join(connection: &mut Connection, wish: CommandSubscribe) -> Result<(), Failure> {
+    let mut ask = async |kind: SubType| {
+        let (request_id, force_topic_creation) = (connection.next_request(), Some(false));
+        let wish = CommandSubscribe {
+            sub_type: kind as i32,
+            consumer_id: 1,
+            request_id,
+            force_topic_creation,
+            ..wish.clone()
+        };
+        connection.call(&wish.into(), request_id).await
+    };
+    let is_off = |error: &ClientError| matches!(error, ClientError::Refused { message, .. } if message.contains("is not enabled"));
+    let answer = match ask(SubType::Exclusive).await {
+        Err(error) if is_off(&error) => ask(SubType::Failover).await,
+        answer => answer,
+    };
+    answer.map(drop).map_err(|error| match is_off(&error) {
+        true => lost(error)
+            .hint("add Exclusive or Failover to subscriptionTypesEnabled: only these read everything in order"),
+        false => lost(error),
+    })
+}

@@ -1,0 +1,265 @@
+//! What backup and restore ask of a region, with the rights of whoever runs them, and with patience for a node that is lost.
+
+use super::args::RegionArgs;
+use super::cut::Shape;
+use super::manifest::{Acks, Schema};
+use super::settings::{Keys, Settings};
+use super::time;
+use crate::access::{Caller, ServiceUrl, Wire, Words};
+use crate::admin::{Api, argument, entries, setup, texts};
+use crate::client::{ClientError, Connection};
+use crate::clock;
+use crate::exit::Failure;
+use crate::http::{Answer, HttpClient, encode};
+use base::{LedgerId, NamespaceName, Position, SubscriptionName, TenantName, TopicName};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// For how long the region may make no progress.
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const PAUSE: Duration = Duration::from_millis(250);
+/// Small requests that are under way at once.
+pub(super) const REQUESTS_MAX: usize = 16;
+
+#[derive(Debug)]
+pub(super) struct Region {
+    pub(super) name: String,
+    pub(super) api: Api,
+    /// Topics that are copied at once.
+    pub(super) jobs: usize,
+    proxy: Option<ServiceUrl>,
+    wire: Wire,
+    caller: Caller,
+}
+
+impl Region {
+    /// Asks once: a wrong address or login is told at once. `tenant` is one that the caller may be an admin of.
+    pub(super) async fn find(args: &RegionArgs, tenant: Option<&TenantName>) -> Result<Self, Failure> {
+        let access = args.door.access(Words { admin_url: args.admin_url.clone(), ..Words::default() })?;
+        let (wire, caller) = (access.web.wire, access.caller.clone().with_patience(PATIENCE / 2));
+        let api = Api::new(HttpClient::new(access.web, access.caller));
+        let path = |scope: &str| format!("/admin/v2/meridian/geo/status{scope}?topics=0");
+        let scope = tenant.map(|tenant| format!("/{}", encode(tenant.as_str()))).unwrap_or_default();
+        let mut answer = api.ask("GET", &path(&scope), None).await?;
+        if answer.status == 404 && tenant.is_some() {
+            answer = api.ask("GET", &path(""), None).await?;
+        }
+        let Some(name) = answer.json()["region"].as_str().map(str::to_owned) else {
+            let needs = "a tenant needs one of its admins; a whole region and a new tenant need a super user";
+            return Err(Failure::refused(answer.reason()).hint(needs));
+        };
+        let proxy = args.service_url.as_deref().map(ServiceUrl::parse).transpose()?;
+        Ok(Self { name, api: api.persisting(PATIENCE), jobs: args.jobs.into(), proxy, wire, caller })
+    }
+
+    /// Those of all tenants with all groups, or of some tenants, as far as they exist, with the groups that they use.
+    pub(super) async fn settings(&self, tenants: Option<Vec<&TenantName>>) -> Result<(Settings, Value), Failure> {
+        let scope = tenants.map(|names| names.iter().map(|name| (name.to_string(), Value::Null)).collect::<Keys>());
+        let groups = json!(scope.as_ref().map(|_| Keys::new()));
+        let file = setup::read(&self.api, &groups, &json!(scope)).await?;
+        let mut settings = Settings::of_file(file.clone())?;
+        if scope.is_some() {
+            for (name, _) in settings.groups_in_use() {
+                // The admin of a tenant may not read them.
+                if let Some(answer) = Some(self.group(&name).await?).filter(Answer::is_success) {
+                    settings.resource_groups.insert(name, answer.json());
+                }
+            }
+        }
+        Ok((settings, file))
+    }
+
+    pub(super) async fn group(&self, name: &str) -> Result<Answer, Failure> {
+        self.api.ask("GET", &format!("/admin/v2/resourcegroups/{}", encode(name)), None).await
+    }
+
+    /// Whether new messages of a tenant are never stored in clear.
+    pub(super) async fn is_encrypted(&self, tenant: &TenantName) -> Result<bool, Failure> {
+        Ok(self.api.find(&encryption_of(tenant)).await?["state"].as_str().is_some_and(|state| state != "off"))
+    }
+
+    /// The persistent topics without partitions, and the partitions, of one tenant or of all.
+    pub(super) async fn logs(&self, tenant: Option<&TenantName>) -> Result<Vec<TopicName>, Failure> {
+        let tenants = match tenant {
+            Some(tenant) => vec![tenant.clone()],
+            None => self.list(vec!["/admin/v2/tenants".to_owned()]).await?,
+        };
+        let paths = tenants.iter().map(|tenant| format!("/admin/v2/namespaces/{}", encode(tenant.as_str())));
+        let namespaces: Vec<NamespaceName> = self.list(paths.collect()).await?;
+        let path = |name: &NamespaceName| {
+            format!("/admin/v2/persistent/{}/{}", encode(name.tenant().as_str()), encode(name.local()))
+        };
+        self.list(namespaces.iter().filter(|name| name.to_string() != "pulsar/system").map(path).collect()).await
+    }
+
+    async fn list<T: DeserializeOwned>(&self, paths: Vec<String>) -> Result<Vec<T>, Failure> {
+        let lists: Vec<Value> =
+            stream::iter(&paths).map(|path| self.api.find(path)).buffered(REQUESTS_MAX).try_collect().await?;
+        lists.iter().flat_map(texts).map(|name| read(&json!(name), "a listing")).collect()
+    }
+
+    /// `None`: there is no such topic.
+    pub(super) async fn shape(&self, topic: &TopicName) -> Result<Option<Shape>, Failure> {
+        let info = self.api.find(&format!("{}/internal-info?whole=true", path_of(topic))).await?;
+        if info.is_null() {
+            return Ok(None);
+        }
+        let odd = || Failure::refused(format!("{topic} is partitioned now, or its server is no Meridian"));
+        shape_of(&info).map(Some).ok_or_else(odd)
+    }
+
+    /// The properties of each durable subscription, and whether it is replicated.
+    pub(super) async fn subscriptions(&self, topic: &TopicName) -> Result<BTreeMap<SubscriptionName, Traits>, Failure> {
+        let stats =
+            self.api.find(&format!("{}/stats?excludePublishers=true&excludeConsumers=true", path_of(topic))).await?;
+        let durable =
+            entries(&stats["subscriptions"]).filter(|(name, one)| one["isDurable"] == true && *name != COMPACTION);
+        let traits = |(name, one): (&String, &Value)| {
+            let properties: Option<_> = read(&one["subscriptionProperties"], "stats")?;
+            Ok((read(&json!(name), "stats")?, (properties.unwrap_or_default(), one["isReplicated"] == true)))
+        };
+        durable.map(traits).collect()
+    }
+
+    /// The versions in force, the oldest first.
+    pub(super) async fn schemas(&self, topic: &TopicName) -> Result<Vec<Schema>, Failure> {
+        let all = self.api.find(&format!("{}/schemas", schemas_of(topic))).await?;
+        let all = all["getSchemaResponses"].as_array().into_iter().flatten().filter_map(schema_of);
+        Ok(all.map(|schema| Schema { in_force: true, ..schema }).collect())
+    }
+
+    /// Also one that was deleted.
+    pub(super) async fn schema(&self, topic: &TopicName, version: u64) -> Result<Option<Schema>, Failure> {
+        if i64::try_from(version).is_err() {
+            return Ok(None);
+        }
+        Ok(schema_of(&self.api.find(&format!("{}/schema/{version}", schemas_of(topic))).await?))
+    }
+
+    /// Changes something. `None`: it is there already.
+    pub(super) async fn change(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Option<Value>, Failure> {
+        let answer = self.api.ask(method, path, body).await?;
+        let words = || format!("{method} {path}: {}", answer.reason());
+        match answer.status {
+            200..300 => Ok(Some(answer.json())),
+            409 if method == "PUT" => Ok(None),
+            // What one node has just made, another may not know yet.
+            404 | 503 => Err(Failure::unreachable(words())),
+            _ => Err(Failure::refused(words())),
+        }
+    }
+
+    /// A connection to the server of a topic. It is the admin API that says where that is, so both are of one region.
+    pub(super) async fn connect(&self, topic: &TopicName) -> Result<Connection, Failure> {
+        if let Some(proxy) = &self.proxy {
+            return Box::pin(Connection::open_for_topic(proxy, &self.caller, &topic.to_string())).await.map_err(lost);
+        }
+        let path = format!("/lookup/v2/topic/{}?local=true", argument("topic", &topic.to_string()).unwrap_or_default());
+        let owner = self.api.find(&path).await?;
+        // Whoever came under TLS goes on under TLS.
+        let url =
+            owner["brokerUrl"].as_str().filter(|_| self.wire == Wire::Clear).or_else(|| owner["brokerUrlTls"].as_str());
+        match url {
+            Some(url) => Box::pin(Connection::open(&ServiceUrl::parse(url)?, &self.caller)).await.map_err(lost),
+            None if owner.is_null() => Err(Failure::unreachable("no server has it")),
+            None => Err(Failure::config("its server has no port for TLS: name one in clear with --service-url")),
+        }
+    }
+}
+
+/// The cursor that hides what compaction has replaced.
+pub(super) const COMPACTION: &str = "__compaction";
+
+pub(super) type Traits = (BTreeMap<String, String>, bool);
+
+/// Does something again while the region cannot be reached or is not ready.
+pub(super) async fn patiently<T>(mut work: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
+    let mut since = None;
+    loop {
+        let began = clock::now();
+        let failure = match Box::pin(work()).await {
+            Err(failure) if failure.is_unreachable() => failure,
+            done => return done,
+        };
+        let now = clock::now();
+        // A try that took much longer than any wait in it has got somewhere.
+        let first = since.filter(|_| now - began < 3 * PATIENCE).unwrap_or(now);
+        if now - first >= PATIENCE {
+            return Err(failure);
+        }
+        since = Some(first);
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+/// As everywhere, but a refusal that passes counts as a server that cannot be reached.
+pub(super) fn lost(error: ClientError) -> Failure {
+    match &error {
+        ClientError::Refused { code, .. } if matches!(code.as_str(), "ServiceNotReady" | "TooManyRequests") => {
+            Failure::unreachable(error)
+        }
+        _ => error.into(),
+    }
+}
+
+/// Says which topic a failure is of.
+pub(super) fn about(topic: &TopicName) -> impl FnOnce(Failure) -> Failure {
+    move |failure| failure.reworded(|words| format!("{topic}: {words}"))
+}
+
+pub(super) fn path_of(topic: &TopicName) -> String {
+    format!("/admin/v2/{}", argument("topic", &topic.to_string()).unwrap_or_default())
+}
+
+pub(super) fn encryption_of(tenant: &TenantName) -> String {
+    format!("/admin/v2/tenants/{}/encryption", encode(tenant.as_str()))
+}
+
+pub(super) fn schemas_of(topic: &TopicName) -> String {
+    format!("/admin/v2/schemas/{}", argument("subject", &topic.to_string()).unwrap_or_default())
+}
+
+fn read<T: DeserializeOwned>(value: &Value, what: &str) -> Result<T, Failure> {
+    T::deserialize(value).map_err(|error| Failure::refused(format!("the server's answer is odd, in {what}: {error}")))
+}
+
+fn schema_of(shown: &Value) -> Option<Schema> {
+    let definition = json!({ "type": shown["type"], "schema": shown["data"], "properties": shown["properties"] });
+    Some(Schema {
+        version: shown["version"].as_u64()?,
+        registered_ms: shown["timestamp"].as_u64()?,
+        in_force: false,
+        definition,
+    })
+}
+
+fn shape_of(info: &Value) -> Option<Shape> {
+    let position = |at: &Value| Some(Position::new(LedgerId(at["ledgerId"].as_u64()?), at["entryId"].as_i64()?));
+    let ledger = |one: &Value| Some((LedgerId(one["ledgerId"].as_u64()?), one["entries"].as_i64()?));
+    let mut ledgers: BTreeMap<_, _> = info["ledgers"].as_array()?.iter().map(ledger).collect::<Option<_>>()?;
+    ledgers.retain(|_, entries| *entries > 0);
+    fn or_none<T: DeserializeOwned + Default>(value: &Value) -> Option<T> {
+        read::<Option<T>>(value, "").ok().map(Option::unwrap_or_default)
+    }
+    let cursor = |(name, one): (&String, &Value)| {
+        let (ranges, batches) = (or_none(&one["acknowledgedRanges"])?, or_none(&one["partlyAcknowledged"])?);
+        Some((name.clone(), Acks { up_to: position(&one["markDelete"]), ranges, batches }))
+    };
+    Some(Shape {
+        created_ms: time::date(info["creationDate"].as_str()?)?,
+        properties: or_none(&info["properties"])?,
+        terminated: !info["terminatedPosition"].is_null(),
+        ledgers,
+        trimmed: position(&info["trimmedPosition"]),
+        cursors: entries(&info["cursors"]).map(cursor).collect::<Option<_>>()?,
+        is_whole: !info["trimmedPosition"].is_null(),
+    })
+}

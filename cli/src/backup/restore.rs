@@ -1,0 +1,179 @@
+//! `meridian restore`: a backup becomes tenants, topics, messages and subscriptions again.
+//!
+//! **What**  `choice` finds the backups, `moment` and `image` make of them what is to be there, `claim` holds that against
+//! the region. `keys`, `schemas` and `fill` act, `compare` verifies.
+//!
+//! **States**  of the namespaces, in a property of each: unmarked → filling → filled → unmarked. While they are filled,
+//! policies hold everything still that could drop or refuse a message; the backup's own come last.
+//!
+//! **Invariants**
+//! - I1  nothing is changed before the pieces are seen to be there and the region has no obstacle.
+//! - I2  no message, topic or schema is ever deleted; a topic is written to only behind the backup's own first entries.
+//! - I3  the same command goes on from wherever it was stopped.
+
+mod choice;
+mod claim;
+mod compare;
+mod fill;
+mod image;
+mod keys;
+mod line;
+mod moment;
+mod schemas;
+mod walk;
+mod writer;
+
+use super::args::{Existing, RestoreArgs};
+use super::catalog::Catalog;
+use super::manifest::{Contents, Schema};
+use super::region::{REQUESTS_MAX, Region, about, patiently};
+use super::settings::Settings;
+use super::{note, some_of, upkeep};
+use crate::admin::{harmless, setup, texts};
+use crate::exit::Failure;
+use crate::{clock, term};
+use base::TopicName;
+use claim::{Claim, Stage};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use image::Image;
+use schemas::Versions;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What every step works with.
+struct Restoring {
+    region: Region,
+    catalog: Catalog,
+    contents: Contents,
+}
+
+pub(super) async fn run(args: &RestoreArgs) -> Result<(), Failure> {
+    let began = clock::now();
+    let catalog = upkeep::catalog(&args.source)?;
+    let mut image = choice::image(&catalog, args).await?;
+    catalog.check_presence(&image.contents).await?;
+    let tenants = &image.contents.settings.tenants;
+    let region = Region::find(&args.region, tenants.keys().next().filter(|_| tenants.len() == 1)).await?;
+    let found = look_around(&region, &mut image).await?;
+    let known = region.api.clusters().await?;
+    image.settle(&region.name, &texts(&known).collect(), &found);
+    image.notes.iter().for_each(|text| note(text));
+    let Image { contents, words, .. } = image;
+    let (restoring, from) = (Restoring { region, catalog, contents }, &args.source.from);
+    let Contents { settings, logs, .. } = &restoring.contents;
+    let subscriptions: usize = logs.values().map(|log| log.subscriptions.len()).sum();
+    let (namespaces, topics) = (settings.namespaces.len(), settings.topics.len());
+    let what = format!("{namespaces} namespaces, {topics} topics, {subscriptions} subscriptions");
+    if args.verify {
+        let messages = compare::all(&restoring, &found, args.existing).await?;
+        return term::answer(&harmless(&format!("the same as {from} {words}: {what}, {messages} messages")));
+    }
+    let claim = restoring.claim(&found, &words, args).await?;
+    if args.dry_run {
+        let steps = setup::differences(&restoring.region.api, &restoring.finished(&claim, args).file()).await?;
+        let (steps, size): (String, _) =
+            (steps.iter().map(|step| format!("{step}\n")).collect(), restoring.contents.size());
+        return term::answer(&harmless(&format!("{steps}would restore {from} {words}: {what}, up to {size}")));
+    }
+    let unfinished = format!("The restore is not finished: run it again, with {words}");
+    let sent = restoring.carry_out(&claim, args).await.map_err(|failure| failure.hint(&unfinished))?;
+    let seconds = (clock::now() - began).as_secs_f64();
+    let messages = if claim.stage == Stage::Unmarked { "messages" } else { "messages more" };
+    term::answer(&harmless(&format!("restored {from} {words}: {what}, {sent} {messages} in {seconds:.1} s")))
+}
+
+/// What the region has of the image's tenants and groups. Groups that the caller may not see are not theirs to restore.
+async fn look_around(region: &Region, image: &mut Image) -> Result<Settings, Failure> {
+    let wanted = &mut image.contents.settings;
+    let (mut found, _) = region.settings(Some(wanted.tenants.keys().collect())).await?;
+    for name in wanted.resource_groups.keys().cloned().collect::<Vec<_>>() {
+        match region.group(&name).await? {
+            answer if answer.is_success() => drop(found.resource_groups.insert(name, answer.json())),
+            answer if answer.status == 404 => (),
+            answer if matches!(answer.status, 401 | 403) => drop(wanted.resource_groups.remove(&name)),
+            answer => return Err(Failure::refused(format!("resource group {name}: {}", answer.reason()))),
+        }
+    }
+    Ok(found)
+}
+
+impl Restoring {
+    /// I1.
+    async fn claim(&self, found: &Settings, words: &str, args: &RestoreArgs) -> Result<Claim, Failure> {
+        let mut taken: BTreeSet<TopicName> = found.topics.keys().cloned().collect();
+        for tenant in found.tenants.keys() {
+            taken.extend(self.region.logs(Some(tenant)).await?.iter().map(TopicName::partitioned));
+        }
+        let refusal = |head: &str, lines: &[String], remedy: &str| {
+            Failure::refused(format!("{head}:\n{}{remedy}. Nothing was changed", some_of(lines)))
+        };
+        let claim = Claim::of(&self.contents, found, &taken, words).map_err(|obstacles| {
+            refusal(
+                "a restore overwrites nothing",
+                &obstacles,
+                "Restore --into another tenant, or --only what is missing",
+            )
+        })?;
+        let wanted = &self.contents.settings;
+        let replicated = claim::replicated(wanted, found);
+        if !args.replicate && !replicated.is_empty() {
+            let remedy =
+                "Restore --into another tenant, or say --replicate: other regions then get the messages as new ones";
+            return Err(refusal("these namespaces are replicated", &replicated, remedy));
+        }
+        if args.existing.is_none() && claim.stage != Stage::Filled {
+            let differences = setup::differences(&self.region.api, &claim.of_others(wanted).file()).await?;
+            if !differences.is_empty() {
+                let remedy = "Say which hold: --existing keep for the region's, --existing replace for the backup's";
+                return Err(refusal("the backup would change settings that the region has", &differences, remedy));
+            }
+        }
+        keys::check(&self.region, &claim, &self.contents.encrypted).await?;
+        // What the region cannot be given is said now, and not at the end.
+        setup::differences(&self.region.api, &self.finished(&claim, args).file()).await?;
+        Ok(claim)
+    }
+
+    /// Gives the number of messages that it has published.
+    async fn carry_out(&self, claim: &Claim, args: &RestoreArgs) -> Result<u64, Failure> {
+        let (wanted, mut sent) = (&self.contents.settings, 0);
+        // I3: each step looks at what is there first.
+        if claim.stage != Stage::Filled {
+            self.set(claim.marked(wanted, Stage::Filling)).await?;
+            keys::make(&self.region, claim, &self.contents.encrypted).await?;
+            self.set(claim.held(wanted)).await?;
+            let versions = self.versions(schemas::register).await?;
+            let fills = stream::iter(&self.contents.logs).map(async |(topic, log)| {
+                let versions = versions.get(&topic.partitioned());
+                // I2
+                patiently(async || fill::log(self, topic, log, versions).await).await.map_err(about(topic))
+            });
+            sent = fills.buffer_unordered(self.region.jobs).try_fold(0, async |sum, sent| Ok(sum + sent)).await?;
+            self.set(claim.marked(wanted, Stage::Filled)).await?;
+        }
+        self.set(claim.topics_first(wanted)).await?;
+        self.set(self.finished(claim, args)).await?;
+        self.set(claim.marked(wanted, Stage::Unmarked)).await?;
+        Ok(sent)
+    }
+
+    fn finished(&self, claim: &Claim, args: &RestoreArgs) -> Settings {
+        claim.finished(&self.contents.settings, args.existing.unwrap_or(Existing::Keep))
+    }
+
+    async fn set(&self, settings: Settings) -> Result<(), Failure> {
+        let file = settings.file();
+        patiently(async || setup::bring_about(&self.region.api, &file).await).await
+    }
+
+    /// Which version in the region each version of the backup is, as `find` says.
+    async fn versions(
+        &self,
+        find: impl AsyncFn(&Region, &TopicName, &[Schema]) -> Result<Versions, Failure>,
+    ) -> Result<BTreeMap<&TopicName, Versions>, Failure> {
+        let found = stream::iter(&self.contents.schemas).map(async |(topic, schemas)| {
+            let versions = patiently(async || find(&self.region, topic, schemas).await).await;
+            Ok((topic, versions.map_err(about(topic))?))
+        });
+        found.buffer_unordered(REQUESTS_MAX).try_collect().await
+    }
+}

@@ -1,0 +1,197 @@
+//! Makes one log of the region what the backup has: entries, then subscriptions, compaction and its end.
+//!
+//! **What**  It begins by reading back what is there, so it can be run again at any point.
+
+use super::Restoring;
+use super::compare::read_back;
+use super::line::{Line, Marks};
+use super::schemas::Versions;
+use super::walk::Walk;
+use super::writer::Writer;
+use crate::admin::argument;
+use crate::backup::cut::Shape;
+use crate::backup::manifest::{Log, Subscription};
+use crate::backup::note;
+use crate::backup::reader::join;
+use crate::backup::region::{PAUSE, Region, lost, path_of};
+use crate::client::{Connection, refusal};
+use crate::exit::Failure;
+use base::{SubscriptionName, TopicName};
+use serde_json::json;
+use wire::commands;
+use wire::pulsar::{CommandAck, CommandSubscribe, MessageIdData, base_command::Command, command_ack::AckType};
+
+/// Ids and words of batches in one command: well below its limit of bytes.
+const ACK_WEIGHT_MAX: usize = 2_000;
+
+/// Gives the number of messages that it has published.
+pub(super) async fn log(
+    restoring: &Restoring,
+    topic: &TopicName,
+    log: &Log,
+    versions: Option<&Versions>,
+) -> Result<u64, Failure> {
+    let (region, path) = (&restoring.region, path_of(topic));
+    let found = region.shape(topic).await?;
+    if found.is_none() {
+        region.change("PUT", &path, Some(&json!(log.properties))).await?;
+    }
+    let is_terminated = found.is_some_and(|shape| shape.terminated);
+    let mut walk = Walk::new(&restoring.catalog, topic, log, versions);
+    // It stays open to the end, and so keeps others out.
+    let mut writer = if is_terminated || log.pieces.is_empty() { None } else { Some(writer(region, topic).await?) };
+    let (line, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;
+    let filled = shape(region, topic).await?;
+    if filled.entries() != line.ordinals.end {
+        return Err(foreign("somebody else has published to it, or has truncated it"));
+    }
+    for (name, subscription) in &log.subscriptions {
+        let marks = walk.line.marks(&subscription.acknowledged, 0);
+        if marks != Marks::default()
+            && filled.cursors.get(name.as_str()).is_some_and(|acks| line.marks(acks, 0) == marks)
+        {
+            continue;
+        }
+        create(region, topic, name, subscription).await?;
+        acknowledge(region, topic, name, &line, marks)
+            .await
+            .map_err(|failure| failure.reworded(|words| format!("{name}: {words}")))?;
+    }
+    if log.compacted && !line.ordinals.is_empty() {
+        compact(region, topic).await?;
+    }
+    if log.terminated && !is_terminated {
+        region.change("POST", &format!("{path}/terminate"), None).await?;
+    }
+    Ok(sent)
+}
+
+async fn shape(region: &Region, topic: &TopicName) -> Result<Shape, Failure> {
+    region.shape(topic).await?.ok_or_else(|| Failure::unreachable("it was created, and is not found"))
+}
+
+fn foreign(how: &str) -> Failure {
+    Failure::refused(format!("{how}: stop its clients and delete it"))
+}
+
+async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
+    let deduplicates =
+        region.api.find(&format!("{}/deduplicationEnabled?applied=true", path_of(&topic.partitioned()))).await?;
+    let writer = Writer::open(region, topic, deduplicates == true).await?;
+    // What a run that was stopped has sent may still be on its way to the disk.
+    let stats = region.api.find(&format!("{}/internalStats", path_of(topic))).await?;
+    if stats["pendingAddEntriesCount"].as_u64().is_some_and(|pending| pending > 0) {
+        return Err(Failure::unreachable("messages of somebody else are being stored"));
+    }
+    Ok(writer)
+}
+
+/// Where all entries stand in the region, and how many messages were lacking.
+async fn entries(
+    region: &Region,
+    topic: &TopicName,
+    walk: &mut Walk<'_>,
+    mut writer: Option<&mut Writer>,
+) -> Result<(Line, u64), Failure> {
+    let shape = shape(region, topic).await?;
+    if shape.trimmed.is_some() {
+        return Err(foreign("it has lost its first messages while it was restored"));
+    }
+    let seen = |body: &_, _| writer.iter_mut().for_each(|writer| _ = writer.note(body));
+    let line = read_back(region, topic, &shape, walk, seen).await?.map_err(|how| foreign(&how))?;
+    let Some(writer) = writer else {
+        return if walk.next().await?.is_some() { Err(foreign("it was terminated too early")) } else { Ok((line, 0)) };
+    };
+    writer.line = line;
+    let mut sent = 0;
+    while let Some(body) = walk.next().await? {
+        writer.send(&body).await?;
+        sent += u64::from(walk.messages);
+    }
+    writer.drain().await?;
+    Ok((std::mem::take(&mut writer.line), sent))
+}
+
+/// Leaves the subscription at the first message.
+async fn create(
+    region: &Region,
+    topic: &TopicName,
+    name: &SubscriptionName,
+    wanted: &Subscription,
+) -> Result<(), Failure> {
+    let path = format!("{}/subscription/{}", path_of(topic), argument("sub", name.as_str()).map_err(Failure::refused)?);
+    let start = json!({ "ledgerId": -1, "entryId": -1, "properties": wanted.properties });
+    if region.change("PUT", &format!("{path}?replicated={}", wanted.replicated), Some(&start)).await?.is_none() {
+        region.change("POST", &format!("{path}/resetcursor"), Some(&json!({ "ledgerId": -1, "entryId": -1 }))).await?;
+        region.change("PUT", &format!("{path}/properties"), Some(&json!(wanted.properties))).await?;
+    }
+    Ok(())
+}
+
+/// By a consumer that asks for no message.
+async fn acknowledge(
+    region: &Region,
+    topic: &TopicName,
+    name: &SubscriptionName,
+    line: &Line,
+    marks: Marks,
+) -> Result<(), Failure> {
+    if marks == Marks::default() {
+        return Ok(());
+    }
+    let mut connection = region.connect(topic).await?;
+    let wish =
+        CommandSubscribe { topic: topic.to_string(), subscription: name.to_string(), ..CommandSubscribe::default() };
+    join(&mut connection, wish).await?;
+    let id = |ordinal, ack_set| Some(MessageIdData { ack_set, ..commands::message_id(line.position(ordinal)?) });
+    if let Some(last) = marks.below.checked_sub(1).and_then(|last| id(last, Vec::new())) {
+        ack(&mut connection, AckType::Cumulative, vec![last]).await?;
+    }
+    let whole = marks.ranges.into_iter().flatten().map(|ordinal| (ordinal, Vec::new()));
+    let (mut ids, mut weight) = (Vec::new(), 0);
+    for one in whole.chain(marks.batches).filter_map(|(ordinal, left)| id(ordinal, left)) {
+        weight += 1 + one.ack_set.len();
+        ids.push(one);
+        if weight >= ACK_WEIGHT_MAX {
+            ack(&mut connection, AckType::Individual, std::mem::take(&mut ids)).await?;
+            weight = 0;
+        }
+    }
+    if ids.is_empty() { Ok(()) } else { ack(&mut connection, AckType::Individual, ids).await }
+}
+
+/// Waits until it is durable.
+async fn ack(connection: &mut Connection, kind: AckType, message_id: Vec<MessageIdData>) -> Result<(), Failure> {
+    let request_id = connection.next_request();
+    let ack = CommandAck {
+        consumer_id: 1,
+        ack_type: kind as i32,
+        message_id,
+        request_id: Some(request_id),
+        ..CommandAck::default()
+    };
+    match connection.call(&ack.into(), request_id).await.map_err(lost)? {
+        Command::AckResponse(answer) => {
+            answer.error.map_or(Ok(()), |code| Err(lost(refusal(code, answer.message.unwrap_or_default()))))
+        }
+        _ => Err(Failure::refused("the answer to an acknowledgement is of another kind")),
+    }
+}
+
+/// Waits for its end: it is the compaction that keeps the newest values from retention.
+async fn compact(region: &Region, topic: &TopicName) -> Result<(), Failure> {
+    let path = format!("{}/compaction", path_of(topic));
+    region.change("PUT", &path, None).await?;
+    loop {
+        let told = region.api.find(&path).await?;
+        match told["status"].as_str() {
+            Some("RUNNING") => tokio::time::sleep(PAUSE / 5).await,
+            Some("SUCCESS") => return Ok(()),
+            Some("ERROR") => {
+                note(&format!("{topic} has all its messages, and could not be compacted: {}", told["lastError"]));
+                return Ok(());
+            }
+            _ => return Err(Failure::unreachable("its compaction was interrupted")),
+        }
+    }
+}

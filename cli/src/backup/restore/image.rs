@@ -1,0 +1,153 @@
+//! What a restore is to leave in a region: a part of a backup, under the names and with the regions that it gets there.
+
+use super::claim::MARK;
+use crate::admin::texts;
+use crate::backup::manifest::{Contents, Manifest};
+use crate::backup::names::Part;
+use crate::backup::settings::{Settings, topic_of};
+use crate::exit::Failure;
+use base::{NamespaceName, TenantName, TopicName};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The policies that name other regions, or wait for them.
+pub(super) const OF_REGIONS: [&str; 3] = ["replication", "allowedClusters", "geoDurability"];
+
+#[derive(Debug)]
+pub(super) struct Image {
+    pub(super) contents: Contents,
+    /// Where the backup was made.
+    pub(super) region: String,
+    pub(super) replicates: bool,
+    /// Flags that give the same image at any later time.
+    pub(super) words: String,
+    pub(super) notes: Vec<String>,
+}
+
+impl Image {
+    pub(super) fn of(manifest: Manifest) -> Self {
+        let Manifest { id, region, notes, contents, .. } = manifest;
+        Self { contents, region, replicates: false, words: format!("--backup {id}"), notes }
+    }
+
+    /// Keeps these parts, and what they lie in.
+    pub(super) fn narrow(&mut self, parts: &[Part]) -> Result<(), Failure> {
+        let Contents { settings, encrypted, schemas, logs } = &mut self.contents;
+        let is_there = |part: &&Part| match part {
+            Part::Tenant(tenant) => settings.tenants.contains_key(tenant),
+            Part::Namespace(namespace) => settings.namespaces.contains_key(namespace),
+            Part::Topic(topic) => settings.topics.contains_key(topic),
+        };
+        if let Some(part) = parts.iter().find(|part| !is_there(part)) {
+            let words =
+                format!("{part} is not in {}: an older backup may have it, see `meridian backup list`", self.words);
+            return Err(Failure::refused(words));
+        }
+        let is_wanted = |topic: &TopicName| parts.iter().any(|part| part.covers(topic));
+        settings.tenants.retain(|name, _| parts.iter().any(|part| part.tenant() == name));
+        encrypted.retain(|name| settings.tenants.contains_key(name));
+        settings.namespaces.retain(|name, _| parts.iter().any(|part| part.touches(name)));
+        for (name, namespace) in &mut settings.namespaces {
+            namespace.topic_permissions.retain(|key, _| topic_of(name, key).is_some_and(|topic| is_wanted(&topic)));
+        }
+        settings.topics.retain(|name, _| is_wanted(name));
+        schemas.retain(|name, _| is_wanted(name));
+        logs.retain(|name, _| is_wanted(name));
+        let used = settings.groups_in_use();
+        settings.resource_groups.retain(|name, _| used.contains_key(name));
+        Ok(())
+    }
+
+    /// Gives the only tenant another name.
+    pub(super) fn rename(&mut self, tenant: &TenantName) -> Result<(), Failure> {
+        let Contents { settings, encrypted, schemas, logs } = &mut self.contents;
+        if settings.tenants.len() != 1 {
+            let count = settings.tenants.len();
+            return Err(Failure::usage(format!("--into takes one tenant, and these are {count}: add --tenant")));
+        }
+        let namespace = |name: &NamespaceName| NamespaceName::new(tenant.as_str(), name.local());
+        let topic = |name: &TopicName| {
+            TopicName::parse(&format!("{}://{}/{}", name.domain().as_str(), namespace(name.namespace())?, name.local()))
+        };
+        *encrypted = encrypted.iter().map(|_| tenant.clone()).collect();
+        rekey(&mut settings.tenants, |_| Ok(tenant.clone()))?;
+        rekey(&mut settings.namespaces, namespace)?;
+        rekey(&mut settings.topics, topic)?;
+        rekey(schemas, topic)?;
+        rekey(logs, topic)
+    }
+
+    /// Makes it fit the region `own`, which knows these regions and has `found` already.
+    pub(super) fn settle(&mut self, own: &str, known: &BTreeSet<&str>, found: &Settings) {
+        let settings = &mut self.contents.settings;
+        // The region of the backup is this one now, unless it is another that this one knows.
+        let here = |name: &str| if name == self.region && !known.contains(name) { own } else { name }.to_owned();
+        for (name, record) in &mut settings.tenants {
+            let had = found.tenants.get(name).and_then(|record| record.get("allowedClusters")).unwrap_or(&Value::Null);
+            let named = texts(record.get("allowedClusters").unwrap_or(&Value::Null)).chain(texts(had)).chain([own]);
+            let allowed: BTreeSet<&str> = named.filter(|name| known.contains(name)).collect();
+            let allowed = json!(allowed);
+            record.insert("allowedClusters".to_owned(), allowed);
+        }
+        let mut was_replicated = false;
+        for policies in settings.policies() {
+            was_replicated |= policies.get("replication").is_some_and(|regions| texts(regions).count() > 1);
+            if !self.replicates {
+                policies.retain(|key, _| !OF_REGIONS.contains(&key.as_str()));
+            }
+            for (_, regions) in
+                policies.iter_mut().filter(|(key, value)| OF_REGIONS.contains(&key.as_str()) && value.is_array())
+            {
+                *regions = json!(texts(regions).map(here).collect::<BTreeSet<_>>());
+            }
+        }
+        settings.namespaces.values_mut().for_each(|namespace| drop(namespace.properties.remove(MARK)));
+        if was_replicated && !self.replicates {
+            self.notes
+                .push("what was replicated stays in this region: --replicate sends it to the others too".to_owned());
+        }
+    }
+}
+
+fn rekey<K: Ord, V>(map: &mut BTreeMap<K, V>, name: impl Fn(&K) -> Result<K, base::NameError>) -> Result<(), Failure> {
+    let renamed = std::mem::take(map).into_iter().map(|(key, value)| Ok((name(&key).map_err(Failure::usage)?, value)));
+    *map = renamed.collect::<Result<_, Failure>>()?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::backup::samples::{log, manifest, namespace};
+    use crate::backup::settings::keys;
+
+    fn image() -> Image {
+        let mut image = Image::of(manifest(1_000, [("a", log(5, [])), ("b-partition-0", log(5, []))]));
+        let own = image.contents.settings.namespaces.get_mut(&namespace()).unwrap();
+        own.policies = keys(json!({ "replication": ["east", "west"], "messageTTL": 5 }));
+        own.topic_permissions = keys(json!({ "a": { "x": ["consume"] }, "b": { "x": ["produce"] } }));
+        image
+    }
+
+    #[test]
+    fn one_topic_goes_into_another_tenant_and_nothing_keeps_the_old_name() {
+        let mut image = image();
+        assert!(image.narrow(&[Part::parse("acme/orders/c").unwrap()]).is_err());
+        image.narrow(&[Part::parse("acme/orders/b").unwrap()]).unwrap();
+        image.rename(&TenantName::parse("copy").unwrap()).unwrap();
+        let text = json!(image.contents).to_string();
+        assert!(!text.contains("acme") && !text.contains("consume") && !text.contains("orders/a"), "{text}");
+        assert!(text.contains("persistent://copy/orders/b-partition-0") && text.contains("produce"), "{text}");
+    }
+
+    #[test]
+    fn replication_comes_back_only_when_asked_and_under_the_name_of_the_new_region() {
+        let policies = |replicates| {
+            let mut image = Image { replicates, ..image() };
+            image.settle("north", &["north", "west"].into(), &Settings::default());
+            json!(image.contents.settings.namespaces[&namespace()].policies)
+        };
+        assert_eq!(policies(false), json!({ "messageTTL": 5 }));
+        assert_eq!(policies(true), json!({ "replication": ["north", "west"], "messageTTL": 5 }));
+    }
+}

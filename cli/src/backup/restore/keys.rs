@@ -1,0 +1,39 @@
+//! A tenant that was encrypted at rest does not come back in clear unasked.
+
+use super::claim::Claim;
+use crate::backup::region::{Region, encryption_of, patiently};
+use crate::exit::Failure;
+use base::TenantName;
+use std::collections::BTreeSet;
+
+const OTHERWISE: &str = "or add --in-clear";
+
+/// Tenants that the restore may not shape have to have their keys already.
+pub(super) async fn check(region: &Region, claim: &Claim, encrypted: &BTreeSet<TenantName>) -> Result<(), Failure> {
+    for tenant in encrypted.iter().filter(|tenant| !claim.owns(tenant)) {
+        if !region.is_encrypted(tenant).await? {
+            return Err(Failure::refused(format!(
+                "the backup is of a tenant that was encrypted at rest, and {tenant} is not: run `meridian admin tenants encrypt \
+                 {tenant}`, {OTHERWISE}. Nothing was changed"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Gives new keys to the others, before their first message.
+pub(super) async fn make(region: &Region, claim: &Claim, encrypted: &BTreeSet<TenantName>) -> Result<(), Failure> {
+    for tenant in encrypted.iter().filter(|tenant| claim.owns(tenant)) {
+        patiently(async || {
+            let answer = region.api.ask("PUT", &encryption_of(tenant), None).await?;
+            let words = format!("{tenant} was encrypted at rest, and gets no key here: {}", answer.reason());
+            match answer.status {
+                200..300 => Ok(()),
+                503 => Err(Failure::unreachable(words)),
+                _ => Err(Failure::refused(words).hint(&format!("see to that, {OTHERWISE}"))),
+            }
+        })
+        .await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,181 @@
+//! Publishes entries as they are, and learns where they come to stand.
+//!
+//! **What**  With deduplication a topic has to know the numbers of the original producers again. It takes them from the
+//! messages of a producer that is called as Pulsar's replicators are, and drops those that it takes for duplicates. Such messages
+//! go through a second producer, which is known by numbers of its own.
+//!
+//! **Invariants**
+//! - I1  entries of only one of the two are under way at a time: the server may let one producer wait and not the other.
+
+use super::line::Line;
+use crate::backup::region::{Region, lost};
+use crate::client::{ClientError, Connection, Incoming};
+use crate::clock;
+use crate::exit::Failure;
+use base::{Position, TopicName};
+use bytes::{Bytes, BytesMut};
+use std::collections::{BTreeMap, VecDeque};
+use wire::commands;
+use wire::frame::encode_send_start;
+use wire::payload::PayloadHints;
+use wire::pulsar::{CommandProducer, CommandSend, base_command::Command};
+
+const PLAIN: u64 = 1;
+const REPLICATOR: u64 = 2;
+/// Entries and bytes without a receipt.
+const PENDING_MAX: usize = 4096;
+const PENDING_BYTES_MAX: usize = 8 << 20;
+const WRITE_BYTES: usize = 256 << 10;
+
+#[derive(Debug)]
+pub(super) struct Writer {
+    /// Where the topic's entries stand.
+    pub(super) line: Line,
+    connection: Connection,
+    /// `None` without deduplication.
+    numbers: Option<Numbers>,
+    producer: u64,
+    sequence_id: u64,
+    frames: BytesMut,
+    /// The size of each entry under way.
+    pending: VecDeque<usize>,
+    pending_bytes: usize,
+}
+
+/// What deduplication knows of each producer's name: its highest number, and the last chunk of a message that is not whole.
+#[derive(Debug, Default)]
+struct Numbers(BTreeMap<Bytes, Known>);
+
+#[derive(Debug, Default)]
+struct Known {
+    highest: Option<u64>,
+    chunk: Option<(Bytes, i32)>,
+}
+
+impl Writer {
+    /// The names are taken while it is open: a second restore of the topic is refused.
+    pub(super) async fn open(region: &Region, topic: &TopicName, deduplicates: bool) -> Result<Self, Failure> {
+        let (mut connection, mut sequence_id) = (region.connect(topic).await?, 0);
+        for (producer_id, name) in [(PLAIN, "meridian-restore"), (REPLICATOR, "pulsar.repl-meridian-restore")] {
+            let request_id = connection.next_request();
+            let wish = CommandProducer {
+                topic: topic.to_string(),
+                producer_id,
+                request_id,
+                producer_name: Some(name.to_owned()),
+                user_provided_producer_name: Some(true),
+                // Where encryption is required, each message is still looked at.
+                encrypted: Some(true),
+                ..CommandProducer::default()
+            };
+            if let Command::ProducerSuccess(made) =
+                connection.call(&wish.into(), request_id).await.map_err(in_the_way)?
+            {
+                sequence_id =
+                    sequence_id.max(made.last_sequence_id.and_then(|last| u64::try_from(last).ok()).unwrap_or(0));
+            }
+        }
+        let (line, numbers, frames) = (Line::default(), deduplicates.then(Numbers::default), BytesMut::new());
+        Ok(Self {
+            line,
+            connection,
+            numbers,
+            producer: PLAIN,
+            sequence_id,
+            frames,
+            pending: VecDeque::new(),
+            pending_bytes: 0,
+        })
+    }
+
+    /// Takes note of an entry that the topic has, or gets next, and gives its producer.
+    pub(super) fn note(&mut self, body: &Bytes) -> u64 {
+        let is_new = self
+            .numbers
+            .as_mut()
+            .is_some_and(|numbers| PayloadHints::scan(body).is_ok_and(|hints| numbers.push(&hints)));
+        if is_new { REPLICATOR } else { PLAIN }
+    }
+
+    pub(super) async fn send(&mut self, body: &Bytes) -> Result<(), Failure> {
+        let producer_id = self.note(body);
+        if std::mem::replace(&mut self.producer, producer_id) != producer_id {
+            self.drain().await?; // I1
+        }
+        self.sequence_id += 1;
+        let send = CommandSend { producer_id, sequence_id: self.sequence_id, ..CommandSend::default() };
+        encode_send_start(&send, body.len(), &mut self.frames);
+        self.frames.extend_from_slice(body);
+        self.pending.push_back(body.len());
+        self.pending_bytes += body.len();
+        if self.frames.len() >= WRITE_BYTES || self.pending.len() >= PENDING_MAX {
+            self.flush().await?;
+            while self.pending.len() > PENDING_MAX / 2 || self.pending_bytes > PENDING_BYTES_MAX {
+                self.receipt().await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until everything is stored.
+    pub(super) async fn drain(&mut self) -> Result<(), Failure> {
+        self.flush().await?;
+        while !self.pending.is_empty() {
+            self.receipt().await?;
+        }
+        Ok(())
+    }
+
+    async fn flush(&mut self) -> Result<(), Failure> {
+        self.connection.send_bytes(&self.frames).await?;
+        self.frames.clear();
+        Ok(())
+    }
+
+    async fn receipt(&mut self) -> Result<(), Failure> {
+        match self.connection.next_owed(clock::now()).await? {
+            Incoming::Receipt { id, .. } => {
+                let position = id
+                    .as_ref()
+                    .map(commands::position)
+                    .filter(|at| *at != Position::EARLIEST && self.line.is_before(*at));
+                let dropped = "the server took a message for a duplicate: turn the topic's deduplication off until it is restored";
+                self.line.push(position.ok_or_else(|| Failure::refused(dropped))?);
+                self.pending_bytes -= self.pending.pop_front().unwrap_or(0);
+                Ok(())
+            }
+            Incoming::SendError { code, message, .. } => Err(lost(ClientError::Refused { code, message })),
+            Incoming::Closed => Err(ClientError::Ended.into()),
+            Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
+        }
+    }
+}
+
+fn in_the_way(error: ClientError) -> Failure {
+    match &error {
+        ClientError::Refused { code, .. } if code == "ProducerBusy" => {
+            lost(error).hint("is another restore or a producer at work there?")
+        }
+        _ => lost(error),
+    }
+}
+
+impl Numbers {
+    /// Whether deduplication takes the entry for new, and so remembers it.
+    fn push(&mut self, hints: &PayloadHints) -> bool {
+        // Copies: a slice would keep its whole piece in memory.
+        let known = self.0.entry(Bytes::copy_from_slice(&hints.producer_name)).or_default();
+        let highest = Some(hints.last_sequence_id());
+        if highest <= known.highest {
+            return false;
+        }
+        match hints.chunk.as_ref().filter(|chunk| chunk.id < chunk.count.saturating_sub(1)) {
+            Some(chunk) if known.chunk.as_ref().is_some_and(|(uuid, id)| *uuid == chunk.uuid && chunk.id <= *id) => {
+                return false;
+            }
+            Some(chunk) => known.chunk = Some((Bytes::copy_from_slice(&chunk.uuid), chunk.id)),
+            None => *known = Known { highest, chunk: None },
+        }
+        true
+    }
+}

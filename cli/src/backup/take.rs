@@ -1,0 +1,295 @@
+//! Makes one backup.
+//!
+//! **What**  A round looks at all logs twice (`cut`) and copies what no piece holds yet. Where the region has trimmed entries
+//! that the backup's subscriptions still needed, another round follows, with newer acknowledgements and less to copy.
+
+use super::args::TakeArgs;
+use super::catalog::{Catalog, is_there};
+use super::cut::{Cut, Shape, Span};
+use super::manifest::{Contents, Log, Manifest, Piece, Schema, Subscription};
+use super::names::BackupId;
+use super::piece::Filling;
+use super::place::{Listing, Place};
+use super::reader::{Entry, Reader};
+use super::region::{COMPACTION, REQUESTS_MAX, Region, about};
+use super::settings::topic_of;
+use super::{note, time};
+use crate::admin::entries;
+use crate::exit::Failure;
+use crate::{clock, term};
+use base::TopicName;
+use bytes::Bytes;
+use futures_util::future::try_join;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use serde_json::{Value, json};
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+const ROUNDS_MAX: u32 = 3;
+/// Between two signs of life.
+const PULSE: Duration = Duration::from_secs(30);
+
+struct Taking<'a> {
+    args: &'a TakeArgs,
+    region: Region,
+    catalog: Catalog,
+    id: BackupId,
+    pieces: Cell<u64>,
+}
+
+pub(super) async fn run(args: &TakeArgs) -> Result<(), Failure> {
+    let began = clock::now();
+    let catalog = Catalog { place: Place::of(args.to.as_deref().unwrap_or_default(), &args.s3)? };
+    let region = Region::find(&args.region, args.tenant.as_ref()).await?;
+    let mut chance = [0; 4];
+    rustix::rand::getrandom(&mut chance[..], rustix::rand::GetRandomFlags::empty())
+        .map_err(|error| Failure::io("cannot draw an id", error))?;
+    let id = BackupId::new(clock::wall_ms(), u32::from_le_bytes(chance));
+    let taking = Taking { args, region, catalog, id, pieces: Cell::new(0) };
+    // Before any manifest is read: a prune that begins later leaves everything alone.
+    taking.catalog.show_life(&taking.id).await?;
+    let copied = tokio::select! {
+        copied = Box::pin(taking.copy()) => copied,
+        failure = taking.pulse() => Err(failure),
+    };
+    let manifest = match copied {
+        Ok(manifest) => manifest,
+        Err(failure) => return Err(taking.give_up(failure).await),
+    };
+    // Whether a write that fails has arrived is not known, so the pieces stay.
+    let published = taking.catalog.publish(&manifest).await;
+    if let Err(failure) = taking.catalog.end_life(&taking.id).await {
+        note(failure.reason());
+    }
+    published.map_err(|failure| failure.hint("`meridian backup list` shows whether the backup was made"))?;
+    manifest.notes.iter().for_each(|text| note(text));
+    if !manifest.contents.encrypted.is_empty() {
+        note("the backup holds messages in clear that the region encrypts at rest");
+    }
+    let (seconds, size, added) = ((clock::now() - began).as_secs_f64(), manifest.contents.size(), manifest.added());
+    let (id, topics) = (&manifest.id, manifest.contents.settings.topics.len());
+    term::answer(&match args.json {
+        true => json!({ "id": id, "topics": topics, "size": size, "added": added, "seconds": seconds }).to_string(),
+        false => {
+            let (scope, moment) = (manifest.scope(), time::shown(manifest.begun_ms));
+            format!("backup {id} of {scope} as of {moment}: {topics} topics, {size}; copied {added} in {seconds:.1} s")
+        }
+    })
+}
+
+impl Taking<'_> {
+    async fn pulse(&self) -> Failure {
+        loop {
+            tokio::time::sleep(PULSE).await;
+            if let Err(failure) = self.catalog.show_life(&self.id).await {
+                return failure;
+            }
+        }
+    }
+
+    /// Takes away what it has written, as far as the place lets it; a prune does the rest.
+    async fn give_up(&self, failure: Failure) -> Failure {
+        if let Ok(written) = self.catalog.place.list(&format!("pieces/{}", self.id)).await {
+            drop(self.catalog.delete_all(written.keys()).await);
+        }
+        drop(self.catalog.end_life(&self.id).await);
+        failure.hint("No backup was made; the earlier ones are as they were")
+    }
+
+    /// Everything but the writing of the manifest.
+    async fn copy(&self) -> Result<Manifest, Failure> {
+        let mut before =
+            self.last().await?.filter(|_| !self.args.full).map(|last| last.contents.logs).unwrap_or_default();
+        let mut round = 1;
+        loop {
+            let (mut manifest, overtaken) = self.round(&before).await?;
+            if overtaken.is_empty() || round == ROUNDS_MAX {
+                manifest.notes.extend(overtaken.iter().map(|topic| {
+                    format!("{topic} let go of messages before they were copied: by then they were acknowledged, expired or deleted")
+                }));
+                self.catalog.check_presence(&manifest.contents).await?;
+                return Ok(manifest);
+            }
+            (before, round) = (manifest.contents.logs, round + 1);
+        }
+    }
+
+    /// The newest backup of the same.
+    async fn last(&self) -> Result<Option<Manifest>, Failure> {
+        for id in self.catalog.ids().await?.iter().rev() {
+            match self.catalog.manifest(id).await? {
+                Ok(other) if other.region != self.region.name => {
+                    let (place, own) = (&self.catalog.place, &self.region.name);
+                    let words =
+                        format!("{place} holds backups of region {}: give {own} a place of its own", other.region);
+                    return Err(Failure::refused(words));
+                }
+                Ok(last) if last.tenant == self.args.tenant => return Ok(Some(last)),
+                Ok(_) => (),
+                Err(fault) => note(&fault),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Also gives the topics that the region has trimmed too early.
+    async fn round(&self, before: &BTreeMap<TopicName, Log>) -> Result<(Manifest, Vec<TopicName>), Failure> {
+        let stored = self.catalog.place.list("pieces").await?;
+        let begun_ms = clock::wall_ms();
+        let mut first = self.shapes(self.logs().await?).await?;
+        // Listed before the settings are read, so that each log has its topic in them.
+        let mut names = self.logs().await?;
+        let (settings, file) = self.region.settings(self.args.tenant.as_ref().map(|tenant| vec![tenant])).await?;
+        if let Some(tenant) = self.args.tenant.as_ref().filter(|tenant| !settings.tenants.contains_key(tenant)) {
+            return Err(Failure::refused(format!("Tenant does not exist: {tenant}")));
+        }
+        names.retain(|name| settings.namespaces.contains_key(name.namespace()));
+        let second = self.shapes(names).await?;
+        let cut_ms = clock::wall_ms();
+
+        let mut notes: Vec<String> =
+            self.args.without.iter().map(|part| format!("of {part} only the settings are kept")).collect();
+        if second.values().any(|shape| !shape.is_whole) {
+            notes.push(
+                "a server of an earlier version told no acknowledgements behind a hole: those messages come again"
+                    .to_owned(),
+            );
+        }
+        let cuts: Vec<(TopicName, Cut)> =
+            second.into_iter().map(|(name, shape)| (name.clone(), Cut::of(first.remove(&name), shape))).collect();
+        let copies = stream::iter(&cuts).map(async |(name, cut)| {
+            let log = Box::pin(self.log(name, cut, before.get(name), &stored)).await.map_err(about(name))?;
+            Ok::<_, Failure>((name.clone(), log))
+        });
+        let logs: BTreeMap<_, _> = copies.buffer_unordered(self.region.jobs).try_collect().await?;
+        let is_overtaken = |(name, cut): &&(TopicName, Cut)| logs.get(name).is_some_and(|log| cut.is_overtaken(log));
+        let overtaken = cuts.iter().filter(is_overtaken).map(|(name, _)| name.clone()).collect();
+
+        let mut contents = Contents { settings, logs, ..Contents::default() };
+        contents.schemas = self.schemas(&contents, &file).await?;
+        for tenant in contents.settings.tenants.keys() {
+            if self.region.is_encrypted(tenant).await? {
+                contents.encrypted.insert(tenant.clone());
+            }
+        }
+        let (id, region, tenant) = (self.id.clone(), self.region.name.clone(), self.args.tenant.clone());
+        Ok((Manifest { id, region, tenant, begun_ms, cut_ms, notes, contents }, overtaken))
+    }
+
+    async fn logs(&self) -> Result<Vec<TopicName>, Failure> {
+        let mut names = self.region.logs(self.args.tenant.as_ref()).await?;
+        names.retain(|name| !self.args.without.iter().any(|part| part.covers(name)));
+        Ok(names)
+    }
+
+    async fn shapes(&self, names: Vec<TopicName>) -> Result<BTreeMap<TopicName, Shape>, Failure> {
+        let shapes = stream::iter(&names).map(|name| self.region.shape(name)).buffered(REQUESTS_MAX);
+        let shapes: Vec<Option<Shape>> = shapes.try_collect().await.map_err(unreadable)?;
+        Ok(names.into_iter().zip(shapes).filter_map(|(name, shape)| Some((name, shape?))).collect())
+    }
+
+    async fn log(&self, name: &TopicName, cut: &Cut, before: Option<&Log>, stored: &Listing) -> Result<Log, Failure> {
+        let shape = &cut.shape;
+        let traits = if shape.cursors.is_empty() { BTreeMap::new() } else { self.region.subscriptions(name).await? };
+        let subscriptions = traits.into_iter().filter_map(|(name, (properties, replicated))| {
+            let acknowledged = shape.cursors.get(name.as_str())?.clone();
+            Some((name, Subscription { properties, replicated, acknowledged }))
+        });
+        let mut pieces = cut.reusable(before, |piece| is_there(piece, stored));
+        if let Some(last) = pieces.last()
+            && !self.goes_on(name, shape, last).await?
+        {
+            pieces.clear();
+        }
+        let wanted = shape.spans_after(pieces.last().map(Piece::end));
+        let mut reader = Reader::new(&self.region, name, shape.created_ms, wanted);
+        self.copy_entries(&mut reader, &mut pieces).await?;
+        Ok(Log {
+            created_ms: shape.created_ms,
+            properties: shape.properties.clone(),
+            terminated: shape.terminated,
+            compacted: shape.cursors.contains_key(COMPACTION),
+            pieces,
+            subscriptions: subscriptions.collect(),
+        })
+    }
+
+    /// Whether what is new in a log follows this piece. A server whose data folder was put back from a copy gives the same
+    /// positions to other entries. A log with nothing new is not read: that would count as a use of its topic.
+    async fn goes_on(&self, name: &TopicName, shape: &Shape, piece: &Piece) -> Result<bool, Failure> {
+        if shape.end() == Some(piece.end()) {
+            return Ok(true);
+        }
+        let wanted = [Span { next: piece.end(), last: piece.end() }].into();
+        let entry = Reader::new(&self.region, name, shape.created_ms, wanted).next().await.map_err(unreadable)?;
+        Ok(entry.is_none_or(|entry| crc32c::crc32c(&entry.body) == piece.last_crc32c))
+    }
+
+    /// One piece is filled while the one before it is stored.
+    async fn copy_entries(&self, reader: &mut Reader<'_>, pieces: &mut Vec<Piece>) -> Result<(), Failure> {
+        let mut next = reader.next().await.map_err(unreadable)?;
+        let (mut full, mut spare): (Option<(Piece, Bytes)>, _) = (None, None);
+        while next.is_some() || full.is_some() {
+            let store = async {
+                let Some((piece, file)) = &full else { return Ok(()) };
+                self.catalog.place.put(&piece.key(), file.clone()).await
+            };
+            let ((), filled) = try_join(store, self.fill(reader, &mut next, spare.take())).await?;
+            if let Some((piece, file)) = std::mem::replace(&mut full, filled) {
+                pieces.push(piece);
+                spare = Some(file);
+            }
+        }
+        Ok(())
+    }
+
+    /// Begins a piece with `next`, and leaves there the entry that begins the following one.
+    async fn fill(
+        &self,
+        reader: &mut Reader<'_>,
+        next: &mut Option<Entry>,
+        spare: Option<Bytes>,
+    ) -> Result<Option<(Piece, Bytes)>, Failure> {
+        let Some(start) = next.as_ref().map(|entry| entry.position) else { return Ok(None) };
+        let mut filling = Filling::new(self.id.clone(), self.pieces.replace(self.pieces.get() + 1), start, spare);
+        // Each entry is let go of before the next is read, so that the socket's buffer is used again.
+        while next
+            .take_if(|entry| filling.takes(entry.position))
+            .map(|entry| filling.push(&entry.body, &entry.glance))
+            .is_some()
+        {
+            *next = reader.next().await.map_err(unreadable)?;
+        }
+        Ok(Some(filling.finish()))
+    }
+
+    /// Those in force, and the deleted ones that messages name. `file` shows which topics have some.
+    async fn schemas(&self, contents: &Contents, file: &Value) -> Result<BTreeMap<TopicName, Vec<Schema>>, Failure> {
+        let mut named = contents.named_versions();
+        for name in contents.settings.namespaces.keys() {
+            let topics = entries(&file["tenants"][name.tenant().as_str()]["namespaces"][name.local()]["topics"]);
+            for (key, _) in topics.filter(|(_, topic)| !topic["schemas"].is_null()) {
+                named.extend(
+                    topic_of(name, key)
+                        .filter(|topic| !named.contains_key(topic))
+                        .map(|topic| (topic, BTreeSet::new())),
+                );
+            }
+        }
+        let read = stream::iter(named).map(async |(topic, mut versions)| {
+            let mut schemas = self.region.schemas(&topic).await?;
+            versions.retain(|version| schemas.iter().all(|schema| schema.version != *version));
+            for version in versions {
+                schemas.extend(self.region.schema(&topic, version).await?);
+            }
+            schemas.sort_by_key(|schema| schema.version);
+            Ok((topic, schemas))
+        });
+        read.buffer_unordered(REQUESTS_MAX).try_collect().await
+    }
+}
+
+fn unreadable(failure: Failure) -> Failure {
+    failure.hint("--without leaves the messages of a topic, a namespace or a tenant out")
+}

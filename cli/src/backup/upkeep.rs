@@ -1,0 +1,198 @@
+//! `meridian backup list`, `verify` and `prune`: what needs no region.
+
+use super::args::{ListArgs, PruneArgs, SourceArgs, VerifyArgs};
+use super::catalog::{Catalog, writer_of};
+use super::manifest::{Manifest, Piece, Size};
+use super::names::BackupId;
+use super::place::Place;
+use super::{some_of, time};
+use crate::admin::harmless;
+use crate::exit::Failure;
+use crate::{clock, term};
+use base::{TenantName, TopicName};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Pieces that are read at once.
+const READS_MAX: usize = 8;
+
+/// What pruning goes by.
+#[derive(Debug)]
+struct Age {
+    id: BackupId,
+    tenant: Option<TenantName>,
+    begun_ms: u64,
+}
+
+pub(super) fn catalog(source: &SourceArgs) -> Result<Catalog, Failure> {
+    Ok(Catalog { place: Place::of(&source.from, &source.s3)? })
+}
+
+pub(super) async fn list(args: &ListArgs) -> Result<(), Failure> {
+    let catalog = catalog(&args.source)?;
+    let (ids, mut rows) = (catalog.ids().await?, Vec::new());
+    for id in &ids {
+        rows.push(match catalog.manifest(id).await? {
+            Ok(manifest) => row(&manifest),
+            Err(fault) => (json!({ "id": id, "state": "damaged", "reason": fault }), format!("{id}  damaged: {fault}")),
+        });
+    }
+    for (id, alive_ms) in catalog.unfinished().await?.iter().filter(|(id, _)| !ids.contains(id)) {
+        let alive = time::shown(*alive_ms);
+        let line = format!("{id}  unfinished: under way or killed, last sign of life at {alive}");
+        rows.push((json!({ "id": id, "state": "unfinished", "alive": alive }), line));
+    }
+    let (told, lines): (Vec<Value>, Vec<String>) = rows.into_iter().unzip();
+    term::answer(&harmless(&match args.json {
+        true => Value::from(told).to_string(),
+        false if lines.is_empty() => format!("no backups in {}", catalog.place),
+        false => lines.join("\n"),
+    }))
+}
+
+fn row(manifest: &Manifest) -> (Value, String) {
+    let Manifest { id, region, tenant, notes, contents, .. } = manifest;
+    let (moment, topics) = (time::shown(manifest.begun_ms), contents.settings.topics.len());
+    let (size, added) = (contents.size(), manifest.added());
+    let told = json!({
+        "id": id, "state": "finished", "region": region, "tenant": tenant, "moment": moment, "topics": topics, "size": size,
+        "added": added, "notes": notes,
+    });
+    let line =
+        format!("{id}  {moment}  {}  {topics} topics, {size}; added {added}\n{}", manifest.scope(), some_of(notes));
+    (told, line.trim_end().to_owned())
+}
+
+pub(super) async fn verify(args: &VerifyArgs) -> Result<(), Failure> {
+    let catalog = catalog(&args.source)?;
+    let ids = match &args.backup {
+        Some(id) => vec![id.clone()],
+        None => catalog.some_ids().await?,
+    };
+    // A piece that several backups share is read once.
+    let (mut verdicts, mut broken) = (BTreeMap::<(String, u32), Option<String>>::new(), 0);
+    let mark = |piece: &Piece| (piece.key(), piece.crc32c);
+    for id in &ids {
+        let (faults, size): (Vec<String>, _) = match catalog.manifest(id).await? {
+            Ok(manifest) => {
+                let new = manifest.contents.pieces().filter(|(_, piece)| !verdicts.contains_key(&mark(piece)));
+                let read = stream::iter(new).map(async |(topic, piece)| {
+                    Ok::<_, Failure>((mark(piece), fault_of(&catalog, topic, piece).await?))
+                });
+                let read: Vec<_> = read.buffer_unordered(READS_MAX).try_collect().await?;
+                verdicts.extend(read);
+                let faults = manifest.contents.pieces().filter_map(|(_, piece)| verdicts.get(&mark(piece))?.clone());
+                (faults.collect(), manifest.contents.size())
+            }
+            Err(fault) => (vec![fault], Size::default()),
+        };
+        broken += usize::from(!faults.is_empty());
+        let verdict =
+            if faults.is_empty() { format!("whole: {size}") } else { format!("DAMAGED\n{}", some_of(&faults)) };
+        term::answer(harmless(&format!("{id}  {verdict}")).trim_end())?;
+    }
+    if broken == 0 {
+        return Ok(());
+    }
+    let remedy = "make a new one with `meridian backup --full`; what is whole in them can be restored with --only";
+    Err(Failure::refused(format!("{broken} of {} backups are damaged: {remedy}", ids.len())))
+}
+
+/// The messages' own checksums are their producers': they cover the way from there to the piece.
+async fn fault_of(catalog: &Catalog, topic: &TopicName, piece: &Piece) -> Result<Option<String>, Failure> {
+    Ok(match catalog.entries(topic, piece).await? {
+        Ok(bodies) => {
+            let error = bodies.iter().find_map(|body| wire::payload::verify_checksum(body).err());
+            error.map(|error| catalog.fault(topic, piece, &format!("holds a damaged message: {error}")))
+        }
+        Err(fault) => Some(fault),
+    })
+}
+
+/// Takes no lock. Only what was listed before the look for running backups can go, and a backup that begins after that look
+/// builds on the newest one, which stays.
+pub(super) async fn prune(args: &PruneArgs) -> Result<(), Failure> {
+    let (catalog, now_ms) = (catalog(&args.source)?, clock::wall_ms());
+    let mut files = catalog.place.list("pieces").await?;
+    files.extend(catalog.place.list("backups").await?);
+    files.extend(catalog.place.list("running").await?);
+    let is_alive =
+        |(_, alive_ms): &(BackupId, u64)| u128::from(now_ms.saturating_sub(*alive_ms)) < args.dead_after.as_millis();
+    if let Some((id, alive_ms)) = catalog.unfinished().await?.into_iter().find(is_alive) {
+        let words = format!(
+            "backup {id} was under way at {}: prune when it has ended. If it was killed, wait, or say --dead-after 0s",
+            time::shown(alive_ms)
+        );
+        return Err(Failure::with_code(75, words));
+    }
+    let read = async |id: &BackupId| {
+        let remedy = "which pieces it needs is not known: delete that file, or repair it. Nothing was deleted";
+        catalog.manifest(id).await?.map_err(|fault| Failure::refused(fault).hint(remedy))
+    };
+    let (ids, mut ages) = (catalog.ids().await?, Vec::new());
+    for id in ids.iter().filter(|id| files.contains_key(&format!("backups/{id}"))) {
+        let Manifest { id, tenant, begun_ms, .. } = read(id).await?;
+        ages.push(Age { id, tenant, begun_ms });
+    }
+    let since_ms = now_ms.saturating_sub(u64::try_from(args.keep_within.as_millis()).unwrap_or(u64::MAX));
+    let old = outdated(&ages, args.keep, since_ms);
+    for id in ids.iter().filter(|id| !old.contains(id)) {
+        files.remove(&format!("backups/{id}"));
+        for (_, piece) in read(id).await?.contents.pieces() {
+            files.remove(&piece.key());
+        }
+    }
+    files.retain(|key, _| writer_of(key).is_some());
+    if !args.dry_run {
+        catalog.delete_all(files.keys().filter(|key| key.starts_with("backups/"))).await?;
+        catalog.delete_all(files.keys().filter(|key| !key.starts_with("backups/"))).await?;
+    }
+    let verb = if args.dry_run { "would delete" } else { "deleted" };
+    let lines: String = old.iter().map(|id| format!("{verb} {id}\n")).collect();
+    let megabytes = files.values().sum::<u64>() as f64 / 1e6;
+    term::answer(&format!(
+        "{lines}{verb} {} files with {megabytes:.1} MB; {} backups stay",
+        files.len(),
+        ids.len() - old.len()
+    ))
+}
+
+/// Of backups that stand oldest first: those that are neither among the `keep` newest of their kind nor younger than `since_ms`.
+fn outdated(ages: &[Age], keep: u32, since_ms: u64) -> BTreeSet<&BackupId> {
+    let mut newer = BTreeMap::<_, u32>::new();
+    let old = ages.iter().rev().filter(|age| {
+        let count = newer.entry(&age.tenant).or_default();
+        *count += 1;
+        *count > keep && age.begun_ms < since_ms
+    });
+    old.map(|age| &age.id).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_newest_of_the_region_and_of_each_tenant_stay_and_the_young() {
+        let ages = [(1, "acme"), (2, ""), (3, ""), (4, ""), (5, "")].map(|(begun_ms, name)| Age {
+            id: BackupId::new(begun_ms, 0),
+            tenant: TenantName::parse(name).ok(),
+            begun_ms,
+        });
+        assert_eq!(outdated(&ages, 2, 9), [&ages[1].id, &ages[2].id].into());
+        assert_eq!(outdated(&ages, 1, 3), [&ages[1].id].into());
+    }
+
+    #[test]
+    fn files_of_others_have_no_writer() {
+        let id = BackupId::new(0, 0);
+        for key in [format!("pieces/{id}/7"), format!("pieces/{id}/7.part"), format!("backups/{id}.part")] {
+            assert_eq!(writer_of(&key), Some(id.clone()), "{key}");
+        }
+        for key in ["backups/photos.tar", "pieces/mine/7", &format!("pieces/{id}/notes"), &format!("backups/{id}.copy")]
+        {
+            assert_eq!(writer_of(key), None, "{key}");
+        }
+    }
+}
