@@ -15,6 +15,7 @@
 //! /revoked-tokens/id/ID           /revoked-tokens/subject/ROLE      /homes/T/N
 //! /deleted/T/N                    /deleted/T/N/DOMAIN/LOCAL        /resource-groups/NAME
 //! /encryption/tenants/T           /encryption/nodes/ID             /encryption/master
+//! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! ```
 //!
 //! **Invariants**
@@ -70,6 +71,10 @@ pub const TENANT_KEYS: &str = "/encryption/tenants/";
 pub const NODE_MASTER_KEYS: &str = "/encryption/nodes/";
 /// … and under which one keys are made.
 pub const MASTER_KEY: &str = "/encryption/master";
+/// What each node has counted of each namespace.
+pub const USAGE: &str = "/usage/";
+/// Ends the key of a topic's usage mark, which so stands right behind that of its log.
+pub const USAGE_MARK: &str = "!usage";
 /// The counter of ledger numbers, for `MetaRequest::Reserve`.
 pub const LEDGER_COUNTER: &str = "/counters/ledger";
 /// The counter of node numbers, for `MetaRequest::Reserve`.
@@ -264,6 +269,31 @@ pub fn managed_ledger_key(topic: &TopicName) -> String {
 
 pub fn managed_ledgers_prefix(namespace: &NamespaceName) -> String {
     format!("{MANAGED_LEDGERS}{namespace}/")
+}
+
+/// How far a topic is counted.
+pub fn usage_mark_key(topic: &TopicName) -> String {
+    managed_ledger_key(topic) + USAGE_MARK
+}
+
+/// What one node has counted of a namespace.
+pub fn usage_key(namespace: &NamespaceName, node: NodeId) -> String {
+    format!("{USAGE}{namespace}/{node}")
+}
+
+/// Reads a [`usage_key`].
+pub fn read_usage_key(text: &str) -> Option<(NamespaceName, NodeId)> {
+    let (namespace, node) = text.strip_prefix(USAGE)?.rsplit_once('/')?;
+    Some((NamespaceName::parse(namespace).ok()?, NodeId(node.parse().ok()?)))
+}
+
+pub fn usage_prefix(tenant: &TenantName) -> String {
+    format!("{USAGE}{tenant}/")
+}
+
+/// Names the last transaction by which a node added to usage.
+pub fn accountant_key(node: NodeId) -> String {
+    format!("/accountants/{node}")
 }
 
 /// The schema record of a topic. All partitions and both domains of a name share one schema, as in Pulsar.

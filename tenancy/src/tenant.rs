@@ -40,6 +40,9 @@ pub struct TenantInfo {
     pub max_consumers: Option<u32>,
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_connections: Option<u32>,
+    /// One copy of all its topics in this region.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_stored_bytes: Option<u64>,
     /// What each of its producers may publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub producer_publish_rate: Option<PublishRate>,

@@ -36,6 +36,11 @@ fn limits_hold_over_nodes_and_regions_and_against_a_storm_of_names() -> anyhow::
 }
 
 #[test]
+fn usage_is_exact_after_kills_and_a_quota_on_stored_bytes_refuses_only_producers() -> anyhow::Result<()> {
+    live::run("accounting.py")
+}
+
+#[test]
 fn consumers_by_pattern_get_a_topic_made_later_from_its_first_message() -> anyhow::Result<()> {
     live::run("pattern_consumers.py")
 }

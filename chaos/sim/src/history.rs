@@ -6,7 +6,8 @@
 use crate::clocks::Gain;
 use crate::queue::Time;
 use base::{NodeId, OwnerId, Position};
-use std::collections::BTreeSet;
+use broker::accounting::Usage;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One message: who published it, and its number there, from 0.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -271,6 +272,12 @@ pub struct History {
     pub charge_max: u64,
     /// After this step everything was read once more from the beginning, when there was such a time.
     pub read_back: Option<u64>,
+    /// Of each entry as it was sent, by its first message.
+    pub entry_bytes: BTreeMap<Message, u64>,
+    /// What a region said was used, whenever that had changed.
+    pub usage: Vec<(usize, Usage)>,
+    /// Region and topic → up to where it was trimmed, when everything was to be counted; `None`: it did not come to that.
+    pub trimmed: Option<BTreeMap<(usize, String), Position>>,
     /// The run came to its end: everything was delivered and acknowledged in time.
     pub unfinished: Option<String>,
 }

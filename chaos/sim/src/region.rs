@@ -145,6 +145,23 @@ impl Region {
         })
     }
 
+    /// What all nodes have counted.
+    pub(crate) fn usage(&self) -> broker::accounting::Usage {
+        let mut sum = broker::accounting::Usage::default();
+        for (_, found) in self.meta.iter_prefix(keys::USAGE) {
+            sum += broker::accounting::Usage::decode(&found.value).unwrap_or_default();
+        }
+        sum
+    }
+
+    /// Each topic, and up to where it is trimmed.
+    pub(crate) fn trimmed(&self) -> impl Iterator<Item = (String, base::Position)> {
+        self.meta.iter_prefix(keys::MANAGED_LEDGERS).filter_map(|(key, found)| {
+            let Some(Key::ManagedLedger(topic)) = Key::parse(key) else { return None };
+            Some((topic.to_string(), managed::ManagedRecord::read(&found.value)?.trimmed))
+        })
+    }
+
     /// Whom the metadata names as the owner under a key of [`keys::OWNERS`].
     pub(crate) fn owned(&self, key: &str) -> Option<Owned> {
         let record = self.meta.get(key).and_then(|found| OwnerRecord::decode(&found.value))?;

@@ -26,6 +26,7 @@ pub(super) async fn perform(api: &Api, deed: Deed, mut request: Request, form: F
         Deed::Apply => return manifest::apply(api, &request, form).await,
         Deed::Peek => return messages::peek(api, &request, form).await,
         Deed::Entry => return messages::entry(api, &request, form).await,
+        Deed::Usage => return super::usage::print(api, &request, form).await,
         Deed::Nodes if form == Form::Table => return show::lines(&nodes::table(&api.send(&request).await?)),
         Deed::Send | Deed::Nodes => api.send(&request).await?,
         Deed::Pick(key) => api.send(&request).await?[key].clone(),

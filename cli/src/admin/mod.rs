@@ -17,6 +17,7 @@ mod show;
 mod tenants;
 #[cfg(test)]
 mod tests;
+mod usage;
 mod verbs;
 mod yaml;
 

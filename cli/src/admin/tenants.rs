@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. A second: publish-messages, publish-bytes, dispatch-messages, \
     dispatch-bytes, replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, connects, admin-requests. At most: \
-    burst (seconds), topics, producers, consumers, connections, message-size, subscriptions-per-topic, unacked. Beside others: weight. \
+    burst (seconds), topics, producers, consumers, connections, stored-bytes, message-size, subscriptions-per-topic, unacked. Beside others: weight. \
     Shared with the other regions: regions=all";
 
 /// The word, the field of the record, the field within that if it is a rate, and how the value is written.
@@ -33,6 +33,7 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("producers", "maxProducers", None, Kind::Number),
     ("consumers", "maxConsumers", None, Kind::Number),
     ("connections", "maxConnections", None, Kind::Number),
+    ("stored-bytes", "maxStoredBytes", None, Kind::Bytes),
     ("message-size", "maxMessageSize", None, Kind::Bytes),
     ("subscriptions-per-topic", "maxSubscriptionsPerTopic", None, Kind::Number),
     ("unacked", "maxUnackedMessagesPerSubscription", None, Kind::Number),

@@ -117,6 +117,7 @@ pub(super) enum Deed {
     Absent(&'static str),
     WriteTenant,
     Suspend(bool),
+    Usage,
     Nodes,
     ListClusters,
     DeleteCluster,

@@ -75,6 +75,7 @@ mod topic_state;
 mod topic_stats;
 mod topic_unoffered;
 mod topics;
+mod usage;
 
 pub use api::{AdminApi, AdminEffect, AdminOptions};
 pub use asks::Asker;

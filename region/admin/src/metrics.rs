@@ -12,6 +12,7 @@ mod page;
 #[cfg(test)]
 mod tests;
 mod text;
+mod usage;
 mod whole;
 
 pub use page::MetricsPage;

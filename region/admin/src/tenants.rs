@@ -4,7 +4,7 @@ use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::policy::fields;
 use crate::policy_rules::check_numbers;
-use crate::record::{Edit, decode, edit_record, put_json};
+use crate::record::{Edit, decode, edit_record, edit_record_then, purge, put_json};
 use crate::step::{Context, Next, Step};
 use crate::{Scheme, namespaces};
 use base::{NamespaceName, TenantName};
@@ -41,12 +41,14 @@ pub(crate) fn throttling(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&answer)))
 }
 
-pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
+pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
+    let inherits = context.directory().tenant(&tenant).is_none() && context.broker.core().usage.of(&tenant).is_some();
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
     let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.shown() };
     let key = keys::tenant_key(&tenant);
-    edit_record(key.clone(), move |context, found| {
+    let (own, usage) = (key.clone(), keys::usage_prefix(&tenant));
+    let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         if found.is_some() {
             return Err(Refusal::new(409, format!("Tenant already exists: {tenant}; change it with POST")));
         }
@@ -54,6 +56,11 @@ pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
         let directory = context.directory();
         crate::settings::check_room("maxTenants", directory.defaults().max_tenants, "tenants", directory.tenants())?;
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &info)?], answer: no_content() })
+    };
+    // What a deleted tenant of this name has used is not the new one's.
+    edit_record_then(own, edit, move |_, answer| match inherits {
+        true => purge(usage, move |_| Ok(Step::Reply(answer))),
+        false => Ok(Step::Reply(answer)),
     })
 }
 

@@ -29,4 +29,5 @@ mod sweeps;
 mod topic_routes;
 mod topics;
 mod town;
+mod usage;
 mod waiting;

@@ -52,6 +52,8 @@ pub(crate) const RECORDS: OwnerId = OwnerId(5);
 pub(crate) const BUNDLES: OwnerId = OwnerId(6);
 /// Commands of clients that were perhaps sent here wrongly.
 pub(crate) const PROOFS: OwnerId = OwnerId(7);
+/// Usage, and how far topics are counted.
+pub(crate) const ACCOUNTS: OwnerId = OwnerId(14);
 /// The health check.
 pub(crate) const HEALTH: OwnerId = OwnerId(15);
 
@@ -187,7 +189,7 @@ impl Broker {
         let clients = earliest(clients, self.schema_questions.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
-        let rest = earliest(rest, self.upkeep_deadline());
+        let rest = earliest(rest, earliest(self.upkeep_deadline(), self.accounts_deadline()));
         earliest(earliest(clients, self.homes.next_deadline()), rest)
     }
 
@@ -211,6 +213,7 @@ impl Broker {
         self.with_health(now, Health::on_deadline);
         self.on_homes_deadline(now);
         self.on_upkeep_deadline(now);
+        self.on_sweep_deadline(now);
         let (topics, mut env) = self.topics_at(now);
         topics.on_deadline(&mut env);
         self.settle(now);
@@ -287,7 +290,7 @@ impl Broker {
             if notes.is_empty() && self.topics.touched.is_empty() {
                 self.with_bundles(now, Bundles::release);
                 if self.topics.touched.is_empty() {
-                    return;
+                    return self.write_accounts(now);
                 }
             }
             for note in notes {
@@ -323,6 +326,7 @@ impl Broker {
             RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
             BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
             PROOFS => self.with_bundles(now, |bundles, env| bundles.handle_proof(id, &response, env)),
+            ACCOUNTS => self.handle_accounts_meta(now, id.seq, response),
             NOBODY => (),
             owner if self.health.asks_as(owner) => {
                 self.with_health(now, |health, env| health.handle_meta(id, response, env))
@@ -360,12 +364,13 @@ impl Broker {
         self.with_topics(now, |_| true, |topic, env| topic.begin_close(env));
         self.with_fleeting_topics(now, |_| true, Fleeting::close);
         self.with_bundles(now, Bundles::drain);
+        self.topics.accountant.stop();
         self.settle(now);
     }
 
-    /// Whether no topic is loaded and every bundle was given up.
+    /// Whether no topic is loaded, every bundle was given up and usage is written.
     pub fn is_idle(&self) -> bool {
-        self.topics.by_name.is_empty() && !self.bundles.is_leaving()
+        self.topics.by_name.is_empty() && !self.bundles.is_leaving() && self.topics.accountant.is_idle()
     }
 
     /// A connection with another node of the region exists, or has ended.

@@ -130,6 +130,8 @@ pub struct Core {
     pub audit: cluster::AuditStats,
     /// Whether this node speaks with other regions for all (ADR 0010).
     pub is_gateway: bool,
+    /// What tenants have used, as far as this node has been told.
+    pub usage: crate::accounting::Book,
     /// Regions registered as clusters with a number.
     pub(crate) region_numbers: BTreeMap<RegionName, RegionId>,
     /// The same the other way round.
@@ -209,6 +211,7 @@ impl Core {
             clients_stay: false,
             proxies: ProxyRules::default(),
             keyring: Keyring::default(),
+            usage: Default::default(),
             region_numbers: BTreeMap::new(),
             region_names: BTreeMap::new(),
             regions_up: FixedSet::default(),

@@ -1,6 +1,8 @@
 //! What a subscription may use while it handles one input: its topic's log, the outbox, limits and fresh numbers.
 
+use crate::accounting::outflow::Outflow;
 use crate::outbox::Outbox;
+use crate::rare::Rare;
 use base::{Effects, FixedMap, Mono, Now, Position, RegionId, RegionName};
 use managed::{CursorId, ManagedEffect, ManagedLedger, Read, ReadId};
 use std::collections::BTreeMap;
@@ -60,6 +62,8 @@ pub struct Env<'a> {
     pub out: &'a mut Outbox,
     pub requests: &'a mut Requests,
     pub limit: &'a mut dyn DispatchLimit,
+    /// Counts what is sent and what is acknowledged.
+    pub(crate) outflow: &'a mut Rare<Outflow>,
     /// Regions that may have published entries here; consumers are told their names.
     pub regions: &'a BTreeMap<RegionId, RegionName>,
     /// Acknowledges what the topic's compaction hides from consumers that want its newest values only.

@@ -80,6 +80,8 @@ pub(crate) struct Fleeting {
     idle_until: Option<Mono>,
     created_ms: u64,
     pub(crate) meters: TopicMeters,
+    /// Since the accountant last took it.
+    pub(crate) usage: crate::accounting::Usage,
     drops: Drops,
     dropped_of: FixedMap<ProducerKey, Drops>,
     links: links::Links,
@@ -103,6 +105,7 @@ impl Fleeting {
             idle_until: None,
             created_ms: env.now.wall_ms,
             meters: TopicMeters::default(),
+            usage: Default::default(),
             drops: Drops::default(),
             dropped_of: FixedMap::default(),
             links: links::Links::default(),

@@ -15,6 +15,7 @@
 //! | `Registrar` | schemas, and those that are being registered |
 //! | `Keyring` | the keys under which tenants are encrypted at rest |
 //! | `PolicySync` | records on their way between regions |
+//! | `accounting` | what tenants have used, and its way into the metadata |
 //! | `upkeep` | what policies ask while no client does: changes under way, what nobody uses |
 //! | `Outbox`, `Ingress`, `Limits` | what leaves, how much is under way in, and how fast it may come |
 //!
@@ -23,6 +24,7 @@
 //!
 //! **Not here**  Sockets, files, addresses, tasks; HTTP (`admin`); the picture of nodes and owners (`cluster`).
 
+pub mod accounting;
 pub mod admin_command;
 pub mod ask;
 #[cfg(test)]

@@ -117,6 +117,8 @@ impl Broker {
                 quotas.extend(value.map(|value| Quota::new(limit, unit, value.div_ceil(period_s.max(1).into()), used)));
             }
         }
+        let stored = self.core.stored_quota(tenant);
+        quotas.extend(stored.map(|(value, used)| Quota::new("maxStoredBytes", "bytes", value, used)));
         for what in [Resource::Topics, Resource::Producers, Resource::Consumers, Resource::Connections] {
             let Some(value) = info.limits().of(what) else { continue };
             let used = match what {
@@ -149,6 +151,7 @@ impl Broker {
             Bitten::Lookups => raise("lookups"),
             Bitten::Connects => raise("connects"),
             Bitten::Share => format!("the storage of this node is the limit: add nodes, or {}", raise("weight")),
+            Bitten::Stored => format!("consume, truncate or delete topics, or {}", raise("stored-bytes")),
             Bitten::Backlog => {
                 "consume or skip the backlog, or raise the quota of the topic or its namespace".to_owned()
             }
@@ -187,6 +190,7 @@ impl Broker {
             Bitten::Connects => {
                 return ("connectionRate", in_words([(info.connection_rate.map(u64::from), "connections/s")]));
             }
+            Bitten::Stored => return ("maxStoredBytes", in_words([(info.max_stored_bytes, "bytes")])),
             Bitten::Backlog => {
                 let limits = [(policies.backlog_by_bytes.limit_bytes, "bytes"), (policies.backlog_by_age.limit_s, "s")];
                 return ("backlogQuota", in_words(limits));

@@ -12,6 +12,8 @@
 //!
 //! **Not here**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
 
+use crate::accounting::accountant::Accountant;
+use crate::accounting::sweep::Sweep;
 use crate::broker::{FIRST_SLOT, LEDGER_IDS};
 use crate::cache_use::CacheUse;
 use crate::fleeting::Fleeting;
@@ -50,6 +52,8 @@ pub(crate) struct Topics {
     pub(crate) idle: Idle,
     pub(crate) tally: Tally,
     pub(crate) coming: Coming,
+    pub(crate) accountant: Accountant,
+    pub(crate) sweep: Sweep,
     timers: Timers,
     cache: CacheUse,
     /// Topics that may hold spare room, in the order in which they began to.
@@ -71,6 +75,8 @@ impl Topics {
             idle: Idle::default(),
             tally: Tally::default(),
             coming: Coming::default(),
+            accountant: Accountant::new(rng.fork("accountant").next_u64()),
+            sweep: Sweep::default(),
             timers: Timers::default(),
             cache: CacheUse::default(),
             roomy: VecDeque::new(),
@@ -181,6 +187,7 @@ impl Topics {
     fn settle_one(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
         if let Some(topic) = self.fleeting.get_mut(&slot) {
             topic.settle(env);
+            self.accountant.add(env.now.mono, topic.name.namespace(), std::mem::take(&mut topic.usage));
             self.timers.set(slot, topic.next_deadline());
             if topic.is_gone() {
                 self.forget_fleeting(slot, env);
@@ -198,6 +205,7 @@ impl Topics {
         if self.idle.observe(topic, env) {
             self.touched.insert(slot);
         }
+        topic.report_account(env.now.mono, &mut self.accountant, &mut self.sweep);
         let reads = topic.ledger.take_read_counts();
         if reads.hit_entries + reads.miss_entries > 0 {
             topic.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);

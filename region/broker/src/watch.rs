@@ -18,6 +18,7 @@ impl Broker {
         prefixes.push(keys::SCHEMAS);
         prefixes.push(keys::ENCRYPTION);
         prefixes.push(keys::PLACEMENT);
+        prefixes.push(keys::USAGE);
         prefixes.extend(cluster::VIEW_PREFIXES);
         prefixes
     }
@@ -26,6 +27,7 @@ impl Broker {
         let (mut namespaces, mut divided) = (BTreeSet::new(), BTreeSet::new());
         let mut taken_back = TakenBack::default();
         self.bundles.begin_batch();
+        self.topics.sweep.note_start(now.mono);
         for event in events {
             let before = self.bundles_at(&event.key);
             self.core.note_revision(event.revision);
@@ -35,6 +37,7 @@ impl Broker {
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
             if self.with_bundles(now, |bundles, env| bundles.handle_record(key, revision, value, env)) {
                 self.rounds.note_owners(now.mono);
+                self.topics.sweep.begin_soon(now.mono);
                 continue;
             }
             let clusters = self.clusters_at(&event.key);
@@ -55,6 +58,7 @@ impl Broker {
                     self.limits.payers.follow(&tenant, &self.core.directory);
                     self.sessions.usage.counts.follow(&tenant, &self.core.directory);
                     self.sessions.watchers.note_rights(now, &tenant);
+                    self.follow_stored_quota(now, &tenant);
                     self.refresh_topics(now, Scope::Tenant(tenant));
                 }
                 Change::Namespace(namespace) => {
@@ -96,6 +100,7 @@ impl Broker {
         match event.key.as_str() {
             key if key.starts_with(keys::SCHEMAS) => self.handle_schema_changed(now, event),
             key if key.starts_with(keys::ENCRYPTION) => self.handle_key_record(now, event),
+            key if key.starts_with(keys::USAGE) => self.handle_usage_changed(now, event),
             key => {
                 if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
                     self.look_at_keys(now);

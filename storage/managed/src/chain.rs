@@ -119,6 +119,18 @@ impl Chain {
         }
     }
 
+    /// A closed ledger has so many bytes.
+    pub(crate) fn resize(&mut self, ledger: LedgerId, bytes: u64) {
+        let mut start_bytes = self.start_bytes();
+        for link in &mut self.links {
+            link.start_bytes = start_bytes;
+            if link.info.ledger == ledger {
+                link.info.bytes = bytes;
+            }
+            start_bytes = link.end_bytes();
+        }
+    }
+
     /// Forgets the oldest ledgers up to and including `ledger`.
     pub(crate) fn trim(&mut self, ledger: LedgerId) {
         while let Some(link) = self.links.front().filter(|link| link.info.ledger <= ledger) {
@@ -136,6 +148,10 @@ impl Chain {
 
     pub(crate) fn ledgers(&self) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
         self.links.iter().map(|link| link.info)
+    }
+
+    pub(crate) fn info(&self, ledger: LedgerId) -> Option<LedgerInfo> {
+        self.link_at_or_before(ledger).map(|link| link.info).filter(|info| info.ledger == ledger)
     }
 
     /// The ledger with the highest id.

@@ -470,6 +470,10 @@ impl CursorLog {
         if let Phase::Open(writing) = &self.phase { Some(&writing.writer) } else { None }
     }
 
+    pub(crate) fn sealed_ledger(&self) -> Option<LedgerId> {
+        if let Phase::Sealed { ledger, .. } = self.phase { Some(ledger) } else { None }
+    }
+
     /// Whether a ledger is being made, and whether one is being closed.
     pub(crate) fn creates_and_closes(&self) -> (bool, bool) {
         (self.roll.is_some(), matches!(self.phase, Phase::Closing(_)))

@@ -9,6 +9,7 @@
 
 use crate::chain::Chain;
 use crate::cursor_record::CursorOp;
+use crate::note::{NOTES, Note};
 use crate::{Cursor, CursorId, CursorKind};
 use base::Position;
 
@@ -20,11 +21,12 @@ pub(crate) struct CursorSet {
     next_id: u64,
     /// Deleted, but not durably: id and the position that each still needs.
     leaving: Vec<(CursorId, Position)>,
+    note: Option<Box<Note>>,
 }
 
 impl CursorSet {
     pub(crate) fn new() -> Self {
-        Self { cursors: Vec::new(), next_id: 1, leaving: Vec::new() }
+        Self { cursors: Vec::new(), next_id: 1, leaving: Vec::new(), note: None }
     }
 
     /// A fresh id.
@@ -51,6 +53,15 @@ impl CursorSet {
 
     pub(crate) fn durable(&self) -> impl Iterator<Item = (CursorId, &Cursor)> + '_ {
         self.iter().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable)
+    }
+
+    pub(crate) fn note(&self) -> Option<&Note> {
+        self.note.as_deref()
+    }
+
+    /// The operations that make all that is durable from nothing.
+    pub(crate) fn snapshot(&self) -> impl Iterator<Item = CursorOp> + '_ {
+        self.durable().flat_map(|(id, cursor)| cursor.snapshot(id.0)).chain(self.note().map(Note::snapshot))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -85,6 +96,9 @@ impl CursorSet {
             CursorOp::Ack { id, ledger, start, end } => self.change(*id, |c| c.ack(chain, *ledger, *start, *end)),
             CursorOp::Partial { id, position, left } => self.change(*id, |c| c.ack_partly(chain, *position, left)),
             CursorOp::Reset { id, to } => self.change(*id, |cursor| cursor.reset(chain.clamp(*to))),
+            CursorOp::Properties { id, properties } if *id == NOTES.0 => {
+                self.note.get_or_insert_default().apply(properties);
+            }
             CursorOp::Properties { id, properties } => self.change(*id, |c| c.set_properties(properties.clone())),
             CursorOp::Delete { id } => self.remove(CursorId(*id)),
             CursorOp::Checkpoint(_) => (),
@@ -115,6 +129,7 @@ impl CursorSet {
     pub(crate) fn set_durable(&mut self, marks: &[(CursorId, Option<Position>)]) {
         for (id, mark) in marks {
             match mark {
+                Some(_) if *id == NOTES => self.note.iter_mut().for_each(|note| note.confirm()),
                 Some(mark) => self.change(id.0, |cursor| cursor.set_durable(*mark)),
                 None => self.leaving.retain(|(leaving, _)| leaving != id),
             }
@@ -124,23 +139,30 @@ impl CursorSet {
     /// A record with all operations so far on these cursors is under way: their mark-deletes as of it, in the form of
     /// [`CursorSet::set_durable`].
     pub(crate) fn seal(&mut self, ids: &[CursorId]) -> Vec<(CursorId, Option<Position>)> {
-        ids.iter().map(|id| (*id, self.get_mut(*id).map(Cursor::seal))).collect()
+        ids.iter().map(|id| (*id, self.seal_one(*id))).collect()
+    }
+
+    fn seal_one(&mut self, id: CursorId) -> Option<Position> {
+        if id != NOTES {
+            return self.get_mut(id).map(Cursor::seal);
+        }
+        self.note.as_mut()?.seal();
+        Some(Position::EARLIEST) // It frees no ledger.
     }
 
     /// The same for a snapshot, which is of all cursors.
     pub(crate) fn seal_all(&mut self) -> Vec<(CursorId, Option<Position>)> {
         let gone = self.leaving.iter().map(|(id, _)| *id);
-        let ids: Vec<CursorId> = self.durable().map(|(id, _)| id).chain(gone).collect();
+        let ids: Vec<CursorId> =
+            self.durable().map(|(id, _)| id).chain(gone).chain(self.note().map(|_| NOTES)).collect();
         self.seal(&ids)
     }
 
     /// After a replay everything is on disk.
     pub(crate) fn set_all_durable(&mut self) {
         self.leaving.clear();
-        for (_, cursor) in &mut self.cursors {
-            let mark = cursor.seal();
-            cursor.set_durable(mark);
-        }
+        let marks = self.seal_all();
+        self.set_durable(&marks);
     }
 
     /// The lowest position that a durable cursor needs to keep as its mark-delete; `None` when there is no such cursor.

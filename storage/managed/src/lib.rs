@@ -6,7 +6,7 @@
 //!
 //! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads`
 //! → `readers`, `blocks`, `cache`; `cursor` → `cursor_set`, `cursor_record`, `pending_ops`,
-//! `cursor_log` → `roll`, `summary`; `trim`, `discard`;
+//! `cursor_log` → `roll`, `summary`, `note`; `trim`, `discard`;
 //! `store` → `record`; `chain` and `site` are below all of them.
 //!
 //! **Not here**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), who owns a log (`cluster`), what entries
@@ -26,6 +26,7 @@ mod durable_mark;
 mod effect;
 mod error;
 mod machine;
+mod note;
 mod open;
 mod options;
 mod pending_ops;

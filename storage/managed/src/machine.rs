@@ -11,10 +11,11 @@
 //! - I3  when fenced, every add and cursor operation that was not answered is answered as unknown, once.
 //!
 //! **Not here**  One file per procedure: `open`, `recover`, `replay`, `append`, `reads`, `cursor_log`, `roll`, `trim`,
-//! `discard`, `store`. The machine's own methods by theme: `machine/{adds,cursors,keys,shape,care}`.
+//! `discard`, `store`. The machine's own methods by theme: `machine/{adds,cursors,keys,shape,care,accounts}`.
 //!
 //! **Tests**  `machine/tests`: seeded crashes between any two effects against a reference model, takeovers, seeded bugs.
 
+mod accounts;
 mod adds;
 mod care;
 mod cursors;
@@ -37,7 +38,7 @@ use crate::record::{Birth, ManagedRecord};
 use crate::site::{Fx, Site, encode_json, is_due, metadata_outcome};
 use crate::store::{RecordStore, StoreOutcome};
 use crate::{CursorError, ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
-use base::{LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
+use base::{LedgerId, Mono, NodeId, Now, OwnerId, Position, RequestId, earliest};
 use care::Trimming;
 use meta_api::{Compare, MetaResponse, Write};
 use std::sync::Arc;
@@ -73,6 +74,10 @@ pub struct ManagedLedger {
     trimming: Trimming,
     /// The owner has asked for the ledgers to be closed.
     may_close: bool,
+    /// The owner has not counted what comes after this.
+    kept_after: Position,
+    /// Cursor operations wait for the owner's note.
+    holds_records: bool,
 }
 
 impl ManagedLedger {
@@ -105,6 +110,8 @@ impl ManagedLedger {
             discards: Discards::default(),
             trimming: Trimming::default(),
             may_close: false,
+            kept_after: Position::LATEST,
+            holds_records: false,
         }
     }
 
@@ -258,7 +265,7 @@ impl ManagedLedger {
             let events = self.appender.flush(now, &mut self.site, &mut self.store, fx);
             self.handle_writer(now, events, fx);
         }
-        if let Phase::Open | Phase::Closing = self.phase {
+        if self.is_running() && !self.holds_records {
             let outcomes = self.cursor_log.pump(now, &mut self.site, &mut self.store, &mut self.cursors, fx);
             self.handle_log(now, outcomes, fx);
         }
@@ -313,6 +320,7 @@ impl ManagedLedger {
                         fx.push(ManagedEffect::Event(match waiter {
                             Waiter::Cursor(ctx) => ManagedEvent::CursorDone { ctx, result: Ok(()) },
                             Waiter::Checkpoint(ctx) => ManagedEvent::Checkpointed { ctx },
+                            Waiter::Nobody => continue,
                         }));
                     }
                 }

@@ -18,6 +18,8 @@ use std::collections::BTreeMap;
 pub(crate) enum Waiter {
     Cursor(u64),
     Checkpoint(u64),
+    /// A note, of which nobody is told.
+    Nobody,
 }
 
 /// What one durable record answers.

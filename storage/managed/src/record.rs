@@ -30,7 +30,7 @@ pub struct LedgerRecord {
 
 impl LedgerRecord {
     /// Its entries' bytes as they were added, before encryption made them longer.
-    pub(crate) fn plain_bytes(&self) -> u64 {
+    pub fn plain_bytes(&self) -> u64 {
         self.bytes.saturating_sub(self.key.map_or(0, |_| self.entries * TAG_BYTES as u64))
     }
 }
@@ -49,6 +49,9 @@ pub struct ManagedRecord {
     pub cursor_ledger_next: Option<LedgerId>,
     /// The last entry that was ever trimmed: positions never start anew.
     pub trimmed: Position,
+    /// Every owner so far has counted what went through the log: a version that does not leaves this out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub metered: bool,
 }
 
 /// How a record with an encrypted ledger is stored (I2). An older program expects a number as the epoch, and quotes what it finds.
@@ -88,6 +91,7 @@ impl ManagedRecord {
             cursor_ledger: None,
             cursor_ledger_next: None,
             trimmed: Position::EARLIEST,
+            metered: true,
         }
     }
 
@@ -101,6 +105,11 @@ impl ManagedRecord {
             true => encode_json(&Encrypted { epoch: FOR_OLDER_PROGRAMS, encrypted: self }), // I2
             false => encode_json(self),
         }
+    }
+
+    /// A record as the metadata has it; `None` when it is damaged.
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        Self::decode(bytes).ok()
     }
 
     /// Decodes and checks a record.

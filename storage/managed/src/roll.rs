@@ -205,7 +205,7 @@ impl Roll {
 fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, site: &Site) -> Vec<Bytes> {
     let forgets = site.options.seeded.has(SeededBug::SnapshotForgetsBatchAcks);
     let (mut records, mut record) = (Vec::new(), RecordWriter::default());
-    let ops = cursors.durable().flat_map(|(id, cursor)| cursor.snapshot(id.0));
+    let ops = cursors.snapshot();
     let ops = ops.filter(|op| !(forgets && matches!(op, CursorOp::Partial { .. })));
     for op in ops.chain(checkpoint.cloned().map(CursorOp::Checkpoint)) {
         record.push(&op);

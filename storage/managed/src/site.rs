@@ -47,7 +47,8 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    pub(crate) fn new(owner: OwnerId, key: String, options: Arc<ManagedOptions>, bookies: Vec<NodeId>) -> Self {
+    pub(crate) fn new(owner: OwnerId, mut key: String, options: Arc<ManagedOptions>, bookies: Vec<NodeId>) -> Self {
+        key.shrink_to_fit();
         let rng = Rng::new(owner.0).fork(&key);
         let ids = RequestIds::new(owner, 0);
         Self { key, options, bookies, zones: Zones::default(), keys: None, owner, ids, machines: 0, rng }

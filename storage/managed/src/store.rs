@@ -193,6 +193,10 @@ impl RecordStore {
         self.removes == Removes::Record
     }
 
+    pub(crate) fn version(&self) -> Option<u64> {
+        self.version
+    }
+
     /// The record as last committed.
     pub(crate) fn record(&self) -> &ManagedRecord {
         &self.record

@@ -29,7 +29,7 @@ pub(crate) fn summary(cursors: &CursorSet, checkpoint: Option<&Checkpoint>) -> O
         return None;
     }
     let mut record = RecordWriter::default();
-    let ops = cursors.durable().flat_map(|(id, cursor)| cursor.snapshot(id.0));
+    let ops = cursors.snapshot();
     for op in ops.chain(checkpoint.cloned().map(CursorOp::Checkpoint)) {
         record.push(&op);
         if record.len() > SUMMARY_BYTES_MAX {

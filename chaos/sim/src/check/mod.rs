@@ -14,8 +14,10 @@ mod quota;
 mod tests;
 #[cfg(test)]
 mod tests_wide;
+mod usage;
 
 pub(crate) use moved::heritage;
+pub(crate) use usage::check_usage;
 
 use crate::history::History;
 use std::fmt;
@@ -49,6 +51,8 @@ pub enum Kind {
     Ownership,
     /// More was published than the quota allows.
     Quota,
+    /// Usage went back, or is not what was stored and acknowledged.
+    Usage,
     /// The world did not come to rest in time.
     Liveness,
     /// The server itself failed: a panic-worthy state, a log that does not open.
@@ -80,7 +84,7 @@ const PER_CHECK_MAX: usize = 5;
 /// All findings.
 pub fn check(history: &History) -> Vec<Violation> {
     let mut found = Vec::new();
-    let checks: [fn(&History, &mut Vec<Violation>); 16] = [
+    let checks: [fn(&History, &mut Vec<Violation>); 17] = [
         copies::check_logs,
         copies::check_regions,
         copies::check_gaps,
@@ -97,6 +101,7 @@ pub fn check(history: &History) -> Vec<Violation> {
         holders::check_holders,
         owners::check_owners,
         quota::check_quota,
+        usage::check_usage,
     ];
     for check in checks {
         let mut some = Vec::new();

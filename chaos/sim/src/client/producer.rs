@@ -129,6 +129,7 @@ impl Producer {
             ..CommandSend::default()
         };
         self.next += count;
+        io.history.entry_bytes.insert(Message { producer: self.index, number: first }, body.len() as u64);
         wire::frame::encode_send(&command, &body, &mut io.sends);
         self.pending.push_back(Pending { command, body, first, last });
     }

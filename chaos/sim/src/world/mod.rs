@@ -2,7 +2,7 @@
 //!
 //! **What**  [`World::run`] takes one event after the other from the queue. All randomness comes from forks of the seed.
 //!
-//! **States**  connecting (until every subscription exists) → faults → healed → moving → at rest, or out of time; where
+//! **States**  connecting (until every subscription exists) → faults → healed → moving → counting → at rest, or out of time; where
 //! there were takeovers everything is read back instead of moved.
 //!
 //! **Invariants**
@@ -24,6 +24,7 @@ mod resets;
 mod server;
 mod store;
 mod takeover;
+mod usage;
 mod ways;
 mod wide;
 
@@ -178,6 +179,11 @@ enum Phase {
     /// Everything is read once more.
     ReadBack {
         since: Time,
+    },
+    /// Usage catches up; it is judged next at this instant.
+    Counting {
+        since: Time,
+        next: Time,
     },
     Over,
 }
@@ -388,6 +394,9 @@ impl World {
     }
 
     fn look(&mut self) {
+        if self.mistakes.bug.is_none() {
+            self.note_usage();
+        }
         let rest = match self.phase {
             Phase::Healed { .. } => {
                 self.is_whole() && self.is_settled() && self.is_at_rest() && self.lacking_copy().is_none()
@@ -420,7 +429,8 @@ impl World {
                 self.trace.note(self.now, format_args!("phase moving"));
                 self.phase = Phase::Moving { since: self.now };
             }
-            Phase::Healed { .. } | Phase::Moving { .. } | Phase::ReadBack { .. } if rest => self.phase = Phase::Over,
+            Phase::Healed { .. } | Phase::Moving { .. } | Phase::ReadBack { .. } if rest => self.begin_counting(),
+            Phase::Counting { since, next } if self.now >= next => self.look_at_usage(since),
             Phase::Healed { since } | Phase::Moving { since } | Phase::ReadBack { since }
                 if self.now - since > REST_WITHIN =>
             {

@@ -225,7 +225,8 @@ impl World {
         let (region, boot) = (host.region, life(index, host.boot));
         for write in writes {
             let Write::Put { key, .. } = write else { continue };
-            let Some(topic) = key.strip_prefix("/ml/").and_then(topic_of) else { continue };
+            let log = key.strip_prefix("/ml/").filter(|_| !key.ends_with(tenancy::keys::USAGE_MARK));
+            let Some(topic) = log.and_then(topic_of) else { continue };
             if !self.history.opened.iter().any(|known| (known.boot, known.owner) == (boot, owner)) {
                 self.history.opened.push(Opened { region, topic, boot, owner, step: self.step });
             }

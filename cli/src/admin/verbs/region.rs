@@ -91,6 +91,9 @@ pub(super) fn tenants() -> Vec<Verb> {
         "create" PUT "tenants/{tenant}" new Super "Make a tenant; without clusters it may use all" "--admin-roles boss"
             -> "With --token: its namespace, role and token" => Deed::WriteTenant;
         "get" GET "tenants/{tenant}" [] Admin "Admin roles and clusters of a tenant" -> "adminRoles, allowedClusters and its limits";
+        "usage" GET "tenants/{tenant}/usage|meridian/usage" [local("--csv", "csv", ON, "As CSV, one row for each namespace")] Admin
+            "What a tenant has used in this region; without one all tenants, for super users" "--csv"
+            -> "Messages and bytes in, out, replicated, sent and stored" => Deed::Usage;
         "update" POST "tenants/{tenant}" tenant Super "Change a tenant; what is not given stays" "--admin-roles boss,ops" => Deed::WriteTenant;
         "suspend" POST "tenants/{tenant}" [] Super "Close a tenant's producers and consumers and let none in; its data stays" => Deed::Suspend(true);
         "resume" POST "tenants/{tenant}" [] Super "End a suspension" => Deed::Suspend(false);

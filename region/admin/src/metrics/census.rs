@@ -1,5 +1,6 @@
 //! The numbers of a node and of all its loaded topics, taken portion by portion with room for others in between.
 
+use super::usage::TenantsUsage;
 use crate::Use;
 use crate::step::{Context, Next, Step};
 use crate::topics::unexpected;
@@ -13,6 +14,7 @@ use std::collections::BTreeMap;
 pub(crate) struct Census {
     pub options: BrokerOptions,
     pub broker: BrokerStats,
+    pub tenants: TenantsUsage,
     /// As they came: one list would be copied whenever it grows.
     pub portions: Vec<Vec<TopicFigures>>,
 }
@@ -21,7 +23,12 @@ impl Census {
     /// Without topics.
     pub(crate) fn of_node(context: &Context<'_>) -> Self {
         let options = context.broker.core().options.clone();
-        Self { options, broker: context.broker.stats(context.now), portions: Vec::new() }
+        Self {
+            options,
+            broker: context.broker.stats(context.now),
+            tenants: TenantsUsage::of(context.broker.core()),
+            portions: Vec::new(),
+        }
     }
 
     pub(crate) fn topics(&self) -> impl Iterator<Item = &TopicFigures> + Clone {

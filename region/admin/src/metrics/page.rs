@@ -45,6 +45,7 @@ impl MetricsPage {
             let cluster = Labels::default().and("cluster", census.options.region_name.as_str());
             if !self.node_only {
                 add_namespaces(&mut families, &cluster, census);
+                census.tenants.add(&mut families, &cluster);
             }
             whole::add(&mut families, &cluster, census, &self.usage);
         }

@@ -26,6 +26,8 @@ pub(super) const REGION: &[Route] = rows! { "admin/v2";
     Get "/tenants" (Broker ListTenants) tenants::list;
     Get "/tenants/:tenant" (Tenant ReadTenant) tenants::get;
     Get "/tenants/:tenant/throttling" (Tenant ReadTenant) tenants::throttling;
+    Get "/tenants/:tenant/usage" (Tenant ReadTenant) crate::usage::of_tenant;
+    Get "/meridian/usage" (Broker ListTenants) crate::usage::of_all;
     Put "/tenants/:tenant" (Tenant WriteTenant) tenants::create;
     Post "/tenants/:tenant" (Tenant WriteTenant) tenants::update;
     Delete "/tenants/:tenant" (Tenant WriteTenant) tenants::delete;

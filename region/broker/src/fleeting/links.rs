@@ -7,6 +7,7 @@
 //! - L1  what came from another region is not forwarded: loops cannot form.
 //! - L2  messages of one topic keep their order on the way: they share a group.
 
+use crate::accounting::{Amount, Meter};
 use crate::broker::Broker;
 use crate::env::DispatchLimit;
 use crate::fleeting::drops::{Drops, Reason};
@@ -67,6 +68,9 @@ impl Fleeting {
                 limit.charge(now, messages, bytes);
             }
             self.meters.link(region).sent.record(now, messages, bytes);
+            for meter in [Meter::ReplicatedOut, Meter::Egress] {
+                self.usage[meter] += Amount::of(messages, body.len());
+            }
             let frame = RegionFrame::Fleeting { topic: self.name.clone(), messages, body: body.clone() };
             env.out.effect(BrokerEffect::Region { to: region.clone(), group: group_of(&self.name), frame });
         }

@@ -6,6 +6,7 @@
 //! - I4  a message has its receipt when it was offered to every subscription, whoever got it. The receipt names ledger 0 and entry 0,
 //!   as Pulsar's does: clients take −1 for a message that the broker did not look at.
 
+use crate::accounting::{Amount, Meter};
 use crate::ask::PublishAsk;
 use crate::fact::{Fact, Refusal, Why};
 use crate::fleeting::{Fleeting, Reason};
@@ -56,6 +57,7 @@ impl Fleeting {
             return Err(Wait::Room(until));
         }
         self.meters.record_in(env.now.mono, messages, bytes);
+        self.usage[Meter::In] += Amount::of(messages, ask.body.len());
         self.meters.last_publish_ms = env.now.wall_ms;
         if let Some(producer) = self.producers.get(key) {
             producer.messages.record(env.now.mono, u64::from(messages));
@@ -90,6 +92,7 @@ impl Fleeting {
         let Ok(hints) = PayloadHints::scan(body) else { return };
         if self.is_ready() {
             self.meters.link(from).received.record(env.now.mono, hints.num_messages, body.len() as u64);
+            self.usage[Meter::ReplicatedIn] += Amount::of(hints.num_messages, body.len());
             self.offer(None, body, &hints, Some(from), env);
         }
     }
@@ -110,8 +113,9 @@ impl Fleeting {
         let mut missed = [0; Reason::ALL.len()];
         let mut limit = env.limits.dispatch(self.slot);
         for sub in self.subs.values_mut() {
-            if let Err(reason) = sub.offer(&message, env.now, &mut limit, env.out) {
-                missed[reason as usize] += hints.num_messages;
+            match sub.offer(&message, env.now, &mut limit, env.out) {
+                Ok(sent) => [Meter::Out, Meter::Egress].into_iter().for_each(|meter| self.usage[meter] += sent),
+                Err(reason) => missed[reason as usize] += hints.num_messages,
             }
         }
         if self.subs.is_empty() {

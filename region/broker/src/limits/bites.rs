@@ -44,6 +44,7 @@ pub(crate) enum Bitten {
     Dispatch(Place),
     Share,
     Backlog,
+    Stored,
     Lookups,
     Connects,
 }
@@ -52,7 +53,7 @@ impl Bitten {
     pub(crate) fn place(self) -> Place {
         match self {
             Self::Publish(place) | Self::Dispatch(place) => place,
-            Self::Share | Self::Lookups | Self::Connects => Place::Tenant,
+            Self::Share | Self::Stored | Self::Lookups | Self::Connects => Place::Tenant,
             Self::Backlog => Place::Topic,
         }
     }

@@ -15,6 +15,7 @@
 
 use super::deliver::mark_delete;
 use super::moves::MoveReply;
+use crate::accounting::outflow::Log;
 use crate::admin_command::FailureKind;
 use crate::env::{Env, SubId};
 use crate::fact::{Fact, Refusal, Why};
@@ -127,12 +128,22 @@ pub(super) struct CursorOps {
     /// acknowledgements, so that the one that makes room is not refused together with others.
     op_cost: usize,
     retry_at: Option<Mono>,
+    /// Entries among those that wait which no consumer got: they are not counted.
+    dropped: Vec<Position>,
 }
 
 impl Default for CursorOps {
     fn default() -> Self {
         let (under_way, waiting) = (BTreeMap::new(), Waiting::default());
-        Self { under_way, waiting, refused: Vec::new(), cost: 0, op_cost: OP_COST_MAX, retry_at: None }
+        Self {
+            under_way,
+            waiting,
+            refused: Vec::new(),
+            cost: 0,
+            op_cost: OP_COST_MAX,
+            retry_at: None,
+            dropped: Vec::new(),
+        }
     }
 }
 
@@ -184,6 +195,7 @@ impl CursorOps {
     /// Acknowledges an entry that nobody is to get. Whoever drops entries pauses while there [is a crowd](Self::is_crowded), so that
     /// the bound (I2) is passed by no more than one call drops.
     pub(super) fn drop_entry(&mut self, position: Position) {
+        self.dropped.push(position);
         self.merge_each(position, None);
     }
 
@@ -262,10 +274,13 @@ impl CursorOps {
         assert!(above, "CursorOps I1: contexts grow");
         let (now, cursor, log, fx) = (env.now, at.cursor, &mut *env.ledger, &mut *env.ledger_fx);
         let mut outcome = None;
+        std::mem::take(&mut self.dropped).into_iter().for_each(|position| env.outflow.note_dropped(cursor, position));
         match &op {
             Op::AckEach(acks) if acks.is_empty() => outcome = Some(Ok(())),
-            Op::AckEach(acks) => log.ack_each(now, cursor, acks, ctx, fx),
-            Op::AckUpTo(position, left) => log.ack_up_to(now, cursor, *position, left.clone(), ctx, fx),
+            Op::AckEach(acks) => env.outflow.ack_each(Log { now, ledger: log, fx }, cursor, acks, ctx),
+            Op::AckUpTo(position, left) => {
+                env.outflow.ack_up_to(Log { now, ledger: log, fx }, cursor, *position, left.clone(), ctx)
+            }
             Op::Advance { up_to, .. } => log.ack_up_to(now, cursor, *up_to, None, ctx, fx),
             Op::Reset { to, .. } => log.reset_cursor(now, cursor, *to, ctx, fx),
             Op::ResetPartial { next, left } => log.ack_each(now, cursor, &[(*next, left.clone())], ctx, fx),

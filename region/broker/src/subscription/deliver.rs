@@ -163,6 +163,7 @@ impl Members<'_> {
         consumer.meters.record_sent(env.now, sent);
         self.meters.traffic.record_sent(env.now, sent);
         env.limit.charge(env.now.mono, sent.messages, sent.bytes);
+        env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
         let delivery = Delivery {
             consumer_id: key.consumer_id,
             entry,

@@ -17,6 +17,7 @@ use super::meters::{ConsumerMeters, Sent};
 use super::roster::Roster;
 use super::route::Split;
 use super::{FlowError, SubscribeError, refused};
+use crate::accounting::Amount;
 use crate::env::DispatchLimit;
 use crate::fact::{Delivery, Fact, Why};
 use crate::fleeting::Reason;
@@ -203,7 +204,7 @@ impl FleetingSubscription {
         Ok(())
     }
 
-    /// Sends a message to the consumer whose it is, if that can take it now.
+    /// Sends a message to the consumer whose it is, if that can take it now, and says what was sent.
     ///
     /// # Errors
     /// Why nobody of this subscription gets it; that is counted.
@@ -213,12 +214,12 @@ impl FleetingSubscription {
         now: Now,
         limit: &mut dyn DispatchLimit,
         out: &mut Outbox,
-    ) -> Result<(), Reason> {
+    ) -> Result<Amount, Reason> {
         let messages = message.hints.num_messages;
         self.filter.begin();
         if self.filter.is_of_others(message.entry) || !self.filter.wants(message.entry) {
             self.filter.note_dropped(messages);
-            return Ok(());
+            return Ok(Amount::default());
         }
         let chosen =
             self.choose(message.hints, out).and_then(|key| self.consumers.get_mut(key).ok_or(Reason::NoConsumer));
@@ -246,7 +247,7 @@ impl FleetingSubscription {
             origin: message.origin,
         };
         out.deliver(consumer.spec.key.conn, delivery);
-        Ok(())
+        Ok(Amount(messages.into(), sent.bytes))
     }
 
     /// Whether a message would be dropped only because a connection is full.

@@ -191,6 +191,7 @@ impl Bed {
             out: &mut self.out,
             requests: &mut self.requests,
             limit: &mut self.limit,
+            outflow: &mut Default::default(),
             regions: &self.regions,
             hidden: None,
             partition: self.partition,

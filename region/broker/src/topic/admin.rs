@@ -13,7 +13,7 @@ use crate::topic::inquiry::Inquiry;
 use crate::topic::replicated::is_own_property;
 use crate::topic::time_search::Purpose;
 use crate::topic::truncation::Truncation;
-use crate::topic::{Phase, Topic, TopicEnv};
+use crate::topic::{Topic, TopicEnv};
 use base::{FixedMap, Position, SubscriptionName};
 use managed::{Cursor, CursorError, DeleteError, Entry, Read, ReadError, ReadId};
 use meta_api::Write;
@@ -362,8 +362,7 @@ impl Topic {
         self.disconnect_all(env);
         self.links.stop("the topic is deleted", env.out);
         self.admin.deleting.push(id);
-        self.phase = Phase::Deleting;
-        self.ledger.delete(env.now, &mut self.ledger_fx);
+        self.delete_when_counted(env);
     }
 
     /// The log is gone; now the record and what only this topic has.
@@ -374,7 +373,9 @@ impl Topic {
         // The mark comes first: nobody sees the topic gone without it.
         let mut more = env.core.mark_topic(env.now, &self.name, None);
         more.push(Write::Delete { key: tenancy::keys::topic_policies_key(&self.name) });
-        let (id, request) = self.record.delete(self.admin.inactive.clone().unwrap_or(more));
+        let mut writes = self.admin.inactive.clone().unwrap_or(more);
+        writes.extend(self.end_of_mark());
+        let (id, request) = self.record.delete(writes);
         env.out.effect(BrokerEffect::Meta { id, request });
     }
 

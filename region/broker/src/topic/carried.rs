@@ -10,6 +10,7 @@
 //!
 //! **Not here**  Why the log still has these entries (`links`: the cursor of a region waits for them).
 
+use crate::accounting::Amount;
 use crate::core::Core;
 use crate::io::BrokerEffect;
 use crate::outbox::{Note, Outbox};
@@ -135,7 +136,12 @@ impl Topic {
         while !fx.is_empty() {
             for effect in fx.take() {
                 match effect {
-                    LinkEffect::Send(frame) => send(env.out, &key.0, frame),
+                    LinkEffect::Send(frame) => {
+                        if let RegionFrame::Entry { data, .. } = &frame {
+                            self.outflow.count_egress(Amount::of_entry(data));
+                        }
+                        send(env.out, &key.0, frame);
+                    }
                     LinkEffect::ReadFrom { id, from, entries_max, bytes_max } => {
                         let reading = Reading { read: None, id, from, entries_max, bytes_max };
                         self.read_carried(key, reading, &mut fx, env);

@@ -3,6 +3,7 @@
 //! **What**  A link that has had its share reads its log on when it has one again. What is sent is charged when it is: a read larger
 //! than the share is paid for by a longer wait.
 
+use crate::accounting::Amount;
 use crate::env::DispatchLimit;
 use crate::topic::{Topic, TopicEnv};
 use base::{Effects, Mono, RegionName, RequestId};
@@ -52,6 +53,7 @@ impl Topic {
         let rates = self.replication_path(env.now.mono);
         let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
         self.meters.link(region).sent.record(env.now.mono, messages, data.body.len() as u64);
+        self.outflow.count_egress(Amount::of(messages, data.body.len()));
         if let Some(mut limit) = env.limits.replication(self.slot, &self.name, region, rates) {
             limit.charge(env.now.mono, messages, data.body.len() as u64);
         }

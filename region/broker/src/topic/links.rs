@@ -10,8 +10,12 @@
 //!   go by links of their own (`carried`).
 //! - I3  the cursor of a region does not pass what it is to get from a third one and is not known to have.
 
+mod judge;
 mod rest;
 
+pub(crate) use judge::chosen;
+
+use crate::accounting::outflow::Log;
 use crate::core::Core;
 use crate::env::SubId;
 use crate::io::BrokerEffect;
@@ -22,15 +26,14 @@ use crate::topic::publish::regions::{FILLING, filling};
 use crate::topic::unwanted::Unwanted;
 use crate::topic::{Topic, TopicEnv};
 use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
+use judge::judge_all; // I2
 use link::{
-    Awaited, Forward, LinkAlarm, LinkEffect, LinkEntry, LinkOptions, LinkReceiver, LinkResume, LinkSender, LogView,
-    ReadFailed, ReceiverEffect,
+    Awaited, LinkAlarm, LinkEffect, LinkOptions, LinkReceiver, LinkResume, LinkSender, LogView, ReadFailed,
+    ReceiverEffect,
 };
 use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId};
 use std::collections::BTreeMap;
-use wire::payload::PayloadHints;
 use wire::region::RegionFrame;
-use wire::stored::StoredHead;
 
 /// Durable cursors of links are named by this prefix and the remote region.
 pub(crate) const CURSOR_PREFIX: &str = "pulsar.repl.";
@@ -303,6 +306,7 @@ impl Topic {
                 return;
             }
         };
+        self.outflow.note_link_read(link.cursor, result.as_deref().unwrap_or_default());
         if let Some(sender) = &mut link.sender {
             sender.handle_read(env.now, id, result, fx);
         }
@@ -326,6 +330,7 @@ impl Topic {
             Some(Ok(entries)) => Ok(judge_all(entries, &region, &mut link.awaited)),
             Some(Err(_)) | None => Err(ReadFailed),
         };
+        self.outflow.note_link_read(link.cursor, result.as_deref().unwrap_or_default());
         self.with_sender(&region, env, |sender, now, fx| sender.handle_read(now, id, result, fx));
         true
     }
@@ -351,7 +356,8 @@ impl Topic {
             Some(at) => {
                 let mark_delete = resume.mark_delete.min(needed); // I3
                 if mark_delete > at {
-                    self.ledger.ack_up_to(env.now, cursor, mark_delete, None, ctx, &mut self.ledger_fx);
+                    let log = Log { now: env.now, ledger: &mut self.ledger, fx: &mut self.ledger_fx };
+                    self.outflow.pass_link(log, region, cursor, mark_delete, ctx);
                 }
             }
             None => (),
@@ -461,33 +467,6 @@ impl Topic {
 pub(crate) enum RegionState {
     Up,
     Down,
-}
-
-fn judge_all(entries: Vec<Entry>, region: &RegionName, awaited: &mut Awaited) -> Vec<LinkEntry> {
-    entries.into_iter().map(|entry| judge(entry, region, awaited)).collect()
-}
-
-/// Decides whether an entry goes to `region` (I2 and the message's own list of regions).
-fn judge(entry: Entry, region: &RegionName, awaited: &mut Awaited) -> LinkEntry {
-    let head = StoredHead::decode(&entry.data.head);
-    let (forward, messages_end, published_ms) = match &head {
-        Ok(head) if let Some(origin) = head.origin => {
-            if chosen(&entry, region) == Forward::Yes {
-                awaited.expect(origin, entry.position);
-            }
-            (Forward::Skip, head.index + 1, head.broker_timestamp_ms)
-        }
-        Ok(head) => (chosen(&entry, region), head.index + 1, head.broker_timestamp_ms),
-        Err(_) => (Forward::Skip, 0, 0),
-    };
-    LinkEntry { position: entry.position, data: entry.data, forward, messages_end, published_ms }
-}
-
-pub(crate) fn chosen(entry: &Entry, region: &RegionName) -> Forward {
-    let Ok(hints) = PayloadHints::scan(&entry.data.body) else { return Forward::Yes };
-    let listed =
-        hints.replicate_to.is_empty() || hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
-    if listed { Forward::Yes } else { Forward::Skip }
 }
 
 impl Core {

@@ -31,6 +31,7 @@ impl Topic {
             LogOp::ResetInBatch { name, position, passed } => self.reset_in_batch(id, name, position, passed, env),
             LogOp::Trim => {
                 self.checkpoint_up_to(self.ledger.last_confirmed(), env);
+                self.account.hurry();
                 self.ledger.trim_now(env.now, &mut self.ledger_fx);
                 reply(env.out, id, AdminReply::Done);
             }

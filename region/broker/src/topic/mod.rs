@@ -11,6 +11,7 @@
 //!
 //! **Tests**  `session/tests/` drives whole brokers; `chaos/sim` crashes them.
 
+pub(crate) mod account;
 mod acked_proof;
 pub(crate) mod admin;
 pub(crate) mod backlog;
@@ -55,6 +56,7 @@ pub(crate) mod time_search;
 mod truncation;
 pub(crate) mod unwanted;
 
+use crate::accounting::outflow::Outflow;
 use crate::closings::Closings;
 use crate::core::Core;
 use crate::env::{Env, Requests, SubId};
@@ -141,7 +143,7 @@ pub(crate) struct Topic {
     pub(crate) slot: OwnerId,
     pub(crate) name: TopicName,
     pub(crate) phase: Phase,
-    pub(crate) record: RecordKeeper,
+    pub(crate) record: Box<RecordKeeper>,
     pub(crate) settings: Arc<TopicSettings>,
     pub(crate) ledger: ManagedLedger,
     pub(crate) ledger_fx: Effects<ManagedEffect>,
@@ -167,6 +169,8 @@ pub(crate) struct Topic {
     pub(crate) backlog: backlog::BacklogGuard,
     pub(crate) admin: Rare<admin::AdminPending>,
     pub(crate) meters: TopicMeters,
+    pub(crate) account: Box<account::Account>,
+    pub(crate) outflow: Rare<Outflow>,
     dating: Rare<dating::Dating>,
     pub(crate) published: Published,
     pub(crate) rng: Rng,
@@ -217,6 +221,7 @@ impl Topic {
             out: &mut *env.out,
             requests: &mut self.requests,
             limit: &mut limit,
+            outflow: &mut self.outflow,
             regions: &env.core.region_names,
             hidden: self.compaction.cursor(),
             partition,
@@ -242,6 +247,7 @@ impl Topic {
         }
         self.ledger.shrink();
         self.publishing.shrink();
+        self.outflow.if_used().into_iter().for_each(|outflow| outflow.tidy(&self.ledger));
         self.subs.by_id.values_mut().for_each(Subscription::shrink);
         if self.subs.creating.is_empty() {
             self.subs.creating.clear(); // An emptied tree keeps a node.

@@ -72,7 +72,7 @@ impl Topic {
     /// Starts opening a topic.
     pub(crate) fn open(slot: OwnerId, name: TopicName, create: CreateTopic, rng: Rng, env: &mut TopicEnv<'_>) -> Self {
         let settings = env.settings.of(&name, env.core);
-        let mut record = RecordKeeper::new(slot, tenancy::keys::topic_key(&name));
+        let mut record = Box::new(RecordKeeper::new(slot, tenancy::keys::topic_key(&name)));
         let (id, request) = record.read();
         env.out.effect(crate::io::BrokerEffect::Meta { id, request });
         env.limits.attach(slot, &name, env.core);
@@ -88,6 +88,7 @@ impl Topic {
             &mut ledger_fx,
         );
         ledger.set_zones(env.core.zones_of(name.namespace()));
+        ledger.keep_after(env.now, Position::EARLIEST, &mut ledger_fx); // Until it is known what is counted.
         Self {
             slot,
             phase: Phase::Opening(Opening::Record { create }),
@@ -115,6 +116,8 @@ impl Topic {
             admin: Default::default(),
             dating: Default::default(),
             meters: TopicMeters::default(),
+            account: Default::default(),
+            outflow: Default::default(),
             published: Default::default(),
             settings,
             name,
@@ -125,6 +128,7 @@ impl Topic {
 
     /// A request for this topic: handled now, or kept until the topic is ready.
     pub(crate) fn handle_call(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
+        self.account.is_visit = false;
         match &self.phase {
             Phase::Ready if !self.publishing.is_leaving() => self.serve(call, env),
             Phase::Opening(_) if self.waiters.len() < WAITERS_MAX => self.waiters.push(call),
@@ -337,6 +341,7 @@ impl Topic {
 
     fn become_ready(&mut self, env: &mut TopicEnv<'_>) {
         self.phase = Phase::Ready;
+        self.open_account(env);
         self.publishing = PublishQueue::after(self.log.next_index, self.log.last);
         let cursors: Vec<(CursorId, String)> =
             self.ledger.cursors().map(|(id, cursor)| (id, cursor.name().to_owned())).collect();

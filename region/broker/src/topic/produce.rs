@@ -33,6 +33,10 @@ impl Topic {
         if self.turn_producer_away(&spec, env) {
             return;
         }
+        if let Err(text) = env.core.check_stored(self.name.tenant()) {
+            env.limits.bites.note(env.now, &self.name, Bitten::Stored, env.now.mono);
+            return self.refuse_producer(&spec, Why::BacklogRefuses, &text, env);
+        }
         if let Err((why, text)) = self.check_producer(&spec, env) {
             if matches!(why, Why::BacklogHolds | Why::BacklogRefuses) {
                 env.limits.bites.note(env.now, &self.name, Bitten::Backlog, env.now.mono);

@@ -387,6 +387,7 @@ impl Topic {
                 sequence: stored.sequence.as_ref().filter(|_| looks).map(OwnedSequence::as_ref),
             };
             self.log.observe_stored(position, &now);
+            self.account.count_stored(position, &stored.head, pending.bytes);
         }
         self.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
         self.meters.last_publish_ms = env.now.wall_ms;

@@ -91,7 +91,8 @@ pub(crate) struct RecordKeeper {
 }
 
 impl RecordKeeper {
-    pub(crate) fn new(slot: OwnerId, key: String) -> Self {
+    pub(crate) fn new(slot: OwnerId, mut key: String) -> Self {
+        key.shrink_to_fit();
         Self {
             key,
             owner: OwnerId(slot.0 | TOPIC_OWN),

@@ -43,6 +43,9 @@ impl Topic {
                     continue;
                 }
                 if !self.log_grew || !self.is_ready() {
+                    if self.settle_account(env) {
+                        continue;
+                    }
                     self.settle_leaving(env);
                     return settled;
                 }
@@ -108,7 +111,7 @@ impl Topic {
         if self.handle_digest_read(read, &mut result, env) || self.handle_compaction_read(read, &mut result, env) {
             return;
         }
-        if self.handle_inquiry_read(read, &mut result, env) {
+        if self.handle_inquiry_read(read, &mut result, env) || self.handle_account_read(read, &mut result, env) {
             return;
         }
         if let (Some(id), Some(result)) = (self.requests.take_read(read), result) {
@@ -156,12 +159,13 @@ impl Topic {
         match self.phase {
             Phase::Gone { .. } | Phase::Opening(Opening::Record { .. }) => return None,
             // What only a topic that serves does is no reason to wake up: it would not be done.
-            Phase::Opening(_) | Phase::Closing | Phase::Deleting => return self.ledger.next_deadline(),
+            Phase::Opening(_) | Phase::Closing => return self.ledger.next_deadline(),
+            Phase::Deleting => return earliest(self.ledger.next_deadline(), self.account.next_deadline()),
             Phase::Ready => (),
         }
         let mut next = earliest(self.ledger.next_deadline(), self.backlog.next_deadline());
         next = earliest(next, earliest(self.checkpointing.next_deadline(), self.forgetting_deadline()));
-        next = earliest(next, self.compaction.next_deadline());
+        next = earliest(next, earliest(self.compaction.next_deadline(), self.account.next_deadline()));
         next = earliest(next, earliest(self.links.next_deadline(), self.farewell()));
         next = earliest(next, self.admin.truncation.map(|truncation| truncation.due));
         next = earliest(next, earliest(self.publishing.next_deadline(), self.dating.next_deadline()));

@@ -60,6 +60,7 @@ impl Topic {
     fn advance_truncation(&mut self, truncation: Truncation, env: &mut TopicEnv<'_>) {
         let Truncation { id, last, until, .. } = truncation;
         if self.ledger.trimmed_up_to() >= last {
+            self.account.hurry();
             return reply(env.out, id, AdminReply::Done); // I2
         }
         let end = self.ledger.end_of_closed(last.ledger);
@@ -94,6 +95,7 @@ impl Topic {
             self.with_sub(sub, env, |sub, sub_env| sub.mark_delete_to(end, MoveReply::Nobody, sub_env));
         }
         self.checkpoint_up_to(end, env);
+        self.account.hurry();
     }
 
     /// The regions whose links have not passed a position.

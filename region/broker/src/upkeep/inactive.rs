@@ -11,7 +11,7 @@
 
 use crate::broker::{Broker, NOBODY};
 use crate::io::BrokerEffect;
-use crate::topic::{Phase, Topic, TopicEnv};
+use crate::topic::{Topic, TopicEnv};
 use base::{Now, RequestId, TopicName};
 use meta_api::{Compare, MetaRequest, Write};
 use tenancy::keys;
@@ -26,8 +26,7 @@ impl Topic {
         env.out.effect(BrokerEffect::Alarm { text });
         self.links.stop("the topic is deleted", env.out);
         self.admin.inactive = Some(besides);
-        self.phase = Phase::Deleting;
-        self.ledger.delete(env.now, &mut self.ledger_fx);
+        self.delete_when_counted(env);
     }
 }
 

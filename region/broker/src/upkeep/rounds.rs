@@ -48,7 +48,7 @@ struct Round {
 }
 
 /// Whether a topic with these policies has work to do without a client.
-fn has_work(policies: &EffectivePolicies, core: &Core) -> bool {
+pub(crate) fn has_work(policies: &EffectivePolicies, core: &Core) -> bool {
     let storage = &policies.storage;
     let evicts = |quota: BacklogQuota| {
         quota.policy == BacklogPolicy::ConsumerBacklogEviction && quota.limit_bytes.or(quota.limit_s).is_some()

@@ -143,7 +143,8 @@ impl ManagedLedger {
             CheckpointRule::Unused => None,
             CheckpointRule::Required => Some(self.cursor_log.checkpoint_floor()),
         };
-        match cursors.into_iter().chain(checkpoint).min() {
+        let uncounted = Some(self.kept_after).filter(|kept| *kept != Position::LATEST);
+        match cursors.into_iter().chain(checkpoint).chain(uncounted).min() {
             Some(floor) => Floor::After(floor),
             None => Floor::Nothing,
         }

@@ -7,6 +7,7 @@ mod keys;
 mod log;
 mod memory;
 mod model;
+mod notes;
 mod rig;
 mod users;
 mod world;

@@ -205,6 +205,7 @@ fn a_subscription_starts_where_its_first_consumer_says() {
 /// A reader on connection 2 whose place is still searched for, on a topic that was just opened.
 fn searching() -> Bed {
     let mut bed = bed(3, |_| ());
+    bed.pass(std::time::Duration::from_secs(1)); // What is counted is not read into the cache by the next owner.
     bed.restart();
     (1..=3).for_each(|conn| bed.connect(conn));
     bed.produce(1, CommandProducer::default());

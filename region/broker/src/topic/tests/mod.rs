@@ -1,5 +1,6 @@
 //! Topics, through a whole broker: what clients, operators and other regions see of them.
 
+mod accounts;
 mod backlog;
 mod both;
 mod compaction;
@@ -21,6 +22,7 @@ mod receipts;
 mod regions;
 mod restart;
 mod resting;
+mod stored_quota;
 mod taken_over;
 mod terminate;
 mod unload;

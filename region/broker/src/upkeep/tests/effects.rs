@@ -90,6 +90,7 @@ const ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("allowedClusters", "tenant.allowedClusters", include_str!("../../../../admin/src/tests/settings.rs"), "a_tenant_has_namespaces_in_its_allowed_clusters_only"),
     ("replicateSubscriptionState", "namespace.replicate_subscription_state topic.replicateSubscriptionState",
         include_str!("../../topic/tests/everywhere.rs"), "policies_and_operators_say_what_is_replicated_where_clients_do_not"),
+    ("maxStoredBytes", "tenant.maxStoredBytes", include_str!("../../topic/tests/stored_quota.rs"), "producers_are_refused_until_consumers_have_made_room"),
     ("geoDurability", "namespace.geoDurability topic.geoDurability", include_str!("../../topic/tests/receipts.rs"), "an_operator_lets_publishing_go_on_at_once_by_the_policy_that_holds"),
     ("deduplicationSnapshotInterval", "namespace.deduplicationSnapshotIntervalSeconds topic.deduplicationSnapshotIntervalS",
         include_str!("../../topic/tests/deduplication.rs"), "what_is_known_is_saved_as_soon_as_topic_namespace_or_server_say"),

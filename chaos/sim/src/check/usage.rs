@@ -1,0 +1,140 @@
+//! What regions say was used, against what clients saw.
+
+use super::{Kind, Violation};
+use crate::history::{AUDIT, History, MOVER, SubKey};
+use base::Position;
+use broker::accounting::{Amount, Meter, Usage};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a subscription got: each entry's size, and its producer.
+type Got = BTreeMap<Position, (Amount, usize)>;
+
+/// No counter ever goes back, and in the end each is what the history says.
+pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
+    let mut last: BTreeMap<usize, Usage> = BTreeMap::new();
+    for (region, usage) in &history.usage {
+        let before = last.insert(*region, *usage).unwrap_or_default();
+        let fell = |meter: &Meter| *meter != Meter::Stored && !is_within(before[*meter], usage[*meter]);
+        for meter in Meter::ALL.into_iter().filter(fell) {
+            let text = format!("region {region}: {meter:?} went back from {:?} to {:?}", before[meter], usage[meter]);
+            found.push(Violation::new(Kind::Usage, text));
+        }
+    }
+    let Some(trimmed) = &history.trimmed else { return };
+    let got = got(history);
+    for region in (0..history.regions).filter(|region| !history.is_lost(*region)) {
+        let usage = last.get(&region).copied().unwrap_or_default();
+        let subs = || got.iter().filter(|(sub, _)| sub.region == region);
+        let logs = || subs().filter(|(sub, _)| sub.name == AUDIT);
+        let mut expect = |what: &str, counted: Amount, (least, most): (Amount, Amount)| {
+            if !is_within(least, counted) || !is_within(counted, most) {
+                let text = format!("region {region}: {what} is {counted:?}, not from {least:?} to {most:?}");
+                found.push(Violation::new(Kind::Usage, text));
+            }
+        };
+        let of = |wanted: &dyn Fn(usize) -> bool| {
+            sum(logs().flat_map(|(_, log)| log.values()).filter(|(_, by)| wanted(*by)).map(|(size, _)| *size))
+        };
+        let (all, own) = (of(&|_| true), of(&|by| history.producers[by].region == region));
+        expect("all that came in", sum([usage[Meter::In], usage[Meter::ReplicatedIn]]), (all, all));
+        let for_others = |amount| sum((1..history.regions).map(|_| amount));
+        if history.follows_home {
+            expect("replicated out", usage[Meter::ReplicatedOut], (Amount::default(), for_others(all)));
+        } else {
+            expect("in", usage[Meter::In], (own, own));
+            let sent = for_others(of(&|by| history.producers[by].region == region && !history.producers[by].local));
+            let least = if history.lost.is_empty() { sent } else { Amount::default() };
+            expect("replicated out", usage[Meter::ReplicatedOut], (least, sent));
+        }
+        let bounds: Vec<_> = subs().map(|(sub, own)| acknowledged(history, &got, sub, own)).collect();
+        expect("out", usage[Meter::Out], (sum(bounds.iter().map(|b| b.0)), sum(bounds.iter().map(|b| b.1))));
+        let kept = logs().flat_map(|(sub, log)| {
+            let end = trimmed.get(&(region, sub.topic.clone())).copied().unwrap_or(Position::EARLIEST);
+            log.range(end.next()..).map(|(_, (size, _))| Amount(1, size.1))
+        });
+        let kept = sum(kept);
+        expect("stored", usage[Meter::Stored], (kept, Amount(kept.0, kept.1 + kept.0 * HEAD_BYTES_MAX)));
+    }
+}
+
+/// What the log keeps with each entry.
+const HEAD_BYTES_MAX: u64 = 39;
+
+fn got(history: &History) -> BTreeMap<&SubKey, Got> {
+    let mut got: BTreeMap<&SubKey, Got> = BTreeMap::new();
+    for delivered in &history.delivered {
+        let bytes = delivered.messages.first().and_then(|first| history.entry_bytes.get(first)).copied().unwrap_or(0);
+        let producer = delivered.messages.first().map_or(0, |message| message.producer);
+        let size = Amount(delivered.messages.len() as u64, bytes);
+        got.entry(&delivered.sub).or_default().insert(delivered.position, (size, producer));
+    }
+    got
+}
+
+/// The least and the most that a subscription at rest has acknowledged in its region.
+fn acknowledged(history: &History, all: &BTreeMap<&SubKey, Got>, sub: &SubKey, own: &Got) -> (Amount, Amount) {
+    let (nothing, once) = (Amount::default(), sum(own.values().map(|(size, _)| *size)));
+    let is_twin = |other: &&SubKey| other.name == MOVER && other.topic == sub.topic && other.region != sub.region;
+    let seeks = history.seeks.iter().filter(|seek| seek.sub == *sub).count();
+    match sub.name.as_str() {
+        AUDIT if history.read_back.is_some() => (nothing, nothing),
+        // What it got here it may have acknowledged there.
+        MOVER if all.keys().any(is_twin) => (nothing, once),
+        _ if seeks == 0 => (once, once),
+        // A seek passes over what is not acknowledged, and brings again what was.
+        _ => {
+            let answered = history.answered.iter().filter(|answered| answered.sub == *sub);
+            let acked: BTreeSet<&Position> = answered.flat_map(|answered| &answered.positions).collect();
+            (sum(acked.into_iter().filter_map(|position| Some(own.get(position)?.0))), sum((0..=seeks).map(|_| once)))
+        }
+    }
+}
+
+fn sum(amounts: impl IntoIterator<Item = Amount>) -> Amount {
+    amounts.into_iter().fold(Amount::default(), |sum, more| Amount(sum.0 + more.0, sum.1 + more.1))
+}
+
+fn is_within(less: Amount, more: Amount) -> bool {
+    less.0 <= more.0 && less.1 <= more.1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{Delivered, Message, ProducerPlan};
+    use base::LedgerId;
+
+    /// What is found when a region that stored and delivered a batch of two, of 50 bytes, says so in turn.
+    fn judged(change: impl Fn(&mut Usage), then: impl Fn(&mut Usage)) -> Vec<String> {
+        let (topic, position) = ("t".to_owned(), Position::new(LedgerId(1), 0));
+        let sub = SubKey { region: 0, topic: topic.clone(), name: AUDIT.to_owned() };
+        let (messages, absent) = ((0..2).map(|number| Message { producer: 0, number }).collect(), Vec::new());
+        let mut first = Usage::default();
+        (first[Meter::In], first[Meter::Out], first[Meter::Stored]) = (Amount(2, 50), Amount(2, 50), Amount(1, 73));
+        let mut last = first;
+        change(&mut first);
+        then(&mut last);
+        let history = History {
+            regions: 1,
+            producers: vec![ProducerPlan { region: 0, topic, messages: 2, local: false }],
+            delivered: vec![Delivered { sub, session: 0, position, messages, redelivery: 0, absent, step: 0, boot: 0 }],
+            entry_bytes: BTreeMap::from([(Message { producer: 0, number: 0 }, 50)]),
+            usage: vec![(0, first), (0, last)],
+            trimmed: Some(BTreeMap::new()),
+            ..History::default()
+        };
+        let mut found = Vec::new();
+        check_usage(&history, &mut found);
+        found.into_iter().map(|violation| violation.text).collect()
+    }
+
+    #[test]
+    fn one_message_too_many_in_any_counter_and_a_step_back_are_found() {
+        assert_eq!(judged(|_| (), |_| ()), [""; 0]);
+        for meter in [Meter::In, Meter::Out, Meter::ReplicatedIn, Meter::ReplicatedOut, Meter::Stored] {
+            assert!(!judged(|_| (), |usage| usage[meter].0 += 1).is_empty(), "{meter:?}");
+        }
+        assert!(judged(|usage| usage[Meter::Out].1 -= 1, |usage| usage[Meter::Out].1 -= 1)[0].contains("out is"));
+        assert!(judged(|usage| usage[Meter::Egress].0 += 1, |_| ())[0].contains("Egress went back"));
+    }
+}

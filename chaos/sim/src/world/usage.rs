@@ -1,0 +1,40 @@
+//! What the metadata of each region says was used, for the checker.
+//!
+//! **Not here**  Judging (`check::usage`).
+
+use super::{Phase, World};
+use crate::check::check_usage;
+use crate::queue::{SECOND, Time};
+
+/// So long after everything is at rest, something that is counted twice would have shown …
+const COUNTED_AFTER: Time = 3 * SECOND;
+/// … and after so long everything must be counted.
+const COUNTED_WITHIN: Time = 60 * SECOND;
+
+impl World {
+    pub(super) fn note_usage(&mut self) {
+        for (index, region) in self.regions.iter().enumerate() {
+            let usage = region.usage();
+            if self.history.usage.iter().rfind(|(own, _)| *own == index).is_none_or(|(_, last)| *last != usage) {
+                self.history.usage.push((index, usage));
+            }
+        }
+    }
+
+    /// Everything is at rest. A planted bug is to be found by what it does to messages.
+    pub(super) fn begin_counting(&mut self) {
+        let (since, next) = (self.now, self.now + COUNTED_AFTER);
+        self.phase = if self.mistakes.bug.is_some() { Phase::Over } else { Phase::Counting { since, next } };
+    }
+
+    pub(super) fn look_at_usage(&mut self, since: Time) {
+        let regions = self.regions.iter().enumerate();
+        let trimmed =
+            regions.flat_map(|(index, region)| region.trimmed().map(move |(topic, end)| ((index, topic), end)));
+        self.history.trimmed = Some(trimmed.collect());
+        let mut found = Vec::new();
+        check_usage(&self.history, &mut found);
+        let is_over = found.is_empty() || self.now - since > COUNTED_WITHIN;
+        self.phase = if is_over { Phase::Over } else { Phase::Counting { since, next: self.now + 2 * SECOND } };
+    }
+}

@@ -1,0 +1,39 @@
+//! `meridian admin tenants usage`: one line for each tenant, or for a tenant and each of its namespaces; or the server's CSV.
+
+use super::api::{Api, granted};
+use super::request::Request;
+use super::show::{self, Form, scalar};
+use crate::exit::Failure;
+use serde_json::Value;
+
+const COUNTERS: &str = "msgIn bytesIn msgOut bytesOut bytesReplicatedIn bytesReplicatedOut bytesEgress storedBytes";
+
+pub(super) async fn print(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
+    if request.is("csv") {
+        let answer = granted(api.ask("GET", &format!("{}?format=csv", request.path), None).await?)?;
+        return show::lines(&String::from_utf8_lossy(&answer.body).lines().map(str::to_owned).collect::<Vec<_>>());
+    }
+    let usage = api.send(request).await?;
+    if form == Form::Table { show::lines(&table(&usage)) } else { show::print(&usage, form) }
+}
+
+fn table(usage: &Value) -> Vec<String> {
+    let rows: Vec<&Value> = match usage {
+        Value::Array(tenants) => tenants.iter().collect(),
+        tenant => std::iter::once(tenant).chain(tenant["namespaces"].as_array().into_iter().flatten()).collect(),
+    };
+    let counters = || COUNTERS.split(' ');
+    let mut lines = vec![std::iter::once("name").chain(counters()).map(str::to_owned).collect::<Vec<_>>()];
+    for row in rows {
+        let name = scalar(row.get("namespace").unwrap_or_else(|| &row["tenant"]));
+        let name = if row["deleted"] == true { format!("{name} (deleted)") } else { name };
+        lines.push(std::iter::once(name).chain(counters().map(|counter| scalar(&row[counter]))).collect());
+    }
+    let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
+    let widths: Vec<usize> = (0..lines[0].len()).map(width).collect();
+    let padded = |line: &Vec<String>| {
+        let numbers = line.iter().zip(&widths).skip(1).map(|(cell, width)| format!("  {cell:>width$}"));
+        format!("{:<width$}{}", line[0], numbers.collect::<String>(), width = widths[0])
+    };
+    lines.iter().map(padded).collect()
+}

@@ -1,0 +1,51 @@
+//! What tenants have used in the whole region. Every node shows the same, so that none takes it along when it goes.
+
+use super::number;
+use super::text::{Families, Labels};
+use base::TenantName;
+use broker::Core;
+use broker::accounting::Usage;
+
+/// Tenants that have series, the first by their names.
+const TENANTS_MAX: usize = 2_000;
+
+/// In the order of [`Usage::fields`].
+const FAMILIES: [(&str, &str); 12] = [
+    ("meridian_tenant_in_messages_total", "Messages of producers that the region stored."),
+    ("meridian_tenant_in_bytes_total", "Bytes of producers that the region stored."),
+    ("meridian_tenant_out_messages_total", "Messages that consumers acknowledged or readers got."),
+    ("meridian_tenant_out_bytes_total", "Bytes that consumers acknowledged or readers got."),
+    ("meridian_tenant_replicated_in_messages_total", "Messages of other regions that this one stored."),
+    ("meridian_tenant_replicated_in_bytes_total", "Bytes of other regions that this one stored."),
+    ("meridian_tenant_replicated_out_messages_total", "Messages that other regions confirmed."),
+    ("meridian_tenant_replicated_out_bytes_total", "Bytes that other regions confirmed."),
+    ("meridian_tenant_egress_messages_total", "Messages sent to consumers and regions, each time."),
+    ("meridian_tenant_egress_bytes_total", "Bytes sent to consumers and regions, each time."),
+    ("meridian_tenant_stored_entries", "Entries in the logs of the region."),
+    ("meridian_tenant_stored_bytes", "Bytes of one copy of the logs of the region."),
+];
+
+/// The tenants that have used something.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TenantsUsage {
+    shown: Vec<(TenantName, Usage)>,
+    left_out: usize,
+}
+
+impl TenantsUsage {
+    pub(super) fn of(core: &Core) -> Self {
+        let mut all = core.directory.tenants().filter_map(|(tenant, _)| Some((tenant.clone(), core.usage.of(tenant)?)));
+        Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count() }
+    }
+
+    pub(super) fn add(&self, families: &mut Families, cluster: &Labels) {
+        for (tenant, usage) in &self.shown {
+            let labels = cluster.and("tenant", tenant.as_str());
+            for ((name, help), (_, value)) in FAMILIES.into_iter().zip(usage.fields()) {
+                families.add(name, help, &labels, number(value));
+            }
+        }
+        let help = "Tenants whose usage has no series on this page.";
+        families.add("meridian_metrics_tenants_left_out", help, cluster, self.left_out as f64);
+    }
+}

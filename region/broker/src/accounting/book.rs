@@ -1,0 +1,45 @@
+//! The totals of all tenants as this node has been told of them.
+
+use super::Usage;
+use base::{NamespaceName, NodeId, TenantName};
+use meta_api::MetaEvent;
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::keys;
+
+/// A view of the records under `/usage/`.
+#[derive(Debug, Default)]
+pub struct Book {
+    /// With their versions.
+    records: BTreeMap<(NamespaceName, NodeId), (u64, Usage)>,
+    tenants: BTreeMap<TenantName, Usage>,
+    /// Tenants whose topics were told that they store as much as they may.
+    pub(super) full: BTreeSet<TenantName>,
+}
+
+impl Book {
+    /// Of the whole region; `None` for a tenant that has no record.
+    pub fn of(&self, tenant: &TenantName) -> Option<Usage> {
+        self.tenants.get(tenant).copied()
+    }
+
+    /// Takes in a change, and says whose it is.
+    pub(super) fn apply(&mut self, event: &MetaEvent) -> Option<TenantName> {
+        let key = keys::read_usage_key(&event.key)?;
+        let tenant = key.0.tenant().clone();
+        let usage = event.value.as_deref().and_then(Usage::decode);
+        let before = match usage {
+            Some(usage) => self.records.insert(key, (event.revision, usage)),
+            None => self.records.remove(&key),
+        };
+        let sum = self.tenants.entry(tenant.clone()).or_default();
+        *sum += usage.unwrap_or_default() - before.map(|(_, usage)| usage).unwrap_or_default();
+        if *sum == Usage::default() {
+            self.tenants.remove(&tenant);
+        }
+        Some(tenant)
+    }
+
+    pub(super) fn record(&self, namespace: &NamespaceName, node: NodeId) -> Option<(u64, Usage)> {
+        self.records.get(&(namespace.clone(), node)).copied()
+    }
+}

@@ -1,0 +1,169 @@
+//! How far a topic is in the totals, and what it adds to them when that moves.
+//!
+//! **Invariants**
+//! - I1  a claim holds only while the log's record has the version that it was made with: once another owner has opened the log, the
+//!   mark that it reads is final.
+
+use super::{Amount, Meter, Usage};
+use base::{LedgerId, Position};
+use managed::{LedgerRecord, ManagedRecord};
+use meta_api::Versioned;
+use serde::{Deserialize, Serialize};
+
+/// The record beside a topic's log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Mark {
+    /// Entries up to this one have been counted as they came in.
+    pub position: Position,
+    /// The bytes of its ledger up to it, if that is not trimmed.
+    pub tail: u64,
+    pub stored: Amount,
+    #[serde(default, skip_serializing_if = "Passed::is_none")]
+    pub passed: Passed,
+    /// A cursor ledger that is not written any more, and of which nothing is left to count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sealed: Option<LedgerId>,
+}
+
+/// What the cursors of a topic have passed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Passed {
+    /// Sums begin anew, under another number, after a version that does not count has written the cursors.
+    pub series: u64,
+    pub out: Amount,
+    pub replicated: Amount,
+}
+
+/// A mark, and what has come in since.
+#[derive(Debug)]
+pub(crate) struct Balance {
+    pub mark: Mark,
+    /// `None`: the metadata has no mark yet.
+    pub version: Option<u64>,
+    /// The last entry that came in.
+    pub position: Position,
+    pub published: Amount,
+    pub replicated: Amount,
+}
+
+/// What is durable of a log.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Standing {
+    /// `None`: the log is gone, and the mark is to go too.
+    pub log_version: Option<u64>,
+    pub tail: u64,
+    pub stored: Amount,
+    pub passed: Option<Passed>,
+    pub sealed: Option<LedgerId>,
+}
+
+/// A move of one mark.
+#[derive(Debug)]
+pub(crate) struct Claim {
+    pub mark: Mark,
+    /// What it adds to the totals.
+    pub usage: Usage,
+    pub mark_version: Option<u64>,
+    /// I1
+    pub log_version: Option<u64>,
+}
+
+/// What became of a claim.
+#[derive(Debug)]
+pub(crate) enum Verdict {
+    Written {
+        version: u64,
+    },
+    /// The log's record has changed (I1).
+    Outdated,
+    /// The metadata has another mark, which a former topic of that name has left.
+    OtherMark(Option<Versioned>),
+    /// Nothing was written, for no reason of its own.
+    Again,
+}
+
+impl Default for Mark {
+    fn default() -> Self {
+        let (stored, passed) = (Amount::default(), Passed::default());
+        Self { position: Position::EARLIEST, tail: 0, stored, passed, sealed: None }
+    }
+}
+
+impl Mark {
+    /// A damaged one counts as the mark of a log that is counted up to its end: nothing may be counted twice.
+    pub(crate) fn decode(record: &[u8], end: Position) -> Self {
+        serde_json::from_slice(record).unwrap_or_else(|_| Self { position: end, ..Self::default() })
+    }
+
+    /// Whether the next owner of this log would find nothing to count.
+    pub(crate) fn covers(&self, log: &ManagedRecord) -> bool {
+        let last = log.ledgers.last().map_or(log.trimmed, |ledger| {
+            Position::new(ledger.id, i64::try_from(ledger.entries).unwrap_or(i64::MAX) - 1)
+        });
+        log.ledgers.iter().all(|ledger| ledger.closed_ms.is_some())
+            && self.position == last
+            && self.stored.1 == log.ledgers.iter().map(LedgerRecord::plain_bytes).sum::<u64>()
+            && (self.sealed == log.cursor_ledger || last == Position::EARLIEST)
+    }
+}
+
+impl Passed {
+    fn is_none(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+impl Default for Balance {
+    fn default() -> Self {
+        let nothing = Amount::default();
+        let position = Position::EARLIEST;
+        Self { mark: Mark::default(), version: None, position, published: nothing, replicated: nothing }
+    }
+}
+
+impl Balance {
+    /// `None` when the mark says all there is to say.
+    pub(crate) fn claim(&self, standing: &Standing) -> Option<Claim> {
+        let old = self.mark;
+        // Cursors that were lost or put back take nothing back.
+        let is_behind = |new: &Passed| {
+            new.series == old.passed.series
+                && (new.out.0 < old.passed.out.0 || new.replicated.0 < old.passed.replicated.0)
+        };
+        let passed = standing.passed.filter(|new| !is_behind(new)).unwrap_or(old.passed);
+        let Standing { tail, stored, sealed, .. } = *standing;
+        let mark = Mark { position: self.position, tail, stored, passed, sealed };
+        let is_news = match self.version {
+            None => self.position != Position::EARLIEST,
+            // A cursor ledger that is written again is another one than the mark names.
+            Some(_) => standing.log_version.is_none() || Mark { sealed: mark.sealed.or(old.sealed), ..mark } != old,
+        };
+        if !is_news {
+            return None;
+        }
+        let before = if old.passed.series == passed.series { old.passed } else { Passed::default() };
+        let mut usage = Usage::default();
+        (usage[Meter::In], usage[Meter::ReplicatedIn]) = (self.published, self.replicated);
+        usage[Meter::Out] = passed.out - before.out;
+        usage[Meter::ReplicatedOut] = passed.replicated - before.replicated;
+        usage[Meter::Stored] = mark.stored - old.stored;
+        Some(Claim { mark, usage, mark_version: self.version, log_version: standing.log_version })
+    }
+
+    pub(crate) fn settle(&mut self, claim: &Claim, verdict: &Verdict) {
+        match verdict {
+            Verdict::Written { version } => {
+                assert_eq!(self.version, claim.mark_version, "Balance I1: a claim is made of the mark that it moves");
+                (self.mark, self.version) = (claim.mark, Some(*version));
+                self.published = self.published - claim.usage[Meter::In];
+                self.replicated = self.replicated - claim.usage[Meter::ReplicatedIn];
+            }
+            Verdict::OtherMark(found) => {
+                let other = found.as_ref().map(|found| Mark::decode(&found.value, self.position));
+                self.mark.stored = other.unwrap_or_default().stored;
+                self.version = found.as_ref().map(|found| found.version);
+            }
+            Verdict::Outdated | Verdict::Again => (),
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! Finds topics that are not loaded and may hold more than their marks say, and loads them until they are counted.
+//!
+//! **What**  After a start, and when owners have changed, a node reads the records of all logs with their marks. It writes nothing
+//! for a topic that was closed in order. A mark whose log is gone is removed, and what it says is stored with it.
+//!
+//! **Invariants**
+//! - I1  at most [`VISITS_MAX`] topics are being counted at a time, so that those of clients find storage free.
+//! - I2  a sweep that found something is followed by another, ever later; one that found nothing by none.
+
+use super::accountant::Ended;
+use super::mark::{Balance, Mark, Standing};
+use super::writing::OF_SWEEP;
+use crate::broker::Broker;
+use crate::topic::open::CreateTopic;
+use crate::upkeep::rounds::has_work;
+use base::{Mono, Now, OwnerId, Position, TopicName, earliest};
+use cluster::Owner;
+use managed::ManagedRecord;
+use meta_api::{MetaRequest, MetaResponse, Versioned};
+use std::time::Duration;
+use tenancy::keys::{self, Key};
+
+const SOON: Duration = Duration::from_secs(2);
+/// So often the time to the next sweep is doubled (I2).
+const DOUBLINGS_MAX: u32 = 8;
+/// From one portion to the next.
+const REST: Duration = Duration::from_millis(20);
+/// For an answer of the metadata, and for a topic.
+const PATIENCE: Duration = Duration::from_secs(10);
+const RECORDS_AT_ONCE: u32 = 512;
+const VISITS_MAX: usize = 16;
+
+/// The sweep that is under way, and the next.
+#[derive(Debug, Default)]
+pub(crate) struct Sweep {
+    has_started: bool,
+    next: Option<Mono>,
+    /// Sweeps in a row that found something.
+    finds: u32,
+    /// Of the last request.
+    seq: u64,
+    round: Option<Round>,
+}
+
+#[derive(Debug, Default)]
+struct Round {
+    due: Mono,
+    /// The last key that was read.
+    after: Option<String>,
+    is_read: bool,
+    has_found: bool,
+    waiting: Vec<TopicName>,
+    /// Topics that are being counted, and until when they are waited for.
+    visits: Vec<(OwnerId, Mono)>,
+}
+
+impl Sweep {
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.round.as_ref().map(|round| round.due).or(self.next)
+    }
+
+    /// The node hears of the metadata, perhaps for the first time.
+    pub(crate) fn note_start(&mut self, now: Mono) {
+        if !std::mem::replace(&mut self.has_started, true) {
+            self.begin_soon(now);
+        }
+    }
+
+    pub(crate) fn begin_soon(&mut self, now: Mono) {
+        self.next = earliest(self.next, Some(now + SOON));
+    }
+
+    fn finish(&mut self, now: Mono, round: &Round) {
+        if round.has_found {
+            self.next = earliest(self.next, Some(now + SOON * (1 << self.finds.min(DOUBLINGS_MAX)))); // I2
+        }
+        self.finds = if round.has_found { self.finds + 1 } else { 0 };
+    }
+}
+
+impl Broker {
+    pub(crate) fn on_sweep_deadline(&mut self, now: Now) {
+        let sweep = &mut self.topics.sweep;
+        if sweep.next_deadline().is_none_or(|due| due > now.mono) {
+            return;
+        }
+        let mut round = sweep.round.take().unwrap_or_else(|| {
+            sweep.next = None;
+            Round::default()
+        });
+        self.begin_homes(now);
+        let is_busy = |slot: &OwnerId| self.topics.by_slot.get(slot).is_some_and(|topic| !topic.account.is_current());
+        round.visits.retain(|(slot, until)| now.mono < *until && is_busy(slot));
+        while round.visits.len() < VISITS_MAX
+            && let Some(name) = round.waiting.pop()
+        {
+            round.visits.extend(self.load_to_count(now, &name).map(|slot| (slot, now.mono + PATIENCE))); // I1
+        }
+        let sweep = &mut self.topics.sweep;
+        round.due = now.mono + REST;
+        if round.waiting.is_empty() {
+            if round.is_read {
+                return sweep.finish(now.mono, &round);
+            }
+            (sweep.seq, round.due) = (sweep.seq + 1, now.mono + PATIENCE);
+            let (prefix, after) = (keys::MANAGED_LEDGERS.to_owned(), round.after.clone());
+            let request = MetaRequest::Range { prefix, after, limit: RECORDS_AT_ONCE };
+            self.out.ask_for_accounts(OF_SWEEP | sweep.seq, request);
+        }
+        sweep.round = Some(round);
+    }
+
+    pub(super) fn handle_sweep_page(&mut self, now: Now, seq: u64, response: MetaResponse) {
+        let sweep = &mut self.topics.sweep;
+        let Some(mut round) = sweep.round.take_if(|_| seq == sweep.seq) else { return };
+        round.due = now.mono + SOON;
+        if let MetaResponse::Range { mut items, more } = response {
+            if more && items.len() > 1 {
+                items.pop_if(|(key, _)| !key.ends_with(keys::USAGE_MARK)); // It comes again, with its mark.
+            }
+            (round.after, round.is_read) = (items.last().map(|(key, _)| key.clone()), !more);
+            round.due = now.mono + REST;
+            self.look_through(items, &mut round);
+        }
+        self.topics.sweep.round = Some(round);
+    }
+
+    fn look_through(&mut self, items: Vec<(String, Versioned)>, round: &mut Round) {
+        let mut items = items.into_iter().peekable();
+        while let Some((key, record)) = items.next() {
+            let of_mark = key.strip_suffix(keys::USAGE_MARK);
+            let mark = items.next_if(|(next, _)| next.strip_suffix(keys::USAGE_MARK) == Some(&key));
+            let Some(Key::ManagedLedger(name)) = Key::parse(of_mark.unwrap_or(&key)) else { continue };
+            if self.topics.has(&name) || matches!(self.core.owner_of(&name), Owner::By(_)) {
+                continue;
+            }
+            if of_mark.is_some() {
+                self.remove_mark(name, &record);
+                continue;
+            }
+            let mark = mark.map(|(_, mark)| Mark::decode(&mark.value, Position::EARLIEST)).unwrap_or_default();
+            let is_behind = ManagedRecord::read(&record.value).is_some_and(|log| !mark.covers(&log));
+            if is_behind && self.core.directory.has_topic(&name) {
+                round.has_found = true;
+                round.waiting.push(name);
+            }
+        }
+    }
+
+    fn remove_mark(&mut self, name: TopicName, found: &Versioned) {
+        let mark = Mark::decode(&found.value, Position::EARLIEST);
+        let balance = Balance { mark, version: Some(found.version), ..Balance::default() };
+        let slot = self.topics.new_slot();
+        self.topics.accountant.take_over(slot, Ended { name, balance, standing: Standing::default() });
+    }
+
+    /// The slot of the topic when it is loaded by this. The leader finds an owner for one that has none.
+    fn load_to_count(&mut self, now: Now, name: &TopicName) -> Option<OwnerId> {
+        let policies = self.core.directory.effective(name).filter(|_| !self.topics.has(name))?;
+        if self.core.owner_of(name) == Owner::Nobody {
+            let bundle = self.core.bundle_of(name).filter(|_| self.core.leader == Some(self.core.options.node))?;
+            self.with_bundles(now, |bundles, env| bundles.assign(&bundle, env));
+            return None;
+        }
+        self.bundles.require_ours(&self.core, name).and_then(|()| self.core.require_copies(name)).ok()?;
+        let is_visit = !has_work(&policies, &self.core);
+        let (topics, mut env) = self.topics_at(now);
+        let slot = topics.open(name, CreateTopic::Never, &mut env);
+        topics.by_slot.get_mut(&slot)?.account.is_visit = is_visit;
+        Some(slot)
+    }
+}

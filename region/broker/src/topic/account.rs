@@ -1,0 +1,397 @@
+//! A topic's part in accounting: it counts what is stored, reads what a former owner has left uncounted, and claims it.
+//!
+//! **States**  Shut → AwaitsMark → Behind (entries after the mark are read) → Current → Shut (the log is deleted). Clients are
+//! served all the while.
+//!
+//! **Invariants**
+//! - I1  nothing is trimmed that the mark does not cover, or that is owed.
+//! - I2  a log is deleted when its mark says that all of it is counted and nothing is stored, or after [`DELETE_WITHIN`].
+//! - I3  a ledger whose bytes recovery has estimated is measured before the mark passes it: from the mark's on, entry by entry.
+//!
+//! **Not here**  What marks and claims are (`accounting::mark`), counting acknowledgements (`accounting::outflow`).
+
+use crate::accounting::Amount;
+use crate::accounting::accountant::{Accountant, Ended};
+use crate::accounting::mark::{Balance, Claim, Mark, Passed, Standing, Verdict};
+use crate::accounting::outflow::{Log, Note, Span};
+use crate::accounting::sweep::Sweep;
+use crate::io::BrokerEffect;
+use crate::topic::{Phase, Topic, TopicEnv};
+use base::{EntryId, Epoch, LedgerId, Mono, Position, earliest};
+use managed::{Entry, Read, ReadError, ReadId};
+use meta_api::{MetaResponse, Write};
+use std::time::Duration;
+use wire::stored::StoredHead;
+
+const DELETE_WITHIN: Duration = Duration::from_secs(3);
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// After so many reads in a row that failed, the rest of the ledger stays uncounted: it would hold trimming back for ever.
+const FAILURES_MAX: u32 = 300;
+const READ_ENTRIES: u32 = 1_000;
+const READ_BYTES: u64 = 1 << 20;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Stage {
+    #[default]
+    Shut,
+    AwaitsMark,
+    Behind,
+    Current,
+}
+
+/// What the accountant knows of the topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Listed {
+    #[default]
+    No,
+    Soon,
+    Now,
+    /// Its claim is under way.
+    Sent,
+}
+
+/// Of one topic.
+#[derive(Debug, Default)]
+pub(crate) struct Account {
+    balance: Balance,
+    stage: Stage,
+    listed: Listed,
+    /// Somebody waits for the next claim.
+    is_hurried: bool,
+    /// It was loaded only to be counted, and nobody has come since.
+    pub is_visit: bool,
+    /// The log was deleted before its mark said so.
+    leaves_mark: bool,
+    /// A version of the log's record with which a claim was refused.
+    outdated: u64,
+    work: Option<Box<Work>>,
+}
+
+/// What few topics do at a time.
+#[derive(Debug, Default)]
+struct Work {
+    /// What former owners stored and is not counted; before the mark is known, all of it.
+    gap: Option<Span>,
+    /// The ledger in which the gap begins, and its bytes before that (I3).
+    measured: Option<(LedgerId, u64)>,
+    reading: Option<ReadId>,
+    /// When the mark is asked for again, or the log is read again.
+    retry_at: Option<Mono>,
+    failures: u32,
+    /// When the log is deleted at the latest (I2).
+    delete_by: Option<Mono>,
+}
+
+impl Account {
+    /// An entry became durable.
+    pub(super) fn count_stored(&mut self, position: Position, head: &StoredHead, bytes: u64) {
+        self.balance.position = position;
+        self.count_in(head, bytes);
+    }
+
+    fn count_in(&mut self, head: &StoredHead, bytes: u64) {
+        let sum = if head.origin.is_some() { &mut self.balance.replicated } else { &mut self.balance.published };
+        *sum += Amount(head.messages.into(), bytes);
+    }
+
+    pub(super) fn hurry(&mut self) {
+        self.is_hurried = true;
+    }
+
+    pub(crate) fn is_current(&self) -> bool {
+        self.stage == Stage::Current
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.work.as_ref().and_then(|work| earliest(work.retry_at, work.delete_by))
+    }
+}
+
+impl Topic {
+    // ---- opening ----
+
+    /// The log is open, and nothing was added or acknowledged yet.
+    pub(super) fn open_account(&mut self, env: &mut TopicEnv<'_>) {
+        if let Some(note) = Note::durable(&self.ledger) {
+            (self.outflow.may_owe, self.outflow.note) = (note.oldest_owed().is_some(), note);
+        }
+        let last = self.ledger.last_confirmed();
+        self.account.balance.position = last;
+        if last == Position::EARLIEST && self.ledger.epoch() == Epoch(1) {
+            self.account.stage = Stage::Current;
+            return;
+        }
+        self.account.stage = Stage::AwaitsMark;
+        let (gap, retry_at) = (Some((Position::EARLIEST, last)), Some(env.now.mono));
+        self.account.work = Some(Box::new(Work { gap, retry_at, ..Work::default() }));
+    }
+
+    pub(crate) fn handle_mark(&mut self, response: MetaResponse, env: &TopicEnv<'_>) {
+        let account = &mut self.account;
+        let (Stage::AwaitsMark, MetaResponse::Value(found)) = (account.stage, response) else { return };
+        let Some((work, (_, last))) = account.work.as_mut().and_then(|work| work.gap.map(|gap| (work, gap))) else {
+            return;
+        };
+        let mut mark = match &found {
+            Some(found) => Mark::decode(&found.value, last),
+            None if self.ledger.is_metered() => Mark::default(),
+            None => Mark { position: last, ..Mark::default() },
+        };
+        if mark.position > last {
+            mark.position = Position::EARLIEST; // It is of a former log of this name.
+        }
+        (account.balance.mark, account.balance.version) = (mark, found.map(|found| found.version));
+        (work.gap, work.retry_at) = ((mark.position < last).then(|| (mark.position.next(), last)), None);
+        account.stage = if work.gap.is_some() { Stage::Behind } else { Stage::Current };
+        work.measured = (mark.tail > 0).then_some((mark.position.ledger, mark.tail));
+        self.measure(mark.position, 0, env);
+    }
+
+    /// An entry of a former owner adds these bytes to its ledger; with the last one that is measured (I3).
+    fn measure(&mut self, position: Position, bytes: u64, env: &TopicEnv<'_>) {
+        let Some(work) = &mut self.account.work else { return };
+        if position.entry == EntryId(0) && bytes > 0 {
+            work.measured = Some((position.ledger, 0));
+        }
+        let Some((ledger, sum)) = work.measured.as_mut().filter(|(ledger, _)| *ledger == position.ledger) else {
+            return;
+        };
+        *sum += bytes;
+        if self.ledger.end_of_closed(*ledger) == Some(position) {
+            self.ledger.correct_bytes(env.now, *ledger, *sum, &mut self.ledger_fx);
+        }
+    }
+
+    // ---- after every input ----
+
+    /// Does what can be done; true when the log has effects to settle.
+    pub(super) fn settle_account(&mut self, env: &mut TopicEnv<'_>) -> bool {
+        if self.account.stage == Stage::Shut || !matches!(self.phase, Phase::Ready | Phase::Deleting) {
+            return false;
+        }
+        if self.account.work.is_some() || self.outflow.note.next_owed().is_some() {
+            self.work_on_account(env);
+        }
+        let mut kept = self.account.balance.mark.position;
+        if self.outflow.may_owe {
+            let durable = Note::durable(&self.ledger).and_then(|note| note.oldest_owed());
+            let oldest = durable.into_iter().chain(self.outflow.note.oldest_owed()).min();
+            self.outflow.may_owe = oldest.is_some();
+            kept = oldest.map_or(kept, |oldest| kept.min(oldest.previous()));
+        }
+        self.ledger.keep_after(env.now, kept, &mut self.ledger_fx); // I1
+        let delete_by = self.account.work.as_ref().and_then(|work| work.delete_by);
+        if delete_by.is_some_and(|by| by <= env.now.mono || self.is_counted()) {
+            self.account.leaves_mark = !self.is_counted(); // I2
+            (self.account.stage, self.account.work) = (Stage::Shut, None);
+            self.ledger.delete(env.now, &mut self.ledger_fx);
+        } else if self.account.is_visit && self.is_counted() && self.ledger.is_record_still() {
+            self.account.is_visit = false;
+            self.begin_close(env);
+        }
+        !self.ledger_fx.is_empty()
+    }
+
+    fn work_on_account(&mut self, env: &mut TopicEnv<'_>) {
+        let now = env.now.mono;
+        loop {
+            let work = self.account.work.get_or_insert_default();
+            if work.reading.is_some() || work.retry_at.is_some_and(|at| at > now) {
+                return;
+            }
+            work.retry_at = None;
+            if self.account.stage == Stage::AwaitsMark {
+                work.retry_at = Some(now + RETRY_AFTER);
+                return env.out.ask_for_mark(self.slot, &self.name);
+            }
+            let Some((first, last)) = work.gap.or_else(|| self.outflow.note.next_owed()) else {
+                self.account.work.take_if(|work| work.delete_by.is_none());
+                return;
+            };
+            let wanted = self.ledger.entries_after(first.previous()).saturating_sub(self.ledger.entries_after(last));
+            let entries = u32::try_from(wanted).unwrap_or(u32::MAX).min(READ_ENTRIES);
+            if entries == 0 {
+                self.count_read(&[], last, env);
+                continue;
+            }
+            match self.ledger.read(env.now, first, entries, READ_BYTES, &mut self.ledger_fx) {
+                Read::Ready(entries) => self.take_account_read(Ok(entries), env),
+                Read::Pending(read) => work.reading = Some(read),
+                Read::AtTail | Read::Busy => work.retry_at = Some(now + RETRY_AFTER),
+            }
+        }
+    }
+
+    /// A read is answered; false when it is not the account's.
+    pub(super) fn handle_account_read(
+        &mut self,
+        read: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let is_own = self.account.work.as_mut().and_then(|work| work.reading.take_if(|own| *own == read)).is_some();
+        if let Some(result) = result.take_if(|_| is_own) {
+            self.take_account_read(result, env);
+        }
+        is_own
+    }
+
+    fn take_account_read(&mut self, result: Result<Vec<Entry>, ReadError>, env: &mut TopicEnv<'_>) {
+        let Some(work) = &mut self.account.work else { return };
+        let Some((first, last)) = work.gap.or_else(|| self.outflow.note.next_owed()) else { return };
+        match result {
+            Ok(entries) => {
+                work.failures = 0;
+                let through = entries.last().map_or(last, |entry| entry.position.min(last));
+                self.count_read(&entries[..entries.partition_point(|entry| entry.position <= last)], through, env);
+            }
+            Err(_) if work.failures < FAILURES_MAX => {
+                (work.failures, work.retry_at) = (work.failures + 1, Some(env.now.mono + RETRY_AFTER));
+            }
+            Err(error) => {
+                work.failures = 0;
+                let first = self.ledger.next_position(first.previous());
+                let through = self.ledger.end_of_closed(first.ledger).map_or(last, |end| end.min(last));
+                let text = format!("entries {first} to {through} of {} are missing in its usage: {error}", self.name);
+                env.out.effect(BrokerEffect::Alarm { text });
+                self.count_read(&[], through, env);
+            }
+        }
+    }
+
+    /// These are the entries up to `through` of what was to be read.
+    fn count_read(&mut self, entries: &[Entry], through: Position, env: &TopicEnv<'_>) {
+        let Some(gap) = self.account.work.as_mut().map(|work| &mut work.gap).filter(|gap| gap.is_some()) else {
+            let log = Log { now: env.now, ledger: &mut self.ledger, fx: &mut self.ledger_fx };
+            return self.outflow.pay(log, entries, through);
+        };
+        *gap = gap.filter(|(_, last)| through < *last).map(|(_, last)| (through.next(), last));
+        if gap.is_none() {
+            self.account.stage = Stage::Current;
+        }
+        for entry in entries {
+            self.measure(entry.position, entry.data.len() as u64, env);
+            if let Ok(head) = StoredHead::decode(&entry.data.head) {
+                self.account.count_in(&head, entry.data.body.len() as u64);
+            }
+        }
+    }
+
+    // ---- claims ----
+
+    fn standing(&self, passed: Option<Passed>) -> Standing {
+        let stored = match self.phase {
+            Phase::Deleting => Amount::default(),
+            _ => Amount(self.ledger.total_entries(), self.ledger.total_bytes()),
+        };
+        let sealed = self.ledger.sealed_cursor_ledger().filter(|_| !self.outflow.may_owe);
+        let tail = self.ledger.bytes_of(self.account.balance.position.ledger);
+        Standing { log_version: Some(self.ledger.record_version()), tail, stored, passed, sealed }
+    }
+
+    fn durable_standing(&self) -> Standing {
+        self.standing(Note::durable(&self.ledger).map(|note| note.passed))
+    }
+
+    /// Whether there is a claim to make, at the latest when the cursors are durable.
+    fn has_news(&self) -> bool {
+        let passed = Some(self.outflow.note.passed).filter(|passed| passed.series != 0);
+        self.account.is_current() && self.account.balance.claim(&self.standing(passed)).is_some()
+    }
+
+    fn is_counted(&self) -> bool {
+        self.account.is_current() && self.account.listed != Listed::Sent && !self.outflow.may_owe && !self.has_news()
+    }
+
+    /// The topic has settled: tells the accountant what there is to write.
+    pub(crate) fn report_account(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep) {
+        if let Some(outflow) = self.outflow.if_used() {
+            accountant.add(now, self.name.namespace(), outflow.take_loose());
+        }
+        if self.is_gone() {
+            return self.hand_account_over(now, accountant, sweep);
+        }
+        let account = &self.account;
+        let is_awaited = account.is_hurried || account.is_visit || matches!(self.phase, Phase::Deleting);
+        let wanted = if is_awaited { Listed::Now } else { Listed::Soon };
+        // A log that closes has its last word when it is closed.
+        if account.listed >= wanted || account.outdated == self.ledger.record_version() || !self.ledger.is_open() {
+            return;
+        }
+        if !self.has_news() {
+            self.account.is_hurried &= !self.account.is_current();
+            return;
+        }
+        self.account.listed = wanted;
+        if is_awaited { accountant.hurry(self.slot) } else { accountant.list(now, self.slot) }
+    }
+
+    fn hand_account_over(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep) {
+        let is_closed = self.ledger.ledgers().iter().all(|ledger| ledger.closed_ms.is_some())
+            && self.ledger.sealed_cursor_ledger() == self.ledger.cursor_ledger();
+        let is_whole = self.account.is_current() && is_closed && !self.outflow.may_owe;
+        if self.account.leaves_mark || (self.account.stage != Stage::Shut && !is_whole) {
+            sweep.begin_soon(now);
+        }
+        // A topic that gave up may not have heard of its last entries.
+        if self.account.is_current()
+            && self.account.balance.position == self.ledger.last_confirmed()
+            && self.ledger.is_record_still()
+        {
+            let (standing, balance) = (self.durable_standing(), std::mem::take(&mut self.account.balance));
+            accountant.take_over(self.slot, Ended { name: self.name.clone(), balance, standing });
+        }
+    }
+
+    /// It is the topic's turn. One that has no claim now is touched again by what it waits for.
+    pub(crate) fn take_claim(&mut self) -> Option<Claim> {
+        let may = self.account.is_current() && self.ledger.is_open() && self.ledger.is_record_still();
+        let claim = may.then(|| self.account.balance.claim(&self.durable_standing())).flatten();
+        self.account.listed = if claim.is_some() { Listed::Sent } else { Listed::No };
+        self.account.is_hurried &= claim.is_none();
+        claim
+    }
+
+    pub(crate) fn handle_verdict(&mut self, claim: &Claim, verdict: &Verdict, env: &mut TopicEnv<'_>) {
+        self.account.listed = Listed::No;
+        self.account.balance.settle(claim, verdict);
+        match verdict {
+            Verdict::Written { .. } => (),
+            Verdict::Outdated => self.account.outdated = claim.log_version.unwrap_or(0),
+            Verdict::OtherMark(_) | Verdict::Again => self.account.hurry(),
+        }
+        if let Some(outflow) = self.outflow.if_used() {
+            outflow.tidy(&self.ledger);
+        }
+        // For a producer that was being admitted when the tenant reached its limit.
+        if !self.producers.is_empty() && env.core.check_stored(self.name.tenant()).is_err() {
+            self.turn_writers_away(env);
+        }
+    }
+
+    /// The tenant stores as much as it may. Producers are told why when they come back.
+    pub(crate) fn turn_writers_away(&mut self, env: &mut TopicEnv<'_>) {
+        if self.is_ready() {
+            self.contests.note_left();
+            self.disconnect_producers(env);
+        }
+    }
+
+    // ---- deleting ----
+
+    /// Nobody is connected any more (I2).
+    pub(crate) fn delete_when_counted(&mut self, env: &TopicEnv<'_>) {
+        self.phase = Phase::Deleting;
+        if self.account.stage == Stage::Shut {
+            self.account.leaves_mark = true; // It is locked: nothing of it can be read.
+            return self.ledger.delete(env.now, &mut self.ledger_fx);
+        }
+        self.account.work.get_or_insert_default().delete_by = Some(env.now.mono + DELETE_WITHIN);
+    }
+
+    /// What removes the mark with the topic's record.
+    pub(super) fn end_of_mark(&self) -> Option<Write> {
+        let goes = self.account.balance.version.is_some() && !self.account.leaves_mark;
+        goes.then(|| Write::Delete { key: tenancy::keys::usage_mark_key(&self.name) })
+    }
+}
