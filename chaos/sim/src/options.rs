@@ -8,6 +8,7 @@ pub use home::HomeOptions;
 
 use crate::clocks::{Clocks, Drifting};
 use crate::queue::{MS, SECOND, Time};
+use crate::region::{NAMESPACE, OTHER_TENANT};
 use base::Rng;
 use std::fmt;
 
@@ -43,6 +44,8 @@ pub struct Options {
     pub link_delay: Time,
     /// Publish quota of the namespace in each region, messages per second.
     pub quota: Option<u32>,
+    /// Every second topic is another tenant's, and the two share so many bytes on the way to the disks.
+    pub shared_window: Option<u64>,
     /// Bytes of one log file.
     pub file_bytes: u64,
     /// Entries after which a topic's ledger rolls over, and after which what is derived from the log is saved.
@@ -136,6 +139,7 @@ impl Options {
             meta_delay: rng.range(1, 60) * MS,
             link_delay: rng.range(1, 150) * MS,
             quota,
+            shared_window: None,
             file_bytes: *rng.pick(&[64 << 10, 256 << 10, 1 << 20]).unwrap_or(&(64 << 10)),
             ledger_entries: *rng.pick(&[5, 20, 60, 1000]).unwrap_or(&20),
             checkpoint_entries: *rng.pick(&[5, 25, 100]).unwrap_or(&25),
@@ -240,6 +244,19 @@ impl Options {
         Self { cluster: ClusterOptions { resets: rng.range(4, 12), takeovers, ..base.cluster }, ..base }
     }
 
+    /// The options of a seed for two tenants that take turns, on one node or on three.
+    pub fn of_tenants_seed(seed: u64) -> Self {
+        let mut rng = Rng::new(seed).fork("tenants options");
+        let base = if rng.percent(50) { Self::of_seed(seed) } else { Self::of_cluster_seed(seed) };
+        let shared_window = rng.pick(&[1, 2_000, 20_000]).copied();
+        Self { topics: rng.range(2, 3), quota: None, shared_window, messages: base.messages.min(60), ..base }
+    }
+
+    /// The tenant of a topic.
+    pub(crate) fn tenant_of(&self, topic: u64) -> &'static str {
+        if self.shared_window.is_some() && topic % 2 == 1 { OTHER_TENANT } else { NAMESPACE.0 }
+    }
+
     /// The same with clocks that show the true time, as all did before they could drift.
     pub fn with_true_clocks(self) -> Self {
         Self { clocks: vec![Clocks::default(); self.clocks.len()], ..self }
@@ -309,6 +326,9 @@ impl fmt::Display for Options {
             self.seeks,
             Drifting(&self.clocks),
         )?;
+        if let Some(bytes) = self.shared_window {
+            write!(f, " shared-window={bytes}")?;
+        }
         if self.regions > 2 {
             write!(f, " regions={} {}", self.regions, self.geo)?;
         }

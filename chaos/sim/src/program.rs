@@ -3,7 +3,7 @@
 //! `sim run --seed N [--trace] [--bug B] [--true-clocks]`,
 //! `sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J]`,
 //! `sim cluster --seed N [--trace]`, `sim cluster --seeds N [--start S] [--jobs J]`, the same with `takeover` (`--bug B` and
-//! `--true-clocks` there too), `reset`, `home` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
+//! `--true-clocks` there too), `reset`, `tenants`, `home` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
 //! `sim ledger --seeds N [--start S]`,
 //! `sim meta --seeds N`, `sim bugs [--seeds N] [--bug PART_OF_NAME]`
 
@@ -276,6 +276,7 @@ pub fn main(args: &[String], go_on: &mut dyn FnMut() -> bool) -> ExitCode {
     let good = match args.first().map(String::as_str) {
         Some("run") => single(args, Options::of_seed),
         Some("reset") => cluster(args, "reset ", Options::of_reset_seed),
+        Some("tenants") => cluster(args, "tenants ", Options::of_tenants_seed),
         Some("cluster") => cluster(args, "cluster ", Options::of_cluster_seed),
         Some("takeover") => cluster(args, "takeover ", Options::of_takeover_seed),
         Some("geo") => cluster(args, "geo ", |seed| geo_options(args, seed)),

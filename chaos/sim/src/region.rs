@@ -17,6 +17,8 @@ use tenancy::{ClusterData, HomeRecord, Persistence, Policies, PolicyRecord, Publ
 
 /// The namespace of every run.
 pub(crate) const NAMESPACE: (&str, &str) = ("sim", "both");
+/// Has a namespace of the same name in some runs.
+pub(crate) const OTHER_TENANT: &str = "other";
 const SCHEME: &str = "pulsar://";
 /// What a topic was asked to keep for ever.
 const KEEP_ALL: Retention = Retention { minutes: -1, megabytes: -1 };
@@ -115,6 +117,11 @@ impl Region {
         };
         let record = PolicyRecord { policies, version: 1, writer: Some(parse_region(0)), ..PolicyRecord::default() };
         self.put(keys::namespace_key(&namespace), &record);
+        if let (Some(bytes), Ok(other)) = (options.shared_window, NamespaceName::new(OTHER_TENANT, NAMESPACE.1)) {
+            self.put(keys::tenant_key(other.tenant()), &TenantInfo { share_weight: Some(3), ..info });
+            self.put(keys::namespace_key(&other), &record);
+            self.put(keys::dynamic_config_key("tenantSharedWindowInBytes"), &bytes);
+        }
         if options.geo.home.has_home() {
             let first = usize::try_from(options.seed).unwrap_or(0) % options.regions;
             let (home, writer) = (Some(parse_region(first)), Some(parse_region(first)));

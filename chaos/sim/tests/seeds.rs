@@ -75,6 +75,11 @@ fn ten_seeds_of_true_and_false_news_of_deaths_hold_all_promises() {
 }
 
 #[test]
+fn forty_seeds_of_two_tenants_that_take_turns_hold_all_promises() {
+    (0..40).for_each(|seed| holds(Options::of_tenants_seed(seed), "tenants"));
+}
+
+#[test]
 fn pinned_takeover_seeds_hold_all_promises() {
     let seeds = pinned(include_str!("../seeds/takeover.txt"), Options::of_takeover_seed);
     seeds.into_iter().for_each(|options| holds(options, "takeover"));

@@ -230,7 +230,8 @@ impl World {
                 }
             }
             Fault::Unload { region, topic } => {
-                let path = format!("/admin/v2/persistent/{}/{}/topic-{topic}/unload", NAMESPACE.0, NAMESPACE.1);
+                let tenant = self.options.tenant_of(topic);
+                let path = format!("/admin/v2/persistent/{tenant}/{}/topic-{topic}/unload", NAMESPACE.1);
                 self.operate(region, Method::Put, path, String::new(), Bytes::new());
             }
             Fault::Split { region, unload } => {

@@ -59,7 +59,7 @@ impl World {
         let mut rng = self.seed.fork("plan");
         for topic in 0..self.options.topics + u64::from(self.options.late_topic) {
             let late = topic == self.options.topics;
-            let topic = format!("persistent://{}/{}/topic-{topic}", NAMESPACE.0, NAMESPACE.1);
+            let topic = format!("persistent://{}/{}/topic-{topic}", self.options.tenant_of(topic), NAMESPACE.1);
             let regions = self.regions.len();
             for region in 0..regions {
                 self.add_producers(region, &topic, late);
