@@ -66,7 +66,8 @@ fn machine() -> Value {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     // Those of the server; the others are this command's own login.
-    let settings = variables.filter(|(name, _)| name.starts_with("MERIDIAN_") && name.contains("__"));
+    let settings = variables
+        .filter(|(name, _)| name.starts_with("OTEL_") || (name.starts_with("MERIDIAN_") && name.contains("__")));
     json!({
         "kernel": line("/proc/version"),
         "load": line("/proc/loadavg"),

@@ -285,6 +285,7 @@ impl Bed {
             BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
             BrokerEffect::Alarm { text } => self.alarms.push(text),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
+            BrokerEffect::Spans(spans) => panic!("spans I1: nobody asked for {spans:?}"),
             BrokerEffect::Audit(event) => self.audited.push(*event),
             BrokerEffect::Stop => self.stopped = true,
         }

@@ -52,6 +52,8 @@ pub struct BrokerOptions {
     /// Whether clients hear that a key keeps its order through a negative acknowledgement, and it does.
     pub ordered_negative_ack: bool,
     pub metrics: crate::stats::MetricsOptions,
+    /// Whether messages that are part of a trace make spans.
+    pub traces: bool,
     /// `None` outside simulations.
     pub rehearsal: Option<Rehearsal>,
 }
@@ -79,6 +81,7 @@ impl BrokerOptions {
             connections_max: 50_000,
             ordered_negative_ack: false,
             metrics: crate::stats::MetricsOptions::default(),
+            traces: false,
             rehearsal: None,
         }
     }

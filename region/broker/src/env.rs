@@ -3,7 +3,7 @@
 use crate::accounting::outflow::Outflow;
 use crate::outbox::Outbox;
 use crate::rare::Rare;
-use base::{Effects, FixedMap, Mono, Now, Position, RegionId, RegionName};
+use base::{Effects, FixedMap, Mono, Now, Position, RegionId, RegionName, SubscriptionName, TopicName};
 use managed::{CursorId, ManagedEffect, ManagedLedger, Read, ReadId};
 use std::collections::BTreeMap;
 
@@ -70,6 +70,8 @@ pub struct Env<'a> {
     pub hidden: Option<CursorId>,
     /// `-1` for a topic that is no partition; goes into every message id.
     pub partition: i32,
+    /// What spans call the topic and the subscription; `None` when none are made.
+    pub traced: Option<(&'a TopicName, SubscriptionName)>,
 }
 
 impl Env<'_> {

@@ -183,6 +183,8 @@ pub enum BrokerEffect {
     },
     /// For the audit log.
     Audit(Box<AuditEvent>),
+    /// For a collector of traces; nobody waits for it.
+    Spans(Box<crate::spans::Spans>),
     /// The process is to end in order.
     Stop,
 }

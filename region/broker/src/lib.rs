@@ -67,6 +67,7 @@ pub mod schema;
 mod schema_questions;
 mod session;
 mod sessions;
+pub mod spans;
 pub mod stats;
 pub mod subscription;
 mod survey;

@@ -167,6 +167,8 @@ pub enum Output {
     },
     /// For the audit log.
     Audit(Box<AuditEvent>),
+    /// For a collector of traces.
+    Spans(Box<broker::spans::Spans>),
     /// The process is to end in order, as after SIGTERM.
     Stop,
 }
@@ -411,6 +413,7 @@ impl Node {
             BrokerEffect::FetchKeys { issuer } => out.push(Output::FetchKeys { issuer }),
             BrokerEffect::Alarm { text } => out.push(Output::Alarm { text }),
             BrokerEffect::Audit(event) => out.push(Output::Audit(event)),
+            BrokerEffect::Spans(spans) => out.push(Output::Spans(spans)),
             BrokerEffect::Stop => out.push(Output::Stop),
         }
     }

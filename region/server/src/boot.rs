@@ -20,6 +20,7 @@ use crate::issuers::{IssuerClient, Issuers};
 use crate::lock::DataLock;
 use crate::numbers::{ShellNumbers, volume};
 use crate::shard::{Executors, NodeHandle, Shard, ShardInput};
+use crate::spans::{self, LastSpans};
 use crate::watch::{feed_snapshot, watch};
 use crate::{cluster, stop, task};
 use admin::{AdminApi, AdminOptions};
@@ -97,6 +98,7 @@ pub struct Server {
     meta: MetaStore,
     pool: Runtime,
     audit: AuditThread,
+    last_spans: LastSpans,
     _lock: DataLock,
 }
 
@@ -163,6 +165,7 @@ impl Server {
         geo.set_peers(&config.region, &clusters);
 
         let (numbers, log, audit) = open_audit(&config, clock)?;
+        let (spans, last_spans) = spans::start(&config, me.node, &numbers, pool.handle());
         let executors = Executors {
             clock,
             device,
@@ -172,6 +175,7 @@ impl Server {
             node: node.clone(),
             issuers: Issuers::start(issuer_client, &config, pool.handle(), &node),
             audit: log,
+            spans,
             peers: entry.as_ref().map(|entry| Arc::clone(&entry.endpoint)),
         };
         let shard = Shard::new(machines, executors, first);
@@ -190,7 +194,7 @@ impl Server {
         task::spawn(server_pool, "volume", volume::watch(config.data.clone(), numbers.clone()));
         task::spawn(server_pool, "certificates", certificates.watch(clock, numbers));
         let (region, data) = (config.region, config.data);
-        Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, _lock: lock })
+        Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, last_spans, _lock: lock })
     }
 
     /// The line that says that the server answers; scripts wait for it.
@@ -214,6 +218,7 @@ impl Server {
         if waiter.is_ok() && finished.recv_timeout(Duration::from_secs(8)).is_err() {
             tracing::warn!("topics did not close within 8 s; ending all the same: nothing answered is lost");
         }
+        self.last_spans.wait();
         drop(self.meta);
         self.pool.shutdown_timeout(Duration::from_secs(1));
     }
@@ -348,6 +353,7 @@ fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Me) 
         keep_alive: Duration::from_secs(config.keep_alive_s),
         ordered_negative_ack: config.ordered_negative_ack,
         metrics: config.metrics,
+        traces: config.traces.is_some(),
         auth_check: Duration::from_secs(config.auth_check_s),
         ..BrokerOptions::standard(config.region.clone(), number)
     }

@@ -30,6 +30,7 @@ mod outlet;
 pub mod preflight;
 mod shard;
 pub mod signals;
+mod spans;
 pub mod stop;
 mod task;
 mod watch;

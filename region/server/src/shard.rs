@@ -126,6 +126,7 @@ pub(crate) struct Executors {
     pub node: NodeHandle,
     pub issuers: Issuers,
     pub audit: AuditLog,
+    pub spans: Option<crate::spans::SpanQueue>,
     /// `None` for a node that is alone in its region.
     pub peers: Option<Arc<PeerEndpoint>>,
 }
@@ -374,6 +375,7 @@ impl Shard {
             Output::FetchKeys { issuer } => self.executors.issuers.ask(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Audit(event) => self.executors.audit.write(event),
+            Output::Spans(spans) => self.executors.spans.as_ref().map_or((), |queue| queue.offer(spans)),
             Output::Stop => crate::signals::ask_to_stop(),
         }
     }

@@ -199,6 +199,7 @@ impl World {
             }
             Output::Alarm { text } => self.alarms.push(format!("node {index}: {text}")),
             Output::Stop => self.alarms.push(format!("node {index} wants to stop, and nobody asked it to")),
+            Output::Spans(spans) => unreachable!("no simulated node has a collector: {spans:?}"),
             Output::Audit(event) => {
                 if self.trace.is_kept() {
                     self.trace.note(self.now, format_args!("audit {}", event.line("", None).trim_end()));

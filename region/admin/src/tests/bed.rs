@@ -452,6 +452,7 @@ impl Bed {
             }
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
             BrokerEffect::Alarm { text } => panic!("alarm: {text}"),
+            BrokerEffect::Spans(spans) => panic!("nothing is traced here: {spans:?}"),
             BrokerEffect::Audit(event) => panic!("the broker has no clients here: {event:?}"),
             _ => (),
         }

@@ -195,6 +195,7 @@ impl Bed {
             regions: &self.regions,
             hidden: None,
             partition: self.partition,
+            traced: None,
         };
         let result = act(&mut self.sub, &mut env);
         self.take_in();

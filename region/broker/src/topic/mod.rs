@@ -225,6 +225,7 @@ impl Topic {
             regions: &env.core.region_names,
             hidden: self.compaction.cursor(),
             partition,
+            traced: env.core.options.traces.then(|| (&self.name, sub.name().clone())),
         };
         let before = sub.consumer_count();
         let done = act(sub, &mut sub_env);

@@ -20,6 +20,7 @@ use crate::ask::PublishAsk;
 use crate::core::{Core, LOG_FULL};
 use crate::fact::{Fact, Refusal, Why};
 use crate::limits::{Charge, Wait};
+use crate::spans::Traced;
 use crate::topic::dedup::{Chunk, DedupVerdict, Sequence};
 use crate::topic::log_state::{LastEntry, StoredNow, batch_index, sequence_of};
 use crate::topic::producers::ProducerKey;
@@ -90,6 +91,7 @@ struct Stored {
     head: StoredHead,
     batch_index: i32,
     sequence: Option<OwnedSequence>,
+    traced: Option<Box<Traced>>,
 }
 
 #[derive(Debug)]
@@ -334,6 +336,7 @@ impl Topic {
         let (head, encoded) = self.publishing.head(env.now.wall_ms, messages, origin, sent);
         self.publishing.next_ctx += 1;
         let ctx = self.publishing.next_ctx;
+        let traced = Traced::find(env.core, &body);
         let data = match source {
             Source::Client { .. } => payload::verified_entry(encoded, body),
             Source::Link | Source::Turned { .. } | Source::Refused => EntryData::new(encoded, body),
@@ -346,7 +349,7 @@ impl Topic {
             return false;
         }
         (self.publishing.next_index, self.publishing.taken_ms) = (head.index + 1, head.broker_timestamp_ms);
-        let stored = Some(Stored { ctx, head, batch_index, sequence });
+        let stored = Some(Stored { ctx, head, batch_index, sequence, traced });
         self.publishing.pending.push_back(Pending { source, bytes, stored, since: env.now.mono, then: None });
         true
     }
@@ -388,6 +391,9 @@ impl Topic {
             };
             self.log.observe_stored(position, &now);
             self.account.count_stored(position, &stored.head, pending.bytes);
+            if let Some(traced) = &stored.traced {
+                traced.stored(&self.name, position, &stored.head, env.now.mono.since(pending.since), env);
+            }
         }
         self.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
         self.meters.last_publish_ms = env.now.wall_ms;

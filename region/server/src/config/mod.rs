@@ -13,6 +13,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod traces;
 
 pub use self::auth::{AuthConfig, IssuersConfig, LoginWay};
 pub use self::tls::TlsConfig;
@@ -21,6 +22,7 @@ pub(crate) use address::url_host;
 pub use audit::{AuditConfig, AuditTarget};
 pub use node::NodeConfig;
 pub use settings::{Settings, read_key};
+pub use traces::TracesConfig;
 
 use crate::master_key::EncryptionConfig;
 use base::{RegionId, RegionName};
@@ -68,6 +70,10 @@ pub struct ServerConfig {
     pub metrics: broker::stats::MetricsOptions,
     /// The speed of the network, in place of what its interfaces say.
     pub network_gbps: Option<f64>,
+    /// `None`: no spans are made.
+    pub traces: Option<TracesConfig>,
+    /// Why OpenTelemetry's variables are not followed.
+    pub traces_doubt: Option<String>,
 }
 
 /// What holds for topics whose policies do not say anything else.
@@ -144,6 +150,8 @@ impl ServerConfig {
             audit: AuditConfig::default(),
             metrics: broker::stats::MetricsOptions::default(),
             network_gbps: None,
+            traces: None,
+            traces_doubt: None,
         }
     }
 

@@ -13,8 +13,10 @@ mod node;
 mod replication;
 mod server;
 mod tls;
+mod traces;
 mod value;
 
+use super::traces::TracesWords;
 use super::{ConfigError, ServerConfig, broker_conf, file};
 use ::auth::{KeySource, PublicAlg, TokenKey};
 use std::path::Path;
@@ -29,6 +31,7 @@ const ENV_PREFIX: &str = "MERIDIAN_";
 pub struct Settings {
     pub(super) config: ServerConfig,
     keys: Keys,
+    traces: TracesWords,
     ignored: Vec<String>,
 }
 
@@ -76,14 +79,15 @@ static OF_REGION: LazyLock<Vec<Setting>> = LazyLock::new(|| {
 
 /// Every setting that a server has.
 pub(super) fn all() -> impl Iterator<Item = &'static Setting> {
-    let rest = [node::ROWS, replication::ROWS, deduplication::ROWS, tls::ROWS, audit::ROWS, metrics::ROWS];
+    let rest =
+        [node::ROWS, replication::ROWS, deduplication::ROWS, tls::ROWS, audit::ROWS, metrics::ROWS, traces::ROWS];
     [server::ROWS, OF_REGION.as_slice(), auth::ROWS, encryption::ROWS].into_iter().chain(rest).flatten()
 }
 
 impl Settings {
     /// Starts from the embedded defaults.
     pub fn new(defaults: ServerConfig) -> Self {
-        Self { config: defaults, keys: Keys::default(), ignored: Vec::new() }
+        Self { config: defaults, keys: Keys::default(), traces: TracesWords::default(), ignored: Vec::new() }
     }
 
     /// Takes the keys that Meridian knows from a Pulsar `broker.conf` or `standalone.conf` and remembers the others.
@@ -118,12 +122,13 @@ impl Settings {
         Ok(())
     }
 
-    /// Takes environment variables named `MERIDIAN_SECTION__KEY`.
+    /// Takes environment variables named `MERIDIAN_SECTION__KEY`, and OpenTelemetry's.
     ///
     /// # Errors
     /// [`ConfigError`] for a variable of that form that names no setting, or a value that cannot be used.
     pub fn env(&mut self, variables: impl Iterator<Item = (String, String)>) -> Result<(), ConfigError> {
         for (name, value) in variables {
+            self.traces.note(&name, &value);
             let Some(rest) = name.strip_prefix(ENV_PREFIX) else { continue };
             let Some((section, key)) = rest.split_once("__") else { continue };
             let setting = file::find(&section.to_lowercase(), &key.to_lowercase())
@@ -172,6 +177,7 @@ impl Settings {
             let rule = "this is no text: make the file with `htpasswd -m`";
             self.config.auth.basic_users = Some(users.ok_or_else(|| ConfigError::new("basicAuthConf", rule))?);
         }
+        (self.config.traces, self.config.traces_doubt) = self.traces.finish()?;
         self.config.complete_tls();
         self.config.check()?;
         Ok((self.config, self.ignored))

@@ -84,7 +84,7 @@ impl ServerConfig {
 
     /// What is permitted and probably not meant, one line each.
     pub fn doubts(&self) -> Vec<String> {
-        let mut doubts = Vec::new();
+        let mut doubts = Vec::from_iter(self.traces_doubt.clone());
         let tls = &self.tls;
         if !tls.ignored.is_empty() {
             doubts.push(format!("not spoken here and therefore not offered under TLS: {}", tls.ignored.join(", ")));

@@ -1,0 +1,189 @@
+//! Where spans go, if anywhere.
+//!
+//! **What**  `[tracing]` says it; OpenTelemetry's usual variables fill in what that leaves open.
+//!
+//! **Invariants**
+//! - I1  what `[tracing]` gets wrong ends the start. The variables may be meant for other programs: what cannot be used of them
+//!   turns tracing off, and is told.
+//! - I2  no message quotes an address or a header: both may hold a secret.
+
+use super::ConfigError;
+use hyper::Uri;
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use tls::{ClientTlsOptions, client_config};
+use tokio_rustls::rustls::ClientConfig;
+
+const PATH: &str = "/v1/traces";
+
+/// A collector that takes OTLP over HTTP.
+#[derive(Clone, Debug)]
+pub struct TracesConfig {
+    pub(crate) url: Uri,
+    pub(crate) headers: HeaderMap,
+    /// For `https`.
+    pub(crate) tls: Option<Arc<ClientConfig>>,
+    pub(crate) service_name: String,
+}
+
+/// The settings as they are written.
+#[derive(Debug, Default)]
+pub(super) struct TracesWords {
+    /// Empty: off, whatever the variables say.
+    pub(super) endpoint: Option<String>,
+    pub(super) headers: Option<String>,
+    pub(super) trust: Option<PathBuf>,
+    pub(super) service_name: Option<String>,
+    variables: BTreeMap<String, String>,
+}
+
+impl TracesWords {
+    /// Keeps a variable if it is one of OpenTelemetry's.
+    pub(super) fn note(&mut self, name: &str, value: &str) {
+        if name.starts_with("OTEL_") && !value.trim().is_empty() {
+            self.variables.insert(name.to_owned(), value.trim().to_owned());
+        }
+    }
+
+    /// The collector, if there is one; else perhaps why the variables name none.
+    pub(super) fn finish(&self) -> Result<(Option<TracesConfig>, Option<String>), ConfigError> {
+        match self.endpoint.as_deref() {
+            Some("") => Ok((None, None)),
+            Some(endpoint) => {
+                let has_path = endpoint.parse::<Uri>().is_ok_and(|url| url.path().len() > 1 || url.query().is_some());
+                let found = self.collector(&if has_path { endpoint.to_owned() } else { below(endpoint) });
+                Ok((Some(found.map_err(|rule| ConfigError::new("[tracing]", rule))?), None))
+            }
+            // I1
+            None => Ok(self.of_variables().map_or_else(
+                |rule| (None, Some(format!("no spans are sent, since OTEL_EXPORTER_OTLP_… cannot be used: {rule}"))),
+                |found| (found, None),
+            )),
+        }
+    }
+
+    fn of_variables(&self) -> Result<Option<TracesConfig>, String> {
+        let variable = |name: &str| self.variables.get(name).map(|value| value.to_ascii_lowercase());
+        let is_off = variable("OTEL_SDK_DISABLED").is_some_and(|value| value == "true")
+            || variable("OTEL_TRACES_EXPORTER").is_some_and(|value| !value.contains("otlp"));
+        let own = self.variables.get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT").cloned();
+        let Some(url) = own.or_else(|| self.of_exporter("ENDPOINT").map(below)).filter(|_| !is_off) else {
+            return Ok(None);
+        };
+        if self.of_exporter("PROTOCOL").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("http/protobuf")) {
+            return Err("only the protocol http/protobuf is spoken, for which collectors have port 4318".to_owned());
+        }
+        self.collector(&url).map(Some)
+    }
+
+    /// The variable for traces, else that for all signals.
+    fn of_exporter(&self, what: &str) -> Option<&str> {
+        let names = [format!("OTEL_EXPORTER_OTLP_TRACES_{what}"), format!("OTEL_EXPORTER_OTLP_{what}")];
+        names.iter().find_map(|name| self.variables.get(name)).map(String::as_str)
+    }
+
+    fn collector(&self, url: &str) -> Result<TracesConfig, String> {
+        let is_web = |url: &Uri| {
+            matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some_and(|host| !host.is_empty())
+        };
+        let url = url.parse().ok().filter(is_web).ok_or("the endpoint is no address such as http://collector:4318")?; // I2
+        let authority = url.authority().map_or("", |authority| authority.as_str());
+        if authority.contains('@') {
+            return Err("the endpoint has a user in it: log in by headers, such as Authorization=Basic%20…".to_owned());
+        }
+        if url.port_u16().is_none() && url.host() != Some(authority) {
+            return Err("the endpoint's port is no number up to 65535".to_owned());
+        }
+        let trust = self.trust.clone().or_else(|| self.of_exporter("CERTIFICATE").map(PathBuf::from));
+        let vouched = || client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, &mut Vec::new());
+        let tls = (url.scheme_str() == Some("https")).then(vouched).transpose().map_err(|error| error.to_string())?;
+        let headers = headers(self.headers.as_deref().or_else(|| self.of_exporter("HEADERS")).unwrap_or_default())?;
+        let named = self.service_name.as_ref().or_else(|| self.variables.get("OTEL_SERVICE_NAME"));
+        Ok(TracesConfig { url, headers, tls, service_name: named.map_or("meridian", String::as_str).to_owned() })
+    }
+}
+
+fn below(base: &str) -> String {
+    format!("{}{PATH}", base.trim_end_matches('/'))
+}
+
+/// `name=value,name=value`, with `%` before two hexadecimal digits as in URLs.
+fn headers(text: &str) -> Result<HeaderMap, String> {
+    let header = |pair: &str| {
+        let (name, value) = pair.split_once('=')?;
+        let mut value = HeaderValue::from_bytes(&unescaped(value.trim())).ok()?;
+        value.set_sensitive(true);
+        Some((HeaderName::from_bytes(name.trim().as_bytes()).ok()?, value))
+    };
+    let pairs = (1..).zip(text.split(',').filter(|pair| !pair.trim().is_empty()));
+    pairs
+        .map(|(number, pair)| header(pair).ok_or_else(|| format!("header {number} is not name=value in one line")))
+        .collect()
+}
+
+fn unescaped(text: &str) -> Vec<u8> {
+    let mut parts = text.split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        let escaped =
+            part.split_at_checked(2).and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest)));
+        let (byte, rest) = escaped.unwrap_or((b'%', part));
+        bytes.push(byte);
+        bytes.extend(rest.as_bytes());
+    }
+    bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(
+        endpoint: Option<&str>,
+        variables: &[(&str, &str)],
+    ) -> Result<(Option<TracesConfig>, Option<String>), ConfigError> {
+        let mut words = TracesWords { endpoint: endpoint.map(str::to_owned), ..TracesWords::default() };
+        variables.iter().for_each(|(name, value)| words.note(&format!("OTEL_{name}"), value));
+        words.finish()
+    }
+
+    const ALL: (&str, &str) = ("EXPORTER_OTLP_ENDPOINT", "http://localhost:1/base/");
+
+    #[test]
+    fn the_setting_wins_over_the_variables_and_these_mean_what_they_mean_elsewhere() {
+        let url = |endpoint, variables: &[_]| read(endpoint, variables).unwrap().0.map(|found| found.url.to_string());
+        let own = ("EXPORTER_OTLP_TRACES_ENDPOINT", "http://localhost:2/own");
+        assert_eq!(url(None, &[ALL]).unwrap(), "http://localhost:1/base/v1/traces");
+        assert_eq!(url(None, &[ALL, own]).unwrap(), "http://localhost:2/own");
+        assert_eq!(url(Some("http://[::1]:3/"), &[ALL]).unwrap(), "http://[::1]:3/v1/traces");
+        assert_eq!(url(Some("http://localhost/x"), &[]).unwrap(), "http://localhost/x");
+        for off in [
+            url(None, &[]),
+            url(Some(""), &[ALL]),
+            url(None, &[ALL, ("SDK_DISABLED", "TRUE")]),
+            url(None, &[ALL, ("TRACES_EXPORTER", "none")]),
+        ] {
+            assert_eq!(off, None);
+        }
+        let found = read(None, &[ALL, ("EXPORTER_OTLP_HEADERS", "A=Basic%20canary==, b = 5%,")]).unwrap().0.unwrap();
+        assert_eq!([&found.headers["a"], &found.headers["b"]], ["Basic canary==", "5%"]);
+        assert!(!format!("{found:?}").contains("canary"));
+    }
+
+    #[test]
+    fn i1_a_wrong_setting_ends_the_start_and_a_wrong_variable_only_the_tracing() {
+        for wrong in ["canary:4318", "grpc://canary", "http://me:canary@localhost", "http://canary:99999", "http://"] {
+            assert!(!read(Some(wrong), &[]).unwrap_err().to_string().contains("canary"), "I2: {wrong}");
+        }
+        for wrong in [
+            ("EXPORTER_OTLP_PROTOCOL", "grpc"),
+            ("EXPORTER_OTLP_HEADERS", "a=canary%0d%0ab: c"),
+            ("EXPORTER_OTLP_TRACES_ENDPOINT", "canary"),
+        ] {
+            let (found, doubt) = read(None, &[ALL, wrong]).unwrap();
+            assert!(found.is_none() && doubt.is_some_and(|doubt| !doubt.contains("canary")), "{wrong:?}");
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! Spans as OpenTelemetry's protocol has them: of its messages the fields that are used, by their numbers there.
+//!
+//! **Tests**  A live scenario reads them with the official `opentelemetry-proto`.
+
+use base::{NodeId, RegionName};
+use broker::spans::{Spans, Step};
+use bytes::Bytes;
+use prost::Message;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+const KIND_PRODUCER: i32 = 4;
+const KIND_CONSUMER: i32 = 5;
+const FLAG_SAMPLED: u32 = 1;
+
+#[derive(Message)]
+struct ExportRequest {
+    #[prost(message, repeated, tag = "1")]
+    resource_spans: Vec<ResourceSpans>,
+}
+
+#[derive(Message)]
+struct ResourceSpans {
+    #[prost(message, optional, tag = "1")]
+    resource: Option<Resource>,
+    #[prost(message, repeated, tag = "2")]
+    scope_spans: Vec<ScopeSpans>,
+}
+
+/// Who sends.
+#[derive(Clone, Message)]
+pub(super) struct Resource {
+    #[prost(message, repeated, tag = "1")]
+    attributes: Vec<KeyValue>,
+}
+
+#[derive(Message)]
+struct ScopeSpans {
+    #[prost(message, optional, tag = "1")]
+    scope: Option<Scope>,
+    #[prost(message, repeated, tag = "2")]
+    spans: Vec<Span>,
+}
+
+#[derive(Message)]
+struct Scope {
+    #[prost(string, tag = "1")]
+    name: String,
+    #[prost(string, tag = "2")]
+    version: String,
+}
+
+#[derive(Message)]
+struct Span {
+    #[prost(bytes = "vec", tag = "1")]
+    trace_id: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    span_id: Vec<u8>,
+    #[prost(string, tag = "3")]
+    trace_state: String,
+    #[prost(bytes = "vec", tag = "4")]
+    parent_span_id: Vec<u8>,
+    #[prost(string, tag = "5")]
+    name: String,
+    #[prost(int32, tag = "6")]
+    kind: i32,
+    #[prost(fixed64, tag = "7")]
+    start_time_unix_nano: u64,
+    #[prost(fixed64, tag = "8")]
+    end_time_unix_nano: u64,
+    #[prost(message, repeated, tag = "9")]
+    attributes: Vec<KeyValue>,
+    #[prost(fixed32, tag = "16")]
+    flags: u32,
+}
+
+#[derive(Clone, Message)]
+struct KeyValue {
+    #[prost(string, tag = "1")]
+    key: String,
+    #[prost(message, optional, tag = "2")]
+    value: Option<AnyValue>,
+}
+
+/// One of both.
+#[derive(Clone, Message)]
+struct AnyValue {
+    #[prost(string, optional, tag = "1")]
+    text: Option<String>,
+    #[prost(int64, optional, tag = "3")]
+    number: Option<i64>,
+}
+
+#[derive(Message)]
+struct ExportResponse {
+    #[prost(message, optional, tag = "1")]
+    partial_success: Option<PartialSuccess>,
+}
+
+#[derive(Message)]
+struct PartialSuccess {
+    #[prost(int64, tag = "1")]
+    rejected_spans: i64,
+}
+
+fn text(key: &str, value: impl ToString) -> KeyValue {
+    KeyValue { key: key.to_owned(), value: Some(AnyValue { text: Some(value.to_string()), number: None }) }
+}
+
+fn number(key: &str, value: impl Into<u64>) -> KeyValue {
+    KeyValue { key: key.to_owned(), value: Some(AnyValue { text: None, number: Some(value.into().cast_signed()) }) }
+}
+
+pub(super) fn resource(service: &str, region: &RegionName, node: NodeId) -> Resource {
+    let attributes = vec![
+        text("service.name", service),
+        text("service.version", VERSION),
+        text("service.instance.id", format!("{region}-{node}")),
+        text("meridian.region", region),
+    ];
+    Resource { attributes }
+}
+
+/// The body of a request.
+pub(super) fn request(resource: &Resource, batch: Vec<Spans>) -> Bytes {
+    let scope = Some(Scope { name: "meridian".to_owned(), version: VERSION.to_owned() });
+    let scope_spans = vec![ScopeSpans { scope, spans: batch.into_iter().flat_map(spans).collect() }];
+    let resource_spans = vec![ResourceSpans { resource: Some(resource.clone()), scope_spans }];
+    ExportRequest { resource_spans }.encode_to_vec().into()
+}
+
+/// How many spans an answer says were not taken.
+pub(super) fn rejected(answer: &[u8]) -> u64 {
+    let partial = ExportResponse::decode(answer).ok().and_then(|answer| answer.partial_success);
+    partial.and_then(|partial| u64::try_from(partial.rejected_spans).ok()).unwrap_or(0)
+}
+
+fn spans(Spans { step, topic, position, start_ms, duration, bytes, spans }: Spans) -> impl Iterator<Item = Span> {
+    let (operation, kind, mut shared) = match step {
+        Step::Stored { producer } => ("store", KIND_CONSUMER, vec![text("messaging.client.id", producer)]),
+        Step::Replicated { from } => {
+            ("replicate", KIND_CONSUMER, from.iter().map(|from| text("meridian.origin.region", from)).collect())
+        }
+        Step::Delivered { subscription, consumer, redeliveries } => {
+            let subscription = text("messaging.destination.subscription.name", subscription);
+            (
+                "deliver",
+                KIND_PRODUCER,
+                vec![
+                    subscription,
+                    text("messaging.client.id", consumer),
+                    number("meridian.redeliveries", redeliveries),
+                ],
+            )
+        }
+    };
+    let (whole, partition) = (topic.partitioned(), topic.partition());
+    shared.extend([
+        text("messaging.system", "pulsar"),
+        text("messaging.operation.name", operation),
+        text("messaging.destination.name", &whole),
+        number("meridian.entry.size", bytes),
+    ]);
+    shared.extend(partition.map(|partition| text("messaging.destination.partition.id", partition)));
+    let (name, id) = (format!("{operation} {whole}"), format!("{position}:{}", partition.map_or(-1, i64::from)));
+    let start = start_ms.saturating_mul(1_000_000);
+    let end = start.saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
+    spans.into_iter().map(move |span| {
+        let id = span.context.index.map_or_else(|| id.clone(), |index| format!("{id}:{index}"));
+        Span {
+            trace_id: span.context.trace.to_be_bytes().into(),
+            span_id: span.id.to_be_bytes().into(),
+            trace_state: span.context.state,
+            parent_span_id: span.parent.to_be_bytes().into(),
+            name: name.clone(),
+            kind,
+            start_time_unix_nano: start,
+            end_time_unix_nano: end,
+            attributes: shared.iter().cloned().chain([text("messaging.message.id", id)]).collect(),
+            flags: FLAG_SAMPLED,
+        }
+    })
+}
