@@ -84,8 +84,7 @@ async fn follow(args: &TraceArgs) -> Result<(Account, Others), Failure> {
     }
     let here: Account = read(answer)?;
     // Every region knows an entry by its place where it was published.
-    let name =
-        here.journey.publication.as_ref().and_then(|found| found.origin_position).unwrap_or(here.journey.position);
+    let name = here.journey.publication.origin_position.unwrap_or(here.journey.position);
     let may_have =
         |state: &Abroad| !args.local && matches!(state, Abroad::Origin | Abroad::Confirmed | Abroad::Unknown);
     let (node, path) = (&node, &path(&topic, name, id.index));

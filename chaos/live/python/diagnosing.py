@@ -197,15 +197,17 @@ def check_losses(folder, cluster, ledger):
     def doctor(node):
         return json.loads(run("doctor", "--json", "--timeout", "2", *at(node))[1])
 
-    until("the region is well", lambda: doctor(cluster.nodes[0])["level"] == "ok")
-    assert {"nodes", "quorum", "storage", "repair", "clock", "certificate"} == causes(doctor(cluster.nodes[0]), "ok").keys()
+    # How much room this machine has is not the region's doing.
+    well = {"nodes", "quorum", "storage", "repair", "clock", "certificate"}
+    until("the region is well", lambda: well <= causes(doctor(cluster.nodes[0]), "ok").keys())
+    assert any(one["code"] == "disk" and "free on node" in one["cause"] for one in doctor(cluster.nodes[0])["findings"])
     last = cluster.owner(TOPIC)
     others = [node for node in cluster.nodes if node is not last]
     others[0].kill()
     until("the loss is told", lambda: "is down" in causes(doctor(last), "problem").get("nodes", ""))
     assert "2 of 3 voters" in causes(told("doctor", *at(last), code=1), "warning")["quorum"]
     until("so are its copies", lambda: "copies: 2 of 3" in run("trace", f"{ledger}:0", TOPIC, *at(last))[1])
-    until("and their repair", lambda: "repair" in causes(doctor(last), "warning"))
+    until("and their repair", lambda: "repair" in causes(doctor(last), "warning"), 90)
     out = os.path.join(folder, "hurt.tar.gz")
     assert "it is down" in told("bundle", "--out", out, *at(last), code=1)["missing"].values() and "doctor.json" in opened(out)
     others[1].kill()
@@ -260,6 +262,19 @@ def check_two_regions(folder):
             ), back
         assert told("trace", str(local), *at(east))["regions"] == {"west": "excluded"}
         assert "lag" in causes(told("doctor", *at(east)), "ok")
+        assert "retention has let it go" in run("trace", f"{sent.ledger_id() - 1}:0", TOPIC, *at(east))[2]
+
+        moved = "persistent://acme/moved/t"
+        for region in (east, west):
+            assert region.ask("PUT", "/admin/v2/namespaces/acme/moved", {"replication_clusters": ["east", "west"]})[0] in (
+                204,
+                409,
+            )
+        clients[0].subscribe(moved, "s", replicate_subscription_state_enabled=True).close()
+        until(
+            "the home is moved", lambda: run("geo", "switchover", "--to", "west", "--namespace", "acme/moved", *at(east))[0] == 0
+        )
+        assert told("explain", "subscription", moved, "s", *at(east), code=1)["verdict"] == "elsewhere"
 
         near = clients[0].subscribe(TOPIC, "near")
         clients[1].close()

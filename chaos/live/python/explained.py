@@ -58,6 +58,10 @@ def at_owner(topic, method, rest, value=None):
     until(f"the owner takes {path}", lambda: owner.ask(method, path, value)[0] < 300)
 
 
+def last_ledger(topic):
+    return first.http("GET", f"/admin/v2/persistent/acme/orders/{topic}/lastMessageId")["ledgerId"]
+
+
 def subscribe(topic, name="s", **options):
     return client.subscribe(full(topic), name, **options)
 
@@ -145,6 +149,19 @@ def check_rules():
     )
     publish("slow", 100)
     expect("slow", "problem", "quota", "dispatchRate of topic persistent://acme/orders/slow: 1 messages/s")
+
+    kept.append(subscribe("stale"))
+    publish("stale", 2)
+    at_owner(
+        "stale", "POST", "subscription/s/expireMessages", {"ledgerId": last_ledger("stale"), "entryId": 1, "isExcluded": True}
+    )
+    expect("stale", "warning", "expired", "2 messages expired")
+
+    subscribe("crammed", "forgotten").close()
+    publish("crammed", 3, size=1000)
+    kept.append(subscribe("crammed"))
+    at_owner("crammed", "POST", "backlogQuota", {"limitSize": 1000, "limitTime": -1, "policy": "producer_request_hold"})
+    expect("crammed", "problem", "backlog-quota", "subscription forgotten")
 
     rule = {"ledgerId": -1, "entryId": -1, "properties": {"jms.selector": "colour = 'red'"}}
     publish("picky", 4, properties={"colour": "blue"})

@@ -166,6 +166,11 @@ fn doctor_trace_top_and_bundle_tell_of_a_machine_three_nodes_and_two_regions() -
 }
 
 #[test]
+fn spans_follow_a_message_over_two_regions_and_a_stalled_collector_holds_nobody_up() -> anyhow::Result<()> {
+    live::run("traced.py")
+}
+
+#[test]
 fn three_regions_in_a_row_and_with_a_cut_hold_the_same() -> anyhow::Result<()> {
     live::run("three_regions.py")
 }

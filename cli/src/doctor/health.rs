@@ -2,6 +2,7 @@
 
 use super::certificate;
 use super::region::{Facts, Member, Report};
+use super::start::space;
 use crate::finding::Level::{Note, Problem, Warning};
 use crate::finding::{Finding, Level, some};
 use parity::{Survey, count, span};
@@ -27,6 +28,7 @@ pub(crate) fn judge(facts: &Facts) -> Vec<Finding> {
     let mut found = nodes(facts);
     found.push(quorum(facts));
     found.extend(storage(facts));
+    found.extend(volumes(facts));
     found.extend(repair(facts));
     found.extend(lag(facts));
     found.extend(clocks(facts));
@@ -116,6 +118,17 @@ fn storage(facts: &Facts) -> Vec<Finding> {
         found.push(Level::Ok.of("storage", "each node that answers has stored a message and read it back"));
     }
     found
+}
+
+/// Those that are short of room, or else the one with the least.
+fn volumes(facts: &Facts) -> Vec<Finding> {
+    let sizes: BTreeMap<u64, u64> =
+        samples(facts, "meridian_volume_size_bytes").map(|(id, _, bytes)| (id, bytes)).collect();
+    let mut free: Vec<(u64, u64)> =
+        samples(facts, "meridian_volume_free_bytes").map(|(id, _, bytes)| (bytes, id)).collect();
+    free.sort_unstable();
+    let all = free.into_iter().filter_map(|(free, id)| Some(space(&format!(" on node {id}"), free, *sizes.get(&id)?)));
+    all.enumerate().filter(|(place, found)| *place == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
 }
 
 /// Only the leader counts copies.
@@ -248,7 +261,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 15] = [
+        let rows: [Row; 16] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "no majority"),
@@ -256,6 +269,7 @@ mod tests {
             (|f| of(f, 2).metrics = Err("busy".into()), &[(Warning, "nodes")], "not checked in full: busy"),
             (|f| of(f, 2).probe = Err("no room".into()), &[(Problem, "storage")], "no room"),
             (|f| f.status.nodes[1].disk_full = true, &[(Problem, "disk")], "node 2 is full"),
+            (|f| tell(f, "meridian_volume_free_bytes{} 1e9\nmeridian_volume_size_bytes{} 1e10"), &[(Warning, "disk")], "free on node 1"),
             (|f| tell(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries lack a copy"),
             (|f| tell(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
             (|f| tell(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS on node 1 ends"),

@@ -1,7 +1,7 @@
 //! Whether a server can start, and run well, on a machine. A *problem* ends the start or refuses publishing.
 
 use super::certificate;
-use super::machine::{Machine, Volume};
+use super::machine::Machine;
 use crate::finding::Level::{Note, Problem, Warning};
 use crate::finding::{Finding, Level, some};
 use crate::template::rfc3339;
@@ -46,7 +46,7 @@ pub(super) fn judge(machine: &Machine) -> Vec<Finding> {
     let mut found = config(machine);
     found.push(folder(machine));
     match &machine.volume {
-        Ok(volume) => found.extend([space(*volume), file_system(volume.kind)]),
+        Ok(volume) => found.extend([space("", volume.free_bytes, volume.bytes), file_system(volume.kind)]),
         Err(error) => found
             .push(Problem.of("disk", format!("its volume cannot be looked at: {error}")).remedy("name another --data")),
     }
@@ -92,8 +92,10 @@ fn folder(machine: &Machine) -> Finding {
     }
 }
 
-fn space(Volume { free_bytes, bytes, .. }: Volume) -> Finding {
-    let (cause, reserve) = (format!("{} of {} are free", size(free_bytes), size(bytes)), preflight::reserve_bytes());
+/// `whose` says where the volume is.
+pub(super) fn space(whose: &str, free_bytes: u64, bytes: u64) -> Finding {
+    let (cause, reserve) =
+        (format!("{} of {} are free{whose}", size(free_bytes), size(bytes)), preflight::reserve_bytes());
     let level = match free_bytes {
         free if free < reserve + preflight::file_bytes() => Problem,
         free if free < SPACE_LOW || free < bytes / 100 * SPACE_LOW_PERCENT => Warning,
@@ -177,6 +179,7 @@ fn ports(ports: &[Port]) -> Vec<Finding> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::machine::Volume;
     use super::*;
     use server::preflight::Certificate;
 

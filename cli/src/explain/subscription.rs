@@ -45,8 +45,9 @@ pub(crate) struct SubscriptionArgs {
 #[derive(Debug, Serialize)]
 struct Part {
     topic: TopicName,
-    backlog: u64,
-    consumers: usize,
+    /// Neither is known of a subscription that is not there, or not shown.
+    backlog: Option<u64>,
+    consumers: Option<usize>,
     findings: Vec<Finding>,
 }
 
@@ -85,7 +86,7 @@ async fn look(node: &Node, topic: &TopicName, name: &str, role: Option<&str>) ->
             let denied = if refusal.status == 403 { inside(node, topic, name).await.1 } else { None };
             let finding = causes::of_refusal(topic, refusal.status, &denied.unwrap_or_else(|| refusal.reason()));
             let findings = vec![finding.ok_or_else(|| Failure::refused(refusal.reason()))?];
-            return Ok(vec![Part { topic: topic.clone(), backlog: 0, consumers: 0, findings }]);
+            return Ok(vec![Part { topic: topic.clone(), backlog: None, consumers: None, findings }]);
         }
     };
     let rights = &rights?;
@@ -94,7 +95,7 @@ async fn look(node: &Node, topic: &TopicName, name: &str, role: Option<&str>) ->
         let now_ms = inside.as_ref().map_or_else(clock::wall_ms, |inside| inside.now);
         let case = Case { topic: &topic, name, stats: &stats, inside: inside.as_ref(), rights, denied, now_ms };
         let (findings, own) = (causes::find(&case), stats.subscriptions.get(name));
-        let (backlog, consumers) = own.map_or((0, 0), |own| (own.backlog.msg_backlog, own.consumers.len()));
+        let (backlog, consumers) = own.map(|own| (own.backlog.msg_backlog, own.consumers.len())).unzip();
         Part { topic, backlog, consumers, findings }
     };
     Ok(stream::iter(stats).map(judge).buffered(AT_ONCE).collect().await)
@@ -143,8 +144,11 @@ async fn inside(node: &Node, topic: &TopicName, name: &str) -> (Option<Inside>, 
 fn lines(name: &str, parts: &[Part]) -> Vec<String> {
     let mut lines = Vec::new();
     for Part { topic, backlog, consumers, findings } in parts.iter().take(SHOWN_MAX) {
-        let consumers = parity::count(*consumers as u64, "consumer");
-        lines.push(one_line(&format!("subscription {name} of {topic}: backlog {backlog}, {consumers}")));
+        let known = backlog.zip(*consumers);
+        let numbers = known.map(|(backlog, consumers)| {
+            format!(": backlog {backlog}, {}", parity::count(consumers as u64, "consumer"))
+        });
+        lines.push(one_line(&format!("subscription {name} of {topic}{}", numbers.unwrap_or_default())));
         lines.extend(findings.iter().flat_map(Finding::lines));
     }
     if let Some(more) = parts.len().checked_sub(SHOWN_MAX).filter(|more| *more > 0) {

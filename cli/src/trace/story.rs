@@ -34,14 +34,7 @@ struct Seat {
 
 pub(super) fn lines(here: &Account, others: &Others) -> Vec<String> {
     let mut lines = vec![format!("message {} of {}", here.journey.position, here.topic)];
-    match &here.journey.publication {
-        Some(found) => lines.extend(published(found, &here.region)),
-        None => lines.push(
-            "  it is not in the log, whose messages are all newer: if it was this topic's, every subscription was done with \
-             it, and retention has let it go"
-                .to_owned(),
-        ),
-    }
+    lines.extend(published(&here.journey.publication, &here.region));
     lines.extend(of_region(here));
     for (region, state) in &here.journey.regions {
         match others.get(region) {
@@ -71,8 +64,8 @@ fn published(found: &Publication, here: &str) -> Vec<String> {
 
 fn of_region(told: &Account) -> Vec<String> {
     let Account { topic, region, journey, copies } = told;
-    let Some(found) = &journey.publication else { return vec![format!("region {region}: no longer stored")] };
-    let mut lines = vec![format!("region {region}: stored {} as {}", rfc3339(found.stored_at), journey.position)];
+    let mut lines =
+        vec![format!("region {region}: stored {} as {}", rfc3339(journey.publication.stored_at), journey.position)];
     lines.push(copies.as_ref().map_or_else(|| "  copies: the metadata does not tell now".to_owned(), of_copies));
     if journey.subscriptions.is_empty() {
         lines.push("  no subscription".to_owned());
@@ -121,7 +114,7 @@ fn stage(topic: &str, name: &str, place: &Whereabouts) -> String {
         Stage::Offered => format!("read for {who}, which gets some keys or the newest values only; not acknowledged"),
         Stage::Delayed => "waits for its time".to_owned(),
         Stage::Waiting => format!("waits for a consumer that can take it; {why}"),
-        Stage::Unread => format!("not acknowledged, and with no consumer; {why}"),
+        Stage::Unread => format!("waits to be delivered; {why}"),
     };
     if place.redeliveries > 0 {
         words.push_str(&format!("; came back {}", count(place.redeliveries.into(), "time")));
@@ -159,7 +152,7 @@ message 7:1 of persistent://a/b/t
 region east: stored 1970-01-01T00:00:01.002Z as 7:1
   copies: 2 of 3 within reach, on node 1, node 2, node 3 (down); it is made again when a node can take it
   subscription a: delivered to c (h:1), not acknowledged; came back 2 times
-  subscription b c: not acknowledged, and with no consumer; `meridian explain subscription persistent://a/b/t 'b c'` says why
+  subscription b c: waits to be delivered; `meridian explain subscription persistent://a/b/t 'b c'` says why
 region north: has not confirmed it yet: `meridian geo status` says why
 region south: has confirmed it
   it tells nothing more: it is down

@@ -92,9 +92,6 @@ pub(crate) fn message(context: &Context<'_>, call: Call) -> Next {
         let mut answer = object!(journey);
         answer["topic"] = topic.to_string().into();
         answer["region"] = context.directory().cluster_name().as_str().into();
-        if journey.publication.is_none() {
-            return Ok(Step::Reply(json(&answer)));
-        }
         Step::meta(MetaRequest::Get { key: journey.position.ledger.key() }, move |context, response| {
             // Without the metadata the rest is still worth telling.
             if let MetaResponse::Value(Some(found)) = response

@@ -103,8 +103,7 @@ pub struct Publication {
 pub struct Journey {
     /// Where it stands here.
     pub position: Position,
-    /// `None`: the log has let go of it.
-    pub publication: Option<Publication>,
+    pub publication: Publication,
     pub regions: BTreeMap<String, Abroad>,
     pub subscriptions: BTreeMap<String, Whereabouts>,
 }

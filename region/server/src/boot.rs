@@ -1,7 +1,7 @@
 //! Starting a server, in the order in which its parts need each other, and stopping it.
 
 pub(crate) mod folders;
-mod format;
+pub(crate) mod format;
 pub(crate) mod listeners;
 mod records;
 pub(crate) mod urls;

@@ -3,7 +3,7 @@
 //! **Not here**  The machine's disk, limits and clock, and what all of it means (`meridian doctor`).
 
 use crate::boot::folders::Folders;
-use crate::boot::{identity_folder, load_identity};
+use crate::boot::{format, identity_folder, load_identity};
 use crate::config::ServerConfig;
 use crate::issuers::IssuerClient;
 use crate::lock::DataLock;
@@ -56,12 +56,13 @@ pub fn is_running(config: &ServerConfig) -> bool {
     config.data.join("LOCK").exists() && matches!(DataLock::take(&config.data), Ok(None))
 }
 
-/// Whether what the data folder holds belongs together.
+/// Whether what the data folder holds belongs together, and is of a format that this version reads.
 ///
 /// # Errors
 /// What a start would say.
 pub fn check_folders(config: &ServerConfig) -> Result<(), String> {
-    Folders::look(&config.data).and_then(|folders| folders.check(config)).map_err(|error| error.to_string())
+    let folders = format::check(&config.data).and_then(|()| Folders::look(&config.data));
+    folders.and_then(|folders| folders.check(config)).map_err(|error| error.to_string())
 }
 
 /// Opens all ports at once, so that two settings with one number meet, and closes them.

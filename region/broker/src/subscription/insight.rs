@@ -40,7 +40,7 @@ impl Subscription {
         let cursor = ledger.cursor(self.cursor);
         let left = cursor.and_then(|cursor| cursor.batch_ack(position));
         let is_done = left.zip(index).is_some_and(|(left, index)| !left.is_unacked(index));
-        if is_done || position < ledger.first_position() || cursor.is_none_or(|cursor| cursor.is_acked(position)) {
+        if is_done || cursor.is_none_or(|cursor| cursor.is_acked(position)) {
             return Whereabouts { stage: Stage::Acknowledged, ..Whereabouts::default() };
         }
         let (stage, holder) = self.stage_of(position);

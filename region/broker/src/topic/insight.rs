@@ -17,6 +17,11 @@ use std::collections::BTreeMap;
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
+const GONE: &str = "all that it has is newer; if the id is this topic's, every subscription was done with the message, \
+                    and retention has let it go";
+const OF_ANOTHER: &str = "another region gave this id, and the message has not come here, is gone, or is too old to be \
+                          found by it: ask that region";
+
 impl Topic {
     pub(super) fn report_dispatching(&mut self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
         let sub = self.subs.by_name.get(name).copied();
@@ -33,17 +38,12 @@ impl Topic {
             Found::At(position) if self.ledger.contains(position) => {
                 return self.inquire(id, Inquiry::Journey { position, index }, position, 1, env);
             }
+            _ if asked.ledger.region().0 == 0 => "no region gives such an id".to_owned(),
             // Ledgers are numbered over all topics: of one that is gone nobody knows whose it was.
-            Found::At(position) if position < first && position <= last => {
-                return self.report_journey(id, position, index, None, env);
-            }
+            Found::At(position) if position < first && position <= last => GONE.to_owned(),
             Found::At(_) if self.ledger.total_entries() == 0 => "it is empty".to_owned(),
             Found::At(_) => format!("it has {first} to {last}; name the topic or the partition that gave this id"),
-            Found::Before(_) | Found::Within(..) => {
-                "another region gave this id, and the message has not come here, is \
-                                                     gone, or is too old to be found by it: ask that region"
-                    .to_owned()
-            }
+            Found::Before(_) | Found::Within(..) => OF_ANOTHER.to_owned(),
         };
         let reason = format!("Message not found: topic {} holds no entry {asked}: {why}", self.name);
         fail(env.out, id, FailureKind::NotFound, reason);
@@ -57,18 +57,24 @@ impl Topic {
         entry: Option<&Entry>,
         env: &mut TopicEnv<'_>,
     ) {
-        let publication = entry.and_then(|entry| publication(entry, env));
-        if let Some((index, found)) = index.zip(publication.as_ref()).filter(|(index, found)| *index >= found.messages)
-        {
-            let reason =
-                format!("Message not found: entry {position} has {} messages, none of index {index}", found.messages);
+        let Some((entry, publication)) = entry.and_then(|entry| Some((entry, publication(entry, env)?))) else {
+            return fail(
+                env.out,
+                id,
+                FailureKind::NotFound,
+                format!("Message not found: entry {position} has just gone"),
+            );
+        };
+        let messages = publication.messages;
+        if let Some(index) = index.filter(|index| *index >= messages) {
+            let reason = format!("Message not found: entry {position} has {messages} messages, none of index {index}");
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        let regions = entry.zip(publication.as_ref()).map(|(entry, found)| self.abroad(entry, found));
+        let regions = self.abroad(entry, &publication);
         let subs = self.subs.by_id.values();
         let subscriptions =
             subs.map(|sub| (sub.name().to_string(), sub.whereabouts(position, index, &self.ledger))).collect();
-        let journey = Journey { position, publication, regions: regions.unwrap_or_default(), subscriptions };
+        let journey = Journey { position, publication, regions, subscriptions };
         reply(env.out, id, AdminReply::Journey(Box::new(journey)));
     }
 

@@ -37,7 +37,7 @@ impl Mark {
 ///
 /// # Errors
 /// [`BootError::Config`], which names both formats and the remedy.
-pub(super) fn check(data: &Path) -> Result<(), BootError> {
+pub(crate) fn check(data: &Path) -> Result<(), BootError> {
     let path = data.join(FILE);
     let bytes = match fs::read(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),

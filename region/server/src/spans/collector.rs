@@ -98,7 +98,7 @@ impl Collector {
     async fn connect(&self) -> Result<Connection, Refusal> {
         let TracesConfig { url, tls, .. } = &self.config;
         let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-        let port = url.port_u16().unwrap_or(if tls.is_some() { 443 } else { 80 });
+        let port = url.port_u16().unwrap_or_else(|| if tls.is_some() { 443 } else { 80 });
         let stream = TcpStream::connect((host, port)).await.map_err(lost)?;
         stream.set_nodelay(true).map_err(lost)?;
         let Some(tls) = tls else { return self.speak(stream).await };
