@@ -5,11 +5,11 @@ const MARKUP = /innerHTML|outerHTML|insertAdjacentHTML|dangerouslySetInnerHTML/;
 const message = "Texts of users stay text.";
 
 export default [
-  { ignores: ["ui/vendor"] },
+  { ignores: ["ui"] },
   js.configs.recommended,
   { files: ["*.js", "tests/*.js"], languageOptions: { globals: globals.node } },
   {
-    files: ["ui/**/*.js"],
+    files: ["src/**/*.js"],
     languageOptions: { globals: globals.browser },
     rules: {
       eqeqeq: "error",

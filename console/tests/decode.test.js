@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { decode, indented } from "../ui/lib/decode.js";
+import { decode, indented } from "../src/lib/decode.js";
 
 const shown = (type, hex, data = "", properties = {}) => {
   const bytes = Buffer.from(hex, "hex");

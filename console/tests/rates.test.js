@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { History } from "../ui/lib/rates.js";
+import { History } from "../src/lib/rates.js";
 
 const told = (takenAt, messagesIn) => ({ takenAt, total: { messagesIn, rateIn: 7, backlog: 1 } });
 

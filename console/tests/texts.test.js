@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { toCsv } from "../ui/lib/csv.js";
-import { moment } from "../ui/lib/format.js";
-import { subscriptionPath, topicPath } from "../ui/lib/names.js";
+import { toCsv } from "../src/lib/csv.js";
+import { moment } from "../src/lib/format.js";
+import { subscriptionPath, topicPath } from "../src/lib/names.js";
 
 test("no cell is a formula, and numbers stay numbers", () => {
   const row = ["=1+1", " +1", "-1", "@a", "\t1", 'a"b,\nc', -1, null];

@@ -195,6 +195,7 @@ def check_tenants_and_nodes(page, world):
     page.get_by_role("link", name="globex").click()
     expect(page.get_by_label("Who bites")).to_contain_text("meridian admin tenants update globex")
     expect(page.get_by_label("Quotas")).to_contain_text("1 of 10 topics")
+    expect(page.get_by_label("Messages and bytes so far")).to_contain_text(re.compile(r"globex/events [1-9]"))
     shoot(page, "tenant")
     go(page, "nodes")
     expect(page.get_by_label("Nodes and disks").locator("tbody tr")).to_have_text([re.compile(r"up.*iB of .*iB")] * 3)

@@ -42,7 +42,7 @@ def check_files(cluster):
     policy = headers["Content-Security-Policy"]
     assert status == 200 and "app.js" in page and "default-src 'none'" in policy and "unsafe" not in policy, (status, headers)
     assert cluster.ask("/ui/app.js", {"If-None-Match": headers["ETag"]})[0] == 304
-    for path in ("/ui/../Cargo.toml", "/ui/lib/types.d.ts", "/ui/lib"):
+    for path in ("/ui/../Cargo.toml", "/ui/../package.json", "/ui/src/app.js"):
         assert cluster.ask(path, {})[0] == 404, path
 
 

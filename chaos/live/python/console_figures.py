@@ -13,7 +13,7 @@ from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from pathlib import Path
 
 from admin_figures import FILLERS, TENANT, TOPICS_EACH, Samples, fill, publish, summary
-from browser import Chromium, chromium, program
+from browser import FILES, Chromium, chromium, program
 from region import Region
 
 VIEWS = ("overview", "topics", "topics?order=backlog", "tenants", "nodes")
@@ -22,18 +22,16 @@ TURNS = 3
 WATCH = """window.drawn = new Promise((done) => new MutationObserver(() => {
     if (document.querySelector("tbody tr")) requestAnimationFrame(() => done(performance.now()));
 }).observe(document, { childList: true, subtree: true }));"""
-LOADED = """performance.getEntries().filter((one) => /\\/ui\\/(?!api)/.test(one.name) && one.decodedBodySize)
-    .reduce((sum, one) => sum + one.decodedBodySize, 0)"""
 
 
-def first_view(browser: Chromium, url: str) -> tuple[float, int]:
-    """Milliseconds, and bytes of the console's files."""
+def first_view(browser: Chromium, url: str) -> float:
+    """Milliseconds."""
     page = browser.page()
     page.add_init_script(WATCH)
     page.goto(url)
-    figures = round(page.evaluate("window.drawn"), 1), page.evaluate(LOADED)
+    drawn: float = round(page.evaluate("window.drawn"), 1)
     page.context.close()
-    return figures
+    return drawn
 
 
 def publish_in_turns(browser: Chromium, pool: ProcessPoolExecutor, url: str, port: int, seconds: float) -> Samples:
@@ -56,14 +54,14 @@ def measure(region: Region, namespaces: int, seconds: float) -> dict[str, object
         list(fillers.map(lambda first: fill(region, range(first, namespaces, FILLERS)), range(FILLERS)))
     url = f"http://{region.host}:{region.ports['http']}/ui/"
     figures: dict[str, object] = {"topics loaded": region.http("GET", "/admin/v2/meridian/console/health")["topics"]}
+    figures["front end, KiB"] = round(sum(file.stat().st_size for file in FILES.iterdir()) / 1024)
     with ProcessPoolExecutor(1) as pool:
         pool.submit(int).result()  # The publisher's process begins before this one gives way.
         os.nice(19)
         with chromium() as browser:
             for view in VIEWS[:2]:
-                times, sizes = zip(*(first_view(browser, f"{url}#/{view}") for _ in range(5)), strict=True)
+                times = [first_view(browser, f"{url}#/{view}") for _ in range(5)]
                 figures[f"first view of {view}, ms"] = {"median": statistics.median(times), "each": times}
-                figures["front end, KiB"] = round(max(sizes) / 1024)
             samples = publish_in_turns(browser, pool, url, region.ports["pulsar"], seconds)
     return figures | {f"receipt with {name}, ms": summary(own) for name, own in samples.items()}
 

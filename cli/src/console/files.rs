@@ -6,20 +6,10 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::LazyLock;
 
 macro_rules! files {
-    ($($name:literal)*) => { &[$(($name, include_bytes!(concat!("../../../console/ui/", $name)))),*] };
+    ($($name:literal),*) => { &[$(($name, include_bytes!(concat!("../../../console/ui/", $name)))),*] };
 }
 
-const FILES: &[(&str, &[u8])] = files! {
-    "app.js" "icon.svg" "index.html" "style.css"
-    "lib/api.js" "lib/avro.js" "lib/csv.js" "lib/decode.js" "lib/format.js" "lib/html.js" "lib/kept.js"
-    "lib/load.js" "lib/names.js" "lib/rates.js" "lib/redrive.js" "lib/region.js" "lib/route.js" "lib/scan.js"
-    "lib/sums.js"
-    "parts/bits.js" "parts/chart.js" "parts/dialog.js" "parts/map.js" "parts/table.js"
-    "vendor/LICENSES.txt" "vendor/hooks.js" "vendor/htm.js" "vendor/preact.js"
-    "views/login.js" "views/messages.js" "views/nodes.js" "views/overview.js" "views/redrive.js" "views/regions.js"
-    "views/subscriptions.js" "views/switchover.js" "views/tenant.js" "views/tenants.js" "views/topic.js"
-    "views/topics.js"
-};
+const FILES: &[(&str, &[u8])] = files!["index.html", "app.js", "style.css", "icon.svg", "LICENSES.txt"];
 
 /// Differs between programs whose files differ.
 pub(super) fn build() -> &'static str {
@@ -55,21 +45,10 @@ mod tests {
     use std::collections::BTreeSet;
     use std::path::Path;
 
-    fn names_in(folder: &Path, prefix: &str, found: &mut BTreeSet<String>) {
-        for entry in folder.read_dir().unwrap().map(Result::unwrap) {
-            let name = format!("{prefix}{}", entry.file_name().display());
-            if entry.path().is_dir() {
-                names_in(&entry.path(), &format!("{name}/"), found);
-            } else if !name.ends_with(".d.ts") {
-                found.insert(name);
-            }
-        }
-    }
-
     #[test]
     fn every_file_of_the_folder_is_served_and_all_are_small() {
-        let mut found = BTreeSet::new();
-        names_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../console/ui"), "", &mut found);
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../console/ui").read_dir().unwrap();
+        let found: BTreeSet<String> = folder.map(|entry| entry.unwrap().file_name().display().to_string()).collect();
         assert_eq!(found, FILES.iter().map(|(name, _)| (*name).to_owned()).collect());
         assert!(FILES.iter().map(|(_, bytes)| bytes.len()).sum::<usize>() < 500 << 10);
         assert_eq!(serve("", Some(build())).unwrap().status(), StatusCode::NOT_MODIFIED);

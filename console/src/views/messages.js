@@ -2,7 +2,7 @@
 /** @import { TabProps } from "../lib/types.js" */
 /** @import { Found } from "../lib/scan.js" */
 /** @import { Column } from "../parts/table.js" */
-import { useEffect, useState } from "../vendor/hooks.js";
+import { useEffect, useState } from "preact/hooks";
 import { reasonOf } from "../lib/api.js";
 import { indented } from "../lib/decode.js";
 import { counted, iso, moment, size } from "../lib/format.js";

@@ -1,6 +1,6 @@
 // Dialogs. One that does something dangerous asks for the name of what it is done to.
 /** @import { ComponentChildren } from "preact" */
-import { useLayoutEffect, useRef, useState } from "../vendor/hooks.js";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { reasonOf } from "../lib/api.js";
 import { html, withFields, withValue } from "../lib/html.js";
 import { Notice } from "./bits.js";

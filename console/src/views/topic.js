@@ -1,7 +1,7 @@
 // One topic. Unlike the lists this asks the topic itself, which is loaded for it.
 /** @import { Consumer, Ledger, Producer, Stats, TabProps, ViewProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
-import { useEffect, useState } from "../vendor/hooks.js";
+import { useEffect, useState } from "preact/hooks";
 import { ask } from "../lib/api.js";
 import { ago, count, counted, rate, size, span } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";

@@ -1,6 +1,6 @@
 // Moving the home of a namespace. The server plans and drives it; nothing can be confirmed before its dry run is shown.
 /** @import { Obstacle, Outcome, Replicated } from "../lib/types.js" */
-import { useState } from "../vendor/hooks.js";
+import { useState } from "preact/hooks";
 import { ask } from "../lib/api.js";
 import { counted, span } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";

@@ -1,7 +1,7 @@
 // The subscriptions of a topic, and moving them.
 /** @import { Subscription, TabProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
-import { useState } from "../vendor/hooks.js";
+import { useState } from "preact/hooks";
 import { ask } from "../lib/api.js";
 import { ago, count, counted, rate } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";

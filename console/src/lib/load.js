@@ -1,5 +1,5 @@
 // Loading for views: at once, then again and again while the page can be seen.
-import { useEffect, useRef, useState } from "../vendor/hooks.js";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { reasonOf } from "./api.js";
 
 export const LIVE_MS = 2_000;
@@ -16,7 +16,8 @@ export function useLoad(load, about, everyMs) {
   const [round, setRound] = useState(0);
   const latest = useRef(load);
   latest.current = load;
-  useEffect(() => {
+  // Before the next frame is drawn: each step of a first view would wait for one.
+  useLayoutEffect(() => {
     let [isOver, timer] = [false, 0];
     const again = () => {
       if (document.hidden) document.addEventListener("visibilitychange", again, { once: true });

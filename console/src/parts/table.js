@@ -1,6 +1,6 @@
 // Tables, and their export.
 /** @import { ComponentChildren } from "preact" */
-import { useState } from "../vendor/hooks.js";
+import { useState } from "preact/hooks";
 import { download } from "../lib/csv.js";
 import { count } from "../lib/format.js";
 import { html } from "../lib/html.js";

@@ -2,7 +2,7 @@
 /** @import { Caller, Sum, ViewProps } from "../lib/types.js" */
 /** @import { Rank, TopicRow } from "../lib/region.js" */
 /** @import { Column } from "../parts/table.js" */
-import { useRef, useState } from "../vendor/hooks.js";
+import { useRef, useState } from "preact/hooks";
 import { CONSOLE, ask } from "../lib/api.js";
 import { count, counted, rate, size } from "../lib/format.js";
 import { html, withFields, withValue } from "../lib/html.js";

@@ -1,6 +1,6 @@
 // Sending dead letters back.
 /** @import { TabProps } from "../lib/types.js" */
-import { useEffect, useRef, useState } from "../vendor/hooks.js";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { Refusal, ask, reasonOf } from "../lib/api.js";
 import { count, counted } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";

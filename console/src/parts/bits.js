@@ -1,7 +1,7 @@
 // Small parts that many views have.
 /** @import { ComponentChildren } from "preact" */
 /** @import { Gap } from "../lib/types.js" */
-import { useEffect, useRef, useState } from "../vendor/hooks.js";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { html, withValue } from "../lib/html.js";
 import { splitTopic } from "../lib/names.js";
 import { amend, link } from "../lib/route.js";

@@ -2,7 +2,7 @@
 /** @import { Remote, Replicated, ViewProps } from "../lib/types.js" */
 /** @import { Link } from "../lib/sums.js" */
 /** @import { Column } from "../parts/table.js" */
-import { useState } from "../vendor/hooks.js";
+import { useState } from "preact/hooks";
 import { ago, count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { LIVE_MS, useLoad } from "../lib/load.js";

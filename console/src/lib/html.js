@@ -1,6 +1,6 @@
 // Templates. Whatever is put into one becomes text or the value of an attribute, never markup.
-import htm from "../vendor/htm.js";
-import { h } from "../vendor/preact.js";
+import htm from "htm";
+import { h } from "preact";
 
 export const html = htm.bind(h);
 

@@ -1,5 +1,5 @@
 // Where the user is, behind the # of the address: it can be kept, shared and gone back to.
-import { useEffect, useState } from "../vendor/hooks.js";
+import { useEffect, useState } from "preact/hooks";
 
 /** @param {string} view @param {Record<string, string | undefined>} [values] */
 export function link(view, values = {}) {

@@ -1,5 +1,5 @@
 // The token is kept for this tab only.
-import { useLayoutEffect, useRef, useState } from "../vendor/hooks.js";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { CONSOLE, ask, reasonOf } from "../lib/api.js";
 import { html, withFields } from "../lib/html.js";
 import { forTab } from "../lib/kept.js";

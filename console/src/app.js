@@ -1,0 +1,151 @@
+// The frame around the views: who is logged in, where they are, and whether the server answers.
+/** @import { Caller } from "./lib/types.js" */
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { render } from "preact";
+import { CONSOLE, ask, listNodes, server } from "./lib/api.js";
+import { html, withValue } from "./lib/html.js";
+import { forGood, forTab } from "./lib/kept.js";
+import { useLoad } from "./lib/load.js";
+import { link, useRoute } from "./lib/route.js";
+import { Notice, Trouble } from "./parts/bits.js";
+import { Login } from "./views/login.js";
+import { Nodes } from "./views/nodes.js";
+import { Overview } from "./views/overview.js";
+import { Regions } from "./views/regions.js";
+import { Tenant } from "./views/tenant.js";
+import { Tenants } from "./views/tenants.js";
+import { Topic } from "./views/topic.js";
+import { Topics } from "./views/topics.js";
+
+const BUILD_EVERY_MS = 30_000;
+const THEMES = ["auto", "light", "dark"];
+
+/** `depth`: the narrowest scope that has it; 0 is the region, 1 a tenant, 2 a namespace. */
+const VIEWS = [
+  { view: "overview", title: "Overview", depth: 2, Page: Overview },
+  { view: "topics", title: "Topics", depth: 2, Page: Topics },
+  { view: "topic", under: "topics", title: "Topic", depth: 2, Page: Topic },
+  { view: "regions", title: "Regions", depth: 1, Page: Regions },
+  { view: "tenants", title: "Tenants", depth: 1, Page: Tenants },
+  { view: "tenant", under: "tenants", title: "Tenant", depth: 1, Page: Tenant },
+  { view: "nodes", title: "Nodes", depth: 0, Page: Nodes },
+];
+
+/** @param {string} type @param {(event: any) => void} listener @param {EventTarget} [target] */
+function useListener(type, listener, target = server) {
+  useLayoutEffect(() => {
+    target.addEventListener(type, listener);
+    return () => target.removeEventListener(type, listener);
+  }, []);
+}
+
+/** What a page that is left open has to say: the server is away, or has come back as another version. */
+function ServerState() {
+  const [isSilent, setSilent] = useState(false);
+  useListener("silent", () => setSilent(true));
+  useListener("answers", () => setSilent(false));
+  const build = useLoad(() => ask("ui/api/build"), [isSilent], isSilent ? 1_000 : BUILD_EVERY_MS).data;
+  const first = useRef(build);
+  first.current ??= build;
+  if (isSilent) {
+    return html`<${Notice} tone="bad">
+      The server does not answer. This page goes on by itself when it is back; if it stays away, open the console of another node.
+    <//>`;
+  }
+  const isOld = build && build !== first.current;
+  return (
+    isOld &&
+    html`<${Notice} tone="warn">
+    The server has another version now. <button onClick=${() => location.reload()}>Reload the page</button>
+  <//>`
+  );
+}
+
+function Theme() {
+  const [theme, setTheme] = useState(document.documentElement.dataset.theme || "auto");
+  const next = () => {
+    const other = THEMES[(THEMES.indexOf(theme) + 1) % THEMES.length];
+    forGood.set("theme", (document.documentElement.dataset.theme = other));
+    setTheme(other);
+  };
+  return html`<button class="quiet" onClick=${next}>Theme: ${theme}</button>`;
+}
+
+/** @param {KeyboardEvent} event */
+function toSearch(event) {
+  const isTyping = /** @type {HTMLElement} */ (event.target).closest("input, select, textarea, dialog");
+  if (event.key !== "/" || isTyping || event.ctrlKey || event.metaKey) return;
+  event.preventDefault();
+  const field = /** @type {HTMLElement | null} */ (document.querySelector("input[type=search]"));
+  if (field) field.focus();
+  else location.hash = link("topics");
+}
+
+/** @param {{ caller: Caller, logOut: () => void }} props */
+function Frame({ caller, logOut }) {
+  const { view, query } = useRoute();
+  const scopes = caller.isOperator ? [""] : [...caller.tenants, ...caller.namespaces];
+  const [chosen, choose] = useState(forTab.get("scope"));
+  const scope = scopes.includes(chosen) ? chosen : scopes.at(0);
+  const depth = scope === "" ? 0 : (scope?.split("/").length ?? 2);
+  const open = VIEWS.filter((one) => one.depth >= depth && (scope !== undefined || one.view.startsWith("topic")));
+  const shown = open.find((one) => one.view === view) ?? open[0];
+  const main = useRef(/** @type {HTMLElement | null} */ (null));
+  const name = query.get("name");
+  useListener("keydown", toSearch, document);
+  useEffect(() => {
+    document.title = `${name ?? shown.title} · ${caller.region} · Meridian`;
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [shown, name]);
+  const setScope = withValue((value) => {
+    forTab.set("scope", value);
+    choose(value);
+  });
+  const tab = (/** @type {(typeof VIEWS)[number]} */ one) =>
+    html`<a href=${link(one.view)} aria-current=${one.view === (shown.under ?? shown.view) ? "page" : undefined}>${one.title}</a>`;
+  return html`
+    <header class="top">
+      <a class="brand" href=${link("overview")}><img src="icon.svg" alt="" />Meridian <span class="tag">${caller.region}</span></a>
+      <nav aria-label="Views">${open.filter((one) => !one.under).map(tab)}</nav>
+      <div class="tools">
+        ${
+          scopes.length > 1 &&
+          html`
+          <select aria-label="Tenant or namespace" value=${scope} onChange=${setScope}>
+            ${scopes.map((one) => html`<option value=${one}>${one}</option>`)}
+          </select>`
+        }
+        <${Theme} />
+        ${caller.role !== null && html`<button class="quiet" onClick=${logOut}>Log out <bdi class="extra">${caller.role}</bdi></button>`}
+      </div>
+    </header>
+    <main ref=${main} tabindex="-1"><${shown.Page} key="${scope} ${name}" caller=${caller} scope=${scope} query=${query} /></main>`;
+}
+
+/** @param {{ logOut: () => void }} props */
+function Session({ logOut }) {
+  const caller = useLoad(async () => (await Promise.all([ask(`${CONSOLE}/caller`), listNodes()]))[0], []);
+  return caller.data
+    ? html`<${Frame} caller=${caller.data} logOut=${logOut} />`
+    : html`<main><${Trouble} of=${caller} /></main>`;
+}
+
+function App() {
+  /** Why a token is asked for; null while none is. */
+  const [why, setWhy] = useState(/** @type {string | null} */ (null));
+  useListener("expired", (/** @type {CustomEvent<string>} */ { detail }) => {
+    const said = forTab.get("token") && `Your login has ended: ${detail}. Enter a new token to go on where you were.`;
+    setWhy((old) => old ?? said);
+  });
+  const logOut = () => {
+    forTab.set("token", "");
+    setWhy("");
+  };
+  return html`
+    <div class="banner"><${ServerState} /></div>
+    ${why === null ? html`<${Session} logOut=${logOut} />` : html`<${Login} why=${why} onDone=${() => setWhy(null)} />`}`;
+}
+
+document.documentElement.dataset.theme = forGood.get("theme");
+render(html`<${App} />`, document.body);
