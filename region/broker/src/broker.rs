@@ -273,8 +273,7 @@ impl Broker {
             self.endings.require_open(now.mono, name.namespace())?;
         }
         // Others may have taken the room while a client's schema was stored.
-        let is_new =
-            || !(self.topics.has(name) || self.core.directory.has_topic(name) || self.core.is_existing_partition(name));
+        let is_new = || !(self.topics.has(name) || self.core.directory.has_topic(name));
         if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_)) && is_new() {
             self.check_topic_limits(name, 1)?;
         }

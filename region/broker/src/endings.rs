@@ -1,7 +1,7 @@
 //! Namespaces that are being deleted with their topics.
 //!
 //! **What**  Clients of a deleted topic come back at once and would create it again, so that the namespace is never empty. The node that
-//! deletes serves all of the namespace, and lets nobody in meanwhile.
+//! deletes serves all bundles of the namespace that are in use, and lets nobody in meanwhile.
 //!
 //! **Invariants**
 //! - I1  a deletion that makes no progress for [`CLOSED_FOR`] keeps nobody out.

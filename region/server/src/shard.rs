@@ -300,8 +300,12 @@ impl Shard {
                 Input::Http { id, request }
             }
             ShardInput::Shutdown => {
+                // Acknowledgements that came before are to find their topics open.
+                while let Some((_, input)) = self.waiting.pop() {
+                    self.take(input);
+                }
                 self.stopping = true;
-                return self.node.begin_shutdown(now, &mut self.outputs);
+                return self.node.begin_shutdown(self.executors.clock.now(), &mut self.outputs);
             }
         };
         self.node.handle(now, input, &mut self.outputs);

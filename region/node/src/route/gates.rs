@@ -11,7 +11,8 @@ use wire::bookie::BookieRequest;
 const READ_WINDOW_BYTES: u64 = 4 << 20;
 /// A read costs a disk at least as much as so many bytes.
 const READ_BYTES_MIN: u32 = 64 << 10;
-const READ_PATIENCE: Duration = Duration::from_millis(100);
+/// With half as much on top, less than a reader waits before it asks another copy as well.
+const READ_PATIENCE: Duration = Duration::from_millis(30);
 const WRITES_MAX: u64 = 256;
 const WRITE_PATIENCE: Duration = Duration::from_secs(1);
 

@@ -20,13 +20,15 @@ const QUANTUM_NS: u32 = 50_000;
 const COST_MAX: Duration = Duration::from_millis(1);
 /// Frames that are handled without a look at other tenants.
 const PIECE_FRAMES: usize = 32;
-/// From so many on, further inputs stay in the channel.
+/// From so many on, however they are cut, further inputs stay in the channel.
 const WAITING_MAX: usize = 8192;
 
 pub(super) struct Waiting {
     turns: Turns<Payer, ShardInput>,
     /// Who pays for the inputs of a connection that wait, and how many they are.
     by_conn: FixedMap<ConnId, (Share, usize)>,
+    /// What waits and is not the end of its input.
+    pieces: usize,
 }
 
 fn conn_of(input: &ShardInput) -> Option<ConnId> {
@@ -43,7 +45,7 @@ fn conn_of(input: &ShardInput) -> Option<ConnId> {
 
 impl Waiting {
     pub(super) fn new() -> Self {
-        Self { turns: Turns::new(QUANTUM_NS), by_conn: FixedMap::default() }
+        Self { turns: Turns::new(QUANTUM_NS), by_conn: FixedMap::default(), pieces: 0 }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -51,7 +53,7 @@ impl Waiting {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.turns.len() >= WAITING_MAX
+        self.turns.len() - self.pieces >= WAITING_MAX
     }
 
     /// Gives back what has no payer.
@@ -70,6 +72,7 @@ impl Waiting {
             ShardInput::Frames { conn, frames, permit } if frames.len() > PIECE_FRAMES => {
                 let mut rest = frames.into_iter();
                 while rest.len() > PIECE_FRAMES {
+                    self.pieces += 1;
                     let frames = rest.by_ref().take(PIECE_FRAMES).collect();
                     push(ShardInput::Node(Input::Client(ClientInput::Frames { conn, frames })));
                 }
@@ -83,6 +86,7 @@ impl Waiting {
     /// The next input; its payer is to be charged.
     pub(super) fn pop(&mut self) -> Option<(Payer, ShardInput)> {
         let (payer, input) = self.turns.pop()?;
+        self.pieces -= usize::from(matches!(input, ShardInput::Node(Input::Client(ClientInput::Frames { .. }))));
         if let Some(conn) = conn_of(&input) {
             let Some((_, count)) = self.by_conn.get_mut(&conn) else { panic!("Waiting I1: what waits is counted") };
             *count -= 1;
@@ -142,6 +146,13 @@ mod tests {
         );
         let rest: Vec<_> = std::iter::from_fn(|| serve(&mut waiting)).collect();
         assert_eq!(rest, [(1, Some(32)), (1, Some(64)), (1, None)], "Waiting I1");
-        assert!(waiting.by_conn.is_empty());
+        assert!(waiting.by_conn.is_empty() && waiting.pieces == 0);
+    }
+
+    #[test]
+    fn a_hundred_connections_that_are_as_far_ahead_as_they_may_be_leave_room() {
+        let (mut waiting, ahead) = (Waiting::new(), Arc::new(Semaphore::new(3_200)));
+        (0..3_200).for_each(|lot| drop(waiting.offer(frames(lot % 100, 100, &ahead), |_| NOISY)));
+        assert!(!waiting.is_full());
     }
 }

@@ -111,6 +111,11 @@ fn questions_for_partitions_make_no_more_partitioned_topics_than_the_limit() {
     }
     bed.release_meta();
     assert_eq!((bed.broker.core.directory.partitioned_count_of_tenant(&acme()), bed.said(1).len()), (9, 50));
+    for producer_id in 2..20 {
+        let topic = format!("{TOPIC}{}-partition-{}", producer_id / 2 - 1, producer_id % 2);
+        bed.produce(1, CommandProducer { producer_id, topic, ..CommandProducer::default() });
+    }
+    assert_eq!(bed.broker.core.directory.topic_count_of_tenant(&acme()), 10, "nor do their partitions pass it");
 }
 
 #[test]
