@@ -4,11 +4,11 @@ use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::policy::fields;
 use crate::policy_rules::check_numbers;
-use crate::record::{Edit, decode, edit_record, edit_record_then, purge, put_json};
+use crate::record::{Edit, decode, edit_record, purge, put_json, refused};
 use crate::step::{Context, Next, Step};
 use crate::{Scheme, namespaces};
 use base::{NamespaceName, TenantName};
-use meta_api::{Compare, Write};
+use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use tenancy::{TenantInfo, keys};
 
 pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
@@ -46,6 +46,9 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let inherits = context.directory().tenant(&tenant).is_none() && context.broker.core().usage.of(&tenant).is_some();
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
     let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.shown() };
+    if inherits {
+        check(context, &info)?;
+    }
     let key = keys::tenant_key(&tenant);
     let (own, usage) = (key.clone(), keys::usage_prefix(&tenant));
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
@@ -57,10 +60,14 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         crate::settings::check_room("maxTenants", directory.defaults().max_tenants, "tenants", directory.tenants())?;
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &info)?], answer: no_content() })
     };
-    // What a deleted tenant of this name has used is not the new one's.
-    edit_record_then(own, edit, move |_, answer| match inherits {
-        true => purge(usage, move |_| Ok(Step::Reply(answer))),
-        false => Ok(Step::Reply(answer)),
+    if !inherits {
+        return edit_record(own, edit);
+    }
+    // What a deleted tenant of this name has used is not the new one's. It goes first: a repeated request finds the tenant made.
+    Step::meta(MetaRequest::Get { key: own.clone() }, move |_, response| match response {
+        MetaResponse::Value(None) => purge(usage, move |_| edit_record(own, edit)),
+        MetaResponse::Value(Some(_)) => edit_record(own, edit),
+        other => Err(refused(&own, other)),
     })
 }
 

@@ -62,6 +62,8 @@ fn a_deleted_tenant_can_be_billed_until_another_takes_its_name() {
     let all = bed.get(ALL);
     let brief = all.as_array().unwrap().iter().find(|row| row["tenant"] == "brief").unwrap();
     assert_eq!(json!([brief["deleted"], brief["msgIn"]]), json!([true, 8]));
+    assert_eq!(bed.refused(Put, "/admin/v2/tenants/brief", "{}").0, 412);
+    assert_eq!(bed.get(ALL), all, "a request that is refused takes nothing away");
     bed.ok(Put, "/admin/v2/tenants/brief", tenant);
     assert_eq!(bed.get("/admin/v2/tenants/brief/usage")["msgIn"], 0);
 }

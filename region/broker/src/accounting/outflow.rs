@@ -24,6 +24,8 @@ use std::collections::BTreeMap;
 use wire::stored::StoredHead;
 
 const OWED_MAX: usize = 4_000;
+/// While more ranges than these are owed, so many are paid before that is written.
+const NOTED_EVERY: usize = 128;
 /// Sizes that are remembered for a cursor that is acknowledged in order: beyond them one range is owed.
 const SIZES_IN_ORDER_MAX: usize = 50_000;
 /// The same where acknowledgements come in any order: as many as may lie with consumers.
@@ -223,8 +225,10 @@ impl Outflow {
         } else {
             self.note.owed.remove(0);
         }
-        let note = self.text(log.ledger);
-        log.ledger.release_records(log.now, Some(note), log.fx);
+        // The note is as long as what is owed: writing it each time would take the square of that.
+        let owed = self.note.owed.len();
+        let note = (owed < NOTED_EVERY || owed.is_multiple_of(NOTED_EVERY)).then(|| self.text(log.ledger));
+        log.ledger.release_records(log.now, note, log.fx);
     }
 
     fn text(&mut self, ledger: &ManagedLedger) -> String {

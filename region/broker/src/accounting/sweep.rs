@@ -11,6 +11,7 @@ use super::accountant::Ended;
 use super::mark::{Balance, Mark, Standing};
 use super::writing::OF_SWEEP;
 use crate::broker::Broker;
+use crate::fact::Why;
 use crate::topic::open::CreateTopic;
 use crate::upkeep::rounds::has_work;
 use base::{Mono, Now, OwnerId, Position, TopicName, earliest};
@@ -139,12 +140,21 @@ impl Broker {
                 continue;
             }
             let mark = mark.map(|(_, mark)| Mark::decode(&mark.value, Position::EARLIEST)).unwrap_or_default();
-            let is_behind = ManagedRecord::read(&record.value).is_some_and(|log| !mark.covers(&log));
+            let is_behind = ManagedRecord::read(&record.value)
+                .is_some_and(|log| !mark.covers(&log) && !self.is_locked(&name, &log));
             if is_behind && self.core.directory.has_topic(&name) {
                 round.has_found = true;
                 round.waiting.push(name);
             }
         }
+    }
+
+    /// Without its key it would be taken over at every sweep, and never counted.
+    fn is_locked(&self, name: &TopicName, log: &ManagedRecord) -> bool {
+        let (keyring, tenant) = (&self.core.keyring, name.tenant());
+        let oldest = log.ledgers.iter().find_map(|ledger| Some(ledger.key?.version));
+        let missing = oldest.filter(|version| !keyring.log_keys(tenant).is_some_and(|keys| keys.has(*version)));
+        matches!(keyring.obstacle(tenant, missing), Some((Why::NotAllowed, _)))
     }
 
     fn remove_mark(&mut self, name: TopicName, found: &Versioned) {

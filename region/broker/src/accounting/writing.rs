@@ -7,6 +7,7 @@ use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
 use base::{Mono, Now, OwnerId, RequestId, TopicName, earliest};
 use meta_api::{MetaRequest, MetaResponse};
+use std::collections::BTreeSet;
 
 /// The numbers of requests say whose they are: with this bit a topic's, by its slot …
 const OF_TOPIC: u64 = 1 << 62;
@@ -38,10 +39,16 @@ impl Broker {
     }
 
     fn gather_claims(&mut self, now: Now) -> Option<(u64, MetaRequest)> {
-        let (mut claims, mut namespaces) = (Vec::new(), Vec::new());
+        let (mut claims, mut namespaces, mut removed) = (Vec::new(), Vec::new(), BTreeSet::new());
         for item in self.topics.accountant.take_items() {
             match item {
-                Item::Topic(slot) => claims.extend(self.claim_of(slot).map(|(name, claim)| (slot, name, claim))),
+                Item::Topic(slot) => match self.claim_of(slot) {
+                    // Two sweeps found one mark: in one transaction both removals would hold.
+                    Some((name, claim)) if claim.log_version.is_none() && !removed.insert(name.clone()) => {
+                        self.topics.accountant.ended.remove(&slot);
+                    }
+                    found => claims.extend(found.map(|(name, claim)| (slot, name, claim))),
+                },
                 Item::Namespace(namespace) => namespaces.push(*namespace),
             }
         }

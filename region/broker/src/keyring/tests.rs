@@ -161,3 +161,37 @@ fn i3_a_node_with_another_master_key_than_the_regions_makes_no_key() {
     let made = bed.broker.core.keyring.rotate((&acme(), &KeyRecord::default()), None, 0);
     assert_eq!(made.unwrap_err(), KeyringError::OtherMaster(id));
 }
+
+/// Its one message is counted, and then its key is deleted.
+fn locked() -> Bed {
+    let (mut bed, _) = bed(Encrypted::OnRequest);
+    rotate(&mut bed);
+    publish(&mut bed);
+    bed.pass(Duration::from_secs(5));
+    bed.put(keys::tenant_keys_key(&acme()), &record(&bed).emptied(1));
+    bed
+}
+
+#[test]
+fn a_locked_topic_is_not_opened_again_and_again_to_be_counted() {
+    let mut bed = locked();
+    bed.restart();
+    let versions = |bed: &Bed| bed.meta.iter_prefix(keys::MANAGED_LEDGERS).map(|(_, found)| found.version).max();
+    bed.pass(Duration::from_secs(60));
+    let before = versions(&bed);
+    bed.pass(Duration::from_secs(3_000));
+    assert_eq!(versions(&bed), before);
+}
+
+#[test]
+fn a_locked_topic_that_is_deleted_and_made_again_at_once_does_not_fill_the_quota() {
+    let mut bed = locked();
+    bed.set_tenant(&TenantInfo { max_stored_bytes: Some(1), ..TenantInfo::default() });
+    rotate(&mut bed);
+    assert!(matches!(bed.ask(TopicOp::Delete { force: Force::No })[..], [AdminReply::Done]));
+    bed.produce(1, named(1, "p"));
+    bed.pass(Duration::from_secs(600));
+    bed.taken(1);
+    bed.produce(1, named(1, "p"));
+    assert_eq!(bed.said(1), ["producer 1 p"]);
+}

@@ -117,7 +117,10 @@ impl Topic {
         }
         let last = self.ledger.last_confirmed();
         self.account.balance.position = last;
-        if last == Position::EARLIEST && self.ledger.epoch() == Epoch(1) {
+        // The first message finds the mark of a former log of this name, unless what that holds keeps producers out.
+        let has_quota =
+            env.core.directory.tenant(self.name.tenant()).is_some_and(|info| info.max_stored_bytes.is_some());
+        if last == Position::EARLIEST && self.ledger.epoch() == Epoch(1) && !has_quota {
             self.account.stage = Stage::Current;
             return;
         }

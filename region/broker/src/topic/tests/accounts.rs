@@ -250,6 +250,21 @@ fn a_deletion_does_not_wait_for_ever_and_what_it_stored_is_taken_off_later() {
 }
 
 #[test]
+fn a_mark_that_two_sweeps_find_is_taken_off_once() {
+    let mut bed = bed();
+    publish(&mut bed, 0..2);
+    usage(&mut bed);
+    bed.hold_meta = true;
+    bed.ask(TopicOp::Delete { force: Force::Yes });
+    bed.held_meta.clear();
+    bed.hold_meta = false;
+    bed.pass(Duration::from_secs(6));
+    bed.broker.topics.sweep.begin_soon(bed.now.mono);
+    bed.pass(Duration::from_secs(10));
+    assert_eq!(usage(&mut bed)[Meter::Stored], some(0));
+}
+
+#[test]
 fn a_log_of_a_version_that_did_not_count_is_stored_but_did_not_come_in() {
     let mut bed = bed();
     publish(&mut bed, 0..3);
