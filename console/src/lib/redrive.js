@@ -81,6 +81,8 @@ function versionIn(entry, own, theirs) {
  * @param {Tally} tally @param {() => boolean} goesOn is asked after each stretch
  */
 export async function redrive({ topic, subscription, backlog, target }, tally, goesOn) {
+  // In a path a browser takes these for folders.
+  if (/^\.\.?$/.test(subscription)) throw new Error("A browser cannot acknowledge on this subscription: use another.");
   const [own, theirs] = await Promise.all([schemasOf(topic), schemasOf(target)]);
   const ack = `topics/${topicPath(topic)}/subscription/${encodeURIComponent(subscription)}/ack`;
   for (let [seen, skip] = [0, 0]; seen < backlog && goesOn();) {

@@ -35,6 +35,7 @@ function Redrive({ topic, parts, stats, onClose }) {
   const target = splitTopic((typed ?? guess.data ?? "").trim());
   const run = async () => {
     if (!target || wholeTopic(target.full) === wholeTopic(topic)) throw new Error("Name another topic than this one.");
+    if (!target.full.startsWith("persistent://")) throw new Error("That topic stores nothing: name a persistent one.");
     const tally = { moved: 0, left: new Map() };
     const goesOn = () => (setMoved(tally.moved), isOpen.current);
     try {
@@ -65,7 +66,7 @@ function Redrive({ topic, parts, stats, onClose }) {
   const option = (name) => html`<option value=${name}>
     ${name} (${names.includes(name) ? `${count(stats.subscriptions[name].msgBacklog)} waiting` : "new: all that is stored"})</option>`;
   return html`
-    <${Confirm} title="Redrive dead letters" verb="Redrive" name=${target?.full.replace("persistent://", "") ?? "…"}
+    <${Confirm} title="Redrive dead letters" verb="Redrive" name=${target?.full.replace(/^persistent:\/\//, "") ?? "…"}
       isReady=${Boolean(target)} run=${run} onClose=${onClose}>
       <p>Each message is published again and then acknowledged here. <strong>Every subscription</strong> of its topic gets it again.
         Messages that came from another topic stay. Closing this stops it.</p>

@@ -163,7 +163,9 @@ fn rank(call: &Call, tenant: Option<TenantName>) -> Next {
 
 fn add(_context: &Context<'_>, ranking: &mut Ranking, topics: Vec<TopicFigures>) {
     let Ranking { tenant, by, rows, found } = ranking;
-    for topic in topics.iter().filter(|topic| tenant.as_ref().is_none_or(|tenant| topic.name.tenant() == tenant)) {
+    let is_shown =
+        |name: &base::TopicName| tenant.as_ref().is_none_or(|tenant| name.tenant() == tenant && !name.is_system());
+    for topic in topics.iter().filter(|topic| is_shown(&topic.name)) {
         let row = Activity::of(topic);
         found.total.add(&row);
         found.topics.push(row);

@@ -19,6 +19,7 @@ use broker::Broker;
 use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use cluster::{BundleId, Owner};
 use std::collections::BTreeMap;
+use tenancy::Directory;
 
 /// How often the owners of topics are looked for because they have moved.
 pub(crate) const ROUNDS_MAX: u32 = 4;
@@ -41,10 +42,12 @@ pub(crate) enum Plan {
     Spread,
 }
 
-/// The topic whose owner matters. Of a partition that is created only the record matters, which every node can write.
-fn subject(command: &AdminCommand) -> Option<&TopicName> {
+/// The topic whose owner matters. Of a partition that is created only its topic's record matters, which every node can write.
+fn subject<'a>(directory: &Directory, command: &'a AdminCommand) -> Option<&'a TopicName> {
+    let is_partition =
+        |topic: &TopicName| topic.partition().is_some() && directory.partitions(&topic.partitioned()).is_some();
     match command {
-        AdminCommand::Topic { topic, op: TopicOp::Create { .. } } if topic.partition().is_some() => None,
+        AdminCommand::Topic { topic, op: TopicOp::Create { .. } } if is_partition(topic) => None,
         AdminCommand::Topic { topic, .. } => Some(topic),
         _ => None,
     }
@@ -53,7 +56,9 @@ fn subject(command: &AdminCommand) -> Option<&TopicName> {
 /// The way of a command, as this node knows the owners now.
 pub(crate) fn way(broker: &Broker, command: &AdminCommand) -> Way {
     let core = broker.core();
-    let Some(topic) = subject(command).filter(|_| core.cluster.view().is_some()) else { return Way::Here };
+    let Some(topic) = subject(&core.directory, command).filter(|_| core.cluster.view().is_some()) else {
+        return Way::Here;
+    };
     match core.owner_of(topic) {
         Owner::Us { .. } => Way::Here,
         Owner::By(node) => Way::Node(node),
@@ -75,14 +80,15 @@ pub(crate) fn plan(ways: impl IntoIterator<Item = Way>) -> Plan {
 
 /// Whether commands may concern other nodes, so that their owners are to be looked for.
 pub(crate) fn concerns_others(broker: &Broker, commands: &[AdminCommand]) -> bool {
-    broker.core().cluster.view().is_some() && commands.iter().any(|command| subject(command).is_some())
+    broker.core().cluster.view().is_some()
+        && commands.iter().any(|command| subject(&broker.core().directory, command).is_some())
 }
 
 /// One topic of each bundle that is not firmly this node's.
 fn doubtful(broker: &Broker, commands: &[AdminCommand]) -> Vec<TopicName> {
     let core = broker.core();
     let mut topics: BTreeMap<BundleId, TopicName> = BTreeMap::new();
-    for topic in commands.iter().filter_map(subject) {
+    for topic in commands.iter().filter_map(|command| subject(&core.directory, command)) {
         let Some(policies) = core.directory.namespace(topic.namespace()) else { continue };
         let bundle = (topic.namespace().clone(), policies.bundles.range_of(topic));
         if !matches!(core.owner_of(topic), Owner::Us { moving_to: None, .. }) {
@@ -161,7 +167,7 @@ fn name(commands: &[AdminCommand], replies: &mut [AdminReply]) {
         return;
     }
     for (command, reply) in commands.iter().zip(replies) {
-        if let (Some(topic), AdminReply::Failed(failure)) = (subject(command), reply) {
+        if let (AdminCommand::Topic { topic, .. }, AdminReply::Failed(failure)) = (command, reply) {
             let topic = topic.to_string();
             if !failure.reason.contains(&topic) {
                 failure.reason = format!("{topic}: {}", failure.reason);

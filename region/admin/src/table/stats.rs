@@ -15,7 +15,7 @@ pub(super) const BROKER_STATS: &[Route] = rows! { "admin/v2/broker-stats";
 
 pub(super) const INSIGHT: &[Route] = rows! { "admin/v2/meridian";
     Get "/top" (Broker ReadBroker) busiest::of_node;
-    Get "/top/:tenant" (Tenant ReadTenant) busiest::of_tenant;
+    Get "/top/:tenant" (Tenant ListNamespaces) busiest::of_tenant;
     Get "/dispatch/:domain/:tenant/:namespace/:topic/:subscription" (Subscription Peek) insight::dispatch;
     Get "/consumers/:domain/:tenant/:namespace/:topic/:subscription" (Topic ReadTopicPermissions) insight::consumers;
     Get "/message/:domain/:tenant/:namespace/:topic/:ledger/:entry" (Topic ReadMessages) insight::message;

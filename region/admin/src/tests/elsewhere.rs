@@ -39,10 +39,13 @@ fn only_what_is_all_one_other_nodes_is_redirected() {
 #[test]
 fn a_partition_that_is_created_has_no_owner_yet() {
     let create = TopicOp::Create { properties: BTreeMap::new() };
-    assert_eq!(subject(&AdminCommand::Topic { topic: topic(0), op: create.clone() }), None);
-    let whole = topic(0).partitioned();
-    assert_eq!(subject(&AdminCommand::Topic { topic: whole.clone(), op: create }), Some(&whole));
-    assert_eq!(subject(&AdminCommand::LoadedTopics { after: None }), None);
+    let mut directory = Directory::new(base::RegionName::parse("east").unwrap(), tenancy::BrokerDefaults::standalone());
+    let (first, whole) = (AdminCommand::Topic { topic: topic(0), op: create.clone() }, topic(0).partitioned());
+    assert_eq!(subject(&directory, &first), Some(&topic(0)), "without a partitioned topic it is one of its own");
+    directory.apply(&tenancy::keys::partitioned_key(&whole), Some(br#"{"partitions":2}"#));
+    assert_eq!(subject(&directory, &first), None);
+    assert_eq!(subject(&directory, &AdminCommand::Topic { topic: whole.clone(), op: create }), Some(&whole));
+    assert_eq!(subject(&directory, &AdminCommand::LoadedTopics { after: None }), None);
 }
 
 #[test]

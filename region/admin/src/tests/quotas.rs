@@ -43,6 +43,7 @@ fn a_suspension_outlasts_an_update_that_does_not_name_it_and_is_told_to_no_stran
     assert_eq!(bed.get(&format!("{ACME}/throttling"))["suspended"], json!(true));
     let (status, reason) = bed.refused(Put, "/admin/v2/namespaces/acme/more", "");
     assert!(status == 403 && reason.contains("tenant acme is suspended"), "{reason}");
+    assert_eq!(bed.refused(Get, "/admin/v2/meridian/top/acme", "").0, 403);
     bed.become_role(Some("other-boss"));
     assert!(!bed.refused(Get, ORDERS, "").1.contains("suspended"));
     bed.become_role(Some("super"));
