@@ -76,17 +76,21 @@ fn acknowledged(history: &History, all: &BTreeMap<&SubKey, Got>, sub: &SubKey, o
     let (nothing, once) = (Amount::default(), sum(own.values().map(|(size, _)| *size)));
     let is_twin = |other: &&SubKey| other.name == MOVER && other.topic == sub.topic && other.region != sub.region;
     let seeks = history.seeks.iter().filter(|seek| seek.sub == *sub).count();
+    let answered = history.answered.iter().filter(|answered| answered.sub == *sub);
+    let acked: BTreeSet<&Position> = answered.flat_map(|answered| &answered.positions).collect();
+    let size = |position: &Position| Some(own.get(position)?.0);
+    let came_once =
+        |at: &Position| history.delivered.iter().filter(|one| one.position == *at && one.sub == *sub).count() == 1;
     match sub.name.as_str() {
         AUDIT if history.read_back.is_some() => (nothing, nothing),
         // What it got here it may have acknowledged there.
         MOVER if all.keys().any(is_twin) => (nothing, once),
+        // An acknowledgement may reach the other region and not the own log. It comes back as that region's, also when its
+        // entry was sent again meanwhile.
+        MOVER => (sum(acked.into_iter().filter(|at| came_once(at)).filter_map(size)), once),
         _ if seeks == 0 => (once, once),
         // A seek passes over what is not acknowledged, and brings again what was.
-        _ => {
-            let answered = history.answered.iter().filter(|answered| answered.sub == *sub);
-            let acked: BTreeSet<&Position> = answered.flat_map(|answered| &answered.positions).collect();
-            (sum(acked.into_iter().filter_map(|position| Some(own.get(position)?.0))), sum((0..=seeks).map(|_| once)))
-        }
+        _ => (sum(acked.into_iter().filter_map(size)), sum((0..=seeks).map(|_| once))),
     }
 }
 
