@@ -58,6 +58,8 @@ class Region:
         """Stops the server and its watchdog: as if the whole machine stood still."""
         for pid in (*self.watchdogs(), self.process.pid):
             os.kill(pid, signal.SIGSTOP)
+        # The signal is on its way only: until one thread has taken it, the others serve on.
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def thaw(self):
         for pid in (*self.watchdogs(), self.process.pid):
