@@ -1,22 +1,30 @@
 // Numbers and times as people read them.
 
-const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
-const FINE = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
-const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+// Not `Intl`: a browser takes some 20 ms to make that ready, before the first view.
+/** @param {number} value @param {number} places */
+function written(value, places) {
+  const [whole, part] = String(Number(Number(value).toFixed(places))).split(".");
+  return whole.replace(/\B(?=(\d{3})+$)/g, ",") + (part ? `.${part}` : "");
+}
 
 /** @param {number} value */
-export const count = (value) => WHOLE.format(value);
+export const count = (value) => written(value, 0);
 
 /** @param {number} value @param {string} one @param {string} [many] */
 export const counted = (value, one, many = `${one}s`) => `${count(value)} ${value === 1 ? one : many}`;
 
 /** @param {number} value */
-export const rate = (value) => (value < 100 ? FINE : value < 100_000 ? WHOLE : SHORT).format(value);
+export function rate(value) {
+  if (value < 100_000) return written(value, value < 100 ? 1 : 0);
+  const short = Number(value.toPrecision(3));
+  const unit = Math.min(4, Math.floor(Math.log10(short) / 3));
+  return written(short / 1000 ** unit, 2) + " KMBT"[unit];
+}
 
 /** @param {number} bytes */
 export function size(bytes) {
   const unit = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${(unit ? FINE : WHOLE).format(bytes / 1024 ** unit)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][unit]}`;
+  return `${written(bytes / 1024 ** unit, unit ? 1 : 0)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][unit]}`;
 }
 
 /** @param {number} ms */

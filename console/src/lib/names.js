@@ -30,3 +30,6 @@ export const wholeTopic = (name) => name.replace(/(?<=[^/])-partition-(0|[1-9]\d
 
 /** What follows a path of the console for a scope. @param {string} scope */
 export const scopePath = (scope) => scope && `/${scope.split("/").map(encodeURIComponent).join("/")}`;
+
+/** In the order of the server's lists. @param {{ name: string }} a @param {{ name: string }} b */
+export const nameOrder = (a, b) => Number(a.name > b.name) - Number(a.name < b.name);

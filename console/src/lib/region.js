@@ -1,7 +1,7 @@
 // The numbers of the whole region: every node is asked for its snapshot.
 /** @import { Figures, Gap, Health, Lags, Member, Sum } from "./types.js" */
 import { CONSOLE, ask, askAll } from "./api.js";
-import { scopePath } from "./names.js";
+import { nameOrder, scopePath } from "./names.js";
 import { addLinks, addSums, byName } from "./sums.js";
 
 /** Of the names in one request: servers and proxies bound its head. */
@@ -38,7 +38,7 @@ export async function largest(scope, answers, rank, limit) {
   const named = topicsOf(answers.values());
   const sums = answers.size > 1 && named.size ? (await figuresOf(scope, [...named.keys()])).sums : named;
   const rows = [...sums].map(([name, sum]) => ({ name, sum }));
-  return rows.sort((a, b) => b.sum[rank] - a.sum[rank] || a.name.localeCompare(b.name)).slice(0, limit);
+  return rows.sort((a, b) => b.sum[rank] - a.sum[rank] || nameOrder(a, b)).slice(0, limit);
 }
 
 /** @param {string} scope @param {string} [search] */

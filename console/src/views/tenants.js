@@ -4,6 +4,7 @@
 import { count, counted, rate, size } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { CALM_MS, useLoad } from "../lib/load.js";
+import { nameOrder } from "../lib/names.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { addSums, byName, fullestQuotas } from "../lib/sums.js";
@@ -41,7 +42,7 @@ export async function loadTenants(scope) {
       biting: [...new Set(throttles.filter((one) => one.active).map((one) => one.limit))],
     };
   });
-  return { gaps, rows: rows.sort((a, b) => b.biting.length - a.biting.length || a.name.localeCompare(b.name)) };
+  return { gaps, rows: rows.sort((a, b) => b.biting.length - a.biting.length || nameOrder(a, b)) };
 }
 
 /** @typedef {Awaited<ReturnType<typeof loadTenants>>["rows"][number]} Row */

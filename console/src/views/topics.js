@@ -157,7 +157,7 @@ function List({ caller, scope, query }) {
         empty=${search ? html`No topic here matches “<bdi>${search}</bdi>”.` : nothing} />`
       }
       <footer>
-        <span class="dim">Backlogs count entries; rates are those of the last minute. A dash: no client has loaded the topic.</span>
+        <span class="dim">Backlogs count entries; rates are those of the last minute. A dash: the topic is not loaded.</span>
         ${
           !order &&
           html`
