@@ -1,5 +1,6 @@
 """Measures the console on one server with many loaded topics: its size, its first view in Chromium with an empty cache, and
-what a publisher feels of five open pages. The browser shares the machine with the server, so it runs under `nice`. Prints JSON.
+what a publisher feels of five open pages. Users' browsers run on other machines, so beside the pages themselves, which share the
+machine with the server under `nice`, their requests are recorded and sent again without a browser. Prints JSON.
 
     MERIDIAN_BIN=target/release/meridian .venv/bin/python chaos/live/python/console_figures.py FOLDER
 """
@@ -9,11 +10,18 @@ import json
 import os
 import statistics
 import tempfile
+import time
+from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from functools import partial
+from itertools import chain
 from pathlib import Path
+from urllib.parse import urlsplit
 
-from admin_figures import FILLERS, TENANT, TOPICS_EACH, Samples, fill, publish, summary
+from admin_figures import FILLERS, TENANT, TOPICS_EACH, Admin, fill, publish, summary
 from browser import FILES, Chromium, chromium, program
+from playwright.sync_api import Page
 from region import Region
 
 VIEWS = ("overview", "topics", "topics?order=backlog", "tenants", "nodes")
@@ -22,6 +30,9 @@ TURNS = 3
 WATCH = """window.drawn = new Promise((done) => new MutationObserver(() => {
     if (document.querySelector("tbody tr")) requestAnimationFrame(() => done(performance.now()));
 }).observe(document, { childList: true, subtree: true }));"""
+MADE = """performance.getEntriesByType("resource").map((one) => [performance.timeOrigin + one.startTime, one.name])"""
+# When, in seconds, and what.
+Requests = list[tuple[float, str]]
 
 
 def first_view(browser: Chromium, url: str) -> float:
@@ -34,18 +45,55 @@ def first_view(browser: Chromium, url: str) -> float:
     return drawn
 
 
-def publish_in_turns(browser: Chromium, pool: ProcessPoolExecutor, url: str, port: int, seconds: float) -> Samples:
-    """Legs without and with pages take turns, so that both meet the same moods of the machine."""
-    samples: Samples = {}
-    for views in ((), VIEWS) * TURNS:
-        pages = [browser.page() for _ in views]
-        for page, view in zip(pages, views, strict=True):
-            page.goto(f"{url}#/{view}")
-            page.locator("tbody tr").first.wait_for()
-        samples.setdefault(f"{len(views)} pages", []).extend(pool.submit(publish, port, "persistent", seconds).result())
-        for page in pages:
-            page.context.close()
-    return samples
+@contextmanager
+def opened(browser: Chromium, url: str) -> Iterator[list[Page]]:
+    pages = [browser.page() for _ in VIEWS]
+    for page, view in zip(pages, VIEWS, strict=True):
+        page.goto(f"{url}#/{view}")
+        page.locator("tbody tr").first.wait_for()
+    yield pages
+    for page in pages:
+        page.context.close()
+
+
+def requests_of(page: Page, since_ms: float, seconds: float) -> Requests:
+    made = [(start, urlsplit(url)) for start, url in page.evaluate(MADE)]
+    within = [((start - since_ms) / 1000, f"{url.path}?{url.query}") for start, url in made]
+    return [(at, target) for at, target in within if 0 <= at < seconds]
+
+
+def replay(region: Region, requests: Requests) -> None:
+    began = time.monotonic()
+    with closing(Admin(region.host, region.ports["http"])) as connection:
+        for at, target in requests:
+            time.sleep(max(0, began + at - time.monotonic()))
+            connection.request("GET", target, headers={"Content-Type": "application/json"})
+            answer = connection.getresponse()
+            text = answer.read()
+            assert answer.status == 200, (target, text)
+
+
+def publish_in_turns(browser: Chromium, pool: ProcessPoolExecutor, region: Region, url: str, seconds: float) -> dict[str, object]:
+    """The legs take turns, so that all meet the same moods of the machine."""
+    legs: dict[str, list[list[float]]] = {}
+    asked = 0
+    for domain in ("persistent", "non-persistent") * TURNS:
+        leg = partial(pool.submit, publish, region.ports["pulsar"], domain, seconds)
+        with opened(browser, url) as pages:
+            since_ms = time.time() * 1000
+            legs.setdefault(f"{domain}, five pages in Chromium", []).append(leg().result())
+            recorded = [requests_of(page, since_ms, seconds) for page in pages]
+        assert all(recorded), "a page asked nothing: raise --seconds"
+        asked += sum(map(len, recorded))
+        legs.setdefault(f"{domain}, no page", []).append(leg().result())
+        with ThreadPoolExecutor(len(recorded)) as senders:
+            publishing = leg()
+            list(senders.map(partial(replay, region), recorded))
+            legs.setdefault(f"{domain}, the requests of five pages", []).append(publishing.result())
+    figures: dict[str, object] = {"requests a second": round(asked / (2 * TURNS * seconds), 1)}
+    for name, own in legs.items():
+        figures[f"receipt, ms: {name}"] = summary(list(chain(*own))) | {"p99 of each": [summary(one)["p99"] for one in own]}
+    return figures
 
 
 def measure(region: Region, namespaces: int, seconds: float) -> dict[str, object]:
@@ -62,15 +110,14 @@ def measure(region: Region, namespaces: int, seconds: float) -> dict[str, object
             for view in VIEWS[:2]:
                 times = [first_view(browser, f"{url}#/{view}") for _ in range(5)]
                 figures[f"first view of {view}, ms"] = {"median": statistics.median(times), "each": times}
-            samples = publish_in_turns(browser, pool, url, region.ports["pulsar"], seconds)
-    return figures | {f"receipt with {name}, ms": summary(own) for name, own in samples.items()}
+            return figures | publish_in_turns(browser, pool, region, url, seconds)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=Path, help="for the server's data while it runs")
     parser.add_argument("--namespaces", type=int, default=1000, help=f"of {TOPICS_EACH} topics each")
-    parser.add_argument("--seconds", type=float, default=5, help=f"of each of the publisher's {2 * TURNS} legs")
+    parser.add_argument("--seconds", type=float, default=6, help=f"of each of the publisher's {6 * TURNS} legs")
     asked = parser.parse_args()
     if min(asked.namespaces, asked.seconds) <= 0:
         parser.error("--namespaces and --seconds must be above 0")

@@ -1,7 +1,7 @@
 //! The stats of all loaded topics, a few at a time: with 100,000 topics they take longer than connections should wait.
 //!
 //! **Invariants**
-//! - I1  a portion holds at least one topic that is left, and ends with the first that makes it [`PORTION`] heavy.
+//! - I1  a portion holds at least one topic that is left, and ends with the first that makes it as heavy as the [`Pace`] allows.
 //! - I2  a topic that is loaded all the while is in exactly one portion; slots are never reused.
 //!
 //! **Not here**  What a topic tells of itself (`topic::snapshot`), and who asks for the next portion (`admin`).
@@ -9,17 +9,36 @@
 use crate::admin_command::AdminReply;
 use crate::topic::TopicEnv;
 use crate::topics::Topics;
-use base::OwnerId;
+use base::{Mono, OwnerId};
 use std::ops::Bound;
 
-/// Topics, subscriptions, producers and consumers of one portion: some two milliseconds of work for their stats and a fraction
-/// of that for their bare numbers, which is what a connection waits longer meanwhile.
-const PORTION: usize = 300;
+/// Topics, subscriptions, producers and consumers of one portion. The most are some two milliseconds of work for their stats, and
+/// a fraction of that for their bare numbers.
+const WEIGHT_MIN: usize = 24;
+const WEIGHT_MAX: usize = 300;
+/// From one portion to the next, for each of them that the next may hold. More than one takes, or portions would make each other grow.
+const MICROS_EACH: u128 = 10;
+
+/// How heavy portions are. A message waits for one at each of its steps, so on a calm node they are light. On a busy one, whose
+/// turns are long anyway, they grow with the turns, or the last would come too late.
+#[derive(Debug, Default)]
+pub(crate) struct Pace {
+    last: Mono,
+}
+
+impl Pace {
+    /// Of the portion that is taken now.
+    pub(crate) fn weight(&mut self, now: Mono, after: Option<OwnerId>) -> usize {
+        let waited = now.since(std::mem::replace(&mut self.last, now)).as_micros();
+        let earned = after.map_or(0, |_| usize::try_from(waited / MICROS_EACH).unwrap_or(usize::MAX));
+        earned.clamp(WEIGHT_MIN, WEIGHT_MAX)
+    }
+}
 
 impl Topics {
     /// The stats of the portion that follows `after`, where an earlier one ended.
-    pub(crate) fn portion(&self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
-        let (slots, last) = self.slots_after(after);
+    pub(crate) fn portion(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
+        let (slots, last) = self.slots_after(after, env.now.mono);
         let stats = |slot| {
             let stored = self.by_slot.get(slot).map(|topic| (topic.name.clone(), topic.stats(env)));
             stored.or_else(|| self.fleeting.get(slot).map(|topic| (topic.name.clone(), topic.stats(env))))
@@ -29,7 +48,7 @@ impl Topics {
 
     /// Its bare numbers.
     pub(crate) fn figures(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
-        let (slots, last) = self.slots_after(after);
+        let (slots, last) = self.slots_after(after, env.now.mono);
         let mut list = Vec::with_capacity(slots.len());
         for slot in slots {
             let stored = self.by_slot.get(&slot).map(|topic| topic.figures(env));
@@ -42,7 +61,8 @@ impl Topics {
     }
 
     /// The topics of a portion, and the last of them if there are more.
-    fn slots_after(&self, after: Option<OwnerId>) -> (Vec<OwnerId>, Option<OwnerId>) {
+    fn slots_after(&mut self, after: Option<OwnerId>, now: Mono) -> (Vec<OwnerId>, Option<OwnerId>) {
+        let most = self.pace.weight(now, after);
         let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
         let (mut slots, mut weight) = (Vec::new(), 0);
         let stored = self.by_slot.range((from, Bound::Unbounded)).map(|(slot, topic)| {
@@ -54,7 +74,7 @@ impl Topics {
             (*slot, topic.producers.len() + consumers)
         });
         let mut rest = merged(stored, fleeting);
-        while weight < PORTION
+        while weight < most
             && let Some((slot, more)) = rest.next()
         {
             weight += 1 + more;

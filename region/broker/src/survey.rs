@@ -15,6 +15,8 @@ use parity::Connection;
 use std::ops::Bound;
 
 const PORTION: usize = 2_000;
+/// So many topics tell their lag in the time that one part of a topic tells its numbers.
+const LIGHTER: usize = 4;
 
 /// What was last heard of the way to a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -39,11 +41,14 @@ impl LagScope {
 
 impl Topics {
     /// The lags of the topics behind `after`, where an earlier portion ended.
-    pub(crate) fn lags(&self, after: Option<OwnerId>, scope: &LagScope, now: Now) -> AdminReply {
+    pub(crate) fn lags(&mut self, after: Option<OwnerId>, scope: &LagScope, now: Now) -> AdminReply {
+        // Less than a region is what a switchover asks for, while clients wait.
+        let most =
+            if matches!(scope, LagScope::Region) { self.pace.weight(now.mono, after) * LIGHTER } else { PORTION };
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut rest = self.by_slot.range((from, Bound::Unbounded));
         let (mut list, mut last) = (Vec::new(), None);
-        for (slot, topic) in rest.by_ref().take(PORTION) {
+        for (slot, topic) in rest.by_ref().take(most) {
             // I1
             last = Some(*slot);
             if !topic.links.out.is_empty() && scope.covers(&topic.name) {

@@ -21,6 +21,7 @@ use crate::geo::LinkRoutes;
 use crate::io::BrokerEffect;
 use crate::ledger_ids::LedgerIds;
 use crate::payers::{Payer, Payers};
+use crate::portion::Pace;
 use crate::tally::Tally;
 use crate::timers::Timers;
 use crate::topic::open::CreateTopic;
@@ -51,6 +52,7 @@ pub(crate) struct Topics {
     pub(crate) totals: Totals,
     pub(crate) idle: Idle,
     pub(crate) tally: Tally,
+    pub(crate) pace: Pace,
     pub(crate) coming: Coming,
     pub(crate) accountant: Accountant,
     pub(crate) sweep: Sweep,
@@ -74,6 +76,7 @@ impl Topics {
             totals: Totals::default(),
             idle: Idle::default(),
             tally: Tally::default(),
+            pace: Pace::default(),
             coming: Coming::default(),
             accountant: Accountant::new(rng.fork("accountant").next_u64()),
             sweep: Sweep::default(),

@@ -3,7 +3,7 @@
 use super::{Change, Directory};
 use crate::resource_group::ResourceGroup;
 use crate::settings::RegionSetting;
-use base::NamespaceName;
+use base::{NamespaceName, TenantName};
 use std::ops::Bound;
 
 impl Directory {
@@ -53,6 +53,12 @@ impl Directory {
     pub fn namespace_after(&self, after: Option<&NamespaceName>) -> Option<&NamespaceName> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         self.namespaces.range((from, Bound::Unbounded)).next().map(|(name, _)| name)
+    }
+
+    /// The tenants that follow this one, or all.
+    pub fn tenants_after(&self, after: Option<&TenantName>) -> impl Iterator<Item = &TenantName> + use<'_> {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.tenants.range((from, Bound::Unbounded)).map(|(name, _)| name)
     }
 
     /// Whether a topic of the namespace has policies of its own.

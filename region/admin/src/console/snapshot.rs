@@ -6,7 +6,8 @@
 //! **Invariants**
 //! - I1  a snapshot serves the longer the more topics it has: the node's thread spends a bounded share of its time on them,
 //!   however many pages are open.
-//! - I2  one that was replaced is freed with an answer, which is not written on the node's thread.
+//! - I2  the node's thread only takes the numbers. They are sorted and added up for the first answer that needs them, and a snapshot
+//!   that was replaced is freed with an answer: answers are written on other threads.
 
 use crate::step::{Context, Next, Step, Then};
 use crate::topics::unexpected;
@@ -16,25 +17,38 @@ use broker::stats::TopicFigures;
 use parity::TopicLink;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
+use tenancy::Directory;
 
 /// How long a snapshot serves for each of its topics, at least, and at most (I1).
 const AGE_EACH: Duration = Duration::from_micros(500);
 const AGE_MIN: Duration = Duration::from_millis(1_500);
 const AGE_MAX: Duration = Duration::from_secs(60);
 /// Tenants that are looked at before others have their turn.
-const PORTION_TENANTS: usize = 200;
+const PORTION_TENANTS: usize = 50;
 
-#[derive(Debug, Default)]
+type Groups = BTreeMap<NamespaceName, Group>;
+/// As they came.
+type Portions<T> = Vec<Vec<T>>;
+
 pub(crate) struct Snapshot {
     /// When it was begun, Unix milliseconds.
     pub(super) taken_ms: u64,
     fresh_until: Mono,
-    pub(super) namespaces: BTreeMap<NamespaceName, Group>,
+    /// Not for the node's thread (I2).
+    pub(super) namespaces: LazyLock<Groups, Box<dyn FnOnce() -> Groups + Send>>,
     pub(super) tenants: BTreeMap<TenantName, Tenant>,
-    /// In portions, as they came.
-    pub(super) links: Vec<Vec<(TopicName, Vec<TopicLink>)>>,
+    pub(super) links: Portions<(TopicName, Vec<TopicLink>)>,
+}
+
+/// One topic or partition.
+struct Row {
+    /// Of a partition, that of its topic.
+    name: TopicName,
+    sum: Sum,
+    /// As in a [`Group`].
+    flows: Vec<(String, f64, f64)>,
 }
 
 /// The loaded topics of one namespace.
@@ -138,8 +152,9 @@ impl Lent {
 
 /// Goes on with a snapshot that is fresh enough.
 pub(super) fn with(context: &Context<'_>, then: impl FnOnce(&Context<'_>, Lent) -> Next + Send + 'static) -> Next {
-    let snapshot = Snapshot { taken_ms: context.now.wall_ms, ..Snapshot::default() };
-    Taking { snapshot, then: Box::new(then) }.unless_fresh(Stage::Topics(None))
+    let (rows, links, tenants) = Default::default();
+    Taking { taken_ms: context.now.wall_ms, rows, links, tenants, then: Box::new(then) }
+        .unless_fresh(Stage::Topics(None))
 }
 
 /// What is taken next, and behind what.
@@ -151,7 +166,10 @@ enum Stage {
 }
 
 struct Taking {
-    snapshot: Snapshot,
+    taken_ms: u64,
+    rows: Portions<Row>,
+    links: Portions<(TopicName, Vec<TopicLink>)>,
+    tenants: BTreeMap<TenantName, Tenant>,
     then: Then<Lent>,
 }
 
@@ -173,7 +191,10 @@ impl Taking {
         match stage {
             Stage::Topics(after) => Step::command(AdminCommand::Figures { after }, move |context, reply| {
                 let AdminReply::Figures { list, last } = reply else { return Err(unexpected()) };
-                list.iter().filter(|topic| !topic.name.is_system()).for_each(|topic| self.add_topic(context, topic));
+                let mut rows = Vec::with_capacity(list.len());
+                let shown = list.into_iter().filter(|topic| !topic.name.is_system());
+                rows.extend(shown.map(|topic| Row::of(topic, context.directory())));
+                self.rows.push(rows);
                 match last {
                     Some(_) => self.after_others(Stage::Topics(last)),
                     None if context.directory().clusters().nth(1).is_some() => self.take(context, Stage::Links(None)),
@@ -183,7 +204,7 @@ impl Taking {
             Stage::Links(after) => {
                 Step::command(AdminCommand::Lags { after, scope: LagScope::Region }, move |context, reply| {
                     let AdminReply::Lags { list, last } = reply else { return Err(unexpected()) };
-                    self.snapshot.links.push(list);
+                    self.links.push(list);
                     if last.is_some() {
                         self.after_others(Stage::Links(last))
                     } else {
@@ -196,24 +217,11 @@ impl Taking {
         }
     }
 
-    fn add_topic(&mut self, context: &Context<'_>, topic: &TopicFigures) {
-        let whole = topic.name.partitioned();
-        let is_part = topic.name.partition().is_some() && context.directory().partitions(&whole).is_some();
-        let (group, sum) = (self.snapshot.namespaces.entry(whole.namespace().clone()).or_default(), Sum::of(topic));
-        group.sum.add(&sum);
-        group.topics.entry(if is_part { whole } else { topic.name.clone() }).or_default().add(&sum);
-        for (region, link) in &topic.replication {
-            let flow = group.flows.entry(region.clone()).or_default();
-            *flow = (flow.0 + link.msg_rate_in, flow.1 + link.msg_rate_out);
-        }
-    }
-
     /// Answers how many it has added.
     fn add_tenants(&mut self, context: &Context<'_>) -> usize {
-        let (directory, tenants) = (context.directory(), &mut self.snapshot.tenants);
-        let (before, last) = (tenants.len(), tenants.last_key_value().map(|(name, _)| name.clone()));
-        let next = directory.tenants().skip_while(|(name, _)| Some(*name) <= last.as_ref()).take(PORTION_TENANTS);
-        tenants.extend(next.filter_map(|(name, _)| {
+        let (directory, tenants) = (context.directory(), &mut self.tenants);
+        let (before, next) = (tenants.len(), directory.tenants_after(tenants.keys().next_back()));
+        tenants.extend(next.take(PORTION_TENANTS).filter_map(|name| {
             let throttling = context.broker.throttling(context.now, name)?;
             Some((name.clone(), Tenant { topics: directory.topic_count_of_tenant(name), throttling }))
         }));
@@ -221,12 +229,37 @@ impl Taking {
     }
 
     fn keep(self, context: &Context<'_>) -> Next {
-        let Self { mut snapshot, then } = self;
-        let loaded: u64 = snapshot.namespaces.values().map(|group| group.sum.loaded).sum();
+        let Self { taken_ms, rows, links, tenants, then } = self;
+        let loaded: usize = rows.iter().map(Vec::len).sum();
         let age = AGE_EACH.saturating_mul(u32::try_from(loaded).unwrap_or(u32::MAX));
-        snapshot.fresh_until = context.now.mono + age.clamp(AGE_MIN, AGE_MAX); // I1
-        let snapshot = Arc::new(snapshot);
+        let fresh_until = context.now.mono + age.clamp(AGE_MIN, AGE_MAX); // I1
+        let namespaces = LazyLock::new(Box::new(move || grouped(rows)) as Box<_>); // I2
+        let snapshot = Arc::new(Snapshot { taken_ms, fresh_until, namespaces, tenants, links });
         let new = Some(Arc::clone(&snapshot));
         Ok(Step::Snapshot { new, then: Box::new(move |context, old| then(context, Lent { snapshot, _replaced: old })) })
     }
+}
+
+impl Row {
+    fn of(topic: TopicFigures, directory: &Directory) -> Self {
+        let whole = topic.name.partition().map(|_| topic.name.partitioned());
+        let sum = Sum::of(&topic);
+        let flows = topic.replication.into_iter().map(|(region, link)| (region, link.msg_rate_in, link.msg_rate_out));
+        let name = whole.filter(|whole| directory.partitions(whole).is_some()).unwrap_or(topic.name);
+        Self { name, sum, flows: flows.collect() }
+    }
+}
+
+fn grouped(rows: Portions<Row>) -> Groups {
+    let mut groups = Groups::new();
+    for Row { name, sum, flows } in rows.into_iter().flatten() {
+        let group = groups.entry(name.namespace().clone()).or_default();
+        group.sum.add(&sum);
+        group.topics.entry(name).or_default().add(&sum);
+        for (region, from, to) in flows {
+            let flow = group.flows.entry(region).or_default();
+            *flow = (flow.0 + from, flow.1 + to);
+        }
+    }
+    groups
 }

@@ -16,27 +16,34 @@ fn furnished() -> Bed {
 }
 
 #[test]
-fn a_page_of_many_topics_takes_several_turns_and_has_every_topic_once() {
+fn a_page_of_many_topics_takes_many_short_turns_on_a_calm_node_and_few_on_a_busy_one() {
     let mut bed = furnished();
+    let calm = turns_of_a_page(&mut bed, Duration::ZERO);
+    let busy = turns_of_a_page(&mut bed, Duration::from_millis(5));
+    assert!((25..35).contains(&calm) && (3..10).contains(&busy), "{calm} and {busy} turns");
+}
+
+/// It has every topic once.
+fn turns_of_a_page(bed: &mut Bed, turn: Duration) -> usize {
     let page = bed.start(Method::Get, "/metrics", "");
     assert!(bed.answer_to(page).is_none());
     let mut turns = 1;
     let answer = loop {
         assert_eq!(bed.api.next_deadline(), Some(bed.now.mono), "it goes on as soon as there is time");
         bed.ok(Method::Get, "/admin/v2/tenants", ""); // Nobody waits for the rest of the page.
-        bed.pass(Duration::ZERO);
+        bed.pass(turn);
         turns += 1;
         if let Some(answer) = bed.answer_to(page) {
             break answer;
         }
     };
-    assert!((3..10).contains(&turns), "{turns} turns");
     let lines = answer.body.lines().filter(|line| line.starts_with("pulsar_rate_in{"));
     assert_eq!(lines.collect::<std::collections::BTreeSet<_>>().len(), TOPICS);
     assert!(answer.body.contains(&format!("pulsar_broker_topics_count{{cluster=\"east\"}} {TOPICS}\n")));
     assert!(
         answer.body.contains(&format!("pulsar_topics_count{{cluster=\"east\",namespace=\"acme/orders\"}} {TOPICS}\n"))
     );
+    turns
 }
 
 #[test]
