@@ -163,7 +163,10 @@ fn ports(ports: &[Port]) -> Vec<Finding> {
     let refused = |Port { setting, address, bound }: &Port| {
         let error = bound.as_ref().err()?;
         let remedy = match error.kind() {
-            ErrorKind::AddrInUse => format!("stop what listens there (`ss -lntup`), or choose another with {setting}"),
+            ErrorKind::AddrInUse => format!(
+                "if Meridian runs here, check it with `meridian doctor --running`; else stop what listens there (`ss -lntup`), or \
+                 choose another with {setting}"
+            ),
             ErrorKind::AddrNotAvailable => "name an address of this machine with --bind".to_owned(),
             _ => format!("choose a port above 1023 with {setting}"),
         };
@@ -210,7 +213,7 @@ mod tests {
     fn each_fault_of_a_machine_is_the_one_finding_that_is_not_ok() {
         assert_eq!(Level::worst(&judge(&well())), Level::Ok);
         type Row = (fn(&mut Machine), Level, &'static str, &'static str);
-        let rows: [Row; 20] = [
+        let rows: [Row; 21] = [
             (|m| m.keys = Err("no key".into()), Problem, "config", "no key"),
             (|m| m.doubts.push("in clear".into()), Warning, "config", "in clear"),
             (|m| m.is_running = true, Problem, "data-folder", "--admin-url"),
@@ -227,6 +230,7 @@ mod tests {
             (|m| m.written_ms = Some(NOW_MS + 3_600_000), Warning, "clock", "went back"),
             (|m| m.clock_source = Some("hpet".into()), Warning, "clock", "hpet"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "another with --http-port"),
+            (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "doctor --running"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrNotAvailable.into()), Problem, "ports", "--bind"),
             (|m| m.certificates[0].ends_s = Ok(NOW_MS / 1000 - 1), Problem, "certificate", "identity renew"),
             (|m| m.certificates[0].ends_s = Ok(NOW_MS / 1000 + 90_000), Warning, "certificate", "in 1 day"),
