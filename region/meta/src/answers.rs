@@ -33,6 +33,9 @@ const NOD_EVERY: Duration = Duration::from_millis(HEARTBEAT_MS);
 
 /// Hands another node's request to whoever answers it here.
 pub(crate) async fn answer(parts: &HandleParts, request: PeerRequest) -> Result<PeerResponse, PeerError> {
+    if matches!(request, PeerRequest::Append(_) | PeerRequest::Snapshot(_)) {
+        crate::arrival::arrive(parts);
+    }
     match request {
         PeerRequest::Append(request) => while_nodding(parts, request.vote, append(parts, request)).await,
         PeerRequest::Vote(request) if parts.debt.forbids(request.last_log_id) => Err(failed(parts.node, OWES)),

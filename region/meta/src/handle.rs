@@ -41,6 +41,8 @@ pub(crate) struct HandleParts {
     pub(crate) standing: watch::Receiver<Standing>,
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) reached: watch::Sender<Option<Reached>>,
+    /// See `arrival`.
+    pub(crate) has_arrived: watch::Sender<bool>,
     pub(crate) writes: Arc<WriteCounters>,
     pub(crate) wal: Arc<WalCounters>,
     pub(crate) office: Arc<Office>,

@@ -21,6 +21,7 @@
 
 mod answers;
 mod applied;
+mod arrival;
 mod canvass;
 mod compaction;
 mod compass;

@@ -7,7 +7,7 @@
 //! **States**  unknown (until a majority was reached once) → together ⇄ apart
 //!
 //! **Invariants**
-//! - I1  a node that was never connected with a majority is not held back: at a region's start all must stand.
+//! - I1  a node that was never connected with a majority is not held back here: at a region's start all must stand.
 //! - I2  a node is apart [`APART_AFTER`] after it lost the majority, and together as soon as it has it again.
 //! - I3  it stands for election again [`STAND_AFTER`] after it has it again: a leader that exists has shown itself by then.
 //!

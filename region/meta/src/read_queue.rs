@@ -185,8 +185,8 @@ impl Prover {
         tokio::select! {
             biased;
             waited = wait.applied_index_at_least(index, "a read is current") => {
-                let lags = |error| format!("this node has not applied what the leader has: {error}");
-                waited.map(|_| read_index).map_err(|error| NotProven::Unavailable(lags(error)))
+                let lags = || format!("this node has not applied what the leader has within {APPLY_WAIT_MAX:?}");
+                waited.map(|_| read_index).map_err(|_| NotProven::Unavailable(lags()))
             }
             Ok(_) = behind.wait_for(|behind| *behind), if self.compass.leader() != LeaderAt::Here => Err(NotProven::Behind),
         }

@@ -1,6 +1,6 @@
 //! What this node is to its region, and who leads it.
 //!
-//! **What**  Publishes both as they change, and lets a voter stand for election only when it can win (`reach`) and could
+//! **What**  Publishes both as they change, and lets a voter stand for election only when it can win (`reach`, `arrival`) and could
 //! lead: its log has room, or nobody else leads. It need not wait for raft's timer when its leader is gone (`succession`). A node that was removed is told by nobody: the leader stops talking to it.
 //! So a node that hears no leader asks the others who is in the region.
 //!
@@ -116,6 +116,7 @@ pub(crate) struct Beside {
     pub(crate) compaction: Arc<Compaction>,
     pub(crate) room: WalRoom,
     pub(crate) debt: Debt,
+    pub(crate) has_arrived: watch::Receiver<bool>,
 }
 
 impl StandingTask {
@@ -172,6 +173,7 @@ impl StandingTask {
             tokio::select! {
                 changed = metrics.changed() => if changed.is_err() { return },
                 Ok(()) = self.reached.changed() => (),
+                Ok(()) = self.beside.has_arrived.changed() => (),
                 () = again => (),
                 () = membership_changed.notified() => (),
                 () = tokio::time::sleep(CHECK_EVERY) => {
@@ -188,11 +190,11 @@ impl StandingTask {
     pub(crate) fn publish(&mut self) -> Option<Duration> {
         if self.owes && !self.beside.debt.is_open() {
             self.owes = false;
-            self.raft.runtime_config().elect(true);
             tracing::info!(node = self.node.0, "the metadata node has again what it had lost");
         }
         let known = leadership_of(&self.raft.server_metrics().borrow(), self.node);
         let verdict = self.judge(known);
+        self.raft.runtime_config().elect(verdict.map_or_else(|| self.is_eligible(), |verdict| verdict.stands));
         let leadership = Leadership { apart: verdict.is_some_and(|verdict| verdict.apart), ..known };
         self.leadership.send_if_modified(|known| std::mem::replace(known, leadership) != leadership);
         let membership = self.applied.read().membership.clone();
@@ -214,6 +216,10 @@ impl StandingTask {
         verdict?.again
     }
 
+    fn is_eligible(&self) -> bool {
+        !self.owes && *self.beside.has_arrived.borrow()
+    }
+
     /// What follows from the nodes within reach and those that are gone; `None` while the process has not named them.
     fn judge(&mut self, known: Leadership) -> Option<Verdict> {
         let reached = self.reached.borrow().clone()?;
@@ -226,13 +232,12 @@ impl StandingTask {
         let mut verdict = self.reach.judge(now, is_majority(self.node, &reached.here, &voters));
         // A leader without room in its log would have to go again; it is better than none.
         let could_lead = self.has_room || self.forgotten;
-        let stands = verdict.stands && could_lead && !self.owes;
-        self.raft.runtime_config().elect(stands);
+        verdict.stands &= could_lead && self.is_eligible();
         let Leadership { leader, term, .. } = known;
         let court = Court { me: self.node, leader, term, gone: &reached.gone, voters: &voters };
         match self.succession.judge(now, court) {
             Turn::None => (),
-            Turn::Now => self.stands_now = stands,
+            Turn::Now => self.stands_now = verdict.stands,
             Turn::At(at) => verdict.again = Some(verdict.again.map_or(at, |again| again.min(at))),
         }
         Some(verdict)

@@ -129,6 +129,7 @@ async fn live(
     beside.spawn(reads.run());
     beside.spawn(members.run());
     beside.spawn(standing.run());
+    beside.spawn(crate::arrival::run(Arc::clone(&handle.parts)));
     beside.spawn(crate::canvass::run(Arc::clone(&handle.parts)));
     if opened.send(Ok(handle)).is_ok() {
         tokio::select! {
@@ -168,7 +169,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let (log, machine) = open_directory(&dir, node.0, file_options, others, &fatal)?;
     let (wal, room, debt) = (log.counters(), log.room(), log.debt());
     let (applied, snapshots) = (machine.applied(), machine.snapshots());
-    let config = Arc::new(raft_config(transport.is_some(), !debt.is_open()));
+    let config = Arc::new(raft_config(transport.is_some()));
     let courier = transport.clone().map(|transport| Courier::new(node, transport));
     let raft = Raft::new(node.0, config, PeerNetwork(courier.clone()), log, machine).await.map_err(raft_error)?;
     let is_sole = !debt.is_open() && take_office(&raft, node.0, start).await?;
@@ -199,7 +200,8 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let (members_door, members) = MemberDesk::new(raft.clone(), compass.clone(), applied.clone());
     let (reached, reaches) = watch::channel(None);
     let publish = (stands, leads);
-    let beside = Beside { transport, compaction, room, debt: debt.clone() };
+    let has_arrived = watch::Sender::new(is_sole);
+    let beside = Beside { transport, compaction, room, debt: debt.clone(), has_arrived: has_arrived.subscribe() };
     let mut stands = StandingTask::new(node, raft.clone(), applied.clone(), beside, publish, reaches);
     stands.publish();
     let parts = HandleParts {
@@ -213,6 +215,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         standing,
         leadership,
         reached,
+        has_arrived,
         writes: counters,
         wal,
         office,
@@ -223,13 +226,14 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     Ok((MetaHandle { parts: Arc::new(parts) }, Tasks { writes, reads, members, standing: stands }))
 }
 
-fn raft_config(has_peers: bool, stands: bool) -> openraft::Config {
+fn raft_config(has_peers: bool) -> openraft::Config {
     openraft::Config {
         cluster_name: "meridian-meta".to_owned(),
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS_MIN,
         election_timeout_max: ELECTION_MS_MAX,
-        enable_elect: stands,
+        // `StandingTask` allows them.
+        enable_elect: false,
         // Shorter ones are `PeerConnection`'s business.
         install_snapshot_timeout: u64::try_from(INSTALL_WAIT_MAX.as_millis()).unwrap_or(u64::MAX),
         snapshot_max_chunk_size: SNAPSHOT_CHUNK_BYTES,

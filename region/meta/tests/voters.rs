@@ -88,6 +88,30 @@ async fn a_leader_that_one_voter_misses_stays() {
 }
 
 #[tokio::test]
+async fn a_voter_that_comes_back_where_nobody_reaches_it_yet_deposes_no_leader() {
+    for was_leader in [false, true] {
+        let mut cluster = Cluster::of_three().await;
+        let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+        let moved = if was_leader { leader } else { NodeId(two) };
+        cluster.stop(moved).await;
+        let leader = cluster.leader(one, Some(moved)).await;
+        must_put(&cluster.node(one), "/key", "v").await;
+        let before = *cluster.node(leader.0).leadership().borrow();
+        cluster.board.deafen(Some(moved));
+        cluster.start(moved.0, Start::Join).await;
+        let (mut own, mut asked) = (cluster.node(moved.0).leadership(), cluster.board.asked_by_deaf.subscribe());
+        tokio::select! {
+            known = own.wait_for(|known| known.term > before.term) => panic!("it stood: {:?}", *known.unwrap()),
+            // That takes it several times as long as raft waits for a leader.
+            _ = asked.wait_for(|asked| *asked >= 100) => (),
+        }
+        cluster.board.deafen(None);
+        assert_eq!(value(&cluster.node(moved.0), "/key").await.as_deref(), Some("v"));
+        assert_eq!(*cluster.node(moved.0).leadership().borrow(), before);
+    }
+}
+
+#[tokio::test]
 async fn without_a_quorum_requests_end_as_unavailable_and_say_what_they_know() {
     let mut cluster = Cluster::of_three().await;
     let leader = cluster.leader(1, None).await;

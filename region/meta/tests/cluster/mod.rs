@@ -14,6 +14,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tempfile::TempDir;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// Carries requests between the nodes of a test, as bytes.
@@ -21,6 +22,9 @@ use tokio::time::Instant;
 pub(crate) struct Switchboard {
     nodes: Mutex<BTreeMap<NodeId, MetaHandle>>,
     cut: Mutex<BTreeSet<NodeId>>,
+    /// It reaches the others, and they do not reach it.
+    deaf: Mutex<Option<NodeId>>,
+    pub(crate) asked_by_deaf: watch::Sender<u64>,
     /// Every so many forwarded writes lose their answer; 0 for none.
     lose_every: Mutex<u64>,
     writes_sent: Mutex<u64>,
@@ -70,6 +74,10 @@ impl Switchboard {
         self.cut.lock().unwrap().insert(node);
     }
 
+    pub(crate) fn deafen(&self, node: Option<NodeId>) {
+        *self.deaf.lock().unwrap() = node;
+    }
+
     pub(crate) fn mend(&self, node: NodeId) {
         self.cut.lock().unwrap().remove(&node);
     }
@@ -92,9 +100,11 @@ impl PeerTransport for Plug {
     }
 
     fn exchange(&self, to: NodeId, request: PeerRequest) -> PeerFuture<'_> {
+        let deaf = *self.board.deaf.lock().unwrap();
+        self.board.asked_by_deaf.send_modify(|asked| *asked += u64::from(deaf == Some(self.from)));
         let is_cut = {
             let cut = self.board.cut.lock().unwrap();
-            cut.contains(&to) || cut.contains(&self.from)
+            cut.contains(&to) || cut.contains(&self.from) || deaf == Some(to)
         };
         let node = self.board.nodes.lock().unwrap().get(&to).filter(|_| !is_cut).cloned();
         let loses = self.board.loses(&request);
