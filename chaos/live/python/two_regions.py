@@ -67,7 +67,16 @@ for name, region in regions.items():
 
 # What is not stored crosses once, in order, and is counted where it cannot.
 seen = "non-persistent://acme/orders/seen"
-consumers = {name: clients[name].subscribe(seen, "s") for name in names}
+
+
+def listen(name, **options):
+    """The client asks for messages after `subscribe` has returned; what comes before that is dropped."""
+    consumer = clients[name].subscribe(seen, "s", **options)
+    until("the consumer asks", lambda: regions[name].stats(seen)["subscriptions"]["s"]["consumers"][0]["availablePermits"] > 0)
+    return consumer
+
+
+consumers = {name: listen(name) for name in names}
 producer = clients["east"].create_producer(seen, batching_enabled=False)
 for i in range(100):
     producer.send(f"{i}".encode())
@@ -92,7 +101,7 @@ assert 'reason="region"' in regions["east"].http("GET", "/metrics")
 regions["west"].start()
 until("both regions are connected again", lambda: regions["east"].stats(seen)["replication"]["west"]["connected"])
 clients["west"] = regions["west"].client()
-consumer = clients["west"].subscribe(seen, "s", initial_position=pulsar.InitialPosition.Earliest)
+consumer = listen("west", initial_position=pulsar.InitialPosition.Earliest)
 producer.send(b"new")
 assert consumer.receive(10_000).data() == b"new", "what was missed does not come later"
 for client in clients.values():
