@@ -106,6 +106,12 @@ def check_values():
     for values, words in REFUSED:
         done = helm(values, "template", "east", CHART)
         assert done.returncode != 0 and words in done.stderr, (values, done.stderr)
+    pods = [
+        one(render(OPEN | {"broker": broker}), "StatefulSet")["spec"]["template"]
+        for broker in ({}, {"replicaCount": 4}, {"configData": {"maxMessageSize": 1 << 20}})
+    ]
+    assert pods[0] == pods[1], "while a node is taken away the others must not be restarted"
+    assert pods[0] != pods[2], "a new setting restarts the pods"
     objects = render(ACCUSTOMED)
     check_wiring(objects)
     assert {it["metadata"]["namespace"] for it in objects} == {"pulsar"} and "Secret" not in [it["kind"] for it in objects]

@@ -21,7 +21,9 @@ spec:
       labels: {{- include "meridian.labels" . | nindent 8 }}
       {{- $annotations := deepCopy $broker.annotations }}
       {{- if $broker.restartPodsOnConfigMapChange }}
-      {{- $_ := set $annotations "checksum/config" (print (include "meridian.toml" .) (include "meridian.brokerConf" .) | sha256sum) }}
+      {{- /* Members need no list of the pods. Restarted while one is taken away, two nodes would lack at once. */}}
+      {{- $toml := regexReplaceAll "(?m)^founders = .*\n" (include "meridian.toml" .) "" }}
+      {{- $_ := set $annotations "checksum/config" (print $toml (include "meridian.brokerConf" .) | sha256sum) }}
       {{- end }}
       annotations: {{- toYaml $annotations | nindent 8 }}
     spec:
