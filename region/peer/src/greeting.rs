@@ -174,10 +174,9 @@ pub(crate) fn admit(own: &Hello, other: &Hello, expected: Option<u64>) -> Result
 pub(crate) fn check_target(own: &Hello, wanted: Option<NodeId>) -> Result<(), String> {
     match wanted {
         Some(node) if own.node != Some(node) => Err(format!(
-            "node {} was dialled and {} answered: correct the address in the record of node {}",
-            node.0,
+            "node {node} was dialled and {} answered: correct the address in the record of node {node}, or if it is gone for good: \
+             meridian admin cluster remove-node {node}",
             name(own),
-            node.0
         )),
         Some(_) | None => Ok(()),
     }
