@@ -84,6 +84,9 @@ def main():
     assert families["pulsar_broker_publish_latency_count"][0][1] >= 10
     region.http("GET", "/status.html")
     client.close()
+    region.stop()
+    region.start()
+    until("a backlog shows after a restart, though no client comes", lambda: value("msg_backlog") == 6)
     for own in regions.values():
         own.stop()
 

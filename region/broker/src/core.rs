@@ -51,6 +51,8 @@ pub struct BrokerOptions {
     pub connections_max: u64,
     /// Whether clients hear that a key keeps its order through a negative acknowledgement, and it does.
     pub ordered_negative_ack: bool,
+    /// Whether topics that hold messages are loaded although no client asks for them.
+    pub load_backlogs: bool,
     pub metrics: crate::stats::MetricsOptions,
     /// Whether messages that are part of a trace make spans.
     pub traces: bool,
@@ -80,6 +82,7 @@ impl BrokerOptions {
             cache_bytes_max: 128 << 20,
             connections_max: 50_000,
             ordered_negative_ack: false,
+            load_backlogs: true,
             metrics: crate::stats::MetricsOptions::default(),
             traces: false,
             rehearsal: None,

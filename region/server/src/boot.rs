@@ -352,6 +352,7 @@ fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Me) 
         message_bytes_max: config.message_bytes_max,
         keep_alive: Duration::from_secs(config.keep_alive_s),
         ordered_negative_ack: config.ordered_negative_ack,
+        load_backlogs: config.load_backlogs,
         metrics: config.metrics,
         traces: config.traces.is_some(),
         auth_check: Duration::from_secs(config.auth_check_s),

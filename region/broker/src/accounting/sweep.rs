@@ -1,7 +1,8 @@
-//! Finds topics that are not loaded and may hold more than their marks say, and loads them until they are counted.
+//! Finds topics that are not loaded although they hold messages, or more than their marks say, and loads them.
 //!
-//! **What**  After a start, and when owners have changed, a node reads the records of all logs with their marks. It writes nothing
-//! for a topic that was closed in order. A mark whose log is gone is removed, and what it says is stored with it.
+//! **What**  After a start, and when owners have changed, a node reads the records of all logs with their marks. A topic that holds
+//! messages stays loaded, or no metric, alert or list would show its backlog; an empty one is unloaded again once it is counted, and
+//! left alone if it was closed in order. A mark whose log is gone is removed, and what it says is stored with it.
 //!
 //! **Invariants**
 //! - I1  at most [`VISITS_MAX`] topics are being counted at a time, so that those of clients find storage free.
@@ -140,9 +141,10 @@ impl Broker {
                 continue;
             }
             let mark = mark.map(|(_, mark)| Mark::decode(&mark.value, Position::EARLIEST)).unwrap_or_default();
-            let is_behind = ManagedRecord::read(&record.value)
-                .is_some_and(|log| !mark.covers(&log) && !self.is_locked(&name, &log));
-            if is_behind && self.core.directory.has_topic(&name) {
+            let holds_messages = self.core.options.load_backlogs && mark.stored.0 > 0;
+            let is_wanted = ManagedRecord::read(&record.value)
+                .is_some_and(|log| (holds_messages || !mark.covers(&log)) && !self.is_locked(&name, &log));
+            if is_wanted && self.core.directory.has_topic(&name) {
                 round.has_found = true;
                 round.waiting.push(name);
             }

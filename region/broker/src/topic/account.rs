@@ -58,7 +58,7 @@ pub(crate) struct Account {
     listed: Listed,
     /// Somebody waits for the next claim.
     is_hurried: bool,
-    /// It was loaded only to be counted, and nobody has come since.
+    /// It was loaded by a sweep, and nobody has come since.
     pub is_visit: bool,
     /// The log was deleted before its mark said so.
     leaves_mark: bool,
@@ -190,7 +190,9 @@ impl Topic {
             self.ledger.delete(env.now, &mut self.ledger_fx);
         } else if self.account.is_visit && self.is_counted() && self.ledger.is_record_still() {
             self.account.is_visit = false;
-            self.begin_close(env);
+            if !env.core.options.load_backlogs || self.ledger.total_entries() == 0 {
+                self.begin_close(env);
+            }
         }
         !self.ledger_fx.is_empty()
     }

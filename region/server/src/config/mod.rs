@@ -63,6 +63,8 @@ pub struct ServerConfig {
     pub keep_alive_s: u64,
     /// Clients hear that a key keeps its order through a negative acknowledgement.
     pub ordered_negative_ack: bool,
+    /// Topics that hold messages are loaded although no client asks for them.
+    pub load_backlogs: bool,
     pub node: NodeConfig,
     pub replication: ReplicationConfig,
     pub deduplication: DeduplicationConfig,
@@ -130,6 +132,7 @@ impl ServerConfig {
             auth_check_s: 60,
             keep_alive_s: 30,
             ordered_negative_ack: false,
+            load_backlogs: true,
             node: NodeConfig {
                 peer_port: 6655,
                 encrypt_entries: true,

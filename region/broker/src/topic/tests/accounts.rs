@@ -2,11 +2,12 @@
 
 use super::regions::{self, from_west, to_west};
 use crate::accounting::{Amount, Meter, Usage};
-use crate::admin_command::{AdminReply, Force, TopicOp};
+use crate::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use crate::bed::clients::{earliest, named};
 use crate::bed::{Bed, SMALL_LEDGERS, TOPIC, options};
 use crate::io::{BrokerInput, RegionEvent};
 use crate::log_command::LogOp;
+use crate::stats::TopicFigures;
 use crate::{BrokerOptions, subscription};
 use base::{SubscriptionName, TopicName};
 use meta_api::{MetaResponse, Write};
@@ -86,7 +87,7 @@ fn an_entry_is_out_once_however_often_it_is_sent_or_acknowledged_and_then_nothin
 
 #[test]
 fn what_a_crash_left_uncounted_is_counted_though_no_client_comes_back() {
-    let mut bed = bed();
+    let mut bed = bed_with(BrokerOptions { load_backlogs: false, ..options() }, SubType::Shared);
     publish(&mut bed, 0..2);
     usage(&mut bed);
     publish(&mut bed, 2..5);
@@ -99,6 +100,42 @@ fn what_a_crash_left_uncounted_is_counted_though_no_client_comes_back() {
     bed.restart();
     assert_eq!(usage(&mut bed), used);
     assert_eq!(bed.meta.get(&keys::managed_ledger_key(&topic())).cloned(), log, "and is not loaded again");
+}
+
+#[test]
+fn a_backlog_shows_again_after_a_restart_though_no_client_comes_back() {
+    for is_closed_in_order in [false, true] {
+        let mut bed = bed();
+        publish(&mut bed, 0..5);
+        bed.ack(2, &[0, 3], None);
+        if is_closed_in_order {
+            usage(&mut bed);
+            bed.ask(TopicOp::Unload);
+            usage(&mut bed);
+            assert!(!bed.broker.topics.has(&topic()), "what an operator unloads stays so until the next sweep");
+        }
+        bed.restart();
+        usage(&mut bed);
+        let replies = bed.command(AdminCommand::Figures { after: None });
+        let [AdminReply::Figures { list, .. }] = &replies[..] else { panic!("{replies:?}") };
+        assert_eq!(list.iter().map(TopicFigures::backlog).collect::<Vec<_>>(), [3]);
+        bed.pass(SETTLED * 2);
+        bed.hold_meta = true;
+        bed.pass(Duration::from_secs(600));
+        assert_eq!(bed.held_meta.len(), 0, "Sweep I2");
+    }
+}
+
+#[test]
+fn a_topic_that_holds_nothing_is_not_kept_loaded() {
+    let mut bed = bed();
+    publish(&mut bed, 0..2);
+    usage(&mut bed);
+    bed.ask(TopicOp::Log(LogOp::Truncate));
+    bed.pass(Duration::from_millis(100));
+    bed.restart();
+    assert_eq!(usage(&mut bed)[Meter::Stored], Amount::default());
+    assert!(!bed.broker.topics.has(&topic()));
 }
 
 #[test]

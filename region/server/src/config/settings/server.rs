@@ -19,5 +19,6 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "create_defaults" "" |s, v| flag(&mut s.config.create_defaults, v);
     "server" "max_message_size" "maxMessageSize" |s, v| number(&mut s.config.message_bytes_max, v);
     "server" "ordered_negative_ack" "keySharedNegativeAckOrderingEnabled" |s, v| flag(&mut s.config.ordered_negative_ack, v);
+    "server" "load_backlogs" "" |s, v| flag(&mut s.config.load_backlogs, v);
     "server" "keep_alive_interval_seconds" "keepAliveIntervalSeconds" |s, v| number(&mut s.config.keep_alive_s, v);
 };
