@@ -172,14 +172,13 @@ pub(crate) fn admit(own: &Hello, other: &Hello, expected: Option<u64>) -> Result
 
 /// Whether whoever dialled reached the node that it wanted.
 pub(crate) fn check_target(own: &Hello, wanted: Option<NodeId>) -> Result<(), String> {
-    match wanted {
-        Some(node) if own.node != Some(node) => Err(format!(
-            "node {node} was dialled and {} answered: correct the address in the record of node {node}, or if it is gone for good: \
-             meridian admin cluster remove-node {node}",
-            name(own),
-        )),
-        Some(_) | None => Ok(()),
-    }
+    let Some(node) = wanted.filter(|node| own.node != Some(*node)) else { return Ok(()) };
+    // One that has no number yet may be about to learn that it is this node.
+    let or_else = own.node.map(|_| format!(", or if it is gone for good: meridian admin cluster remove-node {node}"));
+    let (own, or_else) = (name(own), or_else.unwrap_or_default());
+    Err(format!(
+        "node {node} was dialled and {own} answered: correct the address in the record of node {node}{or_else}"
+    ))
 }
 
 /// A node in words.

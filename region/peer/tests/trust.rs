@@ -103,6 +103,7 @@ async fn a_node_that_is_not_the_one_dialled_is_refused() {
     a.dial(&[(3, b.address())]);
     let (reason, _) = a.until_down(3).await;
     assert!(reason.contains("node 3 was dialled and node 2 at node-2:1 answered: correct the address"), "{reason}");
+    assert!(reason.contains("remove-node 3"), "{reason}");
 }
 
 #[tokio::test]
