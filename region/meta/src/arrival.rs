@@ -4,7 +4,7 @@
 //! anew. It would stand for election all that time, and its term would depose the leader when they meet. So it asks first.
 //!
 //! **Invariants**
-//! - I1  it is held back only while it could not win: a leader proves its office, or no majority answers.
+//! - I1  but for its first rounds it is held back only while it could not win: a leader proves its office, or no majority answers.
 //! - I2  once it has arrived nothing here holds it back again.
 //!
 //! **Tests**  `tests/voters.rs`.
@@ -22,6 +22,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// Between two rounds of questions.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
+/// Rounds in a row that find no leader: in one, its connection may not be made yet, or its proof be late.
+const LEADERLESS_ROUNDS: u32 = 5;
 /// Longer than raft waits for a vote.
 const ANSWER_WAIT_MAX: Duration = Duration::from_millis(500);
 /// Longer than a leader takes to connect again.
@@ -30,6 +32,7 @@ const TELL_AFTER: Duration = Duration::from_secs(3);
 /// Ends when the node has arrived (I2).
 pub(crate) async fn run(parts: Arc<HandleParts>) {
     let mut tell_at = Some(Instant::now() + TELL_AFTER);
+    let mut leaderless = 0;
     while !*parts.has_arrived.borrow() {
         let membership = Arc::clone(&parts.raft.server_metrics().borrow().membership_config);
         let voters: BTreeSet<NodeId> = membership.membership().voter_ids().map(NodeId).collect();
@@ -37,13 +40,18 @@ pub(crate) async fn run(parts: Arc<HandleParts>) {
         let said: Vec<_> =
             join_all(others.map(|voter| ask(&parts.compass, *voter))).await.into_iter().flatten().collect();
         let answered = said.iter().map(|(voter, _)| *voter).collect();
-        match said.iter().find(|(_, leads)| *leads) {
-            None if is_majority(parts.node, &answered, &voters) => return arrive(&parts), // I1
-            Some((leader, _)) if tell_at.take_if(|at| *at <= Instant::now()).is_some() => tracing::warn!(
+        let leader = said.iter().find(|(_, leads)| *leads).map(|(leader, _)| leader);
+        leaderless = if leader.is_none() && is_majority(parts.node, &answered, &voters) { leaderless + 1 } else { 0 };
+        if leaderless == LEADERLESS_ROUNDS {
+            return arrive(&parts); // I1
+        }
+        if let Some(leader) = leader
+            && tell_at.take_if(|at| *at <= Instant::now()).is_some()
+        {
+            tracing::warn!(
                 "node {leader} leads the metadata and does not reach this node: the others must be able to connect to its \
                  advertised address. If that is a name and the node has moved, this ends when the name resolves anew"
-            ),
-            _ => (),
+            );
         }
         sleep(ASK_AGAIN).await;
     }
