@@ -15,7 +15,7 @@ export const counted = (value, one, many = `${one}s`) => `${count(value)} ${valu
 
 /** @param {number} value */
 export function rate(value) {
-  if (value < 100_000) return written(value, value < 100 ? 1 : 0);
+  if (!(value >= 100_000)) return written(value, value < 100 ? 1 : 0);
   const short = Number(value.toPrecision(3));
   const unit = Math.min(4, Math.floor(Math.log10(short) / 3));
   return written(short / 1000 ** unit, 2) + " KMBT"[unit];

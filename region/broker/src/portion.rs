@@ -16,11 +16,14 @@ use std::ops::Bound;
 /// a fraction of that for their bare numbers.
 const WEIGHT_MIN: usize = 24;
 const WEIGHT_MAX: usize = 300;
-/// From one portion to the next, for each of them that the next may hold. More than one takes, or portions would make each other grow.
-const MICROS_EACH: u128 = 10;
+/// From one portion to the next, for each of them that the next may hold. More than the bare numbers of one take, or portions would
+/// make each other grow.
+const MICROS_EACH: u128 = 4;
+/// The least portion grows by one with so many loaded topics.
+const TOPICS_EACH: usize = 500;
 
-/// How heavy portions are. A message waits for one at each of its steps, so on a calm node they are light. On a busy one, whose
-/// turns are long anyway, they grow with the turns, or the last would come too late.
+/// How heavy portions are. A message waits for one at each of its steps, so on a calm node they are light. They grow with
+/// the turns of a busy node, which are long anyway, and with its topics: else the last would come too late.
 #[derive(Debug, Default)]
 pub(crate) struct Pace {
     last: Mono,
@@ -28,10 +31,10 @@ pub(crate) struct Pace {
 
 impl Pace {
     /// Of the portion that is taken now.
-    pub(crate) fn weight(&mut self, now: Mono, after: Option<OwnerId>) -> usize {
+    pub(crate) fn weight(&mut self, now: Mono, after: Option<OwnerId>, topics: usize) -> usize {
         let waited = now.since(std::mem::replace(&mut self.last, now)).as_micros();
         let earned = after.map_or(0, |_| usize::try_from(waited / MICROS_EACH).unwrap_or(usize::MAX));
-        earned.clamp(WEIGHT_MIN, WEIGHT_MAX)
+        earned.max(topics / TOPICS_EACH).clamp(WEIGHT_MIN, WEIGHT_MAX)
     }
 }
 
@@ -62,7 +65,7 @@ impl Topics {
 
     /// The topics of a portion, and the last of them if there are more.
     fn slots_after(&mut self, after: Option<OwnerId>, now: Mono) -> (Vec<OwnerId>, Option<OwnerId>) {
-        let most = self.pace.weight(now, after);
+        let most = self.pace.weight(now, after, self.by_name.len());
         let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
         let (mut slots, mut weight) = (Vec::new(), 0);
         let stored = self.by_slot.range((from, Bound::Unbounded)).map(|(slot, topic)| {

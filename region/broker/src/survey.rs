@@ -16,7 +16,7 @@ use std::ops::Bound;
 
 const PORTION: usize = 2_000;
 /// So many topics tell their lag in the time that one part of a topic tells its numbers.
-const LIGHTER: usize = 4;
+const LIGHTER: usize = 2;
 
 /// What was last heard of the way to a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,8 +43,11 @@ impl Topics {
     /// The lags of the topics behind `after`, where an earlier portion ended.
     pub(crate) fn lags(&mut self, after: Option<OwnerId>, scope: &LagScope, now: Now) -> AdminReply {
         // Less than a region is what a switchover asks for, while clients wait.
-        let most =
-            if matches!(scope, LagScope::Region) { self.pace.weight(now.mono, after) * LIGHTER } else { PORTION };
+        let most = if matches!(scope, LagScope::Region) {
+            self.pace.weight(now.mono, after, self.by_name.len()) * LIGHTER
+        } else {
+            PORTION
+        };
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut rest = self.by_slot.range((from, Bound::Unbounded));
         let (mut list, mut last) = (Vec::new(), None);
