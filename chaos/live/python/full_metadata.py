@@ -25,8 +25,9 @@ PAUSE_MAX_S = 5
 
 
 def create(cluster, full, name, numbers):
-    """Creates topics at the nodes that have space, and answers how many: the full node cannot show what it has created, and its
-    REST answers 5 s late."""
+    """Creates topics at the nodes that have space, and answers the names of those that were confirmed and of those whose outcome
+    is not known: the full node cannot show what it has created, and its REST answers 5 s late."""
+    doubtful = set()
     others = [node for node in cluster.nodes if node is not full]
 
     def put(number):
@@ -36,13 +37,15 @@ def create(cluster, full, name, numbers):
             # 307: the other node owns it. 503: its bundle is being split or moves.
             answers.update({node: node.ask("PUT", f"{PATH}/{name}-{number}")[0] for node in others if answers.get(node) != 307})
             assert set(answers.values()) <= {204, 307, 409, 503}, answers
+            if 503 in answers.values():
+                doubtful.add(f"{name}-{number}")
             return 503 not in answers.values()
 
         until(f"{name}-{number} is created", answered)
         return any(status in (204, 409) for status in answers.values())
 
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        return sum(pool.map(put, numbers))
+        return {f"{name}-{number}" for number, is_there in zip(numbers, pool.map(put, numbers)) if is_there}, doubtful
 
 
 def cannot_grow(node):
@@ -51,16 +54,17 @@ def cannot_grow(node):
 
 
 def create_until_full(cluster, full, name):
-    """How many topics it took until the log of the full node had no room."""
-    created, created_before_full = 0, None
+    """The topics that it took until the log of the full node had no room, and those that may have been created too."""
+    created, doubtful, created_before_full = set(), set(), None
     for first in range(0, TRIED_MAX, TOPICS):
-        created += create(cluster, full, name, range(first, first + TOPICS))
+        confirmed, unknown = create(cluster, full, name, range(first, first + TOPICS))
+        created, doubtful = created | confirmed, doubtful | unknown
         if created_before_full is None and cannot_grow(full):
-            created_before_full = created
-        enough = created_before_full is not None and created >= created_before_full + TOPICS_MORE
+            created_before_full = len(created)
+        enough = created_before_full is not None and len(created) >= created_before_full + TOPICS_MORE
         if enough and first + TOPICS >= TRIED_MIN:
-            return created
-    raise AssertionError(f"{created} topics, and the log of the {name} was never full")
+            return created, doubtful
+    raise AssertionError(f"{len(created)} topics, and the log of the {name} was never full")
 
 
 def slowest_new_topic(cluster, name):
@@ -76,14 +80,15 @@ def slowest_new_topic(cluster, name):
 
 
 def listed(node, name):
-    return sum(f"/{name}-" in topic and "served" not in topic for topic in node.http("GET", PATH))
+    return {topic.rsplit("/", 1)[1] for topic in node.http("GET", PATH) if f"/{name}-" in topic and "served" not in topic}
 
 
 def fills_up(cluster, disk, node, name, writer, told):
     disks.fill(crumbs := os.path.join(disk.folder, "crumbs"))
     node.unwell = True  # Others are asked who leads.
     began = time.monotonic()
-    created = told[f"{name}_created"] = create_until_full(cluster, node, name)
+    created, doubtful = create_until_full(cluster, node, name)
+    told[f"{name}_created"] = len(created)
     told[f"{name}_created_in_s"] = round(time.monotonic() - began, 2)
     assert node.running(), f"the {name} without space ended"
     told[f"{name}_slowest_new_topic_s"] = slowest_new_topic(cluster, name)
@@ -93,7 +98,9 @@ def fills_up(cluster, disk, node, name, writer, told):
     os.unlink(crumbs)
     node.unwell = False
     freed = time.monotonic()
-    until("the node has all metadata", lambda: listed(node, name) == created, 30)
+    known = listed(leader, name)
+    assert created <= known <= created | doubtful, (created - known, known - created - doubtful)
+    until("the node has all metadata", lambda: listed(node, name) == known, 30)
     told[f"{name}_has_all_after_s"] = round(time.monotonic() - freed, 2)
     # Until its next look at the disk it refuses entries, and the region cannot spare another node.
     until("the node takes entries again", lambda: "the disk has room again" in node.logged())

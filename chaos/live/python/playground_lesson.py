@@ -2,11 +2,12 @@
 
 import atexit
 import os
+import re
 import subprocess
 import sys
 import time
 
-from region import BINARY
+from region import BINARY, run, until
 
 folder = os.path.join(sys.argv[1], "playground")
 log = open(os.path.join(sys.argv[1], "playground.log"), "ab")
@@ -30,8 +31,19 @@ tools = os.path.join(sys.argv[1], "bin")
 os.makedirs(tools)
 os.symlink(BINARY, os.path.join(tools, "meridian"))
 environment = {**os.environ, "PATH": f"{tools}:{os.environ['PATH']}"}
+
+
+def west_knows_what_is_done():
+    """Acknowledgements cross within moments, which a person needs to type the next command and a script does not."""
+    login = re.search(r"--admin-url .*", commands[3])[0].split()
+    stats = run("admin", *login, "topics", "stats", "persistent://acme/payments/new")[1]
+    return re.search(r"^subscriptions\.till\.msgBacklog +3$", stats, re.MULTILINE)
+
+
 said, began = [], time.monotonic()
 for command in commands:
+    if "playground kill" in command:
+        until("the other region has the acknowledgements", west_knows_what_is_done)
     done = subprocess.run(["sh", "-c", command], env=environment, capture_output=True, text=True, timeout=60)
     print(f"$ {command}\n{done.stdout}{done.stderr}", flush=True)
     assert done.returncode == 0, (command, done.returncode, done.stdout, done.stderr)
