@@ -264,6 +264,11 @@ impl TopicName {
         Ok(Self { domain, namespace, local: local.into() })
     }
 
+    /// The name that no other of this domain and namespace comes before.
+    pub fn least(domain: Domain, namespace: NamespaceName) -> Self {
+        Self { domain, namespace, local: " ".into() }
+    }
+
     pub fn domain(&self) -> Domain {
         self.domain
     }
@@ -350,6 +355,15 @@ mod tests {
         assert_eq!(TopicName::parse("t").unwrap(), full);
         assert_eq!(TopicName::parse("public/default/t").unwrap(), full);
         assert_eq!(full.to_string(), "persistent://public/default/t");
+    }
+
+    #[test]
+    fn no_name_comes_before_the_least() {
+        let namespace = NamespaceName::parse("a/b").unwrap();
+        let least = TopicName::least(Domain::Persistent, namespace.clone());
+        let names =
+            ('\0'..='!').filter_map(|c| TopicName::new(Domain::Persistent, namespace.clone(), &c.to_string()).ok());
+        assert_eq!(names.min(), Some(least));
     }
 
     #[test]

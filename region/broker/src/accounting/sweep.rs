@@ -1,8 +1,8 @@
 //! Finds topics that are not loaded although they hold messages, or more than their marks say, and loads them.
 //!
 //! **What**  After a start, and when owners have changed, a node reads the records of all logs with their marks. A topic that holds
-//! messages stays loaded, or no metric, alert or list would show its backlog; an empty one is unloaded again once it is counted, and
-//! left alone if it was closed in order. A mark whose log is gone is removed, and what it says is stored with it.
+//! messages for subscriptions stays loaded, or no metric, alert or list would show its backlog. Any other is unloaded again once it is
+//! counted, and left alone if it was closed in order. A mark whose log is gone is removed, and what it says is stored with it.
 //!
 //! **Invariants**
 //! - I1  at most [`VISITS_MAX`] topics are being counted at a time, so that those of clients find storage free.
@@ -12,10 +12,11 @@ use super::accountant::Ended;
 use super::mark::{Balance, Mark, Standing};
 use super::writing::OF_SWEEP;
 use crate::broker::Broker;
+use crate::core::Core;
 use crate::fact::Why;
 use crate::topic::open::CreateTopic;
 use crate::upkeep::rounds::has_work;
-use base::{Mono, Now, OwnerId, Position, TopicName, earliest};
+use base::{LedgerId, Mono, Now, OwnerId, Position, TopicName, earliest};
 use cluster::Owner;
 use managed::ManagedRecord;
 use meta_api::{MetaRequest, MetaResponse, Versioned};
@@ -80,6 +81,14 @@ impl Sweep {
     }
 }
 
+impl Core {
+    /// Whether a log may have a backlog that is to be seen. One that never had a cursor has none, and loading it would trim what a
+    /// first subscriber could still find.
+    pub(crate) fn keeps_loaded(&self, entries: u64, cursor_ledger: Option<LedgerId>) -> bool {
+        self.options.load_backlogs && entries > 0 && cursor_ledger.is_some()
+    }
+}
+
 impl Broker {
     pub(crate) fn on_sweep_deadline(&mut self, now: Now) {
         let sweep = &mut self.topics.sweep;
@@ -94,6 +103,7 @@ impl Broker {
         let is_busy = |slot: &OwnerId| self.topics.by_slot.get(slot).is_some_and(|topic| !topic.account.is_current());
         round.visits.retain(|(slot, until)| now.mono < *until && is_busy(slot));
         while round.visits.len() < VISITS_MAX
+            && !self.bundles.is_assigning_many()
             && let Some(name) = round.waiting.pop()
         {
             round.visits.extend(self.load_to_count(now, &name).map(|slot| (slot, now.mono + PATIENCE))); // I1
@@ -141,9 +151,10 @@ impl Broker {
                 continue;
             }
             let mark = mark.map(|(_, mark)| Mark::decode(&mark.value, Position::EARLIEST)).unwrap_or_default();
-            let holds_messages = self.core.options.load_backlogs && mark.stored.0 > 0;
-            let is_wanted = ManagedRecord::read(&record.value)
-                .is_some_and(|log| (holds_messages || !mark.covers(&log)) && !self.is_locked(&name, &log));
+            let is_wanted = ManagedRecord::read(&record.value).is_some_and(|log| {
+                let stays = self.core.keeps_loaded(mark.stored.0, log.cursor_ledger);
+                (stays || !mark.covers(&log)) && !self.is_locked(&name, &log)
+            });
             if is_wanted && self.core.directory.has_topic(&name) {
                 round.has_found = true;
                 round.waiting.push(name);

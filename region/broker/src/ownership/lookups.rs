@@ -27,6 +27,8 @@ use tenancy::keys;
 
 /// Lookups that may wait.
 const WAITING_MAX: usize = 10_000;
+/// Assignments at once that no client waits for.
+const UNHURRIED_MAX: usize = 4;
 
 /// How long a lookup waits for the takeover of a bundle whose owner is not connected.
 pub(crate) const TAKEOVER_MAX: Duration = Duration::from_secs(5);
@@ -54,7 +56,7 @@ enum Who {
 pub(super) struct Lookups {
     /// Assignments under way (I2).
     assigning: BTreeMap<BundleId, Vec<Asker>>,
-    /// Where those of them go that others keep away from.
+    /// Where they go, so that the next goes elsewhere.
     promised: BTreeMap<BundleId, NodeId>,
     /// Lookups of bundles whose owner is not connected, and until when they wait (I5).
     doubted: BTreeMap<BundleId, Vec<(Mono, Asker)>>,
@@ -184,6 +186,11 @@ impl Bundles {
         }
     }
 
+    /// Whether nobody should ask for more owners who can wait: each choice looks at all bundles of the region.
+    pub(crate) fn is_assigning_many(&self) -> bool {
+        self.lookups.assigning.len() >= UNHURRIED_MAX
+    }
+
     /// Finds an owner for a bundle that has none, unless that is under way; false when no node can take it.
     pub(crate) fn assign(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) -> bool {
         if self.lookups.assigning.contains_key(bundle) {
@@ -191,7 +198,7 @@ impl Bundles {
         }
         let Some(view) = env.core.cluster.view() else { return false };
         let Some(assignment) = view.assign(bundle, &self.lookups.promised) else { return false };
-        let promise = view.is_grouped(&bundle.0).then(|| (bundle.clone(), assignment.record.node));
+        let node = assignment.record.node;
         let mut request = assignment.request;
         let namespace = env.core.version_of(&keys::namespace_key(&bundle.0));
         if let (MetaRequest::Txn { compare, .. }, Some(version)) = (&mut request, namespace)
@@ -205,7 +212,7 @@ impl Bundles {
             return false;
         }
         self.lookups.assigning.insert(bundle.clone(), Vec::new()); // I2
-        self.lookups.promised.extend(promise);
+        self.lookups.promised.insert(bundle.clone(), node);
         true
     }
 

@@ -11,7 +11,8 @@ use crate::outbox::Outbox;
 use crate::ownership::Bundles;
 use crate::ownership::proof::{Held, Proof};
 use crate::topic::open::CreateTopic;
-use base::{Now, OwnerId, TopicName};
+use crate::topic::{Topic, TopicEnv};
+use base::{Domain, Now, OwnerId, TopicName};
 use cluster::BundleId;
 use std::collections::BTreeMap;
 
@@ -47,12 +48,18 @@ impl BundleEnv<'_> {
 
     /// Whether a topic of the bundle is loaded.
     pub(super) fn is_loaded(&self, bundle: &BundleId) -> bool {
-        self.loaded.keys().any(|name| is_in(bundle, name))
+        slots_in(bundle, self.loaded).next().is_some()
     }
 }
 
-fn is_in(bundle: &BundleId, name: &TopicName) -> bool {
-    *name.namespace() == bundle.0 && bundle.1.contains(tenancy::topic_hash(name))
+/// Only its own namespace is looked through: a node that stops asks this of every bundle after every input.
+fn slots_in<'a>(bundle: &'a BundleId, loaded: &'a BTreeMap<TopicName, OwnerId>) -> impl Iterator<Item = OwnerId> + 'a {
+    let of_domain = move |domain| {
+        let from = loaded.range(TopicName::least(domain, bundle.0.clone())..);
+        from.take_while(move |(name, _)| name.domain() == domain && *name.namespace() == bundle.0)
+    };
+    let all = [Domain::Persistent, Domain::NonPersistent].into_iter().flat_map(of_domain);
+    all.filter(|(name, _)| bundle.1.contains(tenancy::topic_hash(name))).map(|(_, slot)| *slot)
 }
 
 impl Broker {
@@ -67,16 +74,20 @@ impl Broker {
         done
     }
 
+    /// Those without a log are closed.
+    fn end_topics_of(&mut self, now: Now, bundle: &BundleId, mut end: impl FnMut(&mut Topic, &mut TopicEnv<'_>)) {
+        for slot in slots_in(bundle, &self.topics.by_name).collect::<Vec<_>>() {
+            self.with_topic(slot, now, &mut end);
+            self.with_fleeting(slot, now, Fleeting::close);
+        }
+    }
+
     fn carry_out(&mut self, now: Now, want: Want) {
         match want {
-            Want::Close(bundle) => {
-                self.with_topics(now, |name| is_in(&bundle, name), |topic, env| topic.begin_close(env));
-                self.with_fleeting_topics(now, |name| is_in(&bundle, name), Fleeting::close);
-            }
+            Want::Close(bundle) => self.end_topics_of(now, &bundle, Topic::begin_close),
             Want::End(bundle) => {
                 let reason = "another node serves the topic now; look it up again";
-                self.with_topics(now, |name| is_in(&bundle, name), |topic, env| topic.give_up(reason.to_owned(), env));
-                self.with_fleeting_topics(now, |name| is_in(&bundle, name), Fleeting::close);
+                self.end_topics_of(now, &bundle, |topic, env| topic.give_up(reason.to_owned(), env));
             }
             Want::Load(name) if self.topics.has(&name) => (),
             Want::Load(name) => {

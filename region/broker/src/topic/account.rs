@@ -190,7 +190,7 @@ impl Topic {
             self.ledger.delete(env.now, &mut self.ledger_fx);
         } else if self.account.is_visit && self.is_counted() && self.ledger.is_record_still() {
             self.account.is_visit = false;
-            if !env.core.options.load_backlogs || self.ledger.total_entries() == 0 {
+            if !env.core.keeps_loaded(self.ledger.total_entries(), self.ledger.cursor_ledger()) {
                 self.begin_close(env);
             }
         }

@@ -112,7 +112,7 @@ impl Broker {
         };
         round.opening.retain(|(slot, until)| now.mono < *until && is_opening(slot));
         for _ in 0..SEEN_MAX {
-            if round.opening.len() >= OPENING_MAX {
+            if round.opening.len() >= OPENING_MAX || self.bundles.is_assigning_many() {
                 break; // I1
             }
             let Some(namespace) = self.core.directory.namespace_after(round.done.as_ref()).cloned() else { return };

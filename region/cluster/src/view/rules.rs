@@ -114,11 +114,6 @@ impl View {
         self.rules.isolation.pools().next().is_some() || !self.rules.groups.is_empty()
     }
 
-    /// Whether a namespace keeps away from others.
-    pub fn is_grouped(&self, namespace: &NamespaceName) -> bool {
-        self.rules.groups.contains_key(namespace)
-    }
-
     /// The open nodes that may be given bundles of a namespace (I6).
     pub fn allowed(&self, namespace: &NamespaceName) -> Vec<NodeId> {
         let Some((name, pool)) = self.rules.isolation.pool_of(namespace) else {

@@ -85,3 +85,18 @@ fn i7_a_bundle_that_is_given_to_this_node_while_it_is_divided_serves_when_the_pa
     let [Command::LookupTopicResponse(found)] = &bed.answers[..] else { panic!("{:?}", bed.answers) };
     assert!(found.broker_service_url.is_some(), "{found:?}");
 }
+
+#[test]
+fn bundles_that_are_assigned_at_once_go_to_several_nodes() {
+    let mut bed = Bed::new(true);
+    let topics = (0..100).map(|number| TopicName::parse(&format!("t{number}")).unwrap());
+    let by_bundle: std::collections::BTreeMap<_, _> =
+        topics.map(|topic| (bed.broker.core().bundle_of(&topic).unwrap(), topic)).collect();
+    bed.slow = Some(Vec::new());
+    by_bundle.values().for_each(|topic| drop(bed.ask(AdminCommand::FindOwner { topic: topic.clone() })));
+    assert!(bed.broker.bundles.is_assigning_many());
+    let late = bed.slow.replace(Vec::new()).unwrap();
+    answer_all(&mut bed, late);
+    let theirs = by_bundle.values().filter(|topic| bed.broker.core().owner_of(topic) == Owner::By(NodeId(2)));
+    assert_eq!((theirs.count(), by_bundle.len()), (2, 4));
+}

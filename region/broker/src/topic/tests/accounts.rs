@@ -139,6 +139,20 @@ fn a_topic_that_holds_nothing_is_not_kept_loaded() {
 }
 
 #[test]
+fn what_was_published_before_any_subscription_waits_for_the_first_after_a_long_stop() {
+    let mut bed = Bed::new(options(), |_| ());
+    bed.connect(1);
+    bed.produce(1, named(1, "p"));
+    publish(&mut bed, 0..2);
+    bed.ask(TopicOp::Unload);
+    usage(&mut bed);
+    bed.pass(Duration::from_secs(3_600));
+    bed.restart();
+    assert_eq!(usage(&mut bed)[Meter::Stored].0, 2);
+    assert!(!bed.broker.topics.has(&topic()));
+}
+
+#[test]
 fn what_a_former_owner_sent_is_out_when_it_is_acknowledged_also_after_another_crash() {
     let mut bed = bed_with(options(), SubType::Exclusive);
     publish(&mut bed, 0..6);
