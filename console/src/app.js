@@ -6,6 +6,7 @@ import { CONSOLE, ask, listNodes, server } from "./lib/api.js";
 import { html, withValue } from "./lib/html.js";
 import { forGood, forTab } from "./lib/kept.js";
 import { useLoad } from "./lib/load.js";
+import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
 import { Notice, Trouble } from "./parts/bits.js";
 import { Login } from "./views/login.js";
@@ -81,12 +82,17 @@ function toSearch(event) {
   else location.hash = link("topics");
 }
 
+/** What the caller may look at, and which of that is shown. @param {Caller} caller @param {string} chosen */
+function scopesOf(caller, chosen) {
+  const scopes = caller.isOperator ? [""] : [...caller.tenants, ...caller.namespaces];
+  return { scopes, scope: scopes.includes(chosen) ? chosen : scopes.at(0) };
+}
+
 /** @param {{ caller: Caller, logOut: () => void }} props */
 function Frame({ caller, logOut }) {
   const { view, query } = useRoute();
-  const scopes = caller.isOperator ? [""] : [...caller.tenants, ...caller.namespaces];
   const [chosen, choose] = useState(forTab.get("scope"));
-  const scope = scopes.includes(chosen) ? chosen : scopes.at(0);
+  const { scopes, scope } = scopesOf(caller, chosen);
   const depth = scope === "" ? 0 : (scope?.split("/").length ?? 2);
   const open = VIEWS.filter((one) => one.depth >= depth && (scope !== undefined || one.view.startsWith("topic")));
   const shown = open.find((one) => one.view === view) ?? open[0];
@@ -123,9 +129,18 @@ function Frame({ caller, logOut }) {
     <main ref=${main} tabindex="-1"><${shown.Page} key="${scope} ${name}" caller=${caller} scope=${scope} query=${query} /></main>`;
 }
 
+/** @returns {Promise<Caller>} */
+async function enter() {
+  const [caller] = await Promise.all([ask(`${CONSOLE}/caller`), listNodes()]);
+  const { scope } = scopesOf(caller, forTab.get("scope"));
+  // The nodes take their snapshots while the frame is drawn. A view that needs them asks again, and tells of a failure.
+  if (scope !== undefined) figures(scope, "").catch(() => {});
+  return caller;
+}
+
 /** @param {{ logOut: () => void }} props */
 function Session({ logOut }) {
-  const caller = useLoad(async () => (await Promise.all([ask(`${CONSOLE}/caller`), listNodes()]))[0], []);
+  const caller = useLoad(enter, []);
   return caller.data
     ? html`<${Frame} caller=${caller.data} logOut=${logOut} />`
     : html`<main><${Trouble} of=${caller} /></main>`;
