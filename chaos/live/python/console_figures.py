@@ -25,7 +25,9 @@ from playwright.sync_api import Page
 from region import Region
 
 VIEWS = ("overview", "topics", "topics?order=backlog", "tenants", "nodes")
-TURNS = 3
+TURNS = 5
+# How long a snapshot serves.
+SNAPSHOT_S_MIN, SNAPSHOT_S_EACH = 1.5, 0.0005
 # Notes the frame in which the first row of numbers is drawn, in milliseconds since the navigation began.
 WATCH = """window.drawn = new Promise((done) => new MutationObserver(() => {
     if (document.querySelector("tbody tr")) requestAnimationFrame(() => done(performance.now()));
@@ -35,8 +37,9 @@ MADE = """performance.getEntriesByType("resource").map((one) => [performance.tim
 Requests = list[tuple[float, str]]
 
 
-def first_view(browser: Chromium, url: str) -> float:
-    """Milliseconds."""
+def first_view(browser: Chromium, url: str, topics: int) -> float:
+    """Milliseconds, for somebody who comes when the node's snapshot is too old."""
+    time.sleep(SNAPSHOT_S_MIN + topics * SNAPSHOT_S_EACH)
     page = browser.page()
     page.add_init_script(WATCH)
     page.goto(url)
@@ -108,7 +111,7 @@ def measure(region: Region, namespaces: int, seconds: float) -> dict[str, object
         os.nice(19)
         with chromium() as browser:
             for view in VIEWS[:2]:
-                times = [first_view(browser, f"{url}#/{view}") for _ in range(5)]
+                times = [first_view(browser, f"{url}#/{view}", namespaces * TOPICS_EACH) for _ in range(5)]
                 figures[f"first view of {view}, ms"] = {"median": statistics.median(times), "each": times}
             return figures | publish_in_turns(browser, pool, region, url, seconds)
 
