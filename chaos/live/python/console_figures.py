@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from functools import partial
-from itertools import chain
+from itertools import chain, product
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -37,11 +37,13 @@ MADE = """performance.getEntriesByType("resource").map((one) => [performance.tim
 Requests = list[tuple[float, str]]
 
 
-def first_view(browser: Chromium, url: str, topics: int) -> float:
-    """Milliseconds, for somebody who comes when the node's snapshot is too old."""
-    time.sleep(SNAPSHOT_S_MIN + topics * SNAPSHOT_S_EACH)
+def first_view(browser: Chromium, url: str, topics: int, is_new_tab: bool) -> float:
+    """Milliseconds, for somebody who comes when the node's snapshot is too old. The process of a new tab is still starting."""
+    stale_s = SNAPSHOT_S_MIN + topics * SNAPSHOT_S_EACH
+    time.sleep(stale_s if is_new_tab else 0)
     page = browser.page()
     page.add_init_script(WATCH)
+    time.sleep(0 if is_new_tab else stale_s)
     page.goto(url)
     drawn: float = round(page.evaluate("window.drawn"), 1)
     page.context.close()
@@ -110,9 +112,9 @@ def measure(region: Region, namespaces: int, seconds: float) -> dict[str, object
         pool.submit(int).result()  # The publisher's process begins before this one gives way.
         os.nice(19)
         with chromium() as browser:
-            for view in VIEWS[:2]:
-                times = [first_view(browser, f"{url}#/{view}", namespaces * TOPICS_EACH) for _ in range(5)]
-                figures[f"first view of {view}, ms"] = {"median": statistics.median(times), "each": times}
+            for view, tab in product(VIEWS[:2], ("new", "open")):
+                times = [first_view(browser, f"{url}#/{view}", namespaces * TOPICS_EACH, tab == "new") for _ in range(5)]
+                figures[f"first view of {view}, {tab} tab, ms"] = {"median": statistics.median(times), "each": times}
             return figures | publish_in_turns(browser, pool, region, url, seconds)
 
 
