@@ -83,16 +83,16 @@ def publish_in_turns(browser: Chromium, pool: ProcessPoolExecutor, region: Regio
     legs: dict[str, list[list[float]]] = {}
     asked = 0
     for domain in ("persistent", "non-persistent") * TURNS:
-        leg = partial(pool.submit, publish, region.ports["pulsar"], domain, seconds)
+        leg = partial(publish, region.ports["pulsar"], domain, seconds)
         with opened(browser, url) as pages:
             since_ms = time.time() * 1000
-            legs.setdefault(f"{domain}, five pages in Chromium", []).append(leg().result())
+            legs.setdefault(f"{domain}, five pages in Chromium", []).append(pool.submit(leg).result())
             recorded = [requests_of(page, since_ms, seconds) for page in pages]
         assert all(recorded), "a page asked nothing: raise --seconds"
         asked += sum(map(len, recorded))
-        legs.setdefault(f"{domain}, no page", []).append(leg().result())
+        legs.setdefault(f"{domain}, no page", []).append(pool.submit(leg).result())
         with ThreadPoolExecutor(len(recorded)) as senders:
-            publishing = leg()
+            publishing = pool.submit(leg)
             list(senders.map(partial(replay, region), recorded))
             legs.setdefault(f"{domain}, the requests of five pages", []).append(publishing.result())
     figures: dict[str, object] = {"requests a second": round(asked / (2 * TURNS * seconds), 1)}
