@@ -49,6 +49,12 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} drops lines of its audit log'
+      - alert: MeridianSlowSteps
+        expr: increase(meridian_slow_steps_total[15m]) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: 'slow steps on the node thread of {{ $labels.instance }} delay all tenants'
   - name: meridian-copies
     rules:
       - alert: MeridianSingleCopy

@@ -92,6 +92,20 @@ tests:
             exp_annotations: {summary: a drops lines of its audit log}
       - {alertname: MeridianAuditDropping, eval_time: 25m}
 
+  - name: one node has a single slow step, another has many
+    interval: 1m
+    input_series:
+      - {series: 'meridian_slow_steps_total{instance="a"}', values: 0x4 9x30}
+      - {series: 'meridian_slow_steps_total{instance="b"}', values: 0x4 1x30}
+    alert_rule_test:
+      - {alertname: MeridianSlowSteps, eval_time: 4m}
+      - alertname: MeridianSlowSteps
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: slow steps on the node thread of a delay all tenants}
+      - {alertname: MeridianSlowSteps, eval_time: 25m}
+
   - name: copies lack while the lead goes from one node to another
     interval: 1m
     input_series:

@@ -11,7 +11,7 @@
 use crate::broker::Broker;
 use crate::io::ConnId;
 use crate::topic::record::TOPIC_OWN;
-use base::{FixedMap, Mono, OwnerId, TenantName};
+use base::{FixedMap, Mono, OwnerId, TenantName, TopicName};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::Directory;
@@ -35,6 +35,18 @@ impl Payer {
 pub struct Share {
     pub payer: Payer,
     pub weight: u32,
+}
+
+/// See [`Broker::take_largest_touched_topic`].
+#[derive(Debug, Default)]
+pub(crate) struct LargestTopic(Option<(usize, TopicName)>);
+
+impl LargestTopic {
+    pub(crate) fn offer(&mut self, size: usize, name: &TopicName) {
+        if self.0.as_ref().is_none_or(|(largest, _)| size > *largest) {
+            self.0 = Some((size, name.clone()));
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -108,6 +120,16 @@ impl Broker {
 
     pub fn share_of_connection(&self, conn: ConnId) -> Share {
         self.limits.payers.share(self.sessions.get(&conn).map_or(Payer::NOBODY, |session| session.payer))
+    }
+
+    /// The tenant behind a payer. Scans all tenants.
+    pub fn tenant_of(&self, payer: Payer) -> Option<&TenantName> {
+        self.limits.payers.by_name.iter().find(|(_, known)| **known == payer).map(|(tenant, _)| tenant)
+    }
+
+    /// Of the topics touched since the last call, the one with the most subscriptions and producers: the likely cause of a slow step.
+    pub fn take_largest_touched_topic(&mut self) -> Option<TopicName> {
+        self.topics.largest_touched.0.take().map(|(_, name)| name)
     }
 
     /// Who pays for what a topic asks of disks or the metadata; `None`: it is no topic, or nobody has to wait.

@@ -20,7 +20,7 @@ use crate::fleeting::Fleeting;
 use crate::geo::LinkRoutes;
 use crate::io::BrokerEffect;
 use crate::ledger_ids::LedgerIds;
-use crate::payers::{Payer, Payers};
+use crate::payers::{LargestTopic, Payer, Payers};
 use crate::portion::Pace;
 use crate::tally::Tally;
 use crate::timers::Timers;
@@ -48,6 +48,7 @@ pub(crate) struct Topics {
     pub(crate) by_name: BTreeMap<TopicName, OwnerId>,
     /// Topics that an input touched and that must settle.
     pub(crate) touched: BTreeSet<OwnerId>,
+    pub(crate) largest_touched: LargestTopic,
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
     pub(crate) idle: Idle,
@@ -72,6 +73,7 @@ impl Topics {
             fleeting: BTreeMap::new(),
             by_name: BTreeMap::new(),
             touched: BTreeSet::new(),
+            largest_touched: LargestTopic::default(),
             links: LinkRoutes::default(),
             totals: Totals::default(),
             idle: Idle::default(),
@@ -189,6 +191,7 @@ impl Topics {
 
     fn settle_one(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
         if let Some(topic) = self.fleeting.get_mut(&slot) {
+            self.largest_touched.offer(topic.subs.len() + topic.producers.len(), &topic.name);
             topic.settle(env);
             self.accountant.add(env.now.mono, topic.name.namespace(), std::mem::take(&mut topic.usage));
             self.timers.set(slot, topic.next_deadline());
@@ -198,6 +201,7 @@ impl Topics {
             return;
         }
         let Some(topic) = self.by_slot.get_mut(&slot) else { return };
+        self.largest_touched.offer(topic.subs.by_id.len() + topic.producers.len(), &topic.name);
         for id in topic.settle(env).ledger_ids {
             if let Some(ledger) = self.ledger_ids.take(slot, id) {
                 topic.handle_ledger_id(id, ledger, env);

@@ -248,6 +248,11 @@ impl Node {
         &self.broker
     }
 
+    /// See [`Broker::take_largest_touched_topic`].
+    pub fn take_largest_touched_topic(&mut self) -> Option<base::TopicName> {
+        self.broker.take_largest_touched_topic()
+    }
+
     /// How lost copies are given back; before the first input.
     pub fn set_auditor_options(&mut self, options: AuditorOptions) {
         self.auditor.set_options(options);

@@ -178,7 +178,7 @@ impl Server {
             spans,
             peers: entry.as_ref().map(|entry| Arc::clone(&entry.endpoint)),
         };
-        let shard = Shard::new(machines, executors, first);
+        let shard = Shard::new(machines, executors, first, numbers.clone());
         let (thread, connections) = spawn_node(shard, inputs, node.clone(), config.message_bytes_max)?;
         let server_pool = pool.handle();
         task::spawn(server_pool, "quic-events", geo::pump(geo_events, node.clone(), numbers.clone()));

@@ -3,8 +3,9 @@
 //! **What**  One thread owns the [`Node`]. Others reach it through [`NodeHandle`]; what the node wants is handed on without
 //! waiting: the log device and the outlets take it at once, metadata requests and HTTP answers go to their own tasks. While it
 //! is not busy, the thread also reads the connections that bring little (`conn`, `peer::bulk`): they get their turn between two
-//! batches. Several tenants take turns (`waiting`).
+//! batches. Several tenants take turns (`waiting`), and every step is timed (`steps`).
 
+mod steps;
 mod waiting;
 
 use crate::audit::AuditLog;
@@ -13,10 +14,11 @@ use crate::geo::GeoHandle;
 use crate::http::inbox::{Inbox, Told};
 use crate::issuers::Issuers;
 use crate::load::{Load, LoadMeter};
+use crate::numbers::ShellNumbers;
 use crate::outlet::Outlet;
 use crate::task;
 use admin::{HttpId, HttpRequest, HttpResponse};
-use base::{FixedMap, NodeId, RequestId};
+use base::{FixedMap, NodeId, Now, RequestId};
 use bookie::disk::DiskOp;
 use broker::ask::Ask;
 use broker::io::{ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
@@ -30,6 +32,7 @@ use quic::FramePermit;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use steps::{Step, StepMonitor};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use waiting::Waiting;
@@ -155,11 +158,12 @@ pub(crate) struct Shard {
     /// What could not be handed over, of what the node is to hear of that.
     unsent: Vec<Input>,
     waiting: Waiting,
+    steps: StepMonitor,
     stopping: bool,
 }
 
 impl Shard {
-    pub(crate) fn new(node: Node, executors: Executors, first: Vec<Output>) -> Self {
+    pub(crate) fn new(node: Node, executors: Executors, first: Vec<Output>, numbers: ShellNumbers) -> Self {
         Self {
             node,
             executors,
@@ -177,6 +181,7 @@ impl Shard {
             addressed: BTreeSet::new(),
             unsent: Vec::new(),
             waiting: Waiting::new(),
+            steps: StepMonitor::new(numbers, steps::thread_cpu_time),
             stopping: false,
         }
     }
@@ -193,6 +198,7 @@ impl Shard {
         let mut alarm = Alarm::new(self.executors.clock);
         self.execute();
         loop {
+            self.switch_step(None);
             let deadline = self.node.next_deadline();
             let has_work = !self.written.is_empty() || !self.waiting.is_empty();
             let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
@@ -210,7 +216,7 @@ impl Shard {
                 () = alarm.ring_by(deadline) => (),
             }
             self.take_batch(&mut batch);
-            let now = self.executors.clock.now();
+            let now = self.switch_step(Some(Step::internal("timers")));
             let worked = threads.worker_total_busy_duration(0);
             self.meter.note(Duration::from_nanos(now.mono.0), worked);
             if self.node.next_deadline().is_some_and(|at| at <= now.mono) {
@@ -218,6 +224,7 @@ impl Shard {
             }
             self.execute();
             for (conn, bytes) in std::mem::take(&mut self.written) {
+                let now = self.switch_step(Some(Step::written(conn)));
                 self.node.handle(now, Input::Client(ClientInput::Written { conn, bytes }), &mut self.outputs);
             }
             self.execute();
@@ -228,6 +235,15 @@ impl Shard {
                 return self.executors.device;
             }
         }
+    }
+
+    /// Ends the running step and starts the next one, if any. Returns the time.
+    fn switch_step(&mut self, next: Option<Step>) -> Now {
+        let (now, topic) = (self.executors.clock.now(), self.node.take_largest_touched_topic());
+        if let Some(slow) = self.steps.switch(now.mono, next) {
+            slow.log(self.node.broker(), topic.as_ref());
+        }
+        now
     }
 
     fn take_batch(&mut self, batch: &mut Vec<ShardInput>) {
@@ -259,7 +275,8 @@ impl Shard {
     fn take_answers(&mut self) {
         if !self.answers.is_empty() {
             let answers = Input::PeerResponses(std::mem::take(&mut self.answers));
-            self.node.handle(self.executors.clock.now(), answers, &mut self.outputs);
+            let now = self.switch_step(Some(Step::internal("peer")));
+            self.node.handle(now, answers, &mut self.outputs);
         }
     }
 
@@ -268,7 +285,7 @@ impl Shard {
             return self.answers.push((from, response));
         }
         self.take_answers();
-        let now = self.executors.clock.now();
+        let now = self.switch_step(Some(Step::of(&input, self.node.broker())));
         let input = match input {
             ShardInput::Node(input) => input,
             ShardInput::Region(input, _permit) => return self.node.handle(now, input, &mut self.outputs),
@@ -313,6 +330,9 @@ impl Shard {
 
     /// Executes everything that the node wants, then flushes the sockets.
     fn execute(&mut self) {
+        if !self.outputs.is_empty() {
+            self.switch_step(Some(Step::internal("effects")));
+        }
         let mut outputs = std::mem::take(&mut self.outputs);
         loop {
             for output in outputs.drain(..) {

@@ -1,0 +1,260 @@
+//! Measures the steps of the node's thread: exports the longest, and logs slow ones with their tenant.
+//!
+//! **What**  A step is one input, one round of deadlines or one round of effects; no other tenant is served while it runs. Steps are
+//! timed with the clock readings that the shard takes anyway. Only for a step that seems long is the thread's CPU time read, so
+//! that time spent preempted is not blamed on a tenant.
+//!
+//! **Invariants**
+//! - I1  short steps read the CPU time at most once per [`SAMPLE_EVERY`], however many there are.
+//! - I2  at most [`LINES_MAX`] slow steps are logged per [`WINDOW`]; all are counted.
+
+use super::ShardInput;
+use crate::numbers::ShellNumbers;
+use base::{Mono, TopicName};
+use broker::Broker;
+use broker::io::{ClientInput, ConnId};
+use broker::payers::Payer;
+use node::Input;
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::time::Duration;
+
+/// A step that uses more CPU time than this is counted and logged.
+const SLOW: Duration = Duration::from_millis(50);
+/// The CPU time of a preempted step is overestimated by at most this much.
+const SAMPLE_EVERY: Duration = Duration::from_millis(5);
+/// The gauge covers the current window and the one before it.
+const WINDOW: Duration = Duration::from_secs(60);
+const LINES_MAX: u32 = 10;
+/// Characters of a request path that are logged.
+const PATH_CHARS_MAX: usize = 200;
+
+/// What a step handles.
+#[derive(Debug, Default)]
+pub(super) struct Step {
+    kind: &'static str,
+    source: Source,
+}
+
+#[derive(Debug, Default)]
+enum Source {
+    #[default]
+    Node,
+    /// Its tenant is looked up only if the step is slow.
+    Connection(ConnId),
+    /// For a connection that the step removes.
+    Tenant(Payer),
+    Request(String),
+}
+
+impl Step {
+    pub(super) fn internal(kind: &'static str) -> Self {
+        Self { kind, source: Source::Node }
+    }
+
+    pub(super) fn written(conn: ConnId) -> Self {
+        Self { kind: "dispatch", source: Source::Connection(conn) }
+    }
+
+    pub(super) fn of(input: &ShardInput, broker: &Broker) -> Self {
+        let (kind, source) = match input {
+            ShardInput::Frames { conn, .. }
+            | ShardInput::Asks { conn, .. }
+            | ShardInput::Node(Input::Client(ClientInput::Frames { conn, .. })) => {
+                ("commands", Source::Connection(*conn))
+            }
+            ShardInput::Node(Input::Client(ClientInput::Written { conn, .. })) => return Self::written(*conn),
+            ShardInput::ConnClosed { conn } => ("disconnect", Source::Tenant(broker.share_of_connection(*conn).payer)),
+            ShardInput::ConnOpened { .. } | ShardInput::AskerOpened { .. } => ("connect", Source::Node),
+            ShardInput::Http { request, .. } => {
+                ("admin", Source::Request(request.path.chars().take(PATH_CHARS_MAX).collect()))
+            }
+            ShardInput::Node(Input::Disk(_)) => ("storage", Source::Node),
+            ShardInput::Node(Input::Meta { .. } | Input::MetaEvents(_)) => ("metadata", Source::Node),
+            ShardInput::Region(..) | ShardInput::Node(Input::Region(_)) => ("replication", Source::Node),
+            ShardInput::Peer(..) => ("peer", Source::Node),
+            ShardInput::Node(_) | ShardInput::Shutdown => ("other", Source::Node),
+        };
+        Self { kind, source }
+    }
+}
+
+/// A slow step that is to be logged.
+#[derive(Debug)]
+pub(super) struct SlowStep {
+    step: Step,
+    cpu: Duration,
+}
+
+impl SlowStep {
+    /// `topic` is the largest one that the step touched.
+    pub(super) fn log(&self, broker: &Broker, topic: Option<&TopicName>) {
+        let (payer, path) = match &self.step.source {
+            Source::Node => (None, None),
+            Source::Connection(conn) => (Some(broker.share_of_connection(*conn).payer), None),
+            Source::Tenant(payer) => (Some(*payer), None),
+            Source::Request(path) => (None, Some(path.as_str())),
+        };
+        let tenant = topic.map(TopicName::tenant).or_else(|| broker.tenant_of(payer?));
+        tracing::warn!(
+            kind = self.step.kind,
+            tenant = tenant.map(tracing::field::display),
+            topic = topic.map(tracing::field::display),
+            path,
+            cpu_ms = u64::try_from(self.cpu.as_millis()).unwrap_or(u64::MAX),
+            "slow step on the node thread: all tenants waited for it"
+        );
+    }
+}
+
+/// The CPU time of the calling thread, as the scheduler accounts it.
+pub(super) fn thread_cpu_time() -> Option<Duration> {
+    thread_local! {
+        static STATS: Option<File> = File::open("/proc/thread-self/schedstat").ok();
+    }
+    let mut text = [0; 64];
+    let length = STATS.with(|file| file.as_ref()?.read_at(&mut text, 0).ok())?;
+    let nanos = str::from_utf8(&text[..length]).ok()?.split(' ').next()?.parse().ok()?;
+    Some(Duration::from_nanos(nanos))
+}
+
+/// See the module.
+pub(super) struct StepMonitor {
+    numbers: ShellNumbers,
+    /// Where it gives `None`, elapsed time counts.
+    cpu_time: fn() -> Option<Duration>,
+    /// The last reading of the CPU time, and when the next one is due.
+    sample: (Option<Duration>, Mono),
+    running: Option<(Mono, Step)>,
+    window_end: Mono,
+    /// In the previous window and in the current one.
+    longest: [Duration; 2],
+    lines: u32,
+    slow_total: u32,
+}
+
+impl StepMonitor {
+    pub(super) fn new(numbers: ShellNumbers, cpu_time: fn() -> Option<Duration>) -> Self {
+        let (sample, window_end, longest) = ((None, Mono(0)), Mono(0), [Duration::ZERO; 2]);
+        Self { numbers, cpu_time, sample, running: None, window_end, longest, lines: 0, slow_total: 0 }
+    }
+
+    /// Ends the running step, if any, and starts `next`. Returns the ended step if it is to be logged.
+    pub(super) fn switch(&mut self, now: Mono, next: Option<Step>) -> Option<SlowStep> {
+        if now >= self.window_end {
+            let previous = if now < self.window_end + WINDOW { self.longest[1] } else { Duration::ZERO };
+            (self.longest, self.window_end, self.lines) = ([previous, Duration::ZERO], now + WINDOW, 0);
+            self.export();
+        }
+        let before = self.sample.0;
+        if now >= self.sample.1 {
+            self.sample = ((self.cpu_time)(), now + SAMPLE_EVERY); // I1
+        }
+        let (start, step) = std::mem::replace(&mut self.running, next.map(|step| (now, step)))?;
+        let elapsed = now.since(start);
+        // A step this long has outlasted the sampling interval, so the sample is fresh.
+        let used = self.sample.0.zip(before).filter(|_| elapsed >= SAMPLE_EVERY);
+        let cpu = used.map_or(elapsed, |(after, before)| elapsed.min(after.saturating_sub(before)));
+        if cpu > self.longest[1] || cpu > SLOW {
+            self.longest[1] = self.longest[1].max(cpu);
+            self.slow_total = self.slow_total.saturating_add(u32::from(cpu > SLOW));
+            self.export();
+        }
+        (cpu > SLOW && self.lines < LINES_MAX).then(|| {
+            self.lines += 1; // I2
+            SlowStep { step, cpu }
+        })
+    }
+
+    fn export(&self) {
+        let longest = self.longest[0].max(self.longest[1]).as_secs_f64();
+        let help = "CPU time of the longest step on the node thread in the last one to two minutes.";
+        self.numbers.gauge("meridian_longest_step_seconds", help, &[], longest);
+        let help = "Steps on the node thread that used more than 50 ms of CPU time.";
+        self.numbers.counter("meridian_slow_steps_total", help, &[], f64::from(self.slow_total));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::RegionName;
+    use std::cell::Cell;
+
+    thread_local! {
+        static CPU: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+        static READS: Cell<u32> = const { Cell::new(0) };
+    }
+
+    struct Fixture {
+        monitor: StepMonitor,
+        now: Mono,
+    }
+
+    impl Fixture {
+        fn new() -> Self {
+            let cpu_time = || {
+                READS.set(READS.get() + 1);
+                Some(CPU.get())
+            };
+            let numbers = ShellNumbers::new(&RegionName::parse("east").unwrap());
+            Self { monitor: StepMonitor::new(numbers, cpu_time), now: Mono(1) }
+        }
+
+        fn run(&mut self, elapsed_us: u64, cpu_us: u64) -> Option<SlowStep> {
+            assert!(self.monitor.switch(self.now, Some(Step::internal("timers"))).is_none());
+            self.now = self.now + Duration::from_micros(elapsed_us);
+            CPU.set(CPU.get() + Duration::from_micros(cpu_us));
+            self.monitor.switch(self.now, None)
+        }
+
+        /// The longest step in seconds and the number of slow steps.
+        fn exported(&self) -> Vec<String> {
+            let text = self.monitor.numbers.text();
+            text.lines().filter_map(|line| Some(line.split_once("} ")?.1.to_owned())).collect()
+        }
+    }
+
+    #[test]
+    fn a_step_is_slow_by_its_cpu_time_and_not_because_it_was_preempted() {
+        let mut fixture = Fixture::new();
+        assert!(fixture.run(900_000, 20_000).is_none());
+        assert_eq!(fixture.exported(), ["0.02", "0"]);
+        let slow = fixture.run(900_000, 70_000).unwrap();
+        assert_eq!((slow.step.kind, slow.cpu), ("timers", Duration::from_millis(70)));
+        assert_eq!(fixture.exported(), ["0.07", "1"]);
+    }
+
+    #[test]
+    fn the_longest_step_is_exported_for_at_least_a_window_and_then_forgotten() {
+        let mut fixture = Fixture::new();
+        fixture.run(30_000, 30_000);
+        for expected in ["0.03", "0.001"] {
+            fixture.now = fixture.now + WINDOW;
+            fixture.run(1_000, 1_000);
+            assert_eq!(fixture.exported(), [expected, "0"]);
+        }
+    }
+
+    #[test]
+    fn short_steps_rarely_read_the_cpu_time() {
+        let mut fixture = Fixture::new();
+        assert!((0..10_000).all(|_| fixture.run(10, 10).is_none()));
+        assert_eq!(READS.get(), 21, "StepMonitor I1: one reading per 5 ms");
+    }
+
+    #[test]
+    fn many_slow_steps_are_all_counted_and_few_are_logged() {
+        let mut fixture = Fixture::new();
+        let logged = (0..100).filter_map(|_| fixture.run(60_000, 60_000)).count();
+        assert_eq!((logged, fixture.exported()[1].as_str()), (LINES_MAX as usize, "100"), "StepMonitor I2");
+        fixture.now = fixture.now + WINDOW;
+        assert!(fixture.run(60_000, 60_000).is_some());
+    }
+
+    #[test]
+    fn the_cpu_time_of_this_thread_grows_while_it_works() {
+        let start = thread_cpu_time().unwrap();
+        assert!((0..10_000_000).any(|_| thread_cpu_time().unwrap() > start));
+    }
+}
