@@ -8,10 +8,12 @@
 //! **Not here**  Checks of what clients send (`cursor_ops`), durability (`cursor_log`).
 
 use crate::chain::Chain;
+use crate::cursor_index::CursorIndex;
 use crate::cursor_record::CursorOp;
 use crate::note::{NOTES, Note};
 use crate::{Cursor, CursorId, CursorKind};
 use base::Position;
+use std::collections::BTreeMap;
 
 /// The cursors.
 #[derive(Debug)]
@@ -20,13 +22,15 @@ pub(crate) struct CursorSet {
     cursors: Vec<(CursorId, Box<Cursor>)>,
     next_id: u64,
     /// Deleted, but not durably: id and the position that each still needs.
-    leaving: Vec<(CursorId, Position)>,
+    leaving: BTreeMap<CursorId, Position>,
+    /// `None` while there has been one cursor at most and none was removed, as in most logs.
+    ordered: Option<Box<CursorIndex>>,
     note: Option<Box<Note>>,
 }
 
 impl CursorSet {
     pub(crate) fn new() -> Self {
-        Self { cursors: Vec::new(), next_id: 1, leaving: Vec::new(), note: None }
+        Self { cursors: Vec::new(), next_id: 1, leaving: BTreeMap::new(), ordered: None, note: None }
     }
 
     /// A fresh id.
@@ -43,8 +47,39 @@ impl CursorSet {
         self.index(id).map(|index| &*self.cursors[index].1)
     }
 
-    fn get_mut(&mut self, id: CursorId) -> Option<&mut Cursor> {
-        self.index(id).map(|index| &mut *self.cursors[index].1)
+    /// The index, built on first need.
+    fn ordered(&mut self) -> &mut CursorIndex {
+        self.ordered.get_or_insert_with(|| {
+            let mut ordered = Box::<CursorIndex>::default();
+            self.cursors.iter().for_each(|(id, cursor)| ordered.insert(*id, cursor));
+            ordered
+        })
+    }
+
+    /// The durable cursors with their mark-deletes, slowest first.
+    pub(crate) fn slowest_durable(&self) -> impl Iterator<Item = (Position, CursorId)> + '_ {
+        let only = self.durable().take(usize::from(self.ordered.is_none())).map(|(id, only)| (only.mark_delete(), id));
+        only.chain(self.ordered.iter().flat_map(|ordered| ordered.durable()))
+    }
+
+    /// The lowest mark-delete of any cursor.
+    pub(crate) fn slowest(&self) -> Option<Position> {
+        let only = || self.iter().next().map(|(_, only)| only.mark_delete());
+        self.ordered.as_ref().map_or_else(only, |ordered| ordered.slowest())
+    }
+
+    pub(crate) fn has_durable(&self, name: &str) -> bool {
+        let only = || self.durable().any(|(_, only)| only.name() == name);
+        self.ordered.as_ref().map_or_else(only, |ordered| ordered.has_durable(name))
+    }
+
+    /// The only way to change a cursor, so that the index follows.
+    fn update<R>(&mut self, id: CursorId, change: impl FnOnce(&mut Cursor) -> R) -> Option<R> {
+        let cursor = self.index(id).map(|index| &mut *self.cursors[index].1)?;
+        Some(match &mut self.ordered {
+            Some(ordered) => ordered.change(id, cursor, change),
+            None => change(cursor),
+        })
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (CursorId, &Cursor)> + '_ {
@@ -79,6 +114,9 @@ impl CursorSet {
         if self.cursors.is_empty() {
             self.cursors.reserve_exact(1); // Many logs never have a second.
         }
+        if !self.cursors.is_empty() || self.ordered.is_some() {
+            self.ordered().insert(id, &cursor);
+        }
         self.cursors.push((id, Box::new(cursor)));
     }
 
@@ -106,23 +144,25 @@ impl CursorSet {
     }
 
     fn change(&mut self, id: u64, change: impl FnOnce(&mut Cursor)) {
-        if let Some(cursor) = self.get_mut(CursorId(id)) {
-            change(cursor);
-        }
+        self.update(CursorId(id), change);
     }
 
     fn remove(&mut self, id: CursorId) {
         if let Some(index) = self.index(id) {
+            self.ordered(); // Built while it still has the cursor.
             let (_, cursor) = self.cursors.remove(index);
+            self.ordered().remove(id, &cursor);
             if cursor.kind() == CursorKind::Durable {
-                self.leaving.push((id, cursor.floor())); // I3
+                self.leaving.insert(id, cursor.floor()); // I3
             }
         }
     }
 
     /// The log lost its oldest ledgers.
     pub(crate) fn skip_trimmed(&mut self, chain: &Chain) {
-        self.cursors.iter_mut().for_each(|(_, cursor)| cursor.skip_trimmed(chain));
+        for id in self.iter().map(|(id, _)| id).collect::<Vec<_>>() {
+            self.update(id, |cursor| cursor.skip_trimmed(chain));
+        }
     }
 
     /// These mark-deletes are on disk now; a cursor that is gone is durably gone.
@@ -131,7 +171,7 @@ impl CursorSet {
             match mark {
                 Some(_) if *id == NOTES => self.note.iter_mut().for_each(|note| note.confirm()),
                 Some(mark) => self.change(id.0, |cursor| cursor.set_durable(*mark)),
-                None => self.leaving.retain(|(leaving, _)| leaving != id),
+                None => self.leaving.remove(id).into_iter().for_each(|floor| self.ordered().release_floor(*id, floor)),
             }
         }
     }
@@ -144,7 +184,7 @@ impl CursorSet {
 
     fn seal_one(&mut self, id: CursorId) -> Option<Position> {
         if id != NOTES {
-            return self.get_mut(id).map(Cursor::seal);
+            return self.update(id, Cursor::seal);
         }
         self.note.as_mut()?.seal();
         Some(Position::EARLIEST) // It frees no ledger.
@@ -152,7 +192,7 @@ impl CursorSet {
 
     /// The same for a snapshot, which is of all cursors.
     pub(crate) fn seal_all(&mut self) -> Vec<(CursorId, Option<Position>)> {
-        let gone = self.leaving.iter().map(|(id, _)| *id);
+        let gone = self.leaving.keys().copied();
         let ids: Vec<CursorId> =
             self.durable().map(|(id, _)| id).chain(gone).chain(self.note().map(|_| NOTES)).collect();
         self.seal(&ids)
@@ -160,14 +200,13 @@ impl CursorSet {
 
     /// After a replay everything is on disk.
     pub(crate) fn set_all_durable(&mut self) {
-        self.leaving.clear();
         let marks = self.seal_all();
         self.set_durable(&marks);
     }
 
     /// The lowest position that a durable cursor needs to keep as its mark-delete; `None` when there is no such cursor.
     pub(crate) fn floor(&self) -> Option<Position> {
-        let leaving = self.leaving.iter().map(|(_, floor)| *floor);
-        self.durable().map(|(_, cursor)| cursor.floor()).chain(leaving).min()
+        let only = || self.durable().next().map(|(_, only)| only.floor());
+        self.ordered.as_ref().map_or_else(only, |ordered| ordered.floor())
     }
 }

@@ -18,6 +18,7 @@ mod blocks;
 mod cache;
 mod chain;
 mod cursor;
+mod cursor_index;
 mod cursor_log;
 mod cursor_record;
 mod cursor_set;

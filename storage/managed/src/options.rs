@@ -113,7 +113,7 @@ impl ManagedOptions {
             cursor_log_bytes_max: 4 << 20,
             summary_every: 32,
             cursor_ranges_max: 100_000,
-            cursors_max: 10_000,
+            cursors_max: 50_000,
             pending_adds_max: 1_000_000,
             pending_bytes_max: 256 << 20,
             pending_requests_max: 10_000,

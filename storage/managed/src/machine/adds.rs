@@ -119,7 +119,7 @@ impl ManagedLedger {
     /// Evicts from the tail what every cursor has acknowledged, down to `kept_bytes` for whoever comes next.
     pub fn evict_consumed(&mut self, kept_bytes: u64) {
         if self.cache.bytes() > kept_bytes {
-            let slowest = self.cursors.iter().map(|(_, cursor)| cursor.mark_delete()).min();
+            let slowest = self.cursors.slowest();
             let rank = slowest.map_or(u64::MAX, |mark| self.chain.rank_from(mark.next()));
             self.cache.evict_before(rank, kept_bytes);
         }

@@ -30,6 +30,11 @@ impl ManagedLedger {
         self.cursors.get(id)
     }
 
+    /// The durable cursors with their mark-deletes, slowest first.
+    pub fn slowest_cursors(&self) -> impl Iterator<Item = (Position, CursorId)> + '_ {
+        self.cursors.slowest_durable()
+    }
+
     // ---- operations ----
 
     /// Creates a durable cursor with the mark-delete nearest to `mark_delete`; it is listed at once and durable with
@@ -202,7 +207,7 @@ impl ManagedLedger {
         }
         check_size("a cursor name", name.len(), NAME_BYTES_MAX)?;
         check_properties(properties)?;
-        if self.cursors.durable().any(|(_, cursor)| cursor.name() == name) {
+        if self.cursors.has_durable(name) {
             return Err(CursorError::NameTaken { name: name.to_owned() });
         }
         Ok(())

@@ -1,0 +1,148 @@
+//! The cursors of one log ordered by position, so that the slowest is found without looking at the others.
+//!
+//! **Not here**  Changing cursors (`cursor_set`, which keeps this up to date).
+
+use crate::{Cursor, CursorId, CursorKind};
+use base::{Position, SmallMap};
+
+type Ordered = SmallMap<(Position, CursorId), ()>;
+
+/// The part of a cursor that is indexed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Marks {
+    mark_delete: Position,
+    /// `None` for a volatile cursor, which holds nothing back.
+    floor: Option<Position>,
+}
+
+impl Marks {
+    fn of(cursor: &Cursor) -> Self {
+        Self {
+            mark_delete: cursor.mark_delete(),
+            floor: (cursor.kind() == CursorKind::Durable).then(|| cursor.floor()),
+        }
+    }
+}
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct CursorIndex {
+    durable: Ordered,
+    volatile: Ordered,
+    floors: Ordered,
+    durable_names: SmallMap<Box<str>, ()>,
+}
+
+impl CursorIndex {
+    pub(crate) fn insert(&mut self, id: CursorId, cursor: &Cursor) {
+        self.shift(id, None, Some(Marks::of(cursor)));
+        if cursor.kind() == CursorKind::Durable {
+            self.durable_names.insert(cursor.name().into(), ());
+        }
+    }
+
+    /// The cursor's floor stays until [`Self::release_floor`].
+    pub(crate) fn remove(&mut self, id: CursorId, cursor: &Cursor) {
+        self.shift(id, Some(Marks::of(cursor)), None);
+        if cursor.kind() == CursorKind::Durable {
+            self.durable_names.remove(&cursor.name().into());
+            self.floors.insert((cursor.floor(), id), ());
+        }
+    }
+
+    pub(crate) fn release_floor(&mut self, id: CursorId, floor: Position) {
+        self.floors.remove(&(floor, id));
+    }
+
+    /// Changes a cursor and follows its positions.
+    pub(crate) fn change<R>(&mut self, id: CursorId, cursor: &mut Cursor, change: impl FnOnce(&mut Cursor) -> R) -> R {
+        let before = Marks::of(cursor);
+        let result = change(cursor);
+        self.shift(id, Some(before), Some(Marks::of(cursor)));
+        result
+    }
+
+    fn shift(&mut self, id: CursorId, from: Option<Marks>, to: Option<Marks>) {
+        let shift = |ordered: &mut Ordered, part: fn(Marks) -> Option<Position>| {
+            let (from, to) = (from.and_then(part), to.and_then(part));
+            if from != to {
+                from.and_then(|from| ordered.remove(&(from, id)));
+                to.and_then(|to| ordered.insert((to, id), ()));
+            }
+        };
+        shift(&mut self.durable, |marks| marks.floor.map(|_| marks.mark_delete));
+        shift(&mut self.volatile, |marks| marks.floor.is_none().then_some(marks.mark_delete));
+        shift(&mut self.floors, |marks| marks.floor);
+    }
+
+    /// The durable cursors with their mark-deletes, slowest first.
+    pub(crate) fn durable(&self) -> impl Iterator<Item = (Position, CursorId)> + '_ {
+        self.durable.keys().copied()
+    }
+
+    /// The lowest mark-delete of any cursor.
+    pub(crate) fn slowest(&self) -> Option<Position> {
+        self.durable.keys().take(1).chain(self.volatile.keys().take(1)).map(|(mark, _)| *mark).min()
+    }
+
+    /// The lowest position that a durable cursor needs, also one whose deletion is not durable yet.
+    pub(crate) fn floor(&self) -> Option<Position> {
+        self.floors.keys().next().map(|(floor, _)| *floor)
+    }
+
+    pub(crate) fn has_durable(&self, name: &str) -> bool {
+        self.durable_names.contains_key(name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::chain::Chain;
+    use crate::cursor_record::CursorOp;
+    use crate::cursor_set::CursorSet;
+    use crate::record::ManagedRecord;
+    use crate::{Cursor, CursorId, CursorKind};
+    use base::{EntryId, LedgerId, Position, Rng};
+    use std::collections::BTreeMap;
+
+    #[test]
+    fn the_index_agrees_with_a_scan_after_every_operation() {
+        let (mut chain, mut rng, mut set) = (Chain::new(&ManagedRecord::empty()), Rng::new(3), CursorSet::new());
+        chain.start(LedgerId(1));
+        for entry in 0..50 {
+            chain.confirm(LedgerId(1), EntryId(entry), 10);
+        }
+        let (mut deleted, mut last) = (BTreeMap::new(), 1);
+        for _ in 0..3_000 {
+            let (id, at) = (last - rng.next_u64() % last.min(12), (rng.next_u64() % 50).cast_signed());
+            let position = Position::new(LedgerId(1), at);
+            match rng.next_u64() % 7 {
+                0 => {
+                    let kind = if at % 3 == 0 { CursorKind::Volatile } else { CursorKind::Durable };
+                    last = set.allocate().0;
+                    set.insert(CursorId(last), Cursor::new(last.to_string(), kind, position, BTreeMap::new()));
+                }
+                1 => set.apply(&chain, &CursorOp::MarkDelete { id, position }),
+                2 => set.apply(&chain, &CursorOp::Ack { id, ledger: LedgerId(1), start: at, end: at + 5 }),
+                3 => set.apply(&chain, &CursorOp::Reset { id, to: position }),
+                4 | 5 => {
+                    let id = if id % 2 == 0 { id } else { set.iter().next().map_or(id, |(oldest, _)| oldest.0) };
+                    deleted.extend(set.durable().find(|(own, _)| own.0 == id).map(|(id, cursor)| (id, cursor.floor())));
+                    set.apply(&chain, &CursorOp::Delete { id });
+                }
+                _ => {
+                    let marks = set.seal_all();
+                    set.set_durable(&marks);
+                    deleted.clear();
+                }
+            }
+            let mut durable: Vec<_> = set.durable().map(|(id, cursor)| (cursor.mark_delete(), id)).collect();
+            durable.sort_unstable();
+            assert_eq!(set.slowest_durable().collect::<Vec<_>>(), durable);
+            assert_eq!(set.slowest(), set.iter().map(|(_, cursor)| cursor.mark_delete()).min());
+            let floors = set.durable().map(|(_, cursor)| cursor.floor()).chain(deleted.values().copied());
+            assert_eq!(set.floor(), floors.min());
+            assert_eq!(set.has_durable(&id.to_string()), durable.iter().any(|(_, own)| own.0 == id));
+        }
+    }
+}
