@@ -1,7 +1,7 @@
 //! What producers have compressed, in all four ways that Pulsar's clients know: for readers who are no clients.
 //!
 //! **Invariants**
-//! - I1  nothing becomes larger than [`OPENED_BYTES_MAX`], whatever it declares.
+//! - I1  nothing becomes larger than [`OPENED_BYTES_MAX`] or the caller's lower limit, whatever it declares.
 
 use bytes::Bytes;
 use miniz_oxide::inflate::decompress_to_vec_zlib_with_limit;
@@ -17,11 +17,22 @@ pub const OPENED_BYTES_MAX: usize = 32 << 20;
 /// # Errors
 /// What is wrong with it, in words.
 pub fn decompress(kind: CompressionType, payload: &Bytes, size: u32) -> Result<Bytes, String> {
+    decompress_within(kind, payload, size, OPENED_BYTES_MAX)
+}
+
+/// The same with a lower limit, for the node's thread.
+pub(crate) fn decompress_within(
+    kind: CompressionType,
+    payload: &Bytes,
+    size: u32,
+    limit: usize,
+) -> Result<Bytes, String> {
+    let too_large = |size| format!("it has {size} bytes when decompressed, and at most {limit} are");
     let size = size as usize;
     if kind == CompressionType::None {
         return Ok(payload.clone());
     }
-    if size > OPENED_BYTES_MAX {
+    if size > limit {
         return Err(too_large(size));
     }
     let name = kind.as_str_name();
@@ -30,31 +41,26 @@ pub fn decompress(kind: CompressionType, payload: &Bytes, size: u32) -> Result<B
         CompressionType::None => unreachable!("handled above"),
         CompressionType::Lz4 => lz4_flex::block::decompress(payload, size).map_err(|error| error.to_string()),
         CompressionType::Zlib => {
-            let opened = decompress_to_vec_zlib_with_limit(payload, OPENED_BYTES_MAX);
+            let opened = decompress_to_vec_zlib_with_limit(payload, limit);
             opened.map_err(|error| format!("{:?}", error.status))
         }
-        CompressionType::Zstd => unzstd(payload),
+        CompressionType::Zstd => unzstd(payload, limit),
         CompressionType::Snappy => match snap::raw::decompress_len(payload) {
-            Ok(size) if size > OPENED_BYTES_MAX => return Err(too_large(size)),
+            Ok(size) if size > limit => return Err(too_large(size)),
             Ok(_) => snap::raw::Decoder::new().decompress_vec(payload).map_err(|error| error.to_string()),
             Err(error) => Err(error.to_string()),
         },
     };
     let opened = opened.map_err(damaged)?;
-    assert!(opened.len() <= OPENED_BYTES_MAX, "compression I1: {} bytes", opened.len());
+    assert!(opened.len() <= limit, "compression I1: {} bytes", opened.len());
     Ok(opened.into())
 }
 
-fn too_large(size: usize) -> String {
-    format!("it has {size} bytes when decompressed, and at most {OPENED_BYTES_MAX} are")
-}
-
-fn unzstd(payload: &[u8]) -> Result<Vec<u8>, String> {
+fn unzstd(payload: &[u8], limit: usize) -> Result<Vec<u8>, String> {
     let decoder = StreamingDecoder::new(payload).map_err(|error| error.to_string())?;
     let mut opened = Vec::new();
-    let limit = OPENED_BYTES_MAX as u64;
-    decoder.take(limit + 1).read_to_end(&mut opened).map_err(|error| error.to_string())?;
-    if opened.len() > OPENED_BYTES_MAX { Err("it is too large".to_owned()) } else { Ok(opened) }
+    decoder.take(limit as u64 + 1).read_to_end(&mut opened).map_err(|error| error.to_string())?;
+    if opened.len() > limit { Err("it is too large".to_owned()) } else { Ok(opened) }
 }
 
 #[cfg(test)]

@@ -34,6 +34,8 @@ const LAST: &str = "last-message";
 
 const PIECE_ENTRIES: u32 = 1_000;
 const PIECE_BYTES: u64 = 1 << 20;
+/// A piece ends early at this `Sieve::cost`: compressed batches can be a thousand times their stored size.
+const PIECE_COST_MAX: usize = 4 << 20;
 /// Entries that are hidden by one record.
 const HIDE_ENTRIES: usize = 1_000;
 const BUSY: Duration = Duration::from_millis(100);
@@ -231,13 +233,18 @@ impl Topic {
         let hidden = self.compaction.cursor.and_then(|id| self.ledger.cursor(id));
         let Some(run) = &mut self.compaction.run else { return };
         let mut outcome = Ok(());
+        run.sieve.cost = 0;
+        run.next = entries.last().map_or(run.until, |last| last.position).next();
         for entry in entries.iter().filter(|entry| entry.position <= run.until) {
+            if run.sieve.cost >= PIECE_COST_MAX {
+                run.next = entry.position;
+                break;
+            }
             if outcome.is_ok() && hidden.is_some_and(|hidden| !hidden.is_acked(entry.position)) {
                 let shown = hidden.and_then(|hidden| hidden.batch_ack(entry.position));
                 outcome = run.sieve.take(entry.position, &entry.data.body, shown);
             }
         }
-        run.next = entries.last().map_or(run.until, |last| last.position).next();
         run.step = Step::Rest(env.now.mono);
         if let Err(error) = outcome {
             self.fail_compaction(error.to_string(), env);

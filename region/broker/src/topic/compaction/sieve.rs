@@ -1,7 +1,7 @@
 //! Which messages of a log a later one with the same key has replaced.
 //!
 //! **What**  Entries go in, in the order of the log; what is to be hidden comes out, oldest first. A message without content hides the
-//! value of its key and itself, and a message without a key is hidden, as in Pulsar. Keys inside an encrypted batch cannot be read,
+//! value of its key and itself, and a message without a key is hidden, as in Pulsar. Keys inside an encrypted or oversized batch are not read,
 //! and a large message is several entries: these stay, and so does a message without content that may end one of them.
 //!
 //! **Invariants**
@@ -9,7 +9,7 @@
 //!   value comes back.
 //! - I2  keys take at most [`KEYS_BYTES_MAX`].
 
-use crate::compression::decompress;
+use crate::compression::decompress_within;
 use base::{FixedMap, FixedSet, Position};
 use bytes::Bytes;
 use managed::AckSet;
@@ -19,6 +19,10 @@ use wire::payload::{BatchView, PayloadView};
 /// Memory for the keys of one topic, with what each takes beside its text.
 pub(crate) const KEYS_BYTES_MAX: usize = 256 << 20;
 const KEY_BYTES: usize = 96;
+/// The largest batch that is decompressed: this runs on the node's thread. Clients build batches of at most 5 MiB by default.
+const BATCH_BYTES_MAX: usize = 6 << 20;
+/// One message of a batch costs about as much time as decompressing so many bytes.
+const MESSAGE_COST: usize = 128;
 
 /// Where a message stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +67,8 @@ pub(crate) struct Sieve {
     hidden: BTreeMap<Position, AckSet>,
     key_bytes: usize,
     pub hidden_messages: u64,
+    /// Work done on batches, in decompressed bytes; the caller resets it.
+    pub cost: usize,
 }
 
 impl Sieve {
@@ -72,7 +78,7 @@ impl Sieve {
     /// [`TooManyKeys`] (I2).
     pub(crate) fn take(&mut self, position: Position, body: &Bytes, shown: Option<&AckSet>) -> Result<(), TooManyKeys> {
         let whole = Place { position, index: -1, messages: 1 };
-        match content(body) {
+        match content(body, &mut self.cost) {
             Content::One(message) => self.sift(message, whole),
             Content::Batch(batch) => {
                 let messages = u32::try_from(batch.len()).unwrap_or(u32::MAX);
@@ -136,14 +142,14 @@ impl Sieve {
     }
 }
 
-fn content(body: &Bytes) -> Content {
+fn content(body: &Bytes, cost: &mut usize) -> Content {
     let Ok(view) = PayloadView::parse(body) else { return Content::Sealed };
     let (metadata, payload) = (&view.metadata, &view.payload);
     if metadata.num_chunks_from_msg() > 1 {
         return Content::Piece(view.metadata.partition_key);
     }
     if let Some(messages) = metadata.num_messages_in_batch {
-        return batch(&view, messages).map_or(Content::Sealed, Content::Batch);
+        return batch(&view, messages, cost).map_or(Content::Sealed, Content::Batch);
     }
     let is_packed = metadata.compression.is_some_and(|kind| kind != 0);
     let is_empty = metadata.null_value() || payload.is_empty() || (is_packed && metadata.uncompressed_size() == 0);
@@ -151,17 +157,19 @@ fn content(body: &Bytes) -> Content {
 }
 
 /// The messages of a batch, if they can be read here.
-fn batch(PayloadView { metadata, payload, .. }: &PayloadView, messages: i32) -> Option<Vec<Keyed>> {
+fn batch(PayloadView { metadata, payload, .. }: &PayloadView, messages: i32, cost: &mut usize) -> Option<Vec<Keyed>> {
     if !metadata.encryption_keys.is_empty() {
         return None;
     }
-    let plain = decompress(metadata.compression(), payload, metadata.uncompressed_size()).ok()?;
+    let plain = decompress_within(metadata.compression(), payload, metadata.uncompressed_size(), BATCH_BYTES_MAX);
+    *cost += plain.as_ref().map_or(BATCH_BYTES_MAX, Bytes::len); // A failure may have come at the limit.
     let one = |message: Result<wire::payload::BatchMessage, _>| {
         let message = message.ok()?;
+        *cost += MESSAGE_COST;
         let is_empty = message.metadata.null_value() || message.payload.is_empty();
         Some(Keyed { key: message.metadata.partition_key, is_empty })
     };
-    BatchView::new(plain, u32::try_from(messages).ok()?).map(one).collect()
+    BatchView::new(plain.ok()?, u32::try_from(messages).ok()?).map(one).collect()
 }
 
 #[cfg(test)]

@@ -7,7 +7,9 @@ use base::SubscriptionName;
 use std::time::Duration;
 use wire::payload::BatchBuilder;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandGetLastMessageId, CommandSubscribe, MessageMetadata, SingleMessageMetadata};
+use wire::pulsar::{
+    CommandGetLastMessageId, CommandSubscribe, CompressionType, MessageMetadata, SingleMessageMetadata,
+};
 
 fn bed() -> Bed {
     let mut bed = Bed::new(options(), |_| ());
@@ -87,6 +89,35 @@ fn a_batch_is_hidden_message_by_message() {
     let lines = read(&mut bed, 2, newest(2));
     assert!(lines[0].starts_with("0 ") && lines[0].ends_with("left [4]"), "{lines:?}");
     assert_eq!(lines[1..], ["1 2"]);
+}
+
+/// Sends a batch with one message of key `a` that is `bytes` large when decompressed.
+fn put_compressed(bed: &mut Bed, sequence: u64, bytes: usize) {
+    let mut batch = BatchBuilder::default();
+    batch.push(SingleMessageMetadata { partition_key: Some("a".to_owned()), ..Default::default() }, &vec![0; bytes]);
+    let plain = batch.finish();
+    let (compression, uncompressed_size) = (Some(CompressionType::Lz4 as i32), u32::try_from(plain.len()).ok());
+    let metadata =
+        MessageMetadata { num_messages_in_batch: Some(1), compression, uncompressed_size, ..Default::default() };
+    bed.send(1, sequence, metadata, &lz4_flex::block::compress(&plain));
+}
+
+#[test]
+fn highly_compressed_batches_are_opened_a_few_per_step_and_an_oversized_one_stays() {
+    let mut bed = bed();
+    put_compressed(&mut bed, 0, 7 << 20);
+    (1..=6).for_each(|sequence| put_compressed(&mut bed, sequence, 2 << 20));
+    bed.ask(TopicOp::Compact);
+    let mut reads = 0;
+    while status(&mut bed) == CompactionStatus::Running {
+        bed.broker.on_deadline(bed.now);
+        let topic = bed.broker.topics.by_slot.values().next().unwrap();
+        reads += usize::from(topic.compaction.next_deadline() == Some(bed.now.mono));
+        bed.now.mono = bed.now.mono + Duration::from_secs(1);
+    }
+    assert_eq!(reads, 4, "the oversized batch, then two batches per step");
+    let entries: Vec<char> = read(&mut bed, 2, newest(2)).iter().filter_map(|line| line.chars().next()).collect();
+    assert_eq!(entries, ['0', '6']);
 }
 
 #[test]
