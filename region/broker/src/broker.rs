@@ -125,6 +125,7 @@ impl Broker {
     /// Handles one input; effects are taken with [`Broker::take_effects`].
     pub fn handle(&mut self, now: Now, input: BrokerInput) {
         self.limits.set_now(now.mono);
+        self.out.work.begin_step();
         if !matches!(input, BrokerInput::MetaEvents(_)) {
             self.begin_homes(now);
         }
@@ -195,6 +196,9 @@ impl Broker {
 
     pub fn on_deadline(&mut self, now: Now) {
         self.limits.set_now(now.mono);
+        self.out.work.begin_step();
+        self.continue_teardown(now);
+        self.out.work.begin_step(); // Each kind of job has its own budget, so that none starves another.
         self.on_lanes_deadline(now);
         self.tell_refusals(now);
         if self.sessions.are_due(now) {
@@ -214,6 +218,7 @@ impl Broker {
         self.on_homes_deadline(now);
         self.on_upkeep_deadline(now);
         self.on_sweep_deadline(now);
+        self.out.work.begin_step();
         let (topics, mut env) = self.topics_at(now);
         topics.on_deadline(&mut env);
         self.settle(now);

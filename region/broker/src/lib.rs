@@ -81,6 +81,7 @@ mod upkeep;
 mod usage;
 mod waits;
 mod watch;
+mod work;
 
 pub use broker::Broker;
 pub use core::{BrokerOptions, Core, Members, Rehearsal};

@@ -16,6 +16,7 @@ use crate::broker::Broker;
 use crate::fact::Fact;
 use crate::io::ConnId;
 use crate::session::Phase;
+use crate::timers::Timers;
 use base::{Mono, Now, OwnerId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,20 +27,22 @@ pub(crate) const ANSWER_MAX: Duration = Duration::from_secs(5);
 /// Connections that have been asked and not been heard since.
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
-    asked: BTreeMap<ConnId, Asked>,
-}
-
-#[derive(Debug)]
-struct Asked {
-    until: Mono,
-    /// Topics that want to know.
-    by: BTreeSet<OwnerId>,
+    /// The topics that want to know.
+    asked: BTreeMap<ConnId, BTreeSet<OwnerId>>,
+    until: Timers<ConnId>,
 }
 
 impl Liveness {
     /// When the next silence has lasted long enough.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.asked.values().map(|asked| asked.until).min()
+        self.until.next()
+    }
+
+    /// The connection is decided about; returns the topics that asked.
+    fn take(&mut self, conn: ConnId) -> Option<BTreeSet<OwnerId>> {
+        let asked = self.asked.remove(&conn)?;
+        self.until.set(conn, None);
+        Some(asked)
     }
 }
 
@@ -52,18 +55,19 @@ impl Broker {
             self.with_fleeting(slot, now, |topic, env| topic.handle_ended(conn, env));
             return;
         }
-        let out = &mut self.out;
-        let asked = self.sessions.liveness.asked.entry(conn).or_insert_with(|| {
-            out.tell(conn, Fact::Ping);
-            Asked { until: now.mono + ANSWER_MAX, by: BTreeSet::new() }
+        let Liveness { asked, until } = &mut self.sessions.liveness;
+        let asked = asked.entry(conn).or_insert_with(|| {
+            self.out.tell(conn, Fact::Ping);
+            until.set(conn, Some(now.mono + ANSWER_MAX));
+            BTreeSet::new()
         });
-        asked.by.insert(slot);
+        asked.insert(slot);
     }
 
     /// Something came from the connection.
     pub(crate) fn note_heard(&mut self, now: Now, conn: ConnId) {
-        let Some(asked) = self.sessions.liveness.asked.remove(&conn) else { return };
-        for slot in asked.by {
+        let Some(asked) = self.sessions.liveness.take(conn) else { return };
+        for slot in asked {
             self.with_topic(slot, now, |topic, env| topic.handle_alive(conn, env));
             self.with_fleeting(slot, now, |topic, env| topic.handle_alive(conn, env));
         }
@@ -71,8 +75,8 @@ impl Broker {
 
     /// The connection has ended and left its topics (I3).
     pub(crate) fn note_ended(&mut self, now: Now, conn: ConnId) {
-        let Some(asked) = self.sessions.liveness.asked.remove(&conn) else { return };
-        for slot in asked.by {
+        let Some(asked) = self.sessions.liveness.take(conn) else { return };
+        for slot in asked {
             self.with_topic(slot, now, |topic, env| topic.handle_ended(conn, env));
             self.with_fleeting(slot, now, |topic, env| topic.handle_ended(conn, env));
         }
@@ -84,8 +88,7 @@ impl Broker {
 
     /// Ends the connections that were silent for too long (I1).
     pub(crate) fn end_silent(&mut self, now: Now) {
-        let due = self.sessions.liveness.asked.iter().filter(|(_, asked)| asked.until <= now.mono);
-        for conn in due.map(|(conn, _)| *conn).collect::<Vec<_>>() {
+        for conn in self.sessions.liveness.until.due(now.mono).collect::<Vec<_>>() {
             if !self.has_ended(conn) && (self.ingress.is_paused(conn) || !self.out.writable(conn)) {
                 self.note_heard(now, conn); // I2
                 continue;

@@ -14,6 +14,7 @@ use crate::holdings::{GRAIN_BYTES, Holding, Holdings};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use crate::payers::Payer;
 use crate::session::speech;
+use crate::work::WorkMeter;
 use base::{FixedMap, OwnerId, RegionName};
 use bytes::BytesMut;
 use leaving::Leaving;
@@ -100,6 +101,8 @@ pub struct Outbox {
     unsent: Holdings,
     /// Where the beginnings of MESSAGE frames are written.
     frames: BytesMut,
+    /// Kept here because every part of the broker has the outbox at hand.
+    pub(crate) work: WorkMeter,
 }
 
 impl Outbox {
@@ -161,6 +164,7 @@ impl Outbox {
 
     /// Sends an entry to a consumer.
     pub fn deliver(&mut self, conn: ConnId, delivery: Delivery<'_>) {
+        self.work.add(1);
         let Self { windows, effects, frames, unsent, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
         match window.speech {

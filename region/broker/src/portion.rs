@@ -69,8 +69,7 @@ impl Topics {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
         let (mut slots, mut weight) = (Vec::new(), 0);
         let stored = self.by_slot.range((from, Bound::Unbounded)).map(|(slot, topic)| {
-            let consumers: usize = topic.subs.by_id.values().map(|sub| 1 + sub.consumer_count()).sum();
-            (*slot, topic.producers.len() + consumers)
+            (*slot, topic.producers.len() + topic.subs.by_id.len() + topic.subs.index.consumers())
         });
         let fleeting = self.fleeting.range((from, Bound::Unbounded)).map(|(slot, topic)| {
             let consumers: usize = topic.subs.values().map(|sub| 1 + sub.len()).sum();

@@ -14,6 +14,7 @@ use crate::session::lanes::Lanes;
 use crate::session::lookup::{self, Creation};
 use crate::session::refusals::Refusals;
 use crate::session::revoked::Suspects;
+use crate::session::teardown::Teardown;
 use crate::session::watchers::Watchers;
 use crate::session::{HANDLES_MAX, SentAway, Session};
 use crate::usage::Usage;
@@ -42,6 +43,8 @@ pub(crate) struct Sessions {
     pub(crate) suspects: Suspects,
     /// Connections that are asked whether they live.
     pub(crate) liveness: Liveness,
+    /// What closed connections still hold on topics.
+    pub(crate) teardown: Teardown,
     /// Who hears of new topics.
     pub(crate) watchers: Watchers,
     /// Partitioned topics that are being created.
@@ -64,6 +67,7 @@ impl Sessions {
             key_waiters: KeyWaiters::default(),
             suspects: Suspects::default(),
             liveness: Liveness::default(),
+            teardown: Teardown::default(),
             watchers: Watchers::default(),
             creations: lookup::waits(),
             housekeeping: Mono(0),
@@ -110,6 +114,7 @@ impl Sessions {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let housekeeping = if self.by_conn.is_empty() { None } else { Some(self.housekeeping) };
         let looks = earliest(self.suspects.next_deadline(), self.liveness.next_deadline());
+        let looks = earliest(looks, self.teardown.next_deadline());
         earliest(earliest(housekeeping, looks), self.watchers.next_deadline())
     }
 

@@ -4,15 +4,30 @@ use base::{Mono, OwnerId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Deadlines by owner and by time.
-#[derive(Debug, Default)]
-pub(crate) struct Timers {
-    by_owner: BTreeMap<OwnerId, Mono>,
-    queue: BTreeSet<(Mono, OwnerId)>,
+#[derive(Debug)]
+pub(crate) struct Timers<K = OwnerId> {
+    by_owner: BTreeMap<K, Mono>,
+    queue: BTreeSet<(Mono, K)>,
 }
 
-impl Timers {
+impl<K> Default for Timers<K> {
+    fn default() -> Self {
+        Self { by_owner: BTreeMap::new(), queue: BTreeSet::new() }
+    }
+}
+
+impl<K: Copy + Ord> Timers<K> {
+    pub(crate) fn get(&self, owner: K) -> Option<Mono> {
+        self.by_owner.get(&owner).copied()
+    }
+
+    /// The owners whose deadlines are at or before `now`, earliest first.
+    pub(crate) fn due(&self, now: Mono) -> impl Iterator<Item = K> + '_ {
+        self.queue.iter().take_while(move |(at, _)| *at <= now).map(|(_, owner)| *owner)
+    }
+
     /// Replaces the owner's deadline.
-    pub(crate) fn set(&mut self, owner: OwnerId, deadline: Option<Mono>) {
+    pub(crate) fn set(&mut self, owner: K, deadline: Option<Mono>) {
         let old = self.by_owner.get(&owner).copied();
         if old == deadline {
             return;
@@ -36,7 +51,7 @@ impl Timers {
     }
 
     /// Takes one owner whose deadline is at or before `now`; its owner sets a new one after handling it.
-    pub(crate) fn pop_due(&mut self, now: Mono) -> Option<OwnerId> {
+    pub(crate) fn pop_due(&mut self, now: Mono) -> Option<K> {
         let (at, owner) = self.queue.first().copied()?;
         if at > now {
             return None;

@@ -176,6 +176,9 @@ impl Topics {
             let Some(slot) = self.timers.pop_due(env.now.mono) else { return };
             self.with(slot, env, |topic, env| topic.on_deadline(env));
             self.with_fleeting(slot, env, |topic, env| topic.on_deadline(env));
+            if env.out.work.is_spent() {
+                return;
+            }
         }
     }
 

@@ -97,6 +97,17 @@ impl Bed {
         self.send(conn, sequence_id, MessageMetadata::default(), text.as_bytes());
     }
 
+    /// Sends short messages that arrive in one input.
+    pub(crate) fn publish_together(&mut self, conn: u64, sequence_ids: std::ops::Range<u64>) {
+        let frame = |sequence_id| {
+            let command = CommandSend { producer_id: 1, sequence_id, ..CommandSend::default() };
+            let body = build_body(&MessageMetadata { sequence_id, ..MessageMetadata::default() }, b"x");
+            RawFrame { command: encode_command(&command.into()).slice(8..), payload: Some(body) }
+        };
+        let frames = sequence_ids.map(frame).collect();
+        self.hear(BrokerInput::Client(ClientInput::Frames { conn: ConnId(conn), frames }));
+    }
+
     /// Acknowledges single entries for consumer 1.
     pub(crate) fn ack(&mut self, conn: u64, entries: &[u64], request_id: Option<u64>) {
         let message_id = entries.iter().map(|entry| self.id(*entry)).collect();

@@ -50,7 +50,8 @@ impl Fleeting {
         if sub.is_none() && over(limits.subscriptions_per_topic, self.subs.len()) {
             return Err((Why::NotAllowed, format!("topic {} has reached its limit of subscriptions", self.name)));
         }
-        if over(limits.consumers_per_topic, self.subs.values().map(FleetingSubscription::len).sum()) {
+        let all = || self.subs.values().map(FleetingSubscription::len).sum::<usize>();
+        if limits.consumers_per_topic.is_some_and(|max| all() >= max as usize) {
             return Err((Why::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
         }
         if over(limits.consumers_per_subscription, sub.map_or(0, FleetingSubscription::len)) {

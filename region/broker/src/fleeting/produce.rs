@@ -44,7 +44,7 @@ impl Fleeting {
             Err(busy) => self.contests.contest(self.slot, TopicCall::Produce(Box::new(spec)), busy, asked, env.out),
             Ok(Admission::Queued) => {
                 // It is the next when those before it are dead.
-                self.contests.ask_holders(self.slot, &self.producers.holders(), env.out);
+                self.contests.ask_holders(self.slot, &self.producers.first_holders(), env.out);
                 let queued = Fact::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
                 env.out.tell(spec.key.conn, queued);
                 self.producers.enqueue(spec);

@@ -72,9 +72,12 @@ impl Fleeting {
         Ok(())
     }
 
-    /// Until when a message waits because a consumer that could have it has a full connection.
+    /// Until when a message waits: for the next step, or because a consumer that could have it has a full connection.
     fn wait_for_room(&mut self, hints: &PayloadHints, env: &TopicEnv<'_>) -> Option<Mono> {
-        let is_full = self.subs.values().any(|sub| sub.finds_full(hints, env.out));
+        if env.out.work.is_spent() {
+            return Some(env.now.mono);
+        }
+        let is_full = self.subs.values_mut().any(|sub| sub.finds_full(hints, env.out));
         if is_full { self.patience.take(env.now.mono) } else { None }
     }
 
@@ -110,6 +113,7 @@ impl Fleeting {
         let data = EntryData::with_checksum(Bytes::new(), body.clone(), 0);
         let entry = Entry { position: NOWHERE, data };
         let message = FleetingMessage { entry: &entry, hints, origin, partition: self.partition() };
+        env.out.work.add(self.subs.len() as u64);
         let mut missed = [0; Reason::ALL.len()];
         let mut limit = env.limits.dispatch(self.slot);
         for sub in self.subs.values_mut() {

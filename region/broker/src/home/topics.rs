@@ -211,7 +211,7 @@ impl Topic {
         let all = until <= env.now.mono;
         let (core, ledger) = (env.core, &self.ledger);
         let is_done = |sub: &Subscription| sub.is_paused() && sub.is_active() && (all || sub.is_settled(ledger));
-        let done: Vec<SubId> = self.subs.by_id.iter().filter(|(_, sub)| is_done(sub)).map(|(id, _)| *id).collect();
+        let done: Vec<SubId> = self.subs.connected().filter(|sub| is_done(sub)).map(Subscription::id).collect();
         let to = core.home_record(self.name.namespace()).and_then(|record| record.to.as_ref());
         for id in done {
             self.send_consumers(id, to, env);
@@ -220,7 +220,7 @@ impl Topic {
 
     /// When [`Topic::settle_leaving`] has something to do because of the time.
     pub(crate) fn farewell(&self) -> Option<Mono> {
-        self.leaving.filter(|_| self.subs.by_id.values().any(|sub| sub.is_paused() && sub.is_active()))
+        self.leaving.filter(|_| self.subs.connected().any(Subscription::is_paused))
     }
 
     /// A connection whose consumer was sent away acknowledges what it got before.

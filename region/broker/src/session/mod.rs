@@ -28,6 +28,7 @@ mod renewal;
 pub(crate) mod revoked;
 pub(crate) mod schema;
 pub(crate) mod speech;
+pub(crate) mod teardown;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
@@ -44,9 +45,11 @@ use crate::outbox::Speech;
 use crate::ownership::proof::Proof;
 use crate::payers::Payer;
 use crate::topic::call::Handle;
+use crate::work::HANDLE_UNITS;
 use ::auth::AuditCaller;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
+use teardown::Orphan;
 use tenancy::Caller;
 use wire::pulsar::FeatureFlags;
 
@@ -169,7 +172,7 @@ impl Broker {
         }
     }
 
-    /// Producers and consumers leave their topics.
+    /// Producers and consumers leave their topics, in several steps if they are many.
     pub(crate) fn close_handles(
         &mut self,
         now: Now,
@@ -177,18 +180,27 @@ impl Broker {
         producers: BTreeMap<u64, ProducerHandle>,
         consumers: BTreeMap<u64, ConsumerHandle>,
     ) {
-        for (producer_id, handle) in producers {
-            self.sessions.usage.release_producer(handle.topic.tenant());
-            let key = crate::topic::producers::ProducerKey { conn, producer_id };
-            self.with_topic(handle.slot, now, |topic, env| topic.remove_producer(key, env));
-            self.with_fleeting(handle.slot, now, |topic, env| topic.remove_producer(key, env));
-        }
-        for (consumer_id, handle) in consumers {
-            self.sessions.usage.release_consumer(handle.topic.tenant());
-            let key = crate::subscription::ConsumerKey { conn, consumer_id };
-            let name = handle.subscription;
-            self.with_topic(handle.slot, now, |topic, env| topic.close_consumer(&name, key, env));
-            self.with_fleeting(handle.slot, now, |topic, env| topic.close_consumer(&name, key, env));
+        producers.values().for_each(|handle| self.sessions.usage.release_producer(handle.topic.tenant()));
+        consumers.values().for_each(|handle| self.sessions.usage.release_consumer(handle.topic.tenant()));
+        self.sessions.teardown.push(now.mono, conn, producers, consumers);
+        self.continue_teardown(now);
+    }
+
+    pub(crate) fn continue_teardown(&mut self, now: Now) {
+        while !self.out.work.is_spent()
+            && let Some(orphan) = self.sessions.teardown.pop()
+        {
+            self.out.work.add(HANDLE_UNITS);
+            match orphan {
+                Orphan::Producer(slot, key) => {
+                    self.with_topic(slot, now, |topic, env| topic.remove_producer(key, env));
+                    self.with_fleeting(slot, now, |topic, env| topic.remove_producer(key, env));
+                }
+                Orphan::Consumer(slot, name, key) => {
+                    self.with_topic(slot, now, |topic, env| topic.close_consumer(&name, key, env));
+                    self.with_fleeting(slot, now, |topic, env| topic.close_consumer(&name, key, env));
+                }
+            }
         }
     }
 

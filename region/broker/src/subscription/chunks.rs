@@ -21,6 +21,8 @@ mod tests;
 
 /// The slot of entries that anybody may get.
 pub(super) const ANYBODY: u16 = 0;
+/// Waiting chunked messages among which the oldest chunks are chosen for one read.
+const CANDIDATE_SLOTS_MAX: usize = 128;
 
 /// Who holds chunks.
 #[derive(Debug, Default)]
@@ -68,10 +70,9 @@ impl Chunks {
         can_take: impl Fn(ConsumerKey) -> bool,
     ) -> Vec<Position> {
         let mut found: Vec<Position> = replay.of(ANYBODY).take(count).collect();
-        for slot in replay.occupied_slots().into_iter().filter(|slot| *slot != ANYBODY) {
-            if self.holders.holder(slot).is_none_or(&can_take) {
-                found.extend(replay.of(slot).take(count));
-            }
+        let chunked = replay.occupied_slots(ANYBODY + 1..=u16::MAX);
+        for slot in chunked.filter(|slot| self.holders.holder(*slot).is_none_or(&can_take)).take(CANDIDATE_SLOTS_MAX) {
+            found.extend(replay.of(slot).take(count));
         }
         found.sort_unstable();
         found.truncate(count);

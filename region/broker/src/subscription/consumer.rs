@@ -5,6 +5,7 @@ use crate::fact::{Fact, Why};
 use crate::io::ConnId;
 use base::Position;
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 /// How the consumers of a subscription share its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,6 +118,12 @@ pub(super) struct Consumer {
     pub read_from: Position,
 }
 
+#[cfg(test)]
+thread_local! {
+    /// Consumers that were looked at, for tests of cost.
+    pub(crate) static VISITS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 /// All consumers of a subscription.
 #[derive(Debug, Default)]
 pub(super) struct Consumers {
@@ -138,6 +145,8 @@ impl Consumers {
     }
 
     pub(super) fn get(&self, key: ConsumerKey) -> Option<&Consumer> {
+        #[cfg(test)]
+        VISITS.set(VISITS.get() + 1);
         self.members.get(&key).map(Box::as_ref)
     }
 
@@ -150,6 +159,8 @@ impl Consumers {
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Consumer> + '_ {
+        #[cfg(test)]
+        VISITS.set(VISITS.get() + self.members.len());
         self.members.values().map(Box::as_ref)
     }
 
@@ -159,6 +170,19 @@ impl Consumers {
 
     pub(super) fn keys(&self) -> Vec<ConsumerKey> {
         self.members.keys().copied().collect()
+    }
+
+    pub(super) fn keys_of(&self, conn: ConnId) -> impl Iterator<Item = ConsumerKey> + '_ {
+        let key = |consumer_id| ConsumerKey { conn, consumer_id };
+        self.members.range(key(0)..=key(u64::MAX)).map(|(key, _)| *key)
+    }
+
+    /// The first consumer of each connection.
+    pub(super) fn one_per_connection(&self) -> impl Iterator<Item = ConsumerKey> + '_ {
+        std::iter::successors(self.members.keys().next().copied(), |key| {
+            let last = ConsumerKey { consumer_id: u64::MAX, ..*key };
+            self.members.range((Bound::Excluded(last), Bound::Unbounded)).next().map(|(key, _)| *key)
+        })
     }
 
     pub(super) fn len(&self) -> usize {

@@ -9,36 +9,71 @@
 //! - I1  consumers of the same name are told apart by who came first, so that a newcomer takes the place of none of them.
 
 use super::consumer::{Consumer, ConsumerKey, Consumers};
-use base::TopicName;
+use base::{SmallMap, TopicName};
 use wire::payload::murmur3_32;
 
 /// Places of each name on the ring.
 const PLACES: u32 = 100;
 /// The ring has places from 0 to this one.
 const RING_END: u32 = u32::MAX >> 1;
+/// Bytes of a name that decide its places; each place hashes them again.
+const NAME_BYTES_HASHED: usize = 4096;
+/// Up to this many consumers, all hear of a new active one, as in Pulsar. Of more, only the two whose state changed do.
+const ALL_TOLD_MAX: usize = 100;
 
-/// Who shall be active.
-pub(super) fn elect(consumers: &Consumers, partition: i32) -> Option<ConsumerKey> {
-    let highest = consumers.iter().map(|consumer| consumer.spec.priority_level).min()?;
-    let best = consumers.iter().filter(|consumer| consumer.spec.priority_level == highest);
-    let chosen = match usize::try_from(partition) {
-        Ok(partition) => {
-            let mut best: Vec<&Consumer> = best.collect();
-            best.sort_by(|a, b| a.spec.name.cmp(&b.spec.name).then(a.joined.cmp(&b.joined)));
-            best.get(partition % best.len()).copied()
-        }
-        Err(_) => best.min_by_key(|consumer| (consumer.spec.distance, consumer.joined)), // I1
-    };
-    chosen.map(|consumer| consumer.spec.key)
+/// Priority, distance (without partitions), name (with partitions), order of joining (I1).
+type Rank = (i32, u32, Box<str>, u64);
+
+/// The consumers in the order in which they are considered.
+#[derive(Debug, Default)]
+pub(super) struct Candidates(SmallMap<Rank, ConsumerKey>);
+
+impl Candidates {
+    pub(super) fn add(&mut self, consumer: &Consumer, partition: i32) {
+        self.0.insert(rank(consumer, partition), consumer.spec.key);
+    }
+
+    pub(super) fn remove(&mut self, consumer: &Consumer, partition: i32) {
+        self.0.remove(&rank(consumer, partition));
+    }
+
+    /// Who shall be active.
+    pub(super) fn elect(&self, partition: i32) -> Option<ConsumerKey> {
+        let highest = self.0.keys().next()?.0;
+        let index = usize::try_from(partition).unwrap_or(0);
+        let best = self.0.keys().take_while(|rank| rank.0 == highest).take(index + 1).count();
+        self.0.values().nth(index % best).copied()
+    }
 }
 
-fn place(text: &str) -> u32 {
-    murmur3_32(text.as_bytes()) & RING_END
+fn rank(Consumer { spec, joined, .. }: &Consumer, partition: i32) -> Rank {
+    let (distance, name) = if partition < 0 { (spec.distance, "") } else { (0, spec.name.as_str()) };
+    (spec.priority_level, distance, name.into(), *joined)
+}
+
+/// Adds to `unannounced` those who must hear that the active consumer changed between `changed`.
+pub(super) fn note_change(
+    unannounced: &mut Vec<ConsumerKey>,
+    consumers: &Consumers,
+    changed: [Option<ConsumerKey>; 2],
+) {
+    if consumers.len() <= ALL_TOLD_MAX {
+        *unannounced = consumers.keys();
+        return;
+    }
+    unannounced.extend(changed.into_iter().flatten().filter(|key| consumers.contains(*key)));
+    unannounced.sort_unstable();
+    unannounced.dedup();
+}
+
+fn place(text: &[u8]) -> u32 {
+    murmur3_32(text) & RING_END
 }
 
 /// The way from a topic to the next place of a consumer's name, going up and round.
 pub(crate) fn distance(topic: &TopicName, name: &str) -> u32 {
-    let from = place(&topic.to_string());
-    let ways = (0..PLACES).map(|number| place(&format!("{name}{number}")).wrapping_sub(from) & RING_END);
-    ways.min().unwrap_or(RING_END)
+    let from = place(topic.to_string().as_bytes());
+    let name = &name.as_bytes()[..name.len().min(NAME_BYTES_HASHED)];
+    let places = (0..PLACES).map(|number| place(&[name, number.to_string().as_bytes()].concat()));
+    places.map(|place| place.wrapping_sub(from) & RING_END).min().unwrap_or(RING_END)
 }

@@ -10,11 +10,11 @@
 //! **Not here**  Counting for topic and publisher (`crate::fleeting`).
 
 use super::consumer::{Consumer, ConsumerKey, ConsumerSpec, Consumers, KeyOrder, KeySharedMode, PERMITS_MAX, SubType};
-use super::elect::elect;
+use super::elect::{Candidates, note_change};
 use super::filter::Filter;
 use super::key_shared::KeyRanges;
 use super::meters::{ConsumerMeters, Sent};
-use super::roster::Roster;
+use super::roster::{Readiness, Roster};
 use super::route::Split;
 use super::{FlowError, SubscribeError, refused};
 use crate::accounting::Amount;
@@ -44,7 +44,7 @@ pub(crate) struct FleetingMessage<'a> {
 #[derive(Debug)]
 enum Choice {
     /// One gets everything.
-    Active(Option<ConsumerKey>),
+    Active(Option<ConsumerKey>, Candidates),
     RoundRobin(Roster),
     ByKey {
         ranges: KeyRanges,
@@ -67,11 +67,19 @@ pub(crate) struct FleetingSubscription {
     drops: Drops,
 }
 
+fn readiness(consumers: &Consumers, out: &Outbox, key: ConsumerKey) -> Readiness {
+    match consumers.get(key).is_some_and(|consumer| consumer.permits > 0) {
+        false => Readiness::Exhausted,
+        true if out.writable(key.conn) => Readiness::Ready,
+        true => Readiness::Blocked,
+    }
+}
+
 impl FleetingSubscription {
     /// The subscription that the first consumer brings, without it.
     pub(crate) fn for_first(spec: &ConsumerSpec) -> Self {
         let choice = match spec.sub_type {
-            SubType::Exclusive | SubType::Failover => Choice::Active(None),
+            SubType::Exclusive | SubType::Failover => Choice::Active(None, Candidates::default()),
             SubType::Shared => Choice::RoundRobin(Roster::default()),
             SubType::KeyShared => {
                 let key_shared = spec.key_shared.clone().unwrap_or_default();
@@ -109,15 +117,19 @@ impl FleetingSubscription {
         self.filter.take_in(&spec).map_err(|error| refused(Why::KeysTaken, error.to_string()))?;
         let key = spec.key;
         match &mut self.choice {
-            Choice::Active(_) => self.unannounced.push(key),
+            Choice::Active(..) => self.unannounced.push(key),
             Choice::RoundRobin(roster) => roster.add(key, spec.priority_level),
             Choice::ByKey { ranges, .. } => match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
                 None | Some(KeySharedMode::AutoSplit) => ranges.share_with(key),
                 Some(KeySharedMode::Sticky(named)) => ranges.stick(key, named),
             }
+            .map(drop)
             .map_err(|error| refused(Why::KeysTaken, error.to_string()))?,
         }
         self.consumers.insert(spec, Position::EARLIEST);
+        if let (Choice::Active(_, candidates), Some(consumer)) = (&mut self.choice, self.consumers.get(key)) {
+            candidates.add(consumer, partition);
+        }
         self.elect(partition);
         Ok(())
     }
@@ -142,14 +154,14 @@ impl FleetingSubscription {
                 let words = "its consumers use another Key_Shared mode or another rule for out-of-order delivery";
                 busy(format!("Subscription is of different type: '{name}': {words}"))
             }
-            Choice::Active(_) | Choice::RoundRobin(_) | Choice::ByKey { .. } => Ok(()),
+            Choice::Active(..) | Choice::RoundRobin(_) | Choice::ByKey { .. } => Ok(()),
         }
     }
 
     /// Who has the place that a consumer was refused; nobody when it would be refused all the same.
     pub(crate) fn in_the_way(&self, spec: &ConsumerSpec, error: &SubscribeError) -> BTreeSet<ConsumerKey> {
         match (error.why, &self.choice, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
-            (Why::ConsumerBusy, _, _) => self.keys().into_iter().collect(),
+            (Why::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
             (Why::KeysTaken, Choice::ByKey { ranges, .. }, Some(KeySharedMode::Sticky(named))) => {
                 ranges.owners_within(named)
             }
@@ -159,30 +171,31 @@ impl FleetingSubscription {
 
     /// The consumer closed or its connection is gone.
     pub(crate) fn remove(&mut self, key: ConsumerKey, partition: i32, out: &mut Outbox) {
-        if self.consumers.remove(key).is_none() {
-            return;
-        }
+        let Some(consumer) = self.consumers.remove(key) else { return };
         match &mut self.choice {
-            Choice::Active(_) => self.unannounced.retain(|waiting| *waiting != key),
+            Choice::Active(_, candidates) => {
+                candidates.remove(&consumer, partition);
+                self.unannounced.retain(|waiting| *waiting != key);
+            }
             Choice::RoundRobin(roster) => roster.remove(key),
-            Choice::ByKey { ranges, split: Split::Auto, .. } => ranges.share_out(key),
-            Choice::ByKey { ranges, split: Split::Sticky, .. } => ranges.unstick(key),
+            Choice::ByKey { ranges, split: Split::Auto, .. } => drop(ranges.share_out(key)),
+            Choice::ByKey { ranges, split: Split::Sticky, .. } => drop(ranges.unstick(key)),
         }
         self.elect(partition);
         self.announce(out);
     }
 
     fn elect(&mut self, partition: i32) {
-        let Choice::Active(active) = &mut self.choice else { return };
-        let elected = elect(&self.consumers, partition);
-        if std::mem::replace(active, elected) != elected {
-            self.unannounced = self.consumers.keys();
+        let Choice::Active(active, candidates) = &mut self.choice else { return };
+        let former = std::mem::replace(active, candidates.elect(partition));
+        if former != *active {
+            note_change(&mut self.unannounced, &self.consumers, [former, *active]);
         }
     }
 
     /// Tells whoever must know which consumer is active.
     pub(crate) fn announce(&mut self, out: &mut Outbox) {
-        let Choice::Active(active) = self.choice else { return };
+        let Choice::Active(active, _) = self.choice else { return };
         for key in std::mem::take(&mut self.unannounced).into_iter().filter(|_| self.kind == SubType::Failover) {
             out.tell(key.conn, Fact::Active { consumer_id: key.consumer_id, is_active: active == Some(key) });
         }
@@ -201,6 +214,9 @@ impl FleetingSubscription {
         consumer.permits += i64::from(permits);
         consumer.meters.record_flow(now);
         self.traffic.last_flow_ms = now.wall_ms;
+        if let Choice::RoundRobin(roster) = &mut self.choice {
+            roster.resume(key);
+        }
         Ok(())
     }
 
@@ -251,7 +267,7 @@ impl FleetingSubscription {
     }
 
     /// Whether a message would be dropped only because a connection is full.
-    pub(crate) fn finds_full(&self, hints: &PayloadHints, out: &Outbox) -> bool {
+    pub(crate) fn finds_full(&mut self, hints: &PayloadHints, out: &Outbox) -> bool {
         self.find(hints, out) == Err(Reason::ConnectionFull)
     }
 
@@ -259,31 +275,29 @@ impl FleetingSubscription {
     fn choose(&mut self, hints: &PayloadHints, out: &Outbox) -> Result<ConsumerKey, Reason> {
         let found = self.find(hints, out)?;
         let Self { consumers, choice: Choice::RoundRobin(roster), .. } = self else { return Ok(found) };
-        let takes = |key: ConsumerKey| consumers.get(key).is_some_and(|one| one.permits > 0) && out.writable(key.conn);
-        let chosen = roster.pick(takes);
+        let chosen = roster.pick(|key| readiness(consumers, out, key));
         roster.end_turn(); // Each message has its own.
         Ok(chosen.unwrap_or(found))
     }
 
     /// A consumer that can take a message; of several whose it may be, any.
-    fn find(&self, hints: &PayloadHints, out: &Outbox) -> Result<ConsumerKey, Reason> {
-        let wants = |key: ConsumerKey| self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
-        let owner = match &self.choice {
+    fn find(&mut self, hints: &PayloadHints, out: &Outbox) -> Result<ConsumerKey, Reason> {
+        let readiness = |key| readiness(&self.consumers, out, key);
+        let owner = match &mut self.choice {
             Choice::RoundRobin(roster) => {
-                let anybody = roster.iter().find(|key| wants(*key) && out.writable(key.conn));
-                return anybody.ok_or_else(|| match roster.iter().any(wants) {
-                    true => Reason::ConnectionFull,
-                    false => Reason::NoPermits,
-                });
+                roster.unblock(|conn| out.writable(conn));
+                let anybody = roster.able(readiness).next();
+                return anybody
+                    .ok_or_else(|| if roster.has_blocked() { Reason::ConnectionFull } else { Reason::NoPermits });
             }
-            Choice::Active(active) => *active,
+            Choice::Active(active, _) => *active,
             Choice::ByKey { ranges, .. } => ranges.owner(sticky_key_slot(key_hash(hints))),
         };
-        match owner {
-            None => Err(Reason::NoConsumer),
-            Some(key) if !wants(key) => Err(Reason::NoPermits),
-            Some(key) if !out.writable(key.conn) => Err(Reason::ConnectionFull),
-            Some(key) => Ok(key),
+        let owner = owner.ok_or(Reason::NoConsumer)?;
+        match readiness(owner) {
+            Readiness::Ready => Ok(owner),
+            Readiness::Exhausted => Err(Reason::NoPermits),
+            Readiness::Blocked => Err(Reason::ConnectionFull),
         }
     }
 
@@ -316,7 +330,7 @@ impl FleetingSubscription {
     /// Everything that tools show of it.
     pub(crate) fn stats(&self, now: Now) -> SubscriptionStats {
         let active = match self.choice {
-            Choice::Active(active) => active.and_then(|key| self.consumers.get(key)),
+            Choice::Active(active, _) => active.and_then(|key| self.consumers.get(key)),
             Choice::RoundRobin(_) | Choice::ByKey { .. } => None,
         };
         let mut stats = SubscriptionStats {

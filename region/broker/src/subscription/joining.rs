@@ -7,18 +7,24 @@ use super::single_active::SingleActive;
 use super::{Dispatcher, SubscribeError, Subscription, refused};
 use crate::env::Env;
 use crate::fact::Why;
+use crate::io::ConnId;
 use std::collections::BTreeSet;
 
 impl Subscription {
     /// Who has the place that a consumer was refused; nobody when it would be refused all the same.
     pub fn in_the_way(&self, spec: &ConsumerSpec, error: &SubscribeError) -> BTreeSet<ConsumerKey> {
         match (error.why, &self.dispatcher, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
-            (Why::ConsumerBusy, _, _) => self.consumer_keys().into_iter().collect(),
+            (Why::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
             (Why::KeysTaken, Dispatcher::Shared(shared), Some(KeySharedMode::Sticky(named))) => {
                 shared.route.by_key().map(|by_key| by_key.owners_within(named)).unwrap_or_default()
             }
             _ => BTreeSet::new(),
         }
+    }
+
+    /// The consumers of one connection.
+    pub fn consumer_keys_of(&self, conn: ConnId) -> impl Iterator<Item = ConsumerKey> + '_ {
+        self.consumers.keys_of(conn)
     }
 
     pub(super) fn dispatcher_for(&mut self, first: &ConsumerSpec, env: &Env<'_>) -> Dispatcher {

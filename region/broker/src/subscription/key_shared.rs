@@ -12,6 +12,7 @@
 
 use super::consumer::ConsumerKey;
 use super::shares::Deal;
+use super::slot_table::{Piece, SLOTS, SlotTable};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Slots from `start` to `end`, both inclusive.
@@ -21,8 +22,19 @@ pub struct SlotRange {
     pub end: u16,
 }
 
-/// All slots.
-pub(super) const SLOTS: u32 = 1 << 16;
+impl SlotRange {
+    fn of(piece: Piece) -> Self {
+        let slot = |slot: u32| u16::try_from(slot).unwrap_or(u16::MAX);
+        Self { start: slot(piece.start), end: slot(piece.end - 1) }
+    }
+}
+
+/// Ranges whose owner changed, each with its former owner; where there was none, with the new one.
+pub type MovedRanges = Vec<(SlotRange, ConsumerKey)>;
+
+fn moved(pieces: impl IntoIterator<Item = Piece>) -> MovedRanges {
+    pieces.into_iter().map(|piece| (SlotRange::of(piece), piece.owner)).collect()
+}
 
 /// Why a consumer gets no range.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,8 +52,7 @@ pub enum RangeError {
 /// The division of the slots among consumers.
 #[derive(Clone, Debug, Default)]
 pub struct KeyRanges {
-    /// Ascending.
-    ranges: Vec<(SlotRange, ConsumerKey)>,
+    table: SlotTable,
 }
 
 impl KeyRanges {
@@ -53,48 +64,44 @@ impl KeyRanges {
     ///
     /// # Errors
     /// [`RangeError::NothingToSplit`] when there are as many consumers as slots.
-    pub fn share_with(&mut self, consumer: ConsumerKey) -> Result<(), RangeError> {
-        assert!(self.ranges.iter().all(|(_, owner)| *owner != consumer), "KeyRanges I2: a newcomer has no range yet");
-        let mut deal = Deal::of(&self.ranges);
-        if deal.consumers() >= SLOTS as usize {
-            return Err(RangeError::NothingToSplit { consumers: deal.consumers() });
+    pub fn share_with(&mut self, consumer: ConsumerKey) -> Result<MovedRanges, RangeError> {
+        assert!(self.table.share(consumer) == 0, "KeyRanges I2: a newcomer has no range yet");
+        if self.table.owners() >= SLOTS as usize {
+            return Err(RangeError::NothingToSplit { consumers: self.table.owners() });
         }
-        deal.join(consumer);
-        self.ranges = deal.ranges();
-        Ok(())
+        Ok(moved(Deal::join(&mut self.table, consumer)))
     }
 
     /// Divides the slots of an auto-split consumer that left among the others (I2). Unknown consumers own nothing.
-    pub fn share_out(&mut self, consumer: ConsumerKey) {
-        let mut deal = Deal::of(&self.ranges);
-        if deal.leave(consumer) {
-            self.ranges = deal.ranges();
-        }
+    pub fn share_out(&mut self, consumer: ConsumerKey) -> MovedRanges {
+        moved(Deal::leave(&mut self.table, consumer))
     }
 
-    /// Gives `consumer` exactly the named ranges, `(start, end)` inclusive.
+    /// Gives a new consumer exactly the named ranges, `(start, end)` inclusive.
     ///
     /// # Errors
     /// [`RangeError`] when there is none, one is malformed, or two overlap; nothing changed then.
-    pub fn stick(&mut self, consumer: ConsumerKey, named: &[(i32, i32)]) -> Result<(), RangeError> {
+    pub fn stick(&mut self, consumer: ConsumerKey, named: &[(i32, i32)]) -> Result<MovedRanges, RangeError> {
         if named.is_empty() {
             return Err(RangeError::NoRange);
         }
-        let mut after: BTreeMap<u16, _> =
-            self.ranges.iter().map(|(range, owner)| (range.start, (*range, *owner))).collect();
-        for &(start, end) in named {
-            let range = match (u16::try_from(start), u16::try_from(end)) {
-                (Ok(start), Ok(end)) if start <= end => SlotRange { start, end },
-                _ => return Err(RangeError::Malformed { start, end }),
-            };
-            let below = after.range(..=range.end).next_back().map(|(_, (with, _))| *with);
-            if let Some(with) = below.filter(|with| with.end >= range.start) {
-                let SlotRange { start, end } = range;
-                return Err(RangeError::Overlap { start, end, with_start: with.start, with_end: with.end }); // I1
-            }
-            after.insert(range.start, (range, consumer));
+        if let Err(error) = named.iter().try_for_each(|range| self.stick_one(consumer, *range)) {
+            self.table.remove_owner(consumer);
+            return Err(error);
         }
-        self.ranges = after.into_values().collect();
+        Ok(moved(self.table.pieces_of(consumer)))
+    }
+
+    fn stick_one(&mut self, owner: ConsumerKey, (start, end): (i32, i32)) -> Result<(), RangeError> {
+        let (start, end) = match (u16::try_from(start), u16::try_from(end)) {
+            (Ok(start), Ok(end)) if start <= end => (start, end),
+            _ => return Err(RangeError::Malformed { start, end }),
+        };
+        let piece = Piece { start: start.into(), end: u32::from(end) + 1, owner };
+        if let Some(with) = self.table.overlapping(piece.start, piece.end).next().map(SlotRange::of) {
+            return Err(RangeError::Overlap { start, end, with_start: with.start, with_end: with.end }); // I1
+        }
+        self.table.insert(piece);
         Ok(())
     }
 
@@ -109,40 +116,36 @@ impl KeyRanges {
         for (start, end) in named {
             let start = seen_up_to.map_or(Some(start), |seen: u16| Some(start.max(seen.checked_add(1)?)));
             let Some(start) = start.filter(|start| *start <= end) else { continue };
-            let first = self.ranges.partition_point(|(range, _)| range.end < start);
-            let overlapping = self.ranges.iter().skip(first).take_while(|(range, _)| range.start <= end);
-            owners.extend(overlapping.map(|(_, owner)| *owner));
+            owners.extend(self.table.overlapping(start.into(), u32::from(end) + 1).map(|piece| piece.owner));
             seen_up_to = Some(end);
         }
         owners
     }
 
     /// Takes every range of a sticky consumer that left; nobody inherits them (I3).
-    pub fn unstick(&mut self, consumer: ConsumerKey) {
-        self.ranges.retain(|(_, owner)| *owner != consumer);
+    pub fn unstick(&mut self, consumer: ConsumerKey) -> MovedRanges {
+        moved(self.table.remove_owner(consumer))
     }
 
     /// Who serves `slot`.
     pub fn owner(&self, slot: u16) -> Option<ConsumerKey> {
-        let above = self.ranges.partition_point(|(range, _)| range.start <= slot);
-        let (range, owner) = self.ranges.get(above.checked_sub(1)?)?;
-        (slot <= range.end).then_some(*owner)
+        self.table.at(slot.into()).map(|piece| piece.owner)
     }
 
     /// The ranges of one consumer, ascending.
     pub fn ranges_of(&self, consumer: ConsumerKey) -> Vec<SlotRange> {
-        self.ranges.iter().filter(|(_, owner)| *owner == consumer).map(|(range, _)| *range).collect()
+        let mut ranges: Vec<SlotRange> = self.table.pieces_of(consumer).map(SlotRange::of).collect();
+        ranges.sort_unstable();
+        ranges
     }
 
     /// The ranges of every consumer, ascending.
     pub fn by_owner(&self) -> BTreeMap<ConsumerKey, Vec<SlotRange>> {
-        let mut all: BTreeMap<ConsumerKey, Vec<SlotRange>> = BTreeMap::new();
-        self.ranges.iter().for_each(|(range, owner)| all.entry(*owner).or_default().push(*range));
-        all
+        self.table.shares().map(|(_, owner)| (owner, self.ranges_of(owner))).collect()
     }
 
     /// All ranges, ascending, with their owners.
     pub fn iter(&self) -> impl Iterator<Item = (SlotRange, ConsumerKey)> + '_ {
-        self.ranges.iter().copied()
+        self.table.iter().map(|piece| (SlotRange::of(piece), piece.owner))
     }
 }

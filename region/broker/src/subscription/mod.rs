@@ -24,6 +24,7 @@
 
 mod acks;
 mod analysis;
+mod capacity;
 mod chunks;
 mod consumer;
 mod cursor_ops;
@@ -52,6 +53,7 @@ mod route;
 mod shared;
 mod shares;
 mod single_active;
+mod slot_table;
 
 #[cfg(test)]
 mod tests_acks;
@@ -86,14 +88,17 @@ use crate::ask::{FailAsk, GiveBackAsk};
 use crate::fact::Why;
 use crate::rare::Rare;
 pub(crate) use analysis::analyze;
+#[cfg(test)]
+pub(crate) use consumer::VISITS;
 pub use consumer::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 pub(crate) use elect::distance;
 pub use filter::{FILTERS, RULE_PROPERTY, check_rule};
 pub(crate) use fleeting::{FleetingMessage, FleetingSubscription};
-pub use key_shared::{KeyRanges, RangeError, SlotRange};
+pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
 pub use moves::MoveReply;
 pub(crate) use moves::leave;
 pub use numbers::ConsumerReport;
+pub(crate) use pace::CALL_ENTRIES_MAX;
 
 use crate::env::{Env, SubId};
 use base::{Mono, Position, SubscriptionName, earliest};
@@ -268,12 +273,10 @@ impl Subscription {
 
     /// The consumer closed or its connection is gone: what lay with it goes to others.
     pub fn remove_consumer(&mut self, key: ConsumerKey, env: &mut Env<'_>) {
-        if self.consumers.remove(key).is_none() {
-            return;
-        }
+        let Some(consumer) = self.consumers.remove(key) else { return };
         match self.split() {
             (Dispatcher::Idle, _) => {}
-            (Dispatcher::Single(single), mut members) => single.remove(key, &mut members, env),
+            (Dispatcher::Single(single), mut members) => single.remove(&consumer, &mut members, env),
             (Dispatcher::Shared(shared), mut members) => shared.remove(key, &mut members, env),
         }
         self.acknowledge_dropped(env);
@@ -293,6 +296,9 @@ impl Subscription {
         consumer.permits += i64::from(permits);
         consumer.meters.record_flow(env.now);
         self.meters.traffic.last_flow_ms = env.now.wall_ms;
+        if let Dispatcher::Shared(shared) = &mut self.dispatcher {
+            shared.resume(key);
+        }
         self.dispatch(env);
         Ok(())
     }
@@ -379,6 +385,9 @@ impl Subscription {
     /// New limits take effect at once.
     pub fn set_options(&mut self, options: SubscriptionOptions, env: &mut Env<'_>) {
         self.options = options;
+        if let Dispatcher::Shared(shared) = &mut self.dispatcher {
+            shared.resume_all();
+        }
         self.dispatch(env);
     }
 
@@ -415,11 +424,6 @@ impl Subscription {
     /// The type that the last consumers gave it; `None` before the first.
     pub fn kind(&self) -> Option<SubType> {
         self.kind
-    }
-
-    /// The connected consumers, in key order.
-    pub fn consumer_keys(&self) -> Vec<ConsumerKey> {
-        self.consumers.keys()
     }
 
     /// Where the next read of the log starts; `None` while nobody is connected.

@@ -21,7 +21,7 @@ pub(super) const READ_BYTES_MAX: u64 = 1 << 20;
 /// Bytes that a read may ask for when a connection's window is nearly full.
 const READ_BYTES_MIN: u64 = 16 << 10;
 /// Entries that one call may send.
-pub(super) const CALL_ENTRIES_MAX: u32 = 1024;
+pub(crate) const CALL_ENTRIES_MAX: u32 = 1024;
 /// How long to wait when the log is too busy to read.
 const BUSY_WAIT: Duration = Duration::from_millis(20);
 

@@ -9,6 +9,7 @@
 
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// Read before, to be sent again.
 #[derive(Debug, Default)]
@@ -50,15 +51,11 @@ impl Replay {
         self.by_slot.range((slot, BEFORE_ALL)..=(slot, AFTER_ALL)).map(|(_, position)| *position)
     }
 
-    /// Every slot that something waits for, ascending.
-    pub(super) fn occupied_slots(&self) -> Vec<u16> {
-        let mut slots = Vec::new();
-        let mut next = self.by_slot.first().copied();
-        while let Some((slot, _)) = next {
-            slots.push(slot);
-            next = slot.checked_add(1).and_then(|above| self.by_slot.range((above, BEFORE_ALL)..).next().copied());
-        }
-        slots
+    /// The slots within `slots` that something waits for, ascending.
+    pub(super) fn occupied_slots(&self, slots: RangeInclusive<u16>) -> impl Iterator<Item = u16> + '_ {
+        let (first, last) = slots.into_inner();
+        let from = |slot: u16| self.by_slot.range((slot, BEFORE_ALL)..).next().map(|(slot, _)| *slot);
+        std::iter::successors(from(first), move |slot| from(slot.checked_add(1)?)).take_while(move |slot| *slot <= last)
     }
 
     /// Positions at or below `position`.

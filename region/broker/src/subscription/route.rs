@@ -9,13 +9,14 @@
 //! - I2  `ready` holds, by owner, exactly the slots that something waits for in the replay queue, that have an owner, and
 //!   whose oldest waiting entry may go to this owner.
 
+use super::capacity::Capacity;
 use super::chunks::{self, Chunks};
 use super::consumer::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, SubType};
 use super::draining::SlotHolders;
-use super::key_shared::{KeyRanges, RangeError};
+use super::key_shared::{KeyRanges, MovedRanges, RangeError};
 use super::replay::Replay;
 use super::retrying::Retrying;
-use super::roster::Roster;
+use super::roster::{Readiness, Roster};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::payload::{PayloadHints, key_hash, sticky_key_slot};
@@ -23,8 +24,8 @@ use wire::payload::{PayloadHints, key_hash, sticky_key_slot};
 /// The rule by which consumers are chosen.
 #[derive(Debug)]
 pub(super) enum Route {
-    RoundRobin(Roster, Chunks),
-    ByKey(ByKey),
+    RoundRobin(Chunks),
+    ByKey(Box<ByKey>),
 }
 
 /// Whether an entry was read from the log just now or waits in the replay queue.
@@ -43,6 +44,8 @@ pub(super) struct ByKey {
     holders: SlotHolders,
     retrying: Retrying,
     ready: BTreeMap<ConsumerKey, BTreeSet<u16>>,
+    /// The owners in `ready` that are not known to be unable to take a message.
+    awake: BTreeSet<ConsumerKey>,
     /// Slots whose former owner gave back its last entry.
     drained_total: u64,
 }
@@ -67,18 +70,19 @@ impl Route {
     /// The rule that the first consumer of a subscription brings.
     pub(super) fn for_first(spec: &ConsumerSpec) -> Self {
         if spec.sub_type != SubType::KeyShared {
-            return Self::RoundRobin(Roster::default(), Chunks::default());
+            return Self::RoundRobin(Chunks::default());
         }
         let key_shared = spec.key_shared.clone().unwrap_or_default();
-        Self::ByKey(ByKey {
+        Self::ByKey(Box::new(ByKey {
             ranges: KeyRanges::new(),
             split: Split::of(&key_shared.mode),
             order: key_shared.order,
             holders: SlotHolders::default(),
             retrying: Retrying::default(),
             ready: BTreeMap::new(),
+            awake: BTreeSet::new(),
             drained_total: 0,
-        })
+        }))
     }
 
     /// Takes a consumer in. The caller refused those of another mode before.
@@ -86,31 +90,23 @@ impl Route {
     /// # Errors
     /// [`RangeError`] when it gets no range; nothing changed then.
     pub(super) fn add(&mut self, spec: &ConsumerSpec, replay: &Replay) -> Result<(), RangeError> {
-        match self {
-            Self::RoundRobin(roster, _) => roster.add(spec.key, spec.priority_level),
-            Self::ByKey(by_key) => {
-                match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
-                    None | Some(KeySharedMode::AutoSplit) => by_key.ranges.share_with(spec.key)?,
-                    Some(KeySharedMode::Sticky(named)) => by_key.ranges.stick(spec.key, named)?,
-                }
-                by_key.refresh_all(replay);
-            }
-        }
+        let Self::ByKey(by_key) = self else { return Ok(()) };
+        let moved = match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
+            None | Some(KeySharedMode::AutoSplit) => by_key.ranges.share_with(spec.key)?,
+            Some(KeySharedMode::Sticky(named)) => by_key.ranges.stick(spec.key, named)?,
+        };
+        by_key.refresh_moved(moved, replay);
         Ok(())
     }
 
     /// A consumer left. What it held is released entry by entry before.
     pub(super) fn remove(&mut self, key: ConsumerKey, replay: &Replay) {
-        match self {
-            Self::RoundRobin(roster, _) => roster.remove(key),
-            Self::ByKey(by_key) => {
-                match by_key.split {
-                    Split::Auto => by_key.ranges.share_out(key),
-                    Split::Sticky => by_key.ranges.unstick(key),
-                }
-                by_key.refresh_all(replay);
-            }
-        }
+        let Self::ByKey(by_key) = self else { return };
+        let moved = match by_key.split {
+            Split::Auto => by_key.ranges.share_out(key),
+            Split::Sticky => by_key.ranges.unstick(key),
+        };
+        by_key.refresh_moved(moved, replay);
     }
 
     pub(super) fn by_key(&self) -> Option<&ByKey> {
@@ -139,12 +135,14 @@ impl Route {
         slot: u16,
         source: Source,
         replay: &Replay,
-        can_take: impl Fn(ConsumerKey) -> bool,
+        roster: &mut Roster,
+        capacity: &Capacity<'_, '_>,
     ) -> Option<ConsumerKey> {
+        let can_take = |key| capacity.readiness(key) == Readiness::Ready;
         match self {
-            Self::RoundRobin(roster, chunks) => match chunks.allows(slot, source, replay)? {
+            Self::RoundRobin(chunks) => match chunks.allows(slot, source, replay)? {
                 Some(holder) => Some(holder).filter(|holder| can_take(*holder)),
-                None => roster.pick(can_take),
+                None => roster.pick(|key| capacity.readiness(key)),
             },
             Self::ByKey(by_key) => by_key.choose(slot, source, replay).filter(|owner| can_take(*owner)),
         }
@@ -153,7 +151,7 @@ impl Route {
     /// An entry of `slot` went to `key`.
     pub(super) fn take(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
-            Self::RoundRobin(_, chunks) => chunks.take(slot, key),
+            Self::RoundRobin(chunks) => chunks.take(slot, key),
             Self::ByKey(by_key) if by_key.order == KeyOrder::Kept => {
                 by_key.holders.take(slot, key);
                 by_key.refresh(slot, replay);
@@ -165,7 +163,7 @@ impl Route {
     /// An entry of `slot` no longer lies with `key`.
     pub(super) fn release(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
-            Self::RoundRobin(_, chunks) => chunks.release(slot),
+            Self::RoundRobin(chunks) => chunks.release(slot),
             Self::ByKey(by_key) if by_key.order == KeyOrder::Kept => {
                 by_key.holders.release(slot);
                 if by_key.holders.is_free(slot) && by_key.ranges.owner(slot) != Some(key) {
@@ -210,33 +208,29 @@ impl Route {
         }
     }
 
-    /// What sending ends: the next entry of a Shared subscription goes to the next consumer.
-    pub(super) fn end_turn(&mut self) {
-        if let Self::RoundRobin(roster, _) = self {
-            roster.end_turn();
+    /// The consumer may be able to take messages again.
+    pub(super) fn resume(&mut self, key: ConsumerKey) {
+        if let Self::ByKey(by_key) = self
+            && by_key.ready.contains_key(&key)
+        {
+            by_key.awake.insert(key);
         }
     }
 
-    /// Up to `count` waiting entries that could go out now, ascending. `permits` says how many messages a consumer can
-    /// take, 0 for none.
+    /// Up to `count` waiting entries that could go out now, ascending. All consumers together have `permits`.
     pub(super) fn candidates(
-        &self,
+        &mut self,
         replay: &Replay,
-        count: usize,
-        permits: impl Fn(ConsumerKey) -> usize,
+        (count, permits): (usize, usize),
+        roster: &mut Roster,
+        capacity: &Capacity<'_, '_>,
     ) -> Vec<Position> {
         match self {
-            Self::RoundRobin(roster, chunks) => {
-                let mut room = 0;
-                for key in roster.iter() {
-                    room = count.min(room + permits(key));
-                    if room == count {
-                        break;
-                    }
-                }
-                chunks.candidates(replay, room, |key| permits(key) > 0)
+            _ if replay.len() == 0 => Vec::new(),
+            Self::RoundRobin(chunks) => {
+                chunks.candidates(replay, count.min(permits), |key| capacity.readiness(key) == Readiness::Ready)
             }
-            Self::ByKey(by_key) => by_key.candidates(replay, count, permits),
+            Self::ByKey(by_key) => by_key.candidates(replay, count, roster, capacity),
         }
     }
 }
@@ -305,30 +299,63 @@ impl ByKey {
         });
         if is_ready {
             self.ready.entry(owner).or_default().insert(slot); // I2
-        } else if let Some(ready) = self.ready.get_mut(&owner) {
-            ready.remove(&slot);
-            if ready.is_empty() {
-                self.ready.remove(&owner);
+            self.awake.insert(owner);
+        } else {
+            self.remove_ready(owner, slot);
+        }
+    }
+
+    fn remove_ready(&mut self, owner: ConsumerKey, slot: u16) {
+        if self.ready.get_mut(&owner).is_some_and(|ready| ready.remove(&slot) && ready.is_empty()) {
+            self.ready.remove(&owner);
+            self.awake.remove(&owner);
+        }
+    }
+
+    /// These ranges changed their owners.
+    fn refresh_moved(&mut self, moved: MovedRanges, replay: &Replay) {
+        for (range, former) in moved {
+            for slot in replay.occupied_slots(range.start..=range.end) {
+                self.remove_ready(former, slot);
+                self.refresh(slot, replay);
             }
         }
     }
 
-    /// The ranges changed.
-    fn refresh_all(&mut self, replay: &Replay) {
-        self.ready.clear();
-        for slot in replay.occupied_slots() {
-            self.refresh(slot, replay);
+    /// Up to `count` owners that can take a waiting entry. Those found unable are passed over until they are resumed.
+    fn able_owners(&mut self, count: usize, roster: &mut Roster, capacity: &Capacity<'_, '_>) -> Vec<ConsumerKey> {
+        let (mut able, mut unable) = (Vec::new(), Vec::new());
+        for &owner in &self.awake {
+            let readiness = capacity.readiness(owner);
+            if readiness != Readiness::Ready {
+                roster.park(owner, readiness);
+                unable.push(owner);
+            } else if self.ready.get(&owner).is_some_and(|slots| slots.iter().any(|slot| self.retrying.goes_on(*slot)))
+            {
+                able.push(owner);
+            }
+            if able.len() == count {
+                break;
+            }
         }
+        for owner in unable {
+            self.awake.remove(&owner);
+        }
+        able
     }
 
-    /// Only those for whom something is ready are looked at: the rest costs nothing.
-    fn candidates(&self, replay: &Replay, count: usize, permits: impl Fn(ConsumerKey) -> usize) -> Vec<Position> {
-        let able = self.ready.iter().map(|(owner, slots)| (permits(*owner), slots));
-        let able: Vec<(usize, &BTreeSet<u16>)> = able.filter(|(permits, _)| *permits > 0).collect();
-        let share = (count / able.len().max(1)).max(1);
+    fn candidates(
+        &mut self,
+        replay: &Replay,
+        count: usize,
+        roster: &mut Roster,
+        capacity: &Capacity<'_, '_>,
+    ) -> Vec<Position> {
+        let able = self.able_owners(count, roster, capacity);
+        let share = count / able.len().max(1);
         let mut found = Vec::new();
-        for (permits, slots) in able {
-            let mut room = permits.min(share);
+        for (owner, slots) in able.iter().filter_map(|owner| self.ready.get_key_value(owner)) {
+            let mut room = usize::try_from(capacity.permits(*owner)).unwrap_or(0).min(share);
             for slot in slots.iter().filter(|slot| self.retrying.goes_on(**slot)) {
                 if room == 0 {
                     break;

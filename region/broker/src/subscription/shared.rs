@@ -19,12 +19,14 @@
 //! **Tests**  `tests_shared.rs`, `tests_key_shared.rs`, `tests_model.rs`.
 
 use super::SubscriptionOptions;
+use super::capacity::{Capacity, Room};
 use super::consumer::{ConsumerKey, ConsumerSpec};
 use super::deliver::{Members, Unacked, cursor, mark_delete, pass_over_acked};
 use super::key_shared::RangeError;
-use super::pace::{CALL_ENTRIES_MAX, Pace, READ_BYTES_MAX, READ_ENTRIES_MAX, window};
+use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
 use super::pending::{ENTRIES_MAX, Pending, PendingEntry};
 use super::replay::{Delayed, Replay};
+use super::roster::{Readiness, Roster};
 use super::route::{Route, Source};
 use crate::env::Env;
 use base::{Mono, Position, earliest};
@@ -43,6 +45,7 @@ const RUN_GAP_MAX: i64 = 4;
 #[derive(Debug)]
 pub(super) struct Shared {
     pub(super) route: Route,
+    roster: Roster,
     pub(super) replay: Replay,
     pub(super) delayed: Delayed,
     pub(super) pending: Pending,
@@ -71,17 +74,11 @@ enum Offer {
     Hold,
 }
 
-/// How much all consumers together can take.
-#[derive(Clone, Copy, Debug)]
-struct Room {
-    permits: i64,
-    bytes: u64,
-}
-
 impl Shared {
     pub(super) fn new(first: &ConsumerSpec, members: &Members<'_>, env: &Env<'_>) -> Self {
         Self {
             route: Route::for_first(first),
+            roster: Roster::default(),
             replay: Replay::default(),
             delayed: Delayed::default(),
             pending: Pending::default(),
@@ -98,7 +95,20 @@ impl Shared {
     /// # Errors
     /// [`RangeError`] when it gets no key range.
     pub(super) fn add(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
-        self.route.add(spec, &self.replay)
+        self.route.add(spec, &self.replay)?;
+        self.roster.add(spec.key, spec.priority_level);
+        Ok(())
+    }
+
+    /// The consumer has more permits or fewer unacknowledged messages.
+    pub(super) fn resume(&mut self, key: ConsumerKey) {
+        self.roster.resume(key);
+        self.route.resume(key);
+    }
+
+    /// The limit on unacknowledged messages may be higher.
+    pub(super) fn resume_all(&mut self) {
+        self.roster.exhausted().collect::<Vec<_>>().into_iter().for_each(|key| self.resume(key));
     }
 
     /// A consumer was removed from `members`: what lay with it goes to others.
@@ -106,8 +116,10 @@ impl Shared {
         for (position, entry) in self.pending.take_consumer(key) {
             self.route.release(entry.slot, key, &self.replay);
             self.enqueue(position, entry.slot);
+            env.out.work.add(1);
         }
         self.route.remove(key, &self.replay);
+        self.roster.remove(key);
         self.dispatch(members, env);
     }
 
@@ -141,10 +153,13 @@ impl Shared {
             self.route.resolve(position, &self.replay);
             let (key, entry) = self.pending.remove(position)?;
             self.route.release(entry.slot, key, &self.replay);
+            self.resume(key);
             return Some((key, u64::from(entry.messages)));
         }
         let left = cursor.batch_ack(position)?.unacked();
-        self.pending.shrink(position, left).map(|(key, less)| (key, u64::from(less)))
+        let (key, less) = self.pending.shrink(position, left)?;
+        self.resume(key);
+        Some((key, u64::from(less)))
     }
 
     /// Everything up to `mark_delete` was acknowledged at once.
@@ -173,6 +188,7 @@ impl Shared {
         }
         self.pace.begin(env.now.mono);
         self.starved = false;
+        self.roster.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
         while let Some((position, slot)) = self.delayed.take_due(env.now.wall_ms) {
             self.enqueue(position, slot);
         }
@@ -186,7 +202,7 @@ impl Shared {
         if members.filter.is_tired() {
             self.pace.let_others_run(env.now.mono);
         }
-        self.route.end_turn();
+        self.roster.end_turn();
         let wait_ms = |due_ms: u64| Duration::from_millis(due_ms.saturating_sub(env.now.wall_ms));
         self.delayed_due = self.delayed.next_due_ms().map(|due_ms| env.now.mono + wait_ms(due_ms));
     }
@@ -220,12 +236,14 @@ impl Shared {
             // I4
             return false;
         }
-        let Some(room) = self.room(members, env) else {
-            self.starved = !self.waits_for_window(members);
+        let capacity = Capacity::new(members, &self.pending, env);
+        debug_assert!(self.roster.exhausted().take(4).all(|key| capacity.readiness(key) == Readiness::Exhausted));
+        let Some(room) = capacity.room(&mut self.roster) else {
+            self.starved = !self.roster.has_blocked();
             return false;
         };
-        let permits = |key| if self.can_take(members, env, key) { permits_of(members, key) } else { 0 };
-        let waiting = self.route.candidates(&self.replay, READ_ENTRIES_MAX as usize, permits);
+        let most = (READ_ENTRIES_MAX as usize, usize::try_from(room.permits).unwrap_or(usize::MAX));
+        let waiting = self.route.candidates(&self.replay, most, &mut self.roster, &capacity);
         if !waiting.is_empty() {
             return self.send_waiting(waiting, room, members, env, left);
         }
@@ -349,7 +367,8 @@ impl Shared {
             self.hand_out(key, slot, entry, unacked, members, env);
             return Offer::Done;
         }
-        let others_can = self.route.may_wait(slot) && self.may_send(members, env) && self.room(members, env).is_some();
+        let others_can =
+            self.route.may_wait(slot) && self.may_send(members, env) && self.has_able_consumer(members, env);
         if !others_can || self.replay.len() >= look_ahead(members) {
             return Offer::Hold;
         }
@@ -362,12 +381,12 @@ impl Shared {
         if !self.may_send(members, env) {
             return None;
         }
-        let (pending, options) = (&self.pending, members.options);
-        let can_take = |key| {
-            let max = u64::from(options.unacked_max_per_consumer);
-            members.can_take(env, key) && (max == 0 || pending.unacked(key) < max)
-        };
-        self.route.choose(slot, source, &self.replay, can_take)
+        self.route.choose(slot, source, &self.replay, &mut self.roster, &Capacity::new(members, &self.pending, env))
+    }
+
+    fn has_able_consumer(&mut self, members: &Members<'_>, env: &Env<'_>) -> bool {
+        let capacity = Capacity::new(members, &self.pending, env);
+        self.roster.able(|key| capacity.readiness(key)).next().is_some()
     }
 
     fn hand_out(
@@ -389,6 +408,7 @@ impl Shared {
     pub(super) fn take_back(&mut self, position: Position) -> Option<PendingEntry> {
         let (key, entry) = self.pending.remove(position)?;
         self.route.release(entry.slot, key, &self.replay);
+        self.resume(key);
         Some(entry)
     }
 
@@ -405,7 +425,7 @@ impl Shared {
     }
 
     fn may_send(&mut self, members: &Members<'_>, env: &mut Env<'_>) -> bool {
-        !self.is_full(members.options) && self.pace.may_go_on(env)
+        !members.paused && !self.is_full(members.options) && self.pace.may_go_on(env)
     }
 
     /// Whether the limit of all consumers together is reached (I3).
@@ -413,39 +433,6 @@ impl Shared {
         let max = u64::from(options.unacked_max_per_subscription);
         (max > 0 && self.pending.unacked_total() >= max) || self.pending.len() >= ENTRIES_MAX
     }
-
-    fn can_take(&self, members: &Members<'_>, env: &Env<'_>, key: ConsumerKey) -> bool {
-        members.can_take(env, key) && self.below_limit(members, key)
-    }
-
-    fn below_limit(&self, members: &Members<'_>, key: ConsumerKey) -> bool {
-        let max = u64::from(members.options.unacked_max_per_consumer);
-        max == 0 || self.pending.unacked(key) < max
-    }
-
-    /// How much all consumers together can take, as far as one read can use it; `None` when nobody can take anything.
-    fn room(&self, members: &Members<'_>, env: &Env<'_>) -> Option<Room> {
-        let mut room = Room { permits: 0, bytes: 0 };
-        for consumer in members.consumers.iter() {
-            if self.can_take(members, env, consumer.spec.key) {
-                room.permits += consumer.permits;
-                room.bytes = READ_BYTES_MAX.min(room.bytes + window(env, consumer.spec.key.conn));
-            }
-            if room.permits >= i64::from(READ_ENTRIES_MAX) && room.bytes >= READ_BYTES_MAX {
-                break;
-            }
-        }
-        (room.permits > 0).then_some(room)
-    }
-
-    /// Whether somebody could take entries if its connection were faster.
-    fn waits_for_window(&self, members: &Members<'_>) -> bool {
-        members.consumers.iter().any(|c| c.permits > 0 && self.below_limit(members, c.spec.key))
-    }
-}
-
-fn permits_of(members: &Members<'_>, key: ConsumerKey) -> usize {
-    members.consumers.get(key).map_or(0, |consumer| usize::try_from(consumer.permits).unwrap_or(0))
 }
 
 /// I5: how many entries may wait before reading ahead stops.

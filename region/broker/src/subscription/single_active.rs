@@ -16,9 +16,9 @@
 //!
 //! **Tests**  `tests_single.rs`, `tests_model.rs`.
 
-use super::consumer::{ConsumerKey, SubType};
+use super::consumer::{Consumer, ConsumerKey, SubType};
 use super::deliver::{Members, mark_delete, pass_over_acked};
-use super::elect::elect;
+use super::elect::{Candidates, note_change};
 use super::pace::{CALL_ENTRIES_MAX, Pace, window};
 use crate::env::Env;
 use crate::fact::Fact;
@@ -33,6 +33,7 @@ pub(super) const HANDOVER_WAIT: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct SingleActive {
     sub_type: SubType,
+    candidates: Candidates,
     active: Option<ConsumerKey>,
     read_from: Position,
     pub reading: Option<ReadId>,
@@ -54,17 +55,30 @@ impl SingleActive {
     pub(super) fn new(sub_type: SubType, members: &Members<'_>, env: &Env<'_>) -> Self {
         let read_from = mark_delete(env, members.cursor).next();
         let (active, reading, handover, unannounced) = (None, None, None, Vec::new());
-        Self { sub_type, active, read_from, reading, pace: Pace::new(), handover, unannounced }
+        Self {
+            sub_type,
+            candidates: Candidates::default(),
+            active,
+            read_from,
+            reading,
+            pace: Pace::new(),
+            handover,
+            unannounced,
+        }
     }
 
     /// A consumer was added to `members`. What it must hear is pushed by [`Self::announce`].
     pub(super) fn add(&mut self, key: ConsumerKey, members: &Members<'_>, env: &Env<'_>) {
+        let Some(consumer) = members.consumers.get(key) else { return };
+        self.candidates.add(consumer, env.partition);
         self.unannounced.push(key);
         self.elect(members, env);
     }
 
     /// A consumer was removed from `members`.
-    pub(super) fn remove(&mut self, key: ConsumerKey, members: &mut Members<'_>, env: &mut Env<'_>) {
+    pub(super) fn remove(&mut self, consumer: &Consumer, members: &mut Members<'_>, env: &mut Env<'_>) {
+        let key = consumer.spec.key;
+        self.candidates.remove(consumer, env.partition);
         self.unannounced.retain(|waiting| *waiting != key);
         self.handover = self.handover.filter(|handover| handover.from != key);
         self.elect(members, env);
@@ -212,7 +226,7 @@ impl SingleActive {
 
     /// Chooses the active consumer anew; a change starts it after the mark-delete.
     fn elect(&mut self, members: &Members<'_>, env: &Env<'_>) {
-        let elected = elect(members.consumers, env.partition);
+        let elected = self.candidates.elect(env.partition);
         if elected == self.active {
             return;
         }
@@ -222,7 +236,7 @@ impl SingleActive {
             self.handover = Some(Handover { from, until: env.now.mono + HANDOVER_WAIT, sent });
         }
         self.active = elected;
-        self.unannounced = members.consumers.keys();
+        note_change(&mut self.unannounced, members.consumers, [former, elected]);
         self.rewind(members, env);
     }
 

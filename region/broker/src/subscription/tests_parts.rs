@@ -4,6 +4,7 @@ use super::consumer::ConsumerKey;
 use super::key_shared::{KeyRanges, RangeError, SlotRange};
 use super::pending::{Pending, PendingEntry, RedeliveryCounts};
 use super::replay::{Delayed, Replay};
+use super::roster::Readiness::{Exhausted, Ready};
 use super::roster::{Roster, TURN_ENTRIES_MAX};
 use super::shares::RANGES_MAX;
 use super::tests_bed::key;
@@ -52,7 +53,7 @@ fn every_consumer_has_an_even_share_however_many_come() {
 fn even_shares_of_slots_are_even_shares_of_real_keys() {
     for consumers in [3, 8, 16, 32] {
         let mut ranges = KeyRanges::new();
-        (1..=consumers).for_each(|n| ranges.share_with(key(n)).unwrap());
+        (1..=consumers).for_each(|n| drop(ranges.share_with(key(n)).unwrap()));
         let mut keys: BTreeMap<ConsumerKey, u32> = BTreeMap::new();
         for n in 0..10_000 {
             let slot = sticky_key_slot(murmur3_32(format!("order-{n}").as_bytes()));
@@ -66,7 +67,7 @@ fn even_shares_of_slots_are_even_shares_of_real_keys() {
 #[test]
 fn who_leaves_is_replaced_without_moving_anything_of_others() {
     let mut ranges = KeyRanges::new();
-    (1..=33).for_each(|n| ranges.share_with(key(n)).unwrap());
+    (1..=33).for_each(|n| drop(ranges.share_with(key(n)).unwrap()));
     for n in [17, 1, 33, 8] {
         let before = ranges.clone();
         ranges.share_out(key(n));
@@ -74,10 +75,29 @@ fn who_leaves_is_replaced_without_moving_anything_of_others() {
         assert!(off_percent(shares(&ranges).into_values()) <= 2.1);
     }
     let alone = key(2);
-    (3..=32).for_each(|n| ranges.share_out(key(n)));
+    (3..=32).for_each(|n| drop(ranges.share_out(key(n))));
     assert_eq!(ranges.iter().collect::<Vec<_>>(), vec![(SlotRange { start: 0, end: u16::MAX }, alone)]);
     ranges.share_out(alone);
     assert_eq!(ranges.owner(5), None);
+}
+
+#[test]
+fn the_ranges_that_move_per_consumer_do_not_grow_with_their_number_and_shares_stay_even() {
+    let (mut ranges, count) = (KeyRanges::new(), 1_200);
+    let mut moved = 0;
+    for step in 1..2 * count {
+        let consumers = if step <= count { step } else { 2 * count - step };
+        moved +=
+            if step <= count { ranges.share_with(key(step)).unwrap() } else { ranges.share_out(key(step - count)) }
+                .len();
+        if step % 100 == 0 {
+            let mean = 65536.0 / consumers as f64;
+            let is_even = |share: u32| (f64::from(share) - mean).abs() <= mean * 0.02 + 2.0;
+            assert!(shares(&ranges).into_values().all(is_even), "Deal I1: {consumers} consumers");
+            assert!(ranges.by_owner().values().all(|ranges| ranges.len() <= RANGES_MAX), "Deal I2");
+        }
+    }
+    assert!(moved < 2 * 1_200 * 64, "{moved} ranges moved");
 }
 
 #[test]
@@ -168,7 +188,7 @@ proptest! {
                 prop_assert_eq!(replay.first_of(slot), of_slot.first().copied());
             }
             let occupied: BTreeSet<u16> = model.values().copied().collect();
-            prop_assert_eq!(replay.occupied_slots(), occupied.into_iter().collect::<Vec<_>>());
+            prop_assert_eq!(replay.occupied_slots(0..=u16::MAX).collect::<Vec<_>>(), occupied.into_iter().collect::<Vec<_>>());
             prop_assert_eq!(replay.up_to(at(20)), model.range(..=at(20)).map(|(p, _)| *p).collect::<Vec<_>>());
         }
     }
@@ -221,12 +241,13 @@ fn the_roster_goes_round_within_the_highest_priority_that_can_take() {
     roster.add(key(3), 1);
     let mut rounds = Vec::new();
     for _ in 0..4 {
-        rounds.push(roster.pick(|_| true).unwrap());
+        rounds.push(roster.pick(|_| Ready).unwrap());
         roster.end_turn();
     }
     assert_eq!(rounds, vec![key(1), key(2), key(1), key(2)]);
-    assert_eq!(roster.pick(|k| k == key(3)), Some(key(3)), "a lower priority gets what nobody above can take");
-    assert_eq!(roster.pick(|_| false), None);
+    let only_third = |k| if k == key(3) { Ready } else { Exhausted };
+    assert_eq!(roster.pick(only_third), Some(key(3)), "a lower priority gets what nobody above can take");
+    assert_eq!(roster.pick(|_| Exhausted), None);
 }
 
 #[test]
@@ -234,7 +255,7 @@ fn a_turn_lasts_so_many_entries_at_most() {
     let mut roster = Roster::default();
     roster.add(key(1), 0);
     roster.add(key(2), 0);
-    let picked: Vec<ConsumerKey> = (0..TURN_ENTRIES_MAX * 2).map(|_| roster.pick(|_| true).unwrap()).collect();
+    let picked: Vec<ConsumerKey> = (0..TURN_ENTRIES_MAX * 2).map(|_| roster.pick(|_| Ready).unwrap()).collect();
     let turn = TURN_ENTRIES_MAX as usize;
     assert!(picked[..turn].iter().all(|k| *k == key(1)) && picked[turn..].iter().all(|k| *k == key(2)));
 }
@@ -243,16 +264,16 @@ fn a_turn_lasts_so_many_entries_at_most() {
 fn a_roster_that_loses_members_still_serves_the_rest() {
     let mut roster = Roster::default();
     (1..=3).for_each(|n| roster.add(key(n), 0));
-    roster.pick(|_| true);
+    roster.pick(|_| Ready);
     roster.end_turn();
-    roster.pick(|_| true);
+    roster.pick(|_| Ready);
     roster.end_turn();
     roster.remove(key(3));
-    assert_eq!(roster.pick(|_| true), Some(key(1)));
+    assert_eq!(roster.pick(|_| Ready), Some(key(1)));
     roster.remove(key(1));
-    assert_eq!(roster.pick(|_| true), Some(key(2)));
+    assert_eq!(roster.pick(|_| Ready), Some(key(2)));
     roster.remove(key(2));
-    assert_eq!(roster.pick(|_| true), None);
+    assert_eq!(roster.pick(|_| Ready), None);
 }
 
 #[test]

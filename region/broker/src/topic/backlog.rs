@@ -10,7 +10,8 @@
 //! - I2  a backlog that stands still is judged next when its oldest entry becomes too old, or after [`STILL_MAX`]; and within
 //!   [`CHECK_EVERY`] when its slowest subscription moves.
 
-use crate::subscription::{Durability, MoveReply, Subscription};
+use crate::env::SubId;
+use crate::subscription::MoveReply;
 use crate::topic::time_search::{Purpose, taken_ms};
 use crate::topic::{Topic, TopicEnv};
 use base::{Mono, Position};
@@ -19,6 +20,8 @@ use std::time::Duration;
 use tenancy::BacklogVerdict;
 
 const CHECK_EVERY: Duration = Duration::from_millis(250);
+/// Subscriptions that one check moves forward, slowest first; the others follow with the next checks.
+pub(super) const EXPIRED_AT_ONCE_MAX: usize = 2_000;
 /// So late a jump of the wall clock is noticed.
 const STILL_MAX: Duration = Duration::from_secs(300);
 
@@ -38,7 +41,7 @@ pub(crate) struct BacklogGuard {
 #[derive(Debug)]
 pub(crate) struct ExpireFound {
     /// `None`: all durable subscriptions.
-    pub sub: Option<crate::env::SubId>,
+    pub sub: Option<SubId>,
     pub reply: MoveReply,
 }
 
@@ -55,11 +58,8 @@ impl BacklogGuard {
 
 impl Topic {
     /// The mark-delete of the slowest durable subscription; `None` without any.
-    fn slowest(&self) -> Option<(Position, &Subscription)> {
-        let durable = self.subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
-        durable
-            .filter_map(|sub| self.ledger.cursor(sub.cursor()).map(|cursor| (cursor.mark_delete(), sub)))
-            .min_by_key(|(position, _)| *position)
+    fn slowest(&self) -> Option<(Position, SubId)> {
+        self.subs.slowest(&self.ledger).next()
     }
 
     /// Bytes after the slowest durable subscription's mark-delete.
@@ -200,13 +200,13 @@ impl Topic {
         }
         if let Some(position) = self.ledger.position_at(first, low) {
             self.meters.evicted_by_quota += 1;
-            self.expire_all_up_to(position, env);
+            self.expire_slowest_up_to(position, EXPIRED_AT_ONCE_MAX, env);
         }
     }
 
-    fn expire_all_up_to(&mut self, position: Position, env: &mut TopicEnv<'_>) {
-        let durable = self.subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
-        let ids: Vec<_> = durable.map(Subscription::id).collect();
+    fn expire_slowest_up_to(&mut self, position: Position, count: usize, env: &mut TopicEnv<'_>) {
+        let behind = self.subs.slowest(&self.ledger).take_while(|(mark_delete, _)| *mark_delete < position);
+        let ids: Vec<SubId> = behind.take(count).map(|(_, id)| id).collect();
         for id in ids {
             self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(position, MoveReply::Nobody, sub_env));
         }
@@ -243,7 +243,9 @@ impl Topic {
                 self.answer_unless(begun, expire.reply, env);
             }
             None => {
-                self.expire_all_up_to(up_to, env);
+                // An operator's request is not repeated, so it covers all subscriptions at once.
+                let count = if expire.reply == MoveReply::Nobody { EXPIRED_AT_ONCE_MAX } else { usize::MAX };
+                self.expire_slowest_up_to(up_to, count, env);
                 crate::topic::admin::answer_move(expire.reply, Ok(()), env.out);
             }
         }

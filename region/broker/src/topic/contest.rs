@@ -146,9 +146,8 @@ impl Topic {
         for key in self.producers.keys_of(conn) {
             self.remove_producer(key, env);
         }
-        let consumers =
-            self.subs.by_id.iter().flat_map(|(id, sub)| sub.consumer_keys().into_iter().map(|key| (*id, key)));
-        for (id, key) in consumers.filter(|(_, key)| key.conn == conn).collect::<Vec<_>>() {
+        let consumers = self.subs.connected().flat_map(|sub| sub.consumer_keys_of(conn).map(|key| (sub.id(), key)));
+        for (id, key) in consumers.collect::<Vec<_>>() {
             self.remove_consumer(id, key, env);
         }
         self.contests.note_left();

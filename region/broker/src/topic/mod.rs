@@ -50,6 +50,7 @@ pub(crate) mod settings;
 pub(crate) mod settle;
 pub(crate) mod snapshot;
 pub(crate) mod subscribe;
+mod subscription_index;
 #[cfg(test)]
 mod tests;
 pub(crate) mod time_search;
@@ -65,7 +66,8 @@ use crate::ingress::Ingress;
 use crate::limits::{Limits, SubscriptionDispatch};
 use crate::outbox::{Note, Outbox};
 use crate::rare::{Rare, untouched};
-use crate::subscription::Subscription;
+use crate::subscription::{CALL_ENTRIES_MAX, Subscription};
+use crate::work::SUBSCRIPTION_UNITS;
 use base::{Effects, Mono, Now, OwnerId, Position, Rng, SmallMap, SubscriptionName, TopicName};
 use call::TopicCall;
 use checkpoint::Checkpointing;
@@ -84,6 +86,7 @@ use settings::{SharedSettings, TopicSettings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use subscribe::Creating;
+use subscription_index::SubscriptionIndex;
 use tenancy::PublishRates;
 use time_search::TimeSearches;
 
@@ -117,12 +120,13 @@ pub(crate) enum Phase {
     },
 }
 
-/// All subscriptions of a topic.
+/// All subscriptions of a topic. Consumers and deadlines change only within [`Topic::with_sub`], which updates the index.
 #[derive(Debug, Default)]
 pub(crate) struct Subscriptions {
     pub by_id: SmallMap<SubId, Subscription>,
     pub by_name: SmallMap<SubscriptionName, SubId>,
     pub creating: BTreeMap<SubId, Creating>,
+    pub index: Rare<SubscriptionIndex>,
     last_id: u32,
 }
 
@@ -130,6 +134,32 @@ impl Subscriptions {
     pub(crate) fn fresh_id(&mut self) -> SubId {
         self.last_id += 1;
         SubId(self.last_id)
+    }
+
+    pub(crate) fn insert(&mut self, sub: Subscription) {
+        self.index.add(&sub);
+        self.by_name.insert(sub.name().clone(), sub.id());
+        self.by_id.insert(sub.id(), sub);
+    }
+
+    pub(crate) fn remove(&mut self, id: SubId) -> Option<Subscription> {
+        let sub = self.by_id.remove(&id)?;
+        self.by_name.remove(sub.name());
+        self.index.remove(&sub);
+        Some(sub)
+    }
+
+    /// Those that have consumers.
+    pub(crate) fn connected(&self) -> impl Iterator<Item = &Subscription> {
+        self.index.connected().filter_map(|id| self.by_id.get(&id))
+    }
+
+    /// The durable subscriptions with their mark-deletes, slowest first.
+    pub(crate) fn slowest(&self, ledger: &ManagedLedger) -> impl Iterator<Item = (Position, SubId)> {
+        ledger.slowest_cursors().filter_map(|(mark, cursor)| {
+            let name = SubscriptionName::parse(ledger.cursor(cursor)?.name()).ok()?;
+            Some((mark, *self.by_name.get(&name)?))
+        })
     }
 
     pub(crate) fn named(&mut self, name: &SubscriptionName) -> Option<&mut Subscription> {
@@ -235,6 +265,9 @@ impl Topic {
             env.limits.note_dispatch_held(env.now, self.slot, &self.name, until);
         }
         sub.keep_limiter(own);
+        self.subs.index.update(sub, before);
+        let has_yielded = sub.next_deadline() == Some(env.now.mono);
+        env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });
         if sub.consumer_count() < before {
             self.contests.note_left();
         }
@@ -243,13 +276,16 @@ impl Topic {
 
     /// Gives back memory that only a busy topic needs, and the cache when nobody is there to read it.
     pub(crate) fn shrink(&mut self) {
-        if self.links.out.is_empty() && self.subs.by_id.values().all(|sub| sub.consumer_count() == 0) {
+        if self.links.out.is_empty() && self.subs.index.consumers() == 0 {
             self.ledger.evict_to(0);
         }
         self.ledger.shrink();
         self.publishing.shrink();
         self.outflow.if_used().into_iter().for_each(|outflow| outflow.tidy(&self.ledger));
         self.subs.by_id.values_mut().for_each(Subscription::shrink);
+        if self.subs.index.is_empty() {
+            self.subs.index = Rare::default();
+        }
         if self.subs.creating.is_empty() {
             self.subs.creating.clear(); // An emptied tree keeps a node.
         }
@@ -275,7 +311,7 @@ impl Topic {
     }
 
     fn disconnect_consumers(&mut self, env: &mut TopicEnv<'_>) {
-        let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
+        let subs: Vec<SubId> = self.subs.index.connected().collect();
         for id in subs {
             self.with_sub(id, env, |sub, sub_env| sub.disconnect_all(sub_env));
         }

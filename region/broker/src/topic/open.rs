@@ -369,9 +369,8 @@ impl Topic {
     /// A durable subscription found in the log becomes a machine without consumers.
     pub(crate) fn adopt_subscription(&mut self, name: SubscriptionName, cursor: CursorId) -> SubId {
         let id = self.subs.fresh_id();
-        let sub = self.make_subscription(id, name.clone(), cursor, Durability::Durable);
-        self.subs.by_id.insert(id, sub);
-        self.subs.by_name.insert(name, id);
+        let sub = self.make_subscription(id, name, cursor, Durability::Durable);
+        self.subs.insert(sub);
         id
     }
 

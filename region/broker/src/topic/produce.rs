@@ -53,7 +53,7 @@ impl Topic {
             Err(busy) => self.contest(TopicCall::Produce(Box::new(spec)), busy, asked, env),
             Ok(Admission::Queued) => {
                 // It is the next when those before it are dead.
-                self.ask_holders(&self.producers.holders(), env);
+                self.ask_holders(&self.producers.first_holders(), env);
                 let queued = Fact::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
                 env.out.tell(spec.key.conn, queued);
                 self.producers.enqueue(spec);

@@ -13,6 +13,9 @@ use crate::topic::contest::{Busy, Silent};
 use base::{FixedMap, SmallMap};
 use std::collections::{BTreeMap, VecDeque};
 
+/// Producers ahead of a queued one whose connections are checked for it.
+const PINGED_MAX: usize = 64;
+
 /// One producer of one connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct ProducerKey {
@@ -119,9 +122,13 @@ impl Producers {
     }
 
     /// The connections of everybody who produces or waits for it.
-    pub(crate) fn holders(&self) -> Silent {
-        let waiting = self.waiting.iter().map(|spec| spec.key.conn);
-        self.by_name.values().map(|key| key.conn).chain(waiting).collect()
+    fn holders(&self) -> impl Iterator<Item = ConnId> + '_ {
+        self.by_name.values().map(|key| key.conn).chain(self.waiting.iter().map(|spec| spec.key.conn))
+    }
+
+    /// The connections that a producer has pinged when it queues up. The keep-alive ends dead ones further back.
+    pub(crate) fn first_holders(&self) -> Silent {
+        self.holders().take(PINGED_MAX).collect()
     }
 
     /// The connection that holds a name, if it is another producer than `spec`.
@@ -141,7 +148,7 @@ impl Producers {
     /// # Errors
     /// [`Busy`] says why, and whose connections are in the way.
     pub(crate) fn check(&self, spec: &ProducerSpec) -> Result<Admission, Busy> {
-        let taken = |why, text: String| Err(Busy { why, text, holders: self.holders() });
+        let taken = |why, text: String| Err(Busy { why, text, holders: self.holders().collect() });
         match spec.access {
             Access::Shared => {
                 if self.exclusive.is_some() || !self.waiting.is_empty() {

@@ -173,6 +173,7 @@ impl Topic {
         let wanted = wanted && durable && self.name.is_persistent();
         let Some(sub) = self.subs.by_id.get_mut(&id) else { return };
         sub.set_replicated(wanted, &self.ledger);
+        self.subs.index.changed.push(id);
         let was = self.replicated.by_sub.contains_key(&id);
         if was && !wanted {
             self.replicated.by_sub.remove(&id);

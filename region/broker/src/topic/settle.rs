@@ -11,6 +11,7 @@ use crate::fact::Why;
 use crate::io::BrokerEffect;
 use crate::topic::open::Opening;
 use crate::topic::{Phase, Topic, TopicEnv};
+use crate::work::{STEP_UNITS_MAX, SUBSCRIPTION_UNITS};
 use base::{LedgerId, Mono, NodeId, RequestId, earliest};
 use managed::{Entry, ManagedEffect, ManagedEvent, ReadError, ReadId};
 use meta_api::MetaResponse;
@@ -18,6 +19,8 @@ use wire::bookie::BookieResponse;
 
 /// Of entries that everybody has acknowledged so much stays in memory. The rest makes room for new ones while it is warm.
 const CONSUMED_BYTES_KEPT: u64 = 1 << 20;
+/// No step has the budget for more subscriptions than this.
+const DUE_MAX: usize = (STEP_UNITS_MAX / SUBSCRIPTION_UNITS) as usize;
 
 /// What settling leaves for the broker to do.
 #[derive(Debug, Default)]
@@ -129,11 +132,21 @@ impl Topic {
 
     /// New entries, a writable connection or a raised limit: everyone who can go on does.
     pub(crate) fn wake_all(&mut self, env: &mut TopicEnv<'_>) {
-        let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
-        for id in subs {
-            self.with_sub(id, env, |sub, sub_env| sub.wake(sub_env));
+        if self.subs.index.consumers() > 0 {
+            self.subs.index.request_round(env.now.mono);
+            self.continue_waking(env);
         }
         self.wake_links(env);
+    }
+
+    /// Wakes at least one subscription, and more while the step's budget lasts.
+    fn continue_waking(&mut self, env: &mut TopicEnv<'_>) {
+        while let Some(id) = self.subs.index.if_used().and_then(|index| index.next_to_wake(env.now.mono)) {
+            self.with_sub(id, env, |sub, sub_env| sub.wake(sub_env));
+            if env.out.work.is_spent() {
+                return;
+            }
+        }
     }
 
     pub(crate) fn handle_bookie(&mut self, from: NodeId, response: BookieResponse, env: &mut TopicEnv<'_>) {
@@ -170,7 +183,8 @@ impl Topic {
         next = earliest(next, self.admin.truncation.map(|truncation| truncation.due));
         next = earliest(next, earliest(self.publishing.next_deadline(), self.dating.next_deadline()));
         next = earliest(next, self.replicated.next_deadline(&self.log.names));
-        self.subs.by_id.values().fold(next, |next, sub| earliest(next, sub.next_deadline()))
+        debug_assert!(self.subs.by_id.values().take(4).all(|sub| self.subs.index.covers(sub)), "SubscriptionIndex I1");
+        earliest(next, self.subs.index.next_deadline())
     }
 
     pub(crate) fn on_deadline(&mut self, env: &mut TopicEnv<'_>) {
@@ -181,17 +195,15 @@ impl Topic {
         if !self.is_ready() {
             return;
         }
-        let due: Vec<SubId> = self
-            .subs
-            .by_id
-            .iter()
-            .filter(|(_, sub)| sub.next_deadline().is_some_and(|at| at <= now))
-            .map(|(id, _)| *id)
-            .collect();
+        let due: Vec<SubId> = self.subs.index.due(now).take(DUE_MAX).collect();
         for id in due {
             self.with_sub(id, env, |sub, sub_env| sub.on_deadline(sub_env));
             self.drop_volatile_if_idle(id, env);
+            if env.out.work.is_spent() {
+                break;
+            }
         }
+        self.continue_waking(env);
         self.on_backlog_deadline(env);
         self.on_checkpoint_deadline(env);
         self.end_dating(now, env);

@@ -223,7 +223,7 @@ impl Topic {
             (Ok(()), Some(cursor)) => {
                 // I1
                 let sub = self.make_subscription(id, creating.name.clone(), cursor, Durability::Durable);
-                self.insert_subscription(id, creating.name, sub);
+                self.subs.insert(sub);
                 self.refresh_replicated(id, env);
                 for waiter in creating.waiting {
                     match waiter {
@@ -254,17 +254,12 @@ impl Topic {
         }
     }
 
-    fn insert_subscription(&mut self, id: SubId, name: SubscriptionName, sub: Subscription) {
-        self.subs.by_id.insert(id, sub);
-        self.subs.by_name.insert(name, id);
-    }
-
     fn add_volatile(&mut self, spec: SubscribeSpec, mark_delete: Position, env: &mut TopicEnv<'_>) {
         let id = self.subs.fresh_id();
         let properties = spec.properties.clone();
         let cursor = self.ledger.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
         let sub = self.make_subscription(id, spec.name.clone(), cursor, Durability::Volatile);
-        self.insert_subscription(id, spec.name.clone(), sub);
+        self.subs.insert(sub);
         self.add_consumer(id, spec, &Silent::new(), env);
         self.drop_volatile_if_idle(id, env);
     }
@@ -307,9 +302,8 @@ impl Topic {
             return Err((Why::NotAllowed, text));
         }
         let limits = &self.settings.policies.limits;
-        let all: usize = self.subs.by_id.values().map(Subscription::consumer_count).sum();
         let over = |max: Option<u32>, count: usize| max.is_some_and(|max| count >= max as usize);
-        if over(limits.consumers_per_topic, all) {
+        if over(limits.consumers_per_topic, self.subs.index.consumers()) {
             return Err((Why::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
         }
         if over(limits.consumers_per_subscription, sub.consumer_count()) {
@@ -334,9 +328,8 @@ impl Topic {
 
     fn remove_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         self.with_sub(id, env, Subscription::end);
-        if let Some(sub) = self.subs.by_id.remove(&id) {
+        if let Some(sub) = self.subs.remove(id) {
             self.meters.keep_sent(&sub.traffic(env.now.mono));
-            self.subs.by_name.remove(sub.name());
             let ctx = self.requests.context(SubId(0));
             self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);
         }
@@ -376,9 +369,8 @@ impl Topic {
             sub.disconnect_all(sub_env);
             sub.end(sub_env);
         });
-        let Some(sub) = self.subs.by_id.remove(&id) else { return };
+        let Some(sub) = self.subs.remove(id) else { return };
         self.meters.keep_sent(&sub.traffic(env.now.mono));
-        self.subs.by_name.remove(sub.name());
         if sub.is_replicated() {
             self.log.note_ended(sub.name().as_str());
             self.save_change(env);

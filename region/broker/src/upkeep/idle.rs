@@ -16,13 +16,13 @@
 use crate::admin_command::TopicOp;
 use crate::broker::Broker;
 use crate::core::Core;
+use crate::env::SubId;
 use crate::io::BrokerEffect;
 use crate::subscription::{Durability, MoveReply, Subscription};
 use crate::timers::Timers;
 use crate::topic::call::TopicCall;
 use crate::topic::{Topic, TopicEnv};
 use base::{FixedMap, Mono, Now, OwnerId, Position, SubscriptionName, earliest};
-use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::InactiveTopicDeleteMode;
 
@@ -37,7 +37,10 @@ const REST: Duration = Duration::from_millis(20);
 /// What is unused of one topic.
 #[derive(Debug, Default)]
 struct Unused {
-    subscriptions: BTreeMap<SubscriptionName, Mono>,
+    /// Since when each subscription that may expire has had no consumer; `None` until the topic is seen with that policy.
+    subscriptions: Option<Timers<SubId>>,
+    /// Subscriptions that were used since the topic last settled.
+    used: Vec<SubscriptionName>,
     /// Since when the topic is, and its last entry then.
     topic: Option<(Mono, Position)>,
     alone: Option<Mono>,
@@ -65,13 +68,14 @@ impl Idle {
 
     /// A topic has settled; true when its links were woken, and it must settle again.
     pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
+        let changed = topic.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
         if !topic.may_end_by_policy() {
             return self.forget(topic.slot) && topic.end_rest_of_links(env);
         }
         let unused = self.by_slot.entry(topic.slot).or_default();
-        unused.observe(topic, env.now.mono, env.core);
-        let first = unused.subscriptions.values().min();
-        let expires = first.zip(topic.expiry()).map(|(since, after)| *since + after);
+        unused.observe(topic, &changed, env.now.mono, env.core);
+        let first = unused.subscriptions.as_ref().and_then(Timers::next);
+        let expires = first.zip(topic.expiry()).map(|(since, after)| since + after);
         self.timers.set(topic.slot, earliest(expires, unused.fate(topic).map(|(at, _)| at)));
         unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.end_rest_of_links(env)
     }
@@ -91,9 +95,7 @@ impl Idle {
             _ => return,
         };
         unused.topic = None;
-        if let Some(name) = subscription {
-            unused.subscriptions.remove(name);
-        }
+        unused.used.extend(subscription.cloned());
     }
 
     fn forget(&mut self, slot: OwnerId) -> bool {
@@ -107,22 +109,32 @@ impl Idle {
 }
 
 impl Unused {
-    fn observe(&mut self, topic: &Topic, now: Mono, core: &Core) {
-        let subs = &topic.subs;
-        let may_expire = |sub: &Subscription| {
-            let is_own = sub.durability() == Durability::Durable && !sub.is_replicated();
-            is_own && sub.consumer_count() == 0 && topic.expiry().is_some()
-        };
-        self.subscriptions
-            .retain(|name, _| subs.by_name.get(name).and_then(|id| subs.by_id.get(id)).is_some_and(may_expire));
-        for sub in subs.by_id.values().filter(|sub| may_expire(sub)) {
-            self.subscriptions.entry(sub.name().clone()).or_insert(now); // I1
-        }
+    fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &Core) {
+        self.observe_subscriptions(topic, changed, now);
         let last = topic.ledger.last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
         self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
         let is_alone = self.topic.is_some() && topic.is_left_alone(core);
         self.alone = is_alone.then(|| self.alone.unwrap_or(now));
+    }
+
+    fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
+        let (subs, used) = (&topic.subs, std::mem::take(&mut self.used));
+        if topic.expiry().is_none() {
+            self.subscriptions = None;
+            return;
+        }
+        let unseen = subs.by_id.keys().take(if self.subscriptions.is_none() { usize::MAX } else { 0 });
+        let since = self.subscriptions.get_or_insert_default();
+        let used = used.iter().filter_map(|name| subs.by_name.get(name));
+        used.clone().for_each(|id| since.set(*id, None));
+        for id in unseen.chain(used).chain(changed) {
+            let may_expire = subs
+                .by_id
+                .get(id)
+                .is_some_and(|sub| sub.durability() == Durability::Durable && !sub.is_replicated() && !sub.is_active());
+            since.set(*id, may_expire.then(|| since.get(*id).unwrap_or(now))); // I1
+        }
     }
 
     /// When the topic has been unused for as long as its policy and its retention say.
@@ -161,14 +173,11 @@ impl Topic {
 
     fn is_unused(&self) -> bool {
         let policy = self.settings.policies.inactive_topics;
-        let is_done = |sub: &Subscription| {
+        let are_caught_up = || {
             policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
-                && sub.consumer_count() == 0
-                && sub.durability() == Durability::Durable
-                && self
-                    .ledger
-                    .cursor(sub.cursor())
-                    .is_some_and(|cursor| self.ledger.entries_after(cursor.mark_delete()) == 0)
+                && self.subs.index.consumers() == 0
+                && !self.subs.index.has_volatile()
+                && self.subs.slowest(&self.ledger).take(1).all(|(mark, _)| self.ledger.entries_after(mark) == 0)
         };
         policy.delete_while_inactive
             && self.producers.is_empty()
@@ -178,11 +187,11 @@ impl Topic {
             && self.subs.creating.is_empty()
             && self.searches.is_empty()
             && self.compaction.cursor().is_none() // The newest value of each key is kept for good.
-            && self.subs.by_id.values().all(is_done)
+            && (self.subs.by_id.is_empty() || are_caught_up())
     }
 
-    fn expire_subscription(&mut self, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
-        let Some(id) = self.subs.by_name.get(name).copied() else { return };
+    fn expire_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+        let Some(name) = self.subs.by_id.get(&id).map(Subscription::name) else { return };
         let text = format!(
             "subscription {:?} of topic {} is deleted: it had no consumer for its subscriptionExpirationTime",
             name.as_str(),
@@ -215,12 +224,11 @@ impl Broker {
         if self.core.directory.namespace(name.namespace()).is_none() {
             *unused = Unused::default(); // Its record cannot be read: nobody knows what it says.
         }
-        unused.observe(topic, now.mono, &self.core);
+        unused.observe(topic, &topic.subs.index.changed, now.mono, &self.core);
         let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now.mono);
-        if let Some(expired) =
-            unused.subscriptions.iter().find(|(_, since)| is_over(**since)).map(|(name, _)| name.clone())
-        {
-            return self.with_topic(slot, now, |topic, env| topic.expire_subscription(&expired, env));
+        let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
+        if let Some(expired) = oldest.and_then(|since| since.due(now.mono).next()) {
+            return self.with_topic(slot, now, |topic, env| topic.expire_subscription(expired, env));
         }
         match unused.fate(topic).filter(|(at, _)| *at <= now.mono)?.1 {
             Fate::RestLinks => self.with_topic(slot, now, Topic::rest_links),

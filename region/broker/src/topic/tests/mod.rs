@@ -22,6 +22,7 @@ mod receipts;
 mod regions;
 mod restart;
 mod resting;
+mod scale;
 mod stored_quota;
 mod taken_over;
 mod terminate;

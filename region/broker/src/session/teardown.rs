@@ -1,0 +1,77 @@
+//! Producers and consumers of closed connections that have not left their topics yet.
+//!
+//! **What**  A connection can have thousands. They leave a step's budget at a time; until then they get no messages, and a client
+//! that wants the place of one of them gets it at once (`liveness`).
+//!
+//! **Tests**  `topic/tests/scale.rs`.
+
+use super::{ConsumerHandle, ProducerHandle};
+use crate::io::ConnId;
+use crate::subscription::ConsumerKey;
+use crate::topic::producers::ProducerKey;
+use base::{Mono, OwnerId, SubscriptionName};
+use std::collections::{BTreeMap, VecDeque};
+
+/// One producer or consumer, with the slot of its topic.
+#[derive(Debug)]
+pub(crate) enum Orphan {
+    Producer(OwnerId, ProducerKey),
+    Consumer(OwnerId, SubscriptionName, ConsumerKey),
+}
+
+#[derive(Debug)]
+struct Closed {
+    conn: ConnId,
+    since: Mono,
+    producers: BTreeMap<u64, ProducerHandle>,
+    consumers: BTreeMap<u64, ConsumerHandle>,
+}
+
+impl Closed {
+    fn is_empty(&self) -> bool {
+        self.producers.is_empty() && self.consumers.is_empty()
+    }
+
+    fn pop(&mut self) -> Option<Orphan> {
+        let conn = self.conn;
+        if let Some((producer_id, handle)) = self.producers.pop_first() {
+            return Some(Orphan::Producer(handle.slot, ProducerKey { conn, producer_id }));
+        }
+        let (consumer_id, handle) = self.consumers.pop_first()?;
+        Some(Orphan::Consumer(handle.slot, handle.subscription, ConsumerKey { conn, consumer_id }))
+    }
+}
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Teardown {
+    /// The connection that closed last comes first, so that a small one never waits for a large one.
+    closed: VecDeque<Closed>,
+}
+
+impl Teardown {
+    pub(crate) fn push(
+        &mut self,
+        now: Mono,
+        conn: ConnId,
+        producers: BTreeMap<u64, ProducerHandle>,
+        consumers: BTreeMap<u64, ConsumerHandle>,
+    ) {
+        let closed = Closed { conn, since: now, producers, consumers };
+        if !closed.is_empty() {
+            self.closed.push_front(closed);
+        }
+    }
+
+    pub(crate) fn pop(&mut self) -> Option<Orphan> {
+        let orphan = self.closed.front_mut()?.pop();
+        if self.closed.front().is_some_and(Closed::is_empty) {
+            self.closed.pop_front();
+        }
+        orphan
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.closed.back().map(|closed| closed.since)
+    }
+}

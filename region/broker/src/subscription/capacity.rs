@@ -1,0 +1,58 @@
+//! How much the consumers of a Shared or Key_Shared subscription can take right now.
+
+use super::consumer::{ConsumerKey, Consumers};
+use super::deliver::Members;
+use super::pace::{READ_BYTES_MAX, READ_ENTRIES_MAX, window};
+use super::pending::Pending;
+use super::roster::{Readiness, Roster};
+use crate::env::Env;
+
+/// How much all consumers together can take.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Room {
+    pub permits: i64,
+    pub bytes: u64,
+}
+
+/// A view of permits, unacknowledged messages and connection windows.
+pub(super) struct Capacity<'a, 'e> {
+    consumers: &'a Consumers,
+    pending: &'a Pending,
+    /// Per consumer; 0 for no limit.
+    unacked_max: u64,
+    env: &'a Env<'e>,
+}
+
+impl<'a, 'e> Capacity<'a, 'e> {
+    pub(super) fn new(members: &'a Members<'_>, pending: &'a Pending, env: &'a Env<'e>) -> Self {
+        let unacked_max = u64::from(members.options.unacked_max_per_consumer);
+        Self { consumers: members.consumers, pending, unacked_max, env }
+    }
+
+    pub(super) fn permits(&self, key: ConsumerKey) -> i64 {
+        self.consumers.get(key).map_or(0, |consumer| consumer.permits)
+    }
+
+    pub(super) fn readiness(&self, key: ConsumerKey) -> Readiness {
+        if self.permits(key) <= 0 || (self.unacked_max > 0 && self.pending.unacked(key) >= self.unacked_max) {
+            Readiness::Exhausted
+        } else if self.env.out.writable(key.conn) {
+            Readiness::Ready
+        } else {
+            Readiness::Blocked
+        }
+    }
+
+    /// As much as one read can use; `None` when no consumer can take anything.
+    pub(super) fn room(&self, roster: &mut Roster) -> Option<Room> {
+        let mut room = Room { permits: 0, bytes: 0 };
+        for key in roster.able(|key| self.readiness(key)) {
+            room.permits += self.permits(key);
+            room.bytes = READ_BYTES_MAX.min(room.bytes + window(self.env, key.conn));
+            if room.permits >= i64::from(READ_ENTRIES_MAX) && room.bytes >= READ_BYTES_MAX {
+                break;
+            }
+        }
+        (room.permits > 0).then_some(room)
+    }
+}

@@ -1,0 +1,201 @@
+//! Thousands of consumers or subscriptions on one topic: work is counted, grows with the job, and is spread over steps.
+
+use crate::bed::clients::{earliest, named};
+use crate::bed::{Bed, TOPIC, options};
+use crate::subscription::VISITS;
+use crate::topic::Topic;
+use crate::topic::backlog::EXPIRED_AT_ONCE_MAX;
+use crate::work::{HANDLE_UNITS, STEP_UNITS_MAX, SUBSCRIPTION_UNITS};
+use std::ops::RangeInclusive;
+use std::time::Duration;
+use tenancy::Policies;
+use wire::pulsar::command_subscribe::SubType;
+use wire::pulsar::{CommandFlow, CommandProducer, CommandSubscribe, MessageMetadata};
+
+const NON_PERSISTENT: &str = "non-persistent://acme/orders/t";
+const PRODUCER: u64 = 1;
+const CROWD: u64 = 2;
+const OTHER: u64 = 3;
+
+fn start(topic: &str, set: impl FnOnce(&mut Policies)) -> Bed {
+    let mut bed = Bed::new(options(), set);
+    (PRODUCER..=OTHER).for_each(|conn| bed.connect(conn));
+    bed.produce(PRODUCER, CommandProducer { topic: topic.to_owned(), ..named(1, "p") });
+    bed
+}
+
+fn join(bed: &mut Bed, (conn, consumer_id): (u64, u64), topic: &str, subscription: &str, kind: SubType) {
+    let (topic, subscription) = (topic.to_owned(), subscription.to_owned());
+    bed.subscribe(conn, CommandSubscribe { topic, subscription, consumer_id, ..earliest(0, kind) });
+}
+
+/// One subscription per id, each with a consumer of [`CROWD`] that has permits.
+fn fan_out(bed: &mut Bed, topic: &str, ids: RangeInclusive<u64>) {
+    for consumer_id in ids {
+        join(bed, (CROWD, consumer_id), topic, &format!("s{consumer_id}"), SubType::Exclusive);
+        bed.say(CROWD, CommandFlow { consumer_id, message_permits: 100 });
+    }
+}
+
+fn add_idle_subscriptions(bed: &mut Bed, count: u64) {
+    fan_out(bed, TOPIC, 1..=count);
+    bed.close(CROWD);
+    bed.pass(Duration::ZERO);
+}
+
+fn publish_keys(bed: &mut Bed, numbers: RangeInclusive<u64>) {
+    for number in numbers {
+        let metadata = MessageMetadata { partition_key: Some(format!("key-{number}")), ..MessageMetadata::default() };
+        bed.send(PRODUCER, number, metadata, b"x");
+    }
+}
+
+fn topic(bed: &Bed) -> &Topic {
+    bed.broker.topics.by_slot.values().next().unwrap()
+}
+
+/// Consumers that are looked at while `act` runs.
+fn visits(act: impl FnOnce()) -> usize {
+    let before = VISITS.get();
+    act();
+    VISITS.get() - before
+}
+
+#[test]
+fn idle_subscriptions_add_no_work_to_a_message() {
+    let work = [2, 200].map(|idle| {
+        let mut bed = start(TOPIC, |_| ());
+        add_idle_subscriptions(&mut bed, idle);
+        join(&mut bed, (OTHER, 1), TOPIC, "live", SubType::Exclusive);
+        bed.flow(OTHER, 100);
+        let before = bed.broker.out.work.total();
+        for number in 0..10 {
+            bed.publish(PRODUCER, number, "x");
+            bed.ack(OTHER, &[number], None);
+        }
+        assert_eq!(bed.delivered.len(), 10);
+        bed.broker.out.work.total() - before
+    });
+    assert_eq!(work[0], work[1], "SubscriptionIndex I1");
+}
+
+#[test]
+fn a_wide_fan_out_takes_several_steps_and_misses_no_subscription() {
+    let (mut bed, count) = (start(TOPIC, |_| ()), STEP_UNITS_MAX / SUBSCRIPTION_UNITS);
+    fan_out(&mut bed, TOPIC, 1..=count);
+    bed.publish(PRODUCER, 0, "first");
+    assert!((1..count).contains(&(bed.delivered.len() as u64)), "{} in one step", bed.delivered.len());
+    bed.publish(PRODUCER, 1, "arrives during the round");
+    bed.pass(Duration::ZERO);
+    assert_eq!(bed.delivered.len() as u64, 2 * count);
+}
+
+#[test]
+fn held_messages_of_a_wide_non_persistent_topic_go_out_in_several_steps() {
+    let (mut bed, count) = (start(NON_PERSISTENT, |_| ()), 100);
+    fan_out(&mut bed, NON_PERSISTENT, 1..=count);
+    bed.publish_together(PRODUCER, 0..count);
+    assert!((1..STEP_UNITS_MAX).contains(&(bed.delivered.len() as u64)), "{} in one step", bed.delivered.len());
+    bed.pass(Duration::ZERO);
+    assert_eq!(bed.delivered.len() as u64, count * count);
+    assert!(bed.paused.is_empty());
+}
+
+#[test]
+fn consumers_of_every_type_join_and_leave_with_linear_work() {
+    let partition = format!("{TOPIC}-partition-0");
+    for name in [TOPIC, &partition, NON_PERSISTENT] {
+        for kind in [SubType::Shared, SubType::KeyShared, SubType::Failover] {
+            let cost = |count: u64| {
+                let mut bed = start(name, |_| ());
+                visits(|| {
+                    (1..=count).for_each(|id| join(&mut bed, (CROWD, id), name, "s", kind));
+                    assert_eq!(bed.said(CROWD).iter().filter(|line| line.starts_with("success")).count() as u64, count);
+                    bed.close(CROWD);
+                    bed.pass(Duration::ZERO);
+                })
+            };
+            let (few, many) = (cost(120), cost(360));
+            assert!(many <= 4 * few, "{kind:?} on {name}: {few} and {many} visits");
+        }
+    }
+}
+
+#[test]
+fn a_connection_with_many_consumers_is_torn_down_in_steps_and_their_messages_go_to_the_survivor() {
+    let (mut bed, at_once) = (start(TOPIC, |_| ()), STEP_UNITS_MAX / HANDLE_UNITS);
+    for consumer_id in 1..=3 * at_once {
+        join(&mut bed, (CROWD, consumer_id), TOPIC, "s", SubType::KeyShared);
+        bed.say(CROWD, CommandFlow { consumer_id, message_permits: 1 });
+    }
+    join(&mut bed, (OTHER, 1), TOPIC, "s", SubType::KeyShared);
+    bed.flow(OTHER, 1_000);
+    publish_keys(&mut bed, 1..=500);
+    bed.close(CROWD);
+    assert!(topic(&bed).subs.index.consumers() as u64 > 2 * at_once);
+    bed.pass(Duration::ZERO);
+    assert_eq!(topic(&bed).subs.index.consumers(), 1);
+    assert_eq!(bed.said(OTHER).iter().filter(|line| line.starts_with("message")).count(), 500);
+}
+
+#[test]
+fn an_exclusive_consumer_reconnects_while_its_old_connection_is_still_being_torn_down() {
+    let (mut bed, count) = (start(TOPIC, |_| ()), 3 * STEP_UNITS_MAX / HANDLE_UNITS);
+    fan_out(&mut bed, TOPIC, 1..=count);
+    bed.close(CROWD);
+    let subscription = format!("s{count}");
+    bed.subscribe(OTHER, CommandSubscribe { subscription, ..earliest(9, SubType::Exclusive) });
+    assert_eq!(bed.said(OTHER), ["success 9"]);
+    bed.pass(Duration::ZERO);
+    assert_eq!(topic(&bed).subs.index.consumers(), 1);
+}
+
+#[test]
+fn consumers_without_permits_add_no_work_to_a_message() {
+    for (name, kind) in [(TOPIC, SubType::Shared), (TOPIC, SubType::KeyShared), (NON_PERSISTENT, SubType::Shared)] {
+        let cost = |busy: u64| {
+            let mut bed = start(name, |_| ());
+            (1..=busy).for_each(|id| join(&mut bed, (CROWD, id), name, "s", kind));
+            join(&mut bed, (OTHER, 1), name, "s", kind);
+            bed.flow(OTHER, 10_000);
+            publish_keys(&mut bed, 1..=300);
+            visits(|| publish_keys(&mut bed, 301..=400))
+        };
+        let (few, many) = (cost(10), cost(200));
+        assert!(many <= 2 * few, "{kind:?} on {name}: {few} and {many} visits");
+    }
+}
+
+#[test]
+fn of_many_failover_consumers_only_the_two_concerned_hear_of_a_change() {
+    let mut bed = start(TOPIC, |_| ());
+    for consumer_id in 1..=150 {
+        bed.subscribe(
+            CROWD,
+            CommandSubscribe { consumer_id, priority_level: Some(1), ..earliest(0, SubType::Failover) },
+        );
+    }
+    bed.said(CROWD);
+    bed.subscribe(OTHER, earliest(9, SubType::Failover));
+    assert_eq!(
+        (bed.said(OTHER), bed.said(CROWD)),
+        (vec!["success 9".into(), "active 1".into()], vec!["inactive 1".into()])
+    );
+    bed.close(OTHER);
+    assert_eq!(bed.said(CROWD), ["active 1"]);
+}
+
+#[test]
+fn the_time_to_live_moves_a_bounded_number_of_subscriptions_per_check_and_all_in_the_end() {
+    let mut bed = start(TOPIC, |policies| policies.message_ttl_s = Some(1));
+    add_idle_subscriptions(&mut bed, EXPIRED_AT_ONCE_MAX as u64 + 7);
+    bed.publish(PRODUCER, 0, "x");
+    let mut behind: Vec<usize> = Vec::new();
+    for _ in 0..40 {
+        let Topic { subs, ledger, .. } = topic(&bed);
+        behind.push(subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count());
+        bed.pass(Duration::from_millis(100));
+    }
+    behind.dedup();
+    assert_eq!(behind, [EXPIRED_AT_ONCE_MAX + 7, 7, 0]);
+}

@@ -1,0 +1,39 @@
+//! Counts the work of the current step, so that long jobs can yield to other tenants.
+//!
+//! **What**  The broker has no clock, so jobs whose size a tenant controls count units of about a microsecond each. When the step's
+//! budget is spent, a job keeps its place and asks for an immediate deadline.
+//!
+//! **Not here**  Measuring steps (the server), and the limit on one dispatcher's call (`subscription::pace`).
+
+/// Units after which a step starts no further part of a job.
+pub(crate) const STEP_UNITS_MAX: u64 = 8192;
+/// One call into a subscription. A message that is sent, dropped or taken back costs one unit.
+pub(crate) const SUBSCRIPTION_UNITS: u64 = 4;
+/// Closing one producer or consumer, which may move dozens of hash ranges.
+pub(crate) const HANDLE_UNITS: u64 = 64;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct WorkMeter {
+    total: u64,
+    step_start: u64,
+}
+
+impl WorkMeter {
+    pub(crate) fn begin_step(&mut self) {
+        self.step_start = self.total;
+    }
+
+    pub(crate) fn add(&mut self, units: u64) {
+        self.total += units;
+    }
+
+    pub(crate) fn is_spent(&self) -> bool {
+        self.total - self.step_start >= STEP_UNITS_MAX
+    }
+
+    #[cfg(test)]
+    pub(crate) fn total(&self) -> u64 {
+        self.total
+    }
+}
