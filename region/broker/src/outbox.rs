@@ -9,7 +9,7 @@
 
 mod leaving;
 
-use crate::fact::{Delivered, Delivery, Fact, Refusal};
+use crate::fact::{Delivered, Delivery, Fact, Refusal, Why};
 use crate::holdings::{GRAIN_BYTES, Holding, Holdings};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use crate::payers::Payer;
@@ -60,11 +60,19 @@ struct Window {
     speech: Speech,
     holding: Holding,
     bytes_max: u64,
+    /// See [`speech::needs_close_to_retry`].
+    needs_close_to_retry: bool,
 }
 
 impl Window {
     fn new(speech: Speech) -> Self {
-        Self { outstanding: 0, speech, holding: Holding::default(), bytes_max: WINDOW_BYTES }
+        Self {
+            outstanding: 0,
+            speech,
+            holding: Holding::default(),
+            bytes_max: WINDOW_BYTES,
+            needs_close_to_retry: false,
+        }
     }
 
     fn is_writable(&self) -> bool {
@@ -115,6 +123,13 @@ impl Outbox {
         self.windows.entry(conn).or_insert_with(|| Window::new(speech)).speech = speech;
     }
 
+    /// Records which client library is on a connection, from the version string in its CONNECT.
+    pub(crate) fn set_client_version(&mut self, conn: ConnId, client_version: &str) {
+        if let Some(window) = self.windows.get_mut(&conn) {
+            window.needs_close_to_retry = speech::needs_close_to_retry(client_version);
+        }
+    }
+
     /// A connection is gone; what is still sent to it is dropped.
     pub fn drop_window(&mut self, conn: ConnId) {
         if let Some(mut window) = self.windows.remove(&conn) {
@@ -143,7 +158,15 @@ impl Outbox {
                 window.outstanding += effects.push_receipt(conn, &receipt); // I1
             }
             (Speech::Pulsar { version, tls }, fact) => {
-                speech::say(fact, version, tls, |command| window.send(conn, encoded(command), effects));
+                let close = match fact {
+                    Fact::ConsumerRefused { consumer_id, why: Why::NotReady, .. } if window.needs_close_to_retry => {
+                        Some(Fact::ConsumerClosed { consumer_id })
+                    }
+                    _ => None,
+                };
+                for fact in std::iter::once(fact).chain(close) {
+                    speech::say(fact, version, tls, |command| window.send(conn, encoded(command), effects));
+                }
             }
             (Speech::Facts, fact) => window.tell(conn, fact, effects),
         }

@@ -160,6 +160,7 @@ impl Broker {
         let (version, tls) = (session.protocol_version, session.info.tls);
         self.let_in(now, conn, login);
         self.out.open_window(conn, Speech::Pulsar { version, tls });
+        self.out.set_client_version(conn, &connect.client_version);
         let flags = FeatureFlags {
             supports_topic_watchers: Some(true),
             supports_topic_watcher_reconcile: Some(true),

@@ -71,13 +71,18 @@ impl Broker {
         Ok(())
     }
 
-    /// The same consumer asked for again is told the same again, as in Pulsar.
+    /// A repeated SUBSCRIBE succeeds, as in Pulsar. Clients empty their receive queue before they send it, so everything that the
+    /// consumer has not acknowledged is redelivered.
     fn repeat_consumer(&mut self, now: Now, conn: ConnId, ask: &SubscribeAsk, same: bool) -> Result<(), Refusal> {
         let joined =
             self.with_consumer(now, conn, ask.consumer_id, |topic, name, key, _| topic.has_consumer(name, key));
         let joined = joined.or_else(|| self.has_fleeting_consumer(now, conn, ask.consumer_id));
         if same && joined == Some(true) {
             self.out.tell(conn, Fact::Done { request_id: ask.request_id });
+            self.with_consumer(now, conn, ask.consumer_id, |topic, name, key, env| {
+                let id = topic.subs.by_name.get(name).copied()?;
+                topic.with_sub(id, env, |sub, env| sub.restart_consumer(key, ask.epoch, env))
+            });
             return Ok(());
         }
         let text = format!("consumer id {} is already in use on this connection", ask.consumer_id);

@@ -60,6 +60,15 @@ pub(crate) fn can_move(version: i32, tls: bool, urls: &BrokerUrls) -> bool {
     version >= MOVED_VERSION && (if tls { &urls.tls } else { &urls.plain }).is_some()
 }
 
+/// Whether this client retries its first SUBSCRIBE only when a `CloseConsumer` follows the error: the C++ client and those built on
+/// it, Python and Node.js (`ConsumerImpl::handleCreateConsumer` of 3.7.0, 4.0.0 and 4.2.0).
+///
+/// No other client may get that command. Go would retry once for the error and once for the close, and discard the messages that it
+/// received between the two.
+pub(crate) fn needs_close_to_retry(client_version: &str) -> bool {
+    client_version.starts_with("Pulsar-CPP")
+}
+
 fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) -> BaseCommand {
     let partition = u32::try_from(last.partition).ok();
     let mut id = commands::message_id_in(last.position, partition);
@@ -75,20 +84,14 @@ pub(crate) fn say(fact: Fact, version: i32, tls: bool, mut send: impl FnMut(&Bas
             send(&commands::send_error(producer_id, sequence_id, code(why), &text));
         }
         Fact::Done { request_id } => send(&commands::success(request_id)),
-        Fact::Refused { request_id, why, text } => send(&commands::error(request_id, code(why), &text)),
+        Fact::Refused { request_id, why, text } | Fact::ConsumerRefused { request_id, why, text, .. } => {
+            send(&commands::error(request_id, code(why), &text));
+        }
         Fact::Ping => send(&commands::ping()),
         Fact::Trouble { why, text } => send(&commands::unsolicited_error(code(why), &text)),
         Fact::ProducerReady(ready) => send(&producer_ready(&ready)),
         Fact::ProducerQueued { request_id, name } => send(&commands::producer_queued(request_id, &name)),
         Fact::ProducerClosed { producer_id } => send(&commands::close_producer(producer_id)),
-        Fact::ConsumerRefused { request_id, consumer_id, why, text } => {
-            send(&commands::error(request_id, code(why), &text));
-            // Another try may help. The official C++ client, and those built on it, take no other sign for a reason to try again
-            // when it was their first (`ConsumerImpl::handleCreateConsumer` of 3.7.0, 4.0.0 and 4.2.0).
-            if why == Why::NotReady {
-                send(&commands::close_consumer(consumer_id));
-            }
-        }
         Fact::Acked { consumer_id, request_id, outcome: Ok(()) } => {
             send(&commands::ack_response(consumer_id, request_id));
         }

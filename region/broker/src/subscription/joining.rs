@@ -5,6 +5,7 @@ use super::route::Split;
 use super::shared::Shared;
 use super::single_active::SingleActive;
 use super::{Dispatcher, SubscribeError, Subscription, refused};
+use crate::ask::GiveBackAsk;
 use crate::env::Env;
 use crate::fact::Why;
 use crate::io::ConnId;
@@ -25,6 +26,15 @@ impl Subscription {
     /// The consumers of one connection.
     pub fn consumer_keys_of(&self, conn: ConnId) -> impl Iterator<Item = ConsumerKey> + '_ {
         self.consumers.keys_of(conn)
+    }
+
+    /// A connected consumer subscribed again: it is treated like one that has reconnected. Redelivery waits for its next FLOW, because
+    /// clients discard messages that arrive before they have processed the response.
+    pub(crate) fn restart_consumer(&mut self, key: ConsumerKey, epoch: Option<u64>, env: &mut Env<'_>) {
+        let Some(consumer) = self.consumers.get_mut(key) else { return };
+        consumer.permits = 0;
+        consumer.spec.epoch = epoch;
+        self.handle_redeliver(key, GiveBackAsk { consumer_id: key.consumer_id, positions: Vec::new(), epoch }, env);
     }
 
     pub(super) fn dispatcher_for(&mut self, first: &ConsumerSpec, env: &Env<'_>) -> Dispatcher {

@@ -54,7 +54,7 @@ fn whoever_comes_while_it_is_deleted_is_sent_away_for_now() {
     assert!(bed.ask(TopicOp::Delete { force: Force::Yes }).is_empty());
     bed.taken(2);
     bed.subscribe(2, earliest(7, SubType::Shared));
-    assert_eq!(bed.refusal(2, &[TOPIC, "is closing"]), "error 7 ServiceNotReady, close consumer 1");
+    assert_eq!(bed.refusal(2, &[TOPIC, "is closing"]), "error 7 ServiceNotReady");
     bed.release_meta();
     bed.release_storage();
     assert!(matches!(bed.replies()[..], [AdminReply::Done]));

@@ -47,7 +47,7 @@ fn whoever_waits_for_something_is_sent_away() {
     bed.subscribe(3, wire::pulsar::CommandSubscribe { subscription, ..earliest(8, SubType::Shared) });
     bed.ask(TopicOp::Unload);
     let said = bed.said(3);
-    assert_eq!(said, ["close producer 1", "error 8 ServiceNotReady", "close consumer 1"], "its cursor was on its way");
+    assert_eq!(said, ["close producer 1", "error 8 ServiceNotReady"], "its cursor was on its way");
 }
 
 #[test]
@@ -77,4 +77,23 @@ fn a_shutdown_ends_when_every_topic_is_closed() {
     bed.release_storage();
     assert!(bed.broker.is_idle());
     assert_eq!(bed.said(1), ["receipt 1:1 at 1", "close producer 1"]);
+}
+
+#[test]
+fn only_the_cpp_client_gets_a_close_after_a_subscribe_that_it_should_retry() {
+    for (client_version, expected) in [
+        ("Pulsar-CPP-v4.2.0", "error 8 ServiceNotReady, close consumer 1"),
+        ("Pulsar-Go-v0.20.0", "error 8 ServiceNotReady"),
+        ("Pulsar-Java-v4.2.4", "error 8 ServiceNotReady"),
+    ] {
+        let mut bed = bed();
+        bed.open(4);
+        let client_version = client_version.to_owned();
+        bed.say(4, wire::pulsar::CommandConnect { client_version, protocol_version: Some(21), ..Default::default() });
+        bed.taken(4);
+        bed.hold_storage = true;
+        bed.subscribe(4, wire::pulsar::CommandSubscribe { subscription: "new".into(), ..earliest(8, SubType::Shared) });
+        bed.ask(TopicOp::Unload);
+        assert_eq!(bed.said(4).join(", "), expected);
+    }
 }
