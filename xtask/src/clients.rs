@@ -1,7 +1,7 @@
 //! The official clients of other languages, for the live tests: fetched and built where the machine has what they need.
 //!
 //! **What**  Java from Maven, Go from its module proxy, into `target/live-clients`. A language whose tools are missing, or whose
-//! packages cannot be had, is left out and named; Python always takes part (`proving`).
+//! packages cannot be had, is left out and named; Python always takes part (`proving`). A compile error in our own sources fails the run.
 
 use crate::steps::{self, Outcome};
 use std::io::ErrorKind;
@@ -17,71 +17,113 @@ const CASES: &str = "cases";
 /// The tour of all routes with the Java admin client, among them too.
 const TOUR: &str = "tour";
 
-/// Makes the clients in `folder`; answers what had to be left out, and why.
-pub(crate) fn prepare(root: &Path, folder: &Path) -> Vec<String> {
-    let sources = root.join(SOURCES);
-    if let Err(error) = std::fs::create_dir_all(folder) {
-        return vec![format!("official_clients.py: no clients: cannot create {}: {error}", folder.display())];
-    }
-    let made = [("Java", java(&sources, folder)), ("Go", go(&sources, folder))];
-    let left_out = made.into_iter().filter_map(|(language, outcome)| match outcome {
-        Ok(()) => None,
-        Err(why) => Some(format!("official_clients.py: the {language} client: {why}")),
-    });
-    left_out.collect()
+/// Why a language's clients were not built.
+#[derive(Debug, PartialEq, Eq)]
+enum NotBuilt {
+    /// The machine lacks a tool, or cannot fetch the packages: its tests are skipped.
+    Unavailable(String),
+    /// Our own sources do not compile, or the output directory cannot be written: the run fails.
+    Failed(String),
 }
 
-fn java(sources: &Path, folder: &Path) -> Result<(), String> {
+/// Builds the clients in `folder`, and adds to `skipped` the languages that this machine cannot build.
+pub(crate) fn prepare(root: &Path, folder: &Path, skipped: &mut Vec<String>) -> Outcome {
+    let sources = root.join(SOURCES);
+    if let Err(error) = std::fs::create_dir_all(folder) {
+        return Outcome::Missing(format!("cannot create {}: {error}", folder.display()));
+    }
+    judge([("Java", java(&sources, folder)), ("Go", go(&sources, folder))], skipped)
+}
+
+fn judge(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String>) -> Outcome {
+    let mut outcome = Outcome::Passed;
+    for (language, build) in builds {
+        match build {
+            Ok(()) => (),
+            Err(NotBuilt::Unavailable(reason)) => skipped.push(format!("the {language} client: {reason}")),
+            Err(NotBuilt::Failed(reason)) => {
+                eprintln!("    the {language} client: {reason}");
+                outcome = Outcome::Failed(1);
+            }
+        }
+    }
+    outcome
+}
+
+fn java(sources: &Path, folder: &Path) -> Result<(), NotBuilt> {
     let (sources, classes) = (sources.join("java"), folder.join("java"));
     needs(&["mvn", "javac"])?;
     // Jars of another version, fetched before, must not stand beside the new ones.
     if let Err(error) = std::fs::remove_dir_all(&classes)
         && error.kind() != ErrorKind::NotFound
     {
-        return Err(format!("cannot empty {}: {error}", classes.display()));
+        return Err(NotBuilt::Failed(format!("cannot empty {}: {error}", classes.display())));
     }
     let mut fetch = Command::new("mvn");
     fetch.args(["-q", "-B", "dependency:copy-dependencies"]).current_dir(&sources);
     fetch.arg(format!("-DoutputDirectory={}", classes.display()));
-    done(&mut fetch, "its packages could not be fetched")?;
+    fetched(&mut fetch)?;
     let mut compile = Command::new("javac");
     // `classfile` would tell of annotations that the client's own jars name and nobody needs.
     compile.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
     compile.arg("-cp").arg(classes.join("*")).arg("-d").arg(&classes);
     compile.args(programs(&sources)?).args(programs(&sources.join(CASES))?).args(programs(&sources.join(TOUR))?);
-    done(&mut compile, "it could not be compiled")
+    compiled(&mut compile)
 }
 
 /// The Java sources of one folder.
-fn programs(folder: &Path) -> Result<Vec<PathBuf>, String> {
-    let entries = std::fs::read_dir(folder).map_err(|error| format!("cannot read {}: {error}", folder.display()))?;
+fn programs(folder: &Path) -> Result<Vec<PathBuf>, NotBuilt> {
+    let entries = std::fs::read_dir(folder)
+        .map_err(|error| NotBuilt::Failed(format!("cannot read {}: {error}", folder.display())))?;
     let files = entries.flatten().map(|entry| entry.path());
     Ok(files.filter(|path| path.extension().is_some_and(|ending| ending == "java")).collect())
 }
 
-fn go(sources: &Path, folder: &Path) -> Result<(), String> {
+fn go(sources: &Path, folder: &Path) -> Result<(), NotBuilt> {
     needs(&["go"])?;
-    let program: PathBuf = folder.join("go");
-    let mut build = Command::new("go");
-    build.arg("build").arg("-o").arg(program).arg(".").current_dir(sources.join("go"));
-    done(&mut build, "it could not be fetched or compiled")?;
-    let mut admin = Command::new("go");
-    admin.args(["test", "-c", "-vet=off", "-o"]).arg(folder.join("go-admin")).arg("./admin");
-    done(admin.current_dir(sources.join("go")), "its admin client could not be fetched or compiled")
+    let go = |arguments: &[&str]| {
+        let mut command = Command::new("go");
+        command.args(arguments).current_dir(sources.join("go"));
+        command
+    };
+    fetched(&mut go(&["mod", "download"]))?;
+    compiled(go(&["build", "-o"]).arg(folder.join("go")).arg("."))?;
+    compiled(go(&["build", "-o"]).arg(folder.join("go-gaps")).arg("./gaps"))?;
+    compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(folder.join("go-admin")).arg("./admin"))
 }
 
-fn needs(tools: &[&str]) -> Result<(), String> {
+fn needs(tools: &[&str]) -> Result<(), NotBuilt> {
     for tool in tools {
         let mut asked = Command::new(tool);
         let version = if *tool == "go" { "version" } else { "--version" };
         let answer = asked.arg(version).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
         if !answer.is_ok_and(|status| status.success()) {
-            return Err(format!("needs the command {tool}"));
+            return Err(NotBuilt::Unavailable(format!("needs the command {tool}")));
         }
     }
     Ok(())
 }
 
-fn done(command: &mut Command, why: &str) -> Result<(), String> {
-    if steps::execute(command) == Outcome::Passed { Ok(()) } else { Err(why.to_owned()) }
+fn fetched(command: &mut Command) -> Result<(), NotBuilt> {
+    let passed = steps::execute(command) == Outcome::Passed;
+    passed.then_some(()).ok_or_else(|| NotBuilt::Unavailable("its packages could not be fetched".to_owned()))
+}
+
+fn compiled(command: &mut Command) -> Result<(), NotBuilt> {
+    let passed = steps::execute(command) == Outcome::Passed;
+    passed.then_some(()).ok_or_else(|| NotBuilt::Failed("our tests for it do not compile".to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Command, Outcome, compiled, fetched, judge, needs};
+
+    #[test]
+    fn a_compile_error_fails_the_step_and_a_missing_tool_or_package_is_a_skip() {
+        let mut skipped = Vec::new();
+        let unavailable = [("Java", needs(&["/nonexistent/mvn"])), ("Go", fetched(&mut Command::new("false")))];
+        assert_eq!((judge(unavailable, &mut skipped), skipped.len()), (Outcome::Passed, 2));
+        let broken = [("Java", compiled(&mut Command::new("false"))), ("Go", compiled(&mut Command::new("true")))];
+        assert_eq!((judge(broken, &mut skipped), skipped.len()), (Outcome::Failed(1), 2));
+    }
 }

@@ -9,6 +9,7 @@ mod codegen;
 mod metadata;
 mod oldest;
 mod proving;
+mod skips;
 mod source;
 mod steps;
 mod tidy;

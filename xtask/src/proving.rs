@@ -2,11 +2,12 @@
 //!
 //! **What**  Python environment → the program without what only tests need → unit and property tests → the simulator's campaign → live
 //! tests with the official clients of Python and, where they can be had, of Java and Go. A failing step does not hide the later ones; what cannot run says what is missing.
-//! Live scenarios that need more rights than there are come at the end of the summary.
+//! Live scenarios that need more rights than there are come at the end of the summary, and fail a CI run (`skips`).
 
 use crate::clients;
 use crate::metadata::{Metadata, Scope};
 use crate::oldest;
+use crate::skips;
 use crate::steps::{self, Outcome, Steps};
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
@@ -46,18 +47,20 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     steps.run("the program alone", || steps::execute(steps::cargo(root).args(check)));
     steps.run("unit and property tests", || steps::execute(steps::cargo(root).args(TESTS).arg("--no-fail-fast")));
     steps.run("simulator campaign", || campaign(root, &metadata));
-    let mut without = Vec::new();
-    steps.run("clients of other languages", || {
-        without = clients::prepare(root, &metadata.target_directory.join(CLIENTS));
-        Outcome::Passed
-    });
+    let mut skipped = Vec::new();
+    let built_clients = metadata.target_directory.join(CLIENTS);
+    steps.run("clients of other languages", || clients::prepare(root, &built_clients, &mut skipped));
     steps.run("the oldest version", || oldest::build(root, &metadata));
     let not_run = metadata.target_directory.join(NOT_RUN);
     // What an earlier run left; when it cannot be removed, the list is longer than it should be.
     let _ = std::fs::remove_file(&not_run);
     steps.run("live tests", || live(root, &metadata, &not_run, &python));
     let scenarios = std::fs::read_to_string(&not_run).unwrap_or_default();
-    scenarios.lines().chain(without.iter().map(String::as_str)).for_each(|what| steps.leave_out(what));
+    skipped.extend(scenarios.lines().map(str::to_owned));
+    if skips::is_ci() {
+        steps.run("skipped tests", || skips::check(&skipped));
+    }
+    skipped.iter().for_each(|what| steps.leave_out(what));
     Ok(steps.finish())
 }
 

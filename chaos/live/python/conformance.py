@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from xml.etree import ElementTree
 
 from region import Region
 
@@ -19,8 +20,11 @@ def main():
     }
     cases = Path(__file__).parent.parent / "conformance"
     command = [sys.executable, "-m", "pytest", "-q", "-n", WORKERS, "--dist", "worksteal", "-p", "no:cacheprovider", str(cases)]
+    report = Path(sys.argv[1], "conformance.xml")
+    command.append(f"--junitxml={report}")
     done = subprocess.run(command, env={**os.environ, **said, "PYTHONDONTWRITEBYTECODE": "1"})
     assert done.returncode == 0, f"pytest ended with {done.returncode}"
+    assert not ElementTree.parse(report).findall(".//skipped"), "cases may be skipped only against Apache Pulsar"
     region.stop()
 
 

@@ -51,6 +51,8 @@ def tools(server, authority, app):
         asked = subprocess.run(["curl", "-sS", *trust, "--cert", app[0], "--key", app[1], f"{https}/admin/v2/namespaces/public/default/topics"],
                                capture_output=True, text=True, timeout=20)
         assert "sealed" in asked.stdout, asked
+    else:
+        print("NOT RUN: the check with curl needs that command", flush=True)
     for version, good in (("-tls1_3", True), ("-tls1_2", True), ("-tls1_1", False)):
         seen = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.1:{server.tls['pulsar_tls']}", version, "-CAfile",
                                authority.certificate, "-verify_return_error"], input="", capture_output=True, text=True, timeout=20)
