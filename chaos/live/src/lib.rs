@@ -41,6 +41,8 @@ pub fn run(scenario: &str) -> anyhow::Result<()> {
     let (out, err) = (folder.path().join("stdout"), folder.path().join("stderr"));
     let mut command = Command::new(python);
     command.args(["-X", "faulthandler"]).arg(scripts.join(scenario)).arg(folder.path());
+    // Scenarios in subdirectories import the shared modules.
+    command.env("PYTHONPATH", &scripts);
     command.stdout(File::create(&out)?).stderr(File::create(&err)?).process_group(0);
     let child = command.spawn().with_context(|| format!("cannot run {scenario}"))?;
     let ended = wait(child, LONGEST)?;

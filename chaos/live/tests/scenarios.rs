@@ -6,6 +6,11 @@ fn the_official_client_uses_every_subscription_type() -> anyhow::Result<()> {
 }
 
 #[test]
+fn go_java_and_python_consumers_skip_nothing_when_they_reconnect() -> anyhow::Result<()> {
+    live::run("delivery/no_gaps.py")
+}
+
+#[test]
 fn every_case_of_the_conformance_suite_holds_with_the_official_client() -> anyhow::Result<()> {
     live::run("conformance.py")
 }
