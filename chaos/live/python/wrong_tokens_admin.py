@@ -36,8 +36,7 @@ def routes():
     source = "".join(file.read_text() for file in sorted(pathlib.Path(__file__).parents[3].glob("region/admin/src/table/*.rs")))
     row = re.compile(r'(Get|Put|Post|Delete) "([^"]*)" (open|any|metrics|\(\w+ (\w+)\)) [\w:]+;')
     groups = re.findall(r'rows! \{ "([^"]*)";(.*?)\n\};', source, re.S)
-    access = {"metrics": "any"}  # This region is told to ask readers of metrics who they are.
-    found = [(METHODS[m.group(1)], prefix + m.group(2), m.group(4) or access.get(m.group(3), m.group(3)))
+    found = [(METHODS[m.group(1)], prefix + m.group(2), m.group(4) or m.group(3))
              for prefix, body in groups for m in row.finditer(body)]
     lines = len(re.findall(r'^    (?:Get|Put|Post|Delete) "', source, re.M))
     assert len(found) == lines > 150, f"{len(found)} of {lines} rows of the table were understood"

@@ -182,7 +182,7 @@ impl Host {
         let orphan_grace = options.cluster.takeovers.map_or(ORPHAN_GRACE, |t| Duration::from_nanos(t.orphan_grace));
         let bookie_options = if shared { BookieOptions { orphan_grace, ..standard } } else { standard };
         let bookie = Bookie::new(self.node, bookie_options, log);
-        let admin = AdminApi::new(AdminOptions { owner: ADMIN_OWNER, authenticate_metrics: false });
+        let admin = AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics_roles: None });
         let started = at;
         let now = self.clocks(started, at);
         if bug == Some(Bug::OrphansByMistake) {

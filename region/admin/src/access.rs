@@ -15,6 +15,7 @@ use crate::step::{Context, Next, Step};
 use crate::{HttpId, HttpRequest, deed, fleeting};
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
+use std::collections::BTreeSet;
 use tenancy::{Caller, Denied, Door, Object, Operation, authorize};
 
 /// Who asks.
@@ -53,7 +54,7 @@ pub(crate) enum Keys {
 pub(crate) fn enter(
     context: &Context<'_>,
     request: HttpRequest,
-    authenticate_metrics: bool,
+    metrics_roles: Option<&BTreeSet<String>>,
     keys: Keys,
     place: (&mut Places, HttpId),
     told: &mut Option<Box<AuditEvent>>,
@@ -64,7 +65,7 @@ pub(crate) fn enter(
         Ok(Found::Route(route, params)) => {
             let open = match route.access {
                 Access::Open => true,
-                Access::Metrics => !authenticate_metrics,
+                Access::Metrics => metrics_roles.is_none(),
                 Access::AnyRole | Access::On(..) => false, // I1
             };
             (open, deed::line(request.method, Some((route, params))))
@@ -111,6 +112,9 @@ pub(crate) fn enter(
         take_turn(context, place, asking, operation, &call)?;
         *told = deed::is_change(request.method, operation).then_some(event);
     }
+    if let (Access::Metrics, Some(roles)) = (route.access, metrics_roles) {
+        crate::metrics::authorize(context, &call, roles)?;
+    }
     fleeting::check(route.method, &call)?;
     (route.run)(context, call)
 }
@@ -128,6 +132,11 @@ fn take_turn(
     let (Ok(tenant), false) = (call.tenant(), is_free) else { return Ok(()) };
     let (places, id) = place;
     places.take(context, id, tenant)
+}
+
+/// Whether the caller is a super user, or authorization is off.
+pub(crate) fn is_operator(context: &Context<'_>, call: &Call) -> bool {
+    is_allowed(context, Access::On(Operation::WriteBroker, Target::Broker), call)
 }
 
 fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {

@@ -30,7 +30,7 @@ use broker::admin_command::{AdminCommand, AdminReply};
 use broker::io::AdminId;
 use bytes::Bytes;
 use meta_api::{MetaRequest, MetaResponse};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,8 +39,8 @@ use std::time::Duration;
 const TASKS_MAX: usize = 1024;
 /// Broker commands under way for one request.
 const COMMANDS_AT_ONCE: usize = 64;
-/// Requests that let others have their turn: each holds what it has gathered.
-const RESTING_MAX: usize = 4;
+/// Requests of one tenant, or of the super users, that let others have their turn: each holds what it has gathered.
+const RESTING_MAX: u64 = 4;
 /// A task that heard nothing for so long is given up.
 const TASK_TIME_MAX: Duration = Duration::from_secs(30);
 /// So long a committed change may stay invisible before its writer is answered all the same.
@@ -82,8 +82,8 @@ pub enum AdminEffect {
 pub struct AdminOptions {
     /// Owner of the metadata requests.
     pub owner: OwnerId,
-    /// Whether `/metrics` asks who is reading: any identity will do.
-    pub authenticate_metrics: bool,
+    /// With authentication on `/metrics`: the roles that read all of it, besides super users. `None`: it is open.
+    pub metrics_roles: Option<BTreeSet<String>>,
 }
 
 /// The admin REST API.
@@ -176,6 +176,15 @@ impl AdminApi {
         self.enter(&context, id, request, Keys::Fetchable, fx);
     }
 
+    /// Whether the request's tenant has room for one more request that holds gathered data.
+    fn may_rest(&self, http: HttpId) -> bool {
+        let mut budget = broker::budget::TenantBudget::new(RESTING_MAX);
+        for task in self.tasks.values().filter(|task| task.holds_much()) {
+            budget.take(&self.places.tenant_of(task.http), 1);
+        }
+        budget.has_room(&self.places.tenant_of(http), 1)
+    }
+
     /// Lets a request in, or says why not.
     fn enter(
         &mut self,
@@ -191,7 +200,7 @@ impl AdminApi {
             Err(Refusal::new(503, reason))
         } else {
             let place = (&mut self.places, id);
-            access::enter(context, request, self.options.authenticate_metrics, keys, place, &mut told) // I2
+            access::enter(context, request, self.options.metrics_roles.as_ref(), keys, place, &mut told) // I2
         };
         match told {
             Some(event) if event.kind == AuditKind::Change => {
@@ -368,7 +377,7 @@ impl AdminApi {
                 self.go_out(context, number, http, (commands, then, search), fx);
             }
             Step::Broker { commands, then, .. } => self.begin(context, number, http, commands, then, fx),
-            Step::Rest { .. } if self.tasks.values().filter(|task| task.holds_much()).count() >= RESTING_MAX => {
+            Step::Rest { .. } if !self.may_rest(http) => {
                 let refusal = Refusal::new(503, "others are asking for as much: try again in a moment");
                 self.reply(http, refusal.into(), fx);
             }

@@ -17,11 +17,25 @@ mod whole;
 
 pub use page::MetricsPage;
 
+use crate::access::{Asking, is_operator};
+use crate::answer::Refusal;
 use crate::call::Call;
 use crate::step::{Context, Next, Step};
 use crate::{HttpBody, HttpResponse, ProcessUsage};
+use std::collections::BTreeSet;
 
 const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+
+/// The whole page names every tenant's topics, so only super users and the roles in `metrics_roles` may read it.
+pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<String>) -> Result<(), Refusal> {
+    let is_listed = |asking: &Asking| roles.contains(&asking.original.as_ref().unwrap_or(&asking.proven).role);
+    if call.flag("nodeOnly") || call.asking.as_ref().is_some_and(is_listed) || is_operator(context, call) {
+        return Ok(());
+    }
+    let reason = "/metrics names the topics of all tenants, so it needs a super user or a role in metrics_roles (metricsRoles): \
+                  add this role there, or read /metrics?nodeOnly=true";
+    Err(Refusal::new(403, reason))
+}
 
 pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
     let node_only = call.flag("nodeOnly");

@@ -6,7 +6,7 @@ use crate::call::Call;
 use crate::policy::{Place, Policy, Setter, Shape, fields, unknown};
 use crate::record::edit_namespace;
 use crate::step::{Context, Next, Step};
-use crate::{backlog_quota, bundles, namespaces, no_effect};
+use crate::{backlog_quota, bundles, namespaces, no_effect, resource_groups};
 use serde_json::Value;
 use tenancy::{BundleRange, Policies};
 
@@ -109,21 +109,24 @@ fn set(context: &Context<'_>, call: &Call, with: Setter) -> Next {
     if let Some(flag) = call.asked(no_effect::WITH_REPLICATOR) {
         no_effect::sift(no_effect::WITH_REPLICATOR, flag.into())?;
     }
-    change(call, policy, policy.given::<Policies>(context, call, with)?)
+    change(context, call, policy, policy.given::<Policies>(context, call, with)?)
 }
 
 /// Removes a policy, or a bundle: its name stands at the same place of the path.
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     match BundleRange::parse(call.param("policy")) {
         Some(range) => bundles::delete(context, &call, range),
-        None => change(&call, find(&call)?, None),
+        None => change(context, &call, find(&call)?, None),
     }
 }
 
-fn change(call: &Call, policy: &'static Policy, value: Option<Value>) -> Next {
+fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Option<Value>) -> Next {
+    let is_operator = crate::access::is_operator(context, call);
     edit_namespace(call.namespace()?, no_content(), move |context, record| {
         let cluster = context.directory().cluster_name().as_str();
-        record.policies = policy.replaced(&record.policies, cluster, value.as_ref())?;
+        let changed = policy.replaced(&record.policies, cluster, value.as_ref())?;
+        resource_groups::check_change(is_operator, &record.policies.resource_group_name, &changed.resource_group_name)?;
+        record.policies = changed;
         let policies = &mut record.policies;
         match policy.path {
             "retention" => backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas),

@@ -50,6 +50,8 @@ pub(crate) fn bundles(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     let given = crate::namespace_body::read(context, &call)?;
+    let is_operator = crate::access::is_operator(context, &call);
+    crate::resource_groups::check_change(is_operator, &None, &given.resource_group_name)?;
     let key = keys::namespace_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {

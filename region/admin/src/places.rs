@@ -43,6 +43,11 @@ impl Places {
         Ok(())
     }
 
+    /// The tenant that a request counts for; `None` for a super user's.
+    pub(crate) fn tenant_of(&self, id: HttpId) -> Option<&TenantName> {
+        self.holders.get(&id)
+    }
+
     pub(crate) fn give_back(&mut self, id: HttpId) {
         self.holders.remove(&id);
     }

@@ -37,6 +37,18 @@ pub(crate) fn require(context: &Context<'_>, name: &str) -> Result<(), Refusal> 
     }
 }
 
+/// A group is an operator's limit on a tenant, and may belong to another tenant: only super users attach and detach.
+/// `is_operator` comes from [`crate::access::is_operator`].
+pub(crate) fn check_change<T: PartialEq>(is_operator: bool, before: &T, after: &T) -> Result<(), Refusal> {
+    if is_operator || before == after {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        403,
+        "only a super user attaches a namespace or topic to a resource group, or detaches it: ask one",
+    ))
+}
+
 pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&context.directory().resource_groups().collect::<Vec<_>>())))
 }

@@ -153,8 +153,20 @@ pub(crate) fn edit(
     call: &Call,
     change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), Refusal> + Send + Sync + 'static,
 ) -> Next {
-    let topic = call.topic()?;
+    let (topic, is_operator) = (call.topic()?, crate::access::is_operator(context, call));
+    let change = move |context: &Context<'_>, record: &mut TopicPolicyRecord| {
+        let before = resource_groups_of(record);
+        change(context, record)?;
+        crate::resource_groups::check_change(is_operator, &before, &resource_groups_of(record))
+    };
     when_heard(context, topic.clone(), |context| edit_existing(context, existing(context, topic)?, change))
+}
+
+/// The group at each level of a record: one that is hidden here may hold in other regions.
+fn resource_groups_of(record: &TopicPolicyRecord) -> [Option<String>; 3] {
+    let levels =
+        [Some(&record.policies), record.global.as_ref().map(|global| &global.policies), record.local.as_deref()];
+    levels.map(|policies| policies?.resource_group.clone())
 }
 
 fn edit_existing(

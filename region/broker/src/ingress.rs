@@ -4,8 +4,9 @@
 //! - I1  a connection is paused exactly while no more of its messages can be held back, it is over [`PENDING_BYTES_CONN_MAX`], or the broker is
 //!   over its total and its tenant over its part of that, or too many of its receipts wait; pause and resume are said once per change.
 //! - I2  `total` is the sum of all connections' pending bytes.
-//! - I3  `receipts` is the sum of all connections' receipts that wait for other regions.
+//! - I3  `receipts` holds, by tenant, all connections' receipts that wait for other regions.
 
+use crate::budget::TenantBudget;
 use crate::holdings::{Holding, Holdings};
 use crate::io::{BrokerEffect, ClientEffect, ConnId};
 use crate::outbox::Outbox;
@@ -17,8 +18,8 @@ pub const PENDING_BYTES_CONN_MAX: u64 = 16 * 1024 * 1024;
 
 /// Messages of one connection that are durable and wait for other regions before its socket is no longer read …
 const RECEIPTS_CONN_MAX: u64 = 50_000;
-/// … and of all connections before those are no longer read that publish more of them: some 50 MB.
-const RECEIPTS_MAX: u64 = 250_000;
+/// … and of one tenant before its connections that publish more of them are no longer read: some 50 MB.
+const RECEIPTS_TENANT_MAX: u64 = 250_000;
 
 #[derive(Debug, Default)]
 struct ConnFlow {
@@ -26,6 +27,8 @@ struct ConnFlow {
     holding: Holding,
     is_full: bool,
     receipts: u64,
+    /// The tenant that `receipts` count for.
+    receipts_payer: Payer,
     paused: bool,
 }
 
@@ -39,9 +42,9 @@ pub(crate) struct Ingress {
     /// Connections paused because of the total.
     stalled: BTreeSet<ConnId>,
     /// Receipts that wait for other regions.
-    receipts: u64,
+    receipts: TenantBudget<Payer>,
     /// Connections paused because of these.
-    held_up: BTreeSet<ConnId>,
+    held_up: BTreeSet<(Payer, ConnId)>,
 }
 
 impl Ingress {
@@ -53,7 +56,7 @@ impl Ingress {
             total_max: total_max.max(PENDING_BYTES_CONN_MAX),
             by_payer: Holdings::default(),
             stalled: BTreeSet::new(),
-            receipts: 0,
+            receipts: TenantBudget::new(RECEIPTS_TENANT_MAX),
             held_up: BTreeSet::new(),
         }
     }
@@ -62,13 +65,14 @@ impl Ingress {
         self.flows.insert(conn, ConnFlow::default());
     }
 
-    pub(crate) fn close(&mut self, conn: ConnId) {
+    pub(crate) fn close(&mut self, conn: ConnId, out: &mut Outbox) {
         if let Some(mut flow) = self.flows.remove(&conn) {
             self.by_payer.set(&mut flow.holding, 0);
             self.total = self.total.saturating_sub(flow.pending_bytes);
             self.stalled.remove(&conn);
-            self.receipts -= flow.receipts;
-            self.held_up.remove(&conn);
+            self.receipts.release(&flow.receipts_payer, flow.receipts);
+            self.held_up.remove(&(flow.receipts_payer, conn));
+            self.resume_held_up(flow.receipts_payer, out);
         }
     }
 
@@ -82,10 +86,13 @@ impl Ingress {
     /// such messages is ever paused for them.
     pub(crate) fn keep_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
+        if flow.receipts == 0 && !self.held_up.contains(&(flow.receipts_payer, conn)) {
+            flow.receipts_payer = flow.holding.payer;
+        }
         flow.receipts += 1;
-        self.receipts += 1; // I3
-        if flow.receipts >= RECEIPTS_CONN_MAX || self.receipts >= RECEIPTS_MAX {
-            self.held_up.insert(conn);
+        self.receipts.take(&flow.receipts_payer, 1); // I3
+        if flow.receipts >= RECEIPTS_CONN_MAX || !self.receipts.has_room(&flow.receipts_payer, 1) {
+            self.held_up.insert((flow.receipts_payer, conn));
             self.update(conn, out);
         }
     }
@@ -94,15 +101,22 @@ impl Ingress {
     pub(crate) fn drop_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         flow.receipts -= 1;
-        self.receipts -= 1;
-        if self.held_up.is_empty() || self.receipts >= RECEIPTS_MAX / 2 {
+        let payer = flow.receipts_payer;
+        self.receipts.release(&payer, 1);
+        self.resume_held_up(payer, out);
+    }
+
+    /// Resumes a tenant's connections once it is down to half of its share, so that they do not flap at the limit.
+    fn resume_held_up(&mut self, payer: Payer, out: &mut Outbox) {
+        if self.held_up.is_empty() || !self.receipts.has_room(&payer, self.receipts.held_by(&payer)) {
             return;
         }
         let flows = &self.flows;
         let is_free = |conn: &ConnId| flows.get(conn).is_none_or(|flow| flow.receipts < RECEIPTS_CONN_MAX / 2);
-        let free: Vec<ConnId> = self.held_up.iter().copied().filter(is_free).collect();
+        let held_up = self.held_up.range((payer, ConnId(0))..=(payer, ConnId(u64::MAX)));
+        let free: Vec<ConnId> = held_up.map(|(_, conn)| *conn).filter(is_free).collect();
         for conn in free {
-            self.held_up.remove(&conn);
+            self.held_up.remove(&(payer, conn));
             self.update(conn, out);
         }
     }
@@ -160,8 +174,8 @@ impl Ingress {
     }
 
     fn update(&mut self, conn: ConnId, out: &mut Outbox) {
-        let stalled = self.stalled.contains(&conn) || self.held_up.contains(&conn);
         let Some(flow) = self.flows.get_mut(&conn) else { return };
+        let stalled = self.stalled.contains(&conn) || self.held_up.contains(&(flow.receipts_payer, conn));
         // Resume at half, so that a connection does not flap at the border.
         let bound = if flow.paused { PENDING_BYTES_CONN_MAX / 2 } else { PENDING_BYTES_CONN_MAX };
         let pause = stalled || flow.is_full || flow.pending_bytes >= bound; // I1
@@ -208,7 +222,7 @@ mod tests {
         ingress.charge(ConnId(1), PENDING_BYTES_CONN_MAX - 1, &mut out);
         ingress.charge(ConnId(2), 10, &mut out);
         assert_eq!(effects(&mut out), ["pause"]);
-        ingress.close(ConnId(1));
+        ingress.close(ConnId(1), &mut out);
         ingress.release(ConnId(2), 1, &mut out);
         assert_eq!(effects(&mut out), ["resume"]);
         assert_eq!(ingress.pending_bytes(), 9);
@@ -223,7 +237,7 @@ mod tests {
             ingress.charge(ConnId(conn), bytes, &mut out);
         }
         assert_eq!([2, 3].map(|conn| ingress.is_paused(ConnId(conn))), [true, false]);
-        ingress.close(ConnId(3));
+        ingress.close(ConnId(3), &mut out);
         assert_eq!(ingress.pending_of(Payer(2)), 0);
     }
 
@@ -237,8 +251,22 @@ mod tests {
         assert_eq!((effects(&mut out), ingress.is_paused(ConnId(1))), (vec!["pause"], true));
         (0..=RECEIPTS_CONN_MAX / 2).for_each(|_| ingress.drop_receipt(ConnId(1), &mut out));
         assert_eq!(effects(&mut out), ["resume"]);
-        ingress.close(ConnId(1));
+        ingress.close(ConnId(1), &mut out);
         ingress.drop_receipt(ConnId(1), &mut out);
-        assert_eq!(ingress.receipts, 1);
+        assert_eq!(ingress.receipts.held_by(&Payer::NOBODY), 1);
+    }
+
+    #[test]
+    fn the_waiting_receipts_of_one_tenant_pause_no_other_and_closed_connections_free_them() {
+        let (mut ingress, mut out) = (Ingress::new(u64::MAX), Outbox::new());
+        let floods = (1..=5).map(|conn| (conn, 1, RECEIPTS_CONN_MAX));
+        for (conn, payer, receipts) in floods.chain([(6, 1, 1), (7, 2, 1_000)]) {
+            ingress.open(ConnId(conn));
+            ingress.set_payer(ConnId(conn), Payer(payer));
+            (0..receipts).for_each(|_| ingress.keep_receipt(ConnId(conn), &mut out));
+        }
+        assert_eq!([6, 7].map(|conn| ingress.is_paused(ConnId(conn))), [true, false]);
+        (1..=5).for_each(|conn| ingress.close(ConnId(conn), &mut out));
+        assert!(!ingress.is_paused(ConnId(6)));
     }
 }

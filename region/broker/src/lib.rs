@@ -30,6 +30,7 @@ pub mod ask;
 #[cfg(test)]
 mod bed;
 mod broker;
+pub mod budget;
 mod cache_use;
 mod closings;
 pub mod compression;
@@ -52,6 +53,7 @@ mod ledger_ids;
 mod limits;
 mod liveness;
 pub mod log_command;
+mod message_size;
 mod operators;
 pub mod outbox;
 mod ownership;

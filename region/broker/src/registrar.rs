@@ -141,7 +141,8 @@ impl Registrar {
         let value = schema::encode(&write.new.schema, now.wall_ms);
         let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }]; // I2
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
-        let Registering { new, .. } = self.writes.ask(request, write, out).err()?;
+        let tenant = write.new.topic.tenant().clone();
+        let Registering { new, .. } = self.writes.ask_for(Some(tenant), request, write, out).err()?;
         let text = format!("too many schemas are being registered, that of topic {} is not; try again", new.topic);
         new.ends(Err((Why::NotReady, text)))
     }

@@ -6,13 +6,15 @@
 //! **Invariants**
 //! - I1  a request has a number of its own, and what waits for it is taken once.
 //! - I2  no more than `max` requests wait; who would be one too many gets back what was to wait, and nothing is asked.
+//! - I3  the requests made for one tenant leave room for those of others.
 //!
 //! **Not here**  When the metadata answers and how often it is tried (`node`): each request is answered once, if only with
 //! `Unavailable`.
 
+use crate::budget::TenantBudget;
 use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
-use base::{OwnerId, RequestId};
+use base::{OwnerId, RequestId, TenantName};
 use meta_api::MetaRequest;
 use std::collections::BTreeMap;
 
@@ -22,12 +24,13 @@ pub(crate) struct Waits<T> {
     owner: OwnerId,
     max: usize,
     last: u64,
-    by_number: BTreeMap<u64, T>,
+    by_number: BTreeMap<u64, (Option<TenantName>, T)>,
+    shares: TenantBudget<TenantName>,
 }
 
 impl<T> Waits<T> {
     pub(crate) fn new(owner: OwnerId, max: usize) -> Self {
-        Self { owner, max, last: 0, by_number: BTreeMap::new() }
+        Self { owner, max, last: 0, by_number: BTreeMap::new(), shares: TenantBudget::new(max as u64 * 2 / 3) }
     }
 
     /// Asks the metadata; `then` waits for the answer.
@@ -35,11 +38,25 @@ impl<T> Waits<T> {
     /// # Errors
     /// `then` itself when too many wait already (I2).
     pub(crate) fn ask(&mut self, request: MetaRequest, then: T, out: &mut Outbox) -> Result<(), T> {
-        if self.is_full() {
+        self.ask_for(None, request, then, out)
+    }
+
+    /// The same, counted towards a tenant's share.
+    ///
+    /// # Errors
+    /// `then` itself when too many wait already, in all (I2) or of this tenant (I3).
+    pub(crate) fn ask_for(
+        &mut self,
+        tenant: Option<TenantName>,
+        request: MetaRequest,
+        then: T,
+        out: &mut Outbox,
+    ) -> Result<(), T> {
+        if self.is_full() || tenant.as_ref().is_some_and(|tenant| !self.shares.try_take(tenant, 1)) {
             return Err(then);
         }
         self.last += 1;
-        let before = self.by_number.insert(self.last, then);
+        let before = self.by_number.insert(self.last, (tenant, then));
         assert!(before.is_none(), "Waits I1: request {} is new", self.last);
         out.effect(BrokerEffect::Meta { id: RequestId::new(self.owner, self.last), request });
         Ok(())
@@ -48,7 +65,11 @@ impl<T> Waits<T> {
     /// What waited for this answer; `None` when it does not any more.
     pub(crate) fn take(&mut self, id: RequestId) -> Option<T> {
         debug_assert_eq!(id.owner, self.owner, "the broker hands answers to whoever asked");
-        self.by_number.remove(&id.seq)
+        let (tenant, then) = self.by_number.remove(&id.seq)?;
+        if let Some(tenant) = tenant {
+            self.shares.release(&tenant, 1);
+        }
+        Some(then)
     }
 
     /// Whether no other request may wait.
@@ -58,7 +79,10 @@ impl<T> Waits<T> {
 
     /// Forgets what waits and is not to go on; its answers are ignored.
     pub(crate) fn retain(&mut self, mut goes_on: impl FnMut(&T) -> bool) {
-        self.by_number.retain(|_, then| goes_on(then));
+        let ended = self.by_number.extract_if(.., |_, (_, then)| !goes_on(then));
+        for tenant in ended.filter_map(|(_, (tenant, _))| tenant) {
+            self.shares.release(&tenant, 1);
+        }
     }
 }
 
@@ -83,6 +107,19 @@ mod tests {
         let (first, second) = (ask(&mut waits, 'a').unwrap().unwrap(), ask(&mut waits, 'b').unwrap().unwrap());
         assert_eq!((first.owner, second.owner), (OWNER, OWNER));
         assert_eq!((waits.take(second), waits.take(second), waits.take(first)), (Some('b'), None, Some('a')), "I1");
+    }
+
+    #[test]
+    fn i3_one_tenant_cannot_fill_the_queue() {
+        let (mut waits, mut out) = (Waits::new(OWNER, 30), Outbox::new());
+        let mut fill = |waits: &mut Waits<char>, tenant: &str| {
+            let (tenant, get) = (TenantName::parse(tenant).ok(), MetaRequest::Get { key: "/k".to_owned() });
+            (0..).take_while(|_| waits.ask_for(tenant.clone(), get.clone(), 'a', &mut out).is_ok()).count()
+        };
+        assert_eq!((fill(&mut waits, "acme"), fill(&mut waits, "globex")), (20, 6), "I3");
+        waits.take(RequestId::new(OWNER, 1));
+        waits.retain(|_| false);
+        assert_eq!(fill(&mut waits, "acme"), 20);
     }
 
     #[test]

@@ -374,7 +374,14 @@ fn assemble(
     (broker, bookie): (Broker, Bookie),
     ledgers: &LedgerListing,
 ) -> (Node, Vec<Output>) {
-    let options = AdminOptions { owner: ADMIN_OWNER, authenticate_metrics: config.auth.authenticate_metrics };
+    let auth = &config.auth;
+    if auth.authorization_enabled && !auth.authenticate_metrics {
+        tracing::warn!(
+            "/metrics needs no credentials and names all tenants' topics: set authenticate_metrics_endpoint"
+        );
+    }
+    let metrics_roles = auth.authenticate_metrics.then(|| auth.metrics_roles.clone());
+    let options = AdminOptions { owner: ADMIN_OWNER, metrics_roles };
     let mut first = Vec::new();
     let mut machines = Node::new(clock.now(), node, broker, bookie, AdminApi::new(options), ledgers, &mut first);
     set_options(&mut machines, config);

@@ -7,6 +7,7 @@ pub(crate) mod inbox;
 mod lines;
 pub(crate) mod pages;
 mod relay;
+mod shares;
 mod socket;
 mod spelling;
 mod vanished;
@@ -53,9 +54,9 @@ const ORIGINAL_PRINCIPAL: &str = "x-original-principal";
 /// Longest that an answer may take.
 const ANSWER_MAX: Duration = Duration::from_secs(30);
 /// Connections served at once; further ones wait to be accepted.
-const CONNECTIONS_MAX: usize = 4096;
+const CONNECTIONS_MAX: usize = 8192;
 /// Connections without a whole request yet: they never take all places.
-const HTTP_GUESTS: EntranceLimits = EntranceLimits { guests_max: CONNECTIONS_MAX / 2, per_address_max: 512 };
+const HTTP_GUESTS: EntranceLimits = EntranceLimits { guests_max: CONNECTIONS_MAX / 4, per_address_max: 512 };
 
 /// What both ports share.
 #[derive(Clone)]

@@ -221,7 +221,8 @@ impl Wish {
         Self { topic, partition: None, kind }
     }
 
-    pub(crate) fn topic(&self) -> &TopicName {
+    /// The topic that the request names.
+    pub fn topic(&self) -> &TopicName {
         &self.topic
     }
 

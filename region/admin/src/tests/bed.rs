@@ -190,7 +190,7 @@ impl Bed {
         set(&mut core);
         Self {
             broker: Broker::new(core, Rng::new(7)),
-            api: AdminApi::new(AdminOptions { owner: OWNER, authenticate_metrics: false }),
+            api: AdminApi::new(AdminOptions { owner: OWNER, metrics_roles: None }),
             meta: MetaState::new(),
             now: Now { mono: Mono(1_000_000_000), wall_ms: 1_700_000_000_000 },
             order: Order::ResponseFirst,
@@ -255,7 +255,10 @@ impl Bed {
 
     /// From now on `/metrics` asks who is reading.
     pub(crate) fn authenticate_metrics(&mut self) {
-        self.api = AdminApi::new(AdminOptions { owner: OWNER, authenticate_metrics: true });
+        self.api = AdminApi::new(AdminOptions {
+            owner: OWNER,
+            metrics_roles: Some(BTreeSet::from(["prometheus".to_owned()])),
+        });
     }
 
     /// From now on requests come from this role; `None`: without credentials.

@@ -57,7 +57,9 @@ fn routes() -> String {
     for route in all() {
         let needs = match route.access {
             Access::Open => "nothing".to_owned(),
-            Access::Metrics => "nothing, or any role with `authenticate_metrics_endpoint`".to_owned(),
+            Access::Metrics => {
+                "nothing; with `authenticate_metrics_endpoint` a super user or one of `metrics_roles`".to_owned()
+            }
             Access::AnyRole => "any role".to_owned(),
             Access::On(operation, _) => format!("{operation:?}"),
         };

@@ -44,15 +44,24 @@ fn metrics_have_one_type_line_per_family_and_the_labels_of_the_dashboards() {
 }
 
 #[test]
-fn metrics_want_any_identity_once_the_settings_say_so() {
+fn authenticated_metrics_name_tenants_only_to_super_users_and_metrics_roles() {
     let mut bed = Bed::furnished();
     bed.authenticate_metrics();
     bed.become_role(None);
     assert_eq!(bed.refused(Get, "/metrics", "").0, 401);
     assert_eq!(bed.refused(Get, "/metrics/", "").0, 401);
     bed.ok(Get, "/status.html", "");
-    bed.become_role(Some("stranger"));
-    assert!(bed.ok(Get, "/metrics", "").body.contains("pulsar_version_info"));
+    for role in ["stranger", "boss", "producer"] {
+        bed.become_role(Some(role));
+        let (status, reason) = bed.refused(Get, "/metrics", "");
+        assert!(status == 403 && reason.contains("metrics_roles"), "{role}: {status} {reason}");
+        let node = bed.ok(Get, "/metrics?nodeOnly=true", "").body;
+        assert!(node.contains("pulsar_version_info") && !node.contains("globex"), "{node}");
+    }
+    for role in ["super", "prometheus"] {
+        bed.become_role(Some(role));
+        assert!(bed.ok(Get, "/metrics", "").body.contains("meridian_metrics_series"), "{role}");
+    }
 }
 
 #[test]

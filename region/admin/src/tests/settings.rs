@@ -130,3 +130,28 @@ fn a_resource_group_in_use_is_not_deleted() {
     bed.ok(Delete, GROUP, "");
     assert_eq!(bed.refused(Delete, GROUP, "").0, 404);
 }
+
+#[test]
+fn a_tenant_admin_can_neither_join_nor_leave_a_resource_group() {
+    let (mut bed, namespace) = (Bed::furnished(), "/admin/v2/namespaces/acme/orders/resourcegroup");
+    let topic = "/admin/v2/persistent/acme/orders/t";
+    bed.ok(Put, GROUP, "{}");
+    bed.ok(Put, "/admin/v2/resourcegroups/silver", "{}");
+    bed.ok(Put, topic, "");
+    bed.ok(Post, &format!("{namespace}/gold"), "");
+    bed.ok(Post, &format!("{topic}/resourceGroup"), r#""gold""#);
+    bed.become_role(Some("boss"));
+    for (method, path, body) in [
+        (Delete, namespace.to_owned(), ""),
+        (Post, format!("{namespace}/silver"), ""),
+        (Post, namespace.to_owned(), r#""silver""#),
+        (Put, "/admin/v2/namespaces/acme/new".to_owned(), r#"{"resource_group_name":"silver"}"#),
+        (Post, format!("{topic}/resourceGroup"), r#""silver""#),
+        (Post, format!("{topic}/resourceGroup?isGlobal=true"), r#""silver""#),
+        (Delete, format!("{topic}/resourceGroup"), ""),
+        (Delete, format!("{topic}/policies"), ""),
+    ] {
+        assert_refused(bed.refused(method, &path, body), 403, "only a super user");
+    }
+    assert_eq!(bed.ok(Post, &format!("{namespace}/gold"), "").status, 204, "it changes nothing");
+}

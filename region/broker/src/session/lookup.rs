@@ -114,7 +114,9 @@ impl Broker {
         let request = MetaRequest::Txn { compare, writes };
         let creation = Creation { conn, request_id, topic: name.clone(), partitions };
         self.topics.coming.begin(name);
-        if let Err(creation) = self.sessions.creations.ask(request, creation, &mut self.out) {
+        if let Err(creation) =
+            self.sessions.creations.ask_for(Some(name.tenant().clone()), request, creation, &mut self.out)
+        {
             self.refuse_creation(&creation, "too many topics are being created; try again");
         }
     }

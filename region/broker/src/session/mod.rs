@@ -163,7 +163,7 @@ impl Broker {
         self.sessions.lanes.close(conn);
         let Some(session) = self.sessions.remove(&conn) else { return };
         self.out.drop_window(conn);
-        self.ingress.close(conn);
+        self.ingress.close(conn, &mut self.out);
         self.close_handles(now, conn, session.producers, session.consumers);
         self.sessions.watchers.close_all_of(conn);
         self.note_ended(now, conn);

@@ -12,6 +12,7 @@
 
 use super::pattern::TopicPattern;
 use super::topic_list::{Difference, TopicList, is_listed, names_in};
+use crate::budget::TenantBudget;
 use crate::io::ConnId;
 use base::{Domain, Mono, NamespaceName, Now, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,8 +22,8 @@ use tenancy::Directory;
 
 /// Watchers that one connection may have.
 const WATCHERS_MAX: usize = 1_000;
-/// Different patterns, namespace by namespace, that are watched by at once.
-const PATTERNS_MAX: usize = 1_000;
+/// Distinct patterns, counted per namespace, that one tenant may watch on a node.
+const TENANT_PATTERNS_MAX: u64 = 1_000;
 /// Between two rounds of news: a change after a quiet time is told at once, those that follow it together.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -30,13 +31,21 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub(crate) type WatcherKey = (ConnId, u64);
 
 /// All watchers of this node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Watchers {
+    patterns: TenantBudget<TenantName>,
     namespaces: BTreeMap<NamespaceName, Watched>,
     /// What each watches: the namespace, and the pattern's text.
     places: BTreeMap<WatcherKey, (NamespaceName, Box<str>)>,
     due: Option<Mono>,
     quiet_until: Mono,
+}
+
+impl Default for Watchers {
+    fn default() -> Self {
+        let patterns = TenantBudget::new(TENANT_PATTERNS_MAX);
+        Self { patterns, namespaces: BTreeMap::new(), places: BTreeMap::new(), due: None, quiet_until: Mono::default() }
+    }
 }
 
 /// A namespace that somebody watches.
@@ -95,8 +104,13 @@ impl Watchers {
             return Err(format!("this connection watches {WATCHERS_MAX} patterns already, which is the limit"));
         }
         let is_known = self.namespaces.get(namespace).is_some_and(|watched| watched.selections.contains_key(text));
-        if !is_known && self.patterns() >= PATTERNS_MAX {
-            return Err(format!("clients of this broker watch {PATTERNS_MAX} patterns already, which is the limit"));
+        let tenant = namespace.tenant();
+        if !is_known && !self.patterns.try_take(tenant, 1) {
+            return Err(format!(
+                "tenant {tenant} watches {} patterns, which is its share of this broker: use fewer distinct patterns, or \
+                 let the client poll for topics",
+                self.patterns.held_by(tenant)
+            ));
         }
         let watched = self.namespaces.entry(namespace.clone()).or_insert_with(|| Watched {
             names: names_in(directory, namespace, &[Domain::Persistent, Domain::NonPersistent]).into_iter().collect(),
@@ -118,6 +132,7 @@ impl Watchers {
             selection.watchers.remove(&key);
             if selection.watchers.is_empty() {
                 watched.selections.remove(&text);
+                self.patterns.release(namespace.tenant(), 1);
             }
         }
         if watched.selections.is_empty() {
@@ -134,10 +149,6 @@ impl Watchers {
 
     fn places_of(&self, conn: ConnId) -> impl Iterator<Item = WatcherKey> {
         self.places.range((conn, 0)..=(conn, u64::MAX)).map(|(key, _)| *key)
-    }
-
-    fn patterns(&self) -> usize {
-        self.namespaces.values().map(|watched| watched.selections.len()).sum()
     }
 
     // ---- what changes ----
@@ -333,9 +344,13 @@ mod tests {
         for (key, text) in [((CONN, 1), "a"), ((CONN, 2), ".*"), ((ConnId(2), 1), ".*"), ((CONN, 1), "b")] {
             watch(&mut watchers, key, text, &directory).unwrap();
         }
-        assert_eq!(watchers.patterns(), 2, "Watchers I1: a watcher that changed its pattern keeps no other");
+        assert_eq!(
+            watchers.patterns.held_by(topic("a").namespace().tenant()),
+            2,
+            "Watchers I1: a watcher that changed its pattern keeps no other"
+        );
         watchers.close_all_of(CONN);
-        assert_eq!(watchers.patterns(), 1, "Watchers I1");
+        assert_eq!(watchers.patterns.held_by(topic("a").namespace().tenant()), 1, "Watchers I1");
         watchers.close((ConnId(2), 1));
         assert!(watchers.namespaces.is_empty() && watchers.places.is_empty(), "Watchers I1");
     }
@@ -350,6 +365,12 @@ mod tests {
         assert!(watch(&mut watchers, (ConnId(2), 1), "a", &directory).unwrap_err().contains("this broker"));
         assert_eq!(watch(&mut watchers, (ConnId(2), 1), "a|x7", &directory), Ok(1), "others watch by it already");
         assert_eq!(watch(&mut watchers, (CONN, 999), "a|x999", &directory), Ok(1));
+        let (other, pattern) = (NamespaceName::parse("globex/events").unwrap(), "globex/events/.*");
+        let pattern = (pattern, TopicPattern::parse(pattern).unwrap());
+        assert!(
+            watchers.watch((ConnId(3), 1), &other, pattern, &directory).is_ok(),
+            "another tenant has its own share"
+        );
     }
 
     #[test]

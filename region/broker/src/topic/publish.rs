@@ -235,7 +235,9 @@ pub(crate) fn check(ask: &PublishAsk, message_bytes_max: u32) -> Result<PayloadH
         return Err((Why::NotAllowed, text));
     }
     payload::verify_checksum(body).map_err(|error| (Why::Checksum, error.to_string()))?;
-    PayloadHints::scan(body).map_err(|error| (Why::Invalid, error.to_string()))
+    let hints = PayloadHints::scan(body).map_err(|error| (Why::Invalid, error.to_string()))?;
+    crate::message_size::check(body, &hints, message_bytes_max)?;
+    Ok(hints)
 }
 
 impl Topic {

@@ -30,6 +30,8 @@ pub struct AuthConfig {
     pub authorization_enabled: bool,
     /// Whether `/metrics` asks who is reading.
     pub authenticate_metrics: bool,
+    /// The roles that may then read all of it, besides super users.
+    pub metrics_roles: BTreeSet<String>,
     /// Empty: every way that is configured (A1).
     pub providers: BTreeSet<LoginWay>,
     pub super_user_roles: BTreeSet<String>,

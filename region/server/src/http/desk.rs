@@ -1,12 +1,13 @@
 //! Who publishes and reads over HTTP: requests are given to sessions, each with a number of its own for the broker.
 //!
 //! **Invariants**
-//! - I1  at most [`READERS_MAX`] clients are served at length, so that there are connections left for others.
-//! - I2  bodies under way have at most [`BODIES_BYTES_MAX`] together.
+//! - I1  a tenant has at most [`TENANT_CLIENTS_MAX`] clients that read or publish, so that there are connections left for others.
+//! - I2  the bodies that a tenant has under way take at most [`TENANT_BODY_BYTES_MAX`].
 //!
 //! **Not here**  What clients want and are told (`web`).
 
 use super::client::{Client, Event};
+use super::shares::{Permit, Shares};
 use super::vanished::{Ends, Vanished};
 use super::{BODY_TIME_MAX, ORIGINAL_PRINCIPAL, Peer, lines, plain, socket, text_of};
 use crate::clock::Clock;
@@ -19,6 +20,7 @@ use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{FromRequestParts, Request};
 use axum::http::{StatusCode, header, request::Parts};
 use axum::response::{IntoResponse, Response};
+use base::TenantName;
 use broker::io::{ConnId, ConnInfo};
 use bytes::Bytes;
 use rustix::net::sockopt;
@@ -28,15 +30,15 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 use web::{Answer, End, Verb, Wish};
 use wire::frame::FrameLimits;
 
-/// Clients that read, or publish over a WebSocket.
-const READERS_MAX: usize = 2048;
-/// Bytes of bodies that are being read or published.
-const BODIES_BYTES_MAX: usize = 64 << 20;
+/// Readers, WebSockets and requests with a body of one tenant. All tenants together may have 1.5 times as many.
+const TENANT_CLIENTS_MAX: u64 = 4096;
+/// Bytes of one tenant's bodies that are being read or published. All tenants together may have 1.5 times as many.
+const TENANT_BODY_BYTES_MAX: u64 = 64 << 20;
 /// What a message has around it: properties, and other fields.
 const AROUND_BYTES_MAX: usize = 64 * 1024;
 /// A peer that is silent for so long is asked by the system whether it is there, again and again; the last word is
@@ -56,8 +58,8 @@ pub(super) struct Desk {
     /// Clients are numbered, with the connections of Pulsar's protocol.
     conns: Arc<AtomicU64>,
     message_bytes_max: usize,
-    readers: Arc<Semaphore>,
-    bodies: Arc<Semaphore>,
+    clients: Arc<Shares>,
+    bodies: Arc<Shares>,
     vanished: Arc<Vanished>,
 }
 
@@ -91,8 +93,8 @@ impl Desk {
             clock: Clock::start(),
             conns,
             message_bytes_max: context.message_bytes_max as usize,
-            readers: Arc::new(Semaphore::new(READERS_MAX)),
-            bodies: Arc::new(Semaphore::new(BODIES_BYTES_MAX)),
+            clients: Shares::new(TENANT_CLIENTS_MAX),
+            bodies: Shares::new(TENANT_BODY_BYTES_MAX),
             vanished: Arc::default(),
         }
     }
@@ -155,7 +157,7 @@ impl Desk {
 
     async fn serve(&self, visit: Visit, known: impl FnOnce()) -> Result<(), NodeGone> {
         let Visit { conn, info, ends, request, wish, body, upgrade, mut reply } = visit;
-        let brings = wish.has_body();
+        let (brings, tenant) = (wish.has_body(), wish.topic().tenant().clone());
         let mut client =
             Client::open((conn, info), self.node.clone(), self.clock, self.limits(), &request, wish).await?;
         let event = tokio::select! {
@@ -166,30 +168,30 @@ impl Desk {
             }
         };
         known();
-        match event {
-            Event::End(end) => {
+        // The session has authorized the client for a topic of this tenant, unless it ends here.
+        match (event, self.clients.try_take(&tenant, 1)) {
+            (Event::End(end), _) => {
                 client.leave_soon().await;
                 let _ = reply.send(ended(end)); // The client may have gone.
             }
-            Event::Fetch => self.answer(&mut client, body, reply).await?,
-            Event::Begin => match Arc::clone(&self.readers).try_acquire_owned() {
-                Ok(_place) => {
-                    let served = async {
-                        match upgrade {
-                            Some(upgrade) => socket::serve(&mut client, upgrade, self.body_bytes_max(), reply).await,
-                            None => lines::serve(&mut client, reply).await,
-                        }
-                    };
-                    tokio::select! {
-                        served = served => served?,
-                        () = self.vanished.wait(self.clock, ends) => tracing::debug!("{} has vanished", ends.1),
+            (_, None) => {
+                let reason =
+                    format!("tenant {tenant} has used up its share of this node's HTTP clients: try again later");
+                let _ = reply.send(plain(StatusCode::SERVICE_UNAVAILABLE, &reason)); // I1
+            }
+            (Event::Fetch, Some(_permit)) => self.answer(&mut client, &tenant, body, reply).await?,
+            (Event::Begin, Some(_permit)) => {
+                let served = async {
+                    match upgrade {
+                        Some(upgrade) => socket::serve(&mut client, upgrade, self.body_bytes_max(), reply).await,
+                        None => lines::serve(&mut client, reply).await,
                     }
+                };
+                tokio::select! {
+                    served = served => served?,
+                    () = self.vanished.wait(self.clock, ends) => tracing::debug!("{} has vanished", ends.1),
                 }
-                Err(_) => {
-                    let reason = format!("{READERS_MAX} clients are reading over HTTP: try again later"); // I1
-                    let _ = reply.send(plain(StatusCode::SERVICE_UNAVAILABLE, &reason));
-                }
-            },
+            }
         }
         client.close().await;
         Ok(())
@@ -197,8 +199,14 @@ impl Desk {
 
     /// Serves a client that wants one answer to what it brings. That counts once it is here as a whole, though its client may
     /// have gone without waiting for the answer.
-    async fn answer(&self, client: &mut Client, body: Body, reply: oneshot::Sender<Response>) -> Result<(), NodeGone> {
-        let (body, _room) = match self.read_body(body).await {
+    async fn answer(
+        &self,
+        client: &mut Client,
+        tenant: &TenantName,
+        body: Body,
+        reply: oneshot::Sender<Response>,
+    ) -> Result<(), NodeGone> {
+        let (body, _room) = match self.read_body(tenant, body).await {
             Ok(read) => read,
             Err(response) => {
                 let _ = reply.send(response);
@@ -216,7 +224,7 @@ impl Desk {
     }
 
     /// A whole body, with the room that it takes (I2).
-    async fn read_body(&self, body: Body) -> Result<(Bytes, OwnedSemaphorePermit), Response> {
+    async fn read_body(&self, tenant: &TenantName, body: Body) -> Result<(Bytes, Permit), Response> {
         let bytes_max = self.body_bytes_max();
         let announced = hyper::body::Body::size_hint(&body).upper().and_then(|bytes| usize::try_from(bytes).ok());
         let too_large = || {
@@ -226,11 +234,12 @@ impl Desk {
         if announced.is_some_and(|bytes| bytes > bytes_max) {
             return Err(too_large());
         }
-        let room = u32::try_from(announced.unwrap_or(bytes_max)).unwrap_or(u32::MAX);
-        let room = timeout(BODY_TIME_MAX, Arc::clone(&self.bodies).acquire_many_owned(room)).await;
-        let Ok(Ok(room)) = room else {
-            let reason = "others are publishing as much as this node takes over HTTP: try again in a moment";
-            return Err(plain(StatusCode::SERVICE_UNAVAILABLE, reason));
+        let bytes = announced.unwrap_or(bytes_max) as u64;
+        let Ok(room) = timeout(BODY_TIME_MAX, self.bodies.take(tenant, bytes)).await else {
+            let reason = format!(
+                "tenant {tenant} has used up its share of this node's memory for request bodies: try again in a moment"
+            );
+            return Err(plain(StatusCode::SERVICE_UNAVAILABLE, &reason));
         };
         match timeout(BODY_TIME_MAX, to_bytes(body, bytes_max)).await {
             Ok(Ok(body)) => Ok((body, room)),

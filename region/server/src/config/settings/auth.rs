@@ -11,6 +11,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "auth" "authentication_enabled" "authenticationEnabled" |s, v| flag(&mut s.config.auth.authentication_enabled, v);
     "auth" "authorization_enabled" "authorizationEnabled" |s, v| flag(&mut s.config.auth.authorization_enabled, v);
     "auth" "authenticate_metrics_endpoint" "authenticateMetricsEndpoint" |s, v| flag(&mut s.config.auth.authenticate_metrics, v);
+    "auth" "metrics_roles" "metricsRoles" |s, v| { s.config.auth.metrics_roles = list(v).collect(); Ok(()) };
     "auth" "authentication_providers" "authenticationProviders" |s, v| { s.config.auth.providers = list(v).map(|name| login_way(&name)).collect::<Result<_, _>>()?; Ok(()) };
     "auth" "super_user_roles" "superUserRoles" |s, v| { s.config.auth.super_user_roles = list(v).collect(); Ok(()) };
     "auth" "proxy_roles" "proxyRoles" |s, v| { s.config.auth.proxies.roles = list(v).collect(); Ok(()) };
