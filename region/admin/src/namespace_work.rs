@@ -74,10 +74,9 @@ pub(crate) fn scan_offloaded(context: &Context<'_>, call: Call) -> Next {
 
 // ── Settings of this region
 
-pub(crate) fn set_resource_group(context: &Context<'_>, call: Call) -> Next {
-    let (name, is_operator) = (call.param("name").to_owned(), crate::access::is_operator(context, &call));
+pub(crate) fn set_resource_group(_context: &Context<'_>, call: Call) -> Next {
+    let name = call.param("name").to_owned();
     edit_namespace(call.namespace()?, no_content(), move |context, record| {
-        crate::resource_groups::check_change(is_operator, &record.policies.resource_group_name.as_ref(), &Some(&name))?;
         crate::resource_groups::require(context, &name)?;
         record.policies.resource_group_name = Some(name.clone());
         Ok(())

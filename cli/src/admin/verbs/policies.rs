@@ -233,7 +233,10 @@ pub(super) fn of_namespaces() -> Vec<Verb> {
         let [mut set, mut get, mut remove] = policy.verbs("namespaces/{ns}", "the region");
         match policy.word {
             "replication" | "allowedClusters" => return vec![set, get],
-            "resourcegroup" => set.path.push_str("/{group}"),
+            "resourcegroup" => {
+                set.path.push_str("/{group}");
+                (set.who, remove.who) = (Who::Super, Who::Super);
+            }
             "schemaValidationEnforced" => get.fields.push(APPLIED),
             "antiAffinity" | "persistence/bookieAffinity" => remove.names += &format!("|delete-{}", policy.names),
             "offloadDeletionLagMs" => remove.names += "|clear-offload-deletion-lag",

@@ -43,7 +43,7 @@ pub(super) const NAMESPACE_WORK: &[Route] = rows! { "admin/v2/namespaces/:tenant
     Post "/:bundle/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
     Post "/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
     Post "/:bundle/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
-    Post "/resourcegroup/:name" (Namespace WriteNamespacePolicies) namespace_work::set_resource_group;
+    Post "/resourcegroup/:name" (Broker WriteBroker) namespace_work::set_resource_group;
     Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) namespace_work::remove_offload_policies;
     Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) namespace_work::scan_offloaded;
 };

@@ -143,7 +143,6 @@ fn a_tenant_admin_can_neither_join_nor_leave_a_resource_group() {
     bed.become_role(Some("boss"));
     for (method, path, body) in [
         (Delete, namespace.to_owned(), ""),
-        (Post, format!("{namespace}/silver"), ""),
         (Post, namespace.to_owned(), r#""silver""#),
         (Put, "/admin/v2/namespaces/acme/new".to_owned(), r#"{"resource_group_name":"silver"}"#),
         (Post, format!("{topic}/resourceGroup"), r#""silver""#),
@@ -153,5 +152,6 @@ fn a_tenant_admin_can_neither_join_nor_leave_a_resource_group() {
     ] {
         assert_refused(bed.refused(method, &path, body), 403, "only a super user");
     }
-    assert_eq!(bed.ok(Post, &format!("{namespace}/gold"), "").status, 204, "it changes nothing");
+    assert_eq!(bed.refused(Post, &format!("{namespace}/silver"), "").0, 401);
+    assert_eq!(bed.ok(Post, namespace, r#""gold""#).status, 204, "it changes nothing");
 }
