@@ -4,13 +4,36 @@
 //! - I1  an id is handed out once: blocks come from `MetaRequest::Reserve`, so that a restart or another node never gets
 //!   the same numbers; what was left of a block is lost, not reused.
 //! - I2  at most one reservation is under way.
+//! - I3  a process starts no lower than a floor that grows with the clock. A region restored from an old disk has an old counter,
+//!   and would otherwise reuse ids that other regions and clients know as other messages.
 
-use base::{LedgerId, OwnerId, RegionId, RequestId};
-use meta_api::{MetaRequest, MetaResponse};
+use base::{LEDGER_COUNTER_BITS, LedgerId, OwnerId, RegionId, RequestId};
+use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::collections::VecDeque;
 
 /// Ids per reservation; one metadata write pays for this many ledgers.
 const BLOCK: u64 = 1_000;
+/// Blocks start small and grow fourfold, so that restarts do not push the counter ahead of the clock.
+const FIRST_BLOCK: u64 = 16;
+/// The floor counts from 2024-01-01, Unix milliseconds.
+const FLOOR_SINCE_MS: u64 = 1_704_067_200_000;
+/// 250 ids per second: half of the counter lasts 69 years.
+const MS_PER_ID: u64 = 4;
+
+/// I3; `None` for a clock that is clearly wrong.
+fn floor_at(wall_ms: u64) -> Option<u64> {
+    let floor = wall_ms.checked_sub(FLOOR_SINCE_MS)? / MS_PER_ID;
+    (floor < 1 << (LEDGER_COUNTER_BITS - 1)).then_some(floor)
+}
+
+/// The first block is taken by compare-and-put: with `Reserve`, nodes that start together would each add the whole gap.
+#[derive(Debug)]
+enum FirstBlock {
+    Unread,
+    Read(Option<Versioned>),
+    Writing { first: u64 },
+    Taken,
+}
 
 /// The numbers at hand and who waits for one.
 #[derive(Debug)]
@@ -19,12 +42,23 @@ pub(crate) struct LedgerIds {
     next: u64,
     end: u64,
     reserving: bool,
+    first_block: FirstBlock,
+    /// Size of the block that is reserved next.
+    block: u64,
     waiting: VecDeque<(OwnerId, RequestId)>,
 }
 
 impl LedgerIds {
     pub(crate) fn new(region: RegionId) -> Self {
-        Self { region, next: 0, end: 0, reserving: false, waiting: VecDeque::new() }
+        Self {
+            region,
+            next: 0,
+            end: 0,
+            reserving: false,
+            first_block: FirstBlock::Unread,
+            block: BLOCK,
+            waiting: VecDeque::new(),
+        }
     }
 
     /// A topic wants an id: at once, or `None` and it is remembered.
@@ -38,21 +72,50 @@ impl LedgerIds {
     }
 
     /// The reservation to send now, if one is needed.
-    pub(crate) fn reservation(&mut self) -> Option<MetaRequest> {
+    pub(crate) fn reservation(&mut self, wall_ms: u64) -> Option<MetaRequest> {
         if self.reserving || self.waiting.is_empty() {
             return None;
         }
         self.reserving = true;
-        Some(MetaRequest::Reserve { key: tenancy::keys::LEDGER_COUNTER.to_owned(), by: BLOCK })
+        let key = tenancy::keys::LEDGER_COUNTER.to_owned();
+        let first_block = floor_at(wall_ms).and_then(|floor| self.first_block_request(&key, floor));
+        Some(first_block.unwrap_or(MetaRequest::Reserve { key, by: self.block }))
+    }
+
+    fn first_block_request(&mut self, key: &str, floor: u64) -> Option<MetaRequest> {
+        let (counter, compare) = match &self.first_block {
+            FirstBlock::Taken => return None,
+            FirstBlock::Unread | FirstBlock::Writing { .. } => return Some(MetaRequest::Get { key: key.to_owned() }),
+            FirstBlock::Read(None) => (0, Compare::Absent { key: key.to_owned() }),
+            FirstBlock::Read(Some(found)) => {
+                let counter: u64 = std::str::from_utf8(&found.value).ok()?.parse().ok()?;
+                (counter, Compare::Version { key: key.to_owned(), version: found.version })
+            }
+        };
+        let first = counter.max(floor);
+        let put = Write::Put { key: key.to_owned(), value: first.checked_add(FIRST_BLOCK)?.to_string().into() };
+        (self.first_block, self.block) = (FirstBlock::Writing { first }, FIRST_BLOCK);
+        Some(MetaRequest::Txn { compare: vec![compare], writes: vec![put] })
+    }
+
+    fn take_block(&mut self, first: u64) {
+        // Counter 0 stays unused: ledger 0 of region 0 is Position::EARLIEST.
+        (self.next, self.end) = (first.max(1), first + self.block);
+        (self.first_block, self.block) = (FirstBlock::Taken, BLOCK.min(4 * self.block));
     }
 
     /// The reservation was answered: who gets which id.
     pub(crate) fn handle_response(&mut self, response: &MetaResponse) -> Vec<(OwnerId, RequestId, LedgerId)> {
         self.reserving = false;
-        if let MetaResponse::Reserved { first } = response {
-            // Counter 0 stays unused: ledger 0 of region 0 is Position::EARLIEST.
-            self.next = (*first).max(1);
-            self.end = first + BLOCK;
+        match (response, &self.first_block) {
+            (&MetaResponse::Reserved { first }, _)
+            | (MetaResponse::Committed { .. }, &FirstBlock::Writing { first }) => {
+                self.take_block(first);
+            }
+            (MetaResponse::Value(found) | MetaResponse::Conflict { actual: found, .. }, _) => {
+                self.first_block = FirstBlock::Read(found.clone());
+            }
+            _ => (),
         }
         let mut served = Vec::new();
         while self.next < self.end
@@ -74,11 +137,38 @@ mod tests {
         let mut ids = LedgerIds::new(RegionId(3));
         let request = RequestId::new(OwnerId(20), 1);
         assert_eq!(ids.take(OwnerId(20), request), None);
-        assert!(ids.reservation().is_some());
-        assert!(ids.reservation().is_none(), "I2");
+        assert!(ids.reservation(0).is_some());
+        assert!(ids.reservation(0).is_none(), "I2");
         let served = ids.handle_response(&MetaResponse::Reserved { first: 0 });
         assert_eq!(served, [(OwnerId(20), request, LedgerId::compose(RegionId(3), 1))]);
         assert_eq!(ids.take(OwnerId(21), request), Some(LedgerId::compose(RegionId(3), 2)), "I1");
-        assert!(ids.reservation().is_none());
+        assert!(ids.reservation(0).is_none());
+    }
+
+    /// The first id of each of two nodes that start at the same time.
+    fn start_together(meta: &mut meta_api::MetaState, wall_ms: u64) -> Vec<u64> {
+        let mut nodes = [LedgerIds::new(RegionId(3)), LedgerIds::new(RegionId(3))];
+        let mut served = Vec::new();
+        for node in &mut nodes {
+            node.take(OwnerId(20), RequestId::new(OwnerId(20), 1));
+        }
+        for _ in 0..3 {
+            for node in &mut nodes {
+                if let Some(request) = node.reservation(wall_ms) {
+                    served.extend(node.handle_response(&meta.apply(&request).0));
+                }
+            }
+        }
+        served.iter().map(|(_, _, ledger)| ledger.counter()).collect()
+    }
+
+    #[test]
+    fn an_old_counter_starts_at_the_clock_and_a_wrong_clock_never_lowers_it() {
+        let mut meta = meta_api::MetaState::new();
+        let old_copy = meta.clone();
+        assert_eq!(start_together(&mut meta, FLOOR_SINCE_MS + 4_000), [1_000, 1_016]);
+        assert_eq!(start_together(&mut old_copy.clone(), FLOOR_SINCE_MS + 5_000), [1_250, 1_266], "I3");
+        assert_eq!(start_together(&mut meta, FLOOR_SINCE_MS), [1_032, 1_048], "I1");
+        assert_eq!(start_together(&mut meta, u64::MAX), [1_064, 2_064]);
     }
 }

@@ -187,7 +187,7 @@ impl Topics {
         while let Some(slot) = self.touched.pop_first() {
             self.settle_one(slot, env);
         }
-        if let Some(request) = self.ledger_ids.reservation() {
+        if let Some(request) = self.ledger_ids.reservation(env.now.wall_ms) {
             env.out.effect(BrokerEffect::Meta { id: RequestId::new(LEDGER_IDS, 0), request });
         }
     }

@@ -18,9 +18,7 @@ pub enum LinkAlarm {
     /// The remote copy lacks entries of a third region that are trimmed here, too: it must wait for that region.
     NotCarried { watermark: Position, trimmed_up_to: Position },
     /// The remote holds entries that the origin's log does not: the origin has lost confirmed entries.
-    OriginBehind { last_confirmed: Position, watermark: Position },
-    /// The origin's log grew at or below what the remote already holds: positions were used twice. Nothing is sent.
-    PositionsReused { last_confirmed: Position, watermark: Position },
+    OriginBehind { resumed_after: Position, watermark: Position },
     /// The remote region refuses the topic and says that asking again is useless.
     Refused { reason: String },
     /// There was work and no progress for the stall timeout; the link opens anew.
@@ -63,14 +61,11 @@ impl fmt::Display for LinkAlarm {
                 "the remote copy holds up to {watermark} and entries up to {trimmed_up_to} are trimmed here: it waits until \
                  the region that published them is back"
             ),
-            Self::OriginBehind { last_confirmed, watermark } => write!(
+            Self::OriginBehind { resumed_after, watermark } => write!(
                 f,
-                "the remote copy holds up to {watermark} but this log ends at {last_confirmed}: entries were lost here"
-            ),
-            Self::PositionsReused { last_confirmed, watermark } => write!(
-                f,
-                "this log grew to {last_confirmed}, at or below {watermark} which the remote copy already holds: ledger \
-                 ids were used twice; replication of the topic is halted"
+                "the remote copy holds entry {watermark}, which this log does not have: this region runs on an older copy \
+                 of its disk. Everything after {resumed_after} is sent and may arrive twice; read the lost entries in the \
+                 remote region"
             ),
             Self::Refused { reason } => write!(f, "the remote region refuses the topic: {reason}"),
             Self::Stalled { unacked_bytes } => {

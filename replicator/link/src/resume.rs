@@ -2,7 +2,7 @@
 
 use base::{EntryId, LedgerId, Position};
 
-/// What the durable link cursor holds: its mark-delete and four properties.
+/// What the durable link cursor holds: its mark-delete and some properties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkResume {
     /// The remote copy that acknowledged; `None` before the first acknowledgement.
@@ -13,17 +13,32 @@ pub struct LinkResume {
     pub mark_delete: Position,
     /// Messages of the topic up to and including `mark_delete`, for lag in messages.
     pub messages_done: u64,
+    /// Entries up to here may have reached the remote late: after an outage, or behind a backlog. [`Position::EARLIEST`]
+    /// for none, here and below.
+    pub delayed_up_to: Position,
+    /// A watermark of the remote that named no entry of this log. It still names none if the log grows to that position.
+    pub diverged_at: Position,
 }
 
 const INCARNATION: &str = "link.incarnation";
-const LEDGER: &str = "link.last_forwarded.ledger";
-const ENTRY: &str = "link.last_forwarded.entry";
+/// A position takes two properties: ledger and entry.
+const LAST_FORWARDED: [&str; 2] = ["link.last_forwarded.ledger", "link.last_forwarded.entry"];
+const DELAYED: [&str; 2] = ["link.delayed.ledger", "link.delayed.entry"];
+const DIVERGED: [&str; 2] = ["link.diverged.ledger", "link.diverged.entry"];
 const MESSAGES: &str = "link.messages_done";
 
 impl LinkResume {
     /// A link that starts after `mark_delete` and has forwarded nothing.
     pub fn starting_after(mark_delete: Position, messages_done: u64) -> Self {
-        Self { incarnation: None, last_forwarded: None, mark_delete, messages_done }
+        let none = Position::EARLIEST;
+        Self {
+            incarnation: None,
+            last_forwarded: None,
+            mark_delete,
+            messages_done,
+            delayed_up_to: none,
+            diverged_at: none,
+        }
     }
 
     /// The cursor properties beside the mark-delete. Store them before or together with the mark-delete, never after.
@@ -32,26 +47,32 @@ impl LinkResume {
         if let Some(incarnation) = self.incarnation {
             list.push((INCARNATION, incarnation));
         }
-        if let Some(p) = self.last_forwarded {
-            list.push((LEDGER, p.ledger.0));
-            list.push((ENTRY, u64::try_from(p.entry.0).unwrap_or(0)));
+        let positions = [
+            (LAST_FORWARDED, self.last_forwarded),
+            (DELAYED, Some(self.delayed_up_to)),
+            (DIVERGED, Some(self.diverged_at)),
+        ];
+        for ([ledger, entry], position) in positions {
+            if let Some(p) = position.filter(|p| *p != Position::EARLIEST) {
+                list.extend([(ledger, p.ledger.0), (entry, u64::try_from(p.entry.0).unwrap_or(0))]);
+            }
         }
         list
     }
 
     /// Rebuilds the state from the cursor; `property` looks a name of [`LinkResume::properties`] up.
     pub fn from_properties(mark_delete: Position, property: impl Fn(&str) -> Option<u64>) -> Self {
-        let last_forwarded = match (property(LEDGER), property(ENTRY)) {
-            (Some(ledger), Some(entry)) => {
-                Some(Position { ledger: LedgerId(ledger), entry: EntryId(i64::try_from(entry).unwrap_or(i64::MAX)) })
-            }
-            _ => None,
+        let position = |[ledger, entry]: [&str; 2]| {
+            let entry = EntryId(i64::try_from(property(entry)?).unwrap_or(i64::MAX));
+            Some(Position { ledger: LedgerId(property(ledger)?), entry })
         };
         Self {
             incarnation: property(INCARNATION),
-            last_forwarded,
+            last_forwarded: position(LAST_FORWARDED),
             mark_delete,
             messages_done: property(MESSAGES).unwrap_or(0),
+            delayed_up_to: position(DELAYED).unwrap_or(Position::EARLIEST),
+            diverged_at: position(DIVERGED).unwrap_or(Position::EARLIEST),
         }
     }
 }

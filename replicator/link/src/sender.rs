@@ -4,7 +4,7 @@
 //! ```text
 //! Offline ──connected──▶ Opening ──Opened──▶ Streaming ──Refused, stall, broken rule──▶ BackingOff ──▶ Opening
 //!                          │  └──Refused, timeout──▶ BackingOff            Opened ──history gone──▶ Halted ──▶ Opening
-//! any ──disconnected──▶ Offline        any ──close, positions reused──▶ Closed (terminal)
+//! any ──disconnected──▶ Offline        any ──close──▶ Closed (terminal)
 //! ```
 //! While Offline and BackingOff the log is still read as far as entries are not to be forwarded, so that a topic that only
 //! receives shows no backlog and the age of the oldest waiting entry is known.
@@ -16,10 +16,11 @@
 //! - I6  while streaming, nothing between what was read and what comes next has been trimmed.
 //!
 //! **Not here**  What goes out and what the cursor covers (`flow`), where to resume (`plan`), what is under way (`window`), how the log
-//! is read (`reader`), how long to wait (`patience`), what people are told (`health`); which entries are forwarded and making the cursor durable (the owner).
+//! is read (`reader`), how long to wait (`patience`), positions after a restore (`alias`), what people are told (`health`); which entries are forwarded and making the cursor durable (the owner).
 //!
 //! **Tests**  `tests/lossy.rs`, `tests/remote_loss.rs`, `tests/seeded_bugs.rs`, `sender/tests.rs`.
 
+mod alias;
 mod attempt;
 mod flow;
 mod health;
@@ -41,6 +42,9 @@ use window::Window;
 use wire::region::RegionFrame;
 
 type Fx = Effects<LinkEffect>;
+
+/// An entry that the remote confirms this long after it was stored counts as delayed.
+const DELAYED_MS: u64 = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
@@ -76,8 +80,8 @@ pub struct LinkSender {
     report_after: Mono,
     /// I2: the `previous` of the next entry.
     last_sent: Position,
-    /// The remote's watermark when it was beyond the end of this log; the log must not grow at or below it.
-    remote_ahead: Option<Position>,
+    /// The link was reopened, and has neither sent an entry nor caught up since.
+    is_reopened: bool,
     window: Window,
     reader: Reader,
     patience: Patience,
@@ -121,7 +125,7 @@ impl LinkSender {
             unreported: false,
             report_after: Mono(0),
             last_sent: Position::EARLIEST,
-            remote_ahead: None,
+            is_reopened: false,
             window: Window::default(),
             reader: Reader::new(resume.mark_delete),
             patience: Patience::new(rng),
@@ -170,6 +174,9 @@ impl LinkSender {
     /// One of `Opened`, `Refused`, `Ack`, `Rewind` whose `link_number` is this sender's. Others are ignored.
     pub fn handle_frame(&mut self, now: Now, frame: &RegionFrame, fx: &mut Fx) {
         self.start_stall_clock(now);
+        if self.is_behind() && self.waiting_since_ms().is_some_and(|ms| now.wall_ms.saturating_sub(ms) >= DELAYED_MS) {
+            self.note_delayed();
+        }
         let current = frame_link(self.number, self.attempt);
         match (frame, self.phase) {
             (RegionFrame::Opened { link, incarnation, watermark, credit_bytes }, Phase::Opening { .. })
@@ -198,6 +205,25 @@ impl LinkSender {
             _ => (), // I4: late, of an earlier attempt, or not for a sender.
         }
         self.finish(now, fx);
+    }
+
+    /// Called before the `Opened` frame with this watermark: the log has no such entry, and has not trimmed it. The owner must
+    /// have made sure that it still owns the log, because a successor's entries look the same.
+    pub fn handle_unknown_watermark(&mut self, watermark: Position) {
+        if matches!(self.phase, Phase::Opening { .. }) && self.durable.diverged_at != watermark {
+            (self.durable.diverged_at, self.unreported) = (watermark, true);
+        }
+    }
+
+    /// Whether the remote lacks an entry, or may have lacked it for a second or more.
+    pub fn was_delayed(&self, position: Position) -> bool {
+        position > self.durable.mark_delete || position <= self.durable.delayed_up_to
+    }
+
+    fn note_delayed(&mut self) {
+        if self.durable.delayed_up_to < self.log.last_confirmed {
+            (self.durable.delayed_up_to, self.unreported) = (self.log.last_confirmed, true);
+        }
     }
 
     /// The answer to a `ReadFrom`; entries ascend.
@@ -241,14 +267,8 @@ impl LinkSender {
         if !self.is_behind() && log.last_confirmed > self.reader.after() {
             self.behind_since_ms = Some(now.wall_ms);
         }
-        let grew = log.last_confirmed > self.log.last_confirmed;
         // A read may have seen the log's end before it was told.
         self.log = LogView { last_confirmed: log.last_confirmed.max(self.log.last_confirmed), ..log };
-        if let Some(watermark) = self.remote_ahead.filter(|w| grew && log.last_confirmed <= *w) {
-            let last_confirmed = log.last_confirmed;
-            self.raise(LinkAlarm::PositionsReused { last_confirmed, watermark }, fx);
-            return self.close("positions were used twice", fx);
-        }
         if let Phase::Streaming { .. } = self.phase
             && self.known().lacks_history_after(self.reader.after())
         {
@@ -360,12 +380,13 @@ impl LinkSender {
             self.report_cursor(fx);
         }
         if !self.is_behind() {
-            self.behind_since_ms = None;
+            (self.behind_since_ms, self.is_reopened) = (None, false);
         }
         self.read_on(now, fx);
     }
 
-    fn report_cursor(&mut self, fx: &mut Fx) {
+    /// Tells the owner now what it would be told within `report_every`.
+    pub fn report_cursor(&mut self, fx: &mut Fx) {
         if self.unreported {
             self.unreported = false;
             self.cursor_high = self.cursor_high.max(self.durable.mark_delete);

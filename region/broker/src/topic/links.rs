@@ -12,6 +12,7 @@
 
 mod judge;
 mod rest;
+mod restored;
 
 pub(crate) use judge::chosen;
 
@@ -50,6 +51,7 @@ pub(crate) struct OutLink {
     creating: Option<u64>,
     pub sender: Option<LinkSender>,
     reading: Option<(ReadId, RequestId)>,
+    check: Option<Box<restored::OwnershipCheck>>,
     /// What the region is to get from others.
     awaited: Awaited,
     /// It says what it has of others, perhaps not yet since the topic was loaded.
@@ -63,7 +65,17 @@ pub(crate) struct OutLink {
 impl OutLink {
     fn new(cursor: CursorId, creating: Option<u64>) -> Self {
         let (awaited, tells_places, is_filling, is_resting) = (Awaited::default(), false, false, false);
-        Self { cursor, creating, sender: None, reading: None, awaited, tells_places, is_filling, is_resting }
+        Self {
+            cursor,
+            creating,
+            sender: None,
+            reading: None,
+            check: None,
+            awaited,
+            tells_places,
+            is_filling,
+            is_resting,
+        }
     }
 }
 
@@ -241,7 +253,7 @@ impl Topic {
 
     /// A frame that answers one of our links.
     pub(crate) fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
-        if !self.handle_carried_frame(frame, env) {
+        if !self.handle_carried_frame(frame, env) && !self.check_watermark(region, frame, env) {
             self.with_sender(region, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
         }
     }
@@ -408,6 +420,7 @@ impl Topic {
         if self.admin.cursor_done(ctx, result, env.out) || self.handle_compaction_done(ctx, result, env) {
             return true;
         }
+        self.finish_watermark_check(ctx, result, env);
         let found = self.links.out.iter().find(|(_, link)| link.creating == Some(ctx));
         let Some(region) = found.map(|(region, _)| region.clone()) else { return true };
         match result {

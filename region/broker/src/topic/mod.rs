@@ -371,6 +371,7 @@ impl Topic {
     }
 
     fn close_log(&mut self, env: &mut TopicEnv<'_>) {
+        self.save_link_cursors(env);
         self.links.stop("the topic is unloaded", env.out);
         self.phase = Phase::Closing;
         self.ledger.wind_down(&mut self.ledger_fx);

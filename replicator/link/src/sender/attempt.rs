@@ -49,8 +49,8 @@ impl LinkSender {
         } else {
             self.unreported |= resume != self.durable;
         }
+        self.is_reopened = self.durable.incarnation.is_some();
         self.durable = resume;
-        self.remote_ahead = remote.watermark.filter(|w| *w > self.log.last_confirmed);
         self.last_sent = previous;
         self.reader.seek(after);
         assert!(!self.known().lacks_history_after(after), "LinkSender I6: nothing after {after} has been trimmed");

@@ -5,6 +5,7 @@
 //!   it covers everything before.
 //! - I3  bytes under way ≤ min(window, credit), or one entry alone.
 
+use super::alias::Aliases;
 use super::window::Item;
 use super::{Fx, LinkSender, Phase};
 use crate::number::frame_link;
@@ -34,6 +35,9 @@ impl LinkSender {
             return;
         }
         self.stats.rewinds += 1;
+        if Aliases::of(&self.durable).is_some_and(|aliases| aliases.may_be_unconfirmed(self.durable.mark_delete)) {
+            return self.back_off(now); // The watermark may be an alias, which is no place to read from.
+        }
         if watermark < self.acked() {
             // Late, or the remote lost what it acknowledged: its answer to a new attempt tells which.
             return self.back_off(now);
@@ -71,6 +75,7 @@ impl LinkSender {
         self.reader.advance(entry.position);
         self.window.push(Item {
             position: entry.position,
+            sent_as: entry.position,
             messages_end: entry.messages_end,
             published_ms: entry.published_ms,
             cost: None,
@@ -94,10 +99,16 @@ impl LinkSender {
             self.reader.wait_for_room(cost); // I3
             return ControlFlow::Break(());
         }
-        assert!(entry.position > self.last_sent, "LinkSender I2: {} after {}", entry.position, self.last_sent);
+        let sent_as =
+            Aliases::of(&self.durable).map_or(entry.position, |aliases| aliases.position_of(&entry, self.last_sent));
+        assert!(sent_as > self.last_sent, "LinkSender I2: {sent_as} after {}", self.last_sent);
+        if std::mem::take(&mut self.is_reopened) {
+            self.note_delayed();
+        }
         self.reader.advance(entry.position);
         self.window.push(Item {
             position: entry.position,
+            sent_as,
             messages_end: entry.messages_end,
             published_ms: entry.published_ms,
             cost: Some(cost),
@@ -107,10 +118,10 @@ impl LinkSender {
         fx.push(LinkEffect::Send(RegionFrame::Entry {
             link: frame_link(self.number, self.attempt),
             previous: self.last_sent,
-            position: entry.position,
+            position: sent_as,
             data: entry.data,
         }));
-        self.last_sent = entry.position;
+        self.last_sent = sent_as;
         ControlFlow::Continue(())
     }
 

@@ -11,6 +11,7 @@
 //! | the one that acknowledged | W < L, trimmed beyond W | – | halt: never skip in silence |
 //! | another | all after W retained | W | alarm; cursor goes back |
 //! | another | trimmed beyond W | the earliest retained | alarms; the new copy starts with what there is |
+//! | any | W names no entry of this log | M; the earliest retained if the copy is another or W < L | alarm; entries up to W get aliases |
 //!
 //! Entries of a third region are never sent with a gap to a copy that has earlier ones: that region may still have what is trimmed here,
 //! and would find the later ones taken ([`decide_for_another`]). A copy that has none was added later, and starts with what there is.
@@ -19,7 +20,7 @@
 //! log's trimming matter.
 
 use crate::{LinkAlarm, LinkResume, LogView};
-use base::{EntryId, Position};
+use base::Position;
 
 /// How to go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,19 +65,35 @@ impl Known {
 
 /// Decides where to resume.
 pub(crate) fn decide(known: Known, remote: RemoteCopy) -> Decision {
-    let mut decision = match (known.durable.incarnation, known.durable.last_forwarded) {
+    if let Some(watermark) = remote.watermark.filter(|watermark| known.durable.diverged_at == *watermark) {
+        return diverged(known, remote, watermark);
+    }
+    match (known.durable.incarnation, known.durable.last_forwarded) {
         (Some(was), Some(acked)) if was == remote.incarnation => same_copy(known, acked, remote),
         (Some(was), Some(_)) => other_copy(known, was, remote),
         _ => first_contact(known, remote),
-    };
-    let last_confirmed = known.log.last_confirmed;
-    if let (Decision::Resume(resumption), Some(watermark)) = (&mut decision, remote.watermark)
-        && watermark > last_confirmed
-        && last_confirmed.entry > EntryId::NONE
-    {
-        resumption.alarms.push(LinkAlarm::OriginBehind { last_confirmed, watermark });
     }
-    decision
+}
+
+/// The watermark is from another history of this log, so it says nothing about what the remote has of this one.
+fn diverged(known: Known, remote: RemoteCopy, watermark: Position) -> Decision {
+    let durable = known.durable;
+    let (mut alarms, mut after, mut messages_done) = (Vec::new(), durable.mark_delete, durable.messages_done);
+    if let Some(was) = durable.incarnation.filter(|was| *was != remote.incarnation) {
+        alarms.push(LinkAlarm::RemoteReplaced { was, now: remote.incarnation, watermark: remote.watermark });
+    } else if let Some(acked) = durable.last_forwarded.filter(|acked| *acked > watermark) {
+        alarms.push(LinkAlarm::RemoteLostAcked { acked, watermark: remote.watermark });
+    }
+    if !alarms.is_empty() || known.lacks_history_after(after) {
+        (after, messages_done) = (known.log.trimmed_up_to, 0);
+    }
+    // A topic that was deleted and created again has acknowledged nothing, and needs no alarm.
+    if durable.last_forwarded.is_some_and(|acked| acked < watermark) {
+        alarms.push(LinkAlarm::OriginBehind { resumed_after: after, watermark });
+    }
+    let mut resumption = resume(known, remote, after, after, messages_done, alarms);
+    resumption.resume.diverged_at = watermark;
+    Decision::Resume(resumption)
 }
 
 /// The same for the entries of a third region.
@@ -132,24 +149,33 @@ fn go_on(known: Known, remote: RemoteCopy, after: Position, alarms: Vec<LinkAlar
     let durable = known.durable;
     // The remote may be ahead of a log that lost its end; the cursor stays within the log.
     let mark_delete = after.min(known.log.last_confirmed).max(durable.mark_delete);
-    resume(remote, after, mark_delete, durable.messages_done, alarms)
+    Decision::Resume(resume(known, remote, after, mark_delete, durable.messages_done, alarms))
 }
 
 /// Starts again after `after`, wherever the cursor stood.
 fn go_back(known: Known, remote: RemoteCopy, after: Position, alarms: Vec<LinkAlarm>) -> Decision {
-    resume(remote, after, after.min(known.log.last_confirmed), 0, alarms)
+    Decision::Resume(resume(known, remote, after, after.min(known.log.last_confirmed), 0, alarms))
 }
 
 fn resume(
+    known: Known,
     remote: RemoteCopy,
     after: Position,
     mark_delete: Position,
     messages_done: u64,
     alarms: Vec<LinkAlarm>,
-) -> Decision {
+) -> Resumption {
     let incarnation = remote.watermark.map(|_| remote.incarnation);
-    let resume = LinkResume { incarnation, last_forwarded: remote.watermark, mark_delete, messages_done };
-    Decision::Resume(Resumption { after, previous: base_of(remote), resume, alarms })
+    let (last_forwarded, delayed_up_to) = (remote.watermark, known.durable.delayed_up_to);
+    let resume = LinkResume {
+        incarnation,
+        last_forwarded,
+        mark_delete,
+        messages_done,
+        delayed_up_to,
+        diverged_at: Position::EARLIEST,
+    };
+    Resumption { after, previous: base_of(remote), resume, alarms }
 }
 
 #[cfg(test)]

@@ -13,8 +13,7 @@ fn known(acked: Option<i64>, mark_delete: i64, trimmed_up_to: Option<i64>) -> Kn
         durable: LinkResume {
             incarnation: acked.map(|_| 7),
             last_forwarded: acked.map(at),
-            mark_delete: at(mark_delete),
-            messages_done: 5,
+            ..LinkResume::starting_after(at(mark_delete), 5)
         },
         log: LogView {
             trimmed_up_to: trimmed_up_to.map_or(Position::EARLIEST, at),
@@ -104,10 +103,14 @@ fn another_copy_is_never_credited_with_what_the_old_one_acknowledged() {
 }
 
 #[test]
-fn a_remote_ahead_of_the_log_is_an_alarm_and_the_cursor_stays_within_the_log() {
-    let r = resumption(known(Some(100), 100, None), remote(7, Some(120)));
-    assert_eq!(r.alarms, [LinkAlarm::OriginBehind { last_confirmed: at(100), watermark: at(120) }]);
-    assert_eq!((r.after, r.previous, r.resume.mark_delete), (at(120), at(120), at(100)));
+fn a_watermark_from_another_history_is_an_alarm_and_confirms_nothing() {
+    let mut restored = known(Some(90), 90, Some(3));
+    restored.durable.diverged_at = at(120);
+    let r = resumption(restored, remote(7, Some(120)));
+    assert_eq!(r.alarms, [LinkAlarm::OriginBehind { resumed_after: at(90), watermark: at(120) }]);
+    assert_eq!((r.after, r.previous, r.resume.mark_delete), (at(90), at(120), at(90)));
+    assert_eq!(resumption(restored, remote(9, Some(120))).after, at(3), "another copy gets all that is retained");
+    assert_eq!(resumption(restored, remote(7, Some(95))).resume.diverged_at, Position::EARLIEST);
 }
 
 #[test]

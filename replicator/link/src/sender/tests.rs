@@ -1,5 +1,7 @@
 //! Tests of the sender, input by input.
 
+mod recovery;
+
 use super::*;
 use crate::{Forward, entry_cost};
 use base::{EntryData, LedgerId, RegionId};
@@ -366,19 +368,6 @@ fn a_full_connection_stops_reading_until_it_is_writable() {
 }
 
 #[test]
-fn a_log_that_grows_below_what_the_remote_holds_ends_the_link_loudly() {
-    let mut bench = Bench::new(4);
-    bench.sender.handle_connected(now(0), &mut bench.fx);
-    let frame =
-        RegionFrame::Opened { link: bench.link(), incarnation: 42, watermark: Some(at(8)), credit_bytes: 1_000 };
-    bench.sender.handle_frame(now(0), &frame, &mut bench.fx);
-    assert_eq!(bench.alarms(), [LinkAlarm::OriginBehind { last_confirmed: at(4), watermark: at(8) }]);
-    bench.sender.handle_log(now(1), view(6), &mut bench.fx);
-    assert_eq!(bench.alarms(), [LinkAlarm::PositionsReused { last_confirmed: at(6), watermark: at(8) }]);
-    assert_eq!(bench.sender.phase(), LinkPhase::Closed);
-}
-
-#[test]
 fn closing_tells_the_remote_and_is_final() {
     let mut bench = Bench::streaming(4, 1_000);
     bench.fx.take();
@@ -392,8 +381,14 @@ fn closing_tells_the_remote_and_is_final() {
 
 #[test]
 fn the_cursor_properties_carry_the_whole_state() {
-    let resume =
-        LinkResume { incarnation: Some(u64::MAX), last_forwarded: Some(at(7)), mark_delete: at(9), messages_done: 12 };
+    let resume = LinkResume {
+        incarnation: Some(u64::MAX),
+        last_forwarded: Some(at(7)),
+        mark_delete: at(9),
+        messages_done: 12,
+        delayed_up_to: at(5),
+        diverged_at: at(20),
+    };
     for resume in [resume, LinkResume::starting_after(at(3), 4)] {
         let properties = resume.properties();
         let lookup = |name: &str| properties.iter().find(|(n, _)| *n == name).map(|(_, v)| *v);

@@ -12,6 +12,8 @@ use std::collections::VecDeque;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Item {
     pub(crate) position: Position,
+    /// The position that the remote knows it by: the same, or an alias.
+    pub(crate) sent_as: Position,
     pub(crate) messages_end: u64,
     pub(crate) published_ms: u64,
     /// Bytes of the window, `None` of a skipped entry.
@@ -60,13 +62,13 @@ impl Window {
         let mut settled = Settled::default();
         while let Some(&item) = self.items.front() {
             if let Some(cost) = item.cost {
-                if acked < Some(item.position) {
+                if acked < Some(item.sent_as) {
                     break;
                 }
                 self.bytes -= cost;
                 self.sent -= 1;
                 settled.sent += 1;
-                settled.last_sent = Some(item.position);
+                settled.last_sent = Some(item.sent_as);
             }
             settled.last = Some(item);
             self.items.pop_front();

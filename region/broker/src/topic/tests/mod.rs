@@ -23,6 +23,7 @@ mod regions;
 mod restart;
 mod resting;
 mod scale;
+mod restored;
 mod stored_quota;
 mod taken_over;
 mod terminate;
