@@ -14,8 +14,15 @@
 //! - I5  while a producer is connected here, no number from another region counts: it was told where it was when it came, and
 //!   what it has numbered since is new. Two producers of one name in two regions lose nothing to each other.
 //! - I6  what was stored was new then: an entry of this region that is replayed with a number that its name had passed shows that the
-//!   name had been forgotten, or that nobody looked at numbers, and that they began anew.
+//!   name had been forgotten, or that nobody looked at numbers, and that they began anew. So does one that [`Dedup::rewind_if_reused`] let in.
+//! - I7  a producer that reconnects may have got its numbers from a region that lacked some of ours. Its first new message then
+//!   lowers both numbers, which is the one exception to I1.
 
+mod history;
+
+pub(crate) use history::Arrival;
+
+use history::History;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -30,6 +37,8 @@ pub(crate) struct Sequence<'a> {
     pub producer: &'a str,
     /// The highest sequence id of the batch, or the message's own.
     pub highest: u64,
+    /// Unix milliseconds by the producer's clock; a resend keeps it.
+    pub published_ms: u64,
     pub chunk: Option<Chunk<'a>>,
 }
 
@@ -62,9 +71,20 @@ struct ProducerState {
     /// Unfinished chunked message: uuid and highest chunk id seen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     chunk: Option<(String, i32)>,
+    /// Publish time of that message: a restarted producer may give its uuid to another one.
+    #[serde(skip)]
+    chunk_ms: u64,
     /// I5: the highest number that came from another region since the producer is connected here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     aside: Option<u64>,
+    /// The latest publish time among those entries.
+    #[serde(skip)]
+    aside_ms: u64,
+    /// Publish time of the first new message of the connected producer.
+    #[serde(skip)]
+    first_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "History::is_empty")]
+    history: History,
     /// Producers of this name published in two regions at once: only what was published here counts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     shared: bool,
@@ -79,6 +99,15 @@ impl ProducerState {
     /// Whether something of it is on its way to the log.
     fn is_under_way(&self) -> bool {
         self.pushed != self.persisted
+    }
+
+    fn has_chunk(&self, chunk: Chunk<'_>, published_ms: u64) -> bool {
+        self.chunk_ms == published_ms
+            && self.chunk.as_ref().is_some_and(|(uuid, id)| uuid == chunk.uuid && chunk.id <= *id)
+    }
+
+    fn note_chunk(&mut self, chunk: Chunk<'_>, published_ms: u64) {
+        (self.chunk, self.chunk_ms) = (Some((chunk.uuid.to_owned(), chunk.id)), published_ms);
     }
 }
 
@@ -99,22 +128,38 @@ impl Dedup {
         if let Some(chunk) = sequence.chunk
             && !chunk.is_last()
         {
-            let seen = state.chunk.as_ref().is_some_and(|(uuid, id)| uuid == chunk.uuid && chunk.id <= *id);
-            if seen {
+            if state.has_chunk(chunk, sequence.published_ms) {
                 return DedupVerdict::Duplicate;
             }
-            state.chunk = Some((chunk.uuid.to_owned(), chunk.id)); // I3
-            return DedupVerdict::New;
+            state.note_chunk(chunk, sequence.published_ms); // I3
+        } else {
+            (state.pushed, state.chunk) = (Some(sequence.highest), None);
         }
-        state.pushed = Some(sequence.highest);
-        state.chunk = None;
+        state.first_ms.get_or_insert(sequence.published_ms);
         DedupVerdict::New
+    }
+
+    /// Called before [`Dedup::push`] for a producer that has reconnected to a replicated topic (I7). `was_delayed` says whether
+    /// another region may have lacked an entry.
+    pub(crate) fn rewind_if_reused(&mut self, sequence: Sequence<'_>, was_delayed: impl FnOnce(Arrival) -> bool) {
+        if let Some(state) = self.producers.get_mut(sequence.producer)
+            && state.first_ms.is_none()
+            && state.pushed >= Some(sequence.highest)
+            && state.history.suggests_reuse(sequence.highest, sequence.published_ms, was_delayed)
+        {
+            let before = sequence.highest.checked_sub(1);
+            (state.pushed, state.persisted, state.chunk) = (before, before, None);
+        }
     }
 
     /// A producer connects: it goes on behind everything that is here by now.
     pub(crate) fn begin(&mut self, producer: &str) {
         if let Some(state) = self.producers.get_mut(producer) {
             let aside = state.aside.take();
+            if aside > state.pushed {
+                state.history.note_late();
+            }
+            state.first_ms = None;
             state.persisted = state.persisted.max(aside);
             state.pushed = state.pushed.max(aside);
         }
@@ -129,6 +174,8 @@ impl Dedup {
         if is_connected {
             if sequence.chunk.is_none_or(|chunk| chunk.is_last()) {
                 state.aside = state.aside.max(Some(sequence.highest)); // I5
+                state.aside_ms = state.aside_ms.max(sequence.published_ms);
+                state.history.record(sequence.highest, sequence.published_ms);
             }
             return false;
         }
@@ -137,15 +184,18 @@ impl Dedup {
     }
 
     /// Whether a message that is published here proves that the name is used in two regions at once: it has a number that came
-    /// from there since its producer is connected. True once for each name.
+    /// from there since its producer is connected. True once for each name. Entries published before this producer's first message
+    /// are a previous instance's, and are disregarded.
     pub(crate) fn finds_second(&mut self, sequence: Sequence<'_>) -> bool {
         let Some(state) = self.producers.get_mut(sequence.producer) else { return false };
         let is_new = state.pushed.is_none_or(|pushed| sequence.highest > pushed);
         let found = is_new && state.aside.is_some_and(|aside| sequence.highest <= aside);
-        if found {
-            (state.aside, state.shared) = (None, true);
+        if !found {
+            return false;
         }
-        found
+        state.aside = None;
+        state.shared = state.aside_ms >= state.first_ms.unwrap_or(sequence.published_ms);
+        state.shared
     }
 
     /// An entry of another region is found while the log is replayed.
@@ -172,17 +222,29 @@ impl Dedup {
         if let Some(chunk) = sequence.chunk
             && !chunk.is_last()
         {
-            if state.pushed.is_none_or(|pushed| sequence.highest > pushed) {
-                let ahead = state.chunk.as_ref().is_some_and(|(uuid, id)| uuid == chunk.uuid && *id >= chunk.id);
-                if !ahead {
-                    state.chunk = Some((chunk.uuid.to_owned(), chunk.id));
-                }
+            if state.pushed < Some(sequence.highest) && !state.has_chunk(chunk, sequence.published_ms) {
+                state.note_chunk(chunk, sequence.published_ms);
             }
             return;
         }
+        state.history.record(sequence.highest, sequence.published_ms);
         state.persisted = state.persisted.max(Some(sequence.highest)); // I2
         state.pushed = state.pushed.max(state.persisted);
         assert!(state.persisted <= state.pushed, "Dedup I1: persisted <= pushed");
+    }
+
+    /// Follows [`Dedup::observe`] or a replay: where the entry came from, and when it was stored here.
+    pub(crate) fn note_arrival(&mut self, sequence: Sequence<'_>, arrival: Arrival, stored_ms: u64) {
+        if let Some(state) = self.producers.get_mut(sequence.producer)
+            && state.persisted == Some(sequence.highest)
+        {
+            state.history.note_highest(arrival, stored_ms.saturating_sub(sequence.published_ms));
+        }
+    }
+
+    /// Whether the highest sequence id of a producer name is not durable yet.
+    pub(crate) fn is_under_way(&self, producer: &str) -> bool {
+        self.producers.get(producer).is_some_and(ProducerState::is_under_way)
     }
 
     /// The highest durable sequence id of a producer name.

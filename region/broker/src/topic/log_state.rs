@@ -10,7 +10,7 @@
 //!
 //! **Tests**  `chaos/sim` restarts brokers between any two effects.
 
-use crate::topic::dedup::{Chunk, Dedup, Sequence};
+use crate::topic::dedup::{Arrival, Chunk, Dedup, Sequence};
 use base::{Position, RegionId};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
@@ -166,11 +166,18 @@ impl LogState {
             self.names.observe(origin.position, entry.position);
             self.heard_ms.insert(origin.region, head.broker_timestamp_ms);
         }
-        match (head.origin, track) {
-            (Some(_), Track::Producers) => self.dedup.replay_elsewhere(stored_sequence(hints, &entry.data.body)),
-            (None, Track::Producers) => self.dedup.replay(sequence_as_sent(&entry.data.head, hints)),
-            (_, Track::Nothing) => (),
+        if track == Track::Nothing {
+            return;
         }
+        let sequence = match head.origin {
+            Some(_) => stored_sequence(hints, &entry.data.body),
+            None => sequence_as_sent(&entry.data.head, hints),
+        };
+        match head.origin {
+            Some(_) => self.dedup.replay_elsewhere(sequence),
+            None => self.dedup.replay(sequence),
+        }
+        self.dedup.note_arrival(sequence, arrival(head, entry.position), head.broker_timestamp_ms);
     }
 
     /// Takes in an entry that this broker just stored; its head and hints are known from the publish.
@@ -187,6 +194,7 @@ impl LogState {
         }
         if let Some(sequence) = stored.sequence {
             self.dedup.observe(sequence, taken_ms);
+            self.dedup.note_arrival(sequence, arrival(&stored.head, position), taken_ms);
         }
     }
 
@@ -205,6 +213,10 @@ pub(crate) struct StoredNow<'a> {
     pub batch_index: i32,
     /// `Some` when deduplication is on and the numbers count here.
     pub sequence: Option<Sequence<'a>>,
+}
+
+fn arrival(head: &StoredHead, position: Position) -> Arrival {
+    if head.origin.is_some() { Arrival::Replicated } else { Arrival::Local(position) }
 }
 
 /// A saved index of names.
@@ -239,7 +251,7 @@ pub(crate) fn sequence_of(hints: &PayloadHints) -> Sequence<'_> {
     let chunk = hints.chunk.as_ref();
     let chunk = chunk.map(|chunk| Chunk { uuid: text(&chunk.uuid), id: chunk.id, count: chunk.count });
     let highest = hints.sequence_id.max(hints.highest_sequence_id.unwrap_or(0));
-    Sequence { producer: text(&hints.producer_name), highest, chunk }
+    Sequence { producer: text(&hints.producer_name), highest, published_ms: hints.publish_time_ms, chunk }
 }
 
 /// The same with the numbers of all messages of a batch, as far as they can be read.

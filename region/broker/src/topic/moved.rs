@@ -6,11 +6,24 @@
 //! **Not here**  Which entry of another region is the next: links have a rule of their own, and no producer's number drops one.
 
 use crate::io::BrokerEffect;
+use crate::topic::dedup::Arrival;
+use crate::topic::links::Links;
 use crate::topic::log_state::stored_sequence;
 use crate::topic::producers::ProducerKey;
 use crate::topic::publish::OwnedSequence;
 use crate::topic::{Topic, TopicEnv};
 use wire::payload::PayloadHints;
+
+/// Whether a producer may have started in a region that lacked this entry.
+pub(super) fn was_delayed(links: &Links, arrival: Arrival) -> bool {
+    match arrival {
+        Arrival::Local(position) => {
+            links.out.values().any(|link| link.sender.as_ref().is_none_or(|sender| sender.was_delayed(position)))
+        }
+        // Its origin had it. When a third region got it is unknown here.
+        Arrival::Replicated => links.out.len() > 1,
+    }
+}
 
 impl Topic {
     /// What deduplication remembers of an entry of another region.

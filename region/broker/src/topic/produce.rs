@@ -12,10 +12,13 @@ use base::{SubscriptionName, TopicName};
 use std::collections::VecDeque;
 use tenancy::{Backlog, BacklogVerdict};
 
-/// Exclusive producers that wait until their epoch is durable, by number of the record's change.
+/// Admitted producers that wait for their response: until their epoch is durable, by number of the record's change, and until
+/// earlier messages under their name are. A producer told an id below a pending one would reuse it and lose the message.
 #[derive(Debug, Default)]
 pub(crate) struct AwaitingEpoch {
     list: VecDeque<(u64, Box<ProducerSpec>)>,
+    /// The record is durable up to this change.
+    stored: u64,
 }
 
 impl AwaitingEpoch {
@@ -136,11 +139,8 @@ impl Topic {
 
     /// The record is durable up to `change`.
     pub(crate) fn handle_record_stored(&mut self, change: u64, env: &mut TopicEnv<'_>) {
-        while self.awaiting_epoch.list.front().is_some_and(|(waits, _)| *waits <= change) {
-            if let Some((_, spec)) = self.awaiting_epoch.list.pop_front() {
-                self.welcome(&spec, env);
-            }
-        }
+        self.awaiting_epoch.stored = change;
+        self.welcome_waiting(env);
         self.handle_terminated_stored(change, env);
         self.handle_properties_stored(change, env);
     }
@@ -148,7 +148,21 @@ impl Topic {
     fn admit(&mut self, spec: ProducerSpec, epoch: Option<u64>, env: &mut TopicEnv<'_>) {
         self.log.dedup.begin(&spec.name);
         self.producers.add(spec.clone(), epoch);
-        self.welcome(&spec, env);
+        self.welcome_or_wait(0, Box::new(spec), env);
+    }
+
+    pub(super) fn welcome_waiting(&mut self, env: &mut TopicEnv<'_>) {
+        for (change, spec) in std::mem::take(&mut self.awaiting_epoch.list) {
+            self.welcome_or_wait(change, spec, env);
+        }
+    }
+
+    fn welcome_or_wait(&mut self, change: u64, spec: Box<ProducerSpec>, env: &mut TopicEnv<'_>) {
+        if change > self.awaiting_epoch.stored || self.log.dedup.is_under_way(&spec.name) {
+            self.awaiting_epoch.list.push_back((change, spec));
+        } else {
+            self.welcome(&spec, env);
+        }
     }
 
     fn welcome(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) {
@@ -216,11 +230,15 @@ impl Topic {
 
     /// Producers that nobody has welcomed yet are not to come: those that wait for their place or for their epoch.
     pub(crate) fn refuse_unready(&mut self, text: &str, env: &mut TopicEnv<'_>) {
+        self.refuse_awaiting(text, env);
+        self.disconnect_waiting_producers(env);
+    }
+
+    pub(super) fn refuse_awaiting(&mut self, text: &str, env: &mut TopicEnv<'_>) {
         for (_, spec) in std::mem::take(&mut self.awaiting_epoch.list) {
             self.producers.remove(spec.key);
             self.refuse_producer(&spec, Why::NotReady, text, env);
         }
-        self.disconnect_waiting_producers(env);
     }
 
     fn ensure_subscription(&mut self, name: String, env: &mut TopicEnv<'_>) -> Result<(), String> {

@@ -23,6 +23,7 @@ use crate::limits::{Charge, Wait};
 use crate::spans::Traced;
 use crate::topic::dedup::{Chunk, DedupVerdict, Sequence};
 use crate::topic::log_state::{LastEntry, StoredNow, batch_index, sequence_of};
+use crate::topic::moved::was_delayed;
 use crate::topic::producers::ProducerKey;
 use crate::topic::receipts::Receipts;
 use crate::topic::{Topic, TopicEnv};
@@ -98,6 +99,7 @@ struct Stored {
 pub(super) struct OwnedSequence {
     producer: String,
     highest: u64,
+    published_ms: u64,
     chunk: Option<(String, i32, i32)>,
     /// The message does not say this of itself: the head of its entry has to.
     is_untold: bool,
@@ -108,6 +110,7 @@ impl OwnedSequence {
         Self {
             producer: sequence.producer.to_owned(),
             highest: sequence.highest,
+            published_ms: sequence.published_ms,
             chunk: sequence.chunk.map(|chunk| (chunk.uuid.to_owned(), chunk.id, chunk.count)),
             is_untold: false,
         }
@@ -126,7 +129,7 @@ impl OwnedSequence {
 
     fn as_ref(&self) -> Sequence<'_> {
         let chunk = self.chunk.as_ref().map(|(uuid, id, count)| Chunk { uuid, id: *id, count: *count });
-        Sequence { producer: &self.producer, highest: self.highest, chunk }
+        Sequence { producer: &self.producer, highest: self.highest, published_ms: self.published_ms, chunk }
     }
 }
 
@@ -212,7 +215,7 @@ fn sequence_of_send<'a>(producer: &'a str, ask: &PublishAsk, hints: &'a PayloadH
         return stored;
     }
     let highest = ask.sequence_id.max(ask.highest_sequence_id.unwrap_or(0));
-    Sequence { producer, highest, chunk: stored.chunk }
+    Sequence { producer, highest, ..stored }
 }
 
 /// Checks a message and reads what the broker needs of it.
@@ -269,7 +272,11 @@ impl Topic {
         let (sequence_id, highest_sequence_id) = (ask.sequence_id, ask.highest_sequence_id);
         let source = Source::Client { key, sequence_id, highest_sequence_id, only: self.named_regions(&hints) };
         let producer = self.producers.get(key).filter(|_| self.settings.policies.deduplication_enabled);
+        let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
         let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, ask, &hints));
+        if let Some(sequence) = sequence.filter(|_| has_reconnected && !self.links.out.is_empty()) {
+            self.log.dedup.rewind_if_reused(sequence, |arrival| was_delayed(&self.links, arrival));
+        }
         let is_second = sequence.is_some_and(|sequence| self.log.dedup.finds_second(sequence));
         if let Some(sequence) = sequence
             && self.log.dedup.push(sequence) == DedupVerdict::Duplicate
@@ -399,7 +406,12 @@ impl Topic {
         }
         self.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
         self.meters.last_publish_ms = env.now.wall_ms;
+        let name = stored.and_then(|stored| stored.sequence.as_ref()).filter(|_| !self.awaiting_epoch.is_empty());
+        let is_last_of_name = name.is_some_and(|sequence| !self.log.dedup.is_under_way(&sequence.producer));
         self.answer(pending, Some(position), env); // I2
+        if is_last_of_name {
+            self.welcome_waiting(env);
+        }
         while self.publishing.pending.front().is_some_and(|next| next.stored.is_none()) {
             if let Some(unstored) = self.publishing.pending.pop_front() {
                 self.answer(unstored, None, env);
@@ -419,6 +431,7 @@ impl Topic {
             }
         }
         self.log.dedup.forget_unpersisted();
+        self.refuse_awaiting("the topic is reloading; look it up again", env);
     }
 
     fn answer(&mut self, pending: Pending, position: Option<Position>, env: &mut TopicEnv<'_>) {

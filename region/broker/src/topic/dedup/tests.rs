@@ -3,11 +3,11 @@
 use super::*;
 
 fn message(highest: u64) -> Sequence<'static> {
-    Sequence { producer: "p", highest, chunk: None }
+    Sequence { producer: "p", highest, published_ms: 0, chunk: None }
 }
 
 fn chunk(highest: u64, id: i32) -> Sequence<'static> {
-    Sequence { producer: "p", highest, chunk: Some(Chunk { uuid: "p-1", id, count: 3 }) }
+    Sequence { chunk: Some(Chunk { uuid: "p-1", id, count: 3 }), ..message(highest) }
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn numbers_that_begin_anew_in_the_log_are_the_ones_that_count() {
 #[test]
 fn names_are_forgotten_when_nobody_can_send_again_what_they_name() {
     let mut dedup = Dedup::default();
-    let of = |producer, highest| Sequence { producer, highest, chunk: None };
+    let of = |producer, highest| Sequence { producer, ..message(highest) };
     for (producer, stored_ms) in [("gone", 10), ("connected", 10), ("later", 30)] {
         dedup.push(of(producer, 7));
         dedup.observe(of(producer, 7), stored_ms);
@@ -122,11 +122,45 @@ fn names_are_forgotten_when_nobody_can_send_again_what_they_name() {
 fn no_name_is_kept_that_would_not_fit_a_checkpoint() {
     let mut dedup = Dedup::default();
     let long = "x".repeat(NAME_BYTES_MAX + 1);
-    let by_name = Sequence { producer: &long, highest: 0, chunk: None };
-    let by_uuid = Sequence { producer: "p", highest: 0, chunk: Some(Chunk { uuid: &long, id: 0, count: 2 }) };
+    let by_name = Sequence { producer: &long, ..message(0) };
+    let by_uuid = Sequence { chunk: Some(Chunk { uuid: &long, id: 0, count: 2 }), ..message(0) };
     for seq in [by_name, by_uuid, by_name, by_uuid] {
         assert_eq!(dedup.push(seq), DedupVerdict::New);
         dedup.observe(seq, 0);
     }
     assert!(dedup.is_empty());
+}
+
+#[test]
+fn a_restarted_producer_may_reuse_the_uuid_of_an_unfinished_chunked_message() {
+    let mut dedup = Dedup::default();
+    assert_eq!((dedup.push(chunk(7, 0)), dedup.push(chunk(7, 1))), (DedupVerdict::New, DedupVerdict::New));
+    dedup.begin("p");
+    for id in 0..3 {
+        assert_eq!(dedup.push(Sequence { published_ms: 50, ..chunk(7, id) }), DedupVerdict::New, "chunk {id}");
+    }
+}
+
+#[test]
+fn only_the_first_new_message_of_a_connection_lowers_the_sequence_id() {
+    let at = |highest, published_ms| Sequence { published_ms, ..message(highest) };
+    let mut dedup = Dedup::default();
+    dedup.replay(at(199, 10));
+    dedup.replay_elsewhere(at(129, 20));
+    let mut dedup: Dedup = serde_json::from_slice(&serde_json::to_vec(&dedup).unwrap()).unwrap();
+    dedup.begin("p");
+    let verdicts = [at(129, 20), at(130, 20), at(130, 30), at(131, 30)].map(|sequence| {
+        dedup.rewind_if_reused(sequence, |_| false);
+        dedup.push(sequence) == DedupVerdict::New
+    });
+    assert_eq!(verdicts, [false, true, false, true], "dedup I7");
+}
+
+#[test]
+fn a_checkpoint_without_publish_times_still_deduplicates() {
+    let saved = r#"{"producers":{"p":{"pushed":7,"persisted":7,"touched":1}},"clock":1}"#;
+    let mut dedup: Dedup = serde_json::from_str(saved).unwrap();
+    let resent = Sequence { published_ms: 50, ..message(7) };
+    dedup.rewind_if_reused(resent, |_| true);
+    assert_eq!(dedup.push(resent), DedupVerdict::Duplicate);
 }

@@ -21,6 +21,7 @@ mod policies;
 mod receipts;
 mod regions;
 mod restart;
+mod restarted_producer;
 mod resting;
 mod scale;
 mod restored;
