@@ -47,6 +47,10 @@ pub enum Bug {
     HomeFenceIgnored,
     /// Home: a region says that everybody knows what it knows before that is so, and it tells late.
     DrainedTooSoon,
+    /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
+    ReconnectUnnoticed,
+    /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
+    LedgerIdsReused,
     /// Cluster: what goes to another node's bookie has lost its fence. Also hunted in the ledger world.
     FenceLost,
     /// Cluster: of a node that cannot be reached it is said that it has stored what was sent to it.
@@ -140,10 +144,21 @@ impl Bug {
     /// Mistakes that are hunted where the namespace has a home.
     pub const HOME: [Self; 2] = HOME;
 
+    /// Mistakes that are hunted where a region fails and comes back.
+    pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
+
     /// Every mistake that whole regions can make.
     pub fn all() -> Vec<Self> {
         let managed = managed::SeededBug::ALL.map(Self::Managed);
-        SHELL.into_iter().chain(managed).chain(LINK.map(Self::Link)).chain(CLUSTER).chain(GEO).chain(HOME).collect()
+        SHELL
+            .into_iter()
+            .chain(managed)
+            .chain(LINK.map(Self::Link))
+            .chain(CLUSTER)
+            .chain(GEO)
+            .chain(HOME)
+            .chain(Self::RECOVERY)
+            .collect()
     }
 
     /// What a topic's log is seeded with.
@@ -152,6 +167,11 @@ impl Bug {
             Self::Managed(bug) => managed::Seeded::with(bug),
             _ => managed::Seeded::NONE,
         }
+    }
+
+    /// What is added to all wall clocks: ten years ago they are too early for ledger ids to follow them.
+    pub(crate) fn clock_offset_ms(self) -> i64 {
+        if self == Self::LedgerIdsReused { -10 * 365 * 86_400_000 } else { 0 }
     }
 
     /// What links are seeded with.

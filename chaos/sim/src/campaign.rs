@@ -140,6 +140,11 @@ pub fn home_shows(seed: u64, bug: Bug) -> Option<String> {
     shows(Options::of_home_seed(seed), bug)
 }
 
+/// What a seed in which a region fails and comes back shows of a mistake, if anything.
+pub fn recovery_shows(seed: u64, bug: Bug) -> Option<String> {
+    shows(Options::of_recovery_seed(seed), bug)
+}
+
 /// What a seed with two regions of one node shows of a mistake, if anything.
 pub fn region_shows(seed: u64, bug: Bug) -> Option<String> {
     shows(Options::of_seed(seed), bug)

@@ -8,6 +8,7 @@ use crate::queue::Time;
 use base::{NodeId, OwnerId, Position};
 use broker::accounting::Usage;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// One message: who published it, and its number there, from 0.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -143,6 +144,14 @@ pub struct Lost {
     pub known_until: Option<Time>,
 }
 
+/// A region was started from an old copy of its disk, and lost what happened between the copy and the restore.
+#[derive(Clone, Debug)]
+pub struct Restored {
+    pub region: usize,
+    pub steps: Range<u64>,
+    pub times: Range<Time>,
+}
+
 /// A process was told whose home the namespace is.
 #[derive(Clone, Copy, Debug)]
 pub struct HomeTold {
@@ -258,6 +267,11 @@ pub struct History {
     pub is_orderly: bool,
     /// Messages that a producer sent more than once, because it did not know what became of them.
     pub sent_again: BTreeSet<Message>,
+    /// Producers restart, or a region is restored: `check::recovery` judges the run.
+    pub is_recovery: bool,
+    pub restored: Option<Restored>,
+    /// Messages that such a run may store twice.
+    pub may_repeat: BTreeSet<Message>,
     /// Topics keep all that they ever had.
     pub keeps_all: bool,
     /// Regions pass on what others published: all have the same in the end, also of one that is lost.

@@ -2,9 +2,11 @@
 
 mod geo;
 mod home;
+mod recovery;
 
 pub use geo::{GeoOptions, REGIONS_MAX, Shape};
 pub use home::HomeOptions;
+pub use recovery::Recovery;
 
 use crate::clocks::{Clocks, Drifting};
 use crate::queue::{MS, SECOND, Time};
@@ -328,6 +330,9 @@ impl fmt::Display for Options {
         )?;
         if let Some(bytes) = self.shared_window {
             write!(f, " shared-window={bytes}")?;
+        }
+        if let Some(recovery) = self.geo.recovery {
+            write!(f, " recovery={recovery:?}")?;
         }
         if self.regions > 2 {
             write!(f, " regions={} {}", self.regions, self.geo)?;

@@ -3,14 +3,14 @@
 //! `sim run --seed N [--trace] [--bug B] [--true-clocks]`,
 //! `sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J]`,
 //! `sim cluster --seed N [--trace]`, `sim cluster --seeds N [--start S] [--jobs J]`, the same with `takeover` (`--bug B` and
-//! `--true-clocks` there too), `reset`, `tenants`, `home` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
+//! `--true-clocks` there too), `reset`, `tenants`, `home`, `recovery` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
 //! `sim ledger --seeds N [--start S]`,
 //! `sim meta --seeds N`, `sim bugs [--seeds N] [--bug PART_OF_NAME]`
 
 use crate::bugs::Bug;
 use crate::campaign::{
-    Verdict, cluster_shows, geo_shows, home_shows, in_order, median, play, region_shows, run, run_cluster, run_geo,
-    run_home, run_takeovers, same_twice, seeds_to_catch, takeovers_show,
+    Verdict, cluster_shows, geo_shows, home_shows, in_order, median, play, recovery_shows, region_shows, run,
+    run_cluster, run_geo, run_home, run_takeovers, same_twice, seeds_to_catch, takeovers_show,
 };
 use crate::options::{Options, Shape};
 use crate::trace::Keep;
@@ -35,8 +35,8 @@ const STEP_SEEDS: u64 = 500;
 
 const USAGE: &str = "usage: sim run --seed N [--trace] [--bug B] [--true-clocks] | \
     sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J] | \
-    sim cluster|takeover|reset|geo|home --seed N [--trace] [--bug B] [--true-clocks] | \
-    sim cluster|takeover|reset|geo|home --seeds N [--start S] [--jobs J] | \
+    sim cluster|takeover|reset|geo|home|recovery --seed N [--trace] [--bug B] [--true-clocks] | \
+    sim cluster|takeover|reset|geo|home|recovery --seeds N [--start S] [--jobs J] | \
     sim geo … [--regions R] [--shape mesh|ring|chain|star] | \
     sim ledger --seeds N [--start S] | sim meta --seeds N | sim bugs [--seeds N] [--bug PART_OF_NAME]";
 
@@ -61,6 +61,7 @@ fn report(verdict: &Verdict) -> bool {
     }
     if !verdict.violations.is_empty() {
         let kind = match verdict.options.cluster.takeovers {
+            _ if verdict.options.geo.recovery.is_some() => "recovery",
             _ if verdict.options.geo.home.has_home() => "home",
             _ if verdict.options.regions > 2 => "geo",
             Some(_) if verdict.options.cluster.resets > 0 => "reset",
@@ -137,6 +138,8 @@ fn campaign(args: &[String], go_on: &mut dyn FnMut() -> bool) -> bool {
     let wide = number(args, "--geo-seeds").unwrap_or(seeds / 4);
     let homes = start..start + wide / HOMES_SHARE;
     let wide = series("geo ", start..start + wide, jobs(args), |seed| run_geo(seed, None, Keep::Nothing));
+    let recovery = |seed| play(Options::of_recovery_seed(seed), None, Keep::Nothing);
+    let wide = series("recovery ", homes.clone(), jobs(args), recovery) && wide;
     let wide = series("home ", homes, jobs(args), |seed| run_home(seed, None, Keep::Nothing)) && wide;
     let (several, end) = clusters_while(go_on, start..start + clusters, jobs(args));
     let taken = start..start + (end - start) / TAKEOVERS_SHARE;
@@ -232,6 +235,10 @@ fn bugs(seeds_max: u64, only: Option<&String>) -> bool {
             all &= hunt(&name, "homes", seeds_max, &|seed| home_shows(seed, bug));
             continue;
         }
+        if Bug::RECOVERY.contains(&bug) {
+            all &= hunt(&name, "recoveries", seeds_max, &|seed| recovery_shows(seed, bug));
+            continue;
+        }
         let of_cluster = Bug::CLUSTER.contains(&bug);
         let caught = !of_cluster && hunt(&name, "regions", seeds_max, &|seed| region_shows(seed, bug));
         let takeovers = TAKEOVERS_PER_SEED * seeds_max;
@@ -281,6 +288,7 @@ pub fn main(args: &[String], go_on: &mut dyn FnMut() -> bool) -> ExitCode {
         Some("takeover") => cluster(args, "takeover ", Options::of_takeover_seed),
         Some("geo") => cluster(args, "geo ", |seed| geo_options(args, seed)),
         Some("home") => cluster(args, "home ", Options::of_home_seed),
+        Some("recovery") => cluster(args, "recovery ", Options::of_recovery_seed),
         Some("campaign") => campaign(args, go_on),
         Some("ledger") => {
             let start = number(args, "--seed").or_else(|| number(args, "--start")).unwrap_or(0);

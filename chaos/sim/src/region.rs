@@ -32,6 +32,8 @@ pub(crate) struct Region {
     pub(crate) name: RegionName,
     pub(crate) number: RegionId,
     meta: MetaState,
+    /// Taken together with a copy of the disk.
+    copy: Option<MetaState>,
     /// Earlier states, for [`Bug::MetadataNotDurable`].
     meta_before: VecDeque<MetaState>,
     /// For [`Bug::StaleReads`]: when it was changed, and what it was before.
@@ -62,6 +64,7 @@ impl Region {
             name: parse_region(index),
             number: RegionId(u8::try_from(index + 1).unwrap_or(1)),
             meta: MetaState::new(),
+            copy: None,
             meta_before: VecDeque::new(),
             past: VecDeque::new(),
             changes: Vec::new(),
@@ -292,6 +295,17 @@ impl Region {
         self.meta_before.push_back(self.meta.clone());
         if self.meta_before.len() > META_HISTORY {
             self.meta_before.pop_front();
+        }
+    }
+
+    pub(crate) fn copy_metadata(&mut self) {
+        self.copy = Some(self.meta.clone());
+    }
+
+    /// Puts the copy back, while no node runs.
+    pub(crate) fn restore_metadata(&mut self) {
+        if let Some(copy) = self.copy.take() {
+            self.meta = copy;
         }
     }
 

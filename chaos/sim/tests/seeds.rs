@@ -136,6 +136,11 @@ fn each_mistake_between_three_regions_is_caught() {
 }
 
 #[test]
+fn thirty_seeds_of_failbacks_and_old_disks_lose_no_message() {
+    (0..30).for_each(|seed| holds(Options::of_recovery_seed(seed), "recovery"));
+}
+
+#[test]
 fn a_thousand_ledger_seeds_hold_all_promises() {
     for seed in 0..1000 {
         if let Err(finding) = sim::ledgers::run(seed, None) {

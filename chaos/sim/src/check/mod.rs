@@ -10,6 +10,7 @@ mod loads;
 mod moved;
 mod owners;
 mod quota;
+mod recovery;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
@@ -17,6 +18,7 @@ mod tests_wide;
 mod usage;
 
 pub(crate) use moved::heritage;
+pub(crate) use recovery::check_recovery;
 pub(crate) use usage::check_usage;
 
 use crate::history::History;
@@ -83,7 +85,7 @@ const PER_CHECK_MAX: usize = 5;
 
 /// All findings.
 pub fn check(history: &History) -> Vec<Violation> {
-    let mut found = Vec::new();
+    let mut found = if history.is_recovery { check_recovery(history) } else { Vec::new() };
     let checks: [fn(&History, &mut Vec<Violation>); 17] = [
         copies::check_logs,
         copies::check_regions,
@@ -103,7 +105,7 @@ pub fn check(history: &History) -> Vec<Violation> {
         quota::check_quota,
         usage::check_usage,
     ];
-    for check in checks {
+    for check in checks.into_iter().filter(|_| !history.is_recovery) {
         let mut some = Vec::new();
         check(history, &mut some);
         some.truncate(PER_CHECK_MAX);

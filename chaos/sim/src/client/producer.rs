@@ -1,9 +1,11 @@
-//! A producer that numbers its messages, keeps a window of unanswered SENDs and repeats them after a reconnect.
+//! A producer that numbers its messages, keeps a window of unanswered SENDs and repeats them after a reconnect. After a
+//! restart it continues from the last sequence id that it is told, as the stock clients do.
 //!
 //! **States**  Down → Dialing → Opening → Ready → (connection lost) Down
 
 use super::{Io, PATIENCE};
 use crate::history::{Acked, Message, ProducerPlan, Sent, key_of};
+use crate::host::WALL_START_MS;
 use crate::queue::{MS, Time};
 use crate::region::name_of;
 use base::Rng;
@@ -42,12 +44,18 @@ pub struct Pace {
 #[derive(Debug)]
 pub struct Producer {
     pub region: usize,
+    /// Sends epoch 0 on every connection, as a seeded bug.
+    pub hides_reconnects: bool,
     index: usize,
     plan: ProducerPlan,
     pace: Pace,
     state: State,
     requests: u64,
     next: u64,
+    /// The sequence id of message `next`; `None` after a restart, until a broker tells it.
+    sequence_id: Option<u64>,
+    /// Requests for a producer since the last restart.
+    epoch: u64,
     pending: VecDeque<Pending>,
     last_heard: Time,
 }
@@ -56,12 +64,15 @@ impl Producer {
     pub fn new(index: usize, plan: ProducerPlan, pace: Pace) -> Self {
         Self {
             region: plan.region,
+            hides_reconnects: false,
             index,
             plan,
             pace,
             state: State::Down,
             requests: 0,
             next: 0,
+            sequence_id: Some(0),
+            epoch: 0,
             pending: VecDeque::new(),
             last_heard: 0,
         }
@@ -70,6 +81,23 @@ impl Producer {
     /// Everything is published and answered.
     pub fn is_done(&self) -> bool {
         self.next == self.plan.messages && self.pending.is_empty()
+    }
+
+    pub fn first_region(&self) -> usize {
+        self.plan.region
+    }
+
+    /// Messages that were sent and have no receipt.
+    pub fn unanswered(&self) -> impl Iterator<Item = Message> {
+        let numbers = self.pending.iter().flat_map(|pending| pending.first..=pending.last);
+        numbers.map(|number| Message { producer: self.index, number })
+    }
+
+    /// The application starts again and publishes what had no receipt as new messages. The caller closes the connection.
+    pub fn restart(&mut self) {
+        self.next = self.pending.front().map_or(self.next, |pending| pending.first);
+        self.pending.clear();
+        (self.sequence_id, self.epoch) = (None, 0);
     }
 
     /// For people who wonder why a run does not end.
@@ -120,29 +148,33 @@ impl Producer {
         for number in first..=last {
             io.history.sent.push(Sent { message: Message { producer: self.index, number } });
         }
-        let body = self.body(first, count, io.rng);
+        let sequence_id = self.sequence_id.unwrap_or(0);
+        // A constant elsewhere, so that entries of pinned seeds keep their sizes.
+        let publish_time = if io.history.is_recovery { WALL_START_MS + io.now / MS } else { 1 };
+        let body = self.body(first, count, publish_time, io.rng);
         let command = CommandSend {
             producer_id: 1,
-            sequence_id: first,
+            sequence_id,
             num_messages: Some(i32::try_from(count).unwrap_or(1)),
-            highest_sequence_id: (count > 1).then_some(last),
+            highest_sequence_id: (count > 1).then_some(sequence_id + count - 1),
             ..CommandSend::default()
         };
-        self.next += count;
+        (self.next, self.sequence_id) = (self.next + count, Some(sequence_id + count));
         io.history.entry_bytes.insert(Message { producer: self.index, number: first }, body.len() as u64);
         wire::frame::encode_send(&command, &body, &mut io.sends);
         self.pending.push_back(Pending { command, body, first, last });
     }
 
-    fn body(&self, first: u64, count: u64, rng: &mut Rng) -> Bytes {
+    fn body(&self, first: u64, count: u64, publish_time: u64, rng: &mut Rng) -> Bytes {
+        let sequence_id = self.sequence_id.unwrap_or(0);
         let mut payload = |number: u64| {
             let padding = usize::try_from(rng.below(self.pace.payload_max)).unwrap_or(0);
             format!("{}:{number}:{}", self.index, "x".repeat(padding))
         };
         let mut metadata = MessageMetadata {
             producer_name: self.name(),
-            sequence_id: first,
-            publish_time: 1,
+            sequence_id,
+            publish_time,
             partition_key: Some(format!("key-{}", key_of(&Message { producer: self.index, number: first }))),
             replicate_to: if self.plan.local { vec![name_of(self.region).to_owned()] } else { Vec::new() },
             ..MessageMetadata::default()
@@ -151,10 +183,10 @@ impl Producer {
             return build_body(&metadata, payload(first).as_bytes());
         }
         metadata.num_messages_in_batch = Some(i32::try_from(count).unwrap_or(1));
-        metadata.highest_sequence_id = Some(first + count - 1);
+        metadata.highest_sequence_id = Some(sequence_id + count - 1);
         let mut batch = BatchBuilder::default();
-        for number in first..first + count {
-            let single = SingleMessageMetadata { sequence_id: Some(number), ..SingleMessageMetadata::default() };
+        for (number, sequence_id) in (first..first + count).zip(sequence_id..) {
+            let single = SingleMessageMetadata { sequence_id: Some(sequence_id), ..SingleMessageMetadata::default() };
             batch.push(single, payload(number).as_bytes());
         }
         build_body(&metadata, &batch.finish())
@@ -173,9 +205,10 @@ impl Producer {
             request_id: self.requests,
             producer_name: Some(self.name()),
             user_provided_producer_name: Some(true),
-            epoch: Some(self.requests),
+            epoch: Some(if self.hides_reconnects { 0 } else { self.epoch }),
             ..CommandProducer::default()
         });
+        self.epoch += 1;
     }
 
     pub(super) fn on_command(&mut self, command: Command, io: &mut Io<'_>) {
@@ -185,6 +218,7 @@ impl Producer {
             Command::CloseProducer(_) => self.open(io),
             Command::ProducerSuccess(success) if success.producer_ready() => {
                 self.state = State::Ready;
+                self.sequence_id.get_or_insert(u64::try_from(success.last_sequence_id() + 1).unwrap_or(0));
                 for pending in &self.pending {
                     io.history
                         .sent_again

@@ -1,6 +1,6 @@
 //! What a seed decides for worlds of more than two regions, and what goes wrong between them.
 
-use super::{ClusterOptions, HomeOptions, Options};
+use super::{ClusterOptions, HomeOptions, Options, Recovery};
 use crate::clocks::Clocks;
 use crate::queue::{MS, SECOND};
 use base::Rng;
@@ -76,6 +76,8 @@ pub struct GeoOptions {
     pub departures: u64,
     /// Who moves the home of the namespace, if it has one.
     pub home: HomeOptions,
+    /// The first region fails and comes back. Such a run has its own checks.
+    pub recovery: Option<Recovery>,
 }
 
 impl Options {
@@ -112,6 +114,7 @@ impl Options {
                 skew_ms: Vec::new(),
                 departures: if loses_region { 0 } else { some(&mut rng, 40) },
                 home: HomeOptions::default(),
+                recovery: None,
             },
             ..base
         };
@@ -158,13 +161,13 @@ impl Options {
 
     /// Whether topics keep all that they ever had: who comes back, or takes over, is then to get everything.
     pub(crate) fn keeps_all(&self) -> bool {
-        self.geo.loses_region || self.geo.departures > 0
+        self.geo.loses_region || self.geo.departures > 0 || self.geo.recovery.is_some()
     }
 }
 
 impl fmt::Display for GeoOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { shape, outages, loses_region, calm, one_way_cuts, skew_ms, departures, home } = self;
+        let Self { shape, outages, loses_region, calm, one_way_cuts, skew_ms, departures, home, .. } = self;
         write!(f, "shape={shape:?} outage={outages} loss={loses_region} calm={calm} one-way={one_way_cuts} ")?;
         write!(f, "departure={departures} switchover={} failover={} ", home.switchovers, home.failovers)?;
         write!(f, "skew={skew_ms:?}ms")

@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  whatever begins a fault plans its end with it: at last every region runs and the ways are open.
 
+use super::recovery::RecoveryStep;
 use super::takeover::Story;
 use super::wide::WideFault;
 use super::{Event, World};
@@ -96,6 +97,7 @@ pub enum Fault {
         story: Story,
     },
     Wide(WideFault),
+    Recovery(RecoveryStep),
     /// An operator moves the home of the namespace.
     MoveHome {
         to: usize,
@@ -164,6 +166,7 @@ impl World {
         self.plan_splits(from, until);
         self.plan_stories(from, until);
         self.plan_resets(from, until);
+        self.plan_recovery(from, until);
         self.plan_wide(from, until);
         self.plan_moves(from, until);
     }
@@ -220,6 +223,7 @@ impl World {
                 self.notice_stall(way, for_time);
             }
             Fault::StallNoticed { way, conn } if conn == self.ways[way].conn => self.break_way(way),
+            Fault::Recovery(step) => self.on_recovery_step(step),
             Fault::Wide(fault) => self.on_wide_fault(fault),
             Fault::MoveHome { to, planned } => self.move_home(to, planned),
             Fault::SlowDisk { host, for_time } => self.hosts[host].slow_until = self.now + for_time,

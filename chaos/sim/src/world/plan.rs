@@ -6,6 +6,7 @@
 
 use super::World;
 use super::nemesis::one_of;
+use crate::bugs::Bug;
 use crate::client::{Acking, Client, Consumer, ConsumerPlan, Pace, Producer};
 use crate::history::{AUDIT, MOVER, Moved, ProducerPlan, SEEKER, SubKey};
 use crate::queue::{MS, SECOND, Time};
@@ -65,7 +66,7 @@ impl World {
                 self.add_producers(region, &topic, late);
             }
             // What kinds of subscriptions do is a matter of the others.
-            let kinds = if regions > 2 { &KINDS[..1] } else { &KINDS };
+            let kinds = if regions > 2 || self.history.is_recovery { &KINDS[..1] } else { &KINDS };
             for region in 0..regions {
                 for kind in kinds {
                     self.add_consumers(region, &topic, kind, late, &mut rng);
@@ -73,7 +74,7 @@ impl World {
             }
             if self.history.follows_home {
                 self.add_followers(&topic, &mut rng);
-            } else if !late && self.options.cluster.takeovers.is_none() {
+            } else if !late && !self.history.is_recovery && self.options.cluster.takeovers.is_none() {
                 self.add_movers(&topic, &mut rng);
             }
         }
@@ -96,7 +97,9 @@ impl World {
             if late {
                 self.late.producers.push(self.clients.len());
             }
-            self.clients.push(Client::Producer(Producer::new(index, plan, pace)));
+            let mut producer = Producer::new(index, plan, pace);
+            producer.hides_reconnects = self.mistakes.is(Bug::ReconnectUnnoticed);
+            self.clients.push(Client::Producer(producer));
         }
     }
 

@@ -1,7 +1,7 @@
 //! How far a world is: who is subscribed, what is still missing.
 
 use super::{Event, Fault, Phase, World};
-use crate::check::heritage;
+use crate::check::{Kind, check_recovery, heritage};
 use crate::client::Client;
 use crate::history::{AUDIT, MOVER, Message, Moved, ProducerPlan, SubKey};
 use crate::queue::{MS, SECOND};
@@ -30,6 +30,9 @@ impl World {
             Client::Producer(producer) => producer.is_done(),
             Client::Consumer(consumer) => consumer.is_quiet(),
         });
+        if self.history.is_recovery {
+            return quiet && check_recovery(&self.history).iter().all(|found| found.kind != Kind::Lost);
+        }
         quiet && self.missing().is_none() && self.disinherited().is_none() && self.not_followed().is_none()
     }
 

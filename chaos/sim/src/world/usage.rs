@@ -24,7 +24,8 @@ impl World {
     /// Everything is at rest. A planted bug is to be found by what it does to messages.
     pub(super) fn begin_counting(&mut self) {
         let (since, next) = (self.now, self.now + COUNTED_AFTER);
-        self.phase = if self.mistakes.bug.is_some() { Phase::Over } else { Phase::Counting { since, next } };
+        let is_over = self.mistakes.bug.is_some() || self.history.is_recovery;
+        self.phase = if is_over { Phase::Over } else { Phase::Counting { since, next } };
     }
 
     pub(super) fn look_at_usage(&mut self, since: Time) {
