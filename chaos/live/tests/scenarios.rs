@@ -141,6 +141,11 @@ fn a_producer_moves_to_the_other_region_with_its_rights_schemas_and_numbers() ->
 }
 
 #[test]
+fn a_restarted_producer_loses_nothing_to_a_failback_or_an_old_disk() -> anyhow::Result<()> {
+    live::run("recovery/restarted_producer.py")
+}
+
+#[test]
 fn a_home_moves_to_the_other_region_and_back_under_load_and_every_message_comes_once() -> anyhow::Result<()> {
     live::run("home_moves.py")
 }
