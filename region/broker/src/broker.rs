@@ -212,7 +212,10 @@ impl Broker {
         }
         self.look_at_suspects(now);
         self.end_silent(now);
+        self.out.work.begin_step();
         self.tell_watchers(now);
+        self.out.work.begin_step();
+        self.continue_listings(now);
         self.with_bundles(now, Bundles::on_deadline);
         self.with_health(now, Health::on_deadline);
         self.on_homes_deadline(now);

@@ -11,6 +11,8 @@ use crate::io::ConnId;
 use crate::liveness::Liveness;
 use crate::session::keys::KeyWaiters;
 use crate::session::lanes::Lanes;
+use crate::session::listing::ListingJob;
+use crate::session::listing_queue::ListingQueue;
 use crate::session::lookup::{self, Creation};
 use crate::session::refusals::Refusals;
 use crate::session::revoked::Suspects;
@@ -45,6 +47,8 @@ pub(crate) struct Sessions {
     pub(crate) liveness: Liveness,
     /// What closed connections still hold on topics.
     pub(crate) teardown: Teardown,
+    /// Requests that wait for the topics of a namespace.
+    pub(crate) listings: ListingQueue<ListingJob>,
     /// Who hears of new topics.
     pub(crate) watchers: Watchers,
     /// Partitioned topics that are being created.
@@ -68,6 +72,7 @@ impl Sessions {
             suspects: Suspects::default(),
             liveness: Liveness::default(),
             teardown: Teardown::default(),
+            listings: ListingQueue::default(),
             watchers: Watchers::default(),
             creations: lookup::waits(),
             housekeeping: Mono(0),
@@ -114,7 +119,7 @@ impl Sessions {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let housekeeping = if self.by_conn.is_empty() { None } else { Some(self.housekeeping) };
         let looks = earliest(self.suspects.next_deadline(), self.liveness.next_deadline());
-        let looks = earliest(looks, self.teardown.next_deadline());
+        let looks = earliest(looks, earliest(self.teardown.next_deadline(), self.listings.next_deadline()));
         earliest(earliest(housekeeping, looks), self.watchers.next_deadline())
     }
 

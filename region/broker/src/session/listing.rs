@@ -1,55 +1,155 @@
-//! The topics of a namespace.
+//! The topics of a namespace. They are gathered over as many steps as that takes (`listing_queue`).
 
+use super::name_scan::NameScan;
 use super::pattern::{PatternError, TopicPattern};
-use super::topic_list::{TopicList, names_in};
+use super::topic_list::TopicList;
 use crate::broker::Broker;
 use crate::fact::{Refusal, Why};
 use crate::io::ConnId;
-use base::{Domain, NamespaceName};
+use crate::work::WorkMeter;
+use base::{Domain, NamespaceName, Now};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use tenancy::{Object, Operation};
+use tenancy::{Directory, Object, Operation};
 use wire::commands::{self, Listing};
 use wire::pulsar::command_get_topics_of_namespace::Mode;
-use wire::pulsar::{BaseCommand, CommandGetTopicsOfNamespace};
+use wire::pulsar::{BaseCommand, CommandGetTopicsOfNamespace, CommandWatchTopicList};
 
 /// What a name takes in a command besides its bytes.
 const NAME_START_BYTES: usize = 4;
+/// Work units for compiling a pattern.
+pub(super) const PATTERN_UNITS: u64 = 2048;
 
-impl Broker {
-    pub(crate) fn on_topics_of_namespace(&mut self, conn: ConnId, command: CommandGetTopicsOfNamespace) {
-        match self.list_topics(conn, &command) {
-            Ok(reply) => self.out.command(conn, &reply),
-            Err(refusal) => self.out.refuse(conn, command.request_id, refusal),
-        }
-    }
+/// A permitted request that waits or is under way.
+#[derive(Debug)]
+pub(crate) struct ListingJob {
+    pub(super) conn: ConnId,
+    pub(super) namespace: NamespaceName,
+    pub(super) kind: JobKind,
+}
 
-    fn list_topics(&mut self, conn: ConnId, command: &CommandGetTopicsOfNamespace) -> Result<BaseCommand, Refusal> {
-        let namespace = name_of(&command.namespace)?;
-        self.permit(conn, Operation::ListTopics, Object::Namespace(&namespace))?;
-        let mut names = match command.mode() {
-            Mode::NonPersistent => names_in(&self.core.directory, &namespace, &[Domain::NonPersistent]),
-            Mode::Persistent => names_in(&self.core.directory, &namespace, &[Domain::Persistent]),
-            Mode::All => names_in(&self.core.directory, &namespace, &[Domain::Persistent, Domain::NonPersistent]),
+#[derive(Debug)]
+pub(super) enum JobKind {
+    List(CommandGetTopicsOfNamespace, Option<Box<Gathering>>),
+    Watch { command: CommandWatchTopicList, is_closed: bool },
+}
+
+/// The names that a listing has found so far.
+#[derive(Debug)]
+pub(super) struct Gathering {
+    scan: NameScan,
+    pattern: Option<TopicPattern>,
+    names: BTreeSet<Arc<str>>,
+    bytes: usize,
+}
+
+impl Gathering {
+    fn start(namespace: &NamespaceName, command: &CommandGetTopicsOfNamespace) -> Result<Self, Refusal> {
+        let domains: &[Domain] = match command.mode() {
+            Mode::NonPersistent => &[Domain::NonPersistent],
+            Mode::Persistent => &[Domain::Persistent],
+            Mode::All => &[Domain::Persistent, Domain::NonPersistent],
         };
-        let listing = match command.topics_pattern.as_deref().map(|text| (text, TopicPattern::parse(text))) {
-            Some((_, Ok(pattern))) => {
-                names.retain(|name| pattern.matches(name));
-                Listing::Filtered
-            }
+        let pattern = match command.topics_pattern.as_deref().map(|text| (text, TopicPattern::parse(text))) {
+            Some((_, Ok(pattern))) => Some(pattern),
             Some((text, Err(PatternError::Wrong(why)))) => {
                 return Err((Why::BadName, format!("the topic pattern '{text}' is not a regular expression: {why}")));
             }
             // The client chooses itself.
-            Some((_, Err(PatternError::Beyond(_)))) | None => Listing::Whole,
+            Some((_, Err(PatternError::Beyond(_)))) | None => None,
         };
-        let list = TopicList::new(names);
-        let hash = list.hash().to_owned();
-        if command.topics_hash.as_deref() == Some(list.hash()) {
-            return Ok(commands::topics_unchanged(command.request_id, listing, hash));
+        Ok(Self { scan: NameScan::new(namespace, domains), pattern, names: BTreeSet::new(), bytes: 0 })
+    }
+
+    /// Gathers until the budget is spent; true when there is nothing left, or more than `bytes_max`.
+    fn advance(&mut self, directory: &Directory, work: &mut WorkMeter, bytes_max: usize) -> bool {
+        while !work.is_spent() {
+            let wanted = |name: &str| self.pattern.as_ref().is_none_or(|pattern| pattern.matches(name));
+            let batch = self.scan.next_batch(directory, wanted);
+            let Some((names, units)) = batch.filter(|_| self.bytes <= bytes_max) else { return true };
+            work.add(units);
+            for name in names {
+                let bytes = name.len() + NAME_START_BYTES;
+                self.bytes += if self.names.insert(name) { bytes } else { 0 };
+            }
         }
-        require_sendable(&namespace, list.names(), self.core.options.message_bytes_max)?;
+        false
+    }
+}
+
+impl Broker {
+    pub(crate) fn on_topics_of_namespace(&mut self, now: Now, conn: ConnId, command: CommandGetTopicsOfNamespace) {
+        let bytes = command.topics_pattern().len() + command.topics_hash().len();
+        let (request_id, namespace) = (command.request_id, name_of(&command.namespace));
+        let job = namespace.map(|namespace| ListingJob { conn, namespace, kind: JobKind::List(command, None) });
+        if let Err(refusal) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
+            self.out.refuse(conn, request_id, refusal);
+        }
+    }
+
+    /// Checks the permission and queues a job whose texts have `bytes`. A small one is finished at once.
+    pub(super) fn queue_listing(&mut self, now: Now, job: ListingJob, bytes: usize) -> Result<(), Refusal> {
+        self.permit(job.conn, Operation::ListTopics, Object::Namespace(&job.namespace))?;
+        let namespace = job.namespace.clone();
+        let payer = self.limits.payers.enter(namespace.tenant(), &self.core.directory);
+        if !self.sessions.listings.push(now.mono, payer, job, bytes) {
+            let text = format!("too many topic listings of tenant {} are waiting; try again later", namespace.tenant());
+            return Err((Why::TooMany, text));
+        }
+        self.continue_listings(now);
+        Ok(())
+    }
+
+    pub(crate) fn continue_listings(&mut self, now: Now) {
+        while !self.out.work.is_spent()
+            && let Some(mut turn) = self.sessions.listings.pop()
+        {
+            let ListingJob { conn, namespace, kind } = &mut turn.job;
+            let (request_id, outcome) = match kind {
+                JobKind::List(..) if !self.out.is_open(*conn) => continue,
+                JobKind::List(command, found) => (command.request_id, self.list_topics(namespace, command, found)),
+                JobKind::Watch { command, is_closed } => {
+                    (command.request_id, self.watch_topics(*conn, namespace, command, *is_closed))
+                }
+            };
+            match outcome {
+                Ok(Some(response)) => self.out.command(*conn, &response),
+                Ok(None) => self.sessions.listings.put_back(now.mono, turn),
+                Err(refusal) => self.out.refuse(*conn, request_id, refusal),
+            }
+        }
+    }
+
+    /// `None`: it goes on in a later step.
+    fn list_topics(
+        &mut self,
+        namespace: &NamespaceName,
+        command: &CommandGetTopicsOfNamespace,
+        found: &mut Option<Box<Gathering>>,
+    ) -> Result<Option<BaseCommand>, Refusal> {
+        let found = match found {
+            Some(found) => found,
+            None => {
+                self.out.work.add(if command.topics_pattern.is_some() { PATTERN_UNITS } else { 0 });
+                found.insert(Box::new(Gathering::start(namespace, command)?))
+            }
+        };
+        // A client that has a list already, which a watcher may have grown, can hear that it is unchanged even if it is too long to send.
+        let sendable = self.core.options.message_bytes_max;
+        let bytes_max = sendable as usize * if command.topics_hash.is_some() { 2 } else { 1 };
+        if !found.advance(&self.core.directory, &mut self.out.work, bytes_max) {
+            return Ok(None);
+        }
+        self.out.work.add(found.names.len() as u64);
+        let listing = if found.pattern.is_some() { Listing::Filtered } else { Listing::Whole };
+        let list = TopicList::new(std::mem::take(&mut found.names).into_iter().collect());
+        let hash = list.hash().to_owned();
+        if found.bytes <= bytes_max && command.topics_hash.as_deref() == Some(list.hash()) {
+            return Ok(Some(commands::topics_unchanged(command.request_id, listing, hash)));
+        }
+        require_sendable(namespace, list.names(), sendable)?;
         let names = list.names().iter().map(ToString::to_string).collect();
-        Ok(commands::topics_of_namespace(command.request_id, names, listing, hash))
+        Ok(Some(commands::topics_of_namespace(command.request_id, names, listing, hash)))
     }
 }
 

@@ -87,8 +87,8 @@ impl Broker {
         match command {
             Command::GetLastMessageId(query) => self.on_last_message_id(now, conn, query),
             Command::ConsumerStats(query) => self.on_consumer_stats(now, conn, query),
-            Command::GetTopicsOfNamespace(query) => self.on_topics_of_namespace(conn, query),
-            Command::WatchTopicList(watch) => self.on_watch_topic_list(conn, watch),
+            Command::GetTopicsOfNamespace(query) => self.on_topics_of_namespace(now, conn, query),
+            Command::WatchTopicList(watch) => self.on_watch_topic_list(now, conn, watch),
             Command::WatchTopicListClose(close) => self.on_watch_topic_list_close(conn, &close),
             Command::GetSchema(query) => self.on_get_schema(now, conn, query),
             Command::GetOrCreateSchema(query) => self.on_get_or_create_schema(now, conn, query),

@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  a list never changes: whoever has heard one is told the difference to a later one.
 
-use base::{Domain, NamespaceName, TopicName};
+use base::TopicName;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(crate) struct Difference {
 
 impl TopicList {
     pub(crate) fn new(mut names: Vec<Arc<str>>) -> Self {
-        names.sort_unstable();
+        names.sort(); // Linear for names that are in order already, but for a few.
         let hash = hash_of(names.iter().map(AsRef::as_ref));
         Self { names, hash }
     }
@@ -75,22 +75,7 @@ impl Difference {
     }
 }
 
-/// Every topic of these domains in a namespace, system topics left out.
-pub(crate) fn names_in(directory: &Directory, namespace: &NamespaceName, domains: &[Domain]) -> Vec<Arc<str>> {
-    let own = domains.iter().flat_map(|domain| directory.topics_of(namespace, *domain, None, usize::MAX));
-    let mut names: Vec<Arc<str>> = own.filter(|name| !name.is_system()).map(|name| name.to_string().into()).collect();
-    let divided = domains.iter().flat_map(|domain| directory.partitioned_of(namespace, *domain, None, usize::MAX));
-    for (topic, partitions) in divided {
-        if !topic.is_system() {
-            names.extend((0..partitions).map(|index| Arc::from(topic.with_partition(index).to_string())));
-        }
-    }
-    names.sort_unstable();
-    names.dedup();
-    names
-}
-
-/// Whether [`names_in`] has this name, asked for its domain.
+/// Whether a scan of its domain (`name_scan`) finds this name.
 pub(crate) fn is_listed(directory: &Directory, topic: &TopicName) -> bool {
     let is_partition = || {
         let index = topic.partition();

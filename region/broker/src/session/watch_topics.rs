@@ -6,12 +6,12 @@
 //!
 //! **Not here**  Who has heard what (`watchers`), listing without watching (`listing`).
 
-use super::listing::{name_of, require_sendable};
+use super::listing::{JobKind, ListingJob, PATTERN_UNITS, name_of, require_sendable};
 use super::pattern::{PatternError, TopicPattern};
 use crate::broker::Broker;
 use crate::fact::{Fact, Refusal, Why};
 use crate::io::ConnId;
-use base::Now;
+use base::{NamespaceName, Now};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tenancy::{Object, Operation};
@@ -22,16 +22,47 @@ use wire::pulsar::{BaseCommand, CommandWatchTopicList, CommandWatchTopicListClos
 const UPDATE_NAMES_MAX: usize = 4_000;
 
 impl Broker {
-    pub(crate) fn on_watch_topic_list(&mut self, conn: ConnId, command: CommandWatchTopicList) {
-        match self.watch_topics(conn, &command) {
-            Ok(answer) => self.out.command(conn, &answer),
-            Err(refusal) => self.out.refuse(conn, command.request_id, refusal),
+    pub(crate) fn on_watch_topic_list(&mut self, now: Now, conn: ConnId, command: CommandWatchTopicList) {
+        let bytes = command.topics_pattern.len() + command.topics_hash().len();
+        let (request_id, namespace) = (command.request_id, name_of(&command.namespace));
+        let job = namespace.map(|namespace| ListingJob {
+            conn,
+            namespace,
+            kind: JobKind::Watch { command, is_closed: false },
+        });
+        if let Err(refusal) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
+            self.out.refuse(conn, request_id, refusal);
         }
     }
 
-    fn watch_topics(&mut self, conn: ConnId, command: &CommandWatchTopicList) -> Result<BaseCommand, Refusal> {
-        let namespace = name_of(&command.namespace)?;
-        self.permit(conn, Operation::ListTopics, Object::Namespace(&namespace))?;
+    /// `None`: the names of the namespace are still being loaded, and it goes on in a later step.
+    pub(super) fn watch_topics(
+        &mut self,
+        conn: ConnId,
+        namespace: &NamespaceName,
+        command: &CommandWatchTopicList,
+        is_closed: bool,
+    ) -> Result<Option<BaseCommand>, Refusal> {
+        let outcome = if is_closed || !self.out.is_open(conn) {
+            Err((Why::NotAllowed, format!("watcher {} was closed before it was ready", command.watcher_id)))
+        } else {
+            let (key, text) = ((conn, command.watcher_id), command.topics_pattern.as_str());
+            match self.sessions.watchers.prepare(key, (namespace, text), &self.core.directory, &mut self.out.work) {
+                Ok(true) => self.start_watching(conn, namespace, command).map(Some),
+                Ok(false) => Ok(None),
+                Err(limit) => Err((Why::NotAllowed, limit)),
+            }
+        };
+        outcome.inspect_err(|_| self.sessions.watchers.forget_if_unwatched(namespace))
+    }
+
+    fn start_watching(
+        &mut self,
+        conn: ConnId,
+        namespace: &NamespaceName,
+        command: &CommandWatchTopicList,
+    ) -> Result<BaseCommand, Refusal> {
+        self.out.work.add(PATTERN_UNITS);
         let text = command.topics_pattern.as_str();
         let pattern = TopicPattern::parse(text).map_err(|error| match error {
             PatternError::Wrong(why) => (Why::BadName, format!("'{text}' is not a regular expression: {why}")),
@@ -41,11 +72,12 @@ impl Broker {
             }
         })?;
         let (key, directory) = ((conn, command.watcher_id), &self.core.directory);
-        let list = self.sessions.watchers.watch(key, &namespace, (text, pattern), directory);
+        let list = self.sessions.watchers.watch(key, namespace, (text, pattern), directory);
         let list = list.map_err(|limit| (Why::NotAllowed, limit))?;
+        self.out.work.add(list.names().len() as u64);
         let is_known = command.topics_hash.as_deref() == Some(list.hash());
         let names = if is_known { &[] } else { list.names() };
-        if let Err(refusal) = require_sendable(&namespace, names, self.core.options.message_bytes_max) {
+        if let Err(refusal) = require_sendable(namespace, names, self.core.options.message_bytes_max) {
             self.sessions.watchers.close(key);
             return Err(refusal);
         }
@@ -54,6 +86,11 @@ impl Broker {
     }
 
     pub(crate) fn on_watch_topic_list_close(&mut self, conn: ConnId, command: &CommandWatchTopicListClose) {
+        for job in self.sessions.listings.jobs_mut().filter(|job| job.conn == conn) {
+            if let JobKind::Watch { command: waiting, is_closed } = &mut job.kind {
+                *is_closed |= waiting.watcher_id == command.watcher_id;
+            }
+        }
         self.sessions.watchers.close((conn, command.watcher_id));
         self.out.tell(conn, Fact::Done { request_id: command.request_id });
     }
@@ -61,7 +98,7 @@ impl Broker {
     /// Tells watchers what is new, when that is due.
     pub(crate) fn tell_watchers(&mut self, now: Now) {
         let mut explained = BTreeSet::new();
-        for (key, namespace) in self.sessions.watchers.begin_round(now, &self.core.directory) {
+        for (key, namespace) in self.sessions.watchers.begin_round(now, &self.core.directory, &mut self.out.work) {
             let what = Operation::ListTopics;
             match self.may(key.0, what, Object::Namespace(&namespace)) {
                 Ok(()) if self.out.writable(key.0) => self.tell_watcher(key.0, key.1),

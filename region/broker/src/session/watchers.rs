@@ -10,10 +10,12 @@
 //!
 //! **Not here**  Who may watch, and frames (`watch_topics`).
 
+use super::name_scan::NameScan;
 use super::pattern::TopicPattern;
-use super::topic_list::{Difference, TopicList, is_listed, names_in};
+use super::topic_list::{Difference, TopicList, is_listed};
 use crate::budget::TenantBudget;
 use crate::io::ConnId;
+use crate::work::WorkMeter;
 use base::{Domain, Mono, NamespaceName, Now, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,6 +26,10 @@ use tenancy::Directory;
 const WATCHERS_MAX: usize = 1_000;
 /// Distinct patterns, counted per namespace, that one tenant may watch on a node.
 const TENANT_PATTERNS_MAX: u64 = 1_000;
+/// Names of a namespace beyond which watching it does not start: all are held in memory.
+const NAMES_MAX: usize = 500_000;
+/// So many names are compared or hashed per work unit.
+const NAMES_PER_UNIT: usize = 8;
 /// Between two rounds of news: a change after a quiet time is told at once, those that follow it together.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -52,12 +58,21 @@ impl Default for Watchers {
 #[derive(Debug, Default)]
 struct Watched {
     names: BTreeSet<Arc<str>>,
+    /// While `names` is being loaded.
+    loading: Option<NameScan>,
     /// Topics whose records changed since, and partitioned ones.
     changed: BTreeSet<TopicName>,
     divided: BTreeSet<TopicName>,
     selections: BTreeMap<Box<str>, Selection>,
     /// Whom the next round looks at.
     look: Look,
+}
+
+/// Names that came and went.
+#[derive(Debug, Default)]
+struct Changes {
+    new: Vec<Arc<str>>,
+    deleted: BTreeSet<Arc<str>>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,6 +90,8 @@ enum Look {
 struct Selection {
     pattern: TopicPattern,
     list: Arc<TopicList>,
+    /// What has happened to the namespace since `list` was made, oldest first.
+    unapplied: Vec<Arc<Changes>>,
     /// The difference asked for last, and from which list it leads to the current one.
     news: Option<(Arc<TopicList>, Arc<Difference>)>,
     watchers: BTreeMap<WatcherKey, Watcher>,
@@ -88,7 +105,48 @@ struct Watcher {
 }
 
 impl Watchers {
-    /// Adds a watcher, or changes what it watches; answers what there is. `Err` names the limit that stands in the way.
+    /// Loads the names of the namespace that a watcher is to watch, while the budget lasts; true when [`Self::watch`] has them all.
+    /// `Err` names the limit that stands in the way.
+    pub(crate) fn prepare(
+        &mut self,
+        key: WatcherKey,
+        (namespace, text): (&NamespaceName, &str),
+        directory: &Directory,
+        work: &mut WorkMeter,
+    ) -> Result<bool, String> {
+        if self.places.get(&key).is_some_and(|old| (&old.0, &*old.1) != (namespace, text)) {
+            self.close(key);
+        }
+        let watched = self.namespaces.entry(namespace.clone()).or_insert_with(|| {
+            let loading = Some(NameScan::new(namespace, &[Domain::Persistent, Domain::NonPersistent]));
+            Watched { loading, ..Watched::default() }
+        });
+        while let Some(scan) = watched.loading.as_mut().filter(|_| !work.is_spent()) {
+            match scan.next_batch(directory, |_| true) {
+                Some((names, units)) => {
+                    watched.names.extend(names);
+                    work.add(units);
+                }
+                None => watched.loading = None,
+            }
+            if watched.names.len() > NAMES_MAX {
+                return Err(format!(
+                    "namespace {namespace} has more than {NAMES_MAX} topics and partitions, too many to watch: let the client poll for topics"
+                ));
+            }
+        }
+        work.add((watched.names.len() / NAMES_PER_UNIT) as u64); // For matching them.
+        Ok(watched.loading.is_none())
+    }
+
+    /// I1: no watcher came of what was prepared.
+    pub(crate) fn forget_if_unwatched(&mut self, namespace: &NamespaceName) {
+        if self.namespaces.get(namespace).is_some_and(|watched| watched.selections.is_empty()) {
+            self.namespaces.remove(namespace);
+        }
+    }
+
+    /// After [`Self::prepare`]: adds a watcher, or changes what it watches; answers what there is. `Err` names the limit that stands in the way.
     pub(crate) fn watch(
         &mut self,
         key: WatcherKey,
@@ -97,9 +155,6 @@ impl Watchers {
         directory: &Directory,
     ) -> Result<Arc<TopicList>, String> {
         let place = (namespace.clone(), text.into());
-        if self.places.get(&key).is_some_and(|old| *old != place) {
-            self.close(key);
-        }
         if !self.places.contains_key(&key) && self.places_of(key.0).count() >= WATCHERS_MAX {
             return Err(format!("this connection watches {WATCHERS_MAX} patterns already, which is the limit"));
         }
@@ -112,13 +167,13 @@ impl Watchers {
                 self.patterns.held_by(tenant)
             ));
         }
-        let watched = self.namespaces.entry(namespace.clone()).or_insert_with(|| Watched {
-            names: names_in(directory, namespace, &[Domain::Persistent, Domain::NonPersistent]).into_iter().collect(),
-            ..Watched::default()
-        });
+        let Some(watched) = self.namespaces.get_mut(namespace) else { panic!("{namespace} was not prepared") };
         watched.work_in(directory);
         let selection =
             watched.selections.entry(text.into()).or_insert_with(|| Selection::new(pattern, &watched.names));
+        if selection.apply_changes() {
+            watched.look = watched.look.max(Look::Behind);
+        }
         let told = Arc::clone(&selection.list);
         selection.watchers.insert(key, Watcher { told: Arc::clone(&told), barred: false });
         self.places.insert(key, place);
@@ -135,9 +190,7 @@ impl Watchers {
                 self.patterns.release(namespace.tenant(), 1);
             }
         }
-        if watched.selections.is_empty() {
-            self.namespaces.remove(&namespace); // I1
-        }
+        self.forget_if_unwatched(&namespace);
     }
 
     /// A connection is gone.
@@ -203,15 +256,24 @@ impl Watchers {
         self.due
     }
 
-    /// Brings the lists up to date when that is due (I2), and says who is to be looked at.
-    pub(crate) fn begin_round(&mut self, now: Now, directory: &Directory) -> Vec<(WatcherKey, NamespaceName)> {
+    /// Brings the lists up to date when that is due (I2), and says who is to be looked at. What the budget leaves undone is due at once.
+    pub(crate) fn begin_round(
+        &mut self,
+        now: Now,
+        directory: &Directory,
+        work: &mut WorkMeter,
+    ) -> Vec<(WatcherKey, NamespaceName)> {
         if self.due.is_none_or(|due| due > now.mono) {
             return Vec::new();
         }
         (self.due, self.quiet_until) = (None, now.mono + PAUSE);
         let mut looked_at = Vec::new();
-        for (namespace, watched) in &mut self.namespaces {
-            watched.work_in(directory);
+        for (namespace, watched) in self.namespaces.iter_mut().filter(|(_, watched)| watched.loading.is_none()) {
+            if !watched.update(directory, work) {
+                self.due = Some(now.mono);
+            } else if !watched.changed.is_empty() || !watched.divided.is_empty() {
+                self.due.get_or_insert(self.quiet_until);
+            }
             let look = std::mem::take(&mut watched.look);
             for selection in watched.selections.values().filter(|_| look != Look::Nobody) {
                 let all = selection.watchers.keys().copied().filter(|_| look == Look::All);
@@ -255,6 +317,26 @@ impl Watchers {
 }
 
 impl Watched {
+    /// Updates one list, and more while the budget lasts; true when none is left. New changes wait until all lists have the earlier ones.
+    fn update(&mut self, directory: &Directory, work: &mut WorkMeter) -> bool {
+        if self.selections.values().all(|selection| selection.unapplied.is_empty()) {
+            self.work_in(directory);
+        }
+        let outdated = self.selections.values_mut().filter(|selection| !selection.unapplied.is_empty());
+        for (done, selection) in outdated.enumerate() {
+            if done > 0 && work.is_spent() {
+                return false;
+            }
+            let changed: usize = selection.unapplied.iter().map(|one| one.new.len() + one.deleted.len()).sum();
+            work.add((changed / NAMES_PER_UNIT) as u64 + 1);
+            if selection.apply_changes() {
+                self.look = self.look.max(Look::Behind);
+                work.add((selection.list.names().len() / NAMES_PER_UNIT) as u64);
+            }
+        }
+        true
+    }
+
     /// Takes over what the directory says of everything that changed.
     fn work_in(&mut self, directory: &Directory) {
         let mut changed = std::mem::take(&mut self.changed);
@@ -277,10 +359,9 @@ impl Watched {
                 _ => (),
             }
         }
-        for selection in self.selections.values_mut() {
-            if selection.work_in(&new, &deleted) {
-                self.look = self.look.max(Look::Behind);
-            }
+        if !new.is_empty() || !deleted.is_empty() {
+            let changes = Arc::new(Changes { new, deleted });
+            self.selections.values_mut().for_each(|selection| selection.unapplied.push(Arc::clone(&changes)));
         }
     }
 }
@@ -288,11 +369,21 @@ impl Watched {
 impl Selection {
     fn new(pattern: TopicPattern, names: &BTreeSet<Arc<str>>) -> Self {
         let matching = names.iter().filter(|name| pattern.watches(name)).cloned().collect();
-        Self { pattern, list: Arc::new(TopicList::new(matching)), news: None, watchers: BTreeMap::new() }
+        Self {
+            pattern,
+            list: Arc::new(TopicList::new(matching)),
+            unapplied: Vec::new(),
+            news: None,
+            watchers: BTreeMap::new(),
+        }
     }
 
     /// Whether its list is another one now.
-    fn work_in(&mut self, new: &[Arc<str>], deleted: &BTreeSet<Arc<str>>) -> bool {
+    fn apply_changes(&mut self) -> bool {
+        std::mem::take(&mut self.unapplied).iter().filter(|changes| self.work_in(changes)).count() > 0
+    }
+
+    fn work_in(&mut self, Changes { new, deleted }: &Changes) -> bool {
         let new: Vec<_> = new.iter().filter(|name| self.pattern.watches(name)).cloned().collect();
         if new.is_empty() && !deleted.iter().any(|name| self.pattern.watches(name)) {
             return false;
@@ -334,6 +425,7 @@ mod tests {
 
     fn watch(watchers: &mut Watchers, key: WatcherKey, text: &str, directory: &Directory) -> Result<usize, String> {
         let pattern = TopicPattern::parse(&format!("acme/orders/{text}")).unwrap();
+        assert!(watchers.prepare(key, (topic("a").namespace(), text), directory, &mut WorkMeter::default())?);
         let list = watchers.watch(key, topic("a").namespace(), (text, pattern), directory)?;
         Ok(list.names().len())
     }
@@ -366,6 +458,7 @@ mod tests {
         assert_eq!(watch(&mut watchers, (ConnId(2), 1), "a|x7", &directory), Ok(1), "others watch by it already");
         assert_eq!(watch(&mut watchers, (CONN, 999), "a|x999", &directory), Ok(1));
         let (other, pattern) = (NamespaceName::parse("globex/events").unwrap(), "globex/events/.*");
+        watchers.prepare((ConnId(3), 1), (&other, pattern), &directory, &mut WorkMeter::default()).unwrap();
         let pattern = (pattern, TopicPattern::parse(pattern).unwrap());
         assert!(
             watchers.watch((ConnId(3), 1), &other, pattern, &directory).is_ok(),
@@ -384,8 +477,8 @@ mod tests {
             directory.apply(&keys::topic_key(&topic(local)), Some(b"{}"));
             watchers.note_topic(at(ms), &topic(local));
             assert_eq!(watchers.next_deadline(), Some(at(due).mono), "Watchers I2");
-            assert!(due == ms || watchers.begin_round(at(ms), &directory).is_empty());
-            assert_eq!(watchers.begin_round(at(due), &directory).len(), 1);
+            assert!(due == ms || watchers.begin_round(at(ms), &directory, &mut WorkMeter::default()).is_empty());
+            assert_eq!(watchers.begin_round(at(due), &directory, &mut WorkMeter::default()).len(), 1);
             assert_eq!(watchers.catch_up((CONN, 1)).unwrap().0.new.len(), 1);
         }
     }

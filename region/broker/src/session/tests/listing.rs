@@ -1,6 +1,8 @@
 //! GET_TOPICS_OF_NAMESPACE.
 
+use crate::BrokerOptions;
 use crate::bed::{Bed, options};
+use std::time::Duration;
 use tenancy::{PartitionedRecord, keys};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_get_topics_of_namespace::Mode;
@@ -91,4 +93,31 @@ fn a_bad_namespace_and_a_bad_pattern_are_refused_by_name() {
     assert_eq!(bed.refusal(1, &["acme", "tenant/namespace"]), "error 9 InvalidTopicName");
     bed.say(1, of("acme/orders", Some("acme/orders/(")));
     assert_eq!(bed.refusal(1, &["'acme/orders/('", "not a regular expression"]), "error 9 InvalidTopicName");
+}
+
+fn divide(bed: &mut Bed, local: &str, partitions: u32) {
+    let topic = base::TopicName::parse(&format!("persistent://acme/orders/{local}")).unwrap();
+    bed.put(keys::partitioned_key(&topic), &PartitionedRecord { partitions, properties: Default::default() });
+}
+
+#[test]
+fn a_long_listing_takes_several_steps_while_other_commands_are_answered() {
+    let mut bed = bed();
+    divide(&mut bed, "wide", 10_000);
+    bed.say(1, of("acme/orders", None));
+    bed.say(1, wire::pulsar::CommandPing::default());
+    assert_eq!(bed.said(1), ["pong"]);
+    bed.pass(Duration::ZERO);
+    let [Command::GetTopicsOfNamespaceResponse(all)] = &bed.taken(1)[..] else { panic!("no list") };
+    assert!(all.topics.len() == 10_004 && all.topics.is_sorted());
+}
+
+#[test]
+fn partitions_that_cannot_be_part_of_the_answer_are_not_enumerated() {
+    let mut bed = Bed::new(BrokerOptions { message_bytes_max: 10_000, ..options() }, |_| ());
+    bed.connect(1);
+    (0..100).for_each(|number| divide(&mut bed, &format!("wide-{number}"), 10_000));
+    assert!(list(&mut bed, of("acme/orders", Some("acme/orders/narrow"))).topics.is_empty());
+    bed.say(1, of("acme/orders", None));
+    assert_eq!(bed.refusal(1, &["acme/orders", "narrower pattern"]), "error 9 TooManyRequests");
 }

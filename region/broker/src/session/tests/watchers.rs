@@ -203,3 +203,33 @@ fn a_pattern_that_only_the_client_can_evaluate_is_refused_because_clients_do_not
     bed.say(1, CommandWatchTopicList { namespace: "acme".to_owned(), ..watch(7, "a") });
     assert_eq!(bed.refusal(1, &["tenant/namespace"]), "error 9 InvalidTopicName");
 }
+
+#[test]
+fn a_large_namespace_is_loaded_in_steps_and_what_changes_meanwhile_counts() {
+    let mut bed = bed();
+    divide(&mut bed, "wide", 10_000);
+    bed.say(1, watch(7, "[abc]|wide"));
+    bed.say(1, watch(8, "a"));
+    bed.say(1, CommandWatchTopicListClose { request_id: 5, watcher_id: 8 });
+    assert_eq!(bed.said(1), ["success 5"]);
+    divide(&mut bed, "wide", 1);
+    delete(&mut bed, "b");
+    make(&mut bed, &["c"]);
+    bed.pass(Duration::ZERO);
+    assert_eq!(bed.said(1), ["watching 9:7 a c wide-partition-0", "error 9 NotAllowedError"]);
+}
+
+#[test]
+fn many_long_lists_are_updated_in_several_steps() {
+    let mut bed = bed();
+    divide(&mut bed, "wide", 4_000);
+    (1..=40).for_each(|id| bed.say(1, watch(id, &format!(".*|{id}"))));
+    bed.pass(PAUSE);
+    assert_eq!(bed.taken(1).len(), 40);
+    make(&mut bed, &["c"]);
+    bed.broker.on_deadline(bed.now);
+    let at_once = bed.broker.take_effects().len();
+    assert!((1..40).contains(&at_once), "{at_once} lists in one step");
+    bed.pass(Duration::ZERO);
+    assert_eq!(bed.taken(1).len(), 40 - at_once);
+}
