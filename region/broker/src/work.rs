@@ -6,7 +6,7 @@
 //! **Not here**  Measuring steps (the server), and the limit on one dispatcher's call (`subscription::pace`).
 
 /// Units after which a step starts no further part of a job.
-pub(crate) const STEP_UNITS_MAX: u64 = 8192;
+pub(crate) const STEP_UNITS_MAX: u64 = 4096;
 /// One call into a subscription. A message that is sent, dropped or taken back costs one unit.
 pub(crate) const SUBSCRIPTION_UNITS: u64 = 4;
 /// Closing one producer or consumer, which may move dozens of hash ranges.

@@ -117,9 +117,9 @@ impl Topic {
                 self.admin.unloading.push(id);
                 self.begin_close(env);
             }
-            TopicOp::Stats => reply(env.out, id, AdminReply::Stats(Box::new(self.stats(env)))),
-            TopicOp::DatedStats(dated) => self.admin_dated_stats(id, dated, env),
-            TopicOp::InternalStats => reply(env.out, id, AdminReply::Internal(Box::new(self.internal_stats()))),
+            TopicOp::Stats => self.admin_stats(id, None, env),
+            TopicOp::DatedStats(dated) => self.admin_stats(id, Some(dated), env),
+            TopicOp::InternalStats => self.admin_internal_stats(id, env),
             TopicOp::Subscriptions => {
                 let mut names: Vec<String> = self.subs.by_id.values().map(|sub| sub.name().to_string()).collect();
                 names.sort_unstable();

@@ -11,11 +11,12 @@ use crate::rare::untouched;
 use crate::stats::{Dated, TopicStats};
 use crate::subscription::Durability;
 use crate::topic::admin::{fail, reply};
+use crate::topic::stats_job::{Collected, StatsJob};
 use crate::topic::time_search::taken_ms;
 use crate::topic::{Topic, TopicEnv};
 use base::{Mono, Position, SubscriptionName};
 use managed::{Entry, Read, ReadError, ReadId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use wire::payload::PayloadHints;
 
@@ -26,6 +27,8 @@ const EACH_TIME_MAX: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 pub(crate) struct Dating {
     waiting: Vec<(ReadId, Request)>,
+    /// Those whose subscriptions are still being collected, and since when the first waits for its next step.
+    collecting: VecDeque<(StatsJob, Mono)>,
     /// The oldest entry of the backlog, when it was last asked for (I2).
     known: Option<(Position, Times)>,
 }
@@ -55,12 +58,61 @@ struct Request {
 
 impl Dating {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.waiting.iter().map(|(_, request)| request.until).min()
+        let collecting = self.collecting.front().map(|(_, since)| *since);
+        self.waiting.iter().map(|(_, request)| request.until).chain(collecting).min()
     }
 }
 
 impl Topic {
-    pub(crate) fn admin_dated_stats(&mut self, id: AdminId, dated: Dated, env: &mut TopicEnv<'_>) {
+    pub(crate) fn admin_stats(&mut self, id: AdminId, dated: Option<Dated>, env: &mut TopicEnv<'_>) {
+        self.start_collecting(StatsJob::new(id, Collected::Stats(dated, BTreeMap::new())), env);
+    }
+
+    pub(crate) fn admin_internal_stats(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
+        self.start_collecting(StatsJob::new(id, Collected::Internal(BTreeMap::new())), env);
+    }
+
+    fn start_collecting(&mut self, job: StatsJob, env: &mut TopicEnv<'_>) {
+        if self.dating.collecting.is_empty() {
+            self.collect(job, env);
+        } else {
+            self.dating.collecting.push_back((job, env.now.mono));
+        }
+    }
+
+    pub(super) fn continue_collecting(&mut self, env: &mut TopicEnv<'_>) {
+        if let Some((job, _)) = self.dating.if_used().and_then(|dating| dating.collecting.pop_front()) {
+            self.collect(job, env);
+        }
+    }
+
+    fn collect(&mut self, mut job: StatsJob, env: &mut TopicEnv<'_>) {
+        if !job.advance((&self.subs, &self.ledger), |cursor| self.cursor_internals(cursor), env.now, &mut env.out.work)
+        {
+            return self.dating.collecting.push_front((job, env.now.mono));
+        }
+        match job.collected {
+            Collected::Internal(all) => {
+                reply(env.out, job.id, AdminReply::Internal(Box::new(self.internal_stats(all))))
+            }
+            Collected::Stats(dated, all) => {
+                let stats = Box::new(self.stats_with(all, env));
+                match dated {
+                    Some(dated) => self.date_stats(job.id, dated, stats, env),
+                    None => reply(env.out, job.id, AdminReply::Stats(stats)),
+                }
+            }
+        }
+    }
+
+    /// The topic ends.
+    pub(super) fn refuse_collecting(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        for (job, _) in self.dating.if_used().into_iter().flat_map(|dating| dating.collecting.drain(..)) {
+            fail(env.out, job.id, FailureKind::Unavailable, reason.to_owned());
+        }
+    }
+
+    fn date_stats(&mut self, id: AdminId, dated: Dated, mut stats: Box<TopicStats>, env: &mut TopicEnv<'_>) {
         let behind =
             self.subs.by_id.values().filter(|sub| sub.backlog(&self.ledger) > 0).filter_map(|sub| {
                 Some((self.ledger.next_position(self.ledger.cursor(sub.cursor())?.mark_delete()), sub))
@@ -68,7 +120,6 @@ impl Topic {
         let behind: Vec<_> = behind.collect();
         let durable = behind.iter().filter(|(_, sub)| sub.durability() == Durability::Durable);
         let slowest = durable.min_by_key(|(first, _)| *first);
-        let mut stats = Box::new(self.stats(env));
         stats.storage.oldest_backlog_message_subscription_name = slowest.map(|(_, sub)| sub.name().to_string());
         let oldest = slowest.map(|(first, _)| *first);
         let mut left: BTreeMap<_, Vec<_>> = oldest.map(|first| (first, Vec::new())).into_iter().collect();

@@ -49,6 +49,7 @@ pub(crate) mod replicated;
 pub(crate) mod settings;
 pub(crate) mod settle;
 pub(crate) mod snapshot;
+mod stats_job;
 pub(crate) mod subscribe;
 mod subscription_index;
 #[cfg(test)]
@@ -156,10 +157,13 @@ impl Subscriptions {
 
     /// The durable subscriptions with their mark-deletes, slowest first.
     pub(crate) fn slowest(&self, ledger: &ManagedLedger) -> impl Iterator<Item = (Position, SubId)> {
-        ledger.slowest_cursors().filter_map(|(mark, cursor)| {
-            let name = SubscriptionName::parse(ledger.cursor(cursor)?.name()).ok()?;
-            Some((mark, *self.by_name.get(&name)?))
-        })
+        ledger.slowest_cursors().filter_map(|(mark, cursor)| Some((mark, self.of_cursor(ledger, cursor)?.id())))
+    }
+
+    /// The subscription that owns a cursor; links and compaction have cursors too.
+    fn of_cursor(&self, ledger: &ManagedLedger, cursor: managed::CursorId) -> Option<&Subscription> {
+        let name = SubscriptionName::parse(ledger.cursor(cursor)?.name()).ok()?;
+        self.by_id.get(self.by_name.get(&name)?).filter(|sub| sub.cursor() == cursor)
     }
 
     pub(crate) fn named(&mut self, name: &SubscriptionName) -> Option<&mut Subscription> {
@@ -347,6 +351,7 @@ impl Topic {
         for (_, creating) in std::mem::take(&mut self.subs.creating) {
             creating.refuse(why, &reason, env.out);
         }
+        self.refuse_collecting(&reason, env);
         self.end_dating(Mono(u64::MAX), env);
         self.forget_receipts(|_| true, env);
         self.phase = Phase::Gone { why, reason };

@@ -206,6 +206,7 @@ impl Topic {
         self.continue_waking(env);
         self.on_backlog_deadline(env);
         self.on_checkpoint_deadline(env);
+        self.continue_collecting(env);
         self.end_dating(now, env);
         self.on_forgetting_deadline(env);
         self.on_compaction_deadline(env);

@@ -2,8 +2,8 @@
 
 use crate::ask::Access;
 use crate::stats::{
-    CursorInternals, InternalStats, LedgerInternals, PublisherStats, ReplicatorStats, TopicFigures, TopicStats,
-    TopicStorage, iso_time,
+    CursorInternals, InternalStats, LedgerInternals, PublisherStats, ReplicatorStats, SubscriptionStats, TopicFigures,
+    TopicStats, TopicStorage, iso_time,
 };
 use crate::topic::lags::replicator;
 use crate::topic::producers::Producer;
@@ -13,17 +13,26 @@ use managed::Cursor;
 use std::collections::BTreeMap;
 
 impl Topic {
+    /// All of them in one step.
     pub(crate) fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
+        let subs = self.subs.by_id.values().map(|sub| (sub.name().to_string(), sub.stats(&self.ledger, env.now)));
+        self.stats_with(subs.collect(), env)
+    }
+
+    pub(super) fn stats_with(
+        &self,
+        subscriptions: BTreeMap<String, SubscriptionStats>,
+        env: &TopicEnv<'_>,
+    ) -> TopicStats {
         let now = env.now;
-        let mut stats = TopicStats { storage: self.storage(), ..TopicStats::default() };
+        let mut stats = TopicStats { storage: self.storage(), subscriptions, ..TopicStats::default() };
         stats.publishers = self.producers.iter().map(|producer| publisher(producer, now)).collect();
-        for sub in self.subs.by_id.values() {
-            let (one, sum) = (sub.stats(&self.ledger, now), &mut stats.storage);
+        for one in stats.subscriptions.values() {
+            let sum = &mut stats.storage;
             sum.non_contiguous_deleted_messages_ranges += one.backlog.non_contiguous_deleted_messages_ranges;
             sum.non_contiguous_deleted_messages_ranges_serialized_size +=
                 one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
             sum.delayed_message_index_size_in_bytes += one.backlog.delayed_message_index_size_in_bytes;
-            stats.subscriptions.insert(sub.name().to_string(), one);
         }
         stats.traffic = self.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
         stats.traffic.waiting_publishers = self.producers.waiting() as u64;
@@ -89,7 +98,7 @@ impl Topic {
         all
     }
 
-    pub(crate) fn internal_stats(&self) -> InternalStats {
+    pub(super) fn internal_stats(&self, cursors: BTreeMap<String, CursorInternals>) -> InternalStats {
         let ledgers = self.ledger.ledgers();
         let mut stats = InternalStats {
             entries_added_counter: self.meters.entries_written_total,
@@ -106,7 +115,6 @@ impl Topic {
             stats.current_ledger_entries = current.entries;
             stats.current_ledger_size = current.bytes;
         }
-        let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
         stats.ledgers = ledgers
             .iter()
             .map(|ledger| LedgerInternals {
@@ -116,20 +124,12 @@ impl Topic {
                 ..LedgerInternals::default()
             })
             .collect();
-        let cursor_ledger = self.ledger.cursor_ledger().map_or(-1, |ledger| signed(ledger.0));
-        let subs: BTreeMap<_, _> = self.subs.by_id.values().map(|sub| (sub.cursor(), sub)).collect();
-        for (id, cursor) in self.ledger.cursors() {
-            let mut one = CursorInternals { cursor_ledger, ..self.cursor_internals(cursor) };
-            if let Some(sub) = subs.get(&id) {
-                sub.show_reading(&self.ledger, &mut one);
-            }
-            stats.waiting_cursors_count += u64::from(one.waiting_read_op);
-            stats.cursors.insert(cursor.name().to_owned(), one);
-        }
+        stats.waiting_cursors_count = cursors.values().map(|one| u64::from(one.waiting_read_op)).sum();
+        stats.cursors = cursors;
         stats
     }
 
-    fn cursor_internals(&self, cursor: &Cursor) -> CursorInternals {
+    pub(super) fn cursor_internals(&self, cursor: &Cursor) -> CursorInternals {
         let ranges: Vec<String> = cursor
             .individually_acked()
             .map(|(ledger, first, last)| format!("({ledger}:{}..{ledger}:{last}]", first - 1))
@@ -144,6 +144,7 @@ impl Topic {
                 .meters
                 .entries_written_total
                 .saturating_sub(cursor.backlog_entries(&self.ledger)),
+            cursor_ledger: self.ledger.cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
             cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
             last_ledger_switch_timestamp: written.map(|(created_ms, _)| iso_time(created_ms)).unwrap_or_default(),
             state: "Open".to_owned(),
@@ -153,6 +154,10 @@ impl Topic {
             ..CursorInternals::default()
         }
     }
+}
+
+fn signed(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
 }
 
 pub(crate) fn publisher(producer: &Producer, now: Now) -> PublisherStats {

@@ -1,5 +1,6 @@
 //! Thousands of consumers or subscriptions on one topic: work is counted, grows with the job, and is spread over steps.
 
+use crate::admin_command::{AdminReply, TopicOp};
 use crate::bed::clients::{earliest, named};
 use crate::bed::{Bed, TOPIC, options};
 use crate::subscription::VISITS;
@@ -198,4 +199,17 @@ fn the_time_to_live_moves_a_bounded_number_of_subscriptions_per_check_and_all_in
     }
     behind.dedup();
     assert_eq!(behind, [EXPIRED_AT_ONCE_MAX + 7, 7, 0]);
+}
+
+#[test]
+fn stats_of_many_subscriptions_take_several_steps_and_are_complete_or_refused() {
+    let (mut bed, count) = (start(TOPIC, |_| ()), 2_500);
+    add_idle_subscriptions(&mut bed, count as u64);
+    assert!(bed.ask(TopicOp::Stats).is_empty() && bed.ask(TopicOp::InternalStats).is_empty());
+    bed.pass(Duration::ZERO);
+    let [AdminReply::Stats(stats), AdminReply::Internal(internal)] = &bed.replies()[..] else { panic!("no stats") };
+    assert_eq!((stats.subscriptions.len(), internal.cursors.len()), (count, count));
+    assert!(bed.ask(TopicOp::Stats).is_empty());
+    let replies = bed.ask(TopicOp::Unload);
+    assert!(matches!(replies[..], [AdminReply::Done, AdminReply::Failed(_)]), "{replies:?}");
 }

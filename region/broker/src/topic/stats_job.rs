@@ -1,0 +1,68 @@
+//! Collects the per-subscription part of `stats` and `internalStats`, over several steps for a topic with thousands of subscriptions.
+//!
+//! **What**  A subscription that exists throughout is in the result, with its numbers as of the step that reached it.
+//!
+//! **Not here**  The other numbers (`snapshot`), the age of the backlog (`dating`).
+//!
+//! **Tests**  `tests/scale.rs`.
+
+use super::Subscriptions;
+use crate::io::AdminId;
+use crate::stats::{CursorInternals, Dated, SubscriptionStats};
+use crate::work::WorkMeter;
+use base::Now;
+use managed::{CursorId, ManagedLedger};
+use std::collections::BTreeMap;
+
+/// Work units for the numbers of one subscription or consumer.
+const ITEM_UNITS: u64 = 4;
+
+/// What has been collected, by subscription or cursor name.
+#[derive(Debug)]
+pub(super) enum Collected {
+    Stats(Option<Dated>, BTreeMap<String, SubscriptionStats>),
+    Internal(BTreeMap<String, CursorInternals>),
+}
+
+/// One request.
+#[derive(Debug)]
+pub(super) struct StatsJob {
+    pub id: AdminId,
+    pub collected: Collected,
+    /// `None` until the job first runs.
+    left: Option<Vec<CursorId>>,
+}
+
+impl StatsJob {
+    pub(super) fn new(id: AdminId, collected: Collected) -> Self {
+        Self { id, collected, left: None }
+    }
+
+    /// Collects one cursor, and more while the budget lasts; true when none is left.
+    pub(super) fn advance(
+        &mut self,
+        (subs, ledger): (&Subscriptions, &ManagedLedger),
+        internals: impl Fn(&managed::Cursor) -> CursorInternals,
+        now: Now,
+        work: &mut WorkMeter,
+    ) -> bool {
+        let left = self.left.get_or_insert_with(|| ledger.cursors().map(|(id, _)| id).collect());
+        while let Some(id) = left.pop() {
+            let Some(cursor) = ledger.cursor(id) else { continue };
+            let sub = subs.of_cursor(ledger, id);
+            match &mut self.collected {
+                Collected::Stats(_, all) => all.extend(sub.map(|sub| (sub.name().to_string(), sub.stats(ledger, now)))),
+                Collected::Internal(all) => {
+                    let mut one = internals(cursor);
+                    sub.into_iter().for_each(|sub| sub.show_reading(ledger, &mut one));
+                    all.insert(cursor.name().to_owned(), one);
+                }
+            }
+            work.add(ITEM_UNITS * (1 + sub.map_or(0, |sub| sub.consumer_count())) as u64);
+            if work.is_spent() {
+                break;
+            }
+        }
+        left.is_empty()
+    }
+}
