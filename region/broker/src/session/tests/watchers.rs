@@ -208,7 +208,7 @@ fn a_pattern_that_only_the_client_can_evaluate_is_refused_because_clients_do_not
 fn a_large_namespace_is_loaded_in_steps_and_what_changes_meanwhile_counts() {
     let mut bed = bed();
     divide(&mut bed, "wide", 10_000);
-    bed.say(1, watch(7, "[abc]|wide"));
+    bed.say(1, watch(7, "([abc]|wide)"));
     bed.say(1, watch(8, "a"));
     bed.say(1, CommandWatchTopicListClose { request_id: 5, watcher_id: 8 });
     assert_eq!(bed.said(1), ["success 5"]);
