@@ -8,7 +8,8 @@ mod text;
 
 use crate::defaults::BrokerDefaults;
 use text::{
-    choice, flag, kinds, limit, namespaces, number, optional, positive, quota, show_choice, show_list, show_quota,
+    choice, flag, gigabytes, kinds, limit, namespaces, number, optional, positive, quota, show_choice, show_list,
+    show_quota,
 };
 
 /// Where a setting may be given, besides Meridian's own file and the environment.
@@ -88,7 +89,7 @@ const ROWS: &[RegionSetting] = rows! {
     AtRunTime "topics" "delete_inactive_partitioned" "brokerDeleteInactivePartitionedTopicMetadataEnabled" (flag delete_inactive_partitioned)
     AtStart "topics" "backlog_quota_bytes" "backlogQuotaDefaultLimitBytes" (quota backlog_by_bytes.limit_bytes)
     AtStart "topics" "backlog_quota_gigabytes" "backlogQuotaDefaultLimitGB" {
-        |d, v| quota(v).map(|most| d.backlog_by_bytes.limit_bytes = most.map(|most| most.saturating_mul(1 << 30))),
+        |d, v| gigabytes(v).map(|most| d.backlog_by_bytes.limit_bytes = most),
         |d| show_quota(d.backlog_by_bytes.limit_bytes.filter(|bytes| bytes.trailing_zeros() >= 30).map(|bytes| bytes >> 30))
     }
     AtStart "topics" "backlog_quota_seconds" "backlogQuotaDefaultLimitSecond" (quota backlog_by_age.limit_s)

@@ -37,6 +37,13 @@ pub(super) fn quota(value: &str) -> Result<Option<u64>, String> {
     number(value).map(|read: i64| u64::try_from(read).ok().filter(|most| *most > 0))
 }
 
+/// A quota in GiB, which may be a fraction, as bytes.
+pub(super) fn gigabytes(value: &str) -> Result<Option<u64>, String> {
+    let read = value.parse().ok().filter(|read: &f64| read.is_finite());
+    let read = read.ok_or_else(|| format!("'{value}' is not a number of gigabytes, such as 10 or 1.5"))?;
+    Ok(Some((read * f64::from(1 << 30)) as u64).filter(|bytes| *bytes > 0))
+}
+
 pub(super) fn show_quota(most: Option<u64>) -> String {
     most.map_or_else(|| "-1".to_owned(), |most| most.to_string())
 }

@@ -8,7 +8,10 @@ mod audit;
 mod auth;
 mod broker_conf;
 mod file;
+#[doc(hidden)]
+pub mod fuzz;
 mod node;
+mod security_keys;
 mod settings;
 #[cfg(test)]
 mod tests;

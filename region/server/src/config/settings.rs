@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  a name that is in no row is refused (TOML, environment) or listed (Pulsar's files), never dropped silently.
 //! - I2  a value is applied in one place, whatever it was written in.
+//! - I3  an error about a line of a Pulsar file never quotes its value, which may be a secret on the wrong line.
 
 mod audit;
 mod auth;
@@ -17,7 +18,7 @@ mod traces;
 mod value;
 
 use super::traces::TracesWords;
-use super::{ConfigError, ServerConfig, broker_conf, file};
+use super::{ConfigError, ServerConfig, broker_conf, file, security_keys};
 use ::auth::{KeySource, PublicAlg, TokenKey};
 use std::path::Path;
 use std::sync::LazyLock;
@@ -46,6 +47,9 @@ pub(super) struct Keys {
 
 /// What some editors put in front of a text, also of one that becomes an environment variable.
 const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// A value that no setting with a rule accepts.
+const PLACEHOLDER: &str = "<value>";
 
 enum Apply {
     Server(fn(&mut Settings, &str) -> Result<(), String>),
@@ -93,21 +97,57 @@ impl Settings {
     /// Takes the keys that Meridian knows from a Pulsar `broker.conf` or `standalone.conf` and remembers the others.
     ///
     /// # Errors
-    /// [`ConfigError`] with file, line and key for a value that cannot be used.
+    /// [`ConfigError`] with file and line for bad syntax, a value that cannot be used, or a misspelled security key.
     pub fn broker_conf(&mut self, path: &Path) -> Result<(), ConfigError> {
-        let source = path.display().to_string();
-        let content = read_text(path)?;
-        for entry in broker_conf::entries(&content) {
-            match all().find(|setting| setting.pulsar == entry.key) {
-                // An empty value is how Pulsar's file writes "the default", and for a port that there is none.
-                Some(setting) if entry.value.is_empty() && !setting.key.ends_with("_port") => (),
-                Some(setting) => {
-                    self.apply(setting, &entry.value, &format!("{source}:{}: {}", entry.line, entry.key))?
+        self.properties(&path.display().to_string(), &read_text(path, broker_conf::decode)?)
+    }
+
+    /// Takes the decoded content of such a file.
+    pub(super) fn properties(&mut self, source: &str, content: &str) -> Result<(), ConfigError> {
+        let entries = broker_conf::entries(content).map_err(|broker_conf::BadEscape(line)| {
+            let rule = r"\u must be followed by four hexadecimal digits; write \\ for a backslash";
+            ConfigError::new(&format!("{source}:{line}"), rule)
+        })?;
+        for entry in entries {
+            let place = format!("{source}:{}", entry.line);
+            if let Some(key) = security_keys::swallowed(&entry) {
+                let rule =
+                    format!("a backslash at the end of a line makes {key} part of this value; remove or double it");
+                return Err(ConfigError::new(&place, rule));
+            }
+            let Some(setting) = all().find(|setting| !setting.pulsar.is_empty() && setting.pulsar == entry.key) else {
+                if let Some(key) = security_keys::near_miss(&entry) {
+                    let rule = format!(
+                        "unknown key that resembles a security setting; did you mean {key}? Correct or remove it"
+                    );
+                    return Err(ConfigError::new(&place, rule));
                 }
-                None => self.ignored.push(entry.key), // I1
+                self.ignored.extend(entry.label()); // I1
+                continue;
+            };
+            // An empty value is how Pulsar's file writes "the default", and for a port that there is none.
+            if !entry.value.trim().is_empty() || setting.key.ends_with("_port") {
+                self.apply_without_quoting(setting, entry.value.trim(), &format!("{place}: {}", entry.key))?;
             }
         }
         Ok(())
+    }
+
+    /// Applies a value that must not appear in the error (I3). Rules quote values in many forms, so the rule that is reported is
+    /// the one that a placeholder breaks. Small numbers and flags have rules of their own, and are simple to replace.
+    fn apply_without_quoting(&mut self, setting: &Setting, value: &str, place: &str) -> Result<(), ConfigError> {
+        let Err(error) = self.apply(setting, value, place) else { return Ok(()) };
+        let (shown, rule) = if value.parse::<u16>().is_ok() || value.eq_ignore_ascii_case("true") {
+            (value, error.rule)
+        } else {
+            let error = self.apply(setting, PLACEHOLDER, place).err();
+            (PLACEHOLDER, error.map_or_else(|| "the value cannot be used".to_owned(), |error| error.rule))
+        };
+        let quoted = format!("'{shown}'");
+        Err(ConfigError::new(
+            place,
+            rule.replacen(if rule.contains(&quoted) { &quoted } else { shown }, "the value", 1),
+        ))
     }
 
     /// Takes a TOML file. Keys may be written in snake_case or kebab-case, and at the top or in their section.
@@ -115,7 +155,7 @@ impl Settings {
     /// # Errors
     /// [`ConfigError`] with file, line and key for bad syntax, an unknown key or a value that cannot be used.
     pub fn toml(&mut self, path: &Path) -> Result<(), ConfigError> {
-        let content = read_text(path)?;
+        let content = read_text(path, ::tls::plain_text)?;
         for entry in file::entries(&path.display().to_string(), &content)? {
             self.apply(entry.setting, &entry.value, &entry.place)?;
         }
@@ -167,8 +207,11 @@ impl Settings {
             self.config.auth.token_keys.push(TokenKey::Hmac(read_key("tokenSecretKey", source)?));
         }
         if let Some(source) = &keys.public {
-            let alg = PublicAlg::parse(keys.public_alg.as_deref().unwrap_or("RS256"))
-                .map_err(|error| ConfigError::new("tokenPublicAlg", error.to_string()))?;
+            let name = keys.public_alg.as_deref().unwrap_or("RS256");
+            let alg = PublicAlg::parse(name).map_err(|_| {
+                let rule = "unknown key algorithm: use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or EdDSA";
+                ConfigError::new("tokenPublicAlg", rule)
+            })?;
             let pem_or_der = read_key("tokenPublicKey", source)?;
             self.config.auth.token_keys.push(TokenKey::Public { alg, pem_or_der });
         }
@@ -207,9 +250,9 @@ fn is_in_a_folder(path: &Path) -> bool {
 }
 
 /// The one place that reads text files: byte-order marks and the line ends of other systems end here.
-fn read_text(path: &Path) -> Result<String, ConfigError> {
+fn read_text(path: &Path, decode: fn(&[u8]) -> Option<String>) -> Result<String, ConfigError> {
     let place = path.display().to_string();
     let bytes =
         std::fs::read(path).map_err(|error| ConfigError::new(&place, format!("cannot read this file: {error}")))?;
-    ::tls::plain_text(&bytes).ok_or_else(|| ConfigError::new(&place, "this is no text: save the file as UTF-8"))
+    decode(&bytes).ok_or_else(|| ConfigError::new(&place, "this is no text: save the file as UTF-8"))
 }

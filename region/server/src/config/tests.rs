@@ -234,12 +234,12 @@ fn settings_for_tls_that_cannot_be_are_refused_with_the_remedy() {
     let cases = [
         (
             "brokerServicePortTls=x\n",
-            "broker.conf:1: brokerServicePortTls: 'x' is no port: use 0 to 65535, or nothing for none",
+            "broker.conf:1: brokerServicePortTls: the value is no port: use 0 to 65535, or nothing for none",
         ),
         ("brokerServicePortTls=6651\n", "tlsCertificateFilePath: a port for TLS needs a certificate: "),
         ("brokerServicePort=\n", "brokerServicePort: it is empty, and so is brokerServicePortTls: "),
         ("webServicePort=\n", "webServicePort: it is empty, and so is webServicePortTls: "),
-        ("tlsProtocols=TLSv1.1\n", "broker.conf:1: tlsProtocols: none of TLSv1.1 is spoken here: "),
+        ("tlsProtocols=TLSv1.1\n", "broker.conf:1: tlsProtocols: none of the value is spoken here: "),
         ("tlsEnabledWithKeyStore=true\n", "broker.conf:1: tlsEnabledWithKeyStore: Java keystores are not read here: "),
         (
             "brokerServicePortTls=6651\ntlsCertificateFilePath=/c.pem\ntlsRequireTrustedClientCertOnConnect=true\n",

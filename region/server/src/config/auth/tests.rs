@@ -50,7 +50,10 @@ fn the_list_decides_which_configured_ways_are_offered() {
         assert!(offered(&format!("{both}{names}")).ends_with("use one of basic"), "{names}");
     }
     assert!(offered(&format!("{both}token, BASIC")).ends_with("use one of token, basic"));
-    assert!(offered(&format!("{both}athenz")).contains("'athenz' is unknown: use token, openid, basic or tls"));
+    assert!(
+        offered(&format!("{both}athenz"))
+            .contains("authenticationProviders: the value is unknown: use token, openid, basic or tls")
+    );
     let all = "AuthenticationProviderToken,org.apache.pulsar.broker.authentication.oidc.AuthenticationProviderOpenID,basic,tls";
     let config = read(&format!("authenticationProviders={all}")).unwrap();
     let ways = [LoginWay::Token, LoginWay::OpenId, LoginWay::Basic, LoginWay::Tls];
