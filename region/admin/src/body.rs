@@ -15,6 +15,8 @@ use serde::{Deserializer, forward_to_deserialize_any};
 use serde_json::{Error, Map, Value};
 use std::borrow::Cow;
 
+/// Objects and arrays in one body.
+const CONTAINERS_MAX: usize = 50_000;
 /// Unknown fields of one object. Each is compared with all known ones.
 const UNKNOWN_MAX: usize = 32;
 /// Letters of a name that are compared.
@@ -44,6 +46,21 @@ pub(crate) fn text_of(body: &[u8]) -> Option<Cow<'_, str>> {
             std::str::from_utf8(rest).ok().filter(|text| !text.contains('\0')).map(Cow::Borrowed)
         }
     }
+}
+
+/// Parses a client's JSON. `serde_json` bounds the depth; this bounds the objects and arrays, which take up to 400 bytes each as
+/// values, and two as text.
+pub(crate) fn parse_json(text: &str) -> Result<Value, Error> {
+    let (mut containers, mut in_string, mut is_escaped) = (0, false, false);
+    for byte in text.bytes() {
+        containers += usize::from(!in_string && matches!(byte, b'{' | b'['));
+        in_string ^= byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+    }
+    if containers > CONTAINERS_MAX {
+        return Err(Error::custom(format!("it has {containers} objects and arrays, the limit is {CONTAINERS_MAX}")));
+    }
+    serde_json::from_str(text)
 }
 
 /// A field of an object that is not read yet, whatever its case.

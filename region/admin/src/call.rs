@@ -2,7 +2,7 @@
 
 use crate::access::Asking;
 use crate::answer::Refusal;
-use crate::body::{Reader, UnknownFields, text_of};
+use crate::body::{Reader, UnknownFields, parse_json, text_of};
 use crate::http::Scheme;
 use base::{Domain, NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
@@ -124,7 +124,7 @@ impl Call {
     pub(crate) fn json(&self) -> Result<Value, Refusal> {
         let text = text_of(&self.body).ok_or_else(|| Refusal::new(400, "the body is not UTF-8: encode it so"))?;
         let text = text.trim_ascii();
-        match serde_json::from_str(text) {
+        match parse_json(text) {
             Ok(value) => Ok(value),
             Err(_) if text.is_empty() => Ok(Value::Null),
             Err(error) if text.starts_with(['{', '[']) => {

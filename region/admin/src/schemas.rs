@@ -1,11 +1,14 @@
 //! Schemas of topics: read, registered, deleted. The versions live in the metadata; every broker follows them.
 
-use crate::answer::{Refusal, json, unset};
+use crate::HttpResponse;
+use crate::answer::{Refusal, bare, json, unset};
+use crate::body::parse_json;
 use crate::call::Call;
 use crate::record::{no_namespace, purge, require_namespace};
 use crate::step::{Context, Next, Step};
 use base::TopicName;
-use broker::schema::{self, Registration, StoredSchema};
+use broker::admin_command::{AdminCommand, AdminReply};
+use broker::schema::{self, StoredSchema, Verdict};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use serde::Deserialize;
@@ -15,9 +18,9 @@ use tenancy::{SchemaCompatibility, keys};
 use wire::pulsar::schema::Type;
 use wire::pulsar::{KeyValue, Schema};
 
-/// Largest schema definition, in bytes, as on the wire.
-const SCHEMA_BYTES_MAX: usize = 512 * 1024;
-/// How often a registration is tried again because another came in between.
+/// Bytes of a list of versions that one step writes, give or take one version.
+const LISTED_BYTES_AT_ONCE: usize = 128 * 1024;
+/// How often a deletion is tried again because a registration came in between.
 const TRIES_MAX: u32 = 8;
 
 // ── Reading
@@ -49,7 +52,10 @@ fn text_of(schema: &Schema) -> String {
     let (Some(key), Some(value)) = (take_part(&mut rest), take_part(&mut rest)) else {
         return lossy(&schema.schema_data);
     };
-    let part = |bytes: &[u8]| serde_json::from_slice(bytes).unwrap_or_else(|_| Value::String(lossy(bytes)));
+    let part = |bytes: &[u8]| {
+        let text = lossy(bytes);
+        parse_json(&text).unwrap_or(Value::String(text))
+    };
     object!({ "key": part(key), "value": part(value) }).to_string()
 }
 
@@ -80,17 +86,48 @@ pub(crate) fn get_version(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn all(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
-    let list: Vec<Value> = context.broker.schemas().all(&topic).map(shown).collect();
-    Ok(Step::Reply(json(&object!({ "getSchemaResponses": list }))))
+    let first = context.broker.schemas().first_in_force(&topic);
+    Listing { topic, show: shown, body: r#"{"getSchemaResponses":["#.to_owned() }.write(context, first)
 }
 
 /// The versions in force. Pulsar tells in which ledger each one is: here they are in none.
 pub(crate) fn metadata(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
-    let place = |stored: &StoredSchema| object!({ "ledgerId": -1, "entryId": -1, "version": stored.version });
-    let index: Vec<Value> = context.broker.schemas().all(&topic).map(place).collect();
-    Ok(Step::Reply(index.last().map_or_else(unset, |info| json(&object!({ "info": info, "index": index })))))
+    let show = |stored: &StoredSchema| object!({ "ledgerId": -1, "entryId": -1, "version": stored.version });
+    let Some(info) = context.broker.schemas().latest(&topic).map(show) else { return Ok(Step::Reply(unset())) };
+    let first = context.broker.schemas().first_in_force(&topic);
+    Listing { topic, show, body: format!(r#"{{"info":{info},"index":["#) }.write(context, first)
+}
+
+/// A response that ends in an array of versions. It is written over several steps when it is long.
+struct Listing {
+    topic: TopicName,
+    show: fn(&StoredSchema) -> Value,
+    body: String,
+}
+
+impl Listing {
+    fn write(mut self, context: &Context<'_>, first: Option<u64>) -> Next {
+        let start = self.body.len();
+        let mut rest = None;
+        for stored in
+            first.map(|first| context.broker.schemas().versions_from(&self.topic, first)).into_iter().flatten()
+        {
+            if self.body.len() - start >= LISTED_BYTES_AT_ONCE {
+                rest = Some(stored.version);
+                break;
+            }
+            if !self.body.ends_with('[') {
+                self.body.push(',');
+            }
+            self.body.push_str(&(self.show)(stored).to_string());
+        }
+        Ok(match rest {
+            Some(_) => Step::Queue { then: Box::new(move |context, ()| self.write(context, rest)) },
+            None => Step::Reply(bare(self.body + "]}")),
+        })
+    }
 }
 
 // ── Writing
@@ -112,12 +149,6 @@ fn posted(call: &Call, topic: &TopicName) -> Result<Schema, Refusal> {
     })?;
     let text = given.schema.unwrap_or_default();
     let schema_data = if kind == Type::KeyValue { key_value(&text)? } else { Bytes::from(text) };
-    if schema_data.len() > SCHEMA_BYTES_MAX {
-        return Err(Refusal::new(
-            422,
-            format!("a schema has at most {SCHEMA_BYTES_MAX} bytes, this one {}", schema_data.len()),
-        ));
-    }
     let properties = given.properties.unwrap_or_default();
     let properties = properties.into_iter().map(|(key, value)| KeyValue { key, value }).collect();
     let name = topic.partitioned().local().to_owned();
@@ -125,13 +156,12 @@ fn posted(call: &Call, topic: &TopicName) -> Result<Schema, Refusal> {
     if kind == Type::AutoConsume {
         return Err(Refusal::new(422, format!("schemas of type {} are not registered", given.kind)));
     }
-    ::schemas::validate(&schema).map_err(|invalid| Refusal::new(422, invalid.to_string()))?;
     Ok(schema)
 }
 
 fn key_value(text: &str) -> Result<Bytes, Refusal> {
     let wrong = || Refusal::new(422, "a KEY_VALUE schema is a JSON object with key and value");
-    let parts: Value = serde_json::from_str(text).map_err(|_| wrong())?;
+    let parts = parse_json(text).map_err(|_| wrong())?;
     let mut data = BytesMut::new();
     for name in ["key", "value"] {
         let part = match parts.get(name).ok_or_else(wrong)? {
@@ -144,74 +174,39 @@ fn key_value(text: &str) -> Result<Bytes, Refusal> {
     Ok(data.freeze())
 }
 
-pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
-    let schema = posted(&call, &topic)?;
-    register(context, topic, schema, 1)
-}
-
-fn register(context: &Context<'_>, topic: TopicName, schema: Schema, tries: u32) -> Next {
-    let version = match judge(context, &topic, &schema)?.1 {
-        Registration::Known(version) => return Ok(Step::Reply(registered(version))),
-        Registration::Refused(reason) => {
-            return Err(Refusal::new(409, format!("topic {topic} does not take this schema: {reason}")));
-        }
-        Registration::New(version) => version,
-    };
-    write_version(context, topic, schema, version, tries, register, registered(version))
-}
-
-/// The topic's strategy, and what it makes of a schema.
-fn judge(
+/// Has the broker check the posted schema, which can take many steps.
+fn submit(
     context: &Context<'_>,
-    topic: &TopicName,
-    schema: &Schema,
-) -> Result<(SchemaCompatibility, Registration), Refusal> {
-    let policies = context.directory().effective(topic).ok_or_else(|| no_namespace(context, topic.namespace()))?;
-    let strategy = policies.schema_compatibility;
-    Ok((strategy, context.broker.schemas().judge(topic, schema, strategy, context.broker.core().shares(topic))))
-}
-
-/// Writes a version, and begins again when another one took its number.
-fn write_version(
-    context: &Context<'_>,
-    topic: TopicName,
-    schema: Schema,
-    version: u64,
-    tries: u32,
-    again: fn(&Context<'_>, TopicName, Schema, u32) -> Next,
-    answer: crate::HttpResponse,
+    call: &Call,
+    is_dry_run: bool,
+    respond: impl FnOnce(SchemaCompatibility, Verdict) -> Result<HttpResponse, Refusal> + Send + 'static,
 ) -> Next {
-    let key = keys::schema_version_key(&topic.partitioned(), version);
-    let compare =
-        vec![Compare::Exists { key: keys::namespace_key(topic.namespace()) }, Compare::Absent { key: key.clone() }];
-    let value = schema::encode(&schema, context.now.wall_ms);
-    let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
-    Step::meta(request, move |context, response| match response {
-        MetaResponse::Committed { revision } => {
-            Step::reply_when(move |broker| broker.metadata_revision() >= revision, answer)
-        }
-        MetaResponse::Conflict { index: 0, .. } => Err(no_namespace(context, topic.namespace())),
-        // Another registration took the number: once it is seen here, ask again.
-        MetaResponse::Conflict { actual: Some(other), .. } if tries < TRIES_MAX => Step::wait(
-            move |broker| broker.metadata_revision() >= other.version,
-            move |context| again(context, topic, schema, tries + 1),
-        ),
-        MetaResponse::Conflict { .. } => Err(Refusal::new(409, "Concurrent modification: try again")),
-        _ => Err(Refusal::new(
-            503,
-            "the metadata store gave no answer: look whether the schema is there, then try again",
-        )),
+    let topic = call.topic()?;
+    let schema = Box::new(posted(call, &topic)?);
+    let policies = context.directory().effective(&topic).ok_or_else(|| no_namespace(context, topic.namespace()))?;
+    let strategy = policies.schema_compatibility;
+    Step::command(AdminCommand::RegisterSchema { topic, schema, is_dry_run }, move |_, reply| match reply {
+        AdminReply::Schema(Verdict::Invalid(reason)) => Err(Refusal::new(422, reason)),
+        AdminReply::Schema(verdict) => respond(strategy, verdict).map(Step::Reply),
+        _ => Err(Refusal::new(500, "the broker gave no verdict on the schema")),
     })
 }
 
-fn registered(version: u64) -> crate::HttpResponse {
+pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {
+    require_namespace(context, call.topic()?.namespace())?;
+    submit(context, &call, false, |_, verdict| match verdict {
+        Verdict::Registered(version) => Ok(registered(version)),
+        Verdict::Invalid(reason) | Verdict::Incompatible(reason) => Err(Refusal::new(409, reason)),
+        Verdict::Compatible => Err(Refusal::new(500, "the broker did not register the schema")),
+    })
+}
+
+fn registered(version: u64) -> HttpResponse {
     json(&object!({ "version": { "version": version } }))
 }
 
 /// No version is −1.
-fn numbered(version: Option<u64>) -> crate::HttpResponse {
+fn numbered(version: Option<u64>) -> HttpResponse {
     json(&object!({ "version": version.map_or_else(|| Value::from(-1), Value::from) }))
 }
 
@@ -226,7 +221,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     if context.broker.schemas().latest(&topic).is_none() {
         return Ok(Step::Reply(numbered(None)));
     }
-    mark_deleted(context, topic, schema::deletion(), 1)
+    mark_deleted(context, topic, 1)
 }
 
 /// Erases the schemas of a topic that was deleted, as Pulsar does: a topic made anew under its name takes any. Not where other
@@ -245,24 +240,41 @@ pub(crate) fn forget(
     purge(format!("{}/", keys::schema_key(topic)), then)
 }
 
-fn mark_deleted(context: &Context<'_>, topic: TopicName, deletion: Schema, tries: u32) -> Next {
+/// Writes a deletion, and begins again when another version took its number.
+fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
     let version = context.broker.schemas().next_version(&topic, context.broker.core().shares(&topic));
-    write_version(context, topic, deletion, version, tries, mark_deleted, numbered(Some(version)))
+    let key = keys::schema_version_key(&topic.partitioned(), version);
+    let compare =
+        vec![Compare::Exists { key: keys::namespace_key(topic.namespace()) }, Compare::Absent { key: key.clone() }];
+    let value = schema::encode(&schema::deletion(), context.now.wall_ms);
+    let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
+    Step::meta(request, move |context, response| match response {
+        MetaResponse::Committed { revision } => {
+            Step::reply_when(move |broker| broker.metadata_revision() >= revision, numbered(Some(version)))
+        }
+        MetaResponse::Conflict { index: 0, .. } => Err(no_namespace(context, topic.namespace())),
+        // Another registration took the number: once it is seen here, ask again.
+        MetaResponse::Conflict { actual: Some(other), .. } if tries < TRIES_MAX => Step::wait(
+            move |broker| broker.metadata_revision() >= other.version,
+            move |context| mark_deleted(context, topic, tries + 1),
+        ),
+        MetaResponse::Conflict { .. } => Err(Refusal::new(409, "Concurrent modification: try again")),
+        _ => Err(Refusal::new(
+            503,
+            "the metadata store gave no answer: look whether the schema is there, then try again",
+        )),
+    })
 }
 
 pub(crate) fn compatibility(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    let schema = posted(&call, &topic)?;
-    let (strategy, judged) = judge(context, &topic, &schema)?;
-    let fits = !matches!(judged, Registration::Refused(_));
-    Ok(Step::Reply(json(&object!({ "compatibility": fits, "schemaCompatibilityStrategy": strategy }))))
+    submit(context, &call, true, |strategy, verdict| {
+        let fits = !matches!(verdict, Verdict::Incompatible(_));
+        Ok(json(&object!({ "compatibility": fits, "schemaCompatibilityStrategy": strategy })))
+    })
 }
 
 pub(crate) fn version_of(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    let schema = posted(&call, &topic)?;
-    match judge(context, &topic, &schema)?.1 {
-        Registration::Known(version) => Ok(Step::Reply(numbered(Some(version)))),
-        Registration::New(_) | Registration::Refused(_) => Ok(Step::Reply(numbered(None))),
-    }
+    submit(context, &call, true, |_, verdict| {
+        Ok(numbered(if let Verdict::Registered(version) = verdict { Some(version) } else { None }))
+    })
 }

@@ -23,6 +23,7 @@ mod portions;
 mod quotas;
 mod region;
 mod revoked;
+mod schemas;
 mod settings;
 mod stats;
 mod sweeps;

@@ -101,15 +101,20 @@ fn shown(context: &Context<'_>, tenant: &TenantName, namespaces: &Namespaces) ->
         usage.fields().for_each(|(name, value)| object[name] = value.into());
         object
     };
-    let directory = context.directory();
+    let (directory, schemas) = (context.directory(), context.broker.schemas());
     let (mut sum, mut rows) = (Usage::default(), Vec::new());
     for (namespace, usage) in namespaces {
         sum += *usage;
         let deleted = directory.namespace(namespace).is_none();
-        rows.push(with_counters(json!({ "namespace": namespace.to_string(), "deleted": deleted }), usage));
+        let mut row = with_counters(json!({ "namespace": namespace.to_string(), "deleted": deleted }), usage);
+        row["schemaBytes"] = schemas.usage_of_namespace(namespace).bytes.into();
+        rows.push(row);
     }
     let (region, deleted) = (directory.cluster_name(), directory.tenant(tenant).is_none());
-    with_counters(json!({ "tenant": tenant, "region": region, "deleted": deleted, "namespaces": rows }), &sum)
+    let mut all =
+        with_counters(json!({ "tenant": tenant, "region": region, "deleted": deleted, "namespaces": rows }), &sum);
+    all["schemaBytes"] = schemas.usage_of_tenant(tenant).bytes.into();
+    all
 }
 
 /// One row for each namespace and no sums, so that every column can be added up.

@@ -59,6 +59,12 @@ pub enum AdminCommand {
     FetchKeys {
         issuer: String,
     },
+    /// Checks a schema against the topic's versions and, unless it is a dry run, registers it.
+    RegisterSchema {
+        topic: TopicName,
+        schema: Box<wire::pulsar::Schema>,
+        is_dry_run: bool,
+    },
     /// Stats of the loaded topics that follow those of an earlier answer; a few, so that nobody waits for long.
     LoadedTopics {
         after: Option<OwnerId>,
@@ -236,6 +242,8 @@ pub enum AdminReply {
     Checked {
         last: Option<OwnerId>,
     },
+    #[serde(skip)]
+    Schema(crate::schema::Verdict),
     Digest(Box<DigestPiece>),
     Acked(Box<AckedAnswer>),
     Drain(Box<TopicDrain>),

@@ -188,6 +188,7 @@ impl Broker {
         let clients = earliest(clients, self.limits.shares.next_deadline());
         let clients = earliest(clients, self.sessions.refusals.next_deadline());
         let clients = earliest(clients, self.schema_questions.next_deadline());
+        let clients = earliest(clients, self.schemas.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
         let rest = earliest(rest, earliest(self.upkeep_deadline(), self.accounts_deadline()));
@@ -207,9 +208,7 @@ impl Broker {
             let (topics, mut env) = self.topics_at(now);
             topics.refuse_overdue(&mut env);
         }
-        if self.schema_questions.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.answer_schema_questions(now);
-        }
+        self.on_schemas_deadline(now);
         self.look_at_suspects(now);
         self.end_silent(now);
         self.out.work.begin_step();

@@ -41,6 +41,8 @@ mod endings;
 pub mod env;
 pub mod fact;
 pub mod fleeting;
+#[doc(hidden)]
+pub mod fuzz;
 mod geo;
 mod health;
 mod holdings;

@@ -7,6 +7,7 @@
 use crate::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use crate::broker::Broker;
 use crate::io::AdminId;
+use crate::registrar::{Brought, SchemaWait};
 use crate::topic::admin;
 use crate::topic::call::TopicCall;
 use crate::topic::open::CreateTopic;
@@ -44,6 +45,10 @@ impl Broker {
                 admin::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FetchKeys { issuer } => self.fetch_keys_for_admin(id, issuer),
+            AdminCommand::RegisterSchema { topic, schema, is_dry_run } => {
+                let then = SchemaWait::Admin { id, is_dry_run };
+                self.register_schema(now, Brought { topic, schema: *schema, permission: Ok(()), then });
+            }
             AdminCommand::LoadedTopics { after } => {
                 let (topics, env) = self.topics_at(now);
                 let reply = topics.portion(after, &env);

@@ -1,32 +1,49 @@
 //! Registers schemas: a schema has its version in the metadata before anybody hears of it.
 //!
-//! **What**  Clients bring a schema with their producer or consumer, or by itself. What waits for its version comes back as
-//! [`Registered`]: at once when the schema is known, otherwise when the metadata has answered.
+//! **What**  Clients bring a schema with their producer or consumer, or by itself; the admin API brings one too. What waits for its
+//! version comes back as [`Registered`]: at once when the check is short and the schema is known, otherwise after further slices of
+//! the check or when the metadata has answered.
 //!
 //! **Invariants**
 //! - I1  what waits comes back once, with a version or with the reason why there is none.
 //! - I2  a version is written once: who loses a race for it takes the winner's when it is the same schema, or else the next.
+//! - I3  all checks of one step share a budget of [`STEP_WORK`].
+//! - I4  versions that are being written count towards the tenant's quotas.
 //!
 //! **Not here**  What is known of schemas ([`SchemaRegistry`]), who may register (`session::schema`).
+
+mod queue;
 
 use crate::broker::SCHEMAS;
 use crate::core::Core;
 use crate::fact::{Refusal, Why};
-use crate::io::ConnId;
+use crate::io::{AdminId, ConnId};
 use crate::outbox::Outbox;
-use crate::schema::{self, Registration, SchemaRegistry};
+use crate::schema::{self, SchemaCheck, SchemaRegistry, Verdict};
 use crate::topic::call::{Handle, TopicCall};
 use crate::topic::open::CreateTopic;
 use crate::waits::Waits;
-use base::{Now, RequestId, TopicName};
+use base::{Mono, Now, RequestId, TopicName};
+use bytes::Bytes;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use prost::Message;
+use queue::FairQueue;
+use schemas::Budget;
+use std::task::Poll;
+use std::time::Duration;
 use tenancy::{SchemaCompatibility, keys};
 use wire::pulsar::Schema;
 
 /// Largest schema definition, in bytes.
 const SCHEMA_BYTES_MAX: usize = 512 * 1024;
-/// Registrations that may be under way at the same time.
-const WRITES_MAX: usize = 10_000;
+/// Writes that may be under way at the same time, for all tenants.
+const WRITES_MAX: usize = 2 * queue::REQUESTS_MAX;
+/// The work of one step: about a millisecond.
+const STEP_WORK: usize = 128 * 1024;
+/// The work that a request costs besides its check.
+const REQUEST_WORK: usize = 256;
+/// A request that is not checked within this time is refused. Clients give up after 30 seconds.
+const CHECK_TIME_MAX: Duration = Duration::from_secs(25);
 
 /// What goes on when the version is known.
 #[derive(Debug)]
@@ -40,15 +57,23 @@ pub(crate) enum SchemaWait {
         conn: ConnId,
         request_id: u64,
     },
+    /// A request of the admin API; a dry run writes nothing.
+    Admin {
+        id: AdminId,
+        is_dry_run: bool,
+    },
+    /// The producer or consumer was closed meanwhile.
+    Cancelled,
 }
 
 impl SchemaWait {
     /// The producer or consumer that comes of it.
     fn handle(&self) -> Option<Handle> {
-        match self {
-            Self::Call { call, .. } => call.handle(),
-            Self::Answer { .. } => None,
-        }
+        if let Self::Call { call, .. } = self { call.handle() } else { None }
+    }
+
+    fn is_consumer(&self) -> bool {
+        matches!(self, Self::Call { call: TopicCall::Subscribe(_), .. })
     }
 }
 
@@ -57,8 +82,8 @@ impl SchemaWait {
 pub(crate) struct Registered {
     pub topic: TopicName,
     pub then: SchemaWait,
-    /// `None`: the topic keeps no such schema, and none is needed.
-    pub version: Result<Option<u64>, Refusal>,
+    /// [`Verdict::Compatible`]: nothing was written, and no version is needed.
+    pub outcome: Result<Verdict, Refusal>,
 }
 
 /// A schema that a client brings.
@@ -66,85 +91,174 @@ pub(crate) struct Registered {
 pub(crate) struct Brought {
     pub topic: TopicName,
     pub schema: Schema,
+    /// Whether the client may add a version.
+    pub permission: Result<(), Refusal>,
     pub then: SchemaWait,
 }
 
 impl Brought {
-    fn ends(self, version: Result<Option<u64>, Refusal>) -> Option<Registered> {
-        Some(Registered { topic: self.topic, then: self.then, version }) // I1
+    fn ends(self, outcome: Result<Verdict, Refusal>) -> Registered {
+        Registered { topic: self.topic, then: self.then, outcome } // I1
     }
 
-    fn refused(self, reason: &str) -> Option<Registered> {
-        let text = format!("topic {} does not take this schema: {reason}", self.topic);
-        self.ends(Err((Why::Schema, text)))
+    fn check_size(&self) -> Result<(), Refusal> {
+        let bytes = self.schema.schema_data.len();
+        if bytes > SCHEMA_BYTES_MAX {
+            return Err((Why::Schema, format!("a schema has at most {SCHEMA_BYTES_MAX} bytes, this one {bytes}")));
+        }
+        Ok(())
     }
+}
 
-    fn key(&self, version: u64) -> String {
-        keys::schema_version_key(&self.topic.partitioned(), version)
-    }
+/// An admitted request.
+#[derive(Debug)]
+struct Request {
+    new: Brought,
+    /// The size of its schema.
+    bytes: u64,
+    check: SchemaCheck,
+    expires: Mono,
 }
 
 /// A registration under way.
 #[derive(Debug)]
 struct Registering {
-    new: Brought,
+    request: Request,
     version: u64,
-    strategy: SchemaCompatibility,
+    key: String,
+    value: Bytes,
 }
 
 /// All schemas, and those that are being registered.
 pub(crate) struct Registrar {
     pub(crate) known: SchemaRegistry,
+    queue: FairQueue<Request>,
     writes: Waits<Registering>,
+    /// The time of the current step, and what is left of its budget.
+    step: Mono,
+    budget: Budget,
 }
 
 impl Registrar {
     pub(crate) fn new() -> Self {
-        Self { known: SchemaRegistry::default(), writes: Waits::new(SCHEMAS, WRITES_MAX) }
+        Self {
+            known: SchemaRegistry::default(),
+            queue: FairQueue::new(),
+            writes: Waits::new(SCHEMAS, WRITES_MAX),
+            step: Mono::default(),
+            budget: Budget::new(STEP_WORK),
+        }
     }
 
-    /// Registers a schema unless it is known; `may`: whether whoever brings it has the right to.
-    pub(crate) fn register(
-        &mut self,
-        now: Now,
-        new: Brought,
-        may: impl FnOnce() -> Result<(), Refusal>,
-        core: &Core,
-        out: &mut Outbox,
-    ) -> Option<Registered> {
-        if !schema::is_registrable(&new.schema) {
-            return new.ends(Ok(None));
+    /// Registers a schema unless it is known.
+    pub(crate) fn register(&mut self, now: Now, new: Brought, core: &Core, out: &mut Outbox) -> Option<Registered> {
+        if !schema::is_registrable(&new.schema) && !matches!(new.then, SchemaWait::Admin { .. }) {
+            return Some(new.ends(Ok(Verdict::Compatible)));
+        }
+        // A consumer may read with a larger one, up to the size of a command.
+        if let (Err(refusal), false) = (new.check_size(), new.then.is_consumer()) {
+            return Some(new.ends(Err(refusal)));
+        }
+        let bytes = new.schema.encoded_len() as u64;
+        if !self.queue.admit(new.topic.tenant(), bytes) {
+            let refusal = too_many(&new.topic);
+            return Some(new.ends(Err(refusal)));
+        }
+        let check = SchemaCheck::new(new.then.is_consumer());
+        self.submit(now, Request { new, bytes, check, expires: now.mono + CHECK_TIME_MAX }, core, out)
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        (!self.queue.is_idle()).then_some(self.step)
+    }
+
+    /// Runs a slice of the waiting checks.
+    pub(crate) fn on_deadline(&mut self, now: Now, core: &Core, out: &mut Outbox) -> Vec<Registered> {
+        (self.step, self.budget) = (now.mono, Budget::new(STEP_WORK));
+        let mut finished = Vec::new();
+        while !self.budget.is_spent()
+            && let Some(request) = self.queue.pop()
+        {
+            finished.extend(self.run(now, request, core, out));
+        }
+        finished
+    }
+
+    /// Starts a check now, unless the tenant has earlier ones.
+    fn submit(&mut self, now: Now, request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
+        if self.step != now.mono {
+            (self.step, self.budget) = (now.mono, Budget::new(STEP_WORK)); // I3
+        }
+        let tenant = request.new.topic.tenant().clone();
+        if self.queue.has_waiting(&tenant) {
+            self.queue.push(&tenant, request, false);
+            return None;
+        }
+        self.run(now, request, core, out)
+    }
+
+    fn run(&mut self, now: Now, mut request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
+        self.budget.spend(REQUEST_WORK);
+        let Request { new, check, expires, .. } = &mut request;
+        if now.mono >= *expires || matches!(new.then, SchemaWait::Cancelled) {
+            let text = format!(
+                "the schema of topic {} was not checked within {} s: try again, or delete old versions",
+                new.topic,
+                CHECK_TIME_MAX.as_secs()
+            );
+            return self.finish(request, Err((Why::NotReady, text)));
         }
         let strategy = strategy_of(&new.topic, core);
-        let reads = matches!(new.then, SchemaWait::Call { call: TopicCall::Subscribe(_), .. });
-        if reads && self.known.latest(&new.topic).is_some() {
-            // It brings what it can read, not what the topic is to have.
-            let checked = self.known.check_reader(&new.topic, &new.schema, strategy);
-            let topic = new.topic.clone();
-            let refused = |why| (Why::Schema, format!("topic {topic} cannot be read with this schema: {why}"));
-            return new.ends(checked.map(|()| None).map_err(refused));
-        }
-        match self.known.judge(&new.topic, &new.schema, strategy, core.shares(&new.topic)) {
-            Registration::Known(version) => new.ends(Ok(Some(version))),
-            Registration::Refused(reason) => new.refused(&reason),
-            Registration::New(version) => match may().and_then(|()| self.check_new(&new, core)) {
-                Ok(()) => self.write(now, Registering { new, version, strategy }, out),
-                // A consumer without the right to register reads with what is there.
-                Err(_) if reads => new.ends(Ok(None)),
-                Err(refusal) => new.ends(Err(refusal)),
-            },
-        }
+        let versions = self.known.versions(&new.topic).unwrap_or(&schema::NO_VERSIONS);
+        let Poll::Ready(verdict) = check.advance(&new.schema, versions, strategy, &mut self.budget) else {
+            let tenant = new.topic.tenant().clone();
+            self.queue.push(&tenant, request, true);
+            return None;
+        };
+        let topic = &new.topic;
+        let is_dry_run = matches!(new.then, SchemaWait::Admin { is_dry_run: true, .. });
+        let verdict = match verdict {
+            Verdict::Compatible if !check.only_reads() && !is_dry_run => return self.write(now, request, core, out),
+            Verdict::Incompatible(why) if check.only_reads() => {
+                Verdict::Incompatible(format!("topic {topic} cannot be read with this schema: {why}"))
+            }
+            Verdict::Incompatible(why) => Verdict::Incompatible(format!(
+                "topic {topic} does not take this schema: {why}; the topic's schema compatibility strategy is {}",
+                schema::name_of(strategy)
+            )),
+            other => other,
+        };
+        self.finish(request, Ok(verdict))
     }
 
-    fn write(&mut self, now: Now, write: Registering, out: &mut Outbox) -> Option<Registered> {
-        let (key, namespace) = (write.new.key(write.version), keys::namespace_key(write.new.topic.namespace()));
-        let value = schema::encode(&write.new.schema, now.wall_ms);
+    fn finish(&mut self, request: Request, outcome: Result<Verdict, Refusal>) -> Option<Registered> {
+        self.queue.release(request.new.topic.tenant(), request.bytes);
+        Some(request.new.ends(outcome))
+    }
+
+    fn write(&mut self, now: Now, mut request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
+        // Frees the parsed definition. After a conflict the check starts over.
+        request.check = SchemaCheck::new(request.new.then.is_consumer());
+        let new = &request.new;
+        let version = self.known.next_version(&new.topic, core.shares(&new.topic));
+        let (key, value) = (keys::schema_version_key(&new.topic, version), schema::encode(&new.schema, now.wall_ms));
+        self.budget.spend(value.len() / 16);
+        let bytes = schema::stored_bytes(&key, &value);
+        if let Err(refusal) = self.check_new(new, core).and_then(|()| self.check_quotas(new, &key, bytes, core)) {
+            // A consumer that may not register reads with what is there.
+            let outcome = if new.then.is_consumer() { Ok(Verdict::Compatible) } else { Err(refusal) };
+            return self.finish(request, outcome);
+        }
+        let (tenant, namespace) = (new.topic.tenant().clone(), keys::namespace_key(new.topic.namespace()));
         let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }]; // I2
-        let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
-        let tenant = write.new.topic.tenant().clone();
-        let Registering { new, .. } = self.writes.ask_for(Some(tenant), request, write, out).err()?;
-        let text = format!("too many schemas are being registered, that of topic {} is not; try again", new.topic);
-        new.ends(Err((Why::NotReady, text)))
+        let txn = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
+        let write = Registering { request, version, key: key.clone(), value };
+        if let Err(Registering { request, .. }) = self.writes.ask_for(Some(tenant.clone()), txn, write, out) {
+            let refusal = too_many(&request.new.topic);
+            return self.finish(request, Err(refusal));
+        }
+        self.queue.reserve(&tenant, key, bytes); // I4
+        None
     }
 
     /// The metadata answered a registration.
@@ -156,47 +270,84 @@ impl Registrar {
         core: &Core,
         out: &mut Outbox,
     ) -> Option<Registered> {
-        let Registering { new, version, strategy } = self.writes.take(id)?;
-        match response {
+        let Registering { request, version, key, value } = self.writes.take(id)?;
+        let topic = &request.new.topic;
+        self.queue.unreserve(topic.tenant(), &key);
+        let outcome = match response {
             MetaResponse::Committed { .. } => {
-                let value = schema::encode(&new.schema, now.wall_ms);
-                self.known.apply(&new.key(version), Some(&value));
-                new.ends(Ok(Some(version)))
+                self.known.apply(&key, Some(&value));
+                Ok(Verdict::Registered(version))
             }
             // Somebody registered at the same time (I2).
             MetaResponse::Conflict { index: 1, actual } => {
-                self.known.apply(&new.key(version), actual.as_ref().map(|versioned| versioned.value.as_ref()));
-                match self.known.judge(&new.topic, &new.schema, strategy, core.shares(&new.topic)) {
-                    Registration::Known(version) => new.ends(Ok(Some(version))),
-                    Registration::New(version) => self.write(now, Registering { new, version, strategy }, out),
-                    Registration::Refused(reason) => new.refused(&reason),
-                }
+                self.known.apply(&key, actual.as_ref().map(|versioned| versioned.value.as_ref()));
+                return self.submit(now, request, core, out);
             }
-            other => {
-                let text = format!("the schema of topic {} could not be stored: {other:?}", new.topic);
-                new.ends(Err((Why::NotReady, text)))
+            MetaResponse::Conflict { .. } if matches!(request.new.then, SchemaWait::Admin { .. }) => {
+                Err((Why::NoTopic, format!("Namespace {} does not exist", topic.namespace())))
             }
-        }
+            other => Err((Why::NotReady, format!("the schema of topic {topic} could not be stored: {other:?}"))),
+        };
+        self.finish(request, outcome)
     }
 
     /// Whether the topic takes another version of its schema.
     fn check_new(&self, new: &Brought, core: &Core) -> Result<(), Refusal> {
-        let bytes = new.schema.schema_data.len();
-        if bytes > SCHEMA_BYTES_MAX {
-            return Err((Why::Schema, format!("a schema has at most {SCHEMA_BYTES_MAX} bytes, this one {bytes}")));
-        }
-        let policies = core.directory.effective(&new.topic);
-        if !self.known.is_empty(&new.topic) && policies.is_some_and(|policies| !policies.allow_auto_update_schema) {
+        new.permission.clone()?;
+        new.check_size()?;
+        let is_update = !self.known.is_empty(&new.topic) && !matches!(new.then, SchemaWait::Admin { .. });
+        if is_update && core.directory.effective(&new.topic).is_some_and(|policies| !policies.allow_auto_update_schema)
+        {
             let text = format!("Schema not found and schema auto updating is disabled on topic {}", new.topic);
             return Err((Why::Schema, text));
         }
         Ok(())
     }
 
+    /// Whether the tenant has room for a version of `bytes` under `key`.
+    fn check_quotas(&self, new: &Brought, key: &str, bytes: u64, core: &Core) -> Result<(), Refusal> {
+        let (topic, tenant) = (&new.topic, new.topic.tenant());
+        let Some(info) = core.directory.tenant(tenant) else { return Ok(()) };
+        let (writing, writing_bytes) = self.queue.reserved_except(tenant, key);
+        let schemas = self.known.usage_of_tenant(tenant);
+        let used = core.usage.of(tenant).map_or(0, |usage| usage.stored_bytes()) + schemas.bytes + writing_bytes;
+        if let Some(limit) = info.max_stored_bytes.filter(|limit| *limit > 0 && used + bytes > *limit) {
+            let text = format!(
+                "ProducerBlockedQuotaExceededException: a schema of {bytes} bytes for topic {topic} would exceed the limit \
+                 maxStoredBytes of tenant {tenant}, which stores {used} of {limit} bytes: delete topics, erase schemas with \
+                 --force, or have a super user raise it: meridian admin tenants update {tenant} --quota stored-bytes=N"
+            );
+            return Err((Why::BacklogRefuses, text));
+        }
+        // A client's topic has passed the limit on topics already; the admin API takes schemas for any name.
+        let is_new_name = matches!(new.then, SchemaWait::Admin { .. })
+            && self.known.is_empty(topic)
+            && !(core.directory.has_topic(topic) || core.directory.has_twin(topic))
+            && core.directory.partitions(&topic.partitioned()).is_none();
+        if let Some(limit) = info.max_topics.filter(|limit| is_new_name && schemas.topics + writing >= *limit as usize)
+        {
+            let text = format!(
+                "topic {topic} does not exist, and tenant {tenant} has schemas for as many topics as its limit maxTopics of \
+                 {limit}: create the topic first, erase schemas with --force, or raise the limit"
+            );
+            return Err((Why::TooMany, text));
+        }
+        Ok(())
+    }
+
     /// Producers and consumers that ended before their schema was registered: nothing is to come of them any more.
     pub(crate) fn drop_coming(&mut self, has_ended: impl Fn(Handle) -> bool) {
-        self.writes.retain(|write| !write.new.then.handle().is_some_and(&has_ended));
+        let writing = self.writes.values_mut().map(|write| &mut write.request);
+        for request in self.queue.waiting_mut().chain(writing) {
+            if request.new.then.handle().is_some_and(&has_ended) {
+                request.new.then = SchemaWait::Cancelled;
+            }
+        }
     }
+}
+
+fn too_many(topic: &TopicName) -> Refusal {
+    (Why::NotReady, format!("too many schemas are being registered, that of topic {topic} is not; try again"))
 }
 
 fn strategy_of(topic: &TopicName, core: &Core) -> SchemaCompatibility {

@@ -5,16 +5,18 @@
 //! region that registered it, so that two regions that register at the same moment, or while they are apart, give two numbers. A
 //! deletion is a version too: those before it are no longer in force, and what was written with them can still be read.
 //!
-//! **Invariants**
-//! - I1  of the versions in force that one region registered no two are the same schema. (That a version's content never changes,
-//!   `registrar` sees to.)
-//!
-//! **Not here**  Which schemas go together (`schemas`); writing (`registrar`).
+//! **Not here**  Which schemas go together (`check`, `schemas`); writing (`registrar`).
 
-use base::{RegionId, TopicName};
+mod check;
+
+pub(crate) use check::SchemaCheck;
+pub use check::Verdict;
+
+use base::{NamespaceName, RegionId, TenantName, TopicName};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 use tenancy::{SchemaCompatibility, keys};
 use wire::pulsar::{Schema, schema};
 
@@ -37,49 +39,74 @@ pub(crate) fn region_of(version: u64) -> Option<RegionId> {
 }
 
 /// One registered schema.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Debug)]
 pub struct StoredSchema {
     pub version: u64,
     pub schema: Schema,
     /// When it was registered, Unix milliseconds.
     pub registered_ms: u64,
+    /// The size of its metadata record.
+    bytes: u64,
+    /// Known once a check has parsed it.
+    fingerprint: OnceLock<Option<u64>>,
+}
+
+/// The versions of one topic.
+pub(crate) type Versions = BTreeMap<u64, StoredSchema>;
+
+pub(crate) static NO_VERSIONS: Versions = BTreeMap::new();
+
+/// What the schemas of a tenant or namespace take up, deleted versions included.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SchemaUsage {
+    /// Topic names that have versions.
+    pub topics: usize,
+    pub bytes: u64,
 }
 
 /// All schemas of the region.
 #[derive(Debug, Default)]
 pub struct SchemaRegistry {
-    by_prefix: BTreeMap<String, BTreeMap<u64, StoredSchema>>,
-}
-
-/// What a registration would do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Registration {
-    /// The content is known.
-    Known(u64),
-    /// It would become this version.
-    New(u64),
-    /// It is none, or does not go with those in force; why.
-    Refused(String),
+    by_prefix: BTreeMap<String, Versions>,
+    by_tenant: BTreeMap<TenantName, SchemaUsage>,
+    by_namespace: BTreeMap<NamespaceName, SchemaUsage>,
 }
 
 impl SchemaRegistry {
-    /// Takes in a change below `/schemas/`; other keys are ignored.
-    pub fn apply(&mut self, key: &str, value: Option<&[u8]>) {
-        let Some((prefix, version)) = split_key(key) else { return };
-        match value.and_then(decode) {
-            Some((schema, registered_ms)) => {
-                let stored = StoredSchema { version, schema, registered_ms };
-                self.by_prefix.entry(prefix.to_owned()).or_default().insert(version, stored);
-            }
-            None => {
-                if let Some(versions) = self.by_prefix.get_mut(prefix) {
-                    versions.remove(&version);
-                    if versions.is_empty() {
-                        self.by_prefix.remove(prefix);
-                    }
-                }
-            }
+    /// Takes in a change below `/schemas/` and returns whose it is; other keys are ignored.
+    pub fn apply(&mut self, key: &str, value: Option<&[u8]>) -> Option<TenantName> {
+        let Some(keys::Key::Schema(topic, version)) = keys::Key::parse(key) else { return None };
+        let (prefix, _) = key.rsplit_once('/')?;
+        let bytes = value.map_or(0, |value| stored_bytes(key, value));
+        let stored = value.and_then(decode).map(|(schema, registered_ms)| StoredSchema {
+            version,
+            schema,
+            registered_ms,
+            bytes,
+            fingerprint: OnceLock::new(),
+        });
+        let versions = self.by_prefix.entry(prefix.to_owned()).or_default();
+        let topics_before = usize::from(!versions.is_empty());
+        let (bytes, replaced) = match stored {
+            Some(stored) => (bytes, versions.insert(version, stored)),
+            None => (0, versions.remove(&version)),
+        };
+        let before = SchemaUsage { topics: topics_before, bytes: replaced.map_or(0, |stored| stored.bytes) };
+        let after = SchemaUsage { topics: usize::from(!versions.is_empty()), bytes };
+        if versions.is_empty() {
+            self.by_prefix.remove(prefix);
         }
+        update_usage(&mut self.by_tenant, topic.tenant(), before, after);
+        update_usage(&mut self.by_namespace, topic.namespace(), before, after);
+        Some(topic.tenant().clone())
+    }
+
+    pub fn usage_of_tenant(&self, tenant: &TenantName) -> SchemaUsage {
+        self.by_tenant.get(tenant).copied().unwrap_or_default()
+    }
+
+    pub fn usage_of_namespace(&self, namespace: &NamespaceName) -> SchemaUsage {
+        self.by_namespace.get(namespace).copied().unwrap_or_default()
     }
 
     pub(crate) fn versions(&self, topic: &TopicName) -> Option<&BTreeMap<u64, StoredSchema>> {
@@ -96,12 +123,16 @@ impl SchemaRegistry {
         self.versions(topic)?.get(&version).filter(|stored| !stored.is_deletion())
     }
 
-    /// Every version in force, oldest first.
-    pub fn all(&self, topic: &TopicName) -> impl DoubleEndedIterator<Item = &StoredSchema> + '_ {
-        let versions = self.versions(topic);
-        let deleted = versions.and_then(|all| all.values().rev().find(|stored| stored.is_deletion()));
-        let first = deleted.map_or(0, |deletion| deletion.version + 1);
-        versions.into_iter().flat_map(move |all| all.range(first..).map(|(_, stored)| stored))
+    /// The oldest version in force; those from it to the newest are all in force.
+    pub fn first_in_force(&self, topic: &TopicName) -> Option<u64> {
+        let in_force = self.versions(topic)?.values().rev().take_while(|stored| !stored.is_deletion());
+        in_force.last().map(|stored| stored.version)
+    }
+
+    /// The versions from `first` up to the next deletion, oldest first.
+    pub fn versions_from(&self, topic: &TopicName, first: u64) -> impl Iterator<Item = &StoredSchema> + '_ {
+        let versions = self.versions(topic).unwrap_or(&NO_VERSIONS).range(first..);
+        versions.map(|(_, stored)| stored).take_while(|stored| !stored.is_deletion())
     }
 
     /// The number that the next version gets; `shared`: the number of this region, when the topic lives in others too.
@@ -135,55 +166,25 @@ impl SchemaRegistry {
             }
         })
     }
+}
 
-    /// What registering this schema would do under the topic's strategy.
-    pub fn judge(
-        &self,
-        topic: &TopicName,
-        new: &Schema,
-        strategy: SchemaCompatibility,
-        shared: Option<RegionId>,
-    ) -> Registration {
-        if let Some(known) = self.find(topic, new) {
-            return Registration::Known(known); // I1
-        }
-        if let Err(invalid) = schemas::validate(new) {
-            return Registration::Refused(invalid.to_string());
-        }
-        match schemas::check(strategy, self.all(topic).map(|stored| &stored.schema), new) {
-            Ok(()) => Registration::New(self.next_version(topic, shared)),
-            Err(incompatible) => {
-                let policy = name_of(strategy);
-                Registration::Refused(format!("{incompatible}; the topic's schema compatibility strategy is {policy}"))
-            }
-        }
+fn update_usage<K: Ord + Clone>(
+    all: &mut BTreeMap<K, SchemaUsage>,
+    owner: &K,
+    before: SchemaUsage,
+    after: SchemaUsage,
+) {
+    let usage = all.entry(owner.clone()).or_default();
+    usage.topics = usage.topics + after.topics - before.topics;
+    usage.bytes = usage.bytes + after.bytes - before.bytes;
+    if usage.topics == 0 {
+        all.remove(owner);
     }
+}
 
-    /// The version that this schema has.
-    fn find(&self, topic: &TopicName, schema: &Schema) -> Option<u64> {
-        let exact = self.all(topic).find(|stored| same_content(&stored.schema, schema));
-        let found = exact.or_else(|| self.all(topic).find(|stored| schemas::same(&stored.schema, schema)));
-        found.map(|stored| stored.version)
-    }
-
-    /// Whether a consumer with this schema reads what the topic has: it must read what was written with the newest version, or under
-    /// the transitive strategies with any.
-    ///
-    /// # Errors
-    /// Why not.
-    pub fn check_reader(
-        &self,
-        topic: &TopicName,
-        reader: &Schema,
-        strategy: SchemaCompatibility,
-    ) -> Result<(), schemas::Incompatible> {
-        use SchemaCompatibility as Strategy;
-        let strategy = match strategy {
-            Strategy::Backward | Strategy::Forward | Strategy::ForwardTransitive | Strategy::Full => Strategy::Backward,
-            other => other,
-        };
-        schemas::check(strategy, self.all(topic).map(|stored| &stored.schema), reader)
-    }
+/// What a version counts for in the tenant's quota: its metadata record.
+pub(crate) fn stored_bytes(key: &str, value: &[u8]) -> u64 {
+    (key.len() + value.len()) as u64
 }
 
 impl StoredSchema {
@@ -203,20 +204,12 @@ pub fn deletion() -> Schema {
 }
 
 /// A strategy as people write it.
-fn name_of(strategy: SchemaCompatibility) -> String {
+pub(crate) fn name_of(strategy: SchemaCompatibility) -> String {
     serde_json::to_value(strategy).ok().and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default()
 }
 
 fn same_content(a: &Schema, b: &Schema) -> bool {
     a.r#type == b.r#type && a.schema_data == b.schema_data
-}
-
-fn split_key(key: &str) -> Option<(&str, u64)> {
-    if !key.starts_with(keys::SCHEMAS) {
-        return None;
-    }
-    let (prefix, version) = key.rsplit_once('/')?;
-    Some((prefix, version.parse().ok()?))
 }
 
 /// The value stored under a version's key.

@@ -4,57 +4,87 @@
 //!
 //! **Invariants**
 //! - I1  each question is answered once, after [`PATIENCE`] at the latest.
+//! - I2  a question is looked at only when its version arrives or its time is up.
 
 use crate::broker::Broker;
 use crate::io::ConnId;
-use base::{Mono, Now};
-use std::collections::VecDeque;
+use base::{Mono, Now, TenantName, TopicName};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tenancy::keys;
 use wire::pulsar::CommandGetSchema;
 
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Questions that wait; others are answered at once.
+/// Questions of one tenant that wait; others are answered at once.
 const WAITING_MAX: usize = 10_000;
 
 #[derive(Debug)]
 struct Question {
     until: Mono,
+    tenant: TenantName,
+    /// The metadata key of the version.
+    key: String,
     conn: ConnId,
     command: CommandGetSchema,
 }
 
-/// Questions in the order in which they came.
+/// Questions, numbered in the order in which they came.
 #[derive(Debug, Default)]
 pub(crate) struct SchemaQuestions {
-    waiting: VecDeque<Question>,
+    waiting: BTreeMap<u64, Question>,
+    by_key: BTreeSet<(String, u64)>,
+    by_tenant: BTreeMap<TenantName, usize>,
+    last: u64,
 }
 
 impl SchemaQuestions {
-    /// Keeps a question; gives it back when too many wait.
-    pub(crate) fn keep(&mut self, now: Now, conn: ConnId, command: CommandGetSchema) -> Option<CommandGetSchema> {
-        if self.waiting.len() >= WAITING_MAX {
-            return Some(command);
+    /// Keeps a question for a version of a topic; false when too many wait.
+    pub(crate) fn keep(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        (topic, version): (TopicName, u64),
+        command: CommandGetSchema,
+    ) -> bool {
+        let (tenant, key) = (topic.tenant().clone(), keys::schema_version_key(&topic, version));
+        let count = self.by_tenant.entry(tenant.clone()).or_default();
+        if *count >= WAITING_MAX {
+            return false;
         }
-        self.waiting.push_back(Question { until: now.mono + PATIENCE, conn, command });
-        None
+        *count += 1;
+        self.last += 1;
+        self.by_key.insert((key.clone(), self.last));
+        self.waiting.insert(self.last, Question { until: now.mono + PATIENCE, tenant, key, conn, command });
+        true
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.waiting.front().map(|question| question.until)
+        self.waiting.values().next().map(|question| question.until)
+    }
+
+    /// Takes the next question that is overdue, or that waits for the key that has `arrived` (I2).
+    fn take_ready(&mut self, now: Now, arrived: Option<&str>) -> Option<Question> {
+        let number = match arrived {
+            Some(key) => self.by_key.range((key.to_owned(), 0)..).next().filter(|(found, _)| found == key)?.1,
+            None => *self.waiting.first_key_value().filter(|(_, question)| question.until <= now.mono)?.0,
+        };
+        let question = self.waiting.remove(&number)?; // I1
+        self.by_key.remove(&(question.key.clone(), number));
+        let count = self.by_tenant.get_mut(&question.tenant)?;
+        *count -= 1;
+        if *count == 0 {
+            self.by_tenant.remove(&question.tenant);
+        }
+        Some(question)
     }
 }
 
 impl Broker {
-    /// Schemas arrived, or time passed: answers those who need not wait any more.
-    pub(crate) fn answer_schema_questions(&mut self, now: Now) {
-        for question in std::mem::take(&mut self.schema_questions.waiting) {
-            let Question { until, conn, command } = question;
+    /// The version under a key has `arrived`, or time has passed: answers those who need not wait any more.
+    pub(crate) fn answer_schema_questions(&mut self, now: Now, arrived: Option<&str>) {
+        while let Some(Question { conn, command, .. }) = self.schema_questions.take_ready(now, arrived) {
             let outcome = self.find_schema(conn, &command);
-            if outcome.is_ok() || until <= now.mono {
-                self.answer_schema(conn, command.request_id, outcome); // I1
-            } else {
-                self.schema_questions.waiting.push_back(Question { until, conn, command });
-            }
+            self.answer_schema(conn, command.request_id, outcome);
         }
     }
 }

@@ -77,6 +77,10 @@ impl<T> Waits<T> {
         self.by_number.len() >= self.max
     }
 
+    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        self.by_number.values_mut().map(|(_, then)| then)
+    }
+
     /// Forgets what waits and is not to go on; its answers are ignored.
     pub(crate) fn retain(&mut self, mut goes_on: impl FnMut(&T) -> bool) {
         let ended = self.by_number.extract_if(.., |_, (_, then)| !goes_on(then));

@@ -138,9 +138,12 @@ impl Broker {
     }
 
     fn handle_schema_changed(&mut self, now: Now, event: &MetaEvent) {
-        self.schemas.known.apply(&event.key, event.value.as_deref());
+        if let Some(tenant) = self.schemas.known.apply(&event.key, event.value.as_deref()) {
+            self.core.usage.set_schema_bytes(&tenant, self.schemas.known.usage_of_tenant(&tenant).bytes);
+            self.follow_stored_quota(now, &tenant);
+        }
         policy_sync::schemas::send_registered(&event.key, &self.schemas.known, &self.core, &mut self.out);
-        self.answer_schema_questions(now);
+        self.answer_schema_questions(now, Some(&event.key));
     }
 
     /// The namespace lives in other regions than before.

@@ -5,9 +5,12 @@
 //!
 //! **Not here**  What a schema must be by itself ([`crate::validate`]).
 
-use crate::avro::{self, Definition};
-use crate::key_value::KeyValueSchema;
-use crate::{is_avro, native};
+use crate::Budget;
+use crate::avro::Resolution;
+use crate::parsed::{Body, Parsed};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::task::{Poll, ready};
 use tenancy::SchemaCompatibility as Strategy;
 use wire::pulsar::Schema;
 use wire::pulsar::schema::Type;
@@ -35,11 +38,16 @@ fn wanted(strategy: Strategy) -> Option<Wanted> {
     Some(Wanted { new_reads_old, old_reads_new })
 }
 
-fn is_transitive(strategy: Strategy) -> bool {
-    matches!(strategy, Strategy::BackwardTransitive | Strategy::ForwardTransitive | Strategy::FullTransitive)
+/// How many of the newest versions a strategy holds a new schema against.
+pub fn versions_checked(strategy: Strategy) -> usize {
+    match strategy {
+        Strategy::AlwaysCompatible => 0,
+        Strategy::BackwardTransitive | Strategy::ForwardTransitive | Strategy::FullTransitive => usize::MAX,
+        _ => 1,
+    }
 }
 
-/// Whether `new` may follow `existing`, oldest first.
+/// Whether `new` may follow `existing`, oldest first. This does all the work in one call; a server uses [`Comparison`].
 ///
 /// # Errors
 /// [`Incompatible`] with the first difference that the strategy forbids.
@@ -48,89 +56,90 @@ pub fn check<'a>(
     existing: impl DoubleEndedIterator<Item = &'a Schema>,
     new: &Schema,
 ) -> Result<(), Incompatible> {
-    if strategy == Strategy::AlwaysCompatible {
-        return Ok(());
-    }
-    let against = if is_transitive(strategy) { usize::MAX } else { 1 };
-    existing.rev().take(against).try_for_each(|old| compare(strategy, old, new))
+    let new = Parsed::new(new);
+    existing.rev().take(versions_checked(strategy)).try_for_each(|old| {
+        let mut comparison = Comparison::new(strategy, &Parsed::new(old), &new);
+        loop {
+            if let Poll::Ready(result) = comparison.advance(&mut Budget::new(usize::MAX)) {
+                return result;
+            }
+        }
+    })
 }
 
-fn compare(strategy: Strategy, old: &Schema, new: &Schema) -> Result<(), Incompatible> {
-    let (before, after) = (old.r#type(), new.r#type());
-    if before != after {
-        let text = format!(
-            "Incompatible schema: exists schema type {}, new schema type {}",
-            before.as_str_name(),
-            after.as_str_name()
-        );
-        return Err(Incompatible(text));
-    }
-    if old.schema_data == new.schema_data && before != Type::KeyValue {
-        return Ok(());
-    }
-    let Some(wanted) = wanted(strategy) else {
-        return Err(Incompatible("the strategy ALWAYS_INCOMPATIBLE takes no other schema".to_owned()));
-    };
-    match after {
-        kind if is_avro(kind) => compare_avro(wanted, old, new),
-        Type::ProtobufNative => compare_native(old, new),
-        Type::KeyValue => compare_halves(strategy, old, new),
-        _ => Ok(()),
-    }
+/// A resumable check of a new schema against one older version.
+#[derive(Debug)]
+pub struct Comparison {
+    /// What is left to resolve, each with the start of its error message.
+    resolutions: VecDeque<(String, Resolution)>,
+    /// The result, unless one of the resolutions fails.
+    result: Result<(), String>,
 }
 
-fn compare_avro(wanted: Wanted, old: &Schema, new: &Schema) -> Result<(), Incompatible> {
-    if let (Some(before), Some(after)) =
-        (avro::json_schema_id(&old.schema_data), avro::json_schema_id(&new.schema_data))
-    {
-        let text = || Incompatible(format!("its id is '{after}', that of the schema before '{before}'"));
-        return if before == after { Ok(()) } else { Err(text()) };
+impl Comparison {
+    pub fn new(strategy: Strategy, old: &Parsed, new: &Parsed) -> Self {
+        let mut comparison = Self { resolutions: VecDeque::new(), result: Ok(()) };
+        comparison.result = comparison.plan(strategy, old, new, "");
+        comparison
     }
-    // A topic whose first schema is of the old kind takes the new kind, as Pulsar does.
-    if avro::is_json_schema(&old.schema_data) && new.r#type() == Type::Json {
-        return Ok(());
-    }
-    let read = |schema: &Schema| Definition::parse(&schema.schema_data).map_err(Incompatible);
-    let (old, new) = (read(old)?, read(new)?);
-    if wanted.new_reads_old {
-        new.can_read(&old)
-            .map_err(|why| Incompatible(format!("it does not read what the schema before has written: {why}")))?;
-    }
-    if wanted.old_reads_new {
-        old.can_read(&new)
-            .map_err(|why| Incompatible(format!("the schema before does not read what it writes: {why}")))?;
-    }
-    Ok(())
-}
 
-fn compare_native(old: &Schema, new: &Schema) -> Result<(), Incompatible> {
-    let name = |schema: &Schema| native::root_message(&schema.schema_data).map_err(Incompatible);
-    let (before, after) = (name(old)?, name(new)?);
-    if before == after {
-        return Ok(());
+    /// Continues until there is a result or the budget is spent.
+    pub fn advance(&mut self, budget: &mut Budget) -> Poll<Result<(), Incompatible>> {
+        while let Some((context, resolution)) = self.resolutions.front_mut() {
+            if let Err(why) = ready!(resolution.advance(budget)) {
+                return Poll::Ready(Err(Incompatible(format!("{context}: {why}"))));
+            }
+            self.resolutions.pop_front();
+        }
+        Poll::Ready(self.result.clone().map_err(Incompatible))
     }
-    Err(Incompatible(format!("its root message is {after}, that of the schema before {before}")))
-}
 
-fn compare_halves(strategy: Strategy, old: &Schema, new: &Schema) -> Result<(), Incompatible> {
-    let read = |schema: &Schema| KeyValueSchema::read(schema).map_err(Incompatible);
-    let (old, new) = (read(old)?, read(new)?);
-    let within = |half: &str, result: Result<(), Incompatible>| {
-        result.map_err(|Incompatible(why)| Incompatible(format!("{half}: {why}")))
-    };
-    within("key", compare(strategy, &old.key, &new.key))?;
-    within("value", compare(strategy, &old.value, &new.value))
+    /// Decides what needs no resolution and queues the rest. `half` is the message prefix for a half of a pair.
+    fn plan(&mut self, strategy: Strategy, old: &Parsed, new: &Parsed, half: &str) -> Result<(), String> {
+        if old.kind != new.kind {
+            let (before, after) = (old.kind.as_str_name(), new.kind.as_str_name());
+            return Err(format!("Incompatible schema: exists schema type {before}, new schema type {after}"));
+        }
+        if old.data == new.data && old.kind != Type::KeyValue {
+            return Ok(());
+        }
+        let wanted = wanted(strategy).ok_or("the strategy ALWAYS_INCOMPATIBLE takes no other schema")?;
+        match (&old.json_schema_id, &new.json_schema_id) {
+            (Some(before), Some(after)) if before != after => {
+                return Err(format!("its id is '{after:.200}', that of the schema before '{before:.200}'"));
+            }
+            (Some(_), Some(_)) => return Ok(()),
+            // A topic whose first schema is of the old kind takes the new kind, as Pulsar does.
+            (Some(_), None) if new.kind == Type::Json => return Ok(()),
+            _ => (),
+        }
+        match (old.body.as_ref()?, new.body.as_ref()?) {
+            (Body::Avro(before), Body::Avro(after)) => {
+                let directions = [
+                    (wanted.new_reads_old, after, before, "it does not read what the schema before has written"),
+                    (wanted.old_reads_new, before, after, "the schema before does not read what it writes"),
+                ];
+                for (_, reader, writer, context) in directions.into_iter().filter(|(is_wanted, ..)| *is_wanted) {
+                    let bytes = old.data.len() + new.data.len();
+                    let resolution = Resolution::new(Arc::clone(reader), Arc::clone(writer), bytes);
+                    self.resolutions.push_back((format!("{half}{context}"), resolution));
+                }
+                Ok(())
+            }
+            (Body::Native(before), Body::Native(after)) if before != after => {
+                Err(format!("its root message is {after:.200}, that of the schema before {before:.200}"))
+            }
+            (Body::Pair(before), Body::Pair(after)) => {
+                ["key: ", "value: "].into_iter().enumerate().try_for_each(|(index, half)| {
+                    self.plan(strategy, &before[index], &after[index], half).map_err(|why| format!("{half}{why}"))
+                })
+            }
+            _ => Ok(()),
+        }
+    }
 }
 
 /// Whether two schemas are one: the same type and definition, whatever its comments, spaces and the order of its keys.
 pub fn same(one: &Schema, other: &Schema) -> bool {
-    if one.r#type != other.r#type {
-        return false;
-    }
-    if one.schema_data == other.schema_data {
-        return true;
-    }
-    is_avro(one.r#type())
-        && avro::essence(&one.schema_data)
-            .is_some_and(|essence| avro::essence(&other.schema_data).is_some_and(|theirs| essence == theirs))
+    one.r#type == other.r#type && Parsed::new(one).is_same(&Parsed::new(other))
 }

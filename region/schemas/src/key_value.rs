@@ -29,7 +29,7 @@ impl KeyValueSchema {
                 whole.properties.iter().find(|pair| pair.key == wanted).map(|pair| pair.value.as_str())
             };
             let kind = match property("type") {
-                Some(text) => type_of(text).ok_or_else(|| format!("its {name} has the unknown type '{text}'"))?,
+                Some(text) => type_of(text).ok_or_else(|| format!("its {name} has the unknown type '{text:.100}'"))?,
                 // What the REST API registers need not say it.
                 None => guess(&schema_data),
             };

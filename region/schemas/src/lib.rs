@@ -5,23 +5,31 @@
 //! held against Avro's rules of schema resolution; of PROTOBUF_NATIVE the root message must stay; of KEY_VALUE each half is judged by
 //! itself; the other types have nothing to compare.
 //!
+//! A server parses each schema once ([`Parsed`]) and runs a [`Comparison`] in slices of a [`Budget`].
+//!
 //! **Why not a library**  Clients send definitions that strict readers refuse: defaults that fit another branch of a union, names of
 //! nested Java classes with a dollar. And a named type must be the same type wherever it is defined first.
 //!
 //! **Not here**  Where schemas are kept, and who may register them (`broker`).
 //!
-//! **Tests**  `tests/`: the verdicts of Apache Pulsar, and random evolutions.
+//! **Tests**  `tests/`: the verdicts of Apache Pulsar, random evolutions, and bounds on hostile input.
 
 mod avro;
+#[doc(hidden)]
+pub mod fuzz;
+mod json;
 mod judge;
 mod key_value;
 mod names;
 mod native;
+mod parsed;
 
-pub use judge::{Incompatible, check, same};
+pub use judge::{Comparison, Incompatible, check, same, versions_checked};
 pub use key_value::KeyValueSchema;
 pub use names::{name_of, type_named};
+pub use parsed::Parsed;
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use wire::pulsar::Schema;
 use wire::pulsar::schema::Type;
 
@@ -52,30 +60,28 @@ pub(crate) fn is_avro(kind: Type) -> bool {
 /// # Errors
 /// [`Invalid`] with what is wrong in the definition.
 pub fn validate(schema: &Schema) -> Result<(), Invalid> {
-    validate_part(schema.r#type(), &schema.schema_data, schema)
+    Parsed::new(schema).validate()
 }
 
-fn validate_part(kind: Type, data: &[u8], whole: &Schema) -> Result<(), Invalid> {
-    match kind {
-        kind if is_avro(kind) => match avro::Definition::parse(data) {
-            Ok(definition) if kind == Type::Avro && definition.is_union() => {
-                Err(Invalid::new(kind, "a union cannot be the whole schema; put it into a record"))
-            }
-            Ok(_) => Ok(()),
-            // Old Java clients describe JSON by JSON Schema.
-            Err(_) if kind == Type::Json && avro::is_json_schema(data) => Ok(()),
-            Err(reason) => Err(Invalid::new(kind, reason)),
-        },
-        Type::ProtobufNative => native::root_message(data).map(|_| ()).map_err(|reason| Invalid::new(kind, reason)),
-        Type::KeyValue => {
-            let halves = KeyValueSchema::read(whole).map_err(|reason| Invalid::new(kind, reason))?;
-            for half in [&halves.key, &halves.value] {
-                if half.r#type() != Type::KeyValue {
-                    validate(half)?;
-                }
-            }
-            Ok(())
-        }
-        _ => Ok(()),
+/// The work that a caller allows before it wants control back. One unit is about the cost of parsing one byte.
+#[derive(Debug)]
+pub struct Budget(usize);
+
+impl Budget {
+    pub fn new(work: usize) -> Self {
+        Self(work)
     }
+
+    pub fn spend(&mut self, work: usize) {
+        self.0 = self.0.saturating_sub(work);
+    }
+
+    pub fn is_spent(&self) -> bool {
+        self.0 == 0
+    }
+}
+
+/// A hash with fixed keys. It is never stored or sent.
+pub(crate) fn hash(value: &impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
 }

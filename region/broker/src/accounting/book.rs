@@ -12,6 +12,8 @@ pub struct Book {
     /// With their versions.
     records: BTreeMap<(NamespaceName, NodeId), (u64, Usage)>,
     tenants: BTreeMap<TenantName, Usage>,
+    /// The size of each tenant's schemas, which are not in the records.
+    schema_bytes: BTreeMap<TenantName, u64>,
     /// Tenants whose topics were told that they store as much as they may.
     pub(super) full: BTreeSet<TenantName>,
 }
@@ -20,6 +22,18 @@ impl Book {
     /// Of the whole region; `None` for a tenant that has no record.
     pub fn of(&self, tenant: &TenantName) -> Option<Usage> {
         self.tenants.get(tenant).copied()
+    }
+
+    pub fn schema_bytes(&self, tenant: &TenantName) -> u64 {
+        self.schema_bytes.get(tenant).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn set_schema_bytes(&mut self, tenant: &TenantName, bytes: u64) {
+        if bytes == 0 {
+            self.schema_bytes.remove(tenant);
+        } else {
+            self.schema_bytes.insert(tenant.clone(), bytes);
+        }
     }
 
     /// Takes in a change, and says whose it is.

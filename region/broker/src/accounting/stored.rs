@@ -13,10 +13,10 @@ use std::time::Duration;
 const CONSUMED_AGE_WHEN_FULL: Duration = Duration::from_secs(1);
 
 impl Core {
-    /// The tenant's limit, and what it stores.
+    /// The tenant's limit, and what it stores in logs and schemas.
     pub(crate) fn stored_quota(&self, tenant: &TenantName) -> Option<(u64, u64)> {
         let most = self.directory.tenant(tenant)?.max_stored_bytes.filter(|most| *most > 0)?;
-        Some((most, self.usage.of(tenant).map_or(0, |usage| usage.stored_bytes())))
+        Some((most, self.usage.of(tenant).map_or(0, |usage| usage.stored_bytes()) + self.usage.schema_bytes(tenant)))
     }
 
     /// # Errors
@@ -25,7 +25,7 @@ impl Core {
         let Some((most, used)) = self.stored_quota(tenant).filter(|(most, used)| used >= most) else { return Ok(()) };
         Err(format!(
             "ProducerBlockedQuotaExceededException: tenant {tenant} has reached its limit maxStoredBytes of {most} bytes, it \
-             stores {used}: consume, truncate or delete topics, or have a super user raise it: meridian admin tenants update \
+             stores {used}: consume, truncate or delete topics, erase schemas, or have a super user raise it: meridian admin tenants update \
              {tenant} --quota stored-bytes=N"
         ))
     }

@@ -22,12 +22,18 @@ fn json(name: &str) -> Schema {
     Schema { r#type: Type::Json as i32, schema_data, ..Schema::default() }
 }
 
-fn bring(registrar: &mut Registrar, schema: Schema) -> Result<RequestId, Result<Option<u64>, Refusal>> {
-    let topic = TopicName::parse("persistent://acme/orders/t").unwrap();
-    let new = Brought { topic, schema, then: SchemaWait::Answer { conn: ConnId(1), request_id: 1 } };
+fn topic() -> TopicName {
+    TopicName::parse("persistent://acme/orders/t").unwrap()
+}
+
+fn brought(topic: TopicName, schema: Schema) -> Brought {
+    Brought { topic, schema, permission: Ok(()), then: SchemaWait::Answer { conn: ConnId(1), request_id: 1 } }
+}
+
+fn bring(registrar: &mut Registrar, schema: Schema) -> Result<RequestId, Result<Verdict, Refusal>> {
     let mut out = Outbox::new();
-    match registrar.register(NOW, new, || Ok(()), &core(), &mut out) {
-        Some(registered) => Err(registered.version),
+    match registrar.register(NOW, brought(topic(), schema), &core(), &mut out) {
+        Some(registered) => Err(registered.outcome),
         None => Ok(asked(&mut out)),
     }
 }
@@ -50,9 +56,9 @@ fn i1_a_schema_waits_for_the_metadata_once_and_is_known_from_then_on() {
     let id = bring(&mut registrar, json("a")).unwrap();
     let committed = || MetaResponse::Committed { revision: 9 };
     let registered = registrar.handle_meta(NOW, id, committed(), &core(), &mut Outbox::new()).unwrap();
-    assert_eq!(registered.version, Ok(Some(0)));
+    assert_eq!(registered.outcome, Ok(Verdict::Registered(0)));
     assert!(registrar.handle_meta(NOW, id, committed(), &core(), &mut Outbox::new()).is_none(), "I1");
-    assert_eq!(bring(&mut registrar, json("a")), Err(Ok(Some(0))));
+    assert_eq!(bring(&mut registrar, json("a")), Err(Ok(Verdict::Registered(0))));
 }
 
 #[test]
@@ -60,7 +66,7 @@ fn i2_who_loses_a_race_takes_the_winners_version_of_the_same_schema_or_else_the_
     let mut registrar = Registrar::new();
     let id = bring(&mut registrar, json("a")).unwrap();
     let registered = registrar.handle_meta(NOW, id, taken_by(&json("a")), &core(), &mut Outbox::new()).unwrap();
-    assert_eq!(registered.version, Ok(Some(0)), "I2");
+    assert_eq!(registered.outcome, Ok(Verdict::Registered(0)), "I2");
 
     let mut registrar = Registrar::new();
     let (id, mut out) = (bring(&mut registrar, json("a")).unwrap(), Outbox::new());
@@ -68,7 +74,7 @@ fn i2_who_loses_a_race_takes_the_winners_version_of_the_same_schema_or_else_the_
     let again = asked(&mut out);
     let committed = MetaResponse::Committed { revision: 10 };
     let registered = registrar.handle_meta(NOW, again, committed, &core(), &mut Outbox::new()).unwrap();
-    assert_eq!(registered.version, Ok(Some(1)), "I2");
+    assert_eq!(registered.outcome, Ok(Verdict::Registered(1)), "I2");
 }
 
 #[test]
@@ -77,7 +83,7 @@ fn what_waits_is_refused_when_the_metadata_does_not_answer() {
     let id = bring(&mut registrar, json("a")).unwrap();
     let unavailable = MetaResponse::Unavailable { reason: "no majority".to_owned() };
     let registered = registrar.handle_meta(NOW, id, unavailable, &core(), &mut Outbox::new()).unwrap();
-    let (why, text) = registered.version.unwrap_err();
+    let (why, text) = registered.outcome.unwrap_err();
     assert!(why == Why::NotReady && text.contains("persistent://acme/orders/t") && text.contains("no majority"));
 }
 
@@ -88,30 +94,103 @@ fn a_schema_that_is_none_or_does_not_fit_is_refused_with_the_reason() {
     registrar.handle_meta(NOW, id, MetaResponse::Committed { revision: 9 }, &core(), &mut Outbox::new()).unwrap();
     let refused = |registrar: &mut Registrar, text: &str| {
         let schema = Schema { schema_data: text.as_bytes().to_vec().into(), ..json("a") };
-        let (why, text) = bring(registrar, schema).unwrap_err().unwrap_err();
-        assert_eq!(why, Why::Schema);
-        text
+        bring(registrar, schema).unwrap_err().unwrap()
     };
-    assert!(refused(&mut registrar, "no JSON").contains("is not valid: it is not JSON"));
+    assert!(matches!(refused(&mut registrar, "no JSON"), Verdict::Invalid(text) if text.contains("it is not JSON")));
     let other = r#"{"type":"record","name":"R","fields":[{"name":"b","type":"int"}]}"#;
-    let text = refused(&mut registrar, other);
+    let Verdict::Incompatible(text) = refused(&mut registrar, other) else { panic!() };
     assert!(text.contains("b: it is missing") && text.contains("strategy is FULL"), "{text}");
+}
+
+fn put(registrar: &mut Registrar, version: u64, schema: &Schema) {
+    registrar.known.apply(&keys::schema_version_key(&topic(), version), Some(&schema::encode(schema, 0)));
 }
 
 #[test]
 fn after_a_deletion_any_schema_is_taken_and_old_versions_are_still_read() {
-    let mut known = SchemaRegistry::default();
-    let topic = TopicName::parse("persistent://acme/orders/t").unwrap();
-    let put = |known: &mut SchemaRegistry, version, schema: &Schema| {
-        known.apply(&keys::schema_version_key(&topic, version), Some(&schema::encode(schema, 0)));
-    };
-    put(&mut known, 0, &json("a"));
-    put(&mut known, 1, &schema::deletion());
-    assert!(known.latest(&topic).is_none() && known.all(&topic).next().is_none());
+    let (mut registrar, topic) = (Registrar::new(), topic());
+    put(&mut registrar, 0, &json("a"));
+    put(&mut registrar, 1, &schema::deletion());
+    let known = &registrar.known;
+    assert!(known.latest(&topic).is_none() && known.first_in_force(&topic).is_none());
     assert!(known.get(&topic, 0).is_some() && known.get(&topic, 1).is_none());
-    let text = Schema { r#type: Type::String as i32, ..Schema::default() };
-    assert_eq!(known.judge(&topic, &text, SchemaCompatibility::Full, None), Registration::New(2));
-    put(&mut known, 2, &text);
-    assert_eq!(known.latest(&topic).map(|stored| stored.version), Some(2));
-    assert_eq!(known.all(&topic).count(), 1);
+    let id = bring(&mut registrar, Schema { r#type: Type::String as i32, ..Schema::default() }).unwrap();
+    let registered =
+        registrar.handle_meta(NOW, id, MetaResponse::Committed { revision: 9 }, &core(), &mut Outbox::new());
+    assert_eq!(registered.unwrap().outcome, Ok(Verdict::Registered(2)));
+    assert_eq!(registrar.known.first_in_force(&topic), Some(2));
+}
+
+/// The same as [`json`], with a comment that makes it as large as one step's budget.
+fn large(name: &str) -> Schema {
+    let padding = format!(r#"{{"doc":"{}","#, "x".repeat(STEP_WORK));
+    Schema { schema_data: [padding.as_bytes(), &json(name).schema_data[1..]].concat().into(), ..json(name) }
+}
+
+/// Runs the waiting checks; returns the outcomes in their order, and the number of steps.
+fn drain(registrar: &mut Registrar) -> (Vec<Result<Verdict, Refusal>>, usize) {
+    let (mut outcomes, mut steps) = (Vec::new(), 0);
+    while registrar.next_deadline().is_some() {
+        outcomes.extend(registrar.on_deadline(NOW, &core(), &mut Outbox::new()).into_iter().map(|one| one.outcome));
+        steps += 1;
+    }
+    (outcomes, steps)
+}
+
+fn dry_run(registrar: &mut Registrar, topic: TopicName, schema: Schema) -> Option<Result<Verdict, Refusal>> {
+    let new = Brought { then: SchemaWait::Admin { id: AdminId(1), is_dry_run: true }, ..brought(topic, schema) };
+    registrar.register(NOW, new, &core(), &mut Outbox::new()).map(|registered| registered.outcome)
+}
+
+#[test]
+fn i3_each_large_version_takes_a_step_and_is_parsed_for_its_fingerprint_once() {
+    let mut registrar = Registrar::new();
+    (0..20).for_each(|version| put(&mut registrar, version, &large(&format!("f{version}"))));
+    for expected_steps in [20..24, 1..3] {
+        assert_eq!(dry_run(&mut registrar, topic(), json("f3")), None);
+        let (outcomes, steps) = drain(&mut registrar);
+        assert_eq!(outcomes, [Ok(Verdict::Registered(3))]);
+        assert!(expected_steps.contains(&steps), "SchemaCheck I1: {steps}");
+    }
+}
+
+#[test]
+fn a_transitive_check_is_sliced_and_reaches_the_oldest_version() {
+    let mut registrar = Registrar::new();
+    put(&mut registrar, 0, &Schema { r#type: Type::String as i32, ..Schema::default() });
+    (1..=20).for_each(|version| put(&mut registrar, version, &large(&format!("f{version}"))));
+    let (mut check, versions) = (SchemaCheck::new(true), registrar.known.versions(&topic()).unwrap());
+    let mut advance =
+        || check.advance(&json("g"), versions, SchemaCompatibility::FullTransitive, &mut Budget::new(STEP_WORK));
+    assert!((0..20).all(|_| advance().is_pending()));
+    assert!(matches!(advance(), Poll::Ready(Verdict::Incompatible(text)) if text.contains("type String")));
+}
+
+#[test]
+fn a_version_that_arrives_during_a_check_is_taken_into_account() {
+    let mut registrar = Registrar::new();
+    (0..5).for_each(|version| put(&mut registrar, version, &large(&format!("f{version}"))));
+    assert_eq!(dry_run(&mut registrar, topic(), json("new")), None);
+    put(&mut registrar, 5, &json("new"));
+    assert_eq!(drain(&mut registrar).0, [Ok(Verdict::Registered(5))], "SchemaCheck I2");
+}
+
+#[test]
+fn one_tenants_checks_neither_hold_up_nor_lock_out_another_tenant() {
+    let mut registrar = Registrar::new();
+    (0..5).for_each(|version| put(&mut registrar, version, &large(&format!("f{version}"))));
+    for _ in 0..queue::REQUESTS_MAX {
+        assert_eq!(dry_run(&mut registrar, topic(), json("f0")), None);
+    }
+    assert!(matches!(dry_run(&mut registrar, topic(), json("f0")), Some(Err((Why::NotReady, _)))), "FairQueue I2");
+    assert_eq!(dry_run(&mut registrar, TopicName::parse("globex/events/t").unwrap(), json("a")), None);
+    let finished: Vec<_> = (0..2).flat_map(|_| registrar.on_deadline(NOW, &core(), &mut Outbox::new())).collect();
+    assert!(matches!(&finished[..], [one] if one.topic.tenant().as_str() == "globex"), "FairQueue I1");
+
+    let late = Now { mono: NOW.mono + CHECK_TIME_MAX, ..NOW };
+    while registrar.next_deadline().is_some() {
+        let expired = registrar.on_deadline(late, &core(), &mut Outbox::new());
+        assert!(expired.iter().all(|one| matches!(one.outcome, Err((Why::NotReady, _)))));
+    }
+    assert_eq!(dry_run(&mut registrar, topic(), large("f4")), Some(Ok(Verdict::Registered(4))));
 }

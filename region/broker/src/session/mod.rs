@@ -21,7 +21,7 @@ pub(crate) mod listing_queue;
 mod login;
 pub(crate) mod lookup;
 mod name_scan;
-mod pattern;
+pub(crate) mod pattern;
 mod produce;
 mod pulsar;
 mod queries;

@@ -1,36 +1,62 @@
 //! Registering and reading schemas.
 
+use crate::admin_command::{AdminReply, FailureKind};
 use crate::broker::Broker;
 use crate::fact::{Refusal, Why};
 use crate::io::ConnId;
 use crate::registrar::{Brought, Registered, SchemaWait};
-use crate::schema::{NO_STRUCTURE, is_registrable};
+use crate::schema::{NO_STRUCTURE, Verdict, is_registrable};
 use crate::session::speech::code;
-use crate::topic::call::{Handle, TopicCall};
+use crate::topic::admin;
+use crate::topic::call::{Handle, TopicCall, failure_kind};
 use base::{Now, TopicName};
 use bytes::Bytes;
 use tenancy::{Object, Operation};
 use wire::commands;
 use wire::pulsar::{CommandGetOrCreateSchema, CommandGetSchema, Schema};
 
+/// No more definitions are copied for a connection with this many unread bytes. The server closes it at half as many.
+const UNREAD_BYTES_MAX: u64 = 32 << 20;
+
 impl Broker {
     /// Registers a schema unless it is known, then goes on with `then`.
     pub(crate) fn with_schema(&mut self, now: Now, conn: ConnId, topic: &TopicName, schema: Schema, then: SchemaWait) {
-        let Self { sessions, schemas, core, out, .. } = self;
         // Whoever must register has the right to produce proven; a consumer without it reads with what is there.
-        let may = || {
-            let may = sessions.may(conn, core, Operation::PutSchema, Object::Topic(topic));
-            may.map_err(|denied| (Why::Unauthorized, denied.to_string()))
-        };
-        let new = Brought { topic: topic.clone(), schema, then };
-        let registered = schemas.register(now, new, may, core, out);
+        let permission = self.sessions.may(conn, &self.core, Operation::PutSchema, Object::Topic(topic));
+        let permission = permission.map_err(|denied| (Why::Unauthorized, denied.to_string()));
+        self.register_schema(now, Brought { topic: topic.clone(), schema, permission, then });
+    }
+
+    pub(crate) fn register_schema(&mut self, now: Now, new: Brought) {
+        let registered = self.schemas.register(now, new, &self.core, &mut self.out);
         self.go_on(now, registered);
+    }
+
+    /// Continues the checks that did not fit into one step, and answers overdue questions.
+    pub(crate) fn on_schemas_deadline(&mut self, now: Now) {
+        for registered in self.schemas.on_deadline(now, &self.core, &mut self.out) {
+            self.go_on(now, Some(registered));
+        }
+        self.answer_schema_questions(now, None);
     }
 
     /// What waited for a schema goes on, if it need not wait for longer.
     pub(crate) fn go_on(&mut self, now: Now, registered: Option<Registered>) {
-        let Some(Registered { topic, then, version }) = registered else { return };
+        let Some(Registered { topic, then, outcome }) = registered else { return };
+        let version = outcome.clone().and_then(|verdict| match verdict {
+            Verdict::Registered(version) => Ok(Some(version)),
+            Verdict::Compatible => Ok(None),
+            Verdict::Invalid(why) => Err((Why::Schema, format!("topic {topic} does not take this schema: {why}"))),
+            Verdict::Incompatible(text) => Err((Why::Schema, text)),
+        });
         match (then, version) {
+            (SchemaWait::Cancelled, _) => (),
+            (SchemaWait::Admin { id, .. }, _) => match outcome {
+                Ok(verdict) => admin::reply(&mut self.out, id, AdminReply::Schema(verdict)),
+                Err((Why::Schema, text)) => admin::reply(&mut self.out, id, AdminReply::Schema(Verdict::Invalid(text))),
+                Err((Why::BacklogRefuses, text)) => admin::fail(&mut self.out, id, FailureKind::TooMany, text),
+                Err((why, text)) => admin::fail(&mut self.out, id, failure_kind(why), text),
+            },
             (SchemaWait::Call { create, mut call }, Ok(version)) => {
                 if let TopicCall::Produce(spec) = &mut call {
                     spec.schema_version = version;
@@ -92,11 +118,11 @@ impl Broker {
     pub(crate) fn on_get_schema(&mut self, now: Now, conn: ConnId, command: CommandGetSchema) {
         let outcome = self.find_schema(conn, &command);
         // Another region's schema may come behind the message that names it.
-        let may_come = matches!(outcome, Err((Why::NoTopic, _)))
-            && command.schema_version.is_some()
-            && TopicName::parse(&command.topic).is_ok_and(|topic| self.core.is_replicated(&topic));
+        let topic = || TopicName::parse(&command.topic).ok().filter(|topic| self.core.is_replicated(topic));
+        let version = command.schema_version.as_ref().and_then(|bytes| version_of(bytes).ok());
+        let awaited = if matches!(outcome, Err((Why::NoTopic, _))) { topic().zip(version) } else { None };
         let request_id = command.request_id;
-        if !may_come || self.schema_questions.keep(now, conn, command).is_some() {
+        if !awaited.is_some_and(|awaited| self.schema_questions.keep(now, conn, awaited, command)) {
             self.answer_schema(conn, request_id, outcome);
         }
     }
@@ -111,6 +137,9 @@ impl Broker {
 
     pub(crate) fn find_schema(&mut self, conn: ConnId, command: &CommandGetSchema) -> Result<(Schema, u64), Refusal> {
         let topic = self.permitted_topic(conn, &command.topic, Operation::GetSchema)?;
+        if self.out.outstanding(conn) > UNREAD_BYTES_MAX {
+            return Err((Why::NotReady, "this connection is not reading its responses".to_owned()));
+        }
         let found = match &command.schema_version {
             None => self.schemas.known.latest(&topic),
             Some(bytes) => {

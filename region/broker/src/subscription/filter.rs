@@ -7,7 +7,8 @@
 //! keys gets these alone, and the others stay for whoever comes after it.
 //!
 //! **Invariants**
-//! - I1  one call of a subscription looks at messages of about [`WORK_MAX`] bytes and conditions, then lets others run.
+//! - I1  one call of a subscription does about [`WORK_MAX`] of work, then lets others run.
+//! - I2  an entry that needs more than [`ENTRY_WORK_MAX`] is delivered without being looked at further.
 //!
 //! **Not here**  Rules (`filter_text`, `filter_rule`); where entries are looked at (`deliver`).
 
@@ -27,8 +28,10 @@ pub const FILTERS: [&str; 1] = ["jms"];
 /// The property of a subscription that holds its rule.
 pub const RULE_PROPERTY: &str = "jms.selector";
 
-/// Bytes of metadata, and of what stands before a batch's message, that one call may look at for every condition.
-const WORK_MAX: u64 = 4 << 20;
+/// The work of one call. One unit is about a nanosecond.
+const WORK_MAX: u64 = 256 << 10;
+/// The work for one entry. The longest rule needs about a fifth of it for the 64 KiB of properties that a message may have.
+const ENTRY_WORK_MAX: u64 = 24 << 20;
 /// What looking at one message costs besides its bytes.
 const MESSAGE_WORK: u64 = 64;
 
@@ -134,23 +137,19 @@ impl Filter {
     fn passes(&mut self, body: &Bytes, hints: &PayloadHints) -> bool {
         let Some(rule) = self.rule.as_ref().and_then(|own| own.rule.as_ref()) else { return true };
         let Ok(labels) = Labels::of_entry(body) else { return true };
-        let weight = rule.names.len() as u64;
+        let limit = self.work + ENTRY_WORK_MAX;
+        let mut passes = |message: &Labels<'_>, batch: Option<&Labels<'_>>| {
+            self.work += MESSAGE_WORK + rule.work(message, batch);
+            self.work > limit || rule.passes(message, batch) // I2
+        };
         if !hints.is_batch {
-            self.work += weight * weigh(&labels);
-            return rule.passes(&labels, None);
+            return passes(&labels, None);
         }
         if hints.compression != 0 || hints.has_encryption_keys {
             return true;
         }
-        let Ok(batch) = BatchLabels::new(body) else { return true };
-        for message in batch {
-            let Ok(message) = message else { return true };
-            self.work += MESSAGE_WORK + weight * weigh(&message);
-            if rule.passes(&message, Some(&labels)) {
-                return true;
-            }
-        }
-        false
+        let Ok(mut batch) = BatchLabels::new(body) else { return true };
+        batch.any(|message| message.ok().is_none_or(|message| passes(&message, Some(&labels))))
     }
 
     /// An entry was acknowledged instead of sent, with so many messages.
@@ -171,10 +170,6 @@ impl Filter {
     pub(super) fn take_dropped(&mut self) -> bool {
         std::mem::take(&mut self.has_dropped)
     }
-}
-
-fn weigh(labels: &Labels<'_>) -> u64 {
-    labels.properties.iter().map(|(name, value)| (name.len() + value.len()) as u64).sum()
 }
 
 impl Subscription {

@@ -4,11 +4,13 @@
 //! property that a message lacks is neither true nor false, and a message passes only when the whole rule is true.
 //!
 //! **Invariants**
-//! - I1  one look at a message costs time that grows with the rule plus the labels, times the conditions that search in texts:
-//!   no condition goes back and forth in a value.
+//! - I1  a value is parsed as a number once and scanned for patterns once, however many conditions name it. So the work for one
+//!   message is at most [`Rule::work`].
 //!
 //! **Not here**  How a rule is written (`filter_text`).
 
+use super::filter_like::LikeSet;
+use std::cell::OnceCell;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use wire::payload::Labels;
@@ -16,12 +18,21 @@ use wire::payload::Labels;
 /// The name by which a rule asks for a message's key; no key is an empty one.
 pub(super) const KEY_NAME: &str = "JMSXGroupID";
 
+/// The work for each byte of a message's labels, apart from LIKE patterns. One unit is about a nanosecond.
+const BYTE_WORK: usize = 4;
+/// A property costs as much as this many bytes besides its own.
+const PROPERTY_BYTES: usize = 8;
+
 /// A whole rule.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Rule {
-    pub root: Node,
+pub(crate) struct Rule {
+    pub(super) root: Node,
     /// What the rule asks for, ascending; conditions name them by index.
-    pub names: Vec<String>,
+    pub(super) names: Vec<String>,
+    /// The LIKE patterns on each name.
+    pub(super) patterns: Vec<Option<LikeSet>>,
+    /// The length of the rule as text.
+    pub(super) bytes: usize,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -42,7 +53,8 @@ pub(super) enum Test {
     /// It is a number that stands so to this one.
     Number(Compare, Number),
     Flag(bool),
-    Like(Pattern),
+    /// It matches the pattern with this index among those on its name.
+    Like(usize),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,46 +87,22 @@ impl Number {
     }
 }
 
-/// `%` stands for any text, `_` for one character.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Pattern {
-    /// What the value begins with; the whole pattern when there is no `%`.
-    pub start: Vec<Option<char>>,
-    /// What stands somewhere between, in this order; only plain text (I1).
-    pub middle: Vec<String>,
-    /// What it ends with; `None`: there is no `%`.
-    pub end: Option<Vec<Option<char>>>,
-}
-
-impl Pattern {
-    fn matches(&self, value: &str) -> bool {
-        let Some(mut rest) = without_start(value, &self.start) else { return false };
-        let Some(end) = &self.end else { return rest.is_empty() };
-        for part in &self.middle {
-            let Some((_, behind)) = rest.split_once(part.as_str()) else { return false };
-            rest = behind;
-        }
-        let mut from_behind = rest.chars().rev();
-        end.iter().rev().all(|wanted| fits(*wanted, from_behind.next()))
-    }
-}
-
-fn fits(wanted: Option<char>, found: Option<char>) -> bool {
-    found.is_some_and(|found| wanted.is_none_or(|wanted| wanted == found))
-}
-
-fn without_start<'v>(value: &'v str, start: &[Option<char>]) -> Option<&'v str> {
-    let mut chars = value.chars();
-    start.iter().all(|wanted| fits(*wanted, chars.next())).then_some(chars.as_str())
+/// The value of a name in one message, and what was derived from it so far (I1).
+struct Value<'a> {
+    text: &'a str,
+    patterns: Option<&'a LikeSet>,
+    number: OnceCell<Option<Number>>,
+    matches: OnceCell<Vec<bool>>,
 }
 
 impl Test {
-    fn holds(&self, value: &str) -> Option<bool> {
+    fn holds(&self, value: &Value<'_>) -> Option<bool> {
+        let text = value.text;
         match self {
             Self::IsThere => Some(true),
-            Self::OneOf(texts) => Some(texts.contains(value)),
+            Self::OneOf(texts) => Some(texts.contains(text)),
             Self::Number(compare, number) => {
-                let order = Number::parse(value)?.compare(*number)?;
+                let order = (*value.number.get_or_init(|| Number::parse(text)))?.compare(*number)?;
                 Some(match compare {
                     Compare::Equal => order.is_eq(),
                     Compare::Less => order.is_lt(),
@@ -123,23 +111,26 @@ impl Test {
                     Compare::GreaterOrEqual => order.is_ge(),
                 })
             }
-            Self::Flag(wanted) if value.eq_ignore_ascii_case("true") => Some(*wanted),
-            Self::Flag(wanted) if value.eq_ignore_ascii_case("false") => Some(!*wanted),
+            Self::Flag(wanted) if text.eq_ignore_ascii_case("true") => Some(*wanted),
+            Self::Flag(wanted) if text.eq_ignore_ascii_case("false") => Some(!*wanted),
             Self::Flag(_) => None,
-            Self::Like(pattern) => Some(pattern.matches(value)),
+            Self::Like(index) => {
+                let patterns = value.patterns?;
+                value.matches.get_or_init(|| patterns.matches(text)).get(*index).copied()
+            }
         }
     }
 }
 
 impl Node {
     /// `None`: neither true nor false.
-    fn holds(&self, values: &[Option<&str>]) -> Option<bool> {
+    fn holds(&self, values: &[Option<Value<'_>>]) -> Option<bool> {
         match self {
             Self::All(nodes) => all(nodes.iter().map(|node| node.holds(values))),
             // De Morgan: some is true unless all are false.
             Self::Any(nodes) => all(nodes.iter().map(|node| node.holds(values).map(|held| !held))).map(|none| !none),
             Self::Not(node) => node.holds(values).map(|held| !held),
-            Self::Has(name, test) => match values.get(*name).copied().flatten() {
+            Self::Has(name, test) => match values.get(*name).and_then(Option::as_ref) {
                 Some(value) => test.holds(value),
                 None => (*test == Test::IsThere).then_some(false),
             },
@@ -163,7 +154,7 @@ fn all(held: impl Iterator<Item = Option<bool>>) -> Option<bool> {
 impl Rule {
     /// Whether a message with these labels passes. A message of a batch has the labels of its `batch`, too, where it says nothing
     /// itself.
-    pub(super) fn passes(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> bool {
+    pub(crate) fn passes(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> bool {
         let mut values: Vec<Option<&str>> = vec![None; self.names.len()];
         let labels = batch.into_iter().chain([message]);
         for labels in labels {
@@ -177,7 +168,20 @@ impl Rule {
             let key = message.key.as_ref().or_else(|| batch?.key.as_ref());
             *key_value = Some(key.and_then(|key| std::str::from_utf8(key).ok()).unwrap_or(""));
         }
-        self.root.holds(&values) == Some(true)
+        let values = values.into_iter().zip(&self.patterns).map(|(text, patterns)| {
+            Some(Value { text: text?, patterns: patterns.as_ref(), number: OnceCell::new(), matches: OnceCell::new() })
+        });
+        self.root.holds(&values.collect::<Vec<_>>()) == Some(true)
+    }
+
+    /// An upper bound on the work of [`Self::passes`].
+    pub(super) fn work(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> u64 {
+        let size = |labels: &Labels<'_>| {
+            let properties = labels.properties.iter().map(|(name, value)| PROPERTY_BYTES + name.len() + value.len());
+            properties.sum::<usize>() + labels.key.as_ref().map_or(0, |key| key.len())
+        };
+        let like_work = self.patterns.iter().flatten().map(LikeSet::work_per_byte).max().unwrap_or(0);
+        (self.bytes + (BYTE_WORK + like_work) * (size(message) + batch.map_or(0, size))) as u64
     }
 
     fn index(&self, name: &str) -> Option<usize> {

@@ -12,7 +12,8 @@
 //!
 //! **Not here**  What a rule means (`filter_rule`).
 
-use super::filter_rule::{Compare, Node, Number, Pattern, Rule, Test};
+use super::filter_like::LikeSet;
+use super::filter_rule::{Compare, Node, Number, Rule, Test};
 use std::collections::BTreeSet;
 
 /// Bytes of one rule.
@@ -114,7 +115,7 @@ fn quoted(text: &str, quote: char, at: usize) -> Result<(String, &str), RuleErro
 }
 
 /// Reads a rule.
-pub(super) fn parse(text: &str) -> Result<Rule, RuleError> {
+pub(crate) fn parse(text: &str) -> Result<Rule, RuleError> {
     if text.len() > RULE_BYTES_MAX {
         return Err(RuleError::TooLong { bytes: text.len() }); // I1
     }
@@ -125,10 +126,15 @@ pub(super) fn parse(text: &str) -> Result<Rule, RuleError> {
         _ => None,
     });
     let names: BTreeSet<String> = names.collect();
-    let mut reader = Reader { tokens, next: 0, names: names.into_iter().collect() };
+    let mut reader =
+        Reader { tokens, next: 0, patterns: vec![Vec::new(); names.len()], names: names.into_iter().collect() };
     let root = reader.any(0)?;
     match reader.peek() {
-        (_, Token::End) => Ok(Rule { root, names: reader.names }),
+        (_, Token::End) => {
+            let patterns =
+                reader.patterns.iter().map(|patterns| (!patterns.is_empty()).then(|| LikeSet::new(patterns)));
+            Ok(Rule { root, patterns: patterns.collect(), names: reader.names, bytes: text.len() })
+        }
         (at, token) => {
             wrong(at, format!("the rule is complete before {}; join conditions with AND or OR", show(&token)))
         }
@@ -153,6 +159,8 @@ struct Reader {
     tokens: Vec<Placed>,
     next: usize,
     names: Vec<String>,
+    /// The LIKE patterns on each name.
+    patterns: Vec<Vec<String>>,
 }
 
 impl Reader {
@@ -237,7 +245,10 @@ impl Reader {
             Token::Word(word) if word.eq_ignore_ascii_case("IN") => Node::Has(index, Test::OneOf(self.list()?)),
             Token::Word(word) if word.eq_ignore_ascii_case("LIKE") => {
                 let text_at = self.peek().0;
-                Node::Has(index, Test::Like(pattern(&self.text()?, text_at)?))
+                let pattern = self.text()?;
+                check_pattern(&pattern, text_at)?;
+                self.patterns[index].push(pattern);
+                Node::Has(index, Test::Like(self.patterns[index].len() - 1))
             }
             Token::Word(word) if word.eq_ignore_ascii_case("BETWEEN") => {
                 let low = Node::Has(index, Test::Number(Compare::GreaterOrEqual, self.number()?));
@@ -305,14 +316,11 @@ fn negated(node: Node, is_negated: bool) -> Node {
     if is_negated { Node::Not(Box::new(node)) } else { node }
 }
 
-fn pattern(text: &str, at: usize) -> Result<Pattern, RuleError> {
-    let chars = |part: &str| part.chars().map(|c| Some(c).filter(|c| *c != '_')).collect();
-    let mut parts = text.split('%');
-    let start = parts.next().map(chars).unwrap_or_default();
-    let end = parts.next_back().map(chars);
-    let middle: Vec<String> = parts.filter(|part| !part.is_empty()).map(str::to_owned).collect();
-    if middle.iter().any(|part| part.contains('_')) {
+/// Older versions cannot match `_` between two `%`, and would let every message pass after a rollback.
+fn check_pattern(text: &str, at: usize) -> Result<(), RuleError> {
+    let middle = text.split_once('%').and_then(|(_, rest)| rest.rsplit_once('%'));
+    if middle.is_some_and(|(middle, _)| middle.contains('_')) {
         return wrong(at, "'_' may stand before the first '%' or behind the last one, not between two");
     }
-    Ok(Pattern { start, middle, end })
+    Ok(())
 }

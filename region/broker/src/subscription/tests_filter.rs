@@ -5,6 +5,7 @@ use super::tests_bed::{Bed, Cache, Draft, OPTIONS, pair};
 use super::{SubType, check_rule};
 use bytes::Bytes;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use std::collections::BTreeMap;
 use wire::payload::{BatchBuilder, Labels, build_body};
 use wire::pulsar::{CompressionType, MessageMetadata, SingleMessageMetadata};
@@ -93,25 +94,52 @@ fn long_and_deep_rules_are_refused() {
     assert!(parse(&wide).is_ok(), "many conditions side by side are no depth");
 }
 
+#[test]
+fn patterns_on_one_property_do_not_disturb_each_other() {
+    let codes: Vec<String> = (0..150).map(|n| format!("a LIKE '%<{n}>%'")).collect();
+    let any = codes.join(" OR ");
+    assert!((0..150).all(|n| passes(&any, &[("a", &format!("ü<<{n}>>"))])));
+    assert!(!passes(&any, &[("a", "<150><>")]));
+    assert!(passes("a LIKE '_' AND NOT a LIKE '__' AND b LIKE '' AND NOT a LIKE ''", &[("a", "€"), ("b", "")]));
+}
+
+#[test]
+fn the_work_for_a_message_is_far_below_conditions_times_bytes() {
+    let value = "1".repeat(64_000);
+    let labels = Labels { properties: vec![("a", &value)], key: None };
+    for condition in ["a LIKE '%12%'", "a < 1.5"] {
+        let rule = parse(&vec![condition; 200].join(" OR ")).unwrap();
+        assert!(!rule.passes(&labels, None));
+        assert!(rule.work(&labels, None) < 15 * 64_000, "Rule I1, LikeSet I1: {}", rule.work(&labels, None));
+    }
+}
+
+fn selectors() -> impl Strategy<Value = String> {
+    let condition = prop_oneof![
+        "(a|b|JMSXGroupID) (NOT )?LIKE '[ab%_ü]{0,40}'",
+        "[ab] (=|<>|<|>=) -?[0-9]{1,2}",
+        "[ab] (IS NULL|= TRUE|IN \\('a', '1'\\)|BETWEEN 1 AND 9)",
+    ];
+    condition.prop_recursive(4, 16, 2, |inner| {
+        (inner.clone(), "(AND|OR)( NOT)?", inner).prop_map(|(left, join, right)| format!("({left} {join} {right})"))
+    })
+}
+
 proptest! {
+    #![proptest_config(ProptestConfig { cases: 1_000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
     #[test]
-    fn any_text_is_a_rule_or_a_named_error(text in "[a-z'\"%_()=<> .0-9,ANDORTILKEü-]{0,60}", value in "\\PC{0,20}") {
-        if let Ok(rule) = parse(&text) {
-            rule.passes(&Labels { properties: vec![("a", &value)], key: None }, None);
-        }
+    fn fuzz_properties_hold_for_selectors_and_for_any_text(
+        text in prop_oneof![selectors(), "[a-z'\"%_()=<> .0-9,ANDORTILKEü-]{0,60}"],
+        value in prop_oneof!["[ab1ü]{0,4}", "\\PC{0,20}"],
+    ) {
+        crate::fuzz::selector(format!("{text}\n{value}").as_bytes());
     }
 
     #[test]
-    fn a_pattern_matches_as_its_definition_says(pattern in "[ab%]{0,6}", value in "[ab]{0,7}") {
-        fn matches(pattern: &[u8], value: &[u8]) -> bool {
-            match pattern.split_first() {
-                None => value.is_empty(),
-                Some((b'%', rest)) => (0..=value.len()).any(|skipped| matches(rest, &value[skipped..])),
-                Some((first, rest)) => value.first() == Some(first) && matches(rest, &value[1..]),
-            }
-        }
-        let expected = matches(pattern.as_bytes(), value.as_bytes());
-        prop_assert_eq!(passes(&format!("a LIKE '{pattern}'"), &[("a", &value)]), expected);
+    fn a_pattern_matches_as_its_definition_says(pattern in "[aüö%%_]{0,5}", value in "[aüö€]{0,5}", padding in 0..70usize) {
+        let padding = "x".repeat(padding);
+        crate::fuzz::selector(format!("{padding}{pattern}\n{padding}{value}").as_bytes());
     }
 }
 
@@ -212,6 +240,33 @@ fn costly_looks_end_a_call_and_hold_nothing_back_for_ever() {
     assert_eq!(bed.delivered.len(), 1, "filter I1");
     bed.settle();
     assert_eq!(bed.got(1), bed.published);
+}
+
+#[test]
+fn many_patterns_on_one_property_count_towards_the_budget_of_a_call() {
+    let long: &str = "y".repeat(8_000).leak();
+    let mut bed = Bed::new();
+    let many: Vec<String> = (0..200).map(|n| format!("p LIKE '%yx{n}%'")).collect();
+    bed.set_rule(&format!("{} OR p LIKE '%y'", many.join(" OR ")));
+    (0..20).for_each(|_| bed.add(&Draft { properties: vec![("p", long)], ..Draft::default() }));
+    bed.settle();
+    bed.join(Bed::spec(1, SubType::Shared)).unwrap();
+    bed.act(|sub, env| sub.handle_flow(super::tests_bed::key(1), 100, env)).unwrap();
+    assert_eq!(bed.delivered.len(), 2, "filter I1");
+    (0..20).for_each(|_| bed.pass(1));
+    assert_eq!(bed.got(1), bed.published);
+}
+
+#[test]
+fn a_batch_that_costs_too_much_goes_whole() {
+    let mut bed = Bed::new();
+    bed.set_rule(&format!("color = '{}'", "x".repeat(4_000)));
+    for messages in [1_000, 10_000] {
+        bed.add_body(&batch(&vec!["blue"; messages as usize], CompressionType::None), messages);
+    }
+    bed.settle();
+    bed.consumer(1, SubType::Shared, 100);
+    assert_eq!(bed.got(1), bed.published[1..], "filter I2");
 }
 
 #[test]

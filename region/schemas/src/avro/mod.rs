@@ -1,23 +1,29 @@
 //! Avro definitions as a table of types.
 //!
-//! **What**  [`Definition::parse`] reads the JSON of a definition; named types are resolved, so that a type is the same wherever it is
+//! **What**  [`Definition::read`] reads the JSON of a definition; named types are resolved, so that a type is the same wherever it is
 //! defined first. What does not matter for resolution (documentation, logical types, order) is left out.
 //!
 //! **Invariants**
 //! - I1  every number in the table names one of its types.
+//! - I2  time and memory are linear in the size of the JSON. Names are compared by a 64-bit hash, so a long namespace is not copied
+//!   into each name that inherits it, and messages quote at most 100 characters of a name.
 //!
 //! **Not here**  Which definitions go together (`resolution`).
 
 mod resolution;
 
-use crate::DEPTH_MAX;
-use serde_json::{Map, Value};
+pub(crate) use resolution::Resolution;
+
+use crate::json::Json;
+use crate::{DEPTH_MAX, hash};
 use std::collections::BTreeMap;
 
 /// Place of a type in the table.
 type At = usize;
+/// The hash of a field's name or of a type's full name.
+type NameId = u64;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 enum Shape {
     Null,
     Boolean,
@@ -29,29 +35,78 @@ enum Shape {
     String,
     Array(At),
     Map(At),
-    Union(Vec<At>),
-    Fixed { name: Name, size: u64 },
-    Enum { name: Name },
-    Record { name: Name, fields: Vec<Field> },
+    Union(Box<Union>),
+    Fixed { name: Box<Name>, size: u64 },
+    Enum { name: Box<Name> },
+    Record(Box<Record>),
+}
+
+#[derive(Debug)]
+struct Union {
+    branches: Vec<At>,
+    /// The branches that are named types.
+    by_name: Index,
+}
+
+#[derive(Debug)]
+struct Record {
+    name: Name,
+    fields: Vec<Field>,
+    /// The types of the fields.
+    by_name: Index,
 }
 
 /// A name with its namespace, and the aliases under which a reader knows it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 struct Name {
-    full: String,
-    aliases: Vec<String>,
+    id: NameId,
+    /// Sorted.
+    aliases: Vec<NameId>,
+    /// For messages; shortened.
+    shown: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 struct Field {
-    name: String,
-    aliases: Vec<String>,
+    /// For messages; shortened.
+    shown: String,
+    /// Its name, then its aliases.
+    names: Vec<NameId>,
     has_default: bool,
     at: At,
 }
 
+/// Types by name.
+#[derive(Debug, Default)]
+struct Index(Vec<(NameId, At)>);
+
+impl Index {
+    fn new(mut entries: Vec<(NameId, At)>) -> Self {
+        entries.sort_unstable();
+        Self(entries)
+    }
+
+    fn get(&self, name: NameId) -> Option<At> {
+        self.0.binary_search_by_key(&name, |(id, _)| *id).ok().map(|index| self.0[index].1)
+    }
+
+    fn duplicate(&self) -> Option<NameId> {
+        self.0.array_windows().find(|[a, b]| a.0 == b.0).map(|[a, _]| a.0)
+    }
+}
+
+impl Shape {
+    fn name(&self) -> Option<&Name> {
+        match self {
+            Self::Fixed { name, .. } | Self::Enum { name } => Some(name),
+            Self::Record(record) => Some(&record.name),
+            _ => None,
+        }
+    }
+}
+
 /// One definition.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) struct Definition {
     types: Vec<Shape>,
     root: At,
@@ -59,10 +114,9 @@ pub(crate) struct Definition {
 
 impl Definition {
     /// Reads a definition.
-    pub(crate) fn parse(data: &[u8]) -> Result<Self, String> {
-        let value = read_json(data)?;
+    pub(crate) fn read(json: &Json) -> Result<Self, String> {
         let mut reader = Reader { types: Vec::new(), named: BTreeMap::new() };
-        let root = reader.read(&value, "", 0)?;
+        let root = reader.read(json, Namespace::NONE, 0)?;
         Ok(Self { types: reader.types, root })
     }
 
@@ -71,47 +125,26 @@ impl Definition {
     }
 }
 
-fn read_json(data: &[u8]) -> Result<Value, String> {
-    let data = data.strip_prefix(b"\xef\xbb\xbf").unwrap_or(data);
-    serde_json::from_slice(data).map_err(|error| format!("it is not JSON: {error}"))
+/// The id of a JSON Schema, as Java clients before 2.1 sent it; empty when it has none.
+pub(crate) fn json_schema_id(json: &Json) -> Option<&str> {
+    let is_one = json.text("type") == Some("object") && json.get("fields").is_none();
+    is_one.then(|| json.text("id").unwrap_or_default())
 }
 
-/// Whether this is a JSON Schema, as Java clients before 2.1 sent it.
-pub(crate) fn is_json_schema(data: &[u8]) -> bool {
-    json_schema_id(data).is_some()
-}
-
-/// The id of a JSON Schema, empty when it has none.
-pub(crate) fn json_schema_id(data: &[u8]) -> Option<String> {
-    let Ok(Value::Object(map)) = read_json(data) else { return None };
-    let is_one = map.get("type").is_some_and(|kind| kind == "object") && !map.contains_key("fields");
-    is_one.then(|| map.get("id").and_then(Value::as_str).unwrap_or_default().to_owned())
-}
-
-/// The JSON of a definition without what makes no difference: comments, the order of keys, and primitive types written as objects.
-pub(crate) fn essence(data: &[u8]) -> Option<Value> {
-    read_json(data).ok().map(|value| strip(value, 0))
-}
-
-fn strip(value: Value, depth: usize) -> Value {
-    if depth > 4 * DEPTH_MAX {
-        return value;
-    }
-    match value {
-        Value::Array(list) => Value::Array(list.into_iter().map(|item| strip(item, depth + 1)).collect()),
-        Value::Object(map) => {
-            let kept = map.into_iter().filter(|(key, _)| key != "doc");
-            let stripped: Map<String, Value> = kept
-                .map(|(key, value)| if key == "default" { (key, value) } else { (key, strip(value, depth + 1)) })
-                .collect();
-            match stripped.get("type") {
-                Some(Value::String(name)) if stripped.len() == 1 && primitive(name).is_some() => {
-                    Value::String(name.clone())
-                }
-                _ => Value::Object(stripped),
-            }
+/// Removes what makes no difference between two definitions: comments, and the object around a primitive type.
+pub(crate) fn normalize(json: &mut Json) {
+    match json {
+        Json::List(items) => items.iter_mut().for_each(normalize),
+        Json::Object(members) => {
+            let mut kept = std::mem::take(members).into_vec();
+            kept.retain(|(key, _)| &**key != "doc");
+            kept.iter_mut().filter(|(key, _)| &**key != "default").for_each(|(_, value)| normalize(value));
+            *json = match &kept[..] {
+                [(key, Json::Text(name))] if &**key == "type" && primitive(name).is_some() => Json::Text(name.clone()),
+                _ => Json::Object(kept.into()),
+            };
         }
-        other => other,
+        _ => (),
     }
 }
 
@@ -129,10 +162,36 @@ fn primitive(name: &str) -> Option<Shape> {
     })
 }
 
+/// A namespace, hashed once where it is written (I2).
+#[derive(Clone, Copy)]
+struct Namespace<'a> {
+    text: &'a str,
+    /// `None`: there is no namespace.
+    id: Option<u64>,
+}
+
+impl<'a> Namespace<'a> {
+    const NONE: Self = Self { text: "", id: None };
+
+    fn new(text: &'a str) -> Self {
+        Self { text, id: (!text.is_empty()).then(|| hash(&text)) }
+    }
+
+    /// The namespace and the simple name that `name` has when it is written in this namespace.
+    fn split(self, name: &'a str) -> (Self, &'a str) {
+        name.rsplit_once('.').map_or((self, name), |(text, simple)| (Self { text, id: Some(hash(&text)) }, simple))
+    }
+
+    fn resolve(self, name: &'a str) -> NameId {
+        let (space, simple) = self.split(name);
+        hash(&(space.id, simple))
+    }
+}
+
 /// Reads JSON into the table.
 struct Reader {
     types: Vec<Shape>,
-    named: BTreeMap<String, At>,
+    named: BTreeMap<NameId, At>,
 }
 
 impl Reader {
@@ -142,116 +201,105 @@ impl Reader {
     }
 
     /// Reads a type; `space` is the namespace around it.
-    fn read(&mut self, value: &Value, space: &str, depth: usize) -> Result<At, String> {
+    fn read(&mut self, json: &Json, space: Namespace<'_>, depth: usize) -> Result<At, String> {
         if depth > DEPTH_MAX {
             return Err(format!("it is nested deeper than {DEPTH_MAX} types"));
         }
-        match value {
-            Value::String(name) => self.named(name, space),
-            Value::Array(branches) => {
+        match json {
+            Json::Text(name) => self.named(name, space),
+            Json::List(branches) => {
                 let branches = branches.iter().map(|branch| self.read(branch, space, depth + 1));
-                let branches = branches.collect::<Result<_, _>>()?;
-                Ok(self.add(Shape::Union(branches)))
+                let branches: Vec<At> = branches.collect::<Result<_, _>>()?;
+                let named = branches.iter().filter_map(|at| Some((self.types[*at].name()?.id, *at)));
+                let by_name = Index::new(named.collect());
+                Ok(self.add(Shape::Union(Box::new(Union { branches, by_name }))))
             }
-            Value::Object(map) => self.object(map, space, depth),
-            _ => Err(format!("{value} is no type")),
+            Json::Object(_) => self.object(json, space, depth),
+            Json::Null => Err("null is no type".to_owned()),
+            Json::Bool(value) => Err(format!("{value} is no type")),
+            Json::Number(value) => Err(format!("{value} is no type")),
         }
     }
 
-    fn named(&mut self, name: &str, space: &str) -> Result<At, String> {
+    fn named(&mut self, name: &str, space: Namespace<'_>) -> Result<At, String> {
         if let Some(shape) = primitive(name) {
             return Ok(self.add(shape));
         }
-        let found = self.named.get(&full_name(name, space)).or_else(|| self.named.get(name));
-        found.copied().ok_or_else(|| format!("type '{name}' is not defined before it is used"))
+        let found = self.named.get(&space.resolve(name)).or_else(|| self.named.get(&Namespace::NONE.resolve(name)));
+        found.copied().ok_or_else(|| format!("type '{name:.100}' is not defined before it is used"))
     }
 
-    fn object(&mut self, map: &Map<String, Value>, space: &str, depth: usize) -> Result<At, String> {
-        let kind = map.get("type").ok_or("a type without \"type\"")?;
-        let Value::String(kind) = kind else {
+    fn object(&mut self, json: &Json, space: Namespace<'_>, depth: usize) -> Result<At, String> {
+        let kind = json.get("type").ok_or("a type without \"type\"")?;
+        let Json::Text(kind) = kind else {
             return self.read(kind, space, depth + 1); // {"type": {"type": …}}
         };
-        match kind.as_str() {
+        match &**kind {
             "array" => {
-                let items = self.read(map.get("items").ok_or("an array without \"items\"")?, space, depth + 1)?;
+                let items = self.read(json.get("items").ok_or("an array without \"items\"")?, space, depth + 1)?;
                 Ok(self.add(Shape::Array(items)))
             }
             "map" => {
-                let values = self.read(map.get("values").ok_or("a map without \"values\"")?, space, depth + 1)?;
+                let values = self.read(json.get("values").ok_or("a map without \"values\"")?, space, depth + 1)?;
                 Ok(self.add(Shape::Map(values)))
             }
             "fixed" => {
-                let size = map.get("size").and_then(Value::as_u64).ok_or("a fixed type without \"size\"")?;
-                self.define(map, space, |name| Shape::Fixed { name, size })
+                let size = if let Some(Json::Number(size)) = json.get("size") { size.as_u64() } else { None };
+                let size = size.ok_or("a fixed type without \"size\"")?;
+                self.define(name_of(json, space)?.0, |name| Shape::Fixed { name: Box::new(name), size })
             }
             "enum" => {
-                texts(map.get("symbols")).ok_or("an enum without \"symbols\"")?;
-                self.define(map, space, |name| Shape::Enum { name })
+                json.texts("symbols").ok_or("an enum without \"symbols\"")?;
+                self.define(name_of(json, space)?.0, |name| Shape::Enum { name: Box::new(name) })
             }
-            "record" | "error" => self.record(map, space, depth),
+            "record" | "error" => self.record(json, space, depth),
             name => self.named(name, space),
         }
     }
 
     /// Gives a named type its place.
-    fn define(
-        &mut self,
-        map: &Map<String, Value>,
-        space: &str,
-        shape: impl FnOnce(Name) -> Shape,
-    ) -> Result<At, String> {
-        let name = name_of(map, space)?;
-        let full = name.full.clone();
-        let at = self.add(shape(name));
-        match self.named.insert(full.clone(), at) {
-            None => Ok(at),
-            Some(_) => Err(format!("type '{full}' is defined twice")),
+    fn define(&mut self, name: Name, shape: impl FnOnce(Name) -> Shape) -> Result<At, String> {
+        if self.named.insert(name.id, self.types.len()).is_some() {
+            return Err(format!("type '{}' is defined twice", name.shown));
         }
+        Ok(self.add(shape(name)))
     }
 
-    fn record(&mut self, map: &Map<String, Value>, space: &str, depth: usize) -> Result<At, String> {
+    fn record(&mut self, json: &Json, space: Namespace<'_>, depth: usize) -> Result<At, String> {
+        let (name, inner) = name_of(json, space)?;
         // It has its place before its fields, which may name it.
-        let at = self.define(map, space, |name| Shape::Record { name, fields: Vec::new() })?;
-        let inner = name_of(map, space)?.full;
-        let inner = inner.rsplit_once('.').map_or("", |(space, _)| space);
-        let list = map.get("fields").and_then(Value::as_array).ok_or("a record without \"fields\"")?;
-        let mut read = Vec::with_capacity(list.len());
-        for field in list {
-            let name = field.get("name").and_then(Value::as_str).ok_or("a field without \"name\"")?;
-            let kind = field.get("type").ok_or_else(|| format!("field '{name}' has no \"type\""))?;
-            let at = self.read(kind, inner, depth + 1).map_err(|reason| format!("field '{name}': {reason}"))?;
-            let aliases = texts(field.get("aliases")).unwrap_or_default();
-            read.push(Field { name: name.to_owned(), aliases, has_default: field.get("default").is_some(), at });
+        let empty = |name| Shape::Record(Box::new(Record { name, fields: Vec::new(), by_name: Index::default() }));
+        let at = self.define(name, empty)?;
+        let mut fields = Vec::new();
+        for field in json.list("fields").ok_or("a record without \"fields\"")? {
+            let name = field.text("name").ok_or("a field without \"name\"")?;
+            let shown = format!("{name:.100}");
+            let kind = field.get("type").ok_or_else(|| format!("field '{shown}' has no \"type\""))?;
+            let at = self.read(kind, inner, depth + 1).map_err(|reason| format!("field '{shown}': {reason}"))?;
+            let names = std::iter::once(name).chain(field.texts("aliases").unwrap_or_default());
+            let names = names.map(|name| hash(&name)).collect();
+            fields.push(Field { shown, names, has_default: field.get("default").is_some(), at });
         }
-        let mut names: Vec<&str> = read.iter().map(|field| field.name.as_str()).collect();
-        names.sort_unstable();
-        if let Some([twice, _]) = names.array_windows().find(|[a, b]| a == b) {
-            return Err(format!("field '{twice}' is there twice"));
+        let by_name = Index::new(fields.iter().map(|field| (field.names[0], field.at)).collect());
+        if let Some(twice) = by_name.duplicate().and_then(|id| fields.iter().find(|field| field.names[0] == id)) {
+            return Err(format!("field '{}' is there twice", twice.shown));
         }
-        if let Shape::Record { fields, .. } = &mut self.types[at] {
-            *fields = read;
+        if let Shape::Record(record) = &mut self.types[at] {
+            (record.fields, record.by_name) = (fields, by_name);
         }
         Ok(at)
     }
 }
 
-fn texts(value: Option<&Value>) -> Option<Vec<String>> {
-    value?.as_array()?.iter().map(|text| text.as_str().map(str::to_owned)).collect()
-}
-
-fn full_name(name: &str, space: &str) -> String {
-    if name.contains('.') || space.is_empty() { name.to_owned() } else { format!("{space}.{name}") }
-}
-
-fn name_of(map: &Map<String, Value>, space: &str) -> Result<Name, String> {
-    let name = map
-        .get("name")
-        .and_then(Value::as_str)
-        .filter(|name| !name.is_empty())
-        .ok_or("a named type without \"name\"")?;
-    let space = map.get("namespace").and_then(Value::as_str).unwrap_or(space);
-    let full = full_name(name, space);
-    let aliases = texts(map.get("aliases")).unwrap_or_default();
-    let aliases = aliases.iter().map(|alias| full_name(alias, space)).collect();
-    Ok(Name { full, aliases })
+/// The name of a named type, and the namespace of the types inside it.
+fn name_of<'a>(json: &'a Json, around: Namespace<'a>) -> Result<(Name, Namespace<'a>), String> {
+    let name = json.text("name").filter(|name| !name.is_empty()).ok_or("a named type without \"name\"")?;
+    let space = json.text("namespace").map_or(around, Namespace::new);
+    let mut aliases: Vec<NameId> = json.texts("aliases").iter().flatten().map(|alias| space.resolve(alias)).collect();
+    aliases.sort_unstable();
+    let (own, simple) = space.split(name);
+    let dot = if own.id.is_some() { "." } else { "" };
+    let shown = format!("{:.100}{dot}{simple:.100}", own.text);
+    let inner = if own.text.is_empty() { Namespace::NONE } else { own };
+    Ok((Name { id: space.resolve(name), aliases, shown }, inner))
 }

@@ -2,6 +2,8 @@
 
 use crate::bed::{Bed, TOPIC, options};
 use bytes::Bytes;
+use std::time::Duration;
+use tenancy::TenantInfo;
 use wire::commands::schema_version_bytes;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::schema::Type;
@@ -141,6 +143,42 @@ fn a_schema_can_be_registered_by_itself_for_a_topic_that_exists() {
     bed.no_meta = true;
     bed.say(1, create(schema(Type::Json, "three")));
     assert_eq!(bed.refusal(1, &[TOPIC, "could not be stored"]), "registered 9 ServiceNotReady");
+}
+
+#[test]
+fn producers_with_large_schemas_join_over_several_steps_unless_they_have_left() {
+    let mut bed = bed();
+    let large = |id: u64| producer(id, schema(Type::Json, &"x".repeat(200_000 + id as usize)));
+    (1..=4).for_each(|id| bed.produce(1, large(id)));
+    bed.say(1, wire::pulsar::CommandCloseProducer { producer_id: 2, request_id: 7, ..Default::default() });
+    assert_eq!(bed.said(1), ["success 7"]);
+    bed.pass(Duration::ZERO);
+    assert_eq!(bed.said(1), ["producer 1 p1 schema 0", "producer 3 p3 schema 1", "producer 4 p4 schema 2"]);
+}
+
+#[test]
+fn schemas_count_towards_stored_bytes_while_they_are_written_and_after_a_restart() {
+    let mut bed = bed();
+    let limit =
+        |bed: &mut Bed, bytes| bed.set_tenant(&TenantInfo { max_stored_bytes: Some(bytes), ..Default::default() });
+    let sized = |id, topic: &str| CommandProducer {
+        topic: format!("{TOPIC}{topic}"),
+        ..producer(id, schema(Type::Json, &"x".repeat(1_000)))
+    };
+    limit(&mut bed, 2_000);
+    bed.hold_meta = true;
+    (1..=3).for_each(|id| bed.produce(1, sized(id, "")));
+    bed.produce(1, sized(4, "-other"));
+    let words = ["tenant acme", "maxStoredBytes", "erase schemas"];
+    assert_eq!(bed.refusal(1, &words), "error 4 ProducerBlockedQuotaExceededException", "Registrar I4");
+    bed.release_meta();
+    assert_eq!(bed.said(1).iter().filter(|line| line.ends_with("schema 0")).count(), 3, "they share one version");
+
+    limit(&mut bed, 1_000);
+    bed.restart();
+    bed.connect(1);
+    bed.produce(1, sized(5, ""));
+    assert_eq!(bed.refusal(1, &words), "error 5 ProducerBlockedQuotaExceededException");
 }
 
 #[test]

@@ -1,0 +1,95 @@
+//! Matches all LIKE patterns on one property in a single pass over its value.
+//!
+//! **What**  The Shift-And algorithm. Each pattern has a start bit and one bit per byte or `_`; a bit is set while the pattern matches
+//! the input up to there. `%` keeps the bit before it set. `_` takes the first byte of a character and stays set for the rest of it.
+//!
+//! **Invariants**
+//! - I1  each byte of the value costs one operation per 64 bytes of patterns, and nothing is scanned twice.
+//!
+//! **Tests**  `tests_filter.rs`.
+
+/// Rows of the table that do not belong to a literal byte.
+const START: usize = 0;
+/// The bits that survive the first byte of a character, and those that survive a continuation byte.
+const KEPT: [usize; 2] = [1, 2];
+/// The bits that such a byte advances to when no pattern contains it.
+const OTHER: [usize; 2] = [3, 4];
+
+/// The patterns on one property.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct LikeSet {
+    /// Rows of bits, all of the same length.
+    rows: Vec<Vec<u64>>,
+    /// The row of the bits that each byte advances to. UTF-8 uses 243 byte values, so a row number fits.
+    row_of: Box<[u8; 256]>,
+    /// The last bit of each pattern.
+    ends: Vec<usize>,
+}
+
+fn is_continuation(byte: u8) -> bool {
+    byte & 0xc0 == 0x80
+}
+
+fn set(row: &mut [u64], bit: usize) {
+    row[bit / 64] |= 1 << (bit % 64);
+}
+
+impl LikeSet {
+    pub(super) fn new(patterns: &[String]) -> Self {
+        let bits: usize = patterns.iter().map(|pattern| 1 + pattern.bytes().filter(|byte| *byte != b'%').count()).sum();
+        let words = bits.div_ceil(64);
+        let mut rows = vec![vec![0; words]; 5];
+        let mut row_of = Box::new(std::array::from_fn(|byte| OTHER[usize::from(is_continuation(byte as u8))] as u8));
+        let mut ends: Vec<usize> = Vec::new();
+        for pattern in patterns {
+            let mut bit = ends.last().map_or(0, |end| end + 1);
+            set(&mut rows[START], bit);
+            for byte in pattern.bytes() {
+                bit += usize::from(byte != b'%');
+                match byte {
+                    b'%' => KEPT.into_iter().for_each(|row| set(&mut rows[row], bit)),
+                    b'_' => [OTHER[0], KEPT[1]].into_iter().for_each(|row| set(&mut rows[row], bit)),
+                    _ => {
+                        let row: &mut u8 = &mut row_of[usize::from(byte)];
+                        if OTHER.contains(&usize::from(*row)) {
+                            *row = rows.len() as u8;
+                            rows.push(vec![0; words]);
+                        }
+                        set(&mut rows[usize::from(*row)], bit);
+                    }
+                }
+            }
+            ends.push(bit);
+        }
+        // `_` also takes the characters that the patterns name.
+        let any = rows[OTHER[0]].clone();
+        for byte in (0..=u8::MAX).filter(|byte| !is_continuation(*byte)) {
+            rows[usize::from(row_of[usize::from(byte)])].iter_mut().zip(&any).for_each(|(word, any)| *word |= any);
+        }
+        Self { rows, row_of, ends }
+    }
+
+    /// The operations that one byte of a value costs (I1).
+    pub(super) fn work_per_byte(&self) -> usize {
+        self.rows[START].len()
+    }
+
+    /// For each pattern, whether it matches the whole value.
+    pub(super) fn matches(&self, value: &str) -> Vec<bool> {
+        let mut state = self.rows[START].clone();
+        for byte in value.bytes() {
+            let advanced = &self.rows[usize::from(self.row_of[usize::from(byte)])];
+            let kept = &self.rows[KEPT[usize::from(is_continuation(byte))]];
+            let (mut carry, mut alive) = (0, 0);
+            for index in 0..state.len() {
+                let word = state[index];
+                state[index] = ((word << 1 | carry) & advanced[index]) | (word & kept[index]);
+                (carry, alive) = (word >> 63, alive | state[index]);
+            }
+            if alive == 0 {
+                break;
+            }
+        }
+        self.ends.iter().map(|end| state[end / 64] >> (end % 64) & 1 == 1).collect()
+    }
+}

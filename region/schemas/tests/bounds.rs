@@ -1,0 +1,188 @@
+//! Hostile definitions: depth, memory and work stay bounded, and the verdicts stay right.
+
+use bytes::Bytes;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use schemas::{Budget, Comparison, Parsed, check, validate};
+use serde_json::{Value, json};
+use std::task::Poll;
+use tenancy::SchemaCompatibility::{Backward, Full};
+use wire::pulsar::Schema;
+use wire::pulsar::schema::Type;
+
+fn avro(definition: impl ToString) -> Schema {
+    Schema { schema_data: Bytes::from(definition.to_string()), r#type: Type::Avro as i32, ..Schema::default() }
+}
+
+fn record(name: &str, fields: impl IntoIterator<Item = Value>) -> Value {
+    json!({ "type": "record", "name": name, "fields": fields.into_iter().collect::<Vec<_>>() })
+}
+
+fn field(name: &str, kind: impl Into<Value>) -> Value {
+    json!({ "name": name, "type": kind.into() })
+}
+
+/// A flat list of records, each of which refers to the one before. Only the last one is compared directly.
+fn chain(version: u32, length: usize, innermost: &str) -> Schema {
+    let previous = |n: usize| n.checked_sub(1).map_or_else(|| innermost.to_owned(), |n| format!("L{n}"));
+    let links: Vec<Value> = (0..length).map(|n| record(&format!("L{n}"), [field("next", previous(n))])).collect();
+    let definitions = json!({ "name": format!("v{version}"), "type": links, "default": null });
+    avro(record("Root", [definitions, field("head", previous(length))]))
+}
+
+/// A union of records that differ from each other in their only field.
+fn wide_union(prefix: &str, width: usize, kind: &str) -> Schema {
+    let branches = (0..width).map(|n| record(&format!("{prefix}{n}"), [field(&format!("f{n}"), kind)]));
+    avro(record("Root", [field("event", branches.collect::<Vec<_>>())]))
+}
+
+/// The BACKWARD verdict, and the work that it took, in thousands.
+fn compare(old: &Schema, new: &Schema) -> (Result<(), String>, usize) {
+    let mut comparison = Comparison::new(Backward, &Parsed::new(old), &Parsed::new(new));
+    let mut slices = 1;
+    loop {
+        match comparison.advance(&mut Budget::new(1_000)) {
+            Poll::Ready(result) => return (result.map_err(|error| error.to_string()), slices),
+            Poll::Pending => slices += 1,
+        }
+    }
+}
+
+#[test]
+fn a_long_chain_of_records_is_compared_to_its_end() {
+    let old = chain(1, 7_000, "int");
+    assert_eq!(check(Full, [&old].into_iter(), &chain(2, 7_000, "int")), Ok(()));
+    let error = compare(&old, &chain(2, 7_000, "string")).0.unwrap_err();
+    assert!(error.contains("head.next.next") && error.ends_with("…: string does not read int"), "{error}");
+    assert!(error.len() < 400, "{error}");
+}
+
+#[test]
+fn work_grows_linearly_with_chains_and_unions() {
+    let chains = |size| compare(&chain(1, size, "int"), &chain(2, size, "long"));
+    let unions = |size| compare(&wide_union("E", size, "int"), &wide_union("E", size, "long"));
+    for (small, large) in [(chains(500), chains(5_000)), (unions(500), unions(5_000))] {
+        assert_eq!((small.0, large.0), (Ok(()), Ok(())));
+        assert!(small.1 > 1 && large.1 <= 11 * small.1, "{} and {}", small.1, large.1);
+    }
+}
+
+#[test]
+fn quadratic_comparisons_succeed_up_to_a_limit_and_are_refused_beyond_it() {
+    let renamed = |size| compare(&wide_union("Old", size, "int"), &wide_union("New", size, "int"));
+    assert_eq!(renamed(500).0, Ok(()));
+    let (result, work) = renamed(5_000);
+    assert!(result.unwrap_err().contains("too large to be compared"));
+    assert!(work <= 50_001, "Resolution I2: {work}");
+}
+
+#[test]
+fn parsing_takes_memory_in_proportion_to_the_text() {
+    let enums = (0..2_000).map(|n| json!({ "type": "enum", "name": format!("E{n}"), "symbols": [], "aliases": ["a"] }));
+    let mut long_namespace = record("Root", [field("a", enums.collect::<Vec<_>>())]);
+    long_namespace["namespace"] = "n".repeat(100_000).into();
+    let padded = |item: String| avro(format!(r#"{{"type":"int","x":[{}]}}"#, vec![item; 1_000].join(",")));
+    let objects = format!("{}0{}", r#"{"":"#.repeat(40), "}".repeat(40));
+    for schema in [avro(long_namespace), padded(objects), padded("[".repeat(100) + &"]".repeat(100))] {
+        let allocated = allocation_counter::measure(|| assert_eq!(validate(&schema), Ok(())));
+        let bytes = schema.schema_data.len() as u64;
+        assert!(allocated.bytes_max <= 20 * bytes, "Definition I2: {} for {bytes}", allocated.bytes_max);
+    }
+}
+
+#[test]
+fn deep_json_is_refused_and_errors_do_not_repeat_long_names() {
+    for text in ["[".repeat(200_000), r#"{"type":"#.repeat(50_000)] {
+        assert!(validate(&avro(text)).unwrap_err().to_string().contains("recursion limit"));
+    }
+    let long = "x".repeat(100_000);
+    assert!(validate(&avro(record("R", [field(&long, long.as_str())]))).unwrap_err().to_string().len() < 400);
+}
+
+#[test]
+fn a_full_name_is_the_same_however_it_is_written() {
+    let with = |names: Value| {
+        let mut kind = json!({ "type": "enum", "symbols": ["X"] });
+        kind.as_object_mut().unwrap().extend(names.as_object().unwrap().clone());
+        avro(record("a.b.Root", [field("first", kind.clone()), field("again", kind["name"].clone())]))
+    };
+    let old = with(json!({ "name": "E" }));
+    for same in [
+        json!({ "name": "a.b.E" }),
+        json!({ "name": "E", "namespace": "a.b" }),
+        json!({ "name": "F", "aliases": ["E"] }),
+        json!({ "name": "c.F", "namespace": "c", "aliases": ["a.b.E"] }),
+    ] {
+        assert_eq!(compare(&old, &with(same)).0, Ok(()));
+    }
+    let error = compare(&old, &with(json!({ "name": "E", "namespace": "" }))).0.unwrap_err();
+    assert!(error.ends_with("its name is 'E', what was written has 'a.b.E'"), "{error}");
+}
+
+/// Each record's fields; each field is a union of types. 0 is int, 1 is long, and `n + 2` is record `n`.
+type Graph = Vec<Vec<Vec<usize>>>;
+
+fn graphs() -> impl Strategy<Value = Graph> {
+    let union = prop::collection::vec(0..6usize, 1..4);
+    prop::collection::vec(prop::collection::vec(union, 0..3), 4)
+}
+
+/// Defines each record where it is first used.
+fn render(graph: &Graph, kind: usize, defined: &mut Vec<usize>) -> Value {
+    let Some(index) = kind.checked_sub(2) else { return json!(["int", "long"][kind]) };
+    if defined.contains(&index) {
+        return json!(format!("R{index}"));
+    }
+    defined.push(index);
+    let fields = graph[index].iter().enumerate().map(|(n, union)| {
+        field(&format!("f{n}"), union.iter().map(|kind| render(graph, *kind, defined)).collect::<Vec<_>>())
+    });
+    record(&format!("R{index}"), fields)
+}
+
+/// The reference: assume that every record reads every other, and withdraw assumptions until the rest are consistent.
+fn reads(reader: &Graph, writer: &Graph) -> bool {
+    let mut fits = [[true; 4]; 4];
+    for _ in 0..16 {
+        let before = fits;
+        let one = |r: usize, w: usize| if r >= 2 && w >= 2 { before[r - 2][w - 2] } else { r < 2 && w <= r };
+        for (r, w) in (0..4).flat_map(|r| (0..4).map(move |w| (r, w))) {
+            fits[r][w] = reader[r].iter().enumerate().all(|(n, read)| {
+                writer[w].get(n).is_some_and(|written| written.iter().all(|w| read.iter().any(|r| one(*r, *w))))
+            });
+        }
+    }
+    fits[0][0]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 1_000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn recursive_records_get_the_verdict_of_the_reference(old in graphs(), new in graphs()) {
+        let [before, after] = [&old, &new].map(|graph| avro(render(graph, 2, &mut Vec::new())));
+        prop_assert_eq!(compare(&before, &after).0.is_ok(), reads(&new, &old), "Resolution I1");
+    }
+
+    #[test]
+    fn fuzz_properties_hold_for_damaged_definitions(
+        kind in 0..4u8,
+        pair in [graphs(), graphs()],
+        damage in prop::collection::vec((any::<prop::sample::Index>(), prop::sample::select(&b"[]{}\",:.0R\\\0"[..])), 0..3),
+    ) {
+        let definitions = pair.map(|graph| {
+            let text = render(&graph, 2, &mut Vec::new()).to_string().into_bytes();
+            let length = u32::try_from(text.len()).unwrap().to_be_bytes();
+            match kind {
+                2 => json!({ "fileDescriptorSet": "CgA=", "rootMessageTypeName": format!("M{}", graph[0].len()) }).to_string().into(),
+                3 => [&[0; 4], &length[..], &text].concat(),
+                _ => text,
+            }
+        });
+        let mut input = [vec![kind], definitions.join(&0xff)].concat();
+        for (at, byte) in damage {
+            *at.get_mut(&mut input) = byte;
+        }
+        schemas::fuzz::schema_pair(&input);
+    }
+}
