@@ -1,0 +1,5 @@
+//! Any bytes as a message selector and a property value.
+
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| broker::fuzz::selector(data));
