@@ -37,7 +37,7 @@ use wire::pulsar::Schema;
 /// Largest schema definition, in bytes.
 const SCHEMA_BYTES_MAX: usize = 512 * 1024;
 /// Writes that may be under way at the same time, for all tenants.
-const WRITES_MAX: usize = 2 * queue::REQUESTS_MAX;
+const WRITES_MAX: usize = 10_000;
 /// The work of one step: about a millisecond.
 const STEP_WORK: usize = 128 * 1024;
 /// The work that a request costs besides its check.
