@@ -195,6 +195,8 @@ pub struct ProducerReady {
 pub struct Delivery<'a> {
     pub consumer_id: u64,
     pub entry: &'a Entry,
+    /// The message id that the consumer sees: the entry's position, unless the consumer has moved between regions.
+    pub id: Position,
     /// −1 when the topic is no partition.
     pub partition: i32,
     pub redeliveries: u32,
@@ -225,7 +227,7 @@ impl From<Delivery<'_>> for Delivered {
     fn from(delivery: Delivery<'_>) -> Self {
         Self {
             consumer_id: delivery.consumer_id,
-            position: delivery.entry.position,
+            position: delivery.id,
             partition: delivery.partition,
             redeliveries: delivery.redeliveries,
             left: delivery.left,

@@ -17,8 +17,10 @@
 //! plain set of acknowledged messages.
 
 mod acked;
+mod announce;
 mod epoch;
 mod frame;
+mod ids;
 mod inbox;
 mod names;
 mod number;
@@ -28,8 +30,10 @@ mod shared;
 mod teller;
 
 pub use acked::{Acked, Left};
+pub use announce::{Announcement, Announcer};
 pub use epoch::{Epoch, Standing};
 pub use frame::{FrameError, Heard, Told};
+pub use ids::{IdClaim, IdMapping, IdRange, decode_id};
 pub use names::{Found, NameIndex};
 pub use places::{Known, Placed, Placing, is_about_places};
 pub use proof::Lacking;

@@ -379,6 +379,20 @@ impl NameIndex {
         first
     }
 
+    /// The first entry after `after` that this region may have published (I2). `ledgers` are those of this copy with their last entries.
+    pub fn first_own_after(&self, after: Position, ledgers: &[(LedgerId, i64)]) -> Option<Position> {
+        ledgers.iter().filter(|(ledger, _)| *ledger >= after.ledger).find_map(|&(ledger, last)| {
+            let mut first = if ledger == after.ledger { after.entry.0.saturating_add(1) } else { 0 };
+            let mut others = Vec::new();
+            self.each_within((ledger, first, last), |_, from, to| others.push((from, to)));
+            others.sort_unstable();
+            for (from, to) in others {
+                first = if from == first { to + 1 } else { first };
+            }
+            (first <= last).then(|| Position::new(ledger, first))
+        })
+    }
+
     /// Places of the entries of `region` after one name and up to another. Of this region itself: what no other region
     /// published; `ledgers` are those of this copy with their last entries.
     pub fn between(&self, after: Position, up_to: Position, ledgers: &[(LedgerId, i64)]) -> Acked {

@@ -12,7 +12,7 @@ use base::{Mono, Position};
 use std::time::Duration;
 
 /// Tells these frames from those about subscriptions, which begin with another number.
-const FORMAT: u64 = 2;
+pub(crate) const FORMAT: u64 = 2;
 /// How often places are told.
 const TELL_EVERY: Duration = Duration::from_secs(1);
 /// How long an answer may take; each time that none comes, twice as long as before, so that a region that does not know these frames
@@ -24,6 +24,11 @@ const RUNS_MAX: usize = 4_000;
 
 /// Neighbours in both logs: the first name, the first place, and how many.
 pub(crate) type Stretch = (Position, Position, u32);
+
+/// How long to wait for a response after so many frames got none.
+pub(crate) fn retry_delay(unanswered: u32) -> Duration {
+    PATIENCE.saturating_mul(1 << unanswered.min(16)).min(PATIENCE_MAX)
+}
 
 /// Whether a frame is of this kind.
 pub fn is_about_places(said: &[u8]) -> bool {
@@ -120,8 +125,7 @@ impl Placing {
         if now < self.next_at || !self.has_more(index) {
             return None;
         }
-        let patience = PATIENCE.saturating_mul(1 << self.unanswered.min(16)).min(PATIENCE_MAX);
-        (self.next_at, self.unanswered) = (now + patience, self.unanswered + 1); // I1
+        (self.next_at, self.unanswered) = (now + retry_delay(self.unanswered), self.unanswered + 1); // I1
         Some(Placed(self.heard.map(|heard| index.stretches_after(heard, RUNS_MAX)).unwrap_or_default()))
     }
 }

@@ -161,7 +161,7 @@ fn producer_ready(ready: &ProducerReady) -> BaseCommand {
 
 /// A MESSAGE frame: its beginning, written to `frames`, and the payload, which is not copied.
 pub(crate) fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing {
-    let id = commands::message_id_in(delivery.entry.position, u32::try_from(delivery.partition).ok());
+    let id = commands::message_id_in(delivery.id, u32::try_from(delivery.partition).ok());
     let Delivery { consumer_id, entry, redeliveries, permits, left, epoch, origin, .. } = delivery;
     let command = commands::message(consumer_id, id, redeliveries, left, epoch, permits);
     if frames.capacity() < FRAME_START_BYTES_MAX {

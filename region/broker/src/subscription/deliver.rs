@@ -18,6 +18,7 @@ use crate::env::{Env, SubId};
 use crate::fact::Delivery;
 use crate::rare::Rare;
 use base::{Now, Position, RegionName};
+use cursors::IdMapping;
 use managed::{AckSet, Cursor, CursorId, Entry};
 use wire::stored::StoredHead;
 
@@ -29,6 +30,7 @@ pub(super) struct Members<'a> {
     pub options: SubscriptionOptions,
     /// Nothing is sent, whatever a read under way brings: the cursor is being reset, or the subscription is served in another region.
     pub paused: bool,
+    pub ids: &'a IdMapping,
     pub consumers: &'a mut Consumers,
     pub redeliveries: &'a mut RedeliveryCounts,
     pub meters: &'a mut Rare<SubscriptionMeters>,
@@ -168,6 +170,7 @@ impl Members<'_> {
         let delivery = Delivery {
             consumer_id: key.consumer_id,
             entry,
+            id: self.ids.id_of(entry.position),
             partition: env.partition,
             redeliveries,
             permits: unacked.messages,

@@ -255,6 +255,7 @@ impl FleetingSubscription {
         let delivery = Delivery {
             consumer_id: consumer.spec.key.consumer_id,
             entry: message.entry,
+            id: message.entry.position,
             partition: message.partition,
             redeliveries: 0,
             permits: messages,

@@ -105,6 +105,7 @@ use crate::env::{Env, SubId};
 use base::{Mono, Position, SubscriptionName, earliest};
 use consumer::{Consumers, PERMITS_MAX};
 use cursor_ops::{CursorOps, Site};
+use cursors::IdMapping;
 use deliver::{Members, mark_delete};
 use filter::Filter;
 use managed::{CursorId, Entry, ReadError, ReadId};
@@ -180,6 +181,9 @@ pub struct Subscription {
     resetting: bool,
     /// Its consumers are served in another region, or nowhere for now.
     paused: bool,
+    ids: IdMapping,
+    /// The generation of its ids is not stored yet.
+    awaits_ids: bool,
     /// Until then a volatile subscription waits for the consumers that its reset sent away.
     awaits_until: Option<Mono>,
     /// For the cursor's properties, once it stands where a reset moves it.
@@ -215,6 +219,8 @@ impl Subscription {
             limiter: None,
             resetting: false,
             paused: false,
+            ids: IdMapping::default(),
+            awaits_ids: false,
             awaits_until: None,
             keep: None,
             merging: None,
@@ -351,7 +357,7 @@ impl Subscription {
     /// When [`Self::on_deadline`] wants to be called.
     pub fn next_deadline(&self) -> Option<Mono> {
         let dispatch = match &self.dispatcher {
-            _ if self.resetting || self.paused => None,
+            _ if self.resetting || self.paused || self.awaits_ids => None,
             Dispatcher::Idle => None,
             Dispatcher::Single(single) => single.next_deadline(),
             Dispatcher::Shared(shared) => shared.next_deadline(),
@@ -453,7 +459,8 @@ impl Subscription {
             id: self.id,
             cursor: self.cursor,
             options: self.options,
-            paused: self.resetting || self.paused,
+            paused: self.resetting || self.paused || self.awaits_ids,
+            ids: &self.ids,
             consumers: &mut self.consumers,
             redeliveries: &mut self.redeliveries,
             meters: &mut self.meters,

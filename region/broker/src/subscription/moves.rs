@@ -14,6 +14,7 @@ use crate::fact::{Fact, Refusal, Why};
 use crate::io::{AdminId, BrokerEffect, ConnId};
 use crate::outbox::Outbox;
 use base::{ErrorClass, Mono, Position};
+use cursors::IdMapping;
 use managed::{AckSet, CursorError, ManagedLedger};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -122,10 +123,27 @@ impl Subscription {
         self.disconnect_all(env); // I1
         self.ops.refuse_waiting(env);
         self.redeliveries.clear();
+        self.ids.forget_start();
         self.resetting = true;
         // The entry is named now: until the cursor has moved, expiry may move it on.
         let partial = partial.map(|left| (env.ledger.next_position(to), left));
         self.ops.decree(self.site(), Op::Reset { to, partial }, reply, env);
+    }
+
+    /// The message ids that its consumers see.
+    pub(crate) fn ids(&self) -> &IdMapping {
+        &self.ids
+    }
+
+    pub(crate) fn ids_mut(&mut self) -> &mut IdMapping {
+        &mut self.ids
+    }
+
+    /// Holds back delivery while the generation of its ids is being stored, or resumes it.
+    pub(crate) fn wait_for_ids(&mut self, waits: bool, env: &mut Env<'_>) {
+        if std::mem::replace(&mut self.awaits_ids, waits) && !waits {
+            self.dispatch(env);
+        }
     }
 
     /// Whether a reset is under way: a volatile subscription without consumers must then be kept.

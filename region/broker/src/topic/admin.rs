@@ -149,7 +149,7 @@ impl Topic {
                 None => self.no_such_subscription(id, &name, env),
             },
             TopicOp::Peek { name, nth } => self.admin_peek(id, &name, nth, env),
-            TopicOp::Entry { position } => self.admin_entry(id, position, env),
+            TopicOp::Entry { position } => self.admin_entry(id, self.position_here(position), env),
             TopicOp::FirstAt { publish_time_ms } => self.search_time(publish_time_ms, Purpose::Report(id), env),
             TopicOp::LastMessageId => {
                 let last = self.last_message_id();

@@ -53,16 +53,18 @@ impl Topic {
             return env.out.refuse(conn, request_id, (Why::NoSubscription, text));
         };
         let reply = MoveReply::Client { conn, request_id };
-        self.with_sub(id, env, |sub, sub_env| sub.handle_ack_for(ids, reply, sub_env));
+        let ids = self.each_here(ids.to_vec());
+        self.with_sub(id, env, |sub, sub_env| sub.handle_ack_for(&ids, reply, sub_env));
     }
 
     pub(crate) fn handle_redeliver(
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
-        ask: GiveBackAsk,
+        mut ask: GiveBackAsk,
         env: &mut TopicEnv<'_>,
     ) {
+        ask.positions = self.positions_here(&ask.positions);
         if let Some(id) = self.subs.by_name.get(name).copied() {
             self.with_sub(id, env, |sub, sub_env| sub.handle_redeliver(key, ask, sub_env));
         }
@@ -75,8 +77,10 @@ impl Topic {
         ask: &FailAsk,
         env: &mut TopicEnv<'_>,
     ) {
+        let ask =
+            FailAsk { failed: self.positions_here(&ask.failed), returned: self.positions_here(&ask.returned), ..*ask };
         if let Some(id) = self.subs.by_name.get(name).copied() {
-            self.with_sub(id, env, |sub, sub_env| sub.handle_failed(key, ask, sub_env));
+            self.with_sub(id, env, |sub, sub_env| sub.handle_failed(key, &ask, sub_env));
         }
     }
 
@@ -115,7 +119,15 @@ impl Topic {
     ) {
         let reply = MoveReply::Client { conn: key.conn, request_id };
         match self.subs.by_name.get(name).copied() {
-            Some(id) => self.reset_subscription(id, start, partial, reply, env),
+            Some(id) => {
+                let is_accepted = self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
+                let is_continued = is_accepted && self.continue_ids_above(id, start, env);
+                let to = self.mark_delete_for(start);
+                self.reset_subscription(id, start, partial, reply, env);
+                if is_continued {
+                    self.keep_start_id(id, start, to);
+                }
+            }
             None => env.out.refuse(key.conn, request_id, no_consumer()),
         }
     }
@@ -142,8 +154,11 @@ impl Topic {
         name: &SubscriptionName,
         env: &mut TopicEnv<'_>,
     ) {
-        let (last, acknowledged) = (self.last_message_id_for(name, key), self.mark_delete_of(name));
-        let acknowledged = acknowledged.unwrap_or(Position::EARLIEST);
+        let (mut last, acknowledged) = (self.last_message_id_for(name, key), self.mark_delete_of(name));
+        let mut acknowledged = acknowledged.unwrap_or(Position::EARLIEST);
+        if let Some(sub) = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id)) {
+            (last.position, acknowledged) = (sub.ids().id_of(last.position), sub.ids().id_of(acknowledged));
+        }
         env.out.tell(key.conn, Fact::LastMessage { request_id, last, acknowledged });
     }
 

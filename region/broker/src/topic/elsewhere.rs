@@ -7,31 +7,59 @@
 //! - I1  nobody misses a message because of an id: whoever goes on here from a place there gets everything that does not stand before
 //!   it there. Where two regions publish, their entries stand in another order here, and some may come again.
 //! - I2  a cumulative acknowledgement covers what stands up to its id there, nothing else.
+//! - I3  after a start by id, the entry that it names is delivered under that id, and later entries under higher ids.
 
 use crate::admin_command::StartAt;
 use crate::ask::{Acked, AckedId};
-use crate::topic::Topic;
-use base::{LEDGER_COUNTER_BITS, LedgerId, Position, RegionId};
-use cursors::{Found, NameIndex};
+use crate::env::SubId;
+use crate::io::BrokerEffect;
+use crate::subscription::Durability;
+use crate::topic::{Topic, TopicEnv};
+use base::{LedgerId, Position, RegionName};
+use bytes::Bytes;
+use cursors::{Found, IdRange, Known, NameIndex, Placed, decode_id};
 use managed::CursorId;
+use wire::region::RegionFrame;
 
 /// Entries that one cumulative acknowledgement of this kind covers.
 const ENTRIES_MAX: usize = 100_000;
-/// Bits of a region's number in the id of a ledger.
-const REGION_BITS: u32 = 8;
-
-/// The region that gave an id; `None` for this one, and for ids that no region gives, such as the earliest.
-fn other_region(position: Position, names: &NameIndex) -> Option<RegionId> {
-    let region = position.ledger.region();
-    let given = position.ledger.0 >> (LEDGER_COUNTER_BITS + REGION_BITS) == 0 && region.0 != 0;
-    (given && region != names.own()).then_some(region)
-}
 
 impl Topic {
-    /// The entry that an id of another region names.
+    /// Another region tells where it has the entries of others.
+    pub(super) fn take_places(&mut self, from: &RegionName, link: u64, said: &Bytes, env: &mut TopicEnv<'_>) {
+        let (Ok(Placed(stretches)), Some(region)) = (Placed::decode(said), env.core.region_number(from)) else {
+            return;
+        };
+        let there = self.log.elsewhere.entry(region).or_insert_with(|| NameIndex::new(region));
+        stretches.into_iter().for_each(|stretch| there.observe_all(stretch));
+        let said = Known(there.last_place()).encode().into();
+        let frame = RegionFrame::Heard { link, said };
+        env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame });
+        self.follow_places(from, env);
+    }
+
+    /// Whether another region gave out this id. No region gives out "earliest" and "latest".
+    fn is_foreign(&self, id: Position) -> bool {
+        IdRange::of(id).is_some_and(|range| range.region != self.log.names.own())
+    }
+
+    /// The entry that an id names, whichever region gave it out and in whichever generation.
     pub(super) fn find(&self, id: Position) -> Found {
+        let (_, id) = decode_id(id);
         let there = self.log.elsewhere.get(&id.ledger.region());
         self.log.names.find(there.and_then(|there| there.name_of(id)).unwrap_or(id))
+    }
+
+    /// The position of the entry that an id names; its position in the other region if the entry is not found here.
+    pub(super) fn position_here(&self, id: Position) -> Position {
+        match self.is_foreign(id).then(|| self.find(id)) {
+            Some(Found::At(position)) => position,
+            _ => decode_id(id).1,
+        }
+    }
+
+    pub(super) fn positions_here(&self, ids: &[Position]) -> Vec<Position> {
+        ids.iter().map(|id| self.position_here(*id)).collect()
     }
 
     /// By region, the last entry that stands up to an id there. What that region published itself is known in any case.
@@ -41,35 +69,75 @@ impl Topic {
 
     /// The same start in the positions of this region.
     pub(crate) fn start_here(&self, start: StartAt) -> StartAt {
-        let (StartAt::Position(asked) | StartAt::After(asked)) = start else { return start };
-        if other_region(asked, &self.log.names).is_none() {
+        let (start, before) = match start {
+            StartAt::Position(id) => {
+                let (_, at) = decode_id(id);
+                (StartAt::Position(at), Position::new(at.ledger, at.entry.0 - 1))
+            }
+            StartAt::After(id) => (StartAt::After(decode_id(id).1), decode_id(id).1),
+            StartAt::Earliest | StartAt::Latest | StartAt::Time(_) => return start,
+        };
+        if !self.is_foreign(before) {
             return start;
         }
-        let before = match start {
-            StartAt::After(_) => asked,
-            _ => Position::new(asked.ledger, asked.entry.0 - 1),
-        };
-        let first = self.log.names.first_above(&self.floors_there(before), self.ledger.last_confirmed()); // I1
-        first.map_or(StartAt::Latest, StartAt::Position)
+        let (names, last) = (&self.log.names, self.ledger.last_confirmed());
+        let (own, mut floors): (Vec<_>, Vec<_>) =
+            self.floors_there(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
+        // This region's next entry is not simply the one after its floor: entries of other regions may lie between.
+        let ledgers: Vec<(LedgerId, i64)> = self.ledger.ledgers().iter().map(last_entry).collect();
+        let next_own = names.first_own_after(own.first().copied().unwrap_or(Position::EARLIEST), &ledgers);
+        floors.push(next_own.map_or(last, Position::previous));
+        names.first_above(&floors, last).map_or(StartAt::Latest, StartAt::Position) // I1
     }
 
-    /// The same acknowledgement in the positions of this region; ids that name nothing here stay as they are.
-    pub(crate) fn acked_here(&self, acked: Acked, cursor: CursorId) -> Acked {
-        let is_other = |id: &AckedId| other_region(id.position, &self.log.names).is_some();
-        match acked {
-            Acked::Each(ids) if ids.iter().any(is_other) => {
-                let here = |id: AckedId| match self.find(id.position) {
-                    Found::At(position) if is_other(&id) => AckedId { position, ..id },
-                    _ => id,
-                };
-                Acked::Each(ids.into_iter().map(here).collect())
-            }
-            Acked::UpTo(id) if is_other(&id) => match self.find(id.position) {
-                Found::At(place) => Acked::Each(self.all_up_to(&id, place, cursor)),
-                Found::Before(_) | Found::Within(..) => Acked::Each(vec![id]),
-            },
-            acked => acked,
+    /// The position of the entry that `start` names, if that is the first one after `mark_delete`.
+    pub(super) fn named_start(&self, start: StartAt, mark_delete: Position) -> Option<Position> {
+        let StartAt::Position(id) = start else { return None };
+        Some(self.position_here(id)).filter(|position| *position == self.ledger.next_position(mark_delete))
+    }
+
+    /// A reader starts, or a consumer seeks, at `start`: the ids that follow are to be above its id (I3). False when it has no valid id.
+    pub(super) fn continue_ids_above(&mut self, id: SubId, start: StartAt, env: &mut TopicEnv<'_>) -> bool {
+        let (StartAt::Position(asked) | StartAt::After(asked)) = start else { return false };
+        let (Some(range), Some(sub)) = (IdRange::of(asked), self.subs.by_id.get_mut(&id)) else { return false };
+        let region = self.log.names.own();
+        if sub.durability() == Durability::Volatile {
+            // A reader names its last id whenever it reconnects, so nothing needs to be stored.
+            sub.ids_mut().generation = range.continued_in(region).generation;
+            return true;
         }
+        range <= IdRange { generation: sub.ids().generation, region } || self.claim_ids_above(id, range, env)
+    }
+
+    /// The entry that `start` names is delivered under the client's id for it, if it is the first one after `mark_delete` (I3).
+    pub(super) fn keep_start_id(&mut self, id: SubId, start: StartAt, mark_delete: Position) {
+        if let (StartAt::Position(asked), Some(position)) = (start, self.named_start(start, mark_delete))
+            && let Some(sub) = self.subs.by_id.get_mut(&id)
+        {
+            sub.ids_mut().start_at(position, asked);
+        }
+    }
+
+    /// The same acknowledgement in the positions of this region.
+    pub(crate) fn acked_here(&self, acked: Acked, cursor: CursorId) -> Acked {
+        match acked {
+            Acked::Each(ids) => Acked::Each(self.each_here(ids)),
+            Acked::UpTo(id) => {
+                let id = AckedId { position: decode_id(id.position).1, ..id };
+                match self.is_foreign(id.position).then(|| self.find(id.position)) {
+                    None => Acked::UpTo(id),
+                    Some(Found::At(place)) => Acked::Each(self.all_up_to(&id, place, cursor)),
+                    Some(Found::Before(_) | Found::Within(..)) => Acked::Each(vec![id]),
+                }
+            }
+        }
+    }
+
+    pub(super) fn each_here(&self, mut ids: Vec<AckedId>) -> Vec<AckedId> {
+        for id in &mut ids {
+            id.position = self.position_here(id.position);
+        }
+        ids
     }
 
     /// I2

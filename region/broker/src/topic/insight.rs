@@ -38,7 +38,7 @@ impl Topic {
             Found::At(position) if self.ledger.contains(position) => {
                 return self.inquire(id, Inquiry::Journey { position, index }, position, 1, env);
             }
-            _ if asked.ledger.region().0 == 0 => "no region gives such an id".to_owned(),
+            _ if cursors::IdRange::of(asked).is_none() => "no region gives such an id".to_owned(),
             // Ledgers are numbered over all topics: of one that is gone nobody knows whose it was.
             Found::At(position) if position < first && position <= last => GONE.to_owned(),
             Found::At(_) if self.ledger.total_entries() == 0 => "it is empty".to_owned(),

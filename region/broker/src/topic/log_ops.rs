@@ -28,7 +28,9 @@ impl Topic {
             LogOp::FindIndex(index) => self.find_index(id, index, env),
             LogOp::Analyze { name, from, entries_max } => self.analyze(id, name, from, entries_max, env),
             LogOp::ExpireBefore { name, place } => self.expire_before(id, &name, place, env),
-            LogOp::ResetInBatch { name, position, passed } => self.reset_in_batch(id, name, position, passed, env),
+            LogOp::ResetInBatch { name, position, passed } => {
+                self.reset_in_batch(id, name, cursors::decode_id(position).1, passed, env)
+            }
             LogOp::Trim => {
                 self.checkpoint_up_to(self.ledger.last_confirmed(), env);
                 self.account.hurry();

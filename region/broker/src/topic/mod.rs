@@ -29,6 +29,7 @@ mod dispatch_rates;
 pub(crate) mod elsewhere;
 mod encryption;
 pub(crate) mod expel;
+mod id_claims;
 pub(crate) mod incoming;
 mod inquiry;
 mod insight;
@@ -196,6 +197,7 @@ pub(crate) struct Topic {
     pub(crate) searches: TimeSearches,
     pub(crate) links: Links,
     pub(crate) replicated: Rare<replicated::Replicated>,
+    id_claims: Rare<id_claims::IdClaims>,
     pub(crate) requests: Requests,
     pub(crate) waiters: Vec<TopicCall>,
     /// When the last consumers leave, while the home is left.
@@ -214,6 +216,7 @@ pub(crate) struct Topic {
 
 untouched!(Compaction);
 untouched!(replicated::Replicated);
+untouched!(id_claims::IdClaims);
 untouched!(admin::AdminPending);
 
 impl Topic {

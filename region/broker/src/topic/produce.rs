@@ -143,6 +143,7 @@ impl Topic {
         self.welcome_waiting(env);
         self.handle_terminated_stored(change, env);
         self.handle_properties_stored(change, env);
+        self.handle_id_claim_stored(change, env);
     }
 
     fn admit(&mut self, spec: ProducerSpec, epoch: Option<u64>, env: &mut TopicEnv<'_>) {

@@ -29,6 +29,9 @@ pub(crate) struct TopicRecord {
     pub terminated: Option<Position>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<String, String>,
+    /// The highest range of message ids in use by consumers that move between regions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id_claim: Option<Box<cursors::IdClaim>>,
 }
 
 impl TopicRecord {

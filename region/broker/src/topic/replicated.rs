@@ -19,7 +19,7 @@ use crate::subscription::{Durability, MoveReply};
 use crate::topic::{Topic, TopicEnv};
 use base::{LedgerId, Mono, Position, RegionName, SubscriptionName, earliest};
 use bytes::Bytes;
-use cursors::{Acked, CursorView, Heard, Known, NameIndex, Placed, Placing, SharedCursor, Standing, Told, Verdict};
+use cursors::{Acked, CursorView, Heard, Known, NameIndex, Placing, SharedCursor, Standing, Told, Verdict};
 use cursors::{first_after, is_about_places};
 use managed::{Cursor, CursorId, ManagedLedger};
 use std::collections::{BTreeMap, BTreeSet};
@@ -95,7 +95,7 @@ impl CursorView for Shown<'_> {
 
 /// Whether clients may see a property of a subscription: those above are Meridian's own.
 pub(crate) fn is_own_property(name: &str) -> bool {
-    name == REPLICATED || name == STANDING
+    name == REPLICATED || name == STANDING || name == super::id_claims::FOLLOWS_CLAIM
 }
 
 /// What a cursor keeps that is created at a place of a replicated topic: what lies before it was never acknowledged.
@@ -178,6 +178,9 @@ impl Topic {
         if was && !wanted {
             self.replicated.by_sub.remove(&id);
         } else if wanted && !was {
+            if sub.is_active() {
+                self.id_claims.note_replicated(id);
+            }
             let cursor = sub.cursor();
             let standing = self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default();
             let mut shared = SharedCursor::new(env.core.options.region, standing, &self.shown(Some(cursor)));
@@ -243,6 +246,9 @@ impl Topic {
             return self.refuse_attempt(from, link, env);
         };
         receiver.note_used();
+        if let Ok(announcement) = cursors::Announcement::decode(said) {
+            return self.handle_id_claim(from, link, announcement, env);
+        }
         if is_about_places(said) {
             return self.take_places(from, link, said, env);
         }
@@ -254,19 +260,6 @@ impl Topic {
                 env.out.effect(BrokerEffect::Alarm { text });
             }
         }
-    }
-
-    /// Another region tells where it has the entries of others.
-    fn take_places(&mut self, from: &RegionName, link: u64, said: &Bytes, env: &mut TopicEnv<'_>) {
-        let (Ok(Placed(stretches)), Some(region)) = (Placed::decode(said), env.core.region_number(from)) else {
-            return;
-        };
-        let there = self.log.elsewhere.entry(region).or_insert_with(|| NameIndex::new(region));
-        stretches.into_iter().for_each(|stretch| there.observe_all(stretch));
-        let said = Known(there.last_place()).encode().into();
-        let frame = RegionFrame::Heard { link, said };
-        env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame });
-        self.follow_places(from, env);
     }
 
     /// A region is gone: what only some have heard of it, all are told.
@@ -341,6 +334,9 @@ impl Topic {
     pub(crate) fn handle_region_heard(&mut self, from: &RegionName, link: u64, said: &Bytes, env: &mut TopicEnv<'_>) {
         if self.replicated.links.get(from) != Some(&link) {
             return; // Of an earlier link.
+        }
+        if let Ok(response) = cursors::Announcement::decode(said) {
+            return self.handle_id_claim_confirmed(from, response);
         }
         if let (Ok(known), Some(placing)) = (Known::decode(said), self.replicated.placing.get_mut(from)) {
             return placing.handle_known(env.now.mono, known);

@@ -260,6 +260,8 @@ impl Topic {
         let cursor = self.ledger.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
         let sub = self.make_subscription(id, spec.name.clone(), cursor, Durability::Volatile);
         self.subs.insert(sub);
+        self.continue_ids_above(id, spec.start, env);
+        self.keep_start_id(id, spec.start, mark_delete);
         self.add_consumer(id, spec, &Silent::new(), env);
         self.drop_volatile_if_idle(id, env);
     }
@@ -269,6 +271,7 @@ impl Topic {
             return refuse_consumer(&spec.consumer, why, &text, env.out);
         }
         self.keep_served(id, &spec, env);
+        self.claim_ids_for(id, spec.consumer.sub_type, env);
         let consumer = spec.consumer.clone();
         let added = self.with_sub(id, env, |sub, sub_env| {
             let result = sub.add_consumer(consumer, sub_env);
@@ -438,6 +441,7 @@ impl Topic {
             StartAt::Time(ms) => self.search_time(ms, Purpose::Start(StartFound::Reset { sub, reply }), env),
             start => {
                 let to = self.mark_delete_for(start);
+                let partial = partial.filter(|_| self.named_start(start, to).is_some());
                 self.note_reset(sub, to);
                 self.with_sub(sub, env, |sub, sub_env| sub.begin_reset(to, partial, reply, sub_env));
             }

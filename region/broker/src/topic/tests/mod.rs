@@ -14,6 +14,7 @@ mod incoming;
 mod ledgers;
 mod log_ops;
 mod many;
+mod message_ids;
 mod numbers;
 mod operate;
 mod outgoing;
