@@ -250,6 +250,8 @@ pub struct History {
     pub sent: Vec<Sent>,
     pub acked: Vec<Acked>,
     pub delivered: Vec<Delivered>,
+    /// Deliveries that a client dropped because their id was at or below its cumulative acknowledgement.
+    pub discarded: Vec<Delivered>,
     pub answered: Vec<AckAnswered>,
     pub released: Vec<Released>,
     pub ended: Vec<Ended>,

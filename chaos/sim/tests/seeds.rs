@@ -120,6 +120,12 @@ fn twenty_seeds_of_a_home_that_moves_hold_all_promises() {
 }
 
 #[test]
+fn twelve_seeds_of_cumulative_consumers_that_follow_the_primary_region_hold_all_promises() {
+    let cumulative = (20..).map(Options::of_home_seed).filter(|options| options.geo.home.cumulative);
+    cumulative.take(12).for_each(|options| holds(options, "home"));
+}
+
+#[test]
 fn each_mistake_of_homes_is_caught() {
     for bug in Bug::HOME {
         let caught = seeds_to_catch(0, 40, |seed| home_shows(seed, bug).is_some());

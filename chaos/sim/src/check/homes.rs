@@ -4,6 +4,7 @@
 //! - F1  a process that was told that its region is not the home, or that the home is being left, delivers nothing more.
 //! - F2  while all moves are planned and nothing else goes wrong, what was acknowledged comes nowhere again.
 //! - F3  every message that was answered reaches the subscription in one region or another.
+//! - F4  while all moves are planned and nothing else goes wrong, a client discards only messages that it has received before.
 
 use super::{Kind, Violation};
 use crate::history::{History, HomeTold, MOVER, Message};
@@ -59,6 +60,24 @@ pub(super) fn check_planned_moves(history: &History, found: &mut Vec<Violation>)
                 );
                 found.push(Violation::new(Kind::AckForgotten, text));
             }
+        }
+    }
+}
+
+/// F4. After other faults a consumer may reach a region before the ids that it has seen are known there; F3 covers that.
+pub(super) fn check_discarded(history: &History, found: &mut Vec<Violation>) {
+    if !history.is_orderly {
+        return;
+    }
+    for discarded in &history.discarded {
+        let earlier = history.delivered.iter().filter(|d| d.client() == discarded.client() && d.step < discarded.step);
+        let received: BTreeSet<&Message> = earlier.flat_map(|d| &d.messages).collect();
+        if let Some(message) = discarded.present().find(|message| !received.contains(message)) {
+            let text = format!(
+                "F4: {:?} sent {message:?} in step {} with id {}, at or below its consumer's cumulative acknowledgement",
+                discarded.sub, discarded.step, discarded.position
+            );
+            return found.push(Violation::new(Kind::Lost, text));
         }
     }
 }

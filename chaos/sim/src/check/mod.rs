@@ -86,7 +86,7 @@ const PER_CHECK_MAX: usize = 5;
 /// All findings.
 pub fn check(history: &History) -> Vec<Violation> {
     let mut found = if history.is_recovery { check_recovery(history) } else { Vec::new() };
-    let checks: [fn(&History, &mut Vec<Violation>); 17] = [
+    let checks: [fn(&History, &mut Vec<Violation>); 18] = [
         copies::check_logs,
         copies::check_regions,
         copies::check_gaps,
@@ -100,6 +100,7 @@ pub fn check(history: &History) -> Vec<Violation> {
         homes::check_fences,
         homes::check_planned_moves,
         homes::check_followed,
+        homes::check_discarded,
         holders::check_holders,
         owners::check_owners,
         quota::check_quota,

@@ -132,6 +132,15 @@ fn an_acknowledged_message_that_comes_again_after_a_planned_move_is_found() {
 }
 
 #[test]
+fn a_message_that_a_client_discards_before_it_has_received_it_is_found() {
+    let mut history = moved_home();
+    history.discarded.push(Delivered { step: 40, ..history.delivered.last().unwrap().clone() });
+    assert_eq!(kinds(&history), [], "a redelivery");
+    history.discarded[0].step = 26;
+    assert_eq!(kinds(&history), [Kind::Lost]);
+}
+
+#[test]
 fn a_message_that_no_region_gave_to_those_who_follow_is_found() {
     let mut history = moved_home();
     history.delivered.retain(|d| d.sub.name != MOVER || d.messages[0].number != 3);

@@ -76,6 +76,9 @@ pub struct Consumer {
     /// The newest entry that ever came, and the newest since the last seek.
     newest: Option<Position>,
     newest_now: Option<Position>,
+    /// Its highest cumulative acknowledgement of a replicated subscription. Like the stock clients it keeps that across connections,
+    /// and discards ids up to it.
+    discards_up_to: Option<Position>,
     permits: i64,
     last_heard: Time,
 }
@@ -94,6 +97,7 @@ impl Consumer {
             seeking: None,
             newest: None,
             newest_now: None,
+            discards_up_to: None,
             permits: 0,
             last_heard: 0,
         }
@@ -180,6 +184,9 @@ impl Consumer {
             let sent =
                 whole.chain(parts).map(|(position, part)| AckSent { sub: self.plan.sub.clone(), position, part });
             io.history.ack_sent.extend(sent);
+        }
+        if self.plan.replicated && self.plan.acking == Acking::Cumulative {
+            self.discards_up_to = self.discards_up_to.max(asked.positions.last().copied());
         }
         for position in &asked.positions {
             self.held.remove(position);
@@ -319,7 +326,7 @@ impl Consumer {
         let messages = body.and_then(messages_of).unwrap_or_default();
         self.permits -= messages.len() as i64;
         let held = Held::new(messages.len(), &message.ack_set);
-        io.history.delivered.push(Delivered {
+        let delivered = Delivered {
             sub: SubKey { region: io.left.region, ..self.plan.sub.clone() },
             session: self.index << 32 | self.sessions,
             position,
@@ -328,7 +335,12 @@ impl Consumer {
             absent: held.absent(),
             step: io.left.step,
             boot: io.left.boot,
-        });
+        };
+        if Some(position) <= self.discards_up_to {
+            io.history.discarded.push(delivered);
+            return self.grant(io);
+        }
+        io.history.delivered.push(delivered);
         self.held.insert(position, held);
         self.newest = self.newest.max(Some(position));
         self.newest_now = self.newest_now.max(Some(position));

@@ -6,6 +6,8 @@ use base::Rng;
 
 /// Of a hundred worlds with a home, so many see nothing else go wrong than that it moves.
 const ORDERLY: u64 = 50;
+/// Percentage of these worlds whose replicated subscriptions have a cumulative consumer.
+const CUMULATIVE: u64 = 30;
 
 /// Operators.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -14,6 +16,8 @@ pub struct HomeOptions {
     pub switchovers: u64,
     /// Moves that do not ask the old home.
     pub failovers: u64,
+    /// Each replicated subscription has one Exclusive consumer that acknowledges cumulatively, instead of two Shared ones.
+    pub cumulative: bool,
 }
 
 impl HomeOptions {
@@ -39,13 +43,14 @@ impl Options {
         };
         let orderly = rng.percent(ORDERLY);
         let switchovers = rng.range(1, 4);
+        let cumulative = Rng::new(seed).fork("cumulative consumers").percent(CUMULATIVE);
         if orderly {
             let calm = options.with_calm();
-            let home = HomeOptions { switchovers, failovers: 0 };
+            let home = HomeOptions { switchovers, failovers: 0, cumulative };
             let geo = GeoOptions { loses_region: false, calm: true, home, ..calm.geo.clone() };
             return Self { geo, ..calm };
         }
-        let home = HomeOptions { switchovers, failovers: rng.range(0, 2) };
+        let home = HomeOptions { switchovers, failovers: rng.range(0, 2), cumulative };
         Self { geo: GeoOptions { home, calm: false, ..options.geo.clone() }, ..options }
     }
 }

@@ -160,10 +160,15 @@ impl World {
     /// Consumers of one subscription in two regions, who are sent where the namespace has its home.
     fn add_followers(&mut self, topic: &str, rng: &mut Rng) {
         self.history.followed.push(topic.to_owned());
-        for region in 0..2 {
+        let cumulative = self.options.geo.home.cumulative;
+        let regions = if cumulative { vec![one_of(self.regions.len(), rng)] } else { vec![0, 1] };
+        for region in regions {
             let index = self.clients.len();
             let sub = SubKey { region, topic: topic.to_owned(), name: MOVER.to_owned() };
-            let plan = self.mover(index, sub, rng);
+            let mut plan = self.mover(index, sub, rng);
+            if cumulative {
+                (plan.sub_type, plan.acking, plan.nacks) = (SubType::Exclusive, Acking::Cumulative, 0);
+            }
             self.clients.push(Client::Consumer(Consumer::new(index, plan)));
             self.wake_at(index, rng.range(1, 50) * MS);
         }
