@@ -151,6 +151,11 @@ fn a_home_moves_to_the_other_region_and_back_under_load_and_every_message_comes_
 }
 
 #[test]
+fn message_ids_keep_growing_for_a_cumulative_consumer_through_switchovers_and_a_failover() -> anyhow::Result<()> {
+    live::run("ids/cumulative_consumer.py")
+}
+
+#[test]
 fn a_region_is_killed_taken_over_and_comes_back_with_everything() -> anyhow::Result<()> {
     live::run("lost_region.py")
 }
