@@ -49,6 +49,13 @@ def expect(*names):
     return message
 
 
+def first_read(local, start, inclusive):
+    reader = local.create_reader(TOPIC, start, start_message_id_inclusive=inclusive)
+    first = reader.read_next(WAIT_MS).data()
+    reader.close()
+    return first
+
+
 def backlog(region):
     return region.stats(TOPIC)["subscriptions"].get("s", {}).get("msgBacklog")
 
@@ -93,10 +100,9 @@ acknowledge(expect("last"), east, west)
 for region in regions.values():
     local = region.client()
     for start in (receipts["new-1"], delivered["new-1"]):
-        for inclusive, first in ((True, b"new-1"), (False, b"new-2")):
-            reader = local.create_reader(TOPIC, start, start_message_id_inclusive=inclusive)
-            assert reader.read_next(WAIT_MS).data() == first, (region.name, str(start), inclusive)
-            reader.close()
+        # After the restarts the regions need a second to exchange their positions. Until then a reader starts too early.
+        until("an inclusive reader starts at its id", lambda local=local, start=start: first_read(local, start, True) == b"new-1")
+        assert first_read(local, start, False) == b"new-2", (region.name, str(start))
     seeker = local.subscribe(TOPIC, f"seeker-{region.name}")
     seeker.seek(delivered["new-1"])
     assert [seeker.receive(WAIT_MS).data() for _ in range(2)] == [b"new-2", b"new-3"], region.name
