@@ -120,14 +120,14 @@ impl IdClaim {
 pub struct IdMapping {
     pub generation: u32,
     /// The entry at which a seek or a reader started, and the id by which the client named it.
-    start: Option<Box<(Position, Position)>>,
+    start: Option<(Position, Position)>,
 }
 
 impl IdMapping {
     /// The id of the entry at `position`.
     pub fn id_of(&self, position: Position) -> Position {
-        match self.start.as_deref() {
-            Some((start, id)) if *start == position => *id,
+        match self.start {
+            Some((start, id)) if start == position => id,
             _ => encode_id(self.generation, position),
         }
     }
@@ -135,7 +135,7 @@ impl IdMapping {
     /// Delivers the entry at `position` under the client's own `id` for it. The protocol does not say whether a start is inclusive:
     /// the client drops the first message itself, and only if it recognises the id.
     pub fn start_at(&mut self, position: Position, id: Position) {
-        self.start = (id != position || self.generation > 0).then(|| Box::new((position, id)));
+        self.start = Some((position, id));
     }
 
     /// The cursor moves elsewhere.

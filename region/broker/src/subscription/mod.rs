@@ -181,7 +181,7 @@ pub struct Subscription {
     resetting: bool,
     /// Its consumers are served in another region, or nowhere for now.
     paused: bool,
-    ids: IdMapping,
+    ids: Rare<IdMapping>,
     /// The generation of its ids is not stored yet.
     awaits_ids: bool,
     /// Until then a volatile subscription waits for the consumers that its reset sent away.
@@ -219,7 +219,7 @@ impl Subscription {
             limiter: None,
             resetting: false,
             paused: false,
-            ids: IdMapping::default(),
+            ids: Rare::default(),
             awaits_ids: false,
             awaits_until: None,
             keep: None,

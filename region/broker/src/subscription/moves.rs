@@ -13,6 +13,7 @@ use crate::env::Env;
 use crate::fact::{Fact, Refusal, Why};
 use crate::io::{AdminId, BrokerEffect, ConnId};
 use crate::outbox::Outbox;
+use crate::rare::untouched;
 use base::{ErrorClass, Mono, Position};
 use cursors::IdMapping;
 use managed::{AckSet, CursorError, ManagedLedger};
@@ -21,6 +22,8 @@ use std::time::Duration;
 
 /// How long a volatile subscription waits for the consumers that its reset sent away. Clients come back within seconds.
 const RETURN_MAX: Duration = Duration::from_secs(60);
+
+untouched!(IdMapping);
 
 /// Who waits for a cursor to be moved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,7 +126,7 @@ impl Subscription {
         self.disconnect_all(env); // I1
         self.ops.refuse_waiting(env);
         self.redeliveries.clear();
-        self.ids.forget_start();
+        self.ids.if_used().into_iter().for_each(IdMapping::forget_start);
         self.resetting = true;
         // The entry is named now: until the cursor has moved, expiry may move it on.
         let partial = partial.map(|left| (env.ledger.next_position(to), left));

@@ -63,7 +63,7 @@ impl Topic {
         if let Some((id, request)) = request {
             env.out.effect(BrokerEffect::Meta { id, request });
         }
-        self.id_claims.unstored = Some(change);
+        self.replicated.id_claims.unstored = Some(change);
     }
 
     /// Only Exclusive and Failover consumers acknowledge cumulatively; the others keep plain ids unless a seek needs more.
@@ -87,12 +87,12 @@ impl Topic {
         let term = env.core.directory.home(self.name.namespace()).map_or(0, |home| home.term);
         let claim = self.id_claim().taken_by(env.core.options.region, term);
         self.store_id_claim(claim, env);
-        let (generation, is_stored) = (claim.range.generation, self.id_claims.unstored.is_none());
+        let (generation, is_stored) = (claim.range.generation, self.replicated.id_claims.unstored.is_none());
         if self.subs.by_id.get(&id).is_none_or(|sub| sub.ids().generation == generation) {
             return;
         }
         if !is_stored {
-            self.id_claims.waiting.push(id);
+            self.replicated.id_claims.waiting.push(id);
         }
         self.with_sub(id, env, |sub, sub_env| {
             sub.disconnect_all(sub_env); // I2
@@ -118,18 +118,20 @@ impl Topic {
 
     /// The record is stored up to this change (I1).
     pub(super) fn handle_id_claim_stored(&mut self, change: u64, env: &mut TopicEnv<'_>) {
-        if self.id_claims.unstored.is_none_or(|unstored| unstored > change) {
+        if self.replicated.id_claims.unstored.is_none_or(|unstored| unstored > change) {
             return;
         }
-        self.id_claims.unstored = None;
-        for id in std::mem::take(&mut self.id_claims.waiting) {
+        self.replicated.id_claims.unstored = None;
+        for id in std::mem::take(&mut self.replicated.id_claims.waiting) {
             self.with_sub(id, env, |sub, sub_env| sub.wait_for_ids(false, sub_env));
         }
     }
 
     /// Runs after every input, before acknowledgements are sent to other regions (I3).
     pub(super) fn settle_id_claims(&mut self, env: &mut TopicEnv<'_>) {
-        for id in self.id_claims.if_used().map(|claims| std::mem::take(&mut claims.unclaimed)).unwrap_or_default() {
+        for id in
+            self.replicated.if_used().map(|used| std::mem::take(&mut used.id_claims.unclaimed)).unwrap_or_default()
+        {
             let sub = self.subs.by_id.get(&id);
             if sub.is_some_and(|sub| sub.kind().is_some_and(|kind| self.follows_claim(sub, kind))) {
                 self.claim_ids(id, env);
@@ -137,7 +139,7 @@ impl Topic {
         }
         let Some(claim) = self.record.value.id_claim.as_deref().copied() else { return };
         let open = |region: &RegionName| self.links.out.get(region)?.sender.as_ref()?.streaming_link();
-        let announcers = &mut self.id_claims.announcers;
+        let announcers = &mut self.replicated.id_claims.announcers;
         announcers.retain(|region, (link, _)| open(region) == Some(*link));
         for (region, link) in self.links.out.keys().filter_map(|region| Some((region, open(region)?))) {
             let (_, announcer) = announcers.entry(region.clone()).or_insert_with(|| (link, Announcer::default()));
@@ -177,7 +179,8 @@ impl Topic {
 
     /// Another region confirms a claim.
     pub(super) fn handle_id_claim_confirmed(&mut self, from: &RegionName, response: Announcement) {
-        if let Some((_, announcer)) = self.id_claims.if_used().and_then(|claims| claims.announcers.get_mut(from)) {
+        if let Some((_, announcer)) = self.replicated.if_used().and_then(|used| used.id_claims.announcers.get_mut(from))
+        {
             announcer.handle_response(response);
         }
     }

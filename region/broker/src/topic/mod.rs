@@ -197,7 +197,6 @@ pub(crate) struct Topic {
     pub(crate) searches: TimeSearches,
     pub(crate) links: Links,
     pub(crate) replicated: Rare<replicated::Replicated>,
-    id_claims: Rare<id_claims::IdClaims>,
     pub(crate) requests: Requests,
     pub(crate) waiters: Vec<TopicCall>,
     /// When the last consumers leave, while the home is left.
@@ -216,7 +215,6 @@ pub(crate) struct Topic {
 
 untouched!(Compaction);
 untouched!(replicated::Replicated);
-untouched!(id_claims::IdClaims);
 untouched!(admin::AdminPending);
 
 impl Topic {

@@ -109,7 +109,6 @@ impl Topic {
             searches: Default::default(),
             links: Links::default(),
             replicated: Default::default(),
-            id_claims: Default::default(),
             requests: Default::default(),
             waiters: Vec::new(),
             leaving: None,

@@ -45,6 +45,7 @@ enum Time {
 /// All of them.
 #[derive(Default)]
 pub(crate) struct Replicated {
+    pub(super) id_claims: super::id_claims::IdClaims,
     by_sub: BTreeMap<SubId, SharedCursor<RegionName>>,
     /// Links to other regions that are open, by the number in their frames.
     links: BTreeMap<RegionName, u64>,
@@ -179,7 +180,7 @@ impl Topic {
             self.replicated.by_sub.remove(&id);
         } else if wanted && !was {
             if sub.is_active() {
-                self.id_claims.note_replicated(id);
+                self.replicated.id_claims.note_replicated(id);
             }
             let cursor = sub.cursor();
             let standing = self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default();

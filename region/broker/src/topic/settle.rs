@@ -185,7 +185,7 @@ impl Topic {
         next = earliest(next, earliest(self.links.next_deadline(), self.farewell()));
         next = earliest(next, self.admin.truncation.map(|truncation| truncation.due));
         next = earliest(next, earliest(self.publishing.next_deadline(), self.dating.next_deadline()));
-        next = earliest(next, self.id_claims.next_deadline());
+        next = earliest(next, self.replicated.id_claims.next_deadline());
         next = earliest(next, self.replicated.next_deadline(&self.log.names));
         debug_assert!(self.subs.by_id.values().take(4).all(|sub| self.subs.index.covers(sub)), "SubscriptionIndex I1");
         earliest(next, self.subs.index.next_deadline())
