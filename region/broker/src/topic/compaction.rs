@@ -10,6 +10,7 @@
 //! - I1  one run is under way at a time.
 //! - I2  a run reads what was confirmed when it began, in pieces of [`PIECE_ENTRIES`] and about [`PIECE_BYTES`], with the share of all logs
 //!   that proofs have: publishers and consumers come first.
+//! - I3  while a topic has a compaction threshold, either the cursor or an unlimited retention keeps the latest value of every key.
 
 mod sieve;
 
@@ -19,9 +20,10 @@ use crate::io::AdminId;
 use crate::stats::CompactionStats;
 use crate::subscription::{ConsumerKey, MoveReply};
 use crate::topic::admin::{fail, reply};
+use crate::topic::settings::TopicSettings;
 use crate::topic::{Topic, TopicEnv};
 use base::{EntryId, LedgerId, Mono, Position, SubscriptionName};
-use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId};
+use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId, Retention};
 use sieve::Sieve;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -123,11 +125,31 @@ impl Outcome {
     }
 }
 
+/// The retention of a topic's log. With a threshold and no compaction cursor yet, everything is kept for the first run (I3).
+pub(crate) fn log_retention(settings: &TopicSettings, cursor: Option<CursorId>) -> Retention {
+    match (settings.policies.storage.compaction_threshold_bytes, cursor) {
+        (Some(_), None) => Retention::FOREVER,
+        (Some(_), Some(_)) | (None, _) => settings.retention(),
+    }
+}
+
 impl Topic {
     /// The cursor was found in the log.
-    pub(crate) fn adopt_compaction(&mut self, cursor: CursorId) {
+    pub(crate) fn adopt_compaction(&mut self, cursor: CursorId, env: &TopicEnv<'_>) {
         self.compaction.cursor = Some(cursor);
         self.compaction.outcome = self.ledger.cursor(cursor).and_then(|cursor| Outcome::of(cursor.properties()));
+        self.apply_retention(env);
+    }
+
+    /// Called when the policies change and when the compaction cursor comes or goes.
+    pub(crate) fn apply_retention(&mut self, env: &TopicEnv<'_>) {
+        let retention = log_retention(&self.settings, self.compaction.cursor);
+        self.ledger.set_retention(env.now, retention, &mut self.ledger_fx);
+    }
+
+    /// Whether the topic is a table of latest values, which is never deleted as inactive.
+    pub(crate) fn keeps_latest_values(&self) -> bool {
+        self.compaction.cursor.is_some() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
     }
 
     pub(crate) fn admin_compact(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
@@ -279,6 +301,9 @@ impl Topic {
                 self.compaction.run = None;
             }
         }
+        if let Step::Create(_) = step {
+            self.apply_retention(env);
+        }
         true
     }
 
@@ -295,6 +320,7 @@ impl Topic {
             return fail(env.out, id, FailureKind::NotFound, reason);
         };
         self.compaction = Default::default();
+        self.apply_retention(env);
         let ctx = self.requests.context(SubId(0));
         self.admin.expect_cursor(ctx, MoveReply::Admin(id));
         self.ledger.delete_cursor(env.now, cursor, ctx, &mut self.ledger_fx);

@@ -349,7 +349,7 @@ impl Topic {
             if let Some(region) = name.strip_prefix(crate::topic::links::CURSOR_PREFIX) {
                 self.links.recovered(region, cursor);
             } else if name == compaction::CURSOR {
-                self.adopt_compaction(cursor);
+                self.adopt_compaction(cursor, env);
             } else if let Ok(name) = SubscriptionName::parse(&name) {
                 self.adopt_subscription(name, cursor);
             }

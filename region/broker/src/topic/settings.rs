@@ -3,7 +3,7 @@
 use crate::core::Core;
 use crate::fact::{Refusal, Why};
 use crate::subscription::SubscriptionOptions;
-use crate::topic::Phase;
+use crate::topic::{Phase, compaction};
 use base::{NamespaceName, RegionName, TopicName};
 use ledger::ReplicationConfig;
 use managed::{CheckpointRule, ManagedOptions, Retention};
@@ -122,7 +122,7 @@ impl TopicSettings {
     pub(crate) fn managed_options(&self, name: &TopicName, core: &Core) -> ManagedOptions {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
         options.guard = core.guard_of(name);
-        options.retention = self.retention();
+        options.retention = compaction::log_retention(self, None);
         options.local_bookie = Some(core.options.node);
         options.cache_bytes_max = core.options.topic_cache_bytes;
         if let Some(rehearsal) = core.options.rehearsal {
@@ -178,7 +178,7 @@ impl crate::topic::Topic {
         self.apply_durability(env);
         if matches!(self.phase, Phase::Opening(_) | Phase::Ready) {
             self.ledger.set_replication(self.settings.replication(env.core));
-            self.ledger.set_retention(env.now, self.settings.retention(), &mut self.ledger_fx);
+            self.apply_retention(env);
         }
         if !self.is_ready() {
             return;

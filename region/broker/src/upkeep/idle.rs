@@ -186,7 +186,7 @@ impl Topic {
             && self.ledger.pending_adds() == 0
             && self.subs.creating.is_empty()
             && self.searches.is_empty()
-            && self.compaction.cursor().is_none() // The newest value of each key is kept for good.
+            && !self.keeps_latest_values()
             && (self.subs.by_id.is_empty() || are_caught_up())
     }
 

@@ -1,5 +1,6 @@
 //! Policies, through a whole broker.
 
+mod compaction;
 mod effects;
 mod groups;
 mod idle;

@@ -107,9 +107,14 @@ fn clients_subscriptions_and_backlogs_keep_a_topic() {
 
 #[test]
 fn retention_and_compaction_keep_a_topic_that_holds_messages() {
-    for (minutes, threshold, messages, after_s) in
-        [(2, 0, 1, Some(120)), (-1, 0, 1, None), (-1, 0, 0, Some(10)), (2, 1, 1, None)]
-    {
+    for (minutes, threshold, messages, after_s) in [
+        (2, 0, 1, Some(120)),
+        (-1, 0, 1, None),
+        (-1, 0, 0, Some(10)),
+        (2, 1, 1, None),
+        (2, 1 << 30, 1, None),
+        (2, 1 << 30, 0, None),
+    ] {
         let mut bed = bed(|policies| {
             caught_up(policies);
             policies.retention = Some(Retention { minutes, megabytes: -1 });
