@@ -30,6 +30,20 @@ groups:
           severity: critical
         annotations:
           summary: 'the data volume of {{ $labels.instance }} has less than 512 MiB free'
+      - alert: MeridianMetadataFilling
+        expr: max by (cluster) (meridian_metadata_size_bytes / meridian_metadata_limit_bytes) > 0.85
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the metadata store of {{ $labels.cluster }} is more than 85 % full'
+      - alert: MeridianMetadataFull
+        expr: max by (cluster) (meridian_metadata_size_bytes / meridian_metadata_limit_bytes) > 0.98
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'the metadata store of {{ $labels.cluster }} is more than 98 % full'
       - alert: MeridianCertificateEnding
         expr: meridian_certificate_end_seconds - time() < 14 * 86400
         labels:

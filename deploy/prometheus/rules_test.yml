@@ -52,6 +52,27 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations: {summary: the data volume of a has less than 512 MiB free}
 
+  - name: a metadata store that fills
+    interval: 1m
+    input_series:
+      - {series: 'meridian_metadata_limit_bytes{cluster="east", instance="a"}', values: 1e9x20}
+      - {series: 'meridian_metadata_size_bytes{cluster="east", instance="a"}', values: 8.6e8x11 9.9e8x8}
+      - {series: 'meridian_metadata_limit_bytes{cluster="west", instance="b"}', values: 1e9x20}
+      - {series: 'meridian_metadata_size_bytes{cluster="west", instance="b"}', values: 8.4e8x20}
+    alert_rule_test:
+      - {alertname: MeridianMetadataFilling, eval_time: 9m}
+      - alertname: MeridianMetadataFilling
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations: {summary: the metadata store of east is more than 85 % full}
+      - {alertname: MeridianMetadataFull, eval_time: 12m}
+      - alertname: MeridianMetadataFull
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east}
+            exp_annotations: {summary: the metadata store of east is more than 98 % full}
+
   - name: a certificate that has two weeks and five minutes left
     interval: 1m
     input_series:

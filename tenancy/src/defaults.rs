@@ -79,6 +79,18 @@ pub struct BrokerDefaults {
     /// Of a new namespace that names no number.
     pub namespace_bundles: u32,
     pub balancing: Balancing,
+    pub rollover: Rollover,
+}
+
+/// When a topic starts its next ledger; Pulsar's `managedLedger…` settings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rollover {
+    /// 0 is no limit, here and for the size.
+    pub entries_max: u64,
+    pub mebibytes_max: u32,
+    pub minutes_min: u32,
+    /// 0: by how long the topic keeps its messages.
+    pub minutes_max: u32,
 }
 
 /// How bundles are spread over the nodes of a region; Pulsar's `loadBalancer…` settings.
@@ -181,6 +193,7 @@ impl BrokerDefaults {
             fail_on_unknown_properties: false,
             namespace_bundles: crate::BUNDLES_DEFAULT,
             balancing: Balancing::default(),
+            rollover: Rollover { entries_max: 50_000, mebibytes_max: 256, minutes_min: 0, minutes_max: 0 },
         }
     }
 }

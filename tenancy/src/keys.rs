@@ -16,6 +16,7 @@
 //! /deleted/T/N                    /deleted/T/N/DOMAIN/LOCAL        /resource-groups/NAME
 //! /encryption/tenants/T           /encryption/nodes/ID             /encryption/master
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
+//! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)
 //! ```
 //!
 //! **Invariants**
@@ -79,6 +80,9 @@ pub const USAGE_MARK: &str = "!usage";
 pub const LEDGER_COUNTER: &str = "/counters/ledger";
 /// The counter of node numbers, for `MetaRequest::Reserve`.
 pub const NODE_COUNTER: &str = "/counters/node";
+
+/// Creating a key under these is refused first when the metadata store fills up.
+pub const GROWTH_PREFIXES: [&str; 5] = [TENANTS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS];
 
 /// The prefixes that a [`crate::Directory`] must be fed with.
 pub const DIRECTORY_PREFIXES: [&str; 11] = [

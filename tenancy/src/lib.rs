@@ -44,7 +44,7 @@ pub use backlog::{
 pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError, topic_hash};
 pub use caller::{Caller, CallerError, Door, ProxyRules, admit};
 pub use cluster::ClusterData;
-pub use defaults::{Balancing, BrokerDefaults};
+pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use deleted::{Deleted, DeletedRecord};
 pub use directory::{Change, Directory, PartitionedRecord, TopicRecord};
 pub use effective::{EffectiveLimits, EffectivePolicies, EffectiveRates, EffectiveStorage, PolicySources};

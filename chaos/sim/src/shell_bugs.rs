@@ -135,7 +135,7 @@ impl Mistakes {
             Compare::Version { key, .. } | Compare::Absent { key } => {
                 !dropped.iter().any(|prefix| key.starts_with(prefix))
             }
-            Compare::Exists { .. } | Compare::NoneWithPrefix { .. } => true,
+            Compare::Exists { .. } | Compare::NoneWithPrefix { .. } | Compare::Admitted => true,
         };
         let writes = if self.is(Bug::CheckForgotten) { writes.into_iter().map(without_mark).collect() } else { writes };
         MetaRequest::Txn { compare: compare.into_iter().filter(is_kept).collect(), writes }

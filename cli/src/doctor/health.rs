@@ -29,6 +29,7 @@ pub(crate) fn judge(facts: &Facts) -> Vec<Finding> {
     found.push(quorum(facts));
     found.extend(storage(facts));
     found.extend(volumes(facts));
+    found.extend(metadata(facts));
     found.extend(repair(facts));
     found.extend(lag(facts));
     found.extend(clocks(facts));
@@ -129,6 +130,21 @@ fn volumes(facts: &Facts) -> Vec<Finding> {
     free.sort_unstable();
     let all = free.into_iter().filter_map(|(free, id)| Some(space(&format!(" on node {id}"), free, *sizes.get(&id)?)));
     all.enumerate().filter(|(place, found)| *place == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
+}
+
+/// How full the metadata store is, by the thresholds of the alerts. Older nodes do not report it.
+fn metadata(facts: &Facts) -> Option<Finding> {
+    let largest = |name| samples(facts, name).map(|(.., bytes)| bytes).max();
+    let (size, limit) = (largest("meridian_metadata_size_bytes")?, largest("meridian_metadata_limit_bytes")?);
+    let used = format!("the metadata store uses {} of {} MiB", size >> 20, limit >> 20);
+    let remedy = "shorten retention, consume backlogs or delete topics";
+    Some(match size.saturating_mul(100).checked_div(limit)? {
+        98.. => Problem
+            .of("metadata", format!("{used}: at the limit, publishing and new topics are refused"))
+            .remedy(remedy),
+        85.. => Warning.of("metadata", used).remedy(remedy),
+        _ => Level::Ok.of("metadata", used),
+    })
 }
 
 /// Only the leader counts copies.
@@ -261,7 +277,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 16] = [
+        let rows: [Row; 19] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "no majority"),
@@ -270,6 +286,9 @@ mod tests {
             (|f| of(f, 2).probe = Err("no room".into()), &[(Problem, "storage")], "no room"),
             (|f| f.status.nodes[1].disk_full = true, &[(Problem, "disk")], "node 2 is full"),
             (|f| tell(f, "meridian_volume_free_bytes{} 1e9\nmeridian_volume_size_bytes{} 1e10"), &[(Warning, "disk")], "free on node 1"),
+            (|f| tell(f, "meridian_metadata_size_bytes{} 8e8\nmeridian_metadata_limit_bytes{} 1e9"), &[], ""),
+            (|f| tell(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
+            (|f| tell(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
             (|f| tell(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries lack a copy"),
             (|f| tell(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
             (|f| tell(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS on node 1 ends"),

@@ -13,7 +13,7 @@ use broker::admin_command::{AdminReply, TopicOp};
 use broker::log_command::LogOp;
 use broker::quotas::Throttle;
 use ledger::{LedgerMetadata, VACANT};
-use managed::ManagedRecord;
+use managed::{ManagedRecord, PAGES_PREFIX, log_of_page};
 use meta_api::{MetaRequest, MetaResponse};
 use serde_json::{Value, json as object};
 use std::collections::BTreeSet;
@@ -118,21 +118,25 @@ fn copies(context: &Context<'_>, record: &LedgerMetadata, position: Position) ->
 
 /// The topic to which a ledger belongs. No index says so: the records of all logs are looked through.
 pub(crate) fn ledger(_context: &Context<'_>, call: Call) -> Next {
-    search(LedgerId(call.number("ledger")?), None)
+    search(LedgerId(call.number("ledger")?), keys::MANAGED_LEDGERS, None)
 }
 
-fn search(ledger: LedgerId, after: Option<String>) -> Next {
-    let request = MetaRequest::Range { prefix: keys::MANAGED_LEDGERS.to_owned(), after, limit: PAGE };
+fn search(ledger: LedgerId, prefix: &'static str, after: Option<String>) -> Next {
+    let request = MetaRequest::Range { prefix: prefix.to_owned(), after, limit: PAGE };
     Step::meta(request, move |_, response| {
         let MetaResponse::Range { items, more } = response else {
-            return Err(refused(keys::MANAGED_LEDGERS, response));
+            return Err(refused(prefix, response));
         };
-        let found = items.iter().find(|(_, record)| ManagedRecord::lists(&record.value, ledger));
-        if let Some(Key::ManagedLedger(topic)) = found.and_then(|(key, _)| Key::parse(key)) {
+        let found = items.iter().find_map(|(key, item)| match prefix {
+            PAGES_PREFIX => log_of_page(key, &item.value, ledger),
+            _ => ManagedRecord::lists(&item.value, ledger).then_some(key.as_str()),
+        });
+        if let Some(Key::ManagedLedger(topic)) = found.and_then(Key::parse) {
             return Ok(Step::Reply(json(&object!({ "topic": topic }))));
         }
         match items.into_iter().next_back().filter(|_| more) {
-            Some((last, _)) => search(ledger, Some(last)),
+            Some((last, _)) => search(ledger, prefix, Some(last)),
+            None if prefix != PAGES_PREFIX => search(ledger, PAGES_PREFIX, None),
             None => Err(Refusal::new(
                 404,
                 format!("no topic of this region has ledger {ledger}: it is deleted, or another region's"),

@@ -47,6 +47,7 @@ pub(crate) struct Bed {
     /// What the world answers, on its way to the broker.
     inbox: VecDeque<BrokerInput>,
     pub meta: MetaState,
+    pub admission: meta_api::Admission,
     pub storage: Storage,
     /// The broker wants the process to end.
     pub stopped: bool,
@@ -132,6 +133,7 @@ impl Bed {
             now: Now { mono: Mono(1_000_000_000), wall_ms: START_MS },
             inbox: VecDeque::new(),
             meta: MetaState::new(),
+            admission: meta_api::Admission::default(),
             storage: Storage::new(1),
             stopped: false,
             heard: BTreeMap::new(),
@@ -313,7 +315,11 @@ impl Bed {
             let response = MetaResponse::Unavailable { reason: "nobody leads".to_owned() };
             return self.inbox.push_back(BrokerInput::Meta { id, response });
         }
-        let (response, events) = self.meta.apply(request);
+        let (response, events) =
+            match self.admission.plan(&self.meta, std::slice::from_ref(request)).refusals.pop_first() {
+                Some((_, reason)) => (MetaResponse::Refused { reason }, Vec::new()),
+                None => self.meta.apply(request),
+            };
         self.inbox.extend([BrokerInput::Meta { id, response }, BrokerInput::MetaEvents(events)]);
     }
 

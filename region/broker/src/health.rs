@@ -233,6 +233,8 @@ impl Health {
         }
         let options = ManagedOptions {
             ledger_age_max: LEDGER_AGE_MAX, // I3
+            scales_ledger_age: false,
+            is_tenant_data: false,
             retention: KEPT,
             unsubscribed: KEPT,
             cache_bytes_max: 0,

@@ -109,6 +109,7 @@ fn compare_len(condition: &Compare) -> usize {
         Compare::Version { key, version: _ } => 1 + text_len(key) + 8,
         Compare::Absent { key } | Compare::Exists { key } => 1 + text_len(key),
         Compare::NoneWithPrefix { prefix } => 1 + text_len(prefix),
+        Compare::Admitted => 1,
     }
 }
 
@@ -125,6 +126,7 @@ fn encode_compare(condition: &Compare, out: &mut BytesMut) {
         Compare::Version { key, .. } => (1, key),
         Compare::Exists { key } => (2, key),
         Compare::NoneWithPrefix { prefix } => (3, prefix),
+        Compare::Admitted => return out.put_u8(4),
     };
     out.put_u8(tag);
     put_bytes(out, text.as_bytes());
@@ -134,7 +136,10 @@ fn encode_compare(condition: &Compare, out: &mut BytesMut) {
 }
 
 fn decode_compare(fields: &mut Fields<'_>) -> Result<Compare, DecodeError> {
-    let tag = fields.take_tag(3)?;
+    let tag = fields.take_tag(4)?;
+    if tag == 4 {
+        return Ok(Compare::Admitted);
+    }
     let text = fields.take_text()?;
     Ok(match tag {
         0 => Compare::Absent { key: text },

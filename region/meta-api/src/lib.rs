@@ -11,12 +11,14 @@
 //!
 //! **Tests**  `state/tests.rs` against a reference model, `codec/tests.rs` with golden bytes.
 
+mod admission;
 mod codec;
 mod frozen;
 mod limits;
 mod snapshot;
 mod state;
 
+pub use admission::{Admission, AdmissionPlan, GROWTH_BYTES_MAX};
 pub use codec::DecodeError;
 pub use frozen::FrozenView;
 pub use limits::{
@@ -47,6 +49,8 @@ pub enum Compare {
     Exists { key: String },
     /// No key starts with this prefix.
     NoneWithPrefix { prefix: String },
+    /// Always holds. The leader uses it in [`MetaRequest::admitted_marker`]; versions up to commit 8d82549 cannot decode it.
+    Admitted,
 }
 
 /// A write of a transaction. Writes of one transaction apply in the order given.
@@ -122,7 +126,8 @@ pub enum MetaResponse {
     Reserved {
         first: u64,
     },
-    /// The request itself breaks a limit or a rule: nothing was changed, and the same request will be refused again.
+    /// The request itself breaks a limit or a rule: nothing was changed, and the same request will be refused again
+    /// (by a full store, until it has space).
     Refused {
         reason: String,
     },

@@ -5,7 +5,7 @@ use crate::{Compare, MetaRequest, Write};
 
 /// Bytes of one key or prefix.
 pub const KEY_BYTES_MAX: usize = 4 << 10;
-/// Bytes of one value: a topic record that lists tens of thousands of ledgers.
+/// Bytes of one value.
 pub const VALUE_BYTES_MAX: usize = 4 << 20;
 /// Conditions of one transaction.
 pub const COMPARES_MAX: usize = 1024;
@@ -17,7 +17,8 @@ pub const WRITES_BYTES_MAX: usize = 8 << 20;
 pub const RANGE_ITEMS_MAX: usize = 10_000;
 /// Bytes of keys and values of one range answer; a first item above it is still answered, so that a reader gets on.
 pub const RANGE_BYTES_MAX: usize = 8 << 20;
-/// Bytes of all keys and values together. Above it puts are refused; deletes go on.
+/// Bytes of all keys and values together, plus the puts of the next transaction. Above it puts are refused, whatever they
+/// replace. The leader's [`crate::Admission`] keeps the store below it.
 pub const STATE_BYTES_MAX: u64 = 1 << 30;
 
 /// Why a request breaks a limit, or `None` when it keeps them all.
@@ -64,6 +65,7 @@ fn compare_key(compare: &Compare) -> &str {
     match compare {
         Compare::Absent { key } | Compare::Version { key, .. } | Compare::Exists { key } => key,
         Compare::NoneWithPrefix { prefix } => prefix,
+        Compare::Admitted => "",
     }
 }
 

@@ -37,6 +37,15 @@ impl MetaState {
 
     /// Applies one request. Events are empty unless the answer is `Committed` or `Reserved`. Never answers `Unavailable`.
     pub fn apply(&mut self, request: &MetaRequest) -> (MetaResponse, Vec<MetaEvent>) {
+        self.apply_within(request, STATE_BYTES_MAX)
+    }
+
+    /// The same without [`STATE_BYTES_MAX`], for the requests of a log entry that starts with [`MetaRequest::admitted_marker`].
+    pub fn apply_admitted(&mut self, request: &MetaRequest) -> (MetaResponse, Vec<MetaEvent>) {
+        self.apply_within(request, u64::MAX)
+    }
+
+    fn apply_within(&mut self, request: &MetaRequest, bytes_max: u64) -> (MetaResponse, Vec<MetaEvent>) {
         if let Some(reason) = check_limits(request) {
             return (MetaResponse::Refused { reason }, Vec::new());
         }
@@ -46,8 +55,8 @@ impl MetaState {
             MetaRequest::Range { prefix, after, limit } => {
                 (self.read_range(prefix, after.as_deref(), *limit), Vec::new())
             }
-            MetaRequest::Txn { compare, writes } => self.apply_txn(compare, writes),
-            MetaRequest::Reserve { key, by } => self.apply_reserve(key, *by),
+            MetaRequest::Txn { compare, writes } => self.apply_txn(compare, writes, bytes_max),
+            MetaRequest::Reserve { key, by } => self.apply_reserve(key, *by, bytes_max),
         };
         let committed = matches!(response, MetaResponse::Committed { .. } | MetaResponse::Reserved { .. });
         assert!(
@@ -127,21 +136,21 @@ impl MetaState {
         MetaResponse::Range { items, more: false }
     }
 
-    fn apply_txn(&mut self, compare: &[Compare], writes: &[Write]) -> (MetaResponse, Vec<MetaEvent>) {
+    fn apply_txn(&mut self, compare: &[Compare], writes: &[Write], bytes_max: u64) -> (MetaResponse, Vec<MetaEvent>) {
         for (index, condition) in compare.iter().enumerate() {
             if let Err(actual) = self.check_condition(condition) {
                 let index = u32::try_from(index).unwrap_or(u32::MAX);
                 return (MetaResponse::Conflict { index, actual }, Vec::new());
             }
         }
-        match self.commit(writes) {
+        match self.commit(writes, bytes_max) {
             Ok(events) => (MetaResponse::Committed { revision: self.revision }, events),
             Err(reason) => (MetaResponse::Refused { reason }, Vec::new()),
         }
     }
 
     /// `Err` with what stands in the way.
-    fn check_condition(&self, condition: &Compare) -> Result<(), Option<Versioned>> {
+    pub(crate) fn check_condition(&self, condition: &Compare) -> Result<(), Option<Versioned>> {
         match condition {
             Compare::Absent { key } => self.items.get(key).map_or(Ok(()), |item| Err(Some(item.clone()))),
             Compare::Version { key, version } => match self.items.get(key) {
@@ -152,10 +161,11 @@ impl MetaState {
             Compare::NoneWithPrefix { prefix } => {
                 self.iter_prefix(prefix).next().map_or(Ok(()), |(_, item)| Err(Some(item.clone())))
             }
+            Compare::Admitted => Ok(()),
         }
     }
 
-    fn apply_reserve(&mut self, key: &str, by: u64) -> (MetaResponse, Vec<MetaEvent>) {
+    fn apply_reserve(&mut self, key: &str, by: u64, bytes_max: u64) -> (MetaResponse, Vec<MetaEvent>) {
         let outcome = counter_value(self.items.get(key)).and_then(|first| {
             let next = first.checked_add(by)?;
             Some((first, Bytes::from(next.to_string())))
@@ -164,17 +174,17 @@ impl MetaState {
             let reason = format!("key {key} holds no decimal counter that {by} can be added to");
             return (MetaResponse::Refused { reason }, Vec::new());
         };
-        match self.commit(&[Write::Put { key: key.to_owned(), value }]) {
+        match self.commit(&[Write::Put { key: key.to_owned(), value }], bytes_max) {
             Ok(events) => (MetaResponse::Reserved { first }, events),
             Err(reason) => (MetaResponse::Refused { reason }, Vec::new()),
         }
     }
 
     /// Takes the next revision and applies all writes with it, or refuses them all (I1).
-    fn commit(&mut self, writes: &[Write]) -> Result<Vec<MetaEvent>, String> {
+    fn commit(&mut self, writes: &[Write], bytes_max: u64) -> Result<Vec<MetaEvent>, String> {
         let added = u64::try_from(put_bytes(writes)).unwrap_or(u64::MAX);
-        if added > 0 && self.bytes.saturating_add(added) > STATE_BYTES_MAX {
-            return Err(format!("the metadata store is full: its limit is {STATE_BYTES_MAX} bytes, delete something"));
+        if added > 0 && self.bytes.saturating_add(added) > bytes_max {
+            return Err(format!("the metadata store is full: its limit is {bytes_max} bytes, delete something"));
         }
         if writes.is_empty() {
             return Ok(Vec::new());
@@ -223,7 +233,7 @@ impl MetaState {
     }
 }
 
-fn len_u64(len: usize) -> u64 {
+pub(crate) fn len_u64(len: usize) -> u64 {
     u64::try_from(len).unwrap_or(u64::MAX)
 }
 

@@ -81,7 +81,7 @@ async fn open_three(dir: &Path, memory: &Arc<Memory>) -> Result<Vec<MetaStore>> 
     for node in (1..=3).map(NodeId) {
         let start = if node == NodeId(1) { Start::Found } else { Start::Join };
         let transport: Arc<dyn PeerTransport> = Arc::<Memory>::clone(memory);
-        let options = MetaOptions { node, start, transport: Some(transport) };
+        let options = MetaOptions { start, transport: Some(transport), ..MetaOptions::single(node) };
         let store = MetaStore::open(&dir.join(node.to_string()), options, |cause| panic!("{cause}")).await?;
         memory.0.lock().unwrap_or_else(PoisonError::into_inner).insert(node, store.handle());
         stores.push(store);

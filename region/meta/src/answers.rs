@@ -59,6 +59,7 @@ pub(crate) async fn answer(parts: &HandleParts, request: PeerRequest) -> Result<
             LeaderAt::Peer(_) | LeaderAt::Nowhere => Ok(PeerResponse::NotLeader),
         },
         PeerRequest::Membership => Ok(PeerResponse::Membership(parts.applied.read().membership.clone())),
+        PeerRequest::SupportsAdmitted => Ok(PeerResponse::SupportsAdmitted),
         PeerRequest::HasRoom => Ok(PeerResponse::HasRoom(parts.office.room().ensure(LEADER_ROOM_BYTES).await)),
     }
 }

@@ -9,7 +9,7 @@
 use crate::raft_types::{Entry, LogId, StoredMembership, WriteAnswers};
 use crate::watch::{Watch, WatchClosed, Watchers};
 use bytes::BytesMut;
-use meta_api::{FrozenView, MetaEvent, MetaState, Versioned};
+use meta_api::{FrozenView, MetaEvent, MetaRequest, MetaState, Versioned};
 use openraft::EntryPayload;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -53,11 +53,13 @@ impl Applied {
             EntryPayload::Normal(batch) => {
                 let mut all_events = Vec::new();
                 let mut answers = Vec::with_capacity(batch.requests().len());
+                let is_admitted = batch.requests().first().is_some_and(MetaRequest::is_admitted_marker);
+                let apply = if is_admitted { MetaState::apply_admitted } else { MetaState::apply };
                 for request in batch.requests() {
                     if let Some((_, view)) = &mut self.frozen {
                         view.keep(&self.state, request);
                     }
-                    let (answer, events) = self.state.apply(request);
+                    let (answer, events) = apply(&mut self.state, request);
                     answers.push(answer);
                     all_events.extend(events);
                 }

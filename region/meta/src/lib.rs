@@ -19,6 +19,7 @@
 //! a member and when, the lock on the
 //! data directory (`server`).
 
+mod admission;
 mod answers;
 mod applied;
 mod arrival;

@@ -2,6 +2,7 @@
 
 use crate::peers::PeerTransport;
 use base::NodeId;
+use meta_api::Admission;
 use std::sync::Arc;
 
 /// What a node does when its directory is empty. A directory that is not goes on with what it holds.
@@ -22,11 +23,13 @@ pub struct MetaOptions {
     pub start: Start,
     /// The way to the other nodes; one that stays alone needs none.
     pub transport: Option<Arc<dyn PeerTransport>>,
+    /// The size limits that this node enforces while it leads.
+    pub admission: Admission,
 }
 
 impl MetaOptions {
     /// A region whose metadata lives on this node alone.
     pub fn single(node: NodeId) -> Self {
-        Self { node, start: Start::Found, transport: None }
+        Self { node, start: Start::Found, transport: None, admission: Admission::default() }
     }
 }

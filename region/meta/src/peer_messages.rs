@@ -66,6 +66,8 @@ pub enum PeerRequest {
     Piece(Piece),
     /// Whether this node misses its leader, and how far its log goes.
     Testimony,
+    /// Whether this node can decode [`MetaRequest::admitted_marker`]. An older one cannot decode the question.
+    SupportsAdmitted,
 }
 
 /// The answer to the request of the same name, unless it says otherwise.
@@ -88,6 +90,7 @@ pub enum PeerResponse {
     /// To a piece that is not the last one.
     PieceTaken,
     Testimony(Testimony),
+    SupportsAdmitted,
 }
 
 /// What became of one write.

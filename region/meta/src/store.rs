@@ -3,6 +3,7 @@
 //! **What**  One thread, `meta-raft`, runs a runtime of its own on which everything of openraft lives; `meta-wal`
 //! writes the log. Callers keep their own runtime, and a busy one does not delay raft's timers.
 
+use crate::admission::AdmissionControl;
 use crate::compaction::Compaction;
 use crate::compass::Compass;
 use crate::directory::open_directory;
@@ -164,7 +165,7 @@ struct Tasks {
 
 async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks), OpenError> {
     let Files { dir, options: file_options, fatal } = files;
-    let MetaOptions { node, start, transport } = options;
+    let MetaOptions { node, start, transport, admission } = options;
     let others = if transport.is_some() { Others::Reachable } else { Others::None };
     let (log, machine) = open_directory(&dir, node.0, file_options, others, &fatal)?;
     let (wal, room, debt) = (log.counters(), log.room(), log.debt());
@@ -194,6 +195,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         office: Arc::clone(&office),
         compaction: Arc::clone(&compaction),
         counters: Arc::clone(&counters),
+        admission: AdmissionControl::new(admission, applied.clone(), compass.clone()),
         fatal,
     });
     let (reads_door, reads) = ReadQueue::new(raft.clone(), compass.clone(), Arc::clone(&office));

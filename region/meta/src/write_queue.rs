@@ -21,6 +21,7 @@
 //! **Tests**  `write_queue/tests.rs` for the full disk, `tests/store.rs` for order and sharing, `tests/forwarding.rs`
 //! for I4.
 
+use crate::admission::AdmissionControl;
 use crate::compaction::Compaction;
 use crate::compass::{Compass, LEADER_WAIT_MAX, LeaderAt};
 use crate::error::MetaFatal;
@@ -31,6 +32,7 @@ use crate::raft_types::{Raft, WriteBatch};
 use base::NodeId;
 use meta_api::{MetaRequest, MetaResponse};
 use openraft::error::{ClientWriteError, RaftError};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -107,6 +109,7 @@ pub(crate) struct WriteQueueParts {
     pub(crate) office: Arc<Office>,
     pub(crate) compaction: Arc<Compaction>,
     pub(crate) counters: Arc<WriteCounters>,
+    pub(crate) admission: AdmissionControl,
     pub(crate) fatal: FatalSwitch,
 }
 
@@ -220,7 +223,11 @@ impl WriteQueueParts {
 
     /// Makes one entry of the batch; what comes back was certainly not proposed (I4).
     async fn propose(&self, batch: Batch) -> Result<Batch, MetaFatal> {
-        let Batch { requests, writers } = batch;
+        let plan = self.admission.plan(&batch.requests).await;
+        let Batch { mut requests, writers } = batch.without_refused(plan.refusals);
+        if writers.is_empty() {
+            return Ok(Batch::nothing());
+        }
         let bytes: u64 = requests.iter().map(|request| len_u64(request.encoded_len()) + 4).sum();
         if !self.office.room().ensure(bytes + ENTRY_OVERHEAD).await {
             // I3
@@ -233,15 +240,17 @@ impl WriteQueueParts {
         let Some(_lead) = self.office.keep_lead().await else { return Ok(Batch { requests, writers }) };
         self.counters.batches.fetch_add(1, Ordering::Relaxed);
         self.counters.writes.fetch_add(len_u64(writers.len()), Ordering::Relaxed);
+        let markers = usize::from(plan.needs_marker);
+        requests.splice(..0, plan.needs_marker.then(MetaRequest::admitted_marker));
         let entry = WriteBatch::new(requests);
         let proposed = self.raft.client_write(entry.clone());
         match tokio::time::timeout(QUORUM_WAIT_MAX, proposed).await {
             Ok(Ok(response)) => {
-                answer_each(writers, response.data.0.into_iter().map(WriteOutcome::Answered));
+                answer_each(writers, response.data.0.into_iter().skip(markers).map(WriteOutcome::Answered));
                 Ok(Batch::nothing())
             }
             Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) if !entry.is_logged() => {
-                Ok(Batch { requests: entry.into_requests(), writers })
+                Ok(Batch { requests: entry.into_requests().split_off(markers), writers })
             }
             Ok(Err(RaftError::APIError(_))) => {
                 answer_all(writers, "the outcome is unknown: this node lost its leadership while it wrote");
@@ -332,7 +341,18 @@ impl Batch {
         })
     }
 
-    fn without(self, outcome: impl Fn(&Writer) -> Option<WriteOutcome>) -> Self {
+    /// Answers the writes that admission control has refused, and returns the others.
+    fn without_refused(self, mut refusals: BTreeMap<usize, String>) -> Self {
+        if refusals.is_empty() {
+            return self;
+        }
+        let mut reasons = (0..).map(|index| refusals.remove(&index));
+        self.without(|_| {
+            reasons.next().flatten().map(|reason| WriteOutcome::Answered(MetaResponse::Refused { reason }))
+        })
+    }
+
+    fn without(self, mut outcome: impl FnMut(&Writer) -> Option<WriteOutcome>) -> Self {
         let mut rest = Self::nothing();
         for (request, writer) in self.requests.into_iter().zip(self.writers) {
             match outcome(&writer) {

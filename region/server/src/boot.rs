@@ -18,7 +18,7 @@ use crate::geo::{self, GeoHandle};
 use crate::http::pages::Pages;
 use crate::issuers::{IssuerClient, Issuers};
 use crate::lock::DataLock;
-use crate::numbers::{ShellNumbers, volume};
+use crate::numbers::{ShellNumbers, metadata, volume};
 use crate::shard::{Executors, NodeHandle, Shard, ShardInput};
 use crate::spans::{self, LastSpans};
 use crate::watch::{feed_snapshot, watch};
@@ -191,6 +191,7 @@ impl Server {
         }
         let (ports, quic) = (listeners.ports, urls.quic);
         listeners.serve(certificates.ports().as_ref(), connections, numbers.clone(), server_pool);
+        task::spawn(server_pool, "metadata-size", metadata::watch(meta.clone(), numbers.clone()));
         task::spawn(server_pool, "volume", volume::watch(config.data.clone(), numbers.clone()));
         task::spawn(server_pool, "certificates", certificates.watch(clock, numbers));
         let (region, data) = (config.region, config.data);
@@ -440,7 +441,8 @@ async fn open_metadata(
     mut entry: Option<&mut Entry>,
 ) -> Result<Storage, BootError> {
     let fatal = |error: meta::MetaFatal| stop::storage_failed("the metadata log", &error);
-    let options = entry.as_ref().map_or_else(|| MetaOptions::single(SOLE), |entry| entry.meta_options());
+    let mut options = entry.as_ref().map_or_else(|| MetaOptions::single(SOLE), |entry| entry.meta_options());
+    options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
     let meta = MetaStore::open(&config.data.join("meta"), options, fatal)
         .await
         .map_err(|error| BootError::Storage(error.to_string()))?;

@@ -8,6 +8,7 @@
 //!
 //! **Not here**  The numbers of the node (`admin::metrics`). No name may be in both: Prometheus refuses a family that comes twice.
 
+pub(crate) mod metadata;
 mod page;
 mod process;
 pub(crate) mod volume;

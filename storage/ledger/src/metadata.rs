@@ -41,7 +41,7 @@ pub struct Fragment {
     pub bookies: Vec<NodeId>,
 }
 
-/// The metadata record of one ledger. Changed only by compare-and-put.
+/// The metadata record of one ledger. Changed only by compare-and-put. The order of its fields is part of [`Self::stored_form`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LedgerMetadata {
     pub state: LedgerState,
@@ -120,6 +120,34 @@ impl LedgerMetadata {
             }
             (Some(_), LedgerState::Open | LedgerState::InRecovery | LedgerState::Closed { .. }) => Ok(()),
         }
+    }
+
+    /// The form in which the record is stored. A closed ledger may stay for years, so its fields are written as arrays, without
+    /// their names, in a third of the space. The derived `Deserialize` of every version reads both forms.
+    pub fn stored_form(&self) -> impl Serialize + '_ {
+        #[derive(Serialize)]
+        enum State {
+            Closed(EntryId, u64),
+        }
+        #[derive(Serialize)]
+        #[serde(untagged)]
+        enum Form<'a> {
+            Named(&'a LedgerMetadata),
+            Positional(State, [u32; 3], Vec<(EntryId, &'a [NodeId])>, u64),
+        }
+        let Self {
+            state: LedgerState::Closed { last_entry, length },
+            replication,
+            fragments,
+            created_ms,
+            unchecked: false,
+        } = self
+        else {
+            return Form::Named(self);
+        };
+        let counts = [replication.ensemble(), replication.write_quorum(), replication.ack_quorum()];
+        let fragments = fragments.iter().map(|Fragment { first_entry, bookies }| (*first_entry, &bookies[..]));
+        Form::Positional(State::Closed(*last_entry, *length), counts, fragments.collect(), *created_ms)
     }
 
     /// The fragment that holds (or would hold) `entry`.

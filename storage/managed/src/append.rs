@@ -103,7 +103,7 @@ impl Appender {
         let mut inner = Effects::new();
         while let Tail::Open(current) = &mut self.tail {
             // A new key ends a ledger only when an entry comes: a rotation would end those of all resting logs at once.
-            if current.is_full(now, site) || (!self.waiting.is_empty() && !current.has_newest_key(site)) {
+            if current.is_full(now, site, store) || (!self.waiting.is_empty() && !current.has_newest_key(site)) {
                 self.begin_close(now, &mut inner);
                 break;
             }
@@ -367,11 +367,12 @@ impl Current {
         site.keys.as_ref().map(|keys| keys.mark()) == self.cipher.as_ref().map(|cipher| Some(cipher.mark())) // I4
     }
 
-    fn is_full(&self, now: Now, site: &Site) -> bool {
-        let options = &site.options;
-        let too_old = now.mono.since(self.opened) >= options.ledger_age_max;
-        self.entries >= options.ledger_entries_max
-            || self.bytes >= options.ledger_bytes_max
-            || (self.entries > 0 && too_old)
+    fn is_full(&self, now: Now, site: &Site, store: &RecordStore) -> bool {
+        let (options, age) = (&site.options, now.mono.since(self.opened));
+        if self.entries >= options.ledger_entries_max || self.bytes >= options.ledger_bytes_max {
+            return age >= options.ledger_age_min;
+        }
+        let oldest_ms = || store.record().all_ledgers().next()?.closed_ms;
+        self.entries > 0 && age >= options.ledger_age_max && age >= options.rollover_age(self.bytes, oldest_ms(), now)
     }
 }

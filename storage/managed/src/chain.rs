@@ -69,7 +69,7 @@ impl Chain {
     /// The log as the metadata knows it, after all its ledgers were closed.
     pub(crate) fn new(record: &ManagedRecord) -> Self {
         let mut chain = Self { links: VecDeque::new(), last: record.trimmed, trimmed_ranks: 0, trimmed_bytes: 0 };
-        for ledger in &record.ledgers {
+        for ledger in record.all_ledgers() {
             chain.push(LedgerInfo {
                 ledger: ledger.id,
                 entries: ledger.entries,
@@ -113,20 +113,20 @@ impl Chain {
 
     /// The ledger is closed with what was confirmed; an empty one disappears.
     pub(crate) fn end(&mut self, ledger: LedgerId, closed_ms: u64) {
-        self.links.retain(|link| link.info.ledger != ledger || link.info.entries > 0);
-        if let Some(link) = self.links.iter_mut().find(|link| link.info.ledger == ledger) {
-            link.info.closed_ms = Some(closed_ms);
+        let Ok(index) = self.links.binary_search_by_key(&ledger, |link| link.info.ledger) else { return };
+        self.links[index].info.closed_ms = Some(closed_ms);
+        if self.links[index].info.entries == 0 {
+            self.links.remove(index);
         }
     }
 
     /// A closed ledger has so many bytes.
     pub(crate) fn resize(&mut self, ledger: LedgerId, bytes: u64) {
-        let mut start_bytes = self.start_bytes();
-        for link in &mut self.links {
+        let Ok(index) = self.links.binary_search_by_key(&ledger, |link| link.info.ledger) else { return };
+        self.links[index].info.bytes = bytes;
+        let mut start_bytes = self.links[index].start_bytes;
+        for link in self.links.range_mut(index..) {
             link.start_bytes = start_bytes;
-            if link.info.ledger == ledger {
-                link.info.bytes = bytes;
-            }
             start_bytes = link.end_bytes();
         }
     }

@@ -7,7 +7,7 @@
 //! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads`
 //! → `readers`, `blocks`, `cache`; `cursor` → `cursor_set`, `cursor_record`, `pending_ops`,
 //! `cursor_log` → `roll`, `summary`, `note`; `trim`, `discard`;
-//! `store` → `record`; `chain` and `site` are below all of them.
+//! `store` → `record`, `pages`; `chain` and `site` are below all of them.
 //!
 //! **Not here**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), who owns a log (`cluster`), what entries
 //! mean (`broker`).
@@ -30,6 +30,7 @@ mod machine;
 mod note;
 mod open;
 mod options;
+mod pages;
 mod pending_ops;
 mod readers;
 mod reads;
@@ -55,5 +56,6 @@ pub use error::{AddRefused, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
 pub use machine::inside::LedgerWork;
 pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
+pub use pages::{PAGES_PREFIX, log_of_page};
 pub use record::{Birth, LedgerRecord, ManagedRecord};
 pub use seeded::{Seeded, SeededBug};

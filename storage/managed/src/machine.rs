@@ -381,6 +381,8 @@ fn open_error(outcome: &StoreOutcome, site: &Site) -> OpenError {
     let name = site.key.clone();
     match outcome {
         StoreOutcome::Refused { reason } => OpenError::Metadata { name, reason: reason.clone() },
-        StoreOutcome::Superseded | StoreOutcome::Done { .. } => OpenError::Superseded { name },
+        StoreOutcome::Superseded | StoreOutcome::Done { .. } | StoreOutcome::Postponed => {
+            OpenError::Superseded { name }
+        }
     }
 }

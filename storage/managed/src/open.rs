@@ -1,7 +1,7 @@
 //! Opens a managed ledger: takes over from whoever had it, ends what was being written, rebuilds the cursors.
 //!
-//! **States**  Reading (the record) → TakingOver (raise the epoch) → Recovering (every ledger that may have a writer) →
-//! Ending (their ends go into the record) → Replaying (the cursor ledger) → done.
+//! **States**  Reading (the record) → TakingOver (raise the epoch) → Reading (its pages, if it has any) → Recovering (every
+//! ledger that may have a writer) → Ending (their ends go into the record) → Replaying (the cursor ledger) → done.
 //!
 //! **Invariants**
 //! - I1  the epoch is raised before anything is recovered: the old owner can no longer start a ledger that we do not
@@ -17,12 +17,13 @@
 use crate::chain::Chain;
 use crate::cursor_log::CursorLog;
 use crate::cursor_set::CursorSet;
+use crate::pages::Pages;
 use crate::record::{LedgerRecord, ManagedRecord};
 use crate::recover::{Recovery, RecoveryOutcome, Role};
 use crate::replay::{Replay, ReplayOutcome};
 use crate::site::{Fx, META_PAUSE, META_TIMEOUT, Site, get, is_due};
 use crate::store::{Change, RecordStore};
-use crate::{OpenError, OpenMode};
+use crate::{ManagedEffect, OpenError, OpenMode};
 use base::{LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use ledger::LedgerMetadata;
 use meta_api::{MetaResponse, Versioned};
@@ -76,7 +77,7 @@ pub(crate) struct Opening {
 impl Opening {
     /// Asks for the record.
     pub(crate) fn start(mode: OpenMode, now: Now, site: &mut Site, fx: &mut Fx) -> Self {
-        let step = ask(1, now, site, fx);
+        let step = ask(None, 1, now, site, fx);
         Self { mode, step, recoveries: Vec::new(), discards: Vec::new(), cursors: None }
     }
 
@@ -106,7 +107,10 @@ impl Opening {
         if let Step::Reading { id: Some(asked), attempts, .. } = self.step
             && asked == id
         {
-            return self.handle_record(now, response, attempts, site, store);
+            return match response {
+                MetaResponse::Range { items, more } => self.handle_pages(now, &items, more, site, store, fx),
+                response => self.handle_record(now, response, attempts, site, store),
+            };
         }
         let index = self.recoveries.iter().position(|recovery| recovery.awaits(id))?;
         let outcome = self.recoveries[index].handle_meta(now, id, response, site, fx);
@@ -152,6 +156,33 @@ impl Opening {
         None
     }
 
+    /// Some pages of the ledger list. They are read after the takeover, when only a later owner can change them.
+    fn handle_pages(
+        &mut self,
+        now: Now,
+        items: &[(String, Versioned)],
+        more: bool,
+        site: &mut Site,
+        store: &mut RecordStore,
+        fx: &mut Fx,
+    ) -> Option<OpenOutcome> {
+        let (name, record) = (site.key.clone(), store.record());
+        let (trimmed, next) = (record.trimmed.ledger, record.ledgers.first().map(|ledger| ledger.id));
+        let pages = store.pages_mut()?;
+        if let Err(reason) = items.iter().try_for_each(|(key, page)| pages.load(&name, key, &page.value)) {
+            return Some(OpenOutcome::Failed(OpenError::Damaged { name, reason }));
+        }
+        if more {
+            self.step = ask(Some(pages), 1, now, site, fx);
+            return None;
+        }
+        if !pages.is_complete(trimmed, next) {
+            let reason = "the pages of its ledger list do not match its record; another owner may have changed them";
+            return Some(OpenOutcome::Failed(OpenError::Metadata { name, reason: reason.to_owned() }));
+        }
+        self.recover(now, site, store, fx)
+    }
+
     /// The store's transaction committed.
     pub(crate) fn handle_stored(
         &mut self,
@@ -161,17 +192,11 @@ impl Opening {
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
         match self.step {
-            Step::TakingOver => {
-                let record = store.record();
-                let unclosed = record.ledgers.iter().filter(|ledger| ledger.closed_ms.is_none());
-                let roles = unclosed
-                    .map(|ledger| (ledger.id, Role::Message))
-                    .chain(record.cursor_ledger.map(|ledger| (ledger, Role::Cursors)))
-                    .chain(record.cursor_ledger_next.map(|ledger| (ledger, Role::Rubbish)));
-                self.recoveries = roles.map(|(ledger, role)| Recovery::start(ledger, role, now, site, fx)).collect();
-                self.step = Step::Recovering;
-                self.check_recovered(now, site, store, fx)
+            Step::TakingOver if store.record().pages.is_some() => {
+                self.step = ask(store.record().pages.as_deref(), 1, now, site, fx);
+                None
             }
+            Step::TakingOver => self.recover(now, site, store, fx),
             Step::Ending => self.replay(now, site, store, fx),
             Step::Reading { .. } | Step::Recovering | Step::Replaying(_) => None,
         }
@@ -237,7 +262,7 @@ impl Opening {
                         let (name, reason) = (site.key.clone(), "no answer".to_owned());
                         return Some(OpenOutcome::Failed(OpenError::Metadata { name, reason }));
                     }
-                    self.step = ask(attempts, now, site, fx);
+                    self.step = ask(store.record().pages.as_deref(), attempts, now, site, fx);
                 }
                 None
             }
@@ -259,6 +284,19 @@ impl Opening {
     }
 
     // ---- steps ----
+
+    /// Starts the recovery of every ledger that may have a writer. Paged ledgers are closed.
+    fn recover(&mut self, now: Now, site: &mut Site, store: &mut RecordStore, fx: &mut Fx) -> Option<OpenOutcome> {
+        let record = store.record();
+        let unclosed = record.ledgers.iter().filter(|ledger| ledger.closed_ms.is_none());
+        let roles = unclosed
+            .map(|ledger| (ledger.id, Role::Message))
+            .chain(record.cursor_ledger.map(|ledger| (ledger, Role::Cursors)))
+            .chain(record.cursor_ledger_next.map(|ledger| (ledger, Role::Rubbish)));
+        self.recoveries = roles.map(|(ledger, role)| Recovery::start(ledger, role, now, site, fx)).collect();
+        self.step = Step::Recovering;
+        self.check_recovered(now, site, store, fx)
+    }
 
     fn handle_recovery(
         &mut self,
@@ -357,9 +395,12 @@ impl Opening {
     }
 }
 
-/// Asks for the record.
-fn ask(attempts: u32, now: Now, site: &mut Site, fx: &mut Fx) -> Step {
+/// Asks for the record, or once it is known for its next pages.
+fn ask(pages: Option<&Pages>, attempts: u32, now: Now, site: &mut Site, fx: &mut Fx) -> Step {
     let id = site.request_id();
-    fx.push(get(id, site.key.clone()));
+    fx.push(match pages {
+        None => get(id, site.key.clone()),
+        Some(pages) => ManagedEffect::Meta { id, request: pages.next_request(&site.key) },
+    });
     Step::Reading { id: Some(id), due: now.mono + META_TIMEOUT, attempts }
 }

@@ -1,10 +1,15 @@
 //! What an owner decides about one managed ledger: replication, sizes, retention, bounds.
 
 use crate::Seeded;
-use base::{NodeId, RegionId};
+use base::{NodeId, Now, RegionId};
 use ledger::ReplicationConfig;
 use meta_api::Compare;
 use std::time::Duration;
+
+/// With [`ManagedOptions::scales_ledger_age`], one ledger covers up to this fraction of what the log keeps …
+const RETENTION_PARTS: u32 = 12;
+/// … and at most this time.
+const SCALED_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// How much of the log is kept after every durable cursor has passed it. A closed ledger goes when it is outside either
 /// limit; `None` means no limit of that kind. Both `None`: kept for ever. Both zero: gone as soon as it is consumed.
@@ -55,6 +60,16 @@ pub struct ManagedOptions {
     pub ledger_bytes_max: u64,
     /// … or this age, when it holds at least one entry.
     pub ledger_age_max: Duration,
+    /// None of these three limits ends a ledger that is younger.
+    pub ledger_age_min: Duration,
+    /// Raises `ledger_age_max` for a log that keeps its entries for long, so that a slow log needs few ledgers.
+    pub scales_ledger_age: bool,
+    /// The ledger list is paged once this owner has made it longer by so many ledgers.
+    pub inline_growth_max: usize,
+    /// Ledgers of one page; at least 1.
+    pub page_ledgers: usize,
+    /// False lets new ledgers use the reserve of a full metadata store.
+    pub is_tenant_data: bool,
     /// The current ledger is rolled early when all of it is consumed and it holds at least this many bytes, so that its
     /// space comes back.
     pub consumed_bytes_min: u64,
@@ -103,6 +118,11 @@ impl ManagedOptions {
             ledger_entries_max: 50_000,
             ledger_bytes_max: 256 << 20,
             ledger_age_max: Duration::from_secs(4 * 3600),
+            ledger_age_min: Duration::ZERO,
+            scales_ledger_age: true,
+            inline_growth_max: 2048,
+            page_ledgers: 256,
+            is_tenant_data: true,
             consumed_bytes_min: 32 << 20,
             consumed_age_min: Duration::from_secs(600),
             retention: Retention::NONE,
@@ -122,5 +142,18 @@ impl ManagedOptions {
             guard: None,
             seeded: Seeded::NONE,
         }
+    }
+
+    /// The age at which a ledger of so many bytes rolls over, when the oldest ledger of its log was closed at `oldest_ms`.
+    pub(crate) fn rollover_age(&self, bytes: u64, oldest_ms: Option<u64>, now: Now) -> Duration {
+        let fixed = self.ledger_age_max.max(self.ledger_age_min);
+        let is_large = self.retention.bytes.is_some_and(|kept| kept > 0 && bytes >= kept / u64::from(RETENTION_PARTS));
+        if !self.scales_ledger_age || is_large {
+            return fixed;
+        }
+        // A backlog keeps ledgers as a retention does.
+        let oldest = Duration::from_millis(oldest_ms.map_or(0, |closed_ms| now.wall_ms.saturating_sub(closed_ms)));
+        let kept = self.retention.time.unwrap_or(Duration::MAX).max(oldest);
+        fixed.max(SCALED_AGE_MAX.min(kept / RETENTION_PARTS))
     }
 }

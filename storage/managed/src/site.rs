@@ -125,7 +125,7 @@ pub(crate) fn relay<E>(effect: LedgerEffect<E>, fx: &mut Fx) -> Option<E> {
         LedgerEffect::ReadMetadata { id, ledger } => fx.push(get(id, ledger.key())),
         LedgerEffect::CasMetadata { id, ledger, version, metadata } => {
             let key = ledger.key();
-            let writes = vec![Write::Put { key: key.clone(), value: encode_json(&metadata) }];
+            let writes = vec![Write::Put { key: key.clone(), value: encode_json(&metadata.stored_form()) }];
             let request = MetaRequest::Txn { compare: vec![Compare::Version { key, version }], writes };
             fx.push(ManagedEffect::Meta { id, request });
         }

@@ -12,18 +12,29 @@
 //!   serial, proves that it committed. Taking over is the exception: before it, no epoch is ours alone.
 //! - I4  every transaction carries the owner's guard, right after the record's version: who does not own the log any more
 //!   changes nothing.
+//! - I5  a new ledger that a full metadata store refuses is retried later and delays no other change, so trimming goes on.
 //!
 //! **Not here**  What the changes mean to the procedures.
 //!
 //! **Tests**  `machine` property tests (unavailable metadata, takeover at every step).
 
+use crate::pages::Pages;
 use crate::record::{LedgerRecord, ManagedRecord};
-use crate::site::{Fx, META_PAUSE, META_TIMEOUT, Site, encode_json, is_due};
+use crate::site::{Fx, META_PAUSE, META_TIMEOUT, Site, encode_json};
 use crate::{ManagedEffect, SeededBug};
-use base::{Epoch, LedgerId, Mono, Now, Position, RequestId};
+use base::{Epoch, LedgerId, Mono, Now, Position, RequestId, earliest};
 use crypt::KeyMark;
 use ledger::LedgerMetadata;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
+use std::time::Duration;
+
+/// A record with more ledgers is paged in any case: it would come near the limit of one value.
+const INLINE_LEDGERS_MAX: usize = 20_000;
+/// The newest ledgers stay in the record: the one being written, which disappears if it stays empty, and one more.
+const UNPAGED_LEDGERS_MIN: usize = 2;
+/// Pause before a refused ledger is requested again; it doubles with each refusal.
+const RETRY_MIN: Duration = Duration::from_secs(1);
+const RETRY_MAX: Duration = Duration::from_secs(30);
 
 /// One wanted change of the record.
 #[derive(Clone, Debug)]
@@ -57,6 +68,17 @@ pub(crate) enum StoreOutcome {
     Superseded,
     /// The store will never take the transaction.
     Refused { reason: String },
+    /// A new ledger was refused and will be requested again; the other changes are queued again (I5).
+    Postponed,
+}
+
+/// A new ledger that the metadata store has refused.
+#[derive(Debug)]
+struct Postponed {
+    reason: String,
+    pause: Duration,
+    /// The change and when to queue it; `None` while it is queued or sent.
+    retry: Option<(Change, Mono)>,
 }
 
 #[derive(Debug)]
@@ -89,11 +111,15 @@ pub(crate) struct RecordStore {
     under_way: Option<Box<Transaction>>,
     /// What the last committed transaction did.
     removes: Removes,
+    postponed: Option<Box<Postponed>>,
+    /// Ledgers in the record when this owner read it.
+    ledgers_at_open: usize,
 }
 
 impl RecordStore {
     pub(crate) fn new(record: ManagedRecord, version: Option<u64>) -> Self {
-        Self { record, version, queued: Vec::new(), under_way: None, removes: Removes::Nothing }
+        let (ledgers_at_open, removes) = (record.ledgers.len(), Removes::Nothing);
+        Self { record, version, queued: Vec::new(), under_way: None, removes, postponed: None, ledgers_at_open }
     }
 
     /// Asks for a change; `pump` sends it.
@@ -104,6 +130,7 @@ impl RecordStore {
     /// Drops what was asked for but not sent.
     pub(crate) fn forget_queued(&mut self) {
         self.queued.clear();
+        self.postponed = None;
     }
 
     /// Sends what queued, unless a transaction is under way.
@@ -126,6 +153,12 @@ impl RecordStore {
             }
             apply_change(change, site, &mut wanted, &mut compare, &mut writes);
         }
+        if removes == Removes::Nothing && changes.iter().any(starts_ledger) {
+            if site.options.is_tenant_data {
+                compare.push(Compare::growth());
+            }
+            self.page_out(site, &mut wanted, &mut writes);
+        }
         let key = site.key.clone();
         writes.push(match removes {
             Removes::Record => Write::Delete { key },
@@ -136,6 +169,22 @@ impl RecordStore {
         let mut transaction = Transaction { changes, wanted, removes, request, guarded, sent: None, due: now.mono };
         transaction.send(now, site, fx);
         self.under_way = Some(Box::new(transaction));
+    }
+
+    /// Moves the older ledgers of a long list into pages. Older versions cannot read pages, so a list gets its first only when it
+    /// grows quickly or nears the size limit, never because of the length that it had at an upgrade.
+    fn page_out(&self, site: &Site, wanted: &mut ManagedRecord, writes: &mut Vec<Write>) {
+        let inline_max = INLINE_LEDGERS_MAX.min(self.ledgers_at_open + site.options.inline_growth_max);
+        if wanted.pages.is_none() && wanted.ledgers.len() <= inline_max {
+            return;
+        }
+        let size = site.options.page_ledgers;
+        let count = wanted.ledgers.len().saturating_sub(UNPAGED_LEDGERS_MIN) / size * size;
+        for page in wanted.ledgers[..count].chunks(size) {
+            wanted.pages.get_or_insert_default().push(&site.key, page.into(), writes);
+        }
+        wanted.ledgers.drain(..count);
+        wanted.ledgers.shrink_to_fit();
     }
 
     /// The answer to a transaction; `None` when it is not ours, late, or says nothing yet.
@@ -151,6 +200,10 @@ impl RecordStore {
             MetaResponse::Conflict { index, .. } => {
                 Some(StoreOutcome::Refused { reason: format!("condition {index} failed: a fresh ledger id is in use") })
             }
+            MetaResponse::Refused { reason } if transaction.changes.iter().any(starts_ledger) => {
+                self.postpone(now, reason.clone());
+                Some(StoreOutcome::Postponed)
+            }
             MetaResponse::Refused { reason } => Some(StoreOutcome::Refused { reason: reason.clone() }),
             MetaResponse::Value(_)
             | MetaResponse::Range { .. }
@@ -162,26 +215,45 @@ impl RecordStore {
         }
     }
 
+    /// Takes the new ledger out of a refused transaction (I5).
+    fn postpone(&mut self, now: Now, reason: String) {
+        let changes = self.under_way.take().map(|transaction| transaction.changes).unwrap_or_default();
+        let (mut starts, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(starts_ledger);
+        self.queued.splice(..0, others);
+        // An earlier sending may still commit, and must not be taken for the next transaction (I3).
+        self.record.serial += 1;
+        let pause = self.postponed.as_ref().map_or(RETRY_MIN, |before| RETRY_MAX.min(2 * before.pause));
+        let retry = starts.pop().map(|change| (change, now.mono + pause));
+        self.postponed = Some(Box::new(Postponed { reason, pause, retry }));
+    }
+
+    /// Why the next ledger cannot be created, from the refusal until it is created.
+    pub(crate) fn refusal(&self) -> Option<&str> {
+        self.postponed.as_ref().map(|postponed| postponed.reason.as_str())
+    }
+
     fn finish(&mut self, version: u64) -> StoreOutcome {
         let Some(transaction) = self.under_way.take() else {
             panic!("RecordStore I1: an answer belongs to a transaction")
         };
         (self.record, self.removes) = (transaction.wanted, transaction.removes);
         self.version = Some(version);
+        self.postponed.take_if(|_| transaction.changes.iter().any(starts_ledger));
         StoreOutcome::Done { changes: transaction.changes, version }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.under_way.as_ref().map(|transaction| transaction.due)
+        let retry = self.postponed.as_ref().and_then(|postponed| postponed.retry.as_ref());
+        earliest(self.under_way.as_ref().map(|transaction| transaction.due), retry.map(|(_, due)| *due))
     }
 
-    /// Sends an unanswered transaction again (I3).
+    /// Sends an unanswered transaction again (I3), and queues a postponed ledger (I5).
     pub(crate) fn on_deadline(&mut self, now: Now, site: &mut Site, fx: &mut Fx) {
-        if is_due(self.next_deadline(), now)
-            && let Some(transaction) = &mut self.under_way
-        {
+        if let Some(transaction) = self.under_way.as_mut().filter(|transaction| transaction.due <= now.mono) {
             transaction.send(now, site, fx);
         }
+        let retry = self.postponed.as_mut().and_then(|postponed| postponed.retry.take_if(|(_, due)| *due <= now.mono));
+        self.queued.extend(retry.map(|(change, _)| change));
     }
 
     pub(crate) fn is_idle(&self) -> bool {
@@ -200,6 +272,11 @@ impl RecordStore {
     /// The record as last committed.
     pub(crate) fn record(&self) -> &ManagedRecord {
         &self.record
+    }
+
+    /// The pages of the record, for the open to load them.
+    pub(crate) fn pages_mut(&mut self) -> Option<&mut Pages> {
+        self.record.pages.as_deref_mut()
     }
 }
 
@@ -224,6 +301,18 @@ impl Transaction {
             }
         }
     }
+}
+
+fn starts_ledger(change: &Change) -> bool {
+    matches!(change, Change::StartLedger { .. })
+}
+
+/// Forgets the ledgers up to and including `last`, and the pages that become empty.
+fn trim_ledgers(last: LedgerId, site: &Site, wanted: &mut ManagedRecord, writes: &mut Vec<Write>) {
+    wanted.all_ledgers().take_while(|ledger| ledger.id <= last).for_each(|ledger| delete_ledger(ledger.id, writes));
+    wanted.ledgers.retain(|ledger| ledger.id > last);
+    wanted.pages.iter_mut().for_each(|pages| pages.trim(&site.key, last, writes));
+    wanted.pages.take_if(|pages| pages.is_empty());
 }
 
 fn put_ledger(ledger: LedgerId, metadata: &LedgerMetadata, compare: &mut Vec<Compare>, writes: &mut Vec<Write>) {
@@ -258,8 +347,10 @@ fn apply_change(
             delete_ledger(record.id, writes);
         }
         Change::EndLedger { record } => {
-            if let Some(ledger) = wanted.ledgers.iter_mut().find(|ledger| ledger.id == record.id) {
-                *ledger = LedgerRecord { key: ledger.key, ..record.clone() };
+            let record = LedgerRecord { key: wanted.key_of(record.id), ..record.clone() };
+            match wanted.ledgers.iter_mut().rfind(|ledger| ledger.id == record.id) {
+                Some(ledger) => *ledger = record,
+                None => wanted.pages.iter_mut().for_each(|pages| pages.replace(&site.key, record.clone(), writes)),
             }
         }
         Change::FirstCursorLedger { ledger, metadata } => {
@@ -279,15 +370,13 @@ fn apply_change(
             wanted.cursor_ledger_next.take().iter().for_each(|ledger| delete_ledger(*ledger, writes));
         }
         Change::Trim { last } => {
-            let goes = |ledger: &LedgerRecord| ledger.id <= last.ledger;
-            wanted.ledgers.iter().filter(|l| goes(l)).for_each(|l| delete_ledger(l.id, writes));
-            wanted.ledgers.retain(|ledger| !goes(ledger));
+            trim_ledgers(last.ledger, site, wanted, writes);
             wanted.trimmed = wanted.trimmed.max(*last);
         }
         Change::Remove => {
+            trim_ledgers(LedgerId(u64::MAX), site, wanted, writes);
             let cursors = wanted.cursor_ledger.iter().chain(wanted.cursor_ledger_next.iter());
-            let ledgers = wanted.ledgers.iter().map(|ledger| &ledger.id).chain(cursors);
-            ledgers.for_each(|ledger| delete_ledger(*ledger, writes));
+            cursors.for_each(|ledger| delete_ledger(*ledger, writes));
         }
     }
 }

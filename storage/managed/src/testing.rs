@@ -6,7 +6,7 @@
 
 use crate::{ManagedEffect, ManagedEvent, ManagedLedger};
 use base::{Effects, EntryId, LedgerId, NodeId, Now, RegionId, RequestId};
-use meta_api::{MetaResponse, MetaState};
+use meta_api::{Admission, MetaRequest, MetaResponse, MetaState};
 use std::collections::BTreeMap;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOutcome, StoredEntry};
 
@@ -41,6 +41,8 @@ pub enum Executed {
 pub struct Storage {
     bookies: BTreeMap<NodeId, Bookie>,
     meta: MetaState,
+    /// The size limits of the metadata store.
+    pub admission: Admission,
     drawn: u64,
 }
 
@@ -48,7 +50,7 @@ impl Storage {
     /// `bookies` nodes, numbered from 1.
     pub fn new(bookies: u32) -> Self {
         let bookies = (1..=u64::from(bookies)).map(|node| (NodeId(node), Bookie::default())).collect();
-        Self { bookies, meta: MetaState::new(), drawn: 0 }
+        Self { bookies, meta: MetaState::new(), admission: Admission::default(), drawn: 0 }
     }
 
     /// The bookies, to pass to [`ManagedLedger::open`].
@@ -74,7 +76,7 @@ impl Storage {
     pub fn execute(&mut self, effect: ManagedEffect) -> Executed {
         Executed::Answer(match effect {
             ManagedEffect::Event(event) => return Executed::Event(event),
-            ManagedEffect::Meta { id, request } => Answer::Meta { id, response: self.meta.apply(&request).0 },
+            ManagedEffect::Meta { id, request } => Answer::Meta { id, response: self.answer(&request) },
             ManagedEffect::NeedLedgerId { id } => {
                 self.drawn += 1;
                 Answer::LedgerId { id, ledger: LedgerId::compose(RegionId(1), self.drawn) }
@@ -84,6 +86,13 @@ impl Storage {
                 Answer::Bookie { from: to, response }
             }
         })
+    }
+
+    fn answer(&mut self, request: &MetaRequest) -> MetaResponse {
+        match self.admission.plan(&self.meta, std::slice::from_ref(request)).refusals.pop_first() {
+            Some((_, reason)) => MetaResponse::Refused { reason },
+            None => self.meta.apply(request).0,
+        }
     }
 
     /// Executes everything in `fx` and feeds the answers back until nothing is left to do. Returns the events in order.

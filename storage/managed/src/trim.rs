@@ -61,36 +61,35 @@ pub(crate) fn plan(
     opened: Option<Mono>,
 ) -> TrimPlan {
     let mut plan = TrimPlan { up_to: None, current: CurrentLedger::Keep, due: None };
-    let mut left_bytes = chain.bytes();
+    let (mut left_bytes, mut keeps_older) = (chain.bytes(), false);
     for info in chain.ledgers().take(LEDGERS_MAX) {
         let (Some(last), Some(closed_ms)) = (chain.last_of(info.ledger), info.closed_ms) else { break };
-        if !floor.covers(last) {
-            return plan;
-        }
         left_bytes -= info.bytes;
-        if let Some(wait) = retained(retentions, left_bytes, closed_ms, now) {
-            plan.due = wait.map(|wait| now.mono + wait);
-            return plan;
+        let kept = if floor.covers(last) { retained(retentions, left_bytes, closed_ms, now) } else { Some(None) };
+        if let Some(wait) = kept {
+            (plan.due, keeps_older) = (wait.map(|wait| now.mono + wait), true);
+            break;
         }
         plan.up_to = Some(last);
     }
     if let (Some(newest), Some(opened)) = (chain.newest().filter(|newest| newest.closed_ms.is_none()), opened) {
         let left_bytes = chain.bytes() - newest.bytes;
         let free = floor.covers(chain.last()) && retained(retentions, left_bytes, now.wall_ms, now).is_none();
-        plan_current(&mut plan, newest, free, options, now, opened);
+        let oldest_ms = chain.ledgers().next().and_then(|oldest| oldest.closed_ms);
+        let mut age = options.rollover_age(newest.bytes, oldest_ms, now);
+        if free && !keeps_older {
+            let large = newest.bytes >= options.consumed_bytes_min;
+            age = age.min(if large { Duration::ZERO } else { options.consumed_age_min });
+        }
+        plan_current(&mut plan, newest, opened + age, now);
     }
     plan
 }
 
-/// Ends the ledger being written at its age, or earlier when it is free to go.
-fn plan_current(plan: &mut TrimPlan, newest: LedgerInfo, free: bool, options: &ManagedOptions, now: Now, opened: Mono) {
+/// Ends the ledger being written at `due`, unless it is empty.
+fn plan_current(plan: &mut TrimPlan, newest: LedgerInfo, due: Mono, now: Now) {
     if newest.entries == 0 {
         return;
-    }
-    let mut due = opened + options.ledger_age_max;
-    if free {
-        let large = newest.bytes >= options.consumed_bytes_min;
-        due = due.min(if large { now.mono } else { opened + options.consumed_age_min });
     }
     if due <= now.mono {
         plan.current = CurrentLedger::RollOver;

@@ -141,8 +141,10 @@ fn a_long_page_comes_in_pieces_that_say_the_same() {
 fn the_numbers_that_operators_are_told_to_watch_are_there() {
     const OPERATING: &str = include_str!("../../../../docs/operating.md");
     /// These come from the server around the machines.
-    const OF_THE_SERVER: [&str; 5] = [
+    const OF_THE_SERVER: [&str; 7] = [
         "meridian_slow_steps_total",
+        "meridian_metadata_size_bytes",
+        "meridian_metadata_limit_bytes",
         "meridian_certificate_end_seconds",
         "meridian_audit_dropped_total",
         "meridian_volume_free_bytes",

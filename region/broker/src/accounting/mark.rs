@@ -6,7 +6,7 @@
 
 use super::{Amount, Meter, Usage};
 use base::{LedgerId, Position};
-use managed::{LedgerRecord, ManagedRecord};
+use managed::ManagedRecord;
 use meta_api::Versioned;
 use serde::{Deserialize, Serialize};
 
@@ -102,7 +102,7 @@ impl Mark {
         });
         log.ledgers.iter().all(|ledger| ledger.closed_ms.is_some())
             && self.position == last
-            && self.stored.1 == log.ledgers.iter().map(LedgerRecord::plain_bytes).sum::<u64>()
+            && self.stored.1 == log.plain_bytes()
             && (self.sealed == log.cursor_ledger || last == Position::EARLIEST)
     }
 }

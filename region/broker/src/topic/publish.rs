@@ -299,6 +299,9 @@ impl Topic {
         if core.is_log_full() {
             return Err((Why::Storage, LOG_FULL.to_owned()));
         }
+        if let Some(reason) = self.rollover_refusal() {
+            return Err((Why::Storage, reason));
+        }
         let hints = check(ask, self.settings.policies.limits.message_bytes)?;
         if self.settings.policies.encryption_required && !hints.has_encryption_keys {
             let text = format!("namespace {} requires encrypted messages", self.name.namespace());

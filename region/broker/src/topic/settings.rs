@@ -10,7 +10,7 @@ use managed::{CheckpointRule, ManagedOptions, Retention};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tenancy::EffectivePolicies;
+use tenancy::{EffectivePolicies, Rollover};
 
 /// Different options of logs that are remembered for sharing.
 const OPTIONS_MAX: usize = 32;
@@ -125,7 +125,9 @@ impl TopicSettings {
         options.retention = compaction::log_retention(self, None);
         options.local_bookie = Some(core.options.node);
         options.cache_bytes_max = core.options.topic_cache_bytes;
+        set_rollover(&mut options, core.directory.defaults().rollover);
         if let Some(rehearsal) = core.options.rehearsal {
+            (options.inline_growth_max, options.page_ledgers) = (4, 2);
             options.ledger_entries_max = rehearsal.ledger_entries_max;
             options.cursor_log_bytes_max = rehearsal.cursor_log_bytes_max;
             options.seeded = rehearsal.managed;
@@ -140,6 +142,17 @@ impl TopicSettings {
     /// one is down has its seat vacant.
     pub(crate) fn replication(&self, core: &Core) -> ReplicationConfig {
         replication_of(self.policies.storage.persistence, core)
+    }
+}
+
+fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
+    let or_unlimited = |limit: u64| if limit == 0 { u64::MAX } else { limit };
+    let minutes = |count: u32| Duration::from_secs(u64::from(count) * 60);
+    options.ledger_entries_max = or_unlimited(rollover.entries_max);
+    options.ledger_bytes_max = or_unlimited(u64::from(rollover.mebibytes_max) << 20);
+    options.ledger_age_min = minutes(rollover.minutes_min);
+    if rollover.minutes_max > 0 {
+        (options.ledger_age_max, options.scales_ledger_age) = (minutes(rollover.minutes_max), false);
     }
 }
 

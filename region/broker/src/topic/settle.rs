@@ -215,6 +215,7 @@ impl Topic {
         self.on_forgetting_deadline(env);
         self.on_compaction_deadline(env);
         self.on_truncation_deadline(env);
+        self.refuse_waiting_for_ledger(env);
         self.on_links_deadline(env);
         self.settle_leaving(env);
         self.on_receipts_deadline(env);

@@ -90,7 +90,7 @@ fn decode(value: &Versioned) -> Option<VersionedMetadata> {
 /// A ledger's metadata as stored.
 pub(super) fn encode(metadata: &LedgerMetadata) -> Bytes {
     // Numbers and lists always serialise.
-    Bytes::from(serde_json::to_vec(metadata).unwrap_or_default())
+    Bytes::from(serde_json::to_vec(&metadata.stored_form()).unwrap_or_default())
 }
 
 /// A metadata answer in the words of the ledger machines. Damaged metadata counts as unavailable: it proves nothing.

@@ -237,6 +237,7 @@ impl Model {
             Compare::Version { key, version } => self.find(key).is_some_and(|(_, _, v)| v == version),
             Compare::Exists { key } => self.find(key).is_some(),
             Compare::NoneWithPrefix { prefix } => !self.items.iter().any(|(k, _, _)| k.starts_with(prefix.as_str())),
+            Compare::Admitted => true,
         }
     }
 

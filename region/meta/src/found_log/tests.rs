@@ -47,7 +47,7 @@ impl PeerTransport for Plug {
 
 async fn start(dir: &Path, nodes: &Nodes, node: u64, start: Start) -> MetaStore {
     let transport: Arc<dyn PeerTransport> = Arc::new(Plug(Arc::clone(nodes)));
-    let options = MetaOptions { node: NodeId(node), start, transport: Some(transport) };
+    let options = MetaOptions { start, transport: Some(transport), ..MetaOptions::single(NodeId(node)) };
     let fatal = |cause| panic!("unexpected: {cause}");
     let store = MetaStore::open(&dir.join(node.to_string()), options, fatal).await.unwrap();
     nodes.lock().unwrap().insert(NodeId(node), store.handle());

@@ -74,7 +74,7 @@ impl Region {
     async fn start(&mut self, node: u64, file_bytes_max: u64) {
         let start = if node == 1 { Start::Found } else { Start::Join };
         let transport: Arc<dyn PeerTransport> = Arc::new(Plug(Arc::clone(&self.board)));
-        let options = MetaOptions { node: NodeId(node), start, transport: Some(transport) };
+        let options = MetaOptions { start, transport: Some(transport), ..MetaOptions::single(NodeId(node)) };
         let files = FileOptions {
             ahead_bytes: 256 << 10,
             rewrite_bytes_min: 1 << 30,

@@ -79,7 +79,8 @@ async fn snapshots_wait_for_space_and_the_node_lives() {
     let (dir, mut state) = (tempfile::tempdir().unwrap(), MetaState::new());
     state.apply(&put("/b"));
     let state = state.to_snapshot().to_vec();
-    let options = MetaOptions { start: Start::Join, transport: Some(Arc::new(Nobody)), node: NodeId(1) };
+    let options =
+        MetaOptions { start: Start::Join, transport: Some(Arc::new(Nobody)), ..MetaOptions::single(NodeId(1)) };
     let store = MetaStore::open_with(dir.path(), options, files, fatal).await.unwrap();
     let handle = store.handle();
     for _again in 0..2 {

@@ -8,7 +8,7 @@ use meta::{
     Leadership, MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerResponse, PeerTransport,
     Start,
 };
-use meta_api::{MetaRequest, MetaResponse, Write};
+use meta_api::{Admission, MetaRequest, MetaResponse, Write};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -25,6 +25,8 @@ pub(crate) struct Switchboard {
     /// It reaches the others, and they do not reach it.
     deaf: Mutex<Option<NodeId>>,
     pub(crate) asked_by_deaf: watch::Sender<u64>,
+    /// A node of a version that cannot decode [`PeerRequest::SupportsAdmitted`].
+    pub(crate) older: Mutex<Option<NodeId>>,
     /// Every so many forwarded writes lose their answer; 0 for none.
     lose_every: Mutex<u64>,
     writes_sent: Mutex<u64>,
@@ -110,6 +112,9 @@ impl PeerTransport for Plug {
         let loses = self.board.loses(&request);
         Box::pin(async move {
             let Some(node) = node else { return Err(PeerError::not_sent(to, "switched off")) };
+            if matches!(request, PeerRequest::SupportsAdmitted) && *self.board.older.lock().unwrap() == Some(to) {
+                return Err(PeerError::unanswered(to, "an unknown request"));
+            }
             let request = request.encode().unwrap();
             let arrival = self.board.arrival(to, request.len());
             if arrival > Instant::now() + SILENCE_MAX {
@@ -132,13 +137,15 @@ pub(crate) struct Cluster {
     dir: TempDir,
     pub(crate) board: Arc<Switchboard>,
     stores: BTreeMap<NodeId, MetaStore>,
+    /// For the nodes that start from now on.
+    pub(crate) admission: Admission,
 }
 
 impl Cluster {
     /// Node 1, which has founded the region.
     pub(crate) async fn found() -> Self {
-        let board = Arc::default();
-        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), board, stores: BTreeMap::new() };
+        let (board, admission) = (Arc::default(), Admission::default());
+        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), board, stores: BTreeMap::new(), admission };
         cluster.start(1, Start::Found).await;
         cluster
     }
@@ -161,7 +168,7 @@ impl Cluster {
     pub(crate) async fn start(&mut self, node: u64, start: Start) {
         let id = NodeId(node);
         let transport = Plug { from: id, board: Arc::clone(&self.board) };
-        let options = MetaOptions { node: id, start, transport: Some(Arc::new(transport)) };
+        let options = MetaOptions { node: id, start, transport: Some(Arc::new(transport)), admission: self.admission };
         let store = MetaStore::open(&self.dir(node), options, |cause| panic!("unexpected: {cause}")).await.unwrap();
         self.board.nodes.lock().unwrap().insert(id, store.handle());
         self.stores.insert(id, store);

@@ -129,9 +129,9 @@ impl Entry {
     /// How the metadata store is to be opened.
     pub(crate) fn meta_options(&self) -> MetaOptions {
         MetaOptions {
-            node: self.place.node,
             start: if self.place.passport.founding { Start::Found } else { Start::Join },
             transport: Some(Arc::new(MetaTransport(Arc::clone(&self.endpoint)))),
+            ..MetaOptions::single(self.place.node)
         }
     }
 

@@ -31,7 +31,7 @@ impl ManagedLedger {
     /// A closed ledger has exactly so many bytes: recovery, which reads only its end, has estimated them.
     pub fn correct_bytes(&mut self, now: Now, ledger: LedgerId, bytes: u64, fx: &mut Fx) {
         let is_wrong = self.chain.info(ledger).is_some_and(|info| info.closed_ms.is_some() && info.bytes != bytes);
-        let found = self.store.record().ledgers.iter().find(|record| record.id == ledger);
+        let found = self.store.record().ledger(ledger);
         let Some(mut record) = found.filter(|_| is_wrong && self.is_open()).cloned() else { return };
         record.bytes = record.bytes - record.plain_bytes() + bytes;
         self.chain.resize(ledger, bytes);

@@ -12,6 +12,8 @@ use std::time::Duration;
 
 /// Most ledgers that are removed together with the record; more are trimmed away first.
 const REMOVED_TOGETHER_MAX: usize = 500;
+/// Trimming and deleting wait while bookies have so many deletions to answer.
+const DISCARDS_MAX: usize = 4096;
 
 /// Where trimming stands.
 #[derive(Debug, Default)]
@@ -152,7 +154,7 @@ impl ManagedLedger {
 
     /// Starts a trim, or ends the current ledger, when the plan says so.
     pub(super) fn trim(&mut self, now: Now, fx: &mut Fx) {
-        if !self.trimming.look || self.trimming.under_way.is_some() {
+        if !self.trimming.look || self.trimming.under_way.is_some() || self.discards.len() >= DISCARDS_MAX {
             return;
         }
         self.trimming.look = false;
@@ -172,10 +174,14 @@ impl ManagedLedger {
     }
 
     fn begin_trim(&mut self, now: Now, last: Position, fx: &mut Fx) {
-        let goes = self.store.record().ledgers.iter().filter(|ledger| ledger.id <= last.ledger);
+        self.request_trim(last);
+        self.leave_behind(now, last, fx);
+    }
+
+    fn request_trim(&mut self, last: Position) {
+        let goes = self.store.record().all_ledgers().take_while(|ledger| ledger.id <= last.ledger);
         self.trimming.under_way = Some(goes.map(|ledger| (ledger.id, ledger.bookies.clone())).collect());
         self.store.change(Change::Trim { last });
-        self.leave_behind(now, last, fx);
     }
 
     /// Gives ledgers up in memory. That comes before the commit, so that no cursor is created or reset into them in
@@ -203,6 +209,8 @@ impl ManagedLedger {
             (StoreOutcome::Done { changes, version }, _) => {
                 changes.into_iter().for_each(|change| self.handle_change(now, change, version, fx));
             }
+            (StoreOutcome::Postponed, Phase::Deleting(_)) => self.store.forget_queued(),
+            (StoreOutcome::Postponed, _) => (),
             (StoreOutcome::Superseded, Phase::Deleting(_)) => self.finish_delete(Err(DeleteError::Superseded), fx),
             (StoreOutcome::Refused { reason }, Phase::Deleting(_)) => {
                 self.finish_delete(Err(DeleteError::Metadata { reason }), fx);
@@ -225,11 +233,11 @@ impl ManagedLedger {
                         self.discards.start(now, ledger, bookies, &mut self.site, fx);
                     }
                 }
+                Change::Trim { .. } => self.handle_trimmed(now, fx),
                 Change::TakeOver
                 | Change::EndLedger { .. }
                 | Change::SwitchCursorLedger
-                | Change::DropNextCursorLedger
-                | Change::Trim { .. } => (),
+                | Change::DropNextCursorLedger => (),
             }
             return;
         }
@@ -260,6 +268,11 @@ impl ManagedLedger {
         }
     }
 
+    /// Why no ledger can be created for further entries, while the metadata store refuses it. Entries that were added wait.
+    pub fn rollover_refusal(&self) -> Option<&str> {
+        self.store.refusal()
+    }
+
     // ---- closing ----
 
     /// The first half of [`Self::close`]: nothing more is taken and pending work finishes, but the ledgers stay open.
@@ -282,6 +295,10 @@ impl ManagedLedger {
     }
 
     pub(super) fn advance_close(&mut self, now: Now, fx: &mut Fx) {
+        if let Some(reason) = self.store.refusal() {
+            // The waiting entries would delay the close for as long as the store is full.
+            return self.fence(format!("the metadata store refuses: {reason}"), fx);
+        }
         if self.appender.may_close() {
             let events = self.appender.roll_over(now, fx);
             self.handle_writer(now, events, fx);
@@ -305,13 +322,9 @@ impl ManagedLedger {
             let result = Err(DeleteError::NotOpen { state: self.state() });
             return fx.push(ManagedEffect::Event(ManagedEvent::Deleted { result }));
         }
-        let closed = self.store.record().ledgers.iter().filter(|ledger| ledger.closed_ms.is_some());
-        let mut doomed: Vec<_> = closed.map(|ledger| (ledger.id, ledger.bookies.clone())).collect();
-        doomed.extend(self.appender.bookies());
+        let mut doomed: Vec<_> = self.appender.bookies().into_iter().collect();
         doomed.extend(self.cursor_log.ledgers());
         doomed.extend(self.trimming.under_way.take().unwrap_or_default());
-        doomed.sort_unstable();
-        doomed.dedup();
         self.answer_unknown("deleted", fx);
         self.store.forget_queued();
         self.phase = Phase::Deleting(doomed);
@@ -320,26 +333,26 @@ impl ManagedLedger {
 
     /// Asks for the next commit, or reports the end when the last copies are gone or given up.
     pub(super) fn advance_delete(&mut self, fx: &mut Fx) {
-        if !self.store.is_idle() {
+        if !self.store.is_idle() || self.discards.len() >= DISCARDS_MAX {
             return;
         }
-        match &self.phase {
+        match &mut self.phase {
             Phase::Deleting(doomed) if doomed.is_empty() && self.store.is_removed() => {
                 if self.discards.is_empty() {
                     self.finish_delete(Ok(()), fx);
                 }
             }
-            Phase::Deleting(_) => {
-                let ledgers = &self.store.record().ledgers;
-                let change = match ledgers.get(REMOVED_TOGETHER_MAX) {
-                    Some(_) => {
-                        let last = &ledgers[REMOVED_TOGETHER_MAX / 2];
-                        let entries = i64::try_from(last.entries).unwrap_or(i64::MAX);
-                        Change::Trim { last: Position::new(last.id, entries - 1) }
-                    }
-                    None => Change::Remove,
-                };
-                self.store.change(change);
+            Phase::Deleting(doomed) => {
+                let oldest: Vec<_> = self.store.record().all_ledgers().take(REMOVED_TOGETHER_MAX + 1).collect();
+                if oldest.len() > REMOVED_TOGETHER_MAX {
+                    let last = oldest[REMOVED_TOGETHER_MAX / 2];
+                    let entries = i64::try_from(last.entries).unwrap_or(i64::MAX);
+                    return self.request_trim(Position::new(last.id, entries - 1));
+                }
+                doomed.extend(oldest.iter().map(|ledger| (ledger.id, ledger.bookies.clone())));
+                doomed.sort_unstable();
+                doomed.dedup();
+                self.store.change(Change::Remove);
             }
             Phase::Opening(_) | Phase::Open | Phase::Closing | Phase::Stopped(_) => (),
         }

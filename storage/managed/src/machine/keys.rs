@@ -19,7 +19,7 @@ impl ManagedLedger {
 
     /// A version that a ledger is under and that the keys lack: its entries cannot be read. Opening, trimming and deleting need no key.
     pub fn missing_key(&self) -> Option<KeyVersion> {
-        let mut versions = self.store.record().ledgers.iter().filter_map(|ledger| Some(ledger.key?.version));
+        let mut versions = self.store.record().all_ledgers().filter_map(|ledger| Some(ledger.key?.version));
         versions.find(|version| !self.site.keys.as_ref().is_some_and(|keys| keys.has(*version)))
     }
 }

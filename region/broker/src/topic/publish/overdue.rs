@@ -1,4 +1,4 @@
-//! Publishes that were accepted just before the disk was full: their producers hear of it.
+//! Publishes that were accepted just before the disk or the metadata store was full: their producers hear of it.
 //!
 //! **What**  The bookie refuses such an entry, and the log offers it again until there is space. Nobody knows when
 //! that is, so after [`PATIENCE`] the producer gets the error that a new message would get. The entry stays in the
@@ -59,13 +59,25 @@ impl PublishQueue {
 }
 
 impl Topic {
-    fn refuse_overdue(&mut self, env: &mut TopicEnv<'_>) {
+    /// Why the topic takes no messages, while the metadata store refuses its next ledger.
+    pub(super) fn rollover_refusal(&self) -> Option<String> {
+        self.ledger.rollover_refusal().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
+    }
+
+    /// Called at the topic's deadlines, among them each new attempt to create the ledger.
+    pub(crate) fn refuse_waiting_for_ledger(&mut self, env: &mut TopicEnv<'_>) {
+        if let Some(reason) = self.rollover_refusal() {
+            self.refuse_overdue(&reason, env);
+        }
+    }
+
+    fn refuse_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
         for Overdue { source, bytes, then } in self.publishing.take_overdue(env.now.mono) {
             self.release(&source, bytes, env);
             let (key, refusal) = match source {
                 Source::Client { key, sequence_id, highest_sequence_id, .. } => {
                     let sequence_id = sequence_id.max(highest_sequence_id.unwrap_or(0));
-                    let (producer_id, why, text) = (key.producer_id, Why::Storage, LOG_FULL.to_owned());
+                    let (producer_id, why, text) = (key.producer_id, Why::Storage, reason.to_owned());
                     (key, Fact::NotStored { producer_id, sequence_id, why, text })
                 }
                 Source::Turned { key, refusal } => (key, *refusal),
@@ -88,7 +100,7 @@ impl Topics {
         }
         let concerned = self.by_slot.iter().filter(|(_, topic)| topic.publishing.has_overdue(env.now.mono));
         for slot in concerned.map(|(slot, _)| *slot).collect::<Vec<_>>() {
-            self.with(slot, env, Topic::refuse_overdue);
+            self.with(slot, env, |topic, env| topic.refuse_overdue(LOG_FULL, env));
         }
     }
 }

@@ -15,6 +15,7 @@ mod ledgers;
 mod log_ops;
 mod many;
 mod message_ids;
+mod metadata_size;
 mod numbers;
 mod operate;
 mod outgoing;

@@ -35,6 +35,19 @@ fn versions(rig: &mut Rig) -> Vec<(Option<u32>, u64)> {
 }
 
 #[test]
+fn a_long_list_keeps_the_keys_of_its_ledgers_in_rows_and_in_pages() {
+    for inline_growth_max in [100, 2] {
+        let mut rig = Rig::new(ManagedOptions { inline_growth_max, page_ledgers: 3, ..options() });
+        set(&mut rig, keys(1, 1));
+        rig.add(0..50);
+        rig.reopen();
+        assert_eq!(rig.log.missing_key(), Some(KeyVersion(1)));
+        set(&mut rig, keys(1, 1));
+        assert_eq!(rig.numbers(Position::EARLIEST), Vec::from_iter(0..50));
+    }
+}
+
+#[test]
 fn bookies_get_ciphertext_and_a_log_without_keys_gives_them_what_was_added() {
     let added = EntryData::new(Bytes::from_static(b"a head"), Bytes::from_static(b"a body"));
     for keys in [None, Some(keys(1, 1))] {

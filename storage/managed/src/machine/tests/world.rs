@@ -67,6 +67,8 @@ fn random_options(rng: &mut Rng, bug: Option<SeededBug>) -> ManagedOptions {
         ledger_entries_max: rng.range(2, 8),
         cursor_log_bytes_max: rng.range(60, 400),
         summary_every: 3,
+        inline_growth_max: 1,
+        page_ledgers: 2,
         cache_bytes_max: rng.below(3) * 700,
         read_block_bytes: 600,
         unsubscribed: Retention::NONE,
