@@ -182,6 +182,9 @@ impl Topic {
             RecordEvent::Stored { change } => self.handle_record_stored(change, env),
             RecordEvent::Deleted => self.handle_record_deleted(env),
             RecordEvent::Lost { reason } => self.handle_record_lost(reason, env),
+            RecordEvent::Refused { reason } => {
+                self.end(Why::NotAllowed, format!("topic {} cannot be created: {reason}", self.name), env)
+            }
             RecordEvent::Retry { reason } => self.give_up(reason, env),
         }
     }

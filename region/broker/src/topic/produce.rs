@@ -86,6 +86,9 @@ impl Topic {
             // Clients try again after this one, without a word to the application until their send times out.
             return Err((Why::NotReady, LOG_FULL.to_owned()));
         }
+        if let Some(reason) = self.rollover_refusal() {
+            return Err((Why::NotReady, reason));
+        }
         match self.backlog_verdict(env) {
             BacklogVerdict::HoldProducers(excess) => {
                 let text = format!("topic {}: {excess}", self.name);

@@ -60,6 +60,10 @@ pub(crate) enum RecordEvent {
     Lost {
         reason: String,
     },
+    /// The metadata store does not take the new record.
+    Refused {
+        reason: String,
+    },
     Retry {
         reason: String,
     },
@@ -214,6 +218,9 @@ impl RecordKeeper {
             (Awaiting::Create, MetaResponse::Conflict { index: 2, .. }) => RecordEvent::LogExists,
             (Awaiting::Create, MetaResponse::Conflict { .. }) => {
                 RecordEvent::Retry { reason: "another node owns it now; look it up again".to_owned() }
+            }
+            (Awaiting::Create | Awaiting::CreateAlone, MetaResponse::Refused { reason }) => {
+                RecordEvent::Refused { reason }
             }
             (Awaiting::Write(change), MetaResponse::Committed { revision }) => {
                 self.version = Some(revision);

@@ -60,7 +60,7 @@ impl PublishQueue {
 
 impl Topic {
     /// Why the topic takes no messages, while the metadata store refuses its next ledger.
-    pub(super) fn rollover_refusal(&self) -> Option<String> {
+    pub(crate) fn rollover_refusal(&self) -> Option<String> {
         self.ledger.rollover_refusal().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
     }
 

@@ -119,10 +119,22 @@ fn a_full_store_refuses_publishing_with_its_reason_until_the_backlog_is_consumed
     assert_eq!(refusals.matches("PersistenceError").count(), 2, "{refusals}");
     bed.publish(1, 32, "refused at once");
     bed.refusal(1, &["metadata store is full"]);
+    bed.connect(3);
+    bed.produce(3, named(4, "reconnected"));
+    assert_eq!(bed.refusal(3, &["metadata store is full"]), "error 4 ServiceNotReady");
     consume_all(&mut bed);
     bed.pass(Duration::from_secs(120));
     bed.publish(1, 33, "stored");
     let said = bed.said(1);
     assert!(matches!(&said[..], [line] if line.starts_with("receipt")), "{said:?}");
     assert_eq!(ledgers(&mut bed), [2], "the message that waited is stored too");
+}
+
+#[test]
+fn a_full_store_refuses_a_new_topic_with_its_reason() {
+    let mut bed = Bed::new(options(), |_| ());
+    (bed.admission.growth_prefixes, bed.admission.growth_bytes_max) = (&tenancy::keys::GROWTH_PREFIXES, 0);
+    bed.connect(1);
+    bed.produce(1, named(1, "p"));
+    assert_eq!(bed.refusal(1, &[TOPIC, "cannot be created", "metadata store is full"]), "error 1 NotAllowedError");
 }
