@@ -11,7 +11,9 @@ use crate::bugs::Bug;
 use base::Rng;
 use bookie::RecoveredLog;
 use bookie::disk::{DiskEvent, DiskOp, DiskReadError, FileId};
-use bookie::layout::{GroupWriter, LayoutOptions, LogBytes, NextWrite, RecoverError, WritePlan, recover};
+use bookie::layout::{
+    GroupWriter, LayoutOptions, LogBytes, NextWrite, RecordLocator, RecoverError, WritePlan, recover,
+};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -128,10 +130,15 @@ impl SimDisk {
 
     /// What a read brings now.
     pub fn read(&self, op: &DiskOp) -> Option<DiskEvent> {
-        let DiskOp::Read { id, file, offset, len } = op else { return None };
+        let DiskOp::Read { id, file, offset, len, only } = op else { return None };
         let outcome = self.platter.files.get(file).ok_or(DiskReadError::NoSuchFile).map(|content| {
-            let at = usize::try_from(*offset).unwrap_or(usize::MAX).min(content.len());
-            Bytes::copy_from_slice(&content[at..content.len().min(at + *len as usize)])
+            let bound = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(content.len());
+            let read =
+                |range: std::ops::Range<u64>| Bytes::copy_from_slice(&content[bound(range.start)..bound(range.end)]);
+            match only {
+                Some(selection) => RecordLocator::default().select(*file, selection, read),
+                None => read(*offset..offset + u64::from(*len)),
+            }
         });
         Some(DiskEvent::Read { id: *id, outcome })
     }

@@ -1,7 +1,7 @@
 //! Cuts frames out of what a connection brings.
 //!
-//! **What**  Bytes are collected in one growing buffer and frames are slices of it. A large frame gets a buffer of its own as
-//! soon as its length is known, and exactly the rest of it is read to there (`buffers`). Small frames are copied out, so
+//! **What**  Bytes are collected in one growing buffer. A large frame gets a buffer of its own as
+//! soon as its length is known, and exactly the rest of it is read to there (`buffers`). Other frames are copied out, so
 //! that one that is kept does not keep a whole buffer.
 
 use crate::buffers::Buffers;
@@ -20,8 +20,6 @@ const READ_BYTES: usize = 64 * 1024;
 /// it to where it stays.
 const READ_BYTES_LARGE: usize = LENGTH_BYTES;
 const LARGE_BYTES: usize = 32 * 1024;
-/// Frames up to this size are copied out of the buffer.
-const COPY_BYTES_MAX: usize = 8 * 1024;
 
 /// After this many bytes other tasks have their turn: a socket that always has more would keep its thread for long.
 const TURN_BYTES_MAX: usize = 512 * 1024;
@@ -164,7 +162,7 @@ impl FrameReader {
     fn cut(&mut self, length: usize) -> Result<(Head, Bytes), ReadEnd> {
         self.read_bytes = if length >= LARGE_BYTES { READ_BYTES_LARGE } else { READ_BYTES };
         self.buffer.advance(LENGTH_BYTES);
-        let frame = if length <= COPY_BYTES_MAX {
+        let frame = if self.size == 0 {
             let frame = Bytes::copy_from_slice(&self.buffer[..length]);
             self.buffer.advance(length);
             frame

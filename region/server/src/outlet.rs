@@ -33,6 +33,8 @@ struct Waiting {
     socket: Option<Arc<Socket>>,
     /// The node's thread wrote something that the socket's session still holds: the writer has to see to it.
     held: bool,
+    /// The peer reads slowly: payloads are copied as they are queued.
+    is_slow: bool,
 }
 
 /// Shared by the node thread and the connection's tasks.
@@ -67,7 +69,10 @@ impl Outlet {
     pub(crate) fn push_all(&self, items: impl Iterator<Item = Outgoing>) -> u64 {
         let mut waiting = self.waiting();
         let was_at_rest = waiting.is_at_rest();
-        for item in items {
+        for mut item in items {
+            if waiting.is_slow {
+                detach(&mut item);
+            }
             waiting.bytes += item.len() as u64;
             waiting.queue.push_back(item);
         }
@@ -89,10 +94,18 @@ impl Outlet {
     pub(crate) fn take(&self) -> VecDeque<Outgoing> {
         let mut waiting = self.waiting();
         assert!(waiting.socket.is_none(), "Outlet I2: the node writes to this socket");
-        (waiting.bytes, waiting.held) = (0, false);
+        (waiting.bytes, waiting.held, waiting.is_slow) = (0, false, false);
         let taken = std::mem::take(&mut waiting.queue);
         waiting.writing = !taken.is_empty();
         taken
+    }
+
+    /// The peer reads slowly. Until the next [`Self::take`], queued payloads are copies: as slices they would keep whole read
+    /// buffers alive, which no budget counts.
+    pub(crate) fn note_slow(&self) {
+        let mut waiting = self.waiting();
+        waiting.is_slow = true;
+        waiting.queue.iter_mut().for_each(detach);
     }
 
     /// Whether nothing is on its way out.
@@ -184,6 +197,12 @@ impl Waiting {
             self.queue.push_back(Outgoing::One(rest));
         }
         bytes as u64
+    }
+}
+
+fn detach(item: &mut Outgoing) {
+    if let Outgoing::Two(_, payload) = item {
+        *payload = Bytes::copy_from_slice(payload);
     }
 }
 

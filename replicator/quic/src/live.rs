@@ -16,7 +16,7 @@ use crate::pulse::{Heard, Pulse};
 use crate::shared::{Current, PeerSlot, Shared};
 use crate::tls;
 use crate::writer::Writer;
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use quinn::{Connection, RecvStream};
 use std::sync::Arc;
 use std::time::Duration;
@@ -157,7 +157,11 @@ impl Reader {
             match self.splitter.next(&mut self.buffer) {
                 // Nothing that another region can know.
                 Ok(Some(RegionFrame::Left { .. } | RegionFrame::Missed { .. })) => (),
-                Ok(Some(frame)) => {
+                Ok(Some(mut frame)) => {
+                    // The splitter sizes the buffer of a large frame exactly, so that nothing of it is left over.
+                    if self.buffer.capacity() > 0 {
+                        detach(&mut frame);
+                    }
                     self.pulse.note_heard(&frame);
                     let cost = frame_cost(&frame).max(INBOUND_FRAME_BYTES_MIN);
                     let cost = u32::try_from(cost).unwrap_or(u32::MAX).min(self.inbound_max);
@@ -175,5 +179,36 @@ impl Reader {
                 Err(error) => return format!("the peer sent what is no frame: {error}"),
             }
         }
+    }
+}
+
+/// Copies an entry out of a read buffer that it shares. It stays in its topic's cache, which counts only its own bytes.
+fn detach(frame: &mut RegionFrame) {
+    match frame {
+        RegionFrame::Entry { data, .. } if data.len() < READ_BYTES => {
+            let mut copy = Bytes::from([&data.head[..], &data.body].concat());
+            data.head = copy.split_to(data.head.len());
+            data.body = copy;
+        }
+        RegionFrame::Relay { frame, .. } => detach(frame),
+        _ => (),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::{EntryData, Position};
+
+    #[test]
+    fn a_small_entry_releases_the_read_buffer() {
+        let buffer = Bytes::from((0..=255).cycle().take(READ_BYTES).collect::<Vec<u8>>());
+        let data = EntryData::new(buffer.slice(3..9), buffer.slice(20..90));
+        let received = RegionFrame::Entry { link: 1, previous: Position::EARLIEST, position: Position::LATEST, data };
+        let mut frame = received.clone();
+        detach(&mut frame);
+        assert_eq!(frame, received);
+        drop(received);
+        assert!(buffer.is_unique(), "{frame:?}");
     }
 }

@@ -5,8 +5,10 @@
 //!
 //! **Not here**  How records become groups on disk (`layout`), who asks for them (`Bookie`).
 
-use crate::layout::RecordHeader;
+use crate::layout::{FileRun, RecordHeader};
+use base::{EntryId, LedgerId};
 use bytes::Bytes;
+use std::ops::Range;
 
 /// Names one append; chosen by the bookie, unique while the process lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -51,13 +53,23 @@ impl Record {
     }
 }
 
+/// The records that a read wants from a range which also holds others.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Selection {
+    pub ledger: LedgerId,
+    pub entries: Range<EntryId>,
+    /// The runs that hold them, in entry order.
+    pub runs: Vec<FileRun>,
+}
+
 /// A request to the device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskOp {
     /// Make the record durable, after every append submitted before it.
     Append { id: AppendId, record: Record },
-    /// Read `len` bytes of a file; fewer come back at the end of what is written.
-    Read { id: ReadId, file: FileId, offset: u64, len: u32 },
+    /// Read `len` bytes of a file; fewer come back at the end of what is written. With `only`, just the selected records
+    /// of that range come back ([`crate::layout::RecordLocator::select`]).
+    Read { id: ReadId, file: FileId, offset: u64, len: u32, only: Option<Box<Selection>> },
     /// The bookie needs nothing of this file any more, whatever becomes of appends on their way: give its space back. It may
     /// overtake appends.
     Free { file: FileId },

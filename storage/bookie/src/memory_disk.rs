@@ -1,7 +1,9 @@
 //! A log device in memory for the tests of this crate: the same plans as on a real disk, one write at a time, with crashes.
 
 use crate::disk::{DiskEvent, DiskOp, DiskReadError, FileId};
-use crate::layout::{GroupWriter, LayoutOptions, LogBytes, NextWrite, RecoveredLog, Recovery, WritePlan, recover};
+use crate::layout::{
+    GroupWriter, LayoutOptions, LogBytes, NextWrite, RecordLocator, RecoveredLog, Recovery, WritePlan, recover,
+};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -19,6 +21,8 @@ pub(crate) struct MemoryDisk {
     pub(crate) reads: VecDeque<DiskOp>,
     nonce: u64,
     pub(crate) writes: u64,
+    pub(crate) bytes_read: u64,
+    locator: RecordLocator,
 }
 
 pub(crate) fn recover_files(files: &Files, options: LayoutOptions) -> Recovery {
@@ -45,6 +49,8 @@ impl MemoryDisk {
             reads: VecDeque::new(),
             nonce,
             writes: 0,
+            bytes_read: 0,
+            locator: RecordLocator::default(),
         };
         (disk, recovery.log)
     }
@@ -101,12 +107,19 @@ impl MemoryDisk {
     }
 
     pub(crate) fn read_one(&mut self) -> Option<DiskEvent> {
-        let Some(DiskOp::Read { id, file, offset, len }) = self.reads.pop_front() else {
+        let Some(DiskOp::Read { id, file, offset, len, only }) = self.reads.pop_front() else {
             return None;
         };
         let outcome = self.files.get(&file).ok_or(DiskReadError::NoSuchFile).map(|content| {
-            let at = usize::try_from(offset).unwrap().min(content.len());
-            Bytes::copy_from_slice(&content[at..content.len().min(at + len as usize)])
+            let mut read = |range: std::ops::Range<u64>| {
+                self.bytes_read += range.end - range.start;
+                let [start, end] = [range.start, range.end].map(|at| usize::try_from(at).unwrap().min(content.len()));
+                Bytes::copy_from_slice(&content[start..end])
+            };
+            match only {
+                Some(selection) => self.locator.select(file, &selection, read),
+                None => read(offset..offset + u64::from(len)),
+            }
         });
         Some(DiskEvent::Read { id, outcome })
     }

@@ -113,8 +113,8 @@ impl LogDevice {
     pub fn submit(&self, op: DiskOp) {
         match op {
             DiskOp::Append { .. } | DiskOp::Free { .. } => self.shared.writer.ring(|inbox| inbox.ops.push_back(op)),
-            DiskOp::Read { id, file, offset, len } => {
-                self.shared.reader.ring(|inbox| inbox.jobs.push_back(ReadJob { id, file, offset, len }));
+            DiskOp::Read { id, file, offset, len, only } => {
+                self.shared.reader.ring(|inbox| inbox.jobs.push_back(ReadJob { id, file, offset, len, only }));
             }
         }
     }

@@ -4,6 +4,7 @@
 //! what it asked for, in one piece and without copies. Readers that follow each other through a log ask for the same pieces.
 //! The first long read of a place goes past all caches (`passes`). While small groups are written it does so in short requests:
 //! somebody waits for each of those groups, and the disk may take one request after the other.
+//! A selective read, for a ledger whose records lie between those of others, goes through the page cache, which those ledgers share.
 //!
 //! **Invariants**
 //! - I1  the cache holds only pieces that will never be written again.
@@ -13,7 +14,8 @@ use crate::log_files::read_block;
 use crate::passes::Passes;
 use crate::shared::{LARGE_GROUP_BYTES, ReadJob, Shared};
 use crate::spares::Spares;
-use bookie::disk::{DiskEvent, DiskReadError, FileId};
+use bookie::disk::{DiskEvent, DiskReadError, FileId, Selection};
+use bookie::layout::RecordLocator;
 use bytes::Bytes;
 use foyer::{Cache, CacheBuilder, S3FifoConfig};
 use std::io;
@@ -53,6 +55,7 @@ pub(crate) struct Reader {
     shared: Arc<Shared>,
     cache: BlockCache,
     passes: Passes,
+    locator: RecordLocator,
     spares: Spares,
     /// Groups written up to the last long read.
     syncs: u64,
@@ -62,7 +65,8 @@ pub(crate) struct Reader {
 
 impl Reader {
     pub(crate) fn new(shared: Arc<Shared>, cache: BlockCache) -> Self {
-        Self { shared, cache, passes: Passes::default(), spares: Spares::default(), syncs: 0, careful: 0 }
+        let (passes, locator, spares) = Default::default();
+        Self { shared, cache, passes, locator, spares, syncs: 0, careful: 0 }
     }
 
     pub(crate) fn run(mut self) {
@@ -86,13 +90,27 @@ impl Reader {
     }
 
     fn read(&mut self, job: &ReadJob) -> Result<Bytes, DiskReadError> {
+        if let Some(selection) = &job.only {
+            return self.read_selected(job, selection);
+        }
         let asked = Piece { file: job.file, start: job.offset, len: u64::from(job.len) };
         let start = job.offset / BLOCK_BYTES * BLOCK_BYTES;
         let block = Piece { start, len: BLOCK_BYTES, ..asked };
         let within = asked.start + asked.len <= start + BLOCK_BYTES;
         let piece = if within && self.is_final(block) { block } else { asked };
         let bytes = self.piece(piece)?;
-        Ok(slice(&bytes, asked.start - piece.start, asked.start - piece.start + asked.len))
+        let wanted = slice(&bytes, asked.start - piece.start, asked.start - piece.start + asked.len);
+        // A slice would keep the whole block in memory after the cache has dropped it.
+        Ok(if piece == asked { wanted } else { Bytes::copy_from_slice(&wanted) })
+    }
+
+    fn read_selected(&mut self, job: &ReadJob, selection: &Selection) -> Result<Bytes, DiskReadError> {
+        let file = self.shared.open.get(job.file).map_err(|error| unreadable(job.file, job.offset, &error))?;
+        let file = file.ok_or(DiskReadError::NoSuchFile)?;
+        Ok(self.locator.select(job.file, selection, |range| {
+            let block = read_block(&file, range.start, usize::try_from(range.end - range.start).unwrap_or(0));
+            block.map_err(|error| unreadable(job.file, range.start, &error)).unwrap_or_default()
+        }))
     }
 
     fn is_final(&self, piece: Piece) -> bool {
@@ -100,11 +118,7 @@ impl Reader {
     }
 
     fn piece(&mut self, piece: Piece) -> Result<Bytes, DiskReadError> {
-        let unreadable = |error: io::Error| {
-            let error = files::explain(&error);
-            tracing::error!(file = piece.file.0, offset = piece.start, error, "a log file cannot be read");
-            DiskReadError::Unreadable
-        };
+        let unreadable = |error: io::Error| unreadable(piece.file, piece.start, &error);
         if !self.shared.open.has(piece.file) {
             return Err(DiskReadError::NoSuchFile);
         }
@@ -136,6 +150,11 @@ impl Reader {
         let step = if self.careful > 0 { SHORT_REQUEST_BYTES } else { usize::MAX };
         direct::read(&self.shared.files.log_path(piece.file), piece.start, len, step, &self.spares).ok()
     }
+}
+
+fn unreadable(file: FileId, offset: u64, error: &io::Error) -> DiskReadError {
+    tracing::error!(file = file.0, offset, error = files::explain(error), "a log file cannot be read");
+    DiskReadError::Unreadable
 }
 
 /// A part of a block, which may be short at the end of its file.

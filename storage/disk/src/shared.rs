@@ -84,12 +84,13 @@ pub(crate) struct FilesInbox {
 }
 
 /// A read on its way.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) struct ReadJob {
     pub(crate) id: ReadId,
     pub(crate) file: FileId,
     pub(crate) offset: u64,
     pub(crate) len: u32,
+    pub(crate) only: Option<Box<bookie::disk::Selection>>,
 }
 
 #[derive(Debug, Default)]

@@ -158,3 +158,20 @@ fn the_space_of_deleted_ledgers_comes_back_although_a_slow_one_keeps_few_entries
         assert_eq!(node.read(round as u64, 0), ReadOutcome::NoSuchLedger);
     }
 }
+
+#[test]
+fn one_read_returns_many_entries_of_a_ledger_that_lie_far_apart() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Node::start(dir.path());
+    let ids: Vec<RequestId> = (0..800).map(|n| node.add(1 + n % 20, (n / 20) as i64, 1000)).collect();
+    ids.into_iter().for_each(|id| drop(node.wait_for(id)));
+    for ledger in (1..=20).map(LedgerId) {
+        let (id, from) = (node.id(), EntryId(3));
+        node.ask(BookieRequest::Read { id, ledger, from, entries_max: 10, bytes_max: 1 << 20, fence: false });
+        let BookieResponse::Read { outcome: ReadOutcome::Entries(entries), .. } = node.wait_for(id) else {
+            panic!("ledger {ledger} is stored")
+        };
+        let expected: Vec<EntryData> = (3..13).map(|entry| data(EntryId(entry), 1000)).collect();
+        assert_eq!(entries.into_iter().map(|entry| entry.data).collect::<Vec<_>>(), expected);
+    }
+}

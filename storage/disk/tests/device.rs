@@ -72,7 +72,7 @@ impl Opened {
 
     fn read(&self, placement: Placement) -> Result<Bytes, DiskReadError> {
         let Placement { file, offset, len } = placement;
-        self.device.submit(DiskOp::Read { id: ReadId(7), file, offset, len });
+        self.device.submit(DiskOp::Read { id: ReadId(7), file, offset, len, only: None });
         loop {
             if let DiskEvent::Read { id, outcome } = self.events.recv_timeout(PATIENCE).unwrap() {
                 assert_eq!(id, ReadId(7));

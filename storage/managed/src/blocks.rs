@@ -3,11 +3,15 @@
 //! **Invariants**
 //! - I1  a block is consecutive in the log and never empty; no rank is in two blocks.
 //! - I2  `bytes` is the sum of the costs of the entries held.
+//! - I3  after blocks were given up unread, nothing is read ahead until readers have taken [`WASTE_PENALTY`] times as many bytes.
 //!
 //! **Not here**  Fetching (`reads`), the budget (`reads`).
 
 use crate::Entry;
 use crate::cache::{cost, take_within};
+
+/// Bounds the bytes that are read twice to a quarter of those that are used, plus one read-ahead window.
+const WASTE_PENALTY: u64 = 4;
 
 #[derive(Debug)]
 struct Block {
@@ -15,11 +19,18 @@ struct Block {
     entries: Vec<Entry>,
     bytes: u64,
     used: u64,
+    /// The first rank that no reader has taken.
+    unread_from: u64,
 }
 
 impl Block {
     fn end_rank(&self) -> u64 {
         self.first_rank + self.entries.len() as u64
+    }
+
+    /// The bytes of the unread entries before `rank`, by the mean entry size.
+    fn unread_bytes_before(&self, rank: u64) -> u64 {
+        self.bytes * rank.saturating_sub(self.unread_from) / self.entries.len() as u64
     }
 }
 
@@ -40,6 +51,8 @@ pub(crate) struct Blocks {
     bytes: u64,
     clock: u64,
     evicted: u64,
+    /// Bytes that readers must take before reading ahead resumes (I3).
+    penalty: u64,
 }
 
 impl Blocks {
@@ -59,7 +72,7 @@ impl Blocks {
         let bytes = entries.iter().map(cost).sum();
         self.bytes += bytes;
         self.clock += 1;
-        self.blocks.push(Block { first_rank, entries, bytes, used: self.clock });
+        self.blocks.push(Block { first_rank, entries, bytes, used: self.clock, unread_from: first_rank });
     }
 
     /// Where the first block behind this rank begins.
@@ -79,7 +92,35 @@ impl Blocks {
         let start = usize::try_from(rank - block.first_rank).unwrap_or(0);
         let entries = take_within(block.entries[start..].iter(), entries_max, bytes_max);
         let past_middle = (start + entries.len()) * 2 >= block.entries.len();
-        Some(BlockRead { entries, block_end: block.end_rank(), past_middle })
+        let block_end = block.end_rank();
+        self.note_taken(rank + entries.len() as u64);
+        Some(BlockRead { entries, block_end, past_middle })
+    }
+
+    /// A reader has taken entries up to `end_rank`, exclusive.
+    pub(crate) fn note_taken(&mut self, end_rank: u64) {
+        let holds_last = |block: &&mut Block| block.first_rank < end_rank && end_rank <= block.end_rank();
+        let Some(block) = self.blocks.iter_mut().find(holds_last) else { return };
+        self.penalty = self.penalty.saturating_sub(block.unread_bytes_before(end_rank));
+        block.unread_from = block.unread_from.max(end_rank);
+    }
+
+    /// I3
+    pub(crate) fn may_read_ahead(&self) -> bool {
+        self.penalty == 0
+    }
+
+    /// Like [`Self::evict_to`], when other logs need the memory: reading as far ahead again would waste it again (I3).
+    pub(crate) fn give_up_to(&mut self, bytes: u64) {
+        let unread = |all: &Self| all.blocks.iter().map(|b| b.unread_bytes_before(b.end_rank())).sum::<u64>();
+        let before = unread(self);
+        self.evict_to(bytes);
+        self.penalty += WASTE_PENALTY * (before - unread(self));
+    }
+
+    /// Drops the blocks that were read to their end and end at or before `rank`.
+    pub(crate) fn evict_read_before(&mut self, rank: u64) {
+        self.evict_where(|block| block.end_rank() <= rank.min(block.unread_from));
     }
 
     /// The first rank from this one on that no block holds and the bytes held before it, unless they are `bytes` or more. The
@@ -114,10 +155,14 @@ impl Blocks {
 
     /// Drops blocks that end at or before `rank`.
     pub(crate) fn evict_before(&mut self, rank: u64) {
-        let gone = self.blocks.iter().filter(|block| block.end_rank() <= rank);
-        self.evicted += gone.map(|block| block.entries.len() as u64).sum::<u64>();
-        self.blocks.retain(|block| block.end_rank() > rank);
-        self.bytes = self.blocks.iter().map(|block| block.bytes).sum();
+        self.evict_where(|block| block.end_rank() <= rank);
+    }
+
+    fn evict_where(&mut self, is_evicted: impl Fn(&Block) -> bool) {
+        for block in self.blocks.extract_if(.., |block| is_evicted(block)) {
+            self.bytes -= block.bytes;
+            self.evicted += block.entries.len() as u64;
+        }
     }
 
     /// Entries evicted since this was last asked.
@@ -181,6 +226,23 @@ mod tests {
         assert_eq!(blocks.gap_within(12, 0), Some((12, 0)), "one block is read ahead for anybody");
         blocks.evict_to(2 * one);
         assert!(blocks.holds(4) && !blocks.holds(0));
+    }
+
+    #[test]
+    fn giving_up_unread_entries_suspends_reading_ahead() {
+        let mut blocks = Blocks::default();
+        blocks.insert(0, entries(0..10));
+        blocks.get(0, 10, u64::MAX);
+        blocks.give_up_to(0);
+        assert!(blocks.may_read_ahead(), "everything was read");
+        blocks.insert(10, entries(10..20));
+        blocks.get(10, 8, u64::MAX);
+        blocks.give_up_to(0);
+        blocks.insert(18, entries(18..40));
+        blocks.get(18, 7, u64::MAX);
+        assert!(!blocks.may_read_ahead(), "I3");
+        blocks.get(25, 1, u64::MAX);
+        assert!(blocks.may_read_ahead());
     }
 
     #[test]

@@ -183,6 +183,7 @@ impl ManagedLedger {
             Phase::Open | Phase::Closing | Phase::Deleting(_) => match response {
                 BookieResponse::Added { .. } => self.handle_added(now, from, &response, fx),
                 BookieResponse::Read { .. } => {
+                    self.evict_consumed_blocks();
                     let (reads, mut scope) = self.reading(now, fx);
                     reads.handle_bookie(from, response, &mut scope);
                     self.fit_cache();

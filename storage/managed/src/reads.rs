@@ -4,6 +4,7 @@
 //! waits for an entry of the block is answered by it. When a reader is past the middle of a block the next ones are
 //! fetched ahead: [`READS_AHEAD`] times what it took, which follows its permits, and at least one. These fetches ask for as many
 //! entries as filled the last block, so that their ends are known and several are under way: the disk reads one while another is checked.
+//! When the node's cache is too small for all readers, a log that lost blocks unread fetches only what is asked for (`blocks`).
 //!
 //! **Invariants**
 //! - I1  every waiting read is covered by a fetch, or waits for one of the fetches to end.
@@ -30,6 +31,8 @@ use wire::bookie::BookieResponse;
 const FETCHES_MAX: usize = 8;
 /// A fetch asks for at most one entry per this many bytes, so that a block of tiny entries stays small too.
 const ENTRY_BYTES_MIN: u64 = 160;
+/// Entries that a fetch asks for at least while nothing is read ahead.
+const FETCH_ENTRIES_MIN: u32 = 32;
 /// How often a failed fetch is tried again with fresh metadata.
 const ATTEMPTS_MAX: u32 = 3;
 
@@ -144,7 +147,7 @@ impl Reads {
     /// Nothing before `from`: what was evicted behind the last fetch would be fetched round and round.
     fn read_ahead(&mut self, ahead: Ahead, from: u64, scope: &mut ReadScope<'_>) {
         let budget = scope.site.options.cache_bytes_max;
-        if budget < u64::from(scope.site.options.read_block_bytes) * 2 {
+        if budget < u64::from(scope.site.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
             return;
         }
         let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4));
@@ -186,8 +189,13 @@ impl Reads {
         let Some((ledger, _, ledger_end)) = scope.chain.ledger_ranks(rank) else { return };
         let block = u64::from(scope.site.options.read_block_bytes);
         let (wanted, kept) = (block.min(bytes_max), block.min(scope.site.options.cache_bytes_max / 4));
-        let (bytes_max, entries_max) =
-            if wanted <= kept { (kept.max(1), u64::MAX) } else { (wanted, u64::from(entries_max.max(1))) };
+        let (bytes_max, entries_max) = if !self.blocks.may_read_ahead() {
+            (wanted.max(1), u64::from(entries_max.max(FETCH_ENTRIES_MIN)))
+        } else if wanted <= kept {
+            (kept.max(1), u64::MAX)
+        } else {
+            (wanted, u64::from(entries_max.max(1)))
+        };
         let end_rank = ledger_end.min(rank.saturating_add((bytes_max / ENTRY_BYTES_MIN).max(1).min(entries_max)));
         let coming = self.fetches.iter().map(|fetch| fetch.first_rank).filter(|first| *first > rank);
         let end_rank = coming.chain(self.blocks.next_after(rank)).fold(end_rank, u64::min);
@@ -241,13 +249,14 @@ impl Reads {
         self.fetched.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
         self.entry_bytes = entries.iter().map(cost).sum::<u64>() / entries.len().max(1) as u64;
         let (first, end) = (fetch.first_rank, fetch.first_rank + entries.len() as u64);
-        let mut ahead = fetch.ahead;
+        let (mut ahead, mut taken_to) = (fetch.ahead, first);
         self.waits.retain(|wait| {
             if !(first..end).contains(&wait.rank) {
                 return true;
             }
             let start = usize::try_from(wait.rank - first).unwrap_or(0);
             let answer = take_within(entries[start..].iter(), wait.entries_max, wait.bytes_max);
+            taken_to = taken_to.max(wait.rank + answer.len() as u64);
             if (start + answer.len()) * 2 >= entries.len() {
                 ahead = Some(Ahead::behind(&answer, end));
             }
@@ -255,6 +264,9 @@ impl Reads {
             false
         });
         self.blocks.insert(first, entries);
+        if taken_to > first {
+            self.blocks.note_taken(taken_to);
+        }
         if let Some(ahead) = ahead {
             self.read_ahead(ahead, end, scope);
         }

@@ -36,9 +36,11 @@ const VISIT_READ_BYTES: usize = 32 * 1024;
 const FRAMES_MAX: usize = 256;
 /// So many lots of them may wait for the node.
 const HANDED_MAX: usize = 32;
-/// A command's payload up to this size is copied out of the read buffer, so that small messages that stay in memory do not
+/// A payload up to this size is always copied out of the read buffer, so that small messages that stay in memory do not
 /// keep whole buffers alive.
 const COPY_BYTES_MAX: usize = 8 * 1024;
+/// The same for a payload that shares its buffer with other frames or unused space.
+const SHARED_COPY_BYTES_MAX: usize = READ_BYTES / 2;
 /// What the command of a usual SEND takes at most.
 const SEND_BYTES_MAX: usize = 64;
 
@@ -290,7 +292,11 @@ fn receive(reader: &mut SocketReader, buffer: &mut BytesMut) -> io::Result<usize
 fn split(splitter: &mut FrameSplitter, buffer: &mut BytesMut, frames: &mut Vec<RawFrame>) -> Option<String> {
     while frames.len() < FRAMES_MAX {
         match splitter.next(buffer) {
-            Ok(Some(frame)) => frames.push(detach(frame)),
+            Ok(Some(frame)) => {
+                // The splitter sizes the buffer of a large frame exactly, so that nothing of it is left over.
+                let is_alone = buffer.capacity() == 0;
+                frames.push(detach(frame, if is_alone { COPY_BYTES_MAX } else { SHARED_COPY_BYTES_MAX }));
+            }
             Ok(None) => return None,
             Err(error) => return Some(error.to_string()),
         }
@@ -298,14 +304,14 @@ fn split(splitter: &mut FrameSplitter, buffer: &mut BytesMut, frames: &mut Vec<R
     None
 }
 
-fn detach(frame: RawFrame) -> RawFrame {
+fn detach(frame: RawFrame, copy_bytes_max: usize) -> RawFrame {
     match &frame.payload {
         // With the command in the copy, no other thread holds the read buffer: it is used again while it is warm.
-        Some(payload) if payload.len() <= COPY_BYTES_MAX && frame.command.len() <= SEND_BYTES_MAX => {
+        Some(payload) if payload.len() <= copy_bytes_max && frame.command.len() <= SEND_BYTES_MAX => {
             let mut own = Bytes::from([&frame.command[..], payload].concat());
             RawFrame { command: own.split_to(frame.command.len()), payload: Some(own) }
         }
-        Some(payload) if payload.len() <= COPY_BYTES_MAX => {
+        Some(payload) if payload.len() <= copy_bytes_max => {
             let payload = Some(Bytes::copy_from_slice(payload));
             RawFrame { payload, ..frame }
         }
@@ -355,6 +361,20 @@ mod tests {
         let (inbound, turn) = visited.unwrap();
         assert!(turn == Turn::Elsewhere && inbound.flow.is_much(), "it stays away for a while");
         assert_eq!(outlet.take().len(), 1, "for the writer on the pool");
+    }
+
+    #[test]
+    fn a_payload_is_copied_out_of_a_buffer_that_it_does_not_fill() {
+        let frame = [&20_006_u32.to_be_bytes()[..], &2_u32.to_be_bytes(), &[7; 20_002]].concat();
+        for (capacity, is_slice) in [(READ_BYTES, false), (frame.len(), true)] {
+            let (mut buffer, mut frames) = (BytesMut::with_capacity(capacity), Vec::new());
+            buffer.extend_from_slice(&frame);
+            let memory = buffer.as_ptr_range();
+            let mut splitter = FrameSplitter::new(FrameLimits::connected(1 << 20));
+            assert_eq!(split(&mut splitter, &mut buffer, &mut frames), None);
+            let payload = frames[0].payload.as_ref().unwrap();
+            assert_eq!((payload.len(), memory.contains(&payload.as_ptr())), (20_000, is_slice));
+        }
     }
 
     #[tokio::test]

@@ -11,7 +11,11 @@ use node::Input;
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 use transport::{Gather, Socket, Wrote};
+
+/// A peer that takes longer for one window of messages is slow: what waits for it is copied out of the buffers it was read into.
+const SLOW_AFTER: Duration = Duration::from_millis(250);
 
 /// The outbound half of a connection.
 pub(super) struct Outbound {
@@ -62,10 +66,20 @@ impl Outbound {
 
     /// Also what the session holds of earlier ones.
     async fn write_pieces(&mut self, socket: &Socket) -> io::Result<()> {
+        let (mut slow_at, mut is_slow) = (None, false);
         loop {
             let wrote = socket.write_some(&mut self.pieces)?;
-            if wrote == Wrote::Full {
+            if wrote == Wrote::Full && is_slow {
                 socket.writable().await?;
+            } else if wrote == Wrote::Full {
+                let deadline = *slow_at.get_or_insert_with(|| tokio::time::Instant::now() + SLOW_AFTER);
+                if let Ok(writable) = tokio::time::timeout_at(deadline, socket.writable()).await {
+                    writable?;
+                } else {
+                    is_slow = true;
+                    self.pieces.iter_mut().for_each(|piece| *piece = Bytes::copy_from_slice(piece));
+                    self.outlet.note_slow();
+                }
             }
             // A peer that takes everything at once must not keep others from their turns.
             tokio::task::consume_budget().await;
@@ -88,4 +102,37 @@ fn pieces(items: VecDeque<Outgoing>) -> VecDeque<Bytes> {
         }
     }
     gather.take()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::entrance::{Entrance, EntranceLimits};
+    use std::net::IpAddr;
+    use tokio::net::{TcpListener, TcpStream};
+
+    #[tokio::test]
+    async fn messages_that_wait_for_a_stalled_consumer_release_their_read_buffer() {
+        let entrance = Entrance::new("test", EntranceLimits { guests_max: 1, per_address_max: 1 });
+        let outlet = Outlet::new(entrance.admit(IpAddr::from([127, 0, 0, 1])));
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let _stalled = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let reader = Socket::plain(listener.accept().await.unwrap().0).unwrap();
+        let (node, _inputs) = NodeHandle::channel();
+        let mut outbound = Outbound::new(ConnId(1), Arc::clone(&outlet), node);
+        let buffer = Bytes::from(vec![7; 1 << 20]);
+        let message = || Outgoing::Two(Bytes::from_static(b"command"), buffer.slice(..2000));
+        outlet.push_all([Outgoing::One(vec![0; 15 << 20].into()), message()].into_iter());
+        let released = async {
+            while !buffer.is_unique() {
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::select! {
+            ended = outbound.write(reader.socket()) => panic!("{ended:?}"),
+            released = tokio::time::timeout(Duration::from_secs(30), released) => released.unwrap(),
+        }
+        outlet.push_all([message()].into_iter());
+        assert!(buffer.is_unique(), "later messages are copied as they are queued");
+    }
 }

@@ -22,6 +22,7 @@ mod index;
 mod record;
 mod recover;
 mod scan;
+mod select;
 mod window;
 mod writer;
 
@@ -36,6 +37,7 @@ pub use record::{
 };
 pub use recover::{LostRange, RecoverError, RecoveredFile, RecoveredLog, Recovery, recover};
 pub use scan::{DamageReport, ScanOutcome, TornTail, scan};
+pub use select::RecordLocator;
 pub use window::LogBytes;
 pub use writer::{GroupWriter, NextWrite, WritePlan};
 

@@ -82,7 +82,7 @@ impl Bookie {
         };
         let id = self.reads.next_id();
         *read = Some(id);
-        fx.push(BookieEffect::Disk(DiskOp::Read { id, file: file_id(*file), offset: *at, len: *len }));
+        fx.push(BookieEffect::Disk(DiskOp::Read { id, file: file_id(*file), offset: *at, len: *len, only: None }));
     }
 
     /// A block was read: copies every wanted record of it.

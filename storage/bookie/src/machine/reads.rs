@@ -2,6 +2,9 @@
 //!
 //! **What**  One read of the device answers one request: from the run that holds the first entry over its neighbours, as far
 //! as they stand in order in the same file, up to [`READ_BYTES_MAX`] (one run is read whole, however long its entries are).
+//! A long range that is mostly this ledger's is read in one piece. Otherwise the device returns only the ledger's records
+//! (`layout/select`). Entries are slices of what the device returned unless they fill little of it; then they are copied, so that
+//! a cache that counts their bytes counts the memory it holds.
 //! When the cleaner moved the entry meanwhile, the read starts over at its new place.
 //!
 //! **Invariants** (numbers of the machine)
@@ -11,23 +14,35 @@ use super::files::{FileNo, file_id};
 use super::pending::{ReadQuestion, Waiting};
 use super::runs::Run;
 use super::{Bookie, Fx, respond};
-use crate::disk::{DiskOp, DiskReadError, ReadId};
-use crate::layout::{self, DamageReport, Walk};
+use crate::disk::{DiskOp, DiskReadError, ReadId, Selection};
+use crate::layout::{self, DamageReport, RECORD_HEADER_BYTES, Walk};
 use crate::options::{BookieEffect, Damage};
-use base::{FixedMap, NodeId};
+use base::{EntryId, FixedMap, NodeId};
 use bytes::Bytes;
-use wire::bookie::{BookieResponse, ReadOutcome};
+use wire::bookie::{BookieResponse, ReadOutcome, StoredEntry};
 
 /// A read of the device covers at most this much, unless one run is longer.
 const READ_BYTES_MAX: u64 = 1 << 20;
+/// The device rounds a shorter contiguous read up to this size.
+const LONG_READ_BYTES: u64 = 256 << 10;
+/// Runs in one selective read; each may cost a seek.
+const SELECTED_RUNS_MAX: usize = 64;
 /// How often a read follows an entry that moves.
 const ATTEMPTS_MAX: u32 = 4;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 struct Span {
     file: FileNo,
     offset: u64,
     len: u32,
+    only: Option<Box<Selection>>,
+}
+
+impl Span {
+    /// The size of the device's response.
+    fn response_bytes(&self) -> u64 {
+        self.only.as_ref().map_or(u64::from(self.len), |only| only.runs.iter().map(|run| u64::from(run.bytes)).sum())
+    }
 }
 
 #[derive(Debug)]
@@ -84,14 +99,14 @@ impl Bookie {
 
     fn start_read(&mut self, read: OnItsWay, fx: &mut Fx) {
         let room = self.options.pending_read_bytes_max.saturating_sub(self.reads.bytes);
-        if u64::from(read.span.len) > room && self.reads.len() > 0 {
+        if read.span.response_bytes() > room && self.reads.len() > 0 {
             self.stats.overloaded_total += 1;
             return answer_unknown(read.to, &read.question, fx);
         }
         let id = self.reads.next_id();
-        let Span { file, offset, len } = read.span;
-        fx.push(BookieEffect::Disk(DiskOp::Read { id, file: file_id(file), offset, len }));
-        self.reads.bytes += u64::from(len);
+        let Span { file, offset, len, only } = read.span.clone();
+        fx.push(BookieEffect::Disk(DiskOp::Read { id, file: file_id(file), offset, len, only }));
+        self.reads.bytes += read.span.response_bytes();
         self.reads.open.insert(id, read);
     }
 
@@ -100,24 +115,26 @@ impl Bookie {
         let Some(OnItsWay { to, question, span, attempt }) = self.reads.open.remove(&id) else {
             return;
         };
-        self.reads.bytes -= u64::from(span.len);
+        self.reads.bytes -= span.response_bytes();
         let block = outcome.unwrap_or_default();
+        let block_bytes = block.len();
         let walk = Walk::new(block, span.offset);
-        let found = layout::collect(walk, question.ledger, question.from, question.entries_max, question.bytes_max);
+        let mut found = layout::collect(walk, question.ledger, question.from, question.entries_max, question.bytes_max);
         if !found.entries.is_empty() {
             // I4: `collect` gives out only what is verified.
             self.stats.entries_read_total += found.entries.len() as u64;
             self.stats.bytes_read_total += found.entries.iter().map(|e| e.data.len() as u64).sum::<u64>();
+            release_if_mostly_unused(&mut found.entries, block_bytes);
             let outcome = ReadOutcome::Entries(found.entries);
             return respond(to, BookieResponse::Read { id: question.id, ledger: question.ledger, outcome }, fx);
         }
         let runs = self.index.get(question.ledger).and_then(|l| l.runs.from(question.from));
-        let place = runs.map(|runs| span_of(runs, &question));
-        if place != Some(span) && attempt < ATTEMPTS_MAX {
+        let is_unmoved = runs.is_some_and(|runs| span_of(runs, &question) == span);
+        if !is_unmoved && attempt < ATTEMPTS_MAX {
             return self.read(to, question, attempt + 1, fx);
         }
         self.stats.damaged_reads_total += 1;
-        if place == Some(span) && self.damaged.note(question.ledger, question.from) {
+        if is_unmoved && self.damaged.note(question.ledger, question.from) {
             let (file, offset) = (file_id(span.file), span.offset);
             let report = DamageReport { file, offset, what: "an entry cannot be read" };
             fx.push(BookieEffect::Damaged(Damage { report, entry: Some((question.ledger, question.from)) }));
@@ -132,27 +149,60 @@ pub(super) fn answer_unknown(to: NodeId, question: &ReadQuestion, fx: &mut Fx) {
     respond(to, BookieResponse::Read { id, ledger, outcome: ReadOutcome::Unknown }, fx);
 }
 
+/// Copies entries that use less than three quarters of the buffer they are slices of.
+fn release_if_mostly_unused(entries: &mut [StoredEntry], buffer_bytes: usize) {
+    let bytes: usize = entries.iter().map(|entry| entry.data.len()).sum();
+    if (bytes + entries.len() * RECORD_HEADER_BYTES) * 4 >= buffer_bytes * 3 {
+        return;
+    }
+    let mut copy = Vec::with_capacity(bytes);
+    for entry in &*entries {
+        copy.extend_from_slice(&entry.data.head);
+        copy.extend_from_slice(&entry.data.body);
+    }
+    let mut copy = Bytes::from(copy);
+    for entry in entries {
+        entry.data.head = copy.split_to(entry.data.head.len());
+        entry.data.body = copy.split_to(entry.data.body.len());
+    }
+}
+
 /// What to read: the first run, and those behind it while they bring what was asked for.
 fn span_of(runs: &[Run], question: &ReadQuestion) -> Span {
-    let Some((first, rest)) = runs.split_first() else {
+    let Some(first) = runs.first() else {
         unreachable!("Bookie: a read is planned over at least one run");
     };
     let offset = u64::from(first.offset);
-    let (mut end, mut next, mut bytes) = (first.end_offset(), first.end(), u64::from(first.bytes));
-    for run in rest {
-        let in_order = run.file == first.file && run.first().0 == next && u64::from(run.offset) >= offset;
-        let short = bytes < u64::from(question.bytes_max)
-            && next - question.from.0 < i64::from(question.entries_max)
-            && run.end_offset().saturating_sub(offset) <= READ_BYTES_MAX;
-        if !in_order || !short {
-            break;
-        }
-        end = end.max(run.end_offset());
-        next = run.end();
-        bytes += u64::from(run.bytes);
-    }
-    let Ok(len) = u32::try_from(end - offset) else {
+    let length = |runs: &[Run]| runs.iter().map(Run::end_offset).max().unwrap_or(offset) - offset;
+    let near = wanted(runs, question, |_, run| run.end_offset().saturating_sub(offset) <= READ_BYTES_MAX);
+    let own_bytes: u64 = near.iter().map(|run| u64::from(run.bytes)).sum();
+    let is_dense = length(near) > LONG_READ_BYTES && own_bytes * 2 >= length(near);
+    let mut spans = u64::from(first.span);
+    let scattered = wanted(runs, question, |count, run| {
+        spans += u64::from(run.span);
+        !is_dense && count < SELECTED_RUNS_MAX && spans <= READ_BYTES_MAX
+    });
+    let only = (scattered.len() > 1).then(|| {
+        let end = EntryId(question.from.0.saturating_add(i64::from(question.entries_max.max(1))));
+        let runs = scattered.iter().map(Run::in_file).collect();
+        Box::new(Selection { ledger: question.ledger, entries: question.from..end, runs })
+    });
+    let Ok(len) = u32::try_from(length(if is_dense { near } else { scattered })) else {
         unreachable!("Bookie: a run lies within a file below 4 GiB");
     };
-    Span { file: first.file, offset, len }
+    Span { file: first.file, offset, len, only }
+}
+
+/// The first run, and those that follow it in the same file while more is asked for and `fits(count so far, run)`.
+fn wanted<'a>(runs: &'a [Run], question: &ReadQuestion, mut fits: impl FnMut(usize, &Run) -> bool) -> &'a [Run] {
+    let mut bytes = 0;
+    let ends = |(before, pair): (usize, &[Run])| {
+        let (first, last, run) = (&runs[0], &pair[0], &pair[1]);
+        bytes += u64::from(last.bytes);
+        let in_order = run.file == first.file && run.first().0 == last.end() && run.offset >= first.offset;
+        let is_asked =
+            bytes < u64::from(question.bytes_max) && last.end() - question.from.0 < i64::from(question.entries_max);
+        !(in_order && is_asked && fits(before + 1, run))
+    };
+    runs.windows(2).enumerate().position(ends).map_or(runs, |before| &runs[..=before])
 }

@@ -29,6 +29,11 @@ impl Run {
         Self { first: first.0, count, file, offset, span, bytes }
     }
 
+    pub(crate) fn in_file(&self) -> FileRun {
+        let Self { count, offset, span, bytes, .. } = *self;
+        FileRun { first: self.first(), count, offset, span, bytes }
+    }
+
     fn of_record(entry: EntryId, placement: Placement) -> Self {
         let Ok(offset) = u32::try_from(placement.offset) else {
             panic!("RunList: offset {} lies within a file below 4 GiB", placement.offset);

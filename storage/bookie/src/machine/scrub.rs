@@ -90,7 +90,13 @@ impl Bookie {
         let cost = u64::from(len).min(used - self.scrubber.at);
         self.scrubber.read = Some(id);
         self.scrubber.next_at = Some(now.mono + Scrubber::pause(pass, &self.index.files, cost)); // I1
-        fx.push(BookieEffect::Disk(DiskOp::Read { id, file: file_id(file), offset: self.scrubber.at, len }));
+        fx.push(BookieEffect::Disk(DiskOp::Read {
+            id,
+            file: file_id(file),
+            offset: self.scrubber.at,
+            len,
+            only: None,
+        }));
     }
 
     /// A block was read: checks every group of it.

@@ -112,7 +112,7 @@ impl ManagedLedger {
     /// Evicts until at most `bytes` are held: read-ahead blocks first, then the oldest entries.
     pub fn evict_to(&mut self, bytes: u64) {
         let blocks = bytes.saturating_sub(self.cache.bytes());
-        self.reads.blocks_mut().evict_to(blocks);
+        self.reads.blocks_mut().give_up_to(blocks);
         self.cache.evict_to(bytes);
     }
 
@@ -122,6 +122,13 @@ impl ManagedLedger {
             let slowest = self.cursors.slowest();
             let rank = slowest.map_or(u64::MAX, |mark| self.chain.rank_from(mark.next()));
             self.cache.evict_before(rank, kept_bytes);
+        }
+    }
+
+    /// Evicts the blocks that every cursor has acknowledged, so that they do not displace what is read ahead for other logs.
+    pub(super) fn evict_consumed_blocks(&mut self) {
+        if let Some(slowest) = self.cursors.slowest() {
+            self.reads.blocks_mut().evict_read_before(self.chain.rank_after(slowest));
         }
     }
 }

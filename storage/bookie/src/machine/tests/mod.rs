@@ -1,6 +1,7 @@
 //! The bookie against a disk in memory: single rules, damage and space, and random histories against a reference model.
 
 mod damage;
+mod interleaved;
 mod limbo;
 mod model;
 mod orphans;

@@ -62,3 +62,28 @@ fn several_fetches_are_under_way_ahead_of_a_reader_and_nothing_is_fetched_twice(
     assert!(under_way_max >= 2, "{under_way_max}");
     assert_eq!(rig.log.take_read_counts().miss_entries, 300);
 }
+
+#[test]
+fn a_log_that_keeps_losing_its_blocks_fetches_little_more_than_is_read() {
+    let mut rig = Rig::new(ManagedOptions { read_block_bytes: 32_000, ledger_entries_max: 5000, ..options() });
+    let positions = rig.add(0..3200);
+    for from in positions.iter().step_by(32) {
+        rig.log.evict_to(0);
+        assert!(matches!(rig.log.read(rig.now, *from, 32, 1 << 20, &mut rig.fx), Read::Pending(_)));
+        rig.drive();
+    }
+    let fetched = rig.log.take_read_counts().miss_entries;
+    assert!(fetched <= 3200 * 3 / 2, "{fetched}");
+}
+
+#[test]
+fn blocks_that_every_cursor_has_acknowledged_are_evicted_during_a_catch_up() {
+    let mut rig = rig(1 << 20);
+    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..900));
+    rig.log.evict_to(0);
+    for position in positions {
+        rig.log.read(rig.now, position, 1, 1 << 20, &mut rig.fx);
+        rig.ack_up_to(id, position).unwrap();
+        assert!(rig.log.cache_bytes() < 10_000, "{} bytes at {position}", rig.log.cache_bytes());
+    }
+}
