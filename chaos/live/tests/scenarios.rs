@@ -356,6 +356,16 @@ fn a_backup_comes_back_the_same_elsewhere_and_to_a_moment() -> anyhow::Result<()
 }
 
 #[test]
+fn many_holes_in_the_acknowledgements_survive_a_crash_reach_another_region_and_are_backed_up() -> anyhow::Result<()> {
+    live::run("cursors/many_holes.py")
+}
+
+#[test]
+fn catching_up_on_many_partitions_reads_and_holds_little_more_than_the_backlog() -> anyhow::Result<()> {
+    live::run("cursors/wide_catch_up.py")
+}
+
+#[test]
 fn backups_of_three_nodes_outlast_kills_trimming_and_each_other() -> anyhow::Result<()> {
     live::run("backup_faults.py")
 }

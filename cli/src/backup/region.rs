@@ -103,12 +103,23 @@ impl Region {
 
     /// `None`: there is no such topic.
     pub(super) async fn shape(&self, topic: &TopicName) -> Result<Option<Shape>, Failure> {
-        let info = self.api.find(&format!("{}/internal-info?whole=true", path_of(topic))).await?;
-        if info.is_null() {
-            return Ok(None);
+        let (mut shape, mut page) = (None::<Shape>, "0:0".to_owned());
+        loop {
+            let info = self.api.find(&format!("{}/internal-info?whole=true&page={page}", path_of(topic))).await?;
+            if info.is_null() {
+                return Ok(None);
+            }
+            let odd = || Failure::refused(format!("{topic} is partitioned now, or its server is no Meridian"));
+            let part = shape_of(&info).ok_or_else(odd)?;
+            match &mut shape {
+                // A topic that was deleted and created again meanwhile has other acknowledgements.
+                Some(shape) if shape.created_ms == part.created_ms => add_page(&mut shape.cursors, part.cursors),
+                Some(_) => return Ok(None),
+                None => shape = Some(part),
+            }
+            let Some(next) = info["nextPage"].as_str() else { return Ok(shape) };
+            page = encode(next);
         }
-        let odd = || Failure::refused(format!("{topic} is partitioned now, or its server is no Meridian"));
-        shape_of(&info).map(Some).ok_or_else(odd)
     }
 
     /// The properties of each durable subscription, and whether it is replicated.
@@ -239,6 +250,18 @@ fn schema_of(shown: &Value) -> Option<Schema> {
         in_force: false,
         definition,
     })
+}
+
+/// Adds a later page of acknowledgements. Ranges that the mark-delete has passed since the first page are in no page, so the
+/// later mark-delete counts.
+fn add_page(cursors: &mut BTreeMap<String, Acks>, page: BTreeMap<String, Acks>) {
+    for (name, more) in page {
+        if let Some(acks) = cursors.get_mut(&name) {
+            acks.up_to = acks.up_to.max(more.up_to);
+            acks.ranges.extend(more.ranges);
+            acks.batches.extend(more.batches);
+        }
+    }
 }
 
 fn shape_of(info: &Value) -> Option<Shape> {

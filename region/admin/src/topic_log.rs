@@ -6,7 +6,7 @@ use crate::message_id::{behind, position, start_at};
 use crate::step::{Context, Next, Step};
 use crate::subscriptions::{check_all, on_parts, parts};
 use crate::topics::{command, single, unexpected};
-use base::{Mono, Position, SubscriptionName, TopicName};
+use base::{LedgerId, Mono, Position, SubscriptionName, TopicName};
 use broker::admin_command::{AdminReply, StartAt, TopicOp};
 use broker::log_command::{Analysis, LedgerShape, LogOp, LogShape};
 use broker::stats::iso_time;
@@ -51,8 +51,11 @@ fn with_shapes(
 
 pub(crate) fn internal_info(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    let (op, show): (_, fn(&LogShape) -> Value) =
-        if call.flag("whole") { (LogOp::WholeShape, whole_info) } else { (LogOp::Shape, info) };
+    let (op, show): (_, fn(&LogShape) -> Value) = match (call.flag("whole"), call.asked("page")) {
+        (true, Some(page)) => (LogOp::ShapePage(page_start(page)?), whole_info),
+        (true, None) => (LogOp::WholeShape, whole_info),
+        (false, _) => (LogOp::Shape, info),
+    };
     with_shapes(context, &call, &op, move |_, shapes| match shapes.get(&topic) {
         Some(shape) => show(shape),
         None => {
@@ -60,6 +63,13 @@ pub(crate) fn internal_info(context: &Context<'_>, call: Call) -> Next {
             object!({ "partitions": partitions })
         }
     })
+}
+
+fn page_start(page: &str) -> Result<Position, Refusal> {
+    let parse =
+        |(ledger, entry): (&str, &str)| Some(Position::new(LedgerId(ledger.parse().ok()?), entry.parse().ok()?));
+    let reason = "page must be LEDGER:ENTRY: 0:0 for the first page, then the nextPage of the response";
+    page.split_once(':').and_then(parse).ok_or_else(|| Refusal::bad_value(reason.to_owned()))
 }
 
 /// As Pulsar shows it.
@@ -74,10 +84,13 @@ fn info(shape: &LogShape) -> Value {
     info
 }
 
-/// With every acknowledgement, in rows: there may be 100,000 for each cursor.
+/// With every acknowledgement of the page, in rows.
 fn whole_info(shape: &LogShape) -> Value {
     let mut info = outline(shape);
     info["trimmedPosition"] = shape.trimmed.map(position).into();
+    if let Some(next) = shape.next_page {
+        info["nextPage"] = format!("{}:{}", next.ledger.0, next.entry.0).into();
+    }
     for (name, cursor) in &shape.cursors {
         let batches = cursor.batches.iter().map(|(at, left)| object!([at.ledger, at.entry, left]));
         info["cursors"][name]["acknowledgedRanges"] = object!(cursor.acked);

@@ -17,6 +17,8 @@ pub enum LogOp {
     Shape,
     /// The same with every acknowledgement, however many there are.
     WholeShape,
+    /// The same with one page of the acknowledgements, from this position on.
+    ShapePage(Position),
     /// The stored bytes from there on.
     BytesFrom(StartAt),
     /// The `nth` (from 1) entry from one end, or the one at the other end when there are fewer.
@@ -83,6 +85,9 @@ pub struct LogShape {
     pub ledgers: Vec<LedgerShape>,
     pub cursor_ledger: Option<LedgerId>,
     pub cursors: BTreeMap<String, CursorShape>,
+    /// Where the next page of acknowledgements starts, if there is one.
+    #[serde(default)]
+    pub next_page: Option<Position>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

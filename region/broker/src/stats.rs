@@ -235,6 +235,12 @@ pub struct SubscriptionBacklog {
     pub earliest_msg_publish_time_in_backlog: u64,
     pub msg_backlog_no_delayed: u64,
     pub blocked_subscription_on_unacked_msgs: bool,
+    /// New messages are not dispatched because `ack_holes` is at its limit; the flag above is set as well.
+    pub blocked_subscription_on_ack_holes: bool,
+    /// Acknowledged ranges after the first unacknowledged message, and the weight of partly acknowledged batches.
+    pub ack_holes: u64,
+    /// Acknowledgements that a limit has rejected since the topic was loaded.
+    pub rejected_ack_count: u64,
     pub msg_delayed: u64,
     pub msg_in_replay: u64,
     pub unacked_messages: u64,

@@ -87,6 +87,11 @@ impl Acked {
         self.whole.get(&position.ledger).is_some_and(|set| set.contains(position.entry.0))
     }
 
+    /// What is left of a partly acknowledged entry.
+    pub(crate) fn part(&self, position: Position) -> Option<&Left> {
+        self.parts.get(&position)
+    }
+
     /// The whole entries of one ledger.
     pub(crate) fn of_ledger(&self, ledger: LedgerId) -> Option<&IntervalSet> {
         self.whole.get(&ledger)

@@ -10,6 +10,7 @@ use crate::inbox::Inbox;
 use crate::shared::{CursorView, SharedCursor, last_of};
 use crate::{Acked, Told};
 use base::Position;
+use std::ops::Range;
 
 /// What a region has not acknowledged of what another one has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,15 +25,15 @@ pub enum Lacking {
 }
 
 impl<R: Ord + Clone> SharedCursor<R> {
-    /// Everything that is acknowledged here.
-    pub fn whole(&self, subscription: &str, view: &impl CursorView) -> Told {
+    /// Everything that is acknowledged here; beyond the mark-delete, only what is in `page`.
+    pub fn whole(&self, subscription: &str, page: Range<Position>, view: &impl CursorView) -> Told {
         Told {
             subscription: subscription.to_owned(),
             standing: self.standing().clone(),
             number: 0,
             asks: false,
             up_to: self.own_up_to(view),
-            acked: self.lacking(&[], view),
+            acked: self.lacking(&[], page, view),
         }
     }
 
@@ -48,7 +49,11 @@ impl<R: Ord + Clone> SharedCursor<R> {
         }
         let ledgers = view.ledgers();
         let told = inbox.take_ready(self.own(), view.index(), last_of(&ledgers), &ledgers);
-        let (mark_delete, here) = (view.mark_delete(), view.beyond());
+        let ends = told.ranges().flat_map(|(ledger, start, end)| [start, end].map(|at| Position::new(ledger, at)));
+        let ends = ends.chain(told.parts().map(|(position, _)| position));
+        let (low, high) =
+            ends.fold((Position::LATEST, Position::EARLIEST), |(low, high), at| (low.min(at), high.max(at)));
+        let (mark_delete, here) = (view.mark_delete(), view.beyond(low..high.next()));
         let (mut count, mut first) = (0, None);
         for (ledger, start, end) in told.ranges() {
             let Some((_, last)) = ledgers.iter().find(|(id, _)| *id == ledger) else { continue }; // I1
@@ -89,7 +94,7 @@ impl Acked {
         if self.contains(position) {
             return false;
         }
-        let here = self.parts().find(|(at, _)| *at == position).map(|(_, left)| left);
+        let here = self.part(position);
         // Nothing of it is acknowledged here, and something there.
         let Some(here) = here else { return true };
         here.iter().enumerate().any(|(at, word)| word & !there.get(at).copied().unwrap_or(0) != 0)

@@ -9,11 +9,15 @@
 //! - I2  a later seek elsewhere moves the cursor here before anything of its epoch is taken over.
 
 use crate::inbox::{Inbox, floor_of};
-use crate::teller::Teller;
+use crate::teller::{CatchUp, Teller};
 use crate::{Acked, Heard, NameIndex, Standing, Told};
 use base::{LedgerId, Mono, Position, RegionId, earliest};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// A region that reconnects is sent what it lacks in pages of about this size, one per step.
+const PAGE_PIECES: usize = 16_000;
 
 /// The cursor, and the copy of the topic that it stands in.
 pub trait CursorView {
@@ -22,8 +26,10 @@ pub trait CursorView {
     fn ledgers(&self) -> Vec<(LedgerId, i64)>;
     /// Everything up to here is acknowledged.
     fn mark_delete(&self) -> Position;
-    /// What is acknowledged beyond it.
-    fn beyond(&self) -> Acked;
+    /// What is acknowledged beyond it within `page`; ranges may reach past its end.
+    fn beyond(&self, page: Range<Position>) -> Acked;
+    /// Where a page from `from` on ends, exclusive, that has about `pieces` pieces; [`Position::LATEST`] if the rest fits.
+    fn page_end(&self, from: Position, pieces: usize) -> Position;
     /// Whether an entry stands here.
     fn holds(&self, position: Position) -> bool {
         self.ledgers().iter().any(|(ledger, last)| *ledger == position.ledger && position.entry.0 <= *last)
@@ -141,9 +147,9 @@ impl<R: Ord + Clone> SharedCursor<R> {
     }
 
     /// Everything that is acknowledged here and above the floors of another region, but for what this region published up to the
-    /// mark-delete: that goes into every frame as one position.
-    pub(crate) fn lacking(&self, floors: &[Position], view: &impl CursorView) -> Acked {
-        let (mark_delete, mut named) = (view.mark_delete(), view.index().names(&view.beyond()));
+    /// mark-delete: that goes into every frame as one position. Beyond the mark-delete, only what is in `page`.
+    pub(crate) fn lacking(&self, floors: &[Position], page: Range<Position>, view: &impl CursorView) -> Acked {
+        let (mark_delete, mut named) = (view.mark_delete(), view.index().names(&view.beyond(page)));
         if mark_delete.ledger.region() == self.own {
             named.insert(mark_delete.ledger, mark_delete.entry.0.max(0), mark_delete.entry.0); // So that a frame goes out.
         }
@@ -162,12 +168,21 @@ impl<R: Ord + Clone> SharedCursor<R> {
             Ordering::Greater => teller.handle_outrun(now),
             Ordering::Equal => {
                 if teller.handle_heard(heard.number, heard.floors.is_some()) {
-                    let lacking = self.lacking(heard.floors.as_deref().unwrap_or_default(), view);
-                    if let Some(teller) = self.tellers.get_mut(from) {
-                        teller.add(now, &lacking);
-                    }
+                    let floors = heard.floors.clone().unwrap_or_default();
+                    self.add_page(now, from, CatchUp { floors, from: Position::EARLIEST }, view);
                 }
             }
+        }
+    }
+
+    /// Queues the next page of what a region lacks. Acknowledgements that arrive meanwhile are sent as they arrive, and those that
+    /// the mark-delete passes are covered by every page.
+    fn add_page(&mut self, now: Mono, region: &R, CatchUp { floors, from }: CatchUp, view: &impl CursorView) {
+        let end = view.page_end(from, PAGE_PIECES);
+        let lacking = self.lacking(&floors, from..end, view);
+        if let Some(teller) = self.tellers.get_mut(region) {
+            teller.catch_up = (end < Position::LATEST).then_some(CatchUp { floors, from: end });
+            teller.add(now, &lacking);
         }
     }
 
@@ -186,6 +201,10 @@ impl<R: Ord + Clone> SharedCursor<R> {
         let mut said = Vec::new();
         if self.next_deadline().is_none_or(|at| at > now) {
             return said;
+        }
+        let due = |(region, teller): (&R, &mut Teller)| teller.take_due_page(now).map(|page| (region.clone(), page));
+        for (region, page) in self.tellers.iter_mut().filter_map(due).collect::<Vec<_>>() {
+            self.add_page(now, &region, page, view);
         }
         let up_to = self.own_up_to(view);
         for (region, teller) in &mut self.tellers {

@@ -10,7 +10,7 @@
 //! - I3  at most [`UNHEARD_MAX`] frames wait for an answer, at most [`NEWS_PIECES_MAX`] pieces to be told.
 
 use crate::Acked;
-use base::Mono;
+use base::{Mono, Position};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -41,11 +41,20 @@ pub(crate) struct Step {
     pub(crate) acked: Acked,
 }
 
+/// The part of what the other region lacks that is not queued yet.
+#[derive(Clone, Debug)]
+pub(crate) struct CatchUp {
+    /// How far the other region said it is.
+    pub(crate) floors: Vec<Position>,
+    pub(crate) from: Position,
+}
+
 /// Of one subscription and one region.
 #[derive(Clone, Debug)]
 pub(crate) struct Teller {
     phase: Phase,
     news: Acked,
+    pub(crate) catch_up: Option<CatchUp>,
     number: u64,
     /// Number → until when an answer is waited for.
     unheard: BTreeMap<u64, Mono>,
@@ -56,7 +65,7 @@ pub(crate) struct Teller {
 impl Default for Teller {
     fn default() -> Self {
         let (phase, news, unheard) = (Phase::Silent, Acked::default(), BTreeMap::new());
-        Self { phase, news, number: 0, unheard, tell_at: Mono(0) }
+        Self { phase, news, catch_up: None, number: 0, unheard, tell_at: Mono(0) }
     }
 }
 
@@ -68,7 +77,7 @@ impl Teller {
 
     fn ask_at(&mut self, at: Mono) {
         self.phase = Phase::Asking(at);
-        self.news = Acked::default();
+        (self.news, self.catch_up) = (Acked::default(), None);
         self.unheard.clear();
     }
 
@@ -83,7 +92,13 @@ impl Teller {
 
     /// Everything that is to be told has been heard.
     pub(crate) fn is_heard(&self) -> bool {
-        self.is_telling() && self.news.is_empty() && self.unheard.is_empty()
+        self.is_telling() && self.news.is_empty() && self.catch_up.is_none() && self.unheard.is_empty()
+    }
+
+    /// The rest of a catch-up, if its next page is to be queued now.
+    pub(crate) fn take_due_page(&mut self, now: Mono) -> Option<CatchUp> {
+        let has_room = self.unheard.len() < UNHEARD_MAX && self.news.pieces() < FRAME_PIECES_MAX;
+        self.catch_up.take_if(|_| self.tell_at <= now && has_room)
     }
 
     /// These entries were acknowledged.
@@ -122,7 +137,8 @@ impl Teller {
             Phase::Asking(at) => Some(at),
             Phase::Telling => {
                 let late = self.unheard.values().min().copied();
-                let tell = (!self.news.is_empty() && self.unheard.len() < UNHEARD_MAX).then_some(self.tell_at);
+                let has_more = !self.news.is_empty() || self.catch_up.is_some();
+                let tell = (has_more && self.unheard.len() < UNHEARD_MAX).then_some(self.tell_at);
                 base::earliest(late, tell)
             }
         }

@@ -42,9 +42,14 @@ impl CursorView for Copy {
         acked.last().map_or(Position::EARLIEST, |(place, _)| *place)
     }
 
-    fn beyond(&self) -> Acked {
+    /// Pages of two entries, so that every catch-up takes several.
+    fn page_end(&self, from: Position, _: usize) -> Position {
+        self.acked.range(from.max(self.mark_delete().next())..).nth(2).copied().unwrap_or(Position::LATEST)
+    }
+
+    fn beyond(&self, page: std::ops::Range<Position>) -> Acked {
         let (mark_delete, mut beyond) = (self.mark_delete(), Acked::default());
-        for place in self.acked.iter().filter(|place| **place > mark_delete) {
+        for place in self.acked.iter().filter(|place| **place > mark_delete && page.contains(place)) {
             beyond.insert(place.ledger, place.entry.0, place.entry.0);
         }
         beyond
@@ -296,7 +301,7 @@ impl World {
     /// Regions that hold the same find nothing lacking; one that forgets an entry is found to lack it.
     fn check_proofs(&mut self, acked: &BTreeSet<Position>, pick: proptest::sample::Index) -> Result<(), TestCaseError> {
         let lacking = |world: &Self, of: usize, at: usize| {
-            let told = world.shared[of].whole("s", &world.copies[of]);
+            let told = world.shared[of].whole("s", Position::EARLIEST..Position::LATEST, &world.copies[of]);
             world.shared[at].lacks(&Told::decode(&told.encode()).unwrap(), &world.copies[at])
         };
         for (of, at) in (0..REGIONS).flat_map(|of| (0..REGIONS).map(move |at| (of, at))) {

@@ -30,6 +30,9 @@ pub struct AckedAsk {
     pub subscription: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub claim: Option<Opaque>,
+    /// Asks for one page of the claims, from this position on. Older versions ignore it and return all claims.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub page: Option<Position>,
 }
 
 /// What of a claim is not acknowledged in a region.
@@ -55,6 +58,8 @@ pub struct AckedAnswer {
     /// Those that are replicated.
     pub subscriptions: Vec<String>,
     pub claims: Vec<Opaque>,
+    /// Where the next page of claims starts, if there is one.
+    pub next_page: Option<Position>,
     /// The regions that hear of acknowledgements at once.
     pub told: BTreeSet<RegionName>,
     pub lacks: Option<Lack>,
@@ -119,6 +124,8 @@ pub struct AckedCheck {
     regions: Vec<RegionName>,
     stage: Stage,
     answered: BTreeSet<usize>,
+    /// The next page of each region that has more claims.
+    pages: BTreeMap<usize, Position>,
     /// Names that were not looked at yet; the last is the next.
     names: Vec<String>,
     name: String,
@@ -136,6 +143,7 @@ impl AckedCheck {
             regions,
             stage: Stage::Naming,
             answered: BTreeSet::new(),
+            pages: BTreeMap::new(),
             names: Vec::new(),
             name: String::new(),
             cases: Vec::new(),
@@ -165,8 +173,11 @@ impl AckedCheck {
             Stage::Naming => None,
             Stage::Claiming | Stage::Judging => Some(self.name.clone()),
         };
-        let question =
-            |region, claim| AckedQuestion { region, ask: AckedAsk { subscription: subscription.clone(), claim } };
+        let question = |region, claim| {
+            let page = self.pages.get(&region).copied().unwrap_or(Position::EARLIEST);
+            let page = matches!(self.stage, Stage::Claiming).then_some(page);
+            AckedQuestion { region, ask: AckedAsk { subscription: subscription.clone(), claim, page } }
+        };
         if !matches!(self.stage, Stage::Judging) {
             let waiting = (0..self.regions.len()).filter(|region| !self.answered.contains(region));
             return waiting.map(|region| question(region, None)).collect();
@@ -199,6 +210,11 @@ impl AckedCheck {
     }
 
     fn take_claims(&mut self, of: usize, answer: &AckedAnswer) {
+        self.pages.remove(&of);
+        if let Some(next) = answer.next_page {
+            self.pages.insert(of, next);
+            self.answered.remove(&of);
+        }
         for judge in (0..self.regions.len()).filter(|judge| *judge != of) {
             let is_told = self.regions.get(judge).is_some_and(|name| answer.told.contains(name));
             let case = |claim: &Opaque| Case { of, judge, claim: claim.clone(), is_told, lack: Lack::Nothing };
@@ -303,7 +319,10 @@ mod tests {
         match (&ask.subscription, &ask.claim) {
             (None, _) => answer.subscriptions = vec!["s".to_owned()],
             (Some(_), None) => {
-                answer.claims = vec![Opaque(region.acked.iter().copied().collect())];
+                let from = u8::try_from(ask.page.unwrap().entry.0).unwrap_or(0);
+                let mut rest = region.acked.range(from..).copied();
+                answer.claims = vec![Opaque(rest.by_ref().take(10).collect())];
+                answer.next_page = rest.next().map(|entry| Position::new(LedgerId(7), i64::from(entry)));
                 answer.told = names().into_iter().filter(|_| region.told).collect();
             }
             (Some(_), Some(claim)) => {
@@ -318,6 +337,14 @@ mod tests {
 
     fn region(acked: &[u8], told: bool) -> Option<Region> {
         Some(Region { acked: acked.iter().copied().collect(), told })
+    }
+
+    #[test]
+    fn a_difference_in_the_last_page_of_claims_is_found() {
+        let all: Vec<u8> = (0..25).collect();
+        let (verdict, _) = check([region(&all, true), region(&all[..24], true)], |_| ());
+        let first = Some((RegionId(1), Position::new(LedgerId(7), 24)));
+        assert_eq!(verdict.difference.unwrap().fault, AckedFault::Entries { count: 1, first });
     }
 
     #[test]

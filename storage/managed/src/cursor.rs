@@ -4,7 +4,7 @@
 //! - I1  nothing at or below the mark-delete is kept as a range or a partial batch.
 //! - I2  the entry after the mark-delete is not wholly acknowledged: else the mark-delete would stand there.
 //! - I3  no entry is both wholly and partly acknowledged; a partial batch has something left.
-//! - I4  `acked_entries` counts the entries of all ranges, `ranges` the ranges.
+//! - I4  `acked_entries` counts the entries of all ranges, `ranges` the ranges, `partial_words` the words of all partial batches.
 //!
 //! **Not here**  Whether an entry exists (`cursor_ops` checks), durability (`cursor_log`), read positions (the owner).
 //!
@@ -13,9 +13,11 @@
 use crate::chain::Chain;
 use crate::cursor_record::CursorOp;
 use crate::durable_mark::DurableMark;
+use crate::range_set::RangeSet;
 use crate::{AckSet, ManagedLedger};
-use base::{IntervalSet, LedgerId, Position};
+use base::{LedgerId, Position};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 #[cfg(test)]
 mod tests;
@@ -36,10 +38,11 @@ pub struct Cursor {
     kind: CursorKind,
     mark_delete: Position,
     durable: DurableMark,
-    acked: BTreeMap<LedgerId, IntervalSet>,
+    acked: BTreeMap<LedgerId, RangeSet>,
     acked_entries: u64,
     ranges: usize,
     partial: BTreeMap<Position, AckSet>,
+    partial_words: usize,
     properties: BTreeMap<String, String>,
 }
 
@@ -59,6 +62,7 @@ impl Cursor {
             acked_entries: 0,
             ranges: 0,
             partial: BTreeMap::new(),
+            partial_words: 0,
             properties,
         }
     }
@@ -80,8 +84,7 @@ impl Cursor {
 
     /// Whether the whole entry is acknowledged.
     pub fn is_acked(&self, position: Position) -> bool {
-        position <= self.mark_delete
-            || self.acked.get(&position.ledger).is_some_and(|set| set.contains(position.entry.0))
+        position <= self.mark_delete || self.acked_through(position).is_some()
     }
 
     /// What is left of a partly acknowledged batch; `None` when none or all of it is acknowledged.
@@ -96,12 +99,61 @@ impl Cursor {
 
     /// Acknowledged ranges beyond the mark-delete, in order: ledger, first and last entry (inclusive).
     pub fn individually_acked(&self) -> impl Iterator<Item = (LedgerId, i64, i64)> + '_ {
-        self.acked.iter().flat_map(|(ledger, set)| set.iter().map(|(start, end)| (*ledger, start, end)))
+        self.acked.iter().flat_map(|(ledger, set)| set.iter_from(0).map(|(start, end)| (*ledger, start, end)))
     }
 
     /// How many of them there are.
     pub fn range_count(&self) -> usize {
         self.ranges
+    }
+
+    /// The size of the state beyond the mark-delete: one for each range, and for each partly acknowledged batch one plus one
+    /// per 64 messages.
+    pub fn holes(&self) -> usize {
+        self.pieces() + self.partial_words
+    }
+
+    /// The last entry that is wholly or partly acknowledged, or the mark-delete.
+    pub fn last_acked(&self) -> Position {
+        let whole = self.acked.last_key_value().and_then(|(ledger, set)| Some(Position::new(*ledger, set.last()?)));
+        whole.max(self.partial.last_key_value().map(|(position, _)| *position)).unwrap_or(self.mark_delete)
+    }
+
+    /// How many entries after the mark-delete, up to and including `last`, are acknowledged.
+    pub fn acked_up_to(&self, last: Position) -> u64 {
+        let before: u64 = self.acked.range(..last.ledger).map(|(_, set)| set.entry_count()).sum();
+        before + self.acked.get(&last.ledger).map_or(0, |set| set.count_up_to(last.entry.0))
+    }
+
+    /// Where a page that starts at `from` ends, exclusive, if it is to list about `size` ranges and as many words of batches;
+    /// [`Position::LATEST`] if the rest fits. Always after `from`.
+    pub fn page_end(&self, from: Position, size: usize) -> Position {
+        let size = size.max(1);
+        let range = self.acked_within(from..Position::LATEST).nth(size);
+        let end = range.map_or(Position::LATEST, |(ledger, start, _)| Position::new(ledger, start));
+        let mut words = 0;
+        let is_beyond = |(_, left): &(Position, &AckSet)| {
+            let before = words;
+            words += 1 + left.words().len();
+            before >= size
+        };
+        self.batch_acks_within(from..end).find(is_beyond).map_or(end, |(position, _)| position)
+    }
+
+    /// The acknowledged ranges that reach into `page`, without their parts before it.
+    pub fn acked_within(&self, page: Range<Position>) -> impl Iterator<Item = (LedgerId, i64, i64)> + '_ {
+        let Range { start: from, end } = page;
+        let ranges = self.acked.range(from.ledger..).flat_map(move |(&ledger, set)| {
+            let floor = if ledger == from.ledger { from.entry.0 } else { 0 };
+            set.iter_from(floor).map(move |(first, last)| (ledger, first.max(floor), last))
+        });
+        ranges.take_while(move |(ledger, first, _)| Position::new(*ledger, *first) < end)
+    }
+
+    /// The partly acknowledged batches in `page`.
+    pub fn batch_acks_within(&self, page: Range<Position>) -> impl Iterator<Item = (Position, &AckSet)> + '_ {
+        let batches = self.partial.range(page.start..).map(|(position, set)| (*position, set));
+        batches.take_while(move |(position, _)| *position < page.end)
     }
 
     /// The last acknowledged entry of the range that holds `position`: a reader goes on behind it.
@@ -136,15 +188,14 @@ impl Cursor {
             return;
         }
         let set = self.acked.entry(ledger).or_default();
-        let (entries, ranges) = (set.count_within(start, end), set.range_count());
+        let (entries, ranges) = (set.entry_count(), set.range_count());
         set.insert(start, end);
-        self.acked_entries += end.abs_diff(start) + 1 - entries;
+        self.acked_entries += set.entry_count() - entries;
         self.ranges = self.ranges + set.range_count() - ranges;
         let (from, to) = (Position::new(ledger, start), Position::new(ledger, end));
-        let whole: Vec<Position> = self.partial.range(from..=to).map(|(position, _)| *position).collect();
-        whole.iter().for_each(|position| {
-            self.partial.remove(position);
-        });
+        while let Some(whole) = self.partial.range(from..=to).next().map(|(position, _)| *position) {
+            self.partial_words -= self.partial.remove(&whole).map_or(0, |left| left.words().len());
+        }
         self.advance(chain);
     }
 
@@ -165,14 +216,15 @@ impl Cursor {
         if left.is_empty() {
             return self.ack(chain, position.ledger, position.entry.0, position.entry.0);
         }
-        self.partial.insert(position, left);
+        self.partial_words += left.words().len();
+        self.partial_words -= self.partial.insert(position, left).map_or(0, |before| before.words().len());
     }
 
     /// Moves the mark-delete to `to`, wherever it stood, and forgets what was acknowledged beyond it.
     pub(crate) fn reset(&mut self, to: Position) {
         self.acked.clear();
         self.partial.clear();
-        (self.acked_entries, self.ranges, self.mark_delete) = (0, 0, to);
+        (self.acked_entries, self.ranges, self.partial_words, self.mark_delete) = (0, 0, 0, to);
         self.durable.lower(to);
     }
 
@@ -205,19 +257,24 @@ impl Cursor {
         assert!(to > self.mark_delete, "Cursor I1: the mark-delete moves forward");
         self.mark_delete = to;
         while let Some(mut first) = self.acked.first_entry().filter(|first| *first.key() <= to.ledger) {
-            let covered = if *first.key() < to.ledger { i64::MAX } else { to.entry.0 };
+            let is_passed = *first.key() < to.ledger;
             let set = first.get_mut();
-            let ranges = set.range_count();
-            self.acked_entries -= set.count_within(0, covered);
-            set.remove_up_to(covered);
-            self.ranges -= ranges - set.range_count();
-            if !set.is_empty() {
-                break;
+            self.acked_entries -= set.entry_count();
+            self.ranges -= set.range_count();
+            if !is_passed {
+                set.remove_up_to(to.entry.0);
+                self.acked_entries += set.entry_count();
+                self.ranges += set.range_count();
+                if set.range_count() > 0 {
+                    break;
+                }
             }
             first.remove();
         }
-        while self.partial.first_key_value().is_some_and(|(position, _)| *position <= to) {
-            self.partial.pop_first();
+        if self.partial.first_key_value().is_some_and(|(position, _)| *position <= to) {
+            let beyond = self.partial.split_off(&to.next());
+            let covered = std::mem::replace(&mut self.partial, beyond);
+            self.partial_words -= covered.into_values().map(|left| left.words().len()).sum::<usize>();
         }
     }
 
@@ -226,13 +283,6 @@ impl Cursor {
     /// What would have to be kept separately beyond the mark-delete: ranges and partial batches.
     pub(crate) fn pieces(&self) -> usize {
         self.ranges + self.partial.len()
-    }
-
-    /// Whether acknowledging this entry may add a range.
-    pub(crate) fn grows_by(&self, chain: &Chain, position: Position) -> bool {
-        let neighbour = |entry: i64| self.is_acked(Position::new(position.ledger, entry));
-        let joins = neighbour(position.entry.0) || neighbour(position.entry.0 - 1) || neighbour(position.entry.0 + 1);
-        !joins && chain.next(self.mark_delete) != position
     }
 
     /// Nothing up to here is needed by the cursor, also after a crash.
@@ -251,13 +301,14 @@ impl Cursor {
         self.durable.confirm(mark_delete);
     }
 
-    /// The operations that make this cursor from nothing.
-    pub(crate) fn snapshot(&self, id: u64) -> impl Iterator<Item = CursorOp> + '_ {
+    /// The operations that make this cursor from nothing; only its creation if it has more than `pieces_max` pieces.
+    pub(crate) fn snapshot(&self, id: u64, pieces_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
         let (name, properties) = (self.name.clone(), self.properties.clone());
         let create = CursorOp::Create { id, name, mark_delete: self.mark_delete, properties };
         let acks = self.individually_acked().map(move |(ledger, start, end)| CursorOp::Ack { id, ledger, start, end });
         let partly = self.batch_acks();
         let partly = partly.map(move |(position, left)| CursorOp::Partial { id, position, left: left.clone() });
-        std::iter::once(create).chain(acks).chain(partly)
+        let listed = if self.pieces() > pieces_max { 0 } else { usize::MAX };
+        std::iter::once(create).chain(acks.chain(partly).take(listed))
     }
 }

@@ -70,6 +70,8 @@ pub(crate) struct CursorLog {
     checkpoint_mark: DurableMark,
     written_bytes: u64,
     roll_bytes: u64,
+    /// The last snapshot has the packed form. It is replaced as soon as no cursor needs that, so that a rollback works again.
+    is_packed: bool,
 }
 
 impl CursorLog {
@@ -83,6 +85,7 @@ impl CursorLog {
             checkpoint_mark: DurableMark::new(Position::EARLIEST),
             written_bytes: 0,
             roll_bytes: 0,
+            is_packed: false,
         }
     }
 
@@ -168,9 +171,10 @@ impl CursorLog {
         fx: &mut Fx,
     ) -> Vec<LogOutcome> {
         let grown = self.written_bytes > self.roll_bytes.max(site.options.cursor_log_bytes_max);
+        let plain_max = site.options.cursor_plain_max;
         let wanted = match &self.phase {
             Phase::Absent | Phase::Sealed { .. } => !self.pending.is_empty(),
-            Phase::Open(_) => grown,
+            Phase::Open(_) => grown || (self.is_packed && cursors.larger_than(plain_max).next().is_none()),
             Phase::Closing(_) => false,
         };
         if wanted && self.roll.is_none() {
@@ -233,6 +237,7 @@ impl CursorLog {
         let checkpoint = self.checkpoint.as_ref().map(|checkpoint| checkpoint.position);
         self.seal_checkpoint(checkpoint);
         let group = Group { waiters: self.pending.take_waiters(), marks: cursors.seal_all(), checkpoint };
+        self.is_packed = cursors.larger_than(site.options.cursor_plain_max).next().is_some();
         let events = match &mut self.roll {
             Some(roll) => roll.fill(now, group, cursors, self.checkpoint.as_ref(), site, store, fx),
             None => Vec::new(),

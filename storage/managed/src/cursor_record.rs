@@ -2,7 +2,7 @@
 //!
 //! **What**  One entry holds one record: version (1 byte), CRC32C of the rest (4 bytes, little-endian), operations.
 //! An operation is a tag byte and its fields; numbers are LEB128, entry ids are stored plus one (−1 becomes 0), texts
-//! and byte strings carry their length first.
+//! and byte strings carry their length first. Snapshots of large cursors use one more operation: `packed`.
 //!
 //! **Invariants**
 //! - I1  a record that was damaged in any byte is refused, never half applied.
@@ -10,6 +10,10 @@
 //! **Not here**  What the operations do (`cursor_set`), when they are written (`cursor_log`).
 //!
 //! **Tests**  golden bytes, a property test of round trips and one of damage, below.
+
+mod packed;
+
+pub(crate) use packed::pack;
 
 use crate::{AckSet, Checkpoint};
 use base::{EntryId, LedgerId, Position};
@@ -69,6 +73,7 @@ const RESET: u8 = 5;
 const PROPERTIES: u8 = 6;
 const DELETE: u8 = 7;
 const CHECKPOINT: u8 = 8;
+const PACKED: u8 = 9;
 
 /// Why bytes are not a record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -92,10 +97,19 @@ pub(crate) struct RecordWriter {
 impl RecordWriter {
     /// Appends one operation.
     pub(crate) fn push(&mut self, op: &CursorOp) {
+        put_op(self.body(), op);
+    }
+
+    /// Appends an operation that [`pack`] has encoded.
+    pub(crate) fn push_encoded(&mut self, op: &[u8]) {
+        self.body().extend_from_slice(op);
+    }
+
+    fn body(&mut self) -> &mut Vec<u8> {
         if self.bytes.is_empty() {
             self.bytes.resize(HEAD_BYTES, 0);
         }
-        put_op(&mut self.bytes, op);
+        &mut self.bytes
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -127,7 +141,12 @@ pub(crate) fn decode(record: &[u8]) -> Result<Vec<CursorOp>, RecordError> {
     }
     let mut ops = Vec::new();
     while !rest.is_empty() {
-        ops.push(take_op(&mut rest)?);
+        if let Some(fields) = rest.strip_prefix(&[PACKED]) {
+            rest = fields;
+            packed::unpack(&mut rest, &mut ops)?;
+        } else {
+            ops.push(take_op(&mut rest)?);
+        }
     }
     Ok(ops)
 }
@@ -346,8 +365,9 @@ mod tests {
 
         #[test]
         fn garbage_behind_a_valid_checksum_neither_panics_nor_takes_memory(
-            body in proptest::collection::vec(any::<u8>(), 0..64),
+            tag in 0..=PACKED, fields in proptest::collection::vec(prop_oneof![any::<u8>(), 0..16_u8], 0..64),
         ) {
+            let body = [&[tag][..], &fields].concat();
             let mut bytes = vec![VERSION];
             bytes.extend_from_slice(&crc32c::crc32c(&body).to_le_bytes());
             bytes.extend_from_slice(&body);

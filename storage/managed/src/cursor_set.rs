@@ -94,9 +94,15 @@ impl CursorSet {
         self.note.as_deref()
     }
 
-    /// The operations that make all that is durable from nothing.
-    pub(crate) fn snapshot(&self) -> impl Iterator<Item = CursorOp> + '_ {
-        self.durable().flat_map(|(id, cursor)| cursor.snapshot(id.0)).chain(self.note().map(Note::snapshot))
+    /// The operations that make all that is durable from nothing, except the acknowledgements of [`Self::larger_than`].
+    pub(crate) fn snapshot(&self, pieces_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
+        let cursors = self.durable().flat_map(move |(id, cursor)| cursor.snapshot(id.0, pieces_max));
+        cursors.chain(self.note().map(Note::snapshot))
+    }
+
+    /// The durable cursors with more than so many ranges and partly acknowledged batches.
+    pub(crate) fn larger_than(&self, pieces: usize) -> impl Iterator<Item = (CursorId, &Cursor)> + '_ {
+        self.durable().filter(move |(_, cursor)| cursor.pieces() > pieces)
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -77,10 +77,6 @@ pub enum CursorError {
     NoSuchEntry { name: String, position: Position, first: Position, last: Position },
     #[error("cursor '{name}' exists already")]
     NameTaken { name: String },
-    #[error(
-        "cursor '{name}' would hold more than {ranges_max} separately acknowledged ranges; acknowledge the oldest messages first"
-    )]
-    TooManyRanges { name: String, ranges_max: usize },
     #[error("{pending} cursor operations are unanswered, the bound is {pending_max} or 1 MiB; wait for their answers")]
     Busy { pending: usize, pending_max: usize },
     #[error("the managed ledger has {cursors_max} cursors, which is its bound; delete one first")]
@@ -101,9 +97,7 @@ impl CursorError {
             | Self::NameTaken { .. }
             | Self::TooLarge { .. }
             | Self::TooManyCursors { .. } => ErrorClass::Reject,
-            Self::TooManyRanges { .. } | Self::Busy { .. } | Self::NotOpen { .. } | Self::Unknown { .. } => {
-                ErrorClass::Retry { after: SOON }
-            }
+            Self::Busy { .. } | Self::NotOpen { .. } | Self::Unknown { .. } => ErrorClass::Retry { after: SOON },
         }
     }
 }

@@ -5,7 +5,7 @@
 //! tenants: a log is a metadata key, an entry is opaque bytes.
 //!
 //! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads`
-//! → `readers`, `blocks`, `cache`; `cursor` → `cursor_set`, `cursor_record`, `pending_ops`,
+//! → `readers`, `blocks`, `cache`; `cursor` → `range_set`, `cursor_set`, `cursor_record`, `pending_ops`,
 //! `cursor_log` → `roll`, `summary`, `note`; `trim`, `discard`;
 //! `store` → `record`, `pages`; `chain` and `site` are below all of them.
 //!
@@ -32,6 +32,7 @@ mod open;
 mod options;
 mod pages;
 mod pending_ops;
+mod range_set;
 mod readers;
 mod reads;
 mod record;

@@ -88,8 +88,10 @@ pub struct ManagedOptions {
     pub cursor_log_bytes_max: u64,
     /// One in so many of its records carries a summary, at which a replay begins; 0: none does.
     pub summary_every: u32,
-    /// Individually acknowledged ranges one cursor may hold; more are refused until the mark-delete moves.
+    /// The [holes](crate::Cursor::holes) of a cursor at which its owner stops adding more. The log itself refuses none.
     pub cursor_ranges_max: usize,
+    /// A cursor with more ranges and partly acknowledged batches is stored in the packed form, which older versions cannot read.
+    pub cursor_plain_max: usize,
     /// Cursors (durable and volatile) of one managed ledger.
     pub cursors_max: usize,
     /// Adds accepted but not yet persisted.
@@ -132,7 +134,8 @@ impl ManagedOptions {
             read_block_bytes: 1 << 20,
             cursor_log_bytes_max: 4 << 20,
             summary_every: 32,
-            cursor_ranges_max: 100_000,
+            cursor_ranges_max: 2_000_000,
+            cursor_plain_max: 100_000,
             cursors_max: 50_000,
             pending_adds_max: 1_000_000,
             pending_bytes_max: 256 << 20,

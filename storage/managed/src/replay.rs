@@ -18,6 +18,8 @@ use wire::bookie::BookieResponse;
 
 /// Records asked for at once.
 const RECORDS_MAX: u32 = 10_000;
+/// Bytes asked for at once: they are applied in one step, and may hold one range per two bytes.
+const BYTES_MAX: u32 = 256 << 10;
 /// How often a failed read is repeated.
 const ATTEMPTS_MAX: u32 = 5;
 
@@ -66,7 +68,7 @@ impl Replay {
             next: summary_at.unwrap_or(EntryId(0)),
             last,
             summary_at,
-            bytes_max: site.options.read_block_bytes,
+            bytes_max: site.options.read_block_bytes.min(BYTES_MAX),
             attempts: 0,
             chain,
             cursors: CursorSet::new(),

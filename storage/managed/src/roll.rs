@@ -11,7 +11,7 @@
 //!
 //! **Not here**  What goes on in the old ledger meanwhile (`cursor_log`).
 
-use crate::cursor_record::{CursorOp, RecordWriter};
+use crate::cursor_record::{CursorOp, RecordWriter, pack};
 use crate::cursor_set::CursorSet;
 use crate::pending_ops::Group;
 use crate::site::{Fx, Site, relay_all};
@@ -205,13 +205,21 @@ impl Roll {
 fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, site: &Site) -> Vec<Bytes> {
     let forgets = site.options.seeded.has(SeededBug::SnapshotForgetsBatchAcks);
     let (mut records, mut record) = (Vec::new(), RecordWriter::default());
-    let ops = cursors.snapshot();
+    let ops = cursors.snapshot(site.options.cursor_plain_max);
     let ops = ops.filter(|op| !(forgets && matches!(op, CursorOp::Partial { .. })));
     for op in ops.chain(checkpoint.cloned().map(CursorOp::Checkpoint)) {
         record.push(&op);
         if record.len() >= SNAPSHOT_RECORD_BYTES {
             records.push(record.finish());
         }
+    }
+    for (id, cursor) in cursors.larger_than(site.options.cursor_plain_max) {
+        pack(id.0, cursor, |op| {
+            record.push_encoded(op);
+            if record.len() >= SNAPSHOT_RECORD_BYTES {
+                records.push(record.finish());
+            }
+        });
     }
     if !record.is_empty() {
         records.push(record.finish());

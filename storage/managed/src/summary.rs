@@ -29,7 +29,7 @@ pub(crate) fn summary(cursors: &CursorSet, checkpoint: Option<&Checkpoint>) -> O
         return None;
     }
     let mut record = RecordWriter::default();
-    let ops = cursors.snapshot();
+    let ops = cursors.snapshot(usize::MAX);
     for op in ops.chain(checkpoint.cloned().map(CursorOp::Checkpoint)) {
         record.push(&op);
         if record.len() > SUMMARY_BYTES_MAX {

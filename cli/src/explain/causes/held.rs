@@ -107,6 +107,15 @@ impl Held<'_> {
         };
         let limit = |max: Option<u32>| max.filter(|max| *max > 0).map(|max| format!(" of {max}")).unwrap_or_default();
         let dispatch = self.case.inside.map(|inside| &inside.dispatch);
+        if self.own.backlog.blocked_subscription_on_ack_holes {
+            let holes = self.own.backlog.ack_holes;
+            let cause = format!(
+                "its acknowledgements have {holes} holes, which is the limit: only older messages are delivered"
+            );
+            let remedy = "acknowledge the messages that the application passed over, or skip or expire them; a consumer that \
+                          reconnects gets them again";
+            return Some(Problem.of("ack-holes", cause).remedy(remedy));
+        }
         if self.own.backlog.blocked_subscription_on_unacked_msgs {
             let level = if self.is_lately(self.own.times.last_acked_timestamp) { Warning } else { Problem };
             let (unacked, max) =

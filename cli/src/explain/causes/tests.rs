@@ -93,6 +93,7 @@ fn what_holds_a_backlog_is_named_and_a_slow_consumer_is_told_from_a_stuck_one() 
         (json!({ "consumer": { "availablePermits": 0 }, "second": { "consumerName": "a", "availablePermits": 9 }, "sub": { "activeConsumerName": "a" }, "inside": { "activeAddress": "127.0.0.1:1" } }), Problem, "no-permits", ""),
         (json!({ "consumer": { "blockedConsumerOnUnackedMsgs": true }, "inside": { "unackedMaxPerConsumer": 5 } }), Problem, "unacked-limit", "limit of 5"),
         (json!({ "sub": { "blockedSubscriptionOnUnackedMsgs": true } }), Problem, "unacked-limit", "PerSubscription"),
+        (json!({ "sub": { "blockedSubscriptionOnUnackedMsgs": true, "blockedSubscriptionOnAckHoles": true, "ackHoles": 7 } }), Problem, "ack-holes", "7 holes"),
         (json!({ "inside": { "fullConnections": ["127.0.0.1:1"] } }), Problem, "connection-full", "a (127"),
         (json!({ "consumer": { "drainingHashes": [{ "blockedAttempts": 1 }] } }), Problem, "held-key", "that a (127"),
         (json!({ "sub": { "retryingHashesCount": 1, "retryingPositionsCount": 1 } }), Problem, "held-key", "failed on"),

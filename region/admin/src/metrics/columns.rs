@@ -104,6 +104,11 @@ pub(super) const SUBSCRIPTION: &[Column<SubscriptionFigures>] = &[
     sum("pulsar_subscription_consumers_count", "Connected consumers.", |own| own.consumers.len() as f64),
     most("pulsar_subscription_blocked_on_unacked_messages", "1 at the limit of unacknowledged messages.",
         |own| f64::from(own.backlog.blocked_subscription_on_unacked_msgs)),
+    most("pulsar_subscription_blocked_on_ack_holes", "1 while too many holes in the acknowledgements pause dispatch.",
+        |own| f64::from(own.backlog.blocked_subscription_on_ack_holes)),
+    sum("pulsar_subscription_ack_holes", "Holes in the acknowledgements.", |own| number(own.backlog.ack_holes)),
+    sum("pulsar_subscription_rejected_acks", "Acknowledgements that a limit has rejected since the topic was loaded.",
+        |own| number(own.backlog.rejected_ack_count)),
 ];
 
 #[rustfmt::skip]

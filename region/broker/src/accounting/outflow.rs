@@ -26,7 +26,7 @@ use wire::stored::StoredHead;
 const OWED_MAX: usize = 4_000;
 /// While more ranges than these are owed, so many are paid before that is written.
 const NOTED_EVERY: usize = 128;
-/// Sizes that are remembered for a cursor that is acknowledged in order: beyond them one range is owed.
+/// Sizes that are remembered for a cursor that is acknowledged in order, besides one per hole: beyond them one range is owed.
 const SIZES_IN_ORDER_MAX: usize = 50_000;
 /// The same where acknowledgements come in any order: as many as may lie with consumers.
 const SIZES_MAX: usize = 1_000_000;
@@ -115,14 +115,20 @@ impl Outflow {
     ) {
         let sent = Amount::of(messages, entry.data.body.len());
         self.egress += sent;
-        if durable(ledger, cursor).is_none() {
+        let Some(acks) = durable(ledger, cursor) else {
             self.read += sent;
             return;
-        }
+        };
         let most = match kind {
-            SubType::Exclusive | SubType::Failover => SIZES_IN_ORDER_MAX,
+            SubType::Exclusive | SubType::Failover => SIZES_IN_ORDER_MAX + acks.holes(),
             SubType::Shared | SubType::KeyShared => SIZES_MAX,
         };
+        // Entries that a consumer has passed over make room: otherwise every later entry would have to be read a second time.
+        if let Some(sizes) = self.sizes.get_mut(&cursor).filter(|sizes| sizes.len() >= most && acks.holes() > 0)
+            && let Some(oldest) = sizes.first_entry().filter(|oldest| *oldest.key() < acks.last_acked())
+        {
+            oldest.remove();
+        }
         self.remember(cursor, entry.position, Amount::of_entry(&entry.data), most);
     }
 

@@ -173,6 +173,9 @@ impl SubscriptionBacklog {
             earlier(self.earliest_msg_publish_time_in_backlog, other.earliest_msg_publish_time_in_backlog);
         self.msg_backlog_no_delayed += other.msg_backlog_no_delayed;
         self.blocked_subscription_on_unacked_msgs |= other.blocked_subscription_on_unacked_msgs;
+        self.blocked_subscription_on_ack_holes |= other.blocked_subscription_on_ack_holes;
+        self.ack_holes += other.ack_holes;
+        self.rejected_ack_count += other.rejected_ack_count;
         self.msg_delayed += other.msg_delayed;
         self.msg_in_replay += other.msg_in_replay;
         self.unacked_messages += other.unacked_messages;

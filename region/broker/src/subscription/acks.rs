@@ -7,13 +7,13 @@
 use super::consumer::ConsumerKey;
 use super::cursor_ops::{AckReply, Op};
 use super::deliver::{cursor, mark_delete};
-use super::{Dispatcher, MoveReply, SubType, Subscription};
+use super::{Dispatcher, MoveReply, SubType, Subscription, holes};
 use crate::ask::{AckAsk, Acked, AckedId};
 use crate::env::Env;
 use crate::fact::{Fact, Refusal, Why};
 use crate::io::ConnId;
-use base::Position;
-use managed::{AckSet, CursorError};
+use base::{Mono, Position};
+use managed::{AckSet, CursorError, ManagedLedger};
 use wire::payload::BATCH_MESSAGES_MAX;
 
 /// Words of an ack set that the largest batch needs.
@@ -85,14 +85,30 @@ impl Subscription {
         for id in ids {
             match self.named(id, env) {
                 Ok(Named::Passed) => self.settle(&[(id.position, None)], env),
-                Ok(Named::Entry(position, left)) => match self.ops.add_each(position, left) {
+                Ok(Named::Entry(position, left)) => match self.queue_ack(position, left, env) {
                     Ok(()) => entries += 1,
-                    Err(full) => outcome = Err((Why::TooMany, full.to_string())),
+                    Err(rejection) => {
+                        self.ack_warnings.get_or_insert_default().note_rejected(&rejection);
+                        outcome = Err(rejection);
+                    }
                 },
                 Err(failure) => outcome = Err(failure),
             }
         }
         (entries, outcome)
+    }
+
+    fn queue_ack(&mut self, position: Position, left: Option<AckSet>, env: &Env<'_>) -> Result<(), Refusal> {
+        holes::admit(env.ledger, self.cursor, &self.ops, position, left.is_some())?;
+        self.ops.add_each(position, left).map_err(|full| (Why::TooMany, full.to_string()))
+    }
+
+    /// A warning for the log about a pause or about rejected acknowledgements, if one is due.
+    pub(crate) fn take_ack_warning(&mut self, now: Mono, ledger: &ManagedLedger) -> Option<String> {
+        if self.ack_warnings.is_none() && !holes::is_paused(ledger, self.cursor) {
+            return None;
+        }
+        self.ack_warnings.get_or_insert_default().take(now, ledger, self.cursor)
     }
 
     /// Acknowledges everything up to the one id given. Shared and Key_Shared have no such acknowledgement: it changes

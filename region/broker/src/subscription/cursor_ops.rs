@@ -7,13 +7,12 @@
 //! - I1  an answer is given only when its operation and every one begun before it are durable or have failed. So an
 //!   acknowledgement that changes nothing waits for the one that already covers it.
 //! - I2  what waits and what is under way costs at most [`ACK_COST_MAX`].
-//! - I3  an operation that was refused because the log was busy is tried again, and its answer waits; an acknowledgement
-//!   refused because the cursor has too many ranges is answered with that error, and tried again all the same.
+//! - I3  an operation that was refused because the log was busy is tried again, and its answer waits.
 //! - I4  resets and decrees reach the log in the order in which they were asked for, whatever it refused: none undoes a later one.
 //!
 //! **Not here**  What becomes of consumers when an operation is done (`acks`, `moves`).
 
-use super::deliver::mark_delete;
+use super::deliver::{cursor, mark_delete};
 use super::moves::MoveReply;
 use crate::accounting::outflow::Log;
 use crate::admin_command::FailureKind;
@@ -29,8 +28,9 @@ use std::time::Duration;
 pub(super) const ACK_OPS_MAX: usize = 8;
 /// Positions and words of ack sets that may wait or be under way.
 pub(super) const ACK_COST_MAX: usize = 400_000;
-/// The same of one operation (and one position in any case).
-const OP_COST_MAX: usize = 20_000;
+/// The same of one operation (and one position in any case), and the holes that one cumulative operation passes. All operations
+/// that may be under way can begin in one step.
+pub(super) const OP_COST_MAX: usize = 4_000;
 /// Resets and decrees that wait for a busy log; more are answered with the refusal.
 const REFUSED_MAX: usize = 16;
 /// An operation that is done as soon as everything before it is.
@@ -115,7 +115,7 @@ impl Waiting {
 }
 
 /// The book of all of them.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct CursorOps {
     /// By context, which grows.
     under_way: BTreeMap<u64, UnderWay>,
@@ -124,27 +124,9 @@ pub(super) struct CursorOps {
     refused: Vec<(Op, Vec<Answer>)>,
     /// Of what waits and what is under way.
     cost: usize,
-    /// Cost that the next operation may have. When the cursor has no room for more ranges, operations become single
-    /// acknowledgements, so that the one that makes room is not refused together with others.
-    op_cost: usize,
     retry_at: Option<Mono>,
     /// Entries among those that wait which no consumer got: they are not counted.
     dropped: Vec<Position>,
-}
-
-impl Default for CursorOps {
-    fn default() -> Self {
-        let (under_way, waiting) = (BTreeMap::new(), Waiting::default());
-        Self {
-            under_way,
-            waiting,
-            refused: Vec::new(),
-            cost: 0,
-            op_cost: OP_COST_MAX,
-            retry_at: None,
-            dropped: Vec::new(),
-        }
-    }
 }
 
 /// Too many acknowledgements wait for storage (I2).
@@ -314,20 +296,35 @@ impl CursorOps {
             self.start(at, op, answers, env);
         }
         if !self.waiting.up_to_is_empty() && self.unanswered() < ACK_OPS_MAX {
-            let answers = std::mem::take(&mut self.waiting.up_to_answers);
-            let op = self.waiting.up_to.take().map(|(position, left)| Op::AckUpTo(position, left));
-            self.start(at, op.unwrap_or(NOTHING), answers, env);
+            self.submit_up_to(at, env);
         }
         while !self.waiting.each_is_empty() && self.unanswered() < ACK_OPS_MAX {
             self.submit_each(at, env);
         }
     }
 
+    /// Begins the cumulative acknowledgement that waits, or its first part if it passes many holes.
+    fn submit_up_to(&mut self, at: Site, env: &mut Env<'_>) {
+        let part = self.waiting.up_to.as_ref().and_then(|(last, _)| {
+            let cursor = cursor(env, at.cursor).filter(|cursor| cursor.holes() > OP_COST_MAX)?;
+            let first = cursor.mark_delete();
+            let passed = env.ledger.entries_after(first).saturating_sub(env.ledger.entries_after(*last));
+            let end = (passed > OP_COST_MAX as u64).then(|| cursor.page_end(first, OP_COST_MAX))?;
+            (end < *last).then(|| env.ledger.previous_position(end))
+        });
+        if let Some(part) = part {
+            return self.start(at, Op::AckUpTo(part, None), Vec::new(), env);
+        }
+        let answers = std::mem::take(&mut self.waiting.up_to_answers);
+        let op = self.waiting.up_to.take().map(|(position, left)| Op::AckUpTo(position, left));
+        self.start(at, op.unwrap_or(NOTHING), answers, env);
+    }
+
     /// Begins one operation with the oldest that wait; who asked hears when the last of them is durable.
     fn submit_each(&mut self, at: Site, env: &mut Env<'_>) {
         let mark_delete = mark_delete(env, at.cursor);
         let mut acks = Vec::new();
-        let mut room = self.op_cost;
+        let mut room = OP_COST_MAX;
         while let Some((position, left)) = self.waiting.each.pop_first() {
             let cost = cost(left.as_ref());
             if position > mark_delete && env.ledger.contains(position) {
@@ -355,20 +352,10 @@ impl CursorOps {
         let under_way = self.under_way.get_mut(&ctx).filter(|under_way| under_way.outcome.is_none())?;
         let op = std::mem::replace(&mut under_way.op, NOTHING);
         let is_ack = matches!(op, Op::AckEach(_) | Op::AckUpTo(..));
-        match &result {
-            Err(CursorError::Busy { .. }) if is_ack || self.refused.len() < REFUSED_MAX => {
-                let answers = self.under_way.remove(&ctx).map(|under_way| under_way.answers).unwrap_or_default();
-                self.try_again(op, answers, now);
-                return None;
-            }
-            Err(CursorError::TooManyRanges { .. }) if is_ack => {
-                under_way.outcome = Some(result.clone());
-                self.op_cost = 1;
-                self.try_again(op, Vec::new(), now);
-                return None;
-            }
-            Ok(()) => self.op_cost = (self.op_cost * 2).min(OP_COST_MAX),
-            Err(_) => {}
+        if matches!(result, Err(CursorError::Busy { .. })) && (is_ack || self.refused.len() < REFUSED_MAX) {
+            let answers = self.under_way.remove(&ctx).map(|under_way| under_way.answers).unwrap_or_default();
+            self.try_again(op, answers, now);
+            return None;
         }
         under_way.outcome = Some(result.clone());
         self.cost -= op.cost();

@@ -92,6 +92,11 @@ impl Members<'_> {
         !self.paused && takes && env.out.writable(key.conn)
     }
 
+    /// Whether the entry at `position` must wait because the acknowledgements have too many holes.
+    pub(super) fn waits_for_holes(&self, env: &Env<'_>, position: Position) -> bool {
+        super::holes::holds_back(env.ledger, self.cursor, position)
+    }
+
     /// Whether no more entries are to be looked at now: nothing is to happen to the cursor, the filter did its share of this call, or
     /// storage has to catch up with what it keeps back.
     pub(super) fn is_filter_busy(&self) -> bool {

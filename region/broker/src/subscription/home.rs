@@ -7,7 +7,7 @@ use super::{Dispatcher, Subscription};
 use crate::env::Env;
 use crate::fact::{BrokerUrls, Fact, Moved};
 use crate::outbox::Note;
-use managed::{Cursor, ManagedLedger};
+use managed::ManagedLedger;
 
 impl Subscription {
     /// Stops delivering, or goes on.
@@ -31,7 +31,7 @@ impl Subscription {
                 let read_up_to = ledger.previous_position(single.read_from());
                 let passed =
                     ledger.entries_after(cursor.mark_delete()).saturating_sub(ledger.entries_after(read_up_to));
-                passed.saturating_sub(acked_up_to(cursor, read_up_to))
+                passed.saturating_sub(cursor.acked_up_to(read_up_to))
             }
         }
     }
@@ -62,15 +62,4 @@ impl Subscription {
         self.consumers = Consumers::default();
         self.rest_when_alone();
     }
-}
-
-/// Entries up to a position that were acknowledged one by one.
-fn acked_up_to(cursor: &Cursor, last: base::Position) -> u64 {
-    let ranges =
-        cursor.individually_acked().filter(|(ledger, start, _)| (*ledger, *start) <= (last.ledger, last.entry.0));
-    let entries = ranges.map(|(ledger, start, end)| {
-        let end = if ledger == last.ledger { end.min(last.entry.0) } else { end };
-        u64::try_from(end - start + 1).unwrap_or(0)
-    });
-    entries.sum()
 }

@@ -36,6 +36,7 @@ mod filter_like;
 mod filter_rule;
 pub(crate) mod filter_text;
 mod fleeting;
+mod holes;
 mod home;
 mod insight;
 mod joining;
@@ -66,6 +67,8 @@ mod tests_deliver;
 mod tests_draft;
 #[cfg(test)]
 mod tests_filter;
+#[cfg(test)]
+mod tests_holes;
 #[cfg(test)]
 mod tests_key_shared;
 #[cfg(test)]
@@ -175,6 +178,7 @@ pub struct Subscription {
     dispatcher: Dispatcher,
     redeliveries: RedeliveryCounts,
     ops: CursorOps,
+    ack_warnings: Option<Box<holes::AckWarnings>>,
     filter: Filter,
     /// What it may be sent, if that has a limit of its own.
     limiter: Option<Box<RateLimiter>>,
@@ -215,6 +219,7 @@ impl Subscription {
             dispatcher: Dispatcher::Idle,
             redeliveries: RedeliveryCounts::default(),
             ops: CursorOps::default(),
+            ack_warnings: None,
             filter: Filter::default(),
             limiter: None,
             resetting: false,

@@ -264,7 +264,8 @@ impl Subscription {
         let mut at = ledger.next_position(cursor.mark_delete());
         for (acked_in, first, last) in cursor.individually_acked() {
             let gap_end = Position::new(acked_in, first);
-            let gap = entries_between(at, gap_end, ledger);
+            let gap =
+                if at.ledger == acked_in { first.abs_diff(at.entry.0) } else { entries_between(at, gap_end, ledger) };
             if left < gap {
                 return ledger.position_at(at, left);
             }
@@ -278,13 +279,7 @@ impl Subscription {
     fn unacked_up_to(&self, position: Position, ledger: &ManagedLedger) -> u64 {
         let Some(cursor) = ledger.cursor(self.cursor) else { return 0 };
         let all = entries_between(cursor.mark_delete().next(), position.next(), ledger);
-        let acked: u64 = cursor
-            .individually_acked()
-            .map(|(ledger_id, first, last)| (Position::new(ledger_id, first), Position::new(ledger_id, last)))
-            .take_while(|(first, _)| *first <= position)
-            .map(|(first, last)| entries_between(first, last.min(position).next(), ledger))
-            .sum();
-        all.saturating_sub(acked)
+        all.saturating_sub(cursor.acked_up_to(position))
     }
 }
 

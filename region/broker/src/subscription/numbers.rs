@@ -164,11 +164,16 @@ impl Subscription {
         let cursor = ledger.cursor(self.cursor);
         let entries = self.backlog(ledger);
         let delayed = self.shared().map_or(0, |shared| shared.delayed.len() as u64);
+        let is_paused = super::holes::is_paused(ledger, self.cursor);
         SubscriptionBacklog {
             msg_backlog: entries,
             backlog_size: cursor.map_or(0, |cursor| cursor.backlog_bytes(ledger)),
             msg_backlog_no_delayed: entries.saturating_sub(delayed),
-            blocked_subscription_on_unacked_msgs: self.shared().is_some_and(|shared| shared.is_full(self.options)),
+            blocked_subscription_on_unacked_msgs: is_paused
+                || self.shared().is_some_and(|shared| shared.is_full(self.options)),
+            blocked_subscription_on_ack_holes: is_paused,
+            ack_holes: cursor.map_or(0, |cursor| cursor.holes() as u64),
+            rejected_ack_count: self.ack_warnings.as_ref().map_or(0, |warnings| warnings.rejected_total),
             msg_delayed: delayed,
             msg_in_replay: self.shared().map_or(0, |shared| shared.replay.len() as u64),
             unacked_messages: self.shared().map_or(0, |shared| shared.pending.unacked_total()),

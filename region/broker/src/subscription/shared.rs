@@ -251,6 +251,9 @@ impl Shared {
             return false;
         }
         self.read_from = pass_over_acked(self.read_from, members.cursor, env);
+        if members.waits_for_holes(env, self.read_from) {
+            return false;
+        }
         match env.read(members.id, self.read_from, self.pace.entries(room.permits), room.bytes) {
             Read::Ready(entries) => {
                 *left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
@@ -348,7 +351,7 @@ impl Shared {
     }
 
     fn offer_next(&mut self, entry: &Entry, members: &mut Members<'_>, env: &mut Env<'_>) -> Offer {
-        if members.is_filter_busy() {
+        if members.is_filter_busy() || members.waits_for_holes(env, entry.position) {
             return Offer::Hold;
         }
         let Some(unacked) = members.unacked(env, entry) else { return Offer::Done };

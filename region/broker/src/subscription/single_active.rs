@@ -151,6 +151,9 @@ impl SingleActive {
             if let Some(hidden) = env.hidden.filter(|_| self.reads_compacted(members)) {
                 self.read_from = pass_over_acked(self.read_from, hidden, env);
             }
+            if members.waits_for_holes(env, self.read_from) {
+                return;
+            }
             let permits = members.consumers.get(active).map_or(0, |consumer| consumer.permits);
             let (entries_max, bytes_max) = (self.pace.entries(permits), window(env, active.conn));
             match env.read(members.id, self.read_from, entries_max, bytes_max) {
@@ -202,7 +205,7 @@ impl SingleActive {
                 entry.position,
                 self.read_from
             );
-            if members.is_filter_busy() {
+            if members.is_filter_busy() || members.waits_for_holes(env, entry.position) {
                 break;
             }
             let mut unacked = members.unacked(env, entry);

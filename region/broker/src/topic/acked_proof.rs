@@ -10,8 +10,8 @@ use crate::env::SubId;
 use crate::io::AdminId;
 use crate::topic::admin::{fail, reply};
 use crate::topic::{Topic, TopicEnv};
-use base::SubscriptionName;
-use cursors::{Lacking, Told};
+use base::{Position, SubscriptionName};
+use cursors::{CursorView, Lacking, Told};
 use parity::{AckedAnswer, AckedAsk, Lack, Opaque};
 
 /// Ranges and words of batches in one claim: it comes back in a request, which has a bound.
@@ -32,7 +32,7 @@ impl Topic {
         let answer = match (sub, &ask.claim) {
             (None, None) => AckedAnswer::default(),
             (None, Some(_)) => AckedAnswer { lacks: Some(Lack::Subscription), ..AckedAnswer::default() },
-            (Some(sub), None) => self.claims(sub, name),
+            (Some(sub), None) => self.claims(sub, name, ask.page),
             (Some(sub), Some(claim)) => match Told::decode(&claim.0) {
                 Ok(told) => AckedAnswer { lacks: Some(self.lacks(sub, &told)), ..AckedAnswer::default() },
                 Err(error) => {
@@ -44,8 +44,11 @@ impl Topic {
         reply(env.out, id, AdminReply::Acked(Box::new(answer)));
     }
 
-    fn claims(&self, sub: SubId, name: &str) -> AckedAnswer {
-        let whole = self.see_shared(sub, |shared, view| shared.whole(name, view));
+    fn claims(&self, sub: SubId, name: &str, page: Option<Position>) -> AckedAnswer {
+        let end = page.and_then(|from| self.see_shared(sub, |_, view| view.page_end(from, CLAIM_PIECES)));
+        let next_page = end.filter(|end| *end < Position::LATEST);
+        let page = page.unwrap_or(Position::EARLIEST)..next_page.unwrap_or(Position::LATEST);
+        let whole = self.see_shared(sub, |shared, view| shared.whole(name, page, view));
         let Some(mut rest) = whole else { return AckedAnswer::default() };
         let mut claims = Vec::new();
         loop {
@@ -57,7 +60,7 @@ impl Topic {
         }
         let regions = self.settings.remote_regions.iter();
         let is_told = |region: &&base::RegionName| self.see_shared(sub, |shared, _| shared.tells(region)) == Some(true);
-        AckedAnswer { claims, told: regions.filter(is_told).cloned().collect(), ..AckedAnswer::default() }
+        AckedAnswer { claims, next_page, told: regions.filter(is_told).cloned().collect(), ..AckedAnswer::default() }
     }
 
     fn lacks(&self, sub: SubId, told: &Told) -> Lack {

@@ -203,6 +203,16 @@ impl Topic {
         let (Some(cursor), Some(run)) = (self.compaction.cursor, &mut self.compaction.run) else { return };
         let is_read = run.next > run.until || run.until.entry == EntryId::NONE;
         if run.sieve.waiting() >= HIDE_ENTRIES || (is_read && run.sieve.waiting() > 0) {
+            let holes_max = self.ledger.options().cursor_ranges_max;
+            if self
+                .ledger
+                .cursor(cursor)
+                .is_some_and(|cursor| cursor.holes() >= holes_max && run.next > cursor.last_acked())
+            {
+                let reason =
+                    format!("its newest values lie in more than {holes_max} separate places: use more partitions");
+                return self.fail_compaction(reason, env);
+            }
             let ctx = self.requests.context(SubId(0));
             run.step = Step::Hide(ctx);
             let hidden = run.sieve.take_hidden(HIDE_ENTRIES);

@@ -7,20 +7,33 @@ use crate::io::{AdminId, BrokerEffect};
 use crate::log_command::{CursorShape, End, LedgerShape, LogOp, LogShape, PropertyChange};
 use crate::topic::admin::{fail, reply};
 use crate::topic::{Topic, TopicEnv};
-use base::SubscriptionName;
+use base::{Position, SubscriptionName};
 use managed::{Cursor, CursorKind};
+use std::ops::Range;
 
 /// Acknowledged ranges that are shown of all cursors together.
 const RANGES_SHOWN_MAX: usize = 1_000;
+/// The same in one page of a complete listing.
+const PAGE_RANGES: usize = 20_000;
+const ALL: Range<Position> = Position::EARLIEST..Position::LATEST;
 
 impl Topic {
     pub(super) fn handle_log_op(&mut self, id: AdminId, op: LogOp, env: &mut TopicEnv<'_>) {
         match op {
             LogOp::Shape => {
                 let ranges_max = RANGES_SHOWN_MAX / self.ledger.cursors().count().max(1);
-                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(ranges_max, 0))));
+                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(ALL, ranges_max, 0))));
             }
-            LogOp::WholeShape => reply(env.out, id, AdminReply::Shape(Box::new(self.shape(usize::MAX, usize::MAX)))),
+            LogOp::WholeShape => {
+                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(ALL, usize::MAX, usize::MAX))))
+            }
+            LogOp::ShapePage(from) => {
+                let listed =
+                    || self.ledger.cursors().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from);
+                let size = PAGE_RANGES / listed().count().max(1);
+                let end = listed().map(|(_, cursor)| cursor.page_end(from, size)).min().unwrap_or(ALL.end);
+                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(from..end, usize::MAX, usize::MAX))));
+            }
             LogOp::BytesFrom(start) => {
                 reply(env.out, id, AdminReply::Size(self.ledger.bytes_after(self.mark_delete_for(start))));
             }
@@ -45,7 +58,7 @@ impl Topic {
     }
 
     /// The limits are those of each cursor.
-    fn shape(&self, ranges_max: usize, batches_max: usize) -> LogShape {
+    fn shape(&self, page: Range<Position>, ranges_max: usize, batches_max: usize) -> LogShape {
         let ledgers = self.ledger.ledgers().into_iter().map(|info| LedgerShape {
             id: info.ledger,
             entries: info.entries,
@@ -55,8 +68,12 @@ impl Topic {
         let shape_of = |cursor: &Cursor| CursorShape {
             mark_delete: cursor.mark_delete(),
             backlog: cursor.backlog_entries(&self.ledger),
-            acked: cursor.individually_acked().take(ranges_max).collect(),
-            batches: cursor.batch_acks().take(batches_max).map(|(at, left)| (at, left.to_wire())).collect(),
+            acked: cursor.acked_within(page.clone()).take(ranges_max).collect(),
+            batches: cursor
+                .batch_acks_within(page.clone())
+                .take(batches_max)
+                .map(|(at, left)| (at, left.to_wire()))
+                .collect(),
         };
         let durable = self.ledger.cursors().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
         LogShape {
@@ -67,6 +84,7 @@ impl Topic {
             ledgers: ledgers.collect(),
             cursor_ledger: self.ledger.cursor_ledger(),
             cursors: durable.map(|(_, cursor)| (cursor.name().to_owned(), shape_of(cursor))).collect(),
+            next_page: (page.end < ALL.end).then_some(page.end),
         }
     }
 

@@ -270,6 +270,10 @@ impl Topic {
             env.limits.note_dispatch_held(env.now, self.slot, &self.name, until);
         }
         sub.keep_limiter(own);
+        if let Some(warning) = sub.take_ack_warning(env.now.mono, &self.ledger) {
+            let text = format!("subscription '{}' of topic {} {warning}", sub.name(), self.name);
+            env.out.effect(crate::io::BrokerEffect::Alarm { text });
+        }
         self.subs.index.update(sub, before);
         let has_yielded = sub.next_deadline() == Some(env.now.mono);
         env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });

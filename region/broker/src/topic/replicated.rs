@@ -85,11 +85,15 @@ impl CursorView for Shown<'_> {
         self.cursor.map_or(Position::EARLIEST, Cursor::mark_delete)
     }
 
-    fn beyond(&self) -> Acked {
+    fn page_end(&self, from: Position, pieces: usize) -> Position {
+        self.cursor.map_or(Position::LATEST, |cursor| cursor.page_end(from, pieces))
+    }
+
+    fn beyond(&self, page: std::ops::Range<Position>) -> Acked {
         let mut acked = Acked::default();
         let Some(cursor) = self.cursor else { return acked };
-        cursor.individually_acked().for_each(|(ledger, start, end)| acked.insert(ledger, start, end));
-        cursor.batch_acks().for_each(|(position, left)| acked.insert_part(position, left.to_wire()));
+        cursor.acked_within(page.clone()).for_each(|(ledger, start, end)| acked.insert(ledger, start, end));
+        cursor.batch_acks_within(page).for_each(|(position, left)| acked.insert_part(position, left.to_wire()));
         acked
     }
 }

@@ -130,6 +130,7 @@ impl TopicSettings {
             (options.inline_growth_max, options.page_ledgers) = (4, 2);
             options.ledger_entries_max = rehearsal.ledger_entries_max;
             options.cursor_log_bytes_max = rehearsal.cursor_log_bytes_max;
+            options.cursor_plain_max = 3;
             options.seeded = rehearsal.managed;
         }
         if self.derives_state() {

@@ -12,6 +12,9 @@ use base::Now;
 use managed::Cursor;
 use std::collections::BTreeMap;
 
+/// Acknowledged ranges of one cursor that internal stats list; their count is always complete.
+const RANGES_LISTED_MAX: usize = 100_000;
+
 impl Topic {
     /// All of them in one step.
     pub(crate) fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
@@ -132,13 +135,14 @@ impl Topic {
     pub(super) fn cursor_internals(&self, cursor: &Cursor) -> CursorInternals {
         let ranges: Vec<String> = cursor
             .individually_acked()
+            .take(RANGES_LISTED_MAX)
             .map(|(ledger, first, last)| format!("({ledger}:{}..{ledger}:{last}]", first - 1))
             .collect();
         let written = self.ledger.open_cursor_ledger();
         CursorInternals {
             mark_delete_position: cursor.mark_delete().to_string(),
             read_position: self.ledger.next_position(cursor.mark_delete()).to_string(),
-            total_non_contiguous_deleted_messages_range: ranges.len() as u64,
+            total_non_contiguous_deleted_messages_range: cursor.range_count() as u64,
             individually_deleted_messages: format!("[{}]", ranges.join(",")),
             messages_consumed_counter: self
                 .meters

@@ -41,7 +41,8 @@ struct Span {
 impl Span {
     /// The size of the device's response.
     fn response_bytes(&self) -> u64 {
-        self.only.as_ref().map_or(u64::from(self.len), |only| only.runs.iter().map(|run| u64::from(run.bytes)).sum())
+        let Some(only) = &self.only else { return u64::from(self.len) };
+        only.runs.iter().map(|run| u64::from(run.bytes)).sum()
     }
 }
 

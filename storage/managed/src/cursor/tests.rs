@@ -68,6 +68,13 @@ fn check(
     let beyond = present.iter().filter(|p| **p > expected_mark && left[p] == 0).count() as u64;
     prop_assert_eq!(cursor.acked_entries, beyond, "I4");
     prop_assert_eq!(cursor.ranges, cursor.individually_acked().count(), "I4");
+    prop_assert_eq!(cursor.holes(), cursor.ranges + 2 * cursor.batch_acks().count(), "I4");
+    let touched = present.iter().rev().find(|position| left[position] != ALL).copied();
+    prop_assert_eq!(cursor.last_acked(), touched.unwrap_or(expected_mark));
+    for last in &present {
+        let acked = present.iter().filter(|p| **p > expected_mark && *p <= last && left[p] == 0).count() as u64;
+        prop_assert_eq!(cursor.acked_up_to(*last), acked);
+    }
     prop_assert!(cursor.batch_acks().all(|(position, set)| position > expected_mark && !set.is_empty()), "I1, I3");
     Ok(())
 }

@@ -35,6 +35,12 @@ impl ManagedLedger {
         self.cursors.slowest_durable()
     }
 
+    /// Lets a test reach the limit of holes with few entries.
+    #[cfg(feature = "testing")]
+    pub fn set_cursor_ranges_max(&mut self, holes: usize) {
+        self.site.set_options(|options| options.cursor_ranges_max = holes);
+    }
+
     // ---- operations ----
 
     /// Creates a durable cursor with the mark-delete nearest to `mark_delete`; it is listed at once and durable with
@@ -132,7 +138,6 @@ impl ManagedLedger {
                 (_, None) => ops.push(CursorOp::Ack { id, ledger, start: entry, end: entry }),
             }
         }
-        self.check_pieces(cursor, acks)?;
         Ok(ops)
     }
 
@@ -220,22 +225,6 @@ impl ManagedLedger {
         }
         let (name, first, last) = (cursor.name().to_owned(), self.chain.first(), self.chain.last());
         Err(CursorError::NoSuchEntry { name, position, first, last })
-    }
-
-    /// Refuses a list that would make the cursor hold too many separate pieces; filling gaps is always allowed.
-    fn check_pieces(&self, cursor: &Cursor, acks: &[(Position, Option<AckSet>)]) -> Result<(), CursorError> {
-        let ranges_max = self.site.options.cursor_ranges_max;
-        if cursor.pieces() + acks.len() <= ranges_max {
-            return Ok(());
-        }
-        let grows = |(position, partial): &&(Position, Option<AckSet>)| match partial {
-            Some(_) => cursor.batch_ack(*position).is_none() && !cursor.is_acked(*position),
-            None => cursor.grows_by(&self.chain, *position),
-        };
-        if cursor.pieces() + acks.iter().filter(grows).count() <= ranges_max {
-            return Ok(());
-        }
-        Err(CursorError::TooManyRanges { name: cursor.name().to_owned(), ranges_max })
     }
 
     // ---- the common end ----

@@ -7,6 +7,8 @@ use base::EntryId;
 
 /// Ranges of a cursor that are encoded to learn their size; further ones count as large as these.
 const RANGES_WEIGHED_MAX: usize = 256;
+/// The usual size of a range in the packed form.
+const PACKED_RANGE_BYTES: u64 = 2;
 
 /// What is under way with the ledgers of one log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +44,9 @@ impl ManagedLedger {
     /// Bytes that the acknowledged ranges of a cursor take in the cursor ledger.
     pub fn range_bytes(&self, id: CursorId) -> u64 {
         let Some(cursor) = self.cursor(id).filter(|cursor| cursor.range_count() > 0) else { return 0 };
+        if cursor.pieces() > self.site.options.cursor_plain_max {
+            return PACKED_RANGE_BYTES * cursor.range_count() as u64;
+        }
         let mut record = RecordWriter::default();
         for (ledger, start, end) in cursor.individually_acked().take(RANGES_WEIGHED_MAX) {
             record.push(&CursorOp::Ack { id: id.0, ledger, start, end });

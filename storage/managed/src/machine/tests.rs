@@ -4,6 +4,7 @@ mod capacity;
 mod checks;
 mod crash;
 mod cursors;
+mod holes;
 mod keys;
 mod log;
 mod memory;

@@ -188,3 +188,17 @@ fn properties_are_answered_when_durable_and_clients_stay() {
     bed.restart();
     assert_eq!(shape(&mut bed).properties["a"], "2");
 }
+
+#[test]
+fn a_subscription_that_reaches_the_limit_of_holes_is_logged_and_its_acknowledgements_are_listed_from_a_position() {
+    let mut bed = bed();
+    bed.broker.topics.by_slot.values_mut().for_each(|topic| topic.ledger.set_cursor_ranges_max(3));
+    (0..6).for_each(|n| bed.publish(1, n, "m"));
+    bed.flow(2, 10);
+    bed.ack(2, &[1, 3, 5], None);
+    assert!(bed.alarms.iter().any(|text| text.contains(TOPIC) && text.contains("3 holes")), "{:?}", bed.alarms);
+    let all = shape(&mut bed).cursors["s"].acked.clone();
+    let replies = bed.ask(TopicOp::Log(LogOp::ShapePage(Position::new(all[1].0, all[1].1))));
+    let [AdminReply::Shape(page)] = &replies[..] else { panic!("{replies:?}") };
+    assert_eq!((&page.cursors["s"].acked[..], page.next_page), (&all[1..], None));
+}

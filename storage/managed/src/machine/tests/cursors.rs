@@ -189,22 +189,6 @@ fn names_are_unique_and_properties_are_kept() {
 }
 
 #[test]
-fn a_cursor_holds_a_bounded_number_of_ranges_but_gaps_can_always_be_filled() {
-    let mut rig = Rig::new(ManagedOptions { cursor_ranges_max: 3, ledger_entries_max: 100, ..options() });
-    let positions = rig.add(0..20);
-    let id = rig.cursor("s", Position::EARLIEST);
-    for n in [2, 4, 6] {
-        rig.ack(id, &[(positions[n], None)]).unwrap();
-    }
-    assert!(matches!(rig.ack(id, &[(positions[8], None)]), Err(CursorError::TooManyRanges { ranges_max: 3, .. })));
-    let one = Some(AckSet::from_wire(&[1]));
-    assert!(matches!(rig.ack(id, &[(positions[8], one)]), Err(CursorError::TooManyRanges { .. })));
-    rig.ack(id, &[(positions[0], None), (positions[1], None), (positions[7], None)]).unwrap();
-    rig.ack(id, &[(positions[9], None)]).unwrap();
-    assert_eq!(rig.log.cursor(id).unwrap().mark_delete(), positions[2]);
-}
-
-#[test]
 fn operations_that_come_while_a_record_is_written_share_the_next_one() {
     let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 1000, ..options() });
     let positions = rig.add(0..100);

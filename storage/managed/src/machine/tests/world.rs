@@ -69,6 +69,7 @@ fn random_options(rng: &mut Rng, bug: Option<SeededBug>) -> ManagedOptions {
         summary_every: 3,
         inline_growth_max: 1,
         page_ledgers: 2,
+        cursor_plain_max: 1,
         cache_bytes_max: rng.below(3) * 700,
         read_block_bytes: 600,
         unsubscribed: Retention::NONE,
