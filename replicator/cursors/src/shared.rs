@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// A region that reconnects is sent what it lacks in pages of about this size, one per step.
-const PAGE_PIECES: usize = 16_000;
+const PAGE_PIECES: usize = 8_000;
 
 /// The cursor, and the copy of the topic that it stands in.
 pub trait CursorView {
@@ -181,8 +181,7 @@ impl<R: Ord + Clone> SharedCursor<R> {
         let end = view.page_end(from, PAGE_PIECES);
         let lacking = self.lacking(&floors, from..end, view);
         if let Some(teller) = self.tellers.get_mut(region) {
-            teller.catch_up = (end < Position::LATEST).then_some(CatchUp { floors, from: end });
-            teller.add(now, &lacking);
+            teller.add_page(now, &lacking, (end < Position::LATEST).then_some(CatchUp { floors, from: end }));
         }
     }
 

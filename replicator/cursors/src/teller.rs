@@ -54,7 +54,8 @@ pub(crate) struct CatchUp {
 pub(crate) struct Teller {
     phase: Phase,
     news: Acked,
-    pub(crate) catch_up: Option<CatchUp>,
+    /// With the number of the last frame that must be answered first.
+    catch_up: Option<(CatchUp, u64)>,
     number: u64,
     /// Number → until when an answer is waited for.
     unheard: BTreeMap<u64, Mono>,
@@ -95,10 +96,25 @@ impl Teller {
         self.is_telling() && self.news.is_empty() && self.catch_up.is_none() && self.unheard.is_empty()
     }
 
+    /// Queues one page of a catch-up. The `rest` waits until that page is answered: a region that gets more than it can store
+    /// within [`PATIENCE`] would be sent everything again and again.
+    pub(crate) fn add_page(&mut self, now: Mono, page: &Acked, rest: Option<CatchUp>) {
+        self.add(now, page);
+        let last_frame = self.number + self.news.pieces().div_ceil(FRAME_PIECES_MAX) as u64;
+        self.catch_up = rest.filter(|_| self.is_telling()).map(|rest| (rest, last_frame));
+    }
+
+    fn is_ready_for_page(&self) -> bool {
+        self.catch_up.as_ref().is_some_and(|(_, last_frame)| {
+            let is_sent = self.news.is_empty() || self.number >= *last_frame;
+            is_sent && self.unheard.range(..=*last_frame).next().is_none()
+        })
+    }
+
     /// The rest of a catch-up, if its next page is to be queued now.
     pub(crate) fn take_due_page(&mut self, now: Mono) -> Option<CatchUp> {
-        let has_room = self.unheard.len() < UNHEARD_MAX && self.news.pieces() < FRAME_PIECES_MAX;
-        self.catch_up.take_if(|_| self.tell_at <= now && has_room)
+        let is_due = self.tell_at <= now && self.is_ready_for_page();
+        self.catch_up.take_if(|_| is_due).map(|(rest, _)| rest)
     }
 
     /// These entries were acknowledged.
@@ -137,7 +153,7 @@ impl Teller {
             Phase::Asking(at) => Some(at),
             Phase::Telling => {
                 let late = self.unheard.values().min().copied();
-                let has_more = !self.news.is_empty() || self.catch_up.is_some();
+                let has_more = !self.news.is_empty() || self.is_ready_for_page();
                 let tell = (has_more && self.unheard.len() < UNHEARD_MAX).then_some(self.tell_at);
                 base::earliest(late, tell)
             }
@@ -241,6 +257,20 @@ mod tests {
             !teller.is_telling() && teller.next_deadline() == Some(START + PATIENCE),
             "too much: it asks again later"
         );
+    }
+
+    #[test]
+    fn the_next_page_of_a_catch_up_waits_for_the_answer_to_the_last_one_but_not_for_later_frames() {
+        let (mut teller, later) = (telling(), START + TELL_EVERY);
+        teller.add_page(START, &one(1), Some(CatchUp { floors: Vec::new(), from: Position::EARLIEST }));
+        let page = teller.step(START).unwrap();
+        assert!(teller.take_due_page(later).is_none());
+        assert_eq!(teller.next_deadline(), Some(START + PATIENCE));
+        teller.add(later, &one(9));
+        teller.step(later).unwrap();
+        teller.handle_heard(page.number, false);
+        assert_eq!(teller.next_deadline(), Some(later + TELL_EVERY));
+        assert!(teller.take_due_page(later + TELL_EVERY).is_some());
     }
 
     #[test]

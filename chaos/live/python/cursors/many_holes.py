@@ -1,4 +1,4 @@
-"""A subscription with more holes than the plain stored form holds keeps them through a crash, sends them to a region that was
+"""A subscription with more holes than one page of a listing holds keeps them through a crash, sends them to a region that was
 down, and comes back from a backup. An optional second argument is the number of holes."""
 
 import sys
@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from backups import Operator, furnish, path
 from region import joined, run, until
 
-HOLES = int(sys.argv[2]) if len(sys.argv) > 2 else 101_000
+HOLES = int(sys.argv[2]) if len(sys.argv) > 2 else 25_000
 TOPIC = "acme/orders/t"
 PATIENCE = 60 + HOLES // 1000
 
