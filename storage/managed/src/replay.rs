@@ -19,7 +19,7 @@ use wire::bookie::BookieResponse;
 /// Records asked for at once.
 const RECORDS_MAX: u32 = 10_000;
 /// Bytes asked for at once: they are applied in one step, and may hold one range per two bytes.
-const BYTES_MAX: u32 = 256 << 10;
+const BYTES_MAX: u32 = 128 << 10;
 /// How often a failed read is repeated.
 const ATTEMPTS_MAX: u32 = 5;
 

@@ -27,6 +27,8 @@ pub(crate) const RECORD: u64 = 0;
 pub(crate) const SNAPSHOT: u64 = 1;
 /// A snapshot is cut into records of about this size.
 const SNAPSHOT_RECORD_BYTES: usize = 256 << 10;
+/// The same in the packed form, so that replaying one record stays a short step.
+const PACKED_RECORD_BYTES: usize = 64 << 10;
 
 /// Where the new ledger goes in the record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -216,7 +218,7 @@ fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, site: &Site) -
     for (id, cursor) in cursors.larger_than(site.options.cursor_plain_max) {
         pack(id.0, cursor, |op| {
             record.push_encoded(op);
-            if record.len() >= SNAPSHOT_RECORD_BYTES {
+            if record.len() >= PACKED_RECORD_BYTES {
                 records.push(record.finish());
             }
         });
