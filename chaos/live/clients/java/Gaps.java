@@ -53,6 +53,8 @@ public class Gaps {
             case "seek":
                 consumer.seek(first);
                 return List.of();
+            case "drain":
+                return receiveThrough(LAST - 1);
             default:
                 producer.send(String.valueOf(LAST).getBytes());
                 var received = receiveThrough(LAST);

@@ -35,6 +35,9 @@ class Trial:
         self.consumer.seek(self.first)
         return []
 
+    def drain(self):
+        return self.receive_through(LAST - 1)
+
     def finish(self):
         self.producer.send(str(LAST).encode())
         received = self.receive_through(LAST)

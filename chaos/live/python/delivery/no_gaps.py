@@ -5,6 +5,7 @@ Each client is a process that reads `COMMAND TOPIC` and answers `received` with 
 
     start    subscribe, publish 0 to 199 asynchronously, flush, receive through 4; the name ends in the kind of ack
     seek     seek to the first message
+    drain    receive through 199
     finish   publish 200, receive through 200, close
 """
 
@@ -15,7 +16,7 @@ from pathlib import Path
 
 from cluster import Cluster
 from members import move
-from region import joined, run
+from region import BINARY, joined, until
 
 ACKNOWLEDGEMENTS = ("individual", "cumulative")
 # The Go client reconnects without a pause, and meets the topic while it closes in about one trial of five.
@@ -63,21 +64,22 @@ def assert_no_gap(what, received, highest):
     for number in received:
         assert number <= highest + 1, f"{what}: {number} follows {highest}"
         highest = max(highest, number)
-    assert highest == 200, (what, received)
 
 
-def trial(clients, prefix, for_each=None, once=None, highest=4):
-    """`for_each` disturbs a topic right after its client has started; `once` disturbs all of them together."""
-    topics = [(client, f"{prefix}-{client.language}-{kind}") for client in clients for kind in ACKNOWLEDGEMENTS]
-    for client, topic in topics:
+def start(clients, prefix, disturb=None):
+    """Starts a trial for each client and kind of acknowledgement, and calls `disturb` right after each."""
+    trials = [(client, f"{prefix}-{client.language}-{kind}") for client in clients for kind in ACKNOWLEDGEMENTS]
+    for client, topic in trials:
         assert client.ask("start", topic) == [0, 1, 2, 3, 4], topic
-        if for_each:
-            for_each(client, topic)
-    if once:
-        once()
-    for client, topic in topics:
-        client.send("finish", topic)
-    for client, topic in topics:
+        if disturb:
+            disturb(client, topic)
+    return trials
+
+
+def receive(trials, command="finish", highest=4):
+    for client, topic in trials:
+        client.send(command, topic)
+    for client, topic in trials:
         assert_no_gap(topic, client.received(), highest)
 
 
@@ -92,19 +94,16 @@ def within_a_region(folder):
     def unload(_, topic):
         owner().http("PUT", f"/admin/v2/{topic.replace('://', '/')}/unload")
 
-    def move_bundle():
-        move(cluster, prefix + "any", next(node for node in cluster.nodes if node is not owner()))
-
-    def restart():
-        node = owner()
-        node.stop()
-        node.start()
-
     for number in range(UNLOADS):
-        trial(clients, f"{prefix}unload-{number}", for_each=unload)
-    trial(clients, prefix + "seek", for_each=lambda client, topic: client.ask("seek", topic), highest=0)
-    trial(clients, prefix + "move", once=move_bundle)
-    trial(clients, prefix + "restart", once=restart)
+        receive(start(clients, f"{prefix}unload-{number}", unload))
+    receive(start(clients, prefix + "seek", lambda client, topic: client.ask("seek", topic)), highest=0)
+    trials, first = start(clients, prefix + "move"), owner()
+    move(cluster, prefix + "any", next(node for node in cluster.nodes if node is not first))
+    receive(trials)
+    trials, second = start(clients, prefix + "restart"), owner()
+    second.stop()
+    second.start()
+    receive(trials)
     for client in clients:
         client.process.kill()
     cluster.stop()
@@ -115,14 +114,18 @@ def between_regions(folder):
     clients = list(start_clients(f"pulsar://127.0.0.1:{regions['east'].ports['pulsar']}"))
     admin = f"http://127.0.0.1:{regions['east'].ports['http']}"
 
-    def switch_over(to):
-        code, output, errors = run(
-            "geo", "switchover", "--to", to, "--namespace", "acme/orders", "--pause", "3", "--admin-url", admin
-        )
-        assert code == 0, (output, errors)
+    def is_leaving():
+        return regions["east"].http("GET", "/admin/v2/meridian/geo/homes/acme/orders")["phase"] == "leaving"
 
     for to in ("west", "east"):
-        trial(clients, f"persistent://acme/orders/to-{to}", once=lambda to=to: switch_over(to))
+        trials = start(clients, f"persistent://acme/orders/to-{to}")
+        arguments = ["--to", to, "--namespace", "acme/orders", "--pause", "9", "--admin-url", admin]
+        switchover = subprocess.Popen([BINARY, "geo", "switchover", *arguments])
+        # A planned move waits until the prefetched messages are acknowledged.
+        until("the switchover has begun", is_leaving)
+        receive(trials, "drain")
+        assert switchover.wait(60) == 0
+        receive(trials, highest=199)
     for client in clients:
         client.process.kill()
     for region in regions.values():

@@ -89,6 +89,8 @@ func main() {
 			received = t.receiveThrough(ctx, 4)
 		case "seek":
 			check(t.consumer.Seek(t.first))
+		case "drain":
+			received = t.receiveThrough(ctx, last-1)
 		case "finish":
 			must(t.producer.Send(ctx, message(last)))
 			received = t.receiveThrough(ctx, last)
