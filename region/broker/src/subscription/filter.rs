@@ -18,6 +18,7 @@ use super::filter_rule::Rule;
 use super::filter_text::{self, RuleError};
 use super::key_shared::{KeyRanges, RangeError};
 use crate::env::Env;
+use crate::work::WorkMeter;
 use bytes::Bytes;
 use managed::Entry;
 use std::collections::BTreeMap;
@@ -46,6 +47,8 @@ pub(super) struct Filter {
     /// Messages.
     pub rejected: u64,
     work: u64,
+    /// The work of the rule that the step's meter has not counted yet.
+    unmetered: u64,
     /// Entries were acknowledged since the subscription asked last.
     has_dropped: bool,
 }
@@ -107,6 +110,12 @@ impl Filter {
         self.work = 0;
     }
 
+    /// Counts the rule's work towards the step, so that many subscriptions with rules yield together.
+    pub(super) fn charge(&mut self, meter: &mut WorkMeter) {
+        meter.add(self.unmetered / 1_000);
+        self.unmetered %= 1_000;
+    }
+
     /// Whether this call looked at enough (I1).
     pub(super) fn is_tired(&self) -> bool {
         self.work >= WORK_MAX
@@ -139,7 +148,9 @@ impl Filter {
         let Ok(labels) = Labels::of_entry(body) else { return true };
         let limit = self.work + ENTRY_WORK_MAX;
         let mut passes = |message: &Labels<'_>, batch: Option<&Labels<'_>>| {
-            self.work += MESSAGE_WORK + rule.work(message, batch);
+            let work = MESSAGE_WORK + rule.work(message, batch);
+            self.work += work;
+            self.unmetered += work;
             self.work > limit || rule.passes(message, batch) // I2
         };
         if !hints.is_batch {
@@ -178,8 +189,9 @@ impl Subscription {
         self.filter.follow(env.ledger.cursor(self.cursor).map(managed::Cursor::properties));
     }
 
-    /// What was not wanted is acknowledged.
+    /// Ends a call: its work is counted, and what was not wanted is acknowledged.
     pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
+        self.filter.charge(&mut env.out.work);
         if self.filter.take_dropped() {
             self.ops.submit(self.site(), env);
         }

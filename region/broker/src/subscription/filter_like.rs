@@ -76,15 +76,18 @@ impl LikeSet {
 
     /// For each pattern, whether it matches the whole value.
     pub(super) fn matches(&self, value: &str) -> Vec<bool> {
-        let mut state = self.rows[START].clone();
-        for byte in value.bytes() {
-            let advanced = &self.rows[usize::from(self.row_of[usize::from(byte)])];
-            let kept = &self.rows[KEPT[usize::from(is_continuation(byte))]];
-            let (mut carry, mut alive) = (0, 0);
-            for index in 0..state.len() {
+        let mut state: Box<[u64]> = self.rows[START].as_slice().into();
+        let (rows, words) = (self.rows.as_slice(), state.len());
+        for &byte in value.as_bytes() {
+            let advanced: &[u64] = &rows[usize::from(self.row_of[usize::from(byte)])];
+            let kept: &[u64] = &rows[KEPT[usize::from(is_continuation(byte))]];
+            let (mut index, mut carry, mut alive) = (0, 0, 0);
+            // Without iterators this loop is fast in unoptimized test builds too.
+            while index < words {
                 let word = state[index];
                 state[index] = ((word << 1 | carry) & advanced[index]) | (word & kept[index]);
                 (carry, alive) = (word >> 63, alive | state[index]);
+                index += 1;
             }
             if alive == 0 {
                 break;

@@ -233,7 +233,9 @@ impl FleetingSubscription {
     ) -> Result<Amount, Reason> {
         let messages = message.hints.num_messages;
         self.filter.begin();
-        if self.filter.is_of_others(message.entry) || !self.filter.wants(message.entry) {
+        let is_wanted = !self.filter.is_of_others(message.entry) && self.filter.wants(message.entry);
+        self.filter.charge(&mut out.work);
+        if !is_wanted {
             self.filter.note_dropped(messages);
             return Ok(Amount::default());
         }

@@ -253,6 +253,7 @@ fn many_patterns_on_one_property_count_towards_the_budget_of_a_call() {
     bed.join(Bed::spec(1, SubType::Shared)).unwrap();
     bed.act(|sub, env| sub.handle_flow(super::tests_bed::key(1), 100, env)).unwrap();
     assert_eq!(bed.delivered.len(), 2, "filter I1");
+    assert!(bed.act(|_, env| env.out.work.total()) > 256, "the step's meter counts it");
     (0..20).for_each(|_| bed.pass(1));
     assert_eq!(bed.got(1), bed.published);
 }
