@@ -71,7 +71,8 @@ pub(super) fn check_discarded(history: &History, found: &mut Vec<Violation>) {
     }
     for discarded in &history.discarded {
         let earlier = history.delivered.iter().filter(|d| d.client() == discarded.client() && d.step < discarded.step);
-        let received: BTreeSet<&Message> = earlier.flat_map(|d| &d.messages).collect();
+        let received: BTreeSet<&Message> =
+            earlier.filter(|d| d.sub.name == discarded.sub.name).flat_map(|d| &d.messages).collect();
         if let Some(message) = discarded.present().find(|message| !received.contains(message)) {
             let text = format!(
                 "F4: {:?} sent {message:?} in step {} with id {}, at or below its consumer's cumulative acknowledgement",
