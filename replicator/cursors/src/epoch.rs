@@ -5,16 +5,30 @@ use crate::number::{put, take};
 use crate::{FrameError, NameIndex};
 use base::{Position, RegionId};
 
+/// The low bits of an epoch's number count seeks.
+const SEEK_BITS: u32 = 32;
+
 /// Which seek a region acknowledges after. The later one wins; of two at once, that of the higher region.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Epoch {
-    /// 0: the subscription was never moved.
+    /// The generation, and below it the number of seeks since the subscription was created.
     pub number: u64,
     /// Where it was moved.
     pub region: RegionId,
 }
 
 impl Epoch {
+    /// The epoch in which a subscription of this generation is created. It names no region, so that subscriptions which two regions
+    /// create at the same time are one.
+    pub fn first_of(generation: u32) -> Self {
+        Self { number: u64::from(generation) << SEEK_BITS, ..Self::default() }
+    }
+
+    /// How often a subscription of this name was deleted before this one was created.
+    pub fn generation(self) -> u32 {
+        u32::try_from(self.number >> SEEK_BITS).unwrap_or(u32::MAX)
+    }
+
     /// The one that begins when a region moves the subscription.
     pub fn after(self, region: RegionId) -> Self {
         Self { number: self.number + 1, region }
@@ -37,6 +51,12 @@ impl Standing {
     pub fn begun_at(mut self, place: Position, index: &NameIndex) -> Self {
         self.start = index.floors(place);
         self
+    }
+
+    /// Lowers the base so that it covers nothing beyond these floors.
+    pub fn limit_base(&mut self, floors: &[Position]) {
+        let floor_of = |base: &Position| floors.iter().find(|floor| floor.ledger.region() == base.ledger.region());
+        self.base = self.base.iter().filter_map(|base| Some(*base.min(floor_of(base)?))).collect();
     }
 
     pub(crate) fn encode_into(&self, out: &mut Vec<u8>) {
@@ -96,6 +116,13 @@ mod tests {
         for wrong in ["", "1", "x/1", "1/300", "1/1/2", "1/1/2:x"] {
             assert_eq!(Standing::parse(wrong), None, "{wrong}");
         }
+    }
+
+    #[test]
+    fn a_new_generation_wins_over_every_seek_of_the_old_one() {
+        let sought = Epoch::first_of(3).after(RegionId(9)).after(RegionId(9));
+        assert!(sought.generation() == 3 && Epoch::first_of(4) > sought);
+        assert_eq!(Epoch::first_of(0), Epoch::default());
     }
 
     #[test]

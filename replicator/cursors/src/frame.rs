@@ -50,26 +50,31 @@ pub struct Heard {
     pub floors: Option<Vec<Position>>,
 }
 
+pub(crate) fn put_text(out: &mut Vec<u8>, text: &str) {
+    put(out, text.len() as u64);
+    out.extend_from_slice(text.as_bytes());
+}
+
+pub(crate) fn take_text(rest: &mut &[u8]) -> Result<String, FrameError> {
+    let bytes = take_count(rest, 1)?;
+    let (text, behind) = rest.split_at(bytes);
+    *rest = behind;
+    String::from_utf8(text.to_vec()).map_err(|_| FrameError::Name)
+}
+
 fn put_name(out: &mut Vec<u8>, name: &str) {
     put(out, FORMAT);
-    put(out, name.len() as u64);
-    out.extend_from_slice(name.as_bytes());
+    put_text(out, name);
 }
 
 fn take_name(rest: &mut &[u8]) -> Result<String, FrameError> {
     if take(rest)? != FORMAT {
         return Err(FrameError::Format);
     }
-    let bytes = take_count(rest, 1)?;
-    let (name, behind) = rest.split_at(bytes);
-    *rest = behind;
-    if name.len() > NAME_BYTES_MAX {
-        return Err(FrameError::Name);
-    }
-    String::from_utf8(name.to_vec()).map_err(|_| FrameError::Name)
+    Some(take_text(rest)?).filter(|name| name.len() <= NAME_BYTES_MAX).ok_or(FrameError::Name)
 }
 
-fn take_flag(rest: &mut &[u8]) -> Result<bool, FrameError> {
+pub(crate) fn take_flag(rest: &mut &[u8]) -> Result<bool, FrameError> {
     match take(rest)? {
         0 => Ok(false),
         1 => Ok(true),
@@ -77,7 +82,7 @@ fn take_flag(rest: &mut &[u8]) -> Result<bool, FrameError> {
     }
 }
 
-fn whole<T>(value: T, rest: &[u8]) -> Result<T, FrameError> {
+pub(crate) fn whole<T>(value: T, rest: &[u8]) -> Result<T, FrameError> {
     if rest.is_empty() { Ok(value) } else { Err(FrameError::Long(rest.len())) }
 }
 

@@ -4,7 +4,8 @@
 //! copy of the topic has the entries of other regions. [`Acked`] is a set of acknowledged entries, by their names or by
 //! their places in one copy; sets merge by union, so it does not matter in which order, how often and by which way they
 //! arrive. [`SharedCursor`] tells other regions what is new, and keeps what was told until the entries are here. A seek
-//! begins a new [`Epoch`]: what is told of an older one is void.
+//! begins a new [`Epoch`]: what is told of an older one is void. So does deleting a subscription and creating it again.
+//! [`Forwarder`] has a subscription created in the primary region for a client of a standby region.
 //!
 //! **Promises**  Both are what `tests/merge.rs` checks.
 //! - An entry counts as acknowledged only if it was acknowledged somewhere in the present epoch, or lies before the place
@@ -18,7 +19,9 @@
 
 mod acked;
 mod announce;
+mod control;
 mod epoch;
+mod forward;
 mod frame;
 mod ids;
 mod inbox;
@@ -31,7 +34,9 @@ mod teller;
 
 pub use acked::{Acked, Left};
 pub use announce::{Announcement, Announcer};
+pub use control::{Control, CreateStatus, InitialPosition, NewSubscription};
 pub use epoch::{Epoch, Standing};
+pub use forward::{Due, Forwarder};
 pub use frame::{FrameError, Heard, Told};
 pub use ids::{IdClaim, IdMapping, IdRange, decode_id};
 pub use names::{Found, NameIndex};

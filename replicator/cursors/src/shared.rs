@@ -129,6 +129,11 @@ impl<R: Ord + Clone> SharedCursor<R> {
         self.tellers.get(region).is_some_and(Teller::is_heard)
     }
 
+    /// Whether this region has everything that was acknowledged when its link opened.
+    pub fn is_synced_with(&self, region: &R) -> bool {
+        self.tellers.get(region).is_some_and(Teller::is_synced)
+    }
+
     /// Clients of this region acknowledged these places, durably.
     pub fn add(&mut self, now: Mono, places: &Acked, index: &NameIndex) {
         if !self.is_telling() {

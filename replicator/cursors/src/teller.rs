@@ -61,12 +61,14 @@ pub(crate) struct Teller {
     unheard: BTreeMap<u64, Mono>,
     /// When the next news may go.
     tell_at: Mono,
+    /// The number of the last frame of the initial catch-up, once that has been sent.
+    sync_end: Option<u64>,
 }
 
 impl Default for Teller {
     fn default() -> Self {
         let (phase, news, unheard) = (Phase::Silent, Acked::default(), BTreeMap::new());
-        Self { phase, news, catch_up: None, number: 0, unheard, tell_at: Mono(0) }
+        Self { phase, news, catch_up: None, number: 0, unheard, tell_at: Mono(0), sync_end: None }
     }
 }
 
@@ -80,6 +82,7 @@ impl Teller {
         self.phase = Phase::Asking(at);
         (self.news, self.catch_up) = (Acked::default(), None);
         self.unheard.clear();
+        self.sync_end = None;
     }
 
     pub(crate) fn is_silent(&self) -> bool {
@@ -115,6 +118,11 @@ impl Teller {
     pub(crate) fn take_due_page(&mut self, now: Mono) -> Option<CatchUp> {
         let is_due = self.tell_at <= now && self.is_ready_for_page();
         self.catch_up.take_if(|_| is_due).map(|(rest, _)| rest)
+    }
+
+    /// Whether the other region has confirmed the initial sync. Later acknowledgements may be in flight.
+    pub(crate) fn is_synced(&self) -> bool {
+        self.is_heard() || self.sync_end.is_some_and(|end| self.unheard.keys().all(|number| *number > end))
     }
 
     /// These entries were acknowledged.
@@ -180,6 +188,7 @@ impl Teller {
         self.unheard.insert(self.number, now + PATIENCE);
         if !asks && self.news.is_empty() {
             self.tell_at = now + TELL_EVERY; // I1
+            self.sync_end = self.sync_end.or_else(|| self.catch_up.is_none().then_some(self.number));
         }
         Some(Step { number: self.number, asks, acked })
     }
@@ -271,6 +280,21 @@ mod tests {
         teller.handle_heard(page.number, false);
         assert_eq!(teller.next_deadline(), Some(later + TELL_EVERY));
         assert!(teller.take_due_page(later + TELL_EVERY).is_some());
+    }
+
+    #[test]
+    fn the_initial_sync_ends_with_its_last_page_while_later_frames_are_in_flight() {
+        let (mut teller, later) = (telling(), START + TELL_EVERY);
+        teller.add_page(START, &one(1), Some(CatchUp { floors: Vec::new(), from: Position::EARLIEST }));
+        let first = teller.step(START).unwrap();
+        teller.handle_heard(first.number, false);
+        assert!(!teller.is_synced() && teller.take_due_page(later).is_some());
+        teller.add_page(later, &one(3), None);
+        let last = teller.step(later).unwrap();
+        teller.add(later, &one(5));
+        assert!(teller.step(later + TELL_EVERY).is_some() && !teller.is_synced());
+        teller.handle_heard(last.number, false);
+        assert!(teller.is_synced() && !teller.is_heard());
     }
 
     #[test]

@@ -261,6 +261,15 @@ impl LinkSender {
         self.finish(now, fx);
     }
 
+    /// Ends a wait that [`LinkSender::handle_held`] began, ahead of its time.
+    pub fn handle_released(&mut self, now: Now, fx: &mut Fx) {
+        self.start_stall_clock(now);
+        if self.reader.is_held() {
+            self.reader.on_deadline(Mono(u64::MAX));
+        }
+        self.finish(now, fx);
+    }
+
     /// The log grew or was trimmed. Told before any read or frame that rests on it.
     pub fn handle_log(&mut self, now: Now, log: LogView, fx: &mut Fx) {
         self.start_stall_clock(now);

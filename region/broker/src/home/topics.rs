@@ -16,7 +16,7 @@ use crate::fact::{Fact, Moved, ProducerReady, Why};
 use crate::home::{SERVED, Stand, says_everywhere};
 use crate::io::ConnId;
 use crate::outbox::Note;
-use crate::subscription::{Durability, MoveReply, Subscription};
+use crate::subscription::{ConsumerSpec, Durability, MoveReply, Subscription};
 use crate::topic::producers::ProducerSpec;
 use crate::topic::subscribe::SubscribeSpec;
 use crate::topic::{Topic, TopicEnv};
@@ -95,16 +95,23 @@ impl Topic {
         }
         let Some((way, text)) = way_out(&self.name, stand, env) else { return false };
         let (conn, consumer_id) = (spec.consumer.key.conn, spec.consumer.key.consumer_id);
-        if env.out.can_move(conn, &way) {
-            env.out.tell(conn, Fact::Done { request_id: spec.consumer.request_id }); // I7
-            env.out.tell(conn, Fact::Moved { what: Moved::Consumer(consumer_id), urls: way });
-            env.out.tell(conn, Fact::ConsumerClosed { consumer_id });
-            env.out.note(Note::ConsumerSentAway { conn, consumer_id });
-        } else {
-            env.out.tell(conn, spec.consumer.refused(Why::NotReady, &text));
-            env.out.note(Note::ConsumerGone { conn, consumer_id });
+        match stand {
+            Stand::By(primary) if env.out.can_move(conn, &way) => self.forward_subscribe(spec, primary, env),
+            _ => {
+                env.out.tell(conn, spec.consumer.refused(Why::NotReady, &text));
+                env.out.note(Note::ConsumerGone { conn, consumer_id });
+            }
         }
         true
+    }
+
+    /// Confirms a subscribe request and redirects the consumer to the primary region.
+    pub(crate) fn redirect_consumer(&self, consumer: &ConsumerSpec, primary: &RegionName, env: &mut TopicEnv<'_>) {
+        let (conn, consumer_id, urls) = (consumer.key.conn, consumer.key.consumer_id, self.way(Some(primary), env));
+        env.out.tell(conn, Fact::Done { request_id: consumer.request_id }); // I7
+        env.out.tell(conn, Fact::Moved { what: Moved::Consumer(consumer_id), urls });
+        env.out.tell(conn, Fact::ConsumerClosed { consumer_id });
+        env.out.note(Note::ConsumerSentAway { conn, consumer_id });
     }
 
     /// Whether what a client subscribes to is replicated, and served at home alone.

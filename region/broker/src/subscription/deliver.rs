@@ -30,6 +30,8 @@ pub(super) struct Members<'a> {
     pub options: SubscriptionOptions,
     /// Nothing is sent, whatever a read under way brings: the cursor is being reset, or the subscription is served in another region.
     pub paused: bool,
+    /// Nothing is sent while the log ends beyond this position (`merge`).
+    pub merged_up_to: Position,
     pub ids: &'a IdMapping,
     pub consumers: &'a mut Consumers,
     pub redeliveries: &'a mut RedeliveryCounts,
@@ -89,7 +91,7 @@ impl Members<'_> {
     /// Whether I1 lets anything go to this consumer.
     pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {
         let takes = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
-        !self.paused && takes && env.out.writable(key.conn)
+        !self.paused && takes && env.out.writable(key.conn) && env.ledger.last_confirmed() <= self.merged_up_to
     }
 
     /// Whether the entry at `position` must wait because the acknowledgements have too many holes.

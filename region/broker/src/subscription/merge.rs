@@ -4,6 +4,8 @@
 //! - I1  only what is durable is news, and only what was acknowledged here: nobody is told what others said.
 //! - I2  what another region acknowledged is taken over by operations of at most [`MERGE_ENTRIES_MAX`] entries, or one up to a
 //!   position; the next ones begin when these are done.
+//! - I3  while acknowledgements of other regions wait to be merged, nothing is dispatched from a log that has grown since the last
+//!   merge: they may name the new entries.
 //!
 //! **Not here**  Names of entries, regions and links (`topic::replicated`).
 
@@ -31,6 +33,8 @@ pub(super) struct Merging {
     /// The cursor refused these.
     refused: Acked,
     retry_at: Option<Mono>,
+    /// Dispatch stops while the log ends beyond this position (I3).
+    merged_up_to: Position,
 }
 
 fn add(acked: &mut Acked, position: Position, left: Option<&AckSet>) {
@@ -63,7 +67,8 @@ impl Subscription {
         }
         let at = ledger.cursor(self.cursor).map_or(Position::EARLIEST, managed::Cursor::mark_delete);
         let (news, refused) = (Acked::default(), Acked::default());
-        let merging = Merging { news, up_to: (at, at), under_way: 0, refused, retry_at: None };
+        let merging =
+            Merging { news, up_to: (at, at), under_way: 0, refused, retry_at: None, merged_up_to: Position::LATEST };
         self.merging = replicated.then(|| Box::new(merging));
     }
 
@@ -114,6 +119,24 @@ impl Subscription {
     pub(crate) fn can_merge(&self, now: Mono) -> bool {
         let merging = self.merging.as_ref().filter(|_| !self.resetting);
         merging.is_some_and(|merging| merging.under_way == 0 && merging.retry_at.is_none_or(|at| at <= now))
+    }
+
+    /// Updates the limit of I3 for a log that ends at `last`. `is_pending`: acknowledgements of other regions wait; `is_behind`: some
+    /// of them may name entries that are here. Returns true when dispatch was stopped and can resume.
+    pub(crate) fn limit_dispatch(&mut self, is_pending: bool, is_behind: bool, last: Position) -> bool {
+        let Some(merging) = &mut self.merging else { return false };
+        let before = merging.merged_up_to;
+        // A cursor that refuses merges may need the acknowledgements of local consumers to make room.
+        merging.merged_up_to = match is_pending && merging.retry_at.is_none() {
+            false => Position::LATEST,
+            true if is_behind => before.min(last),
+            true => last,
+        };
+        before < last && last <= merging.merged_up_to
+    }
+
+    pub(super) fn merged_up_to(&self) -> Position {
+        self.merging.as_ref().map_or(Position::LATEST, |merging| merging.merged_up_to)
     }
 
     /// Whether all that other regions acknowledged and that was taken over is durable.

@@ -466,6 +466,7 @@ impl Subscription {
             options: self.options,
             paused: self.resetting || self.paused || self.awaits_ids,
             ids: &self.ids,
+            merged_up_to: self.merged_up_to(),
             consumers: &mut self.consumers,
             redeliveries: &mut self.redeliveries,
             meters: &mut self.meters,

@@ -1,7 +1,7 @@
 //! When the topic saves what it derives from its log, so that a restart replays little and trimming is not held back.
 //!
 //! **Invariants**
-//! - I1  one checkpoint is under way at a time.
+//! - I1  one checkpoint is under way at a time, unless a later one cannot wait.
 //! - I2  a checkpoint is due after [`ENTRIES`] entries or [`BYTES`] bytes, or [`IDLE`] after the first change that is not in one.
 //!   Where only deduplication needs it, the policies say after how many seconds, and the server after how many entries.
 //! - I3  in a region of several nodes it is due after [`TAKEOVER_ENTRIES`], or after as many entries as the last one had bytes if these are
@@ -115,6 +115,12 @@ impl Topic {
         } else {
             self.save_checkpoint(env);
         }
+    }
+
+    /// Saves ahead of every later cursor operation, also while the log is empty or another checkpoint is under way.
+    pub(crate) fn checkpoint_now(&mut self, env: &mut TopicEnv<'_>) {
+        self.checkpointing = Checkpointing::default();
+        self.save_checkpoint(env);
     }
 
     /// Saves now if trimming up to `position` would wait for it.

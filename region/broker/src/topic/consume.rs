@@ -89,6 +89,7 @@ impl Topic {
         self.waiters.retain(|call| call.handle() != Some(Handle::Consumer(key)));
         self.contests.forget(Handle::Consumer(key));
         self.forget_creating(key);
+        self.forget_forwarded(key);
         self.searches.forget(key);
         if let Some(id) = self.subs.by_name.get(name).copied() {
             self.remove_consumer(id, key, env);

@@ -22,6 +22,10 @@ impl Topic {
         fx: &mut Effects<LinkEffect>,
         env: &mut TopicEnv<'_>,
     ) -> Option<(u32, u64)> {
+        if let Some(until) = self.awaits_acks_until(region, env) {
+            self.links.out.get_mut(region)?.sender.as_mut()?.handle_held(env.now, id, until, fx);
+            return None;
+        }
         let rates = self.replication_path(env.now.mono);
         let Some(limit) = env.limits.replication(self.slot, &self.name, region, rates) else {
             return Some((entries_max, bytes_max));

@@ -258,7 +258,7 @@ impl Topic {
         }
     }
 
-    fn with_sender(
+    pub(super) fn with_sender(
         &mut self,
         region: &RegionName,
         env: &mut TopicEnv<'_>,

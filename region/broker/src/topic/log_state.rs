@@ -11,6 +11,7 @@
 //! **Tests**  `chaos/sim` restarts brokers between any two effects.
 
 use crate::topic::dedup::{Arrival, Chunk, Dedup, Sequence};
+use crate::topic::replicated::tombstones::Tombstones;
 use base::{Position, RegionId};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
@@ -19,7 +20,7 @@ use cursors::NameIndex;
 use link::OriginTracker;
 use managed::{CHECKPOINT_BYTES_MAX, Entry};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use wire::payload::{PayloadHints, last_sequence_id};
 use wire::stored::StoredHead;
 
@@ -45,7 +46,7 @@ pub(crate) struct LogState {
     /// Where other regions have the entries of others, as they told.
     pub elsewhere: BTreeMap<RegionId, NameIndex>,
     /// Replicated subscriptions that were deleted here: other regions may still have them.
-    pub ended: BTreeSet<String>,
+    pub ended: Tombstones,
     /// When the last entry of each region was stored here; not saved.
     pub heard_ms: BTreeMap<RegionId, u64>,
     observed: Position,
@@ -62,13 +63,11 @@ struct Saved {
     names: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     elsewhere: BTreeMap<u8, String>,
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    ended: BTreeSet<String>,
+    #[serde(flatten)]
+    ended: Tombstones,
 }
 
 const FORMAT: u8 = 1;
-/// Deleted subscriptions that are remembered.
-const ENDED_MAX: usize = 1_000;
 
 impl LogState {
     pub(crate) fn new(own: RegionId) -> Self {
@@ -79,7 +78,7 @@ impl LogState {
             origins: OriginTracker::new(),
             names: NameIndex::new(own),
             elsewhere: BTreeMap::new(),
-            ended: BTreeSet::new(),
+            ended: Tombstones::default(),
             heard_ms: BTreeMap::new(),
             observed: Position::EARLIEST,
         }
@@ -135,14 +134,6 @@ impl LogState {
             bytes = serde_json::to_vec(&saved).unwrap_or_default();
         }
         Bytes::from(bytes)
-    }
-
-    /// A replicated subscription was deleted.
-    pub(crate) fn note_ended(&mut self, name: &str) {
-        self.ended.insert(name.to_owned());
-        if self.ended.len() > ENDED_MAX {
-            self.ended.pop_first();
-        }
     }
 
     /// Everything up to and including this position is in the state.

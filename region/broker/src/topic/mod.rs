@@ -328,6 +328,7 @@ impl Topic {
         for creating in self.subs.creating.values_mut() {
             creating.refuse_waiting(Why::NotReady, "the topic is closing; look it up again", env.out);
         }
+        self.refuse_forwarded("the topic is closing; look it up again", env.out);
         self.end_contests(env);
     }
 
@@ -357,6 +358,7 @@ impl Topic {
             creating.refuse(why, &reason, env.out);
         }
         self.refuse_collecting(&reason, env);
+        self.refuse_forwarded(&reason, env.out);
         self.end_dating(Mono(u64::MAX), env);
         self.forget_receipts(|_| true, env);
         self.phase = Phase::Gone { why, reason };

@@ -8,19 +8,29 @@
 //! **Invariants**
 //! - I1  what another region told is taken over before the entries that came with it are delivered.
 //! - I2  a region hears that something was heard only when it is durable here: it may forget the names of such entries.
-//! - I3  a subscription that an operator has taken out, or somebody has deleted, stays so, whatever other regions tell of it.
+//! - I3  acknowledgements that were stored when a link opened reach the other region before their entries (`ack_barrier`).
 //!
-//! **Not here**  Operations on cursors (`subscription::merge`), names (`cursors::NameIndex`).
+//! **Not here**  Operations on cursors (`subscription::merge`), names (`cursors::NameIndex`), creation and deletion (`lifecycle`,
+//! `forward`).
 
-use crate::admin_command::StartAt;
+mod ack_barrier;
+mod forward;
+mod lifecycle;
+mod responses;
+pub(crate) mod tombstones;
+
 use crate::env::SubId;
 use crate::io::BrokerEffect;
+use crate::outbox::Outbox;
 use crate::subscription::{Durability, MoveReply};
+use crate::topic::links::send;
+use crate::topic::subscribe::SubscribeSpec;
 use crate::topic::{Topic, TopicEnv};
+use ack_barrier::AckBarriers;
 use base::{LedgerId, Mono, Position, RegionName, SubscriptionName, earliest};
 use bytes::Bytes;
-use cursors::{Acked, CursorView, Heard, Known, NameIndex, Placing, SharedCursor, Standing, Told, Verdict};
-use cursors::{first_after, is_about_places};
+use cursors::{Acked, CursorView, Heard, NameIndex, Placing, SharedCursor, Standing, Told};
+use cursors::{Control, Forwarder, is_about_places};
 use managed::{Cursor, CursorId, ManagedLedger};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::region::RegionFrame;
@@ -29,6 +39,8 @@ use wire::region::RegionFrame;
 const REPLICATED: &str = "pulsar.replicated.subscription";
 /// … and since which seek.
 const STANDING: &str = "meridian.replicated.since";
+/// The regions that have not yet confirmed a subscription that was created here, separated by commas.
+const UNCONFIRMED: &str = "meridian.replicated.unconfirmed";
 /// What other regions told that waits for a cursor, of one topic.
 const WAITING_MAX: usize = 1_000;
 
@@ -55,12 +67,15 @@ pub(crate) struct Replicated {
     moving: BTreeSet<SubId>,
     /// Answers to what is not durable yet.
     answers: BTreeMap<SubId, Vec<(RegionName, u64, Heard)>>,
+    barriers: AckBarriers,
+    forwarder: Forwarder<SubscribeSpec>,
 }
 
 impl Replicated {
     pub(crate) fn next_deadline(&self, names: &NameIndex) -> Option<Mono> {
         let placing = self.placing.values().filter_map(|placing| placing.next_deadline(names)).min();
-        self.by_sub.values().fold(placing, |next, shared| earliest(next, shared.next_deadline()))
+        let own = earliest(placing, self.forwarder.next_deadline());
+        self.by_sub.values().fold(own, |next, shared| earliest(next, shared.next_deadline()))
     }
 }
 
@@ -100,14 +115,20 @@ impl CursorView for Shown<'_> {
 
 /// Whether clients may see a property of a subscription: those above are Meridian's own.
 pub(crate) fn is_own_property(name: &str) -> bool {
-    name == REPLICATED || name == STANDING || name == super::id_claims::FOLLOWS_CLAIM
+    name == REPLICATED || is_internal_property(name)
 }
 
-/// What a cursor keeps that is created at a place of a replicated topic: what lies before it was never acknowledged.
-pub(crate) fn note_start(properties: &mut BTreeMap<String, String>, mark_delete: Position, names: &NameIndex) {
-    let base = names.floors(mark_delete);
-    let standing = || Standing { start: base.clone(), base, ..Standing::default() }.to_text();
-    properties.entry(STANDING.to_owned()).or_insert_with(standing);
+/// Those of them that no client or operator may set.
+pub(crate) fn is_internal_property(name: &str) -> bool {
+    name == STANDING || name == UNCONFIRMED || name == super::id_claims::FOLLOWS_CLAIM
+}
+
+fn send_told(out: &mut Outbox, to: &RegionName, link: u64, said: Vec<u8>) {
+    send(out, to, RegionFrame::Told { link, said: said.into() });
+}
+
+fn send_heard(out: &mut Outbox, to: &RegionName, link: u64, said: Vec<u8>) {
+    send(out, to, RegionFrame::Heard { link, said: said.into() });
 }
 
 /// The properties of a subscription that is created replicated.
@@ -160,6 +181,26 @@ impl Topic {
         cursor.properties().get(name).map(String::as_str)
     }
 
+    fn standing_of(&self, id: SubId) -> Standing {
+        self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default()
+    }
+
+    /// The reply leaves when the change is durable.
+    fn edit_cursor_properties(
+        &mut self,
+        id: SubId,
+        reply: MoveReply,
+        env: &TopicEnv<'_>,
+        change: impl FnOnce(&mut BTreeMap<String, String>),
+    ) {
+        let Some(cursor) = self.subs.by_id.get(&id).map(|sub| sub.cursor()) else { return };
+        let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+        change(&mut properties);
+        let ctx = self.requests.context(SubId(0));
+        self.admin.expect_cursor(ctx, reply);
+        self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
+    }
+
     // ---- which ----
 
     /// The topic was opened, or its policies changed.
@@ -187,7 +228,7 @@ impl Topic {
                 self.replicated.id_claims.note_replicated(id);
             }
             let cursor = sub.cursor();
-            let standing = self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default();
+            let standing = self.standing_of(id);
             let mut shared = SharedCursor::new(env.core.options.region, standing, &self.shown(Some(cursor)));
             self.replicated.links.keys().for_each(|region| shared.link_up(env.now.mono, region.clone()));
             self.replicated.by_sub.insert(id, shared);
@@ -196,13 +237,11 @@ impl Topic {
 
     /// Replicates a subscription from now on, or not any more; the reply leaves when that is durable.
     pub(crate) fn set_replicated(&mut self, id: SubId, on: bool, reply: MoveReply, env: &mut TopicEnv<'_>) {
-        let Some(sub) = self.subs.by_id.get(&id) else { return };
-        let cursor = sub.cursor();
-        let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
-        properties.insert(REPLICATED.to_owned(), if on { "1" } else { "0" }.to_owned());
-        let ctx = self.requests.context(SubId(0));
-        self.admin.expect_cursor(ctx, reply);
-        self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
+        let mut changes = BTreeMap::from([(REPLICATED.to_owned(), if on { "1" } else { "0" }.to_owned())]);
+        if on && !self.is_shared(id) && self.property(id, REPLICATED).is_none() {
+            self.mark_unconfirmed(&mut changes);
+        }
+        self.edit_cursor_properties(id, reply, env, |properties| properties.extend(changes));
         self.refresh_replicated(id, env);
         self.follow_home(env);
     }
@@ -254,6 +293,9 @@ impl Topic {
         if let Ok(announcement) = cursors::Announcement::decode(said) {
             return self.handle_id_claim(from, link, announcement, env);
         }
+        if let Ok(Control::Create { request, subscription }) = Control::decode(said) {
+            return self.handle_create_request((from, link), request, subscription, env);
+        }
         if is_about_places(said) {
             return self.take_places(from, link, said, env);
         }
@@ -287,82 +329,18 @@ impl Topic {
         }
     }
 
-    fn take_told(&mut self, from: &RegionName, link: u64, told: Told, time: Time, env: &mut TopicEnv<'_>) {
-        let Ok(name) = SubscriptionName::parse(&told.subscription) else { return };
-        let Some(id) = self.subs.by_name.get(&name).copied() else {
-            if self.log.ended.contains(&told.subscription) {
-                return; // I3
-            }
-            self.create_as_told(&name, &told, env);
-            return self.wait_for_cursor(name, from, link, told);
-        };
-        if self.property(id, REPLICATED) == Some("0") {
-            return; // I3
-        }
-        self.want_replicated(id, env);
-        if self.subs.by_id.get(&id).is_some_and(crate::subscription::Subscription::is_resetting) {
-            return self.wait_for_cursor(name, from, link, told);
-        }
-        match self.with_shared(id, |shared, shown| shared.handle_told(&told, shown)) {
-            Some(Verdict::Answer(heard)) => {
-                self.replicated.answers.entry(id).or_default().push((from.clone(), link, heard));
-            }
-            // It could not be moved; the region tells it again.
-            Some(Verdict::Move { .. }) if time == Time::Again => (),
-            Some(Verdict::Move { standing, first }) => {
-                let to = self.mark_for(first);
-                self.keep_standing(id, &standing.begun_at(to, &self.log.names));
-                self.with_sub(id, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Nobody, sub_env));
-                self.wait_for_cursor(name, from, link, told);
-            }
-            Some(Verdict::Nothing) | None => (),
-        }
-    }
-
-    /// The last thing that a region told waits until the cursor is there; the region repeats the others.
-    fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, told: Told) {
-        if self.replicated.waiting.len() < WAITING_MAX {
-            self.replicated.waiting.insert((name, from.clone()), (link, told));
-        }
-    }
-
-    /// A subscription that another region has is missing here.
-    fn create_as_told(&mut self, name: &SubscriptionName, told: &Told, env: &mut TopicEnv<'_>) {
-        let to = self.mark_for(first_after(&told.standing.base, &self.shown(None)));
-        let standing = told.standing.clone().begun_at(to, &self.log.names);
-        let mut properties = BTreeMap::from([(STANDING.to_owned(), standing.to_text())]);
-        mark_replicated(&mut properties);
-        self.create_subscription_as(name.clone(), StartAt::After(to), properties, env);
-    }
-
-    /// A region answers what was told on our link.
-    pub(crate) fn handle_region_heard(&mut self, from: &RegionName, link: u64, said: &Bytes, env: &mut TopicEnv<'_>) {
-        if self.replicated.links.get(from) != Some(&link) {
-            return; // Of an earlier link.
-        }
-        if let Ok(response) = cursors::Announcement::decode(said) {
-            return self.handle_id_claim_confirmed(from, response);
-        }
-        if let (Ok(known), Some(placing)) = (Known::decode(said), self.replicated.placing.get_mut(from)) {
-            return placing.handle_known(env.now.mono, known);
-        }
-        let Ok(heard) = Heard::decode(said) else { return };
-        let Ok(name) = SubscriptionName::parse(&heard.subscription) else { return };
-        if let Some(id) = self.subs.by_name.get(&name).copied() {
-            self.with_shared(id, |shared, shown| shared.handle_heard(env.now.mono, from, &heard, shown));
-        }
-    }
-
     // ---- after every input ----
 
     /// Takes over what was told, tells what is new. True when the log has something to do because of that.
     pub(crate) fn settle_replicated(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let alone = self.links.out.is_empty() && self.replicated.links.is_empty();
         if alone && self.replicated.by_sub.is_empty() && self.replicated.waiting.is_empty() {
-            return false;
+            self.settle_forwarded(env);
+            return !self.ledger_fx.is_empty();
         }
         self.follow_links(env);
         self.tell_places(env);
+        self.settle_forwarded(env);
         let incoming = &self.links;
         self.replicated.waiting.retain(|(_, from), (link, _)| incoming.is_receiving(from, *link));
         let ready = |name: &SubscriptionName| {
@@ -390,6 +368,9 @@ impl Topic {
         let changed = regions.filter(|region| open(region) != self.replicated.links.get(*region).copied());
         let changed: Vec<(RegionName, Option<u64>)> = changed.map(|region| (region.clone(), open(region))).collect();
         for (region, is) in changed {
+            let ahead = self.acked_ahead_of(&region);
+            self.replicated.barriers.raise(env.now.mono, &region, ahead);
+            self.replicated.forwarder.resend(env.now.mono);
             let shared = self.replicated.by_sub.values_mut();
             match is {
                 Some(link) => {
@@ -412,8 +393,7 @@ impl Topic {
             return;
         }
         for (to, link, heard) in self.replicated.answers.remove(&id).unwrap_or_default() {
-            let frame = RegionFrame::Heard { link, said: heard.encode().into() };
-            env.out.effect(BrokerEffect::Region { to, group: link::link_number(link), frame });
+            send_heard(env.out, &to, link, heard.encode());
         }
     }
 
@@ -456,7 +436,7 @@ impl Topic {
         let now = env.now.mono;
         let (news, can_merge) = (sub.take_news(&self.ledger), sub.can_merge(now));
         let moved = self.replicated.moving.remove(&id);
-        let kept = moved.then(|| self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default());
+        let kept = moved.then(|| self.standing_of(id));
         let ready = self.with_shared(id, |shared, shown| {
             if let Some(kept) = kept.filter(|kept| kept != shared.standing()) {
                 shared.begin(now, kept, shown);
@@ -467,11 +447,19 @@ impl Topic {
             if can_merge { shared.take_ready(shown) } else { Acked::default() }
         });
         let retry = self.subs.by_id.get(&id).and_then(|sub| sub.merge_deadline()).is_some_and(|at| at <= now);
+        let mut is_behind = !can_merge;
         if let Some(ready) = ready.filter(|ready| !ready.is_empty() || retry) {
             let later = self.with_sub(id, env, |sub, sub_env| sub.merge(ready, sub_env)).unwrap_or_default(); // I1
-            if !later.is_empty() {
+            is_behind = !later.is_empty();
+            if is_behind {
                 self.with_shared(id, |shared, shown| shared.put_back(&later, shown.names));
             }
+        }
+        let has_mail = self.replicated.by_sub.get(&id).is_some_and(SharedCursor::has_mail);
+        let last = self.ledger.last_confirmed();
+        let is_released = self.subs.by_id.get_mut(&id).is_some_and(|sub| sub.limit_dispatch(has_mail, is_behind, last));
+        if is_released && !self.log_grew {
+            self.with_sub(id, env, |sub, sub_env| sub.wake(sub_env));
         }
         self.answer_told(id, env);
         self.speak(id, env);
@@ -485,8 +473,7 @@ impl Topic {
         let said = self.with_shared(id, |shared, shown| shared.speak(now, &name, shown)).unwrap_or_default();
         for (region, told) in said {
             if let Some(link) = self.replicated.links.get(&region).copied() {
-                let frame = RegionFrame::Told { link, said: told.encode().into() };
-                env.out.effect(BrokerEffect::Region { to: region, group: link::link_number(link), frame });
+                send_told(env.out, &region, link, told.encode());
             }
         }
     }

@@ -17,7 +17,7 @@ use crate::topic::call::TopicCall;
 use crate::topic::compaction::CURSOR;
 use crate::topic::consume::no_consumer;
 use crate::topic::contest::{Busy, Silent};
-use crate::topic::replicated::{mark_replicated, note_start};
+use crate::topic::replicated::{is_internal_property, mark_replicated};
 use crate::topic::time_search::Purpose;
 use crate::topic::{Topic, TopicEnv};
 use base::{ErrorClass, Position, SubscriptionName};
@@ -115,7 +115,8 @@ impl Topic {
             creating.waiting.push(CreationWaiter::Consumer(Box::new(spec))); // I2
             return;
         }
-        if let Err((why, text)) = self.check_new_subscription(&spec) {
+        let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
+        if let Err((why, text)) = self.check_new_subscription(&spec.name, spec.durability, may_create) {
             return refuse_consumer(&spec.consumer, why, &text, env.out);
         }
         match spec.durability {
@@ -136,16 +137,19 @@ impl Topic {
         }
     }
 
-    fn check_new_subscription(&self, spec: &SubscribeSpec) -> Result<(), Refusal> {
-        if spec.name.as_str() == CURSOR {
+    pub(super) fn check_new_subscription(
+        &self,
+        name: &SubscriptionName,
+        durability: Durability,
+        may_create: bool,
+    ) -> Result<(), Refusal> {
+        if name.as_str() == CURSOR {
             return Err((Why::NotAllowed, format!("{CURSOR} belongs to the topic's compaction; use another name")));
         }
         self.check_subscription_limit()?;
-        let is_wanted = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
-        if spec.durability == Durability::Durable && !(is_wanted && self.settings.policies.auto_subscription_creation) {
-            let rule = if is_wanted { "automatic creation is off" } else { "this client joins only one that exists" };
-            let text =
-                format!("subscription {} does not exist on topic {} and {rule}; create it first", spec.name, self.name);
+        if durability == Durability::Durable && !(may_create && self.settings.policies.auto_subscription_creation) {
+            let rule = if may_create { "automatic creation is off" } else { "this client joins only one that exists" };
+            let text = format!("subscription {name} does not exist on topic {} and {rule}; create it first", self.name);
             return Err((Why::NoSubscription, text));
         }
         Ok(())
@@ -186,7 +190,6 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) {
         let id = self.subs.fresh_id();
-        self.log.ended.remove(name.as_str());
         let creating = Creating { name, cursor: None, ctx: 0, properties, waiting: vec![waiter] };
         self.subs.creating.insert(id, creating);
         match start {
@@ -197,14 +200,11 @@ impl Topic {
 
     fn create_cursor(&mut self, id: SubId, mark_delete: Position, env: &mut TopicEnv<'_>) {
         let ctx = self.requests.context(id);
-        let Some(creating) = self.subs.creating.get_mut(&id) else { return };
-        creating.ctx = ctx;
-        let (name, mut properties) = (creating.name.as_str().to_owned(), creating.properties.clone());
-        if !self.settings.remote_regions.is_empty() {
-            note_start(&mut properties, mark_delete, &self.log.names);
-        }
-        let cursor = self.ledger.create_cursor(env.now, &name, mark_delete, properties, ctx, &mut self.ledger_fx);
-        creating.cursor = Some(cursor);
+        let Some(mut creating) = self.subs.creating.remove(&id) else { return };
+        let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
+        self.note_start(name, mark_delete, &mut properties);
+        let cursor = self.ledger.create_cursor(env.now, name, mark_delete, properties, ctx, &mut self.ledger_fx);
+        self.subs.creating.insert(id, Creating { ctx, cursor: Some(cursor), ..creating });
     }
 
     /// The outcome of a cursor's creation; false when `id` is not being created.
@@ -372,12 +372,9 @@ impl Topic {
             sub.disconnect_all(sub_env);
             sub.end(sub_env);
         });
+        self.note_deletion(id, env);
         let Some(sub) = self.subs.remove(id) else { return };
         self.meters.keep_sent(&sub.traffic(env.now.mono));
-        if sub.is_replicated() {
-            self.log.note_ended(sub.name().as_str());
-            self.save_change(env);
-        }
         let ctx = self.requests.context(SubId(0));
         self.admin.expect_cursor(ctx, reply);
         self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);
@@ -404,7 +401,7 @@ impl Topic {
     }
 
     /// Whether there is a subscription of this name, or will be.
-    fn has_subscription(&self, name: &SubscriptionName) -> bool {
+    pub(super) fn has_subscription(&self, name: &SubscriptionName) -> bool {
         self.subs.by_name.contains_key(name) || self.subs.creating.values().any(|creating| creating.name == *name)
     }
 
@@ -414,9 +411,10 @@ impl Topic {
         id: AdminId,
         name: SubscriptionName,
         start: StartAt,
-        properties: BTreeMap<String, String>,
+        mut properties: BTreeMap<String, String>,
         env: &mut TopicEnv<'_>,
     ) {
+        properties.retain(|name, _| !is_internal_property(name));
         if self.has_subscription(&name) || name.as_str() == CURSOR {
             let reason = format!("subscription {name} exists already on topic {}", self.name);
             let failure = AdminFailure::new(FailureKind::AlreadyExists, reason);

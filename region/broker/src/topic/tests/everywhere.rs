@@ -223,6 +223,55 @@ fn what_was_acknowledged_while_the_regions_were_apart_counts_when_they_are_conne
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
 }
 
+#[test]
+fn stored_acknowledgements_of_a_returning_region_arrive_before_their_messages() {
+    let mut regions = Regions::new();
+    regions.consume(EAST, 2, SubType::Shared, true);
+    regions.consume(WEST, 2, SubType::Shared, true);
+    regions.cut();
+    regions.publish(EAST, &["a0", "a1", "a2", "a3", "a4"]);
+    regions.beds[EAST].ack(2, &[0, 1, 3], None);
+    regions.beds[EAST].restart();
+    assert_eq!(regions.backlog(EAST), 2);
+    regions.connect();
+    regions.settle();
+    assert_eq!(regions.texts(WEST, 2), ["a2", "a4"], "replicated I3");
+}
+
+#[test]
+fn a_link_does_not_wait_for_a_region_that_has_deleted_the_subscription() {
+    let mut regions = Regions::new();
+    regions.consume(EAST, 2, SubType::Shared, true);
+    regions.delete(WEST);
+    regions.cut();
+    regions.publish(EAST, &["a0"]);
+    regions.beds[EAST].ack(2, &[0], None);
+    regions.connect();
+    assert_eq!(regions.consume(WEST, 2, SubType::Shared, false), ["a0"]);
+}
+
+#[test]
+fn an_acknowledged_entry_that_arrives_during_a_merge_is_not_delivered() {
+    let mut regions = Regions::new();
+    regions.consume(EAST, 2, SubType::Shared, true);
+    regions.consume(WEST, 2, SubType::Shared, true);
+    regions.hold_entries = true;
+    regions.publish(EAST, &["a0", "a1", "a2", "a3"]);
+    regions.beds[EAST].ack(2, &[0, 1, 2], None);
+    regions.settle();
+    // Each entry becomes durable while the acknowledgement of the one before it is still being written.
+    let west = &mut regions.beds[WEST];
+    west.hold_storage = true;
+    for (from, frame) in std::mem::take(&mut regions.held) {
+        let merges = std::mem::take(&mut west.held_storage);
+        west.hear(BrokerInput::Region(RegionEvent::Frame { from: region(from), frame }));
+        west.answer_held_storage();
+        west.held_storage.extend(merges);
+    }
+    west.release_storage();
+    assert_eq!(regions.texts(WEST, 2), ["a3"], "merge I3");
+}
+
 /// What operators find who compare the subscriptions of both regions.
 fn compare(regions: &mut Regions) -> AckedVerdict {
     let mut check = AckedCheck::new(vec![region(EAST), region(WEST)]);
@@ -317,7 +366,7 @@ fn a_subscription_that_was_deleted_comes_back_only_when_somebody_subscribes() {
     );
     regions.consume(WEST, 2, SubType::Shared, true);
     (0..10).for_each(|_| regions.settle());
-    assert_eq!(regions.backlog(WEST), 1);
+    assert_eq!(regions.backlog(WEST), 2, "it is a new subscription");
 }
 
 #[test]

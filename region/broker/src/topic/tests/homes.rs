@@ -16,14 +16,14 @@ use wire::pulsar::{
 
 /// What a client that is sent to west, or to east, is told.
 const TO_WEST: &str = "pulsar://west:6650,east:6650";
-const TO_EAST: &str = "pulsar://east:6650,west:6650";
+pub(super) const TO_EAST: &str = "pulsar://east:6650,west:6650";
 
 fn namespace() -> NamespaceName {
     NamespaceName::parse("acme/orders").unwrap()
 }
 
 /// Two regions that know each other's brokers, and the home of the namespace in east.
-fn regions() -> Regions {
+pub(super) fn regions() -> Regions {
     let mut regions = Regions::new();
     for bed in &mut regions.beds {
         for at in [EAST, WEST] {
@@ -42,13 +42,13 @@ fn record(regions: &Regions, at: usize) -> HomeRecord {
 }
 
 /// Somebody asks region `at` for a change.
-fn decide(regions: &mut Regions, at: usize, ask: HomeAsk) {
+pub(super) fn decide(regions: &mut Regions, at: usize, ask: HomeAsk) {
     let stamp = HomeStamp { writer: region(at), by: None, now_ms: regions.beds[at].now.wall_ms };
     let next = record(regions, at).after(ask, None, stamp).unwrap();
     regions.beds[at].put(keys::home_key(&namespace()), &next);
 }
 
-fn settle_in(regions: &mut Regions, at: usize, home: usize) {
+pub(super) fn settle_in(regions: &mut Regions, at: usize, home: usize) {
     decide(regions, at, HomeAsk::Settle { home: region(home) });
     regions.settle();
 }
@@ -89,6 +89,7 @@ fn clients_of_another_region_are_sent_home_and_those_with_subscriptions_of_its_o
     let sent = ["producer 9 p".to_owned(), format!("moved producer 1 {TO_EAST}"), "close producer 1".to_owned()];
     assert_eq!(regions.beds[WEST].said(1), sent, "home I7");
     regions.beds[WEST].subscribe(2, replicated(9));
+    regions.settle();
     let sent = ["success 9".to_owned(), format!("moved consumer 1 {TO_EAST}"), "close consumer 1".to_owned()];
     assert_eq!(regions.beds[WEST].said(2), sent, "home I7");
     // A subscription that is this region's own, and one that says that it is served everywhere.

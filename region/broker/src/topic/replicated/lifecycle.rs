@@ -1,0 +1,162 @@
+//! Creation and deletion of replicated subscriptions, and what another region's frames mean for them.
+//!
+//! **What**  A subscription that is created where one of its name was deleted has the next *generation*. The generation is part of
+//! the epoch (`cursors::Epoch`), so regions that still have the old subscription follow the new one as they follow a seek. A region
+//! that never knew the old subscription learns of its deletion from a `Declined` frame, and then raises the generation of its own.
+//!
+//! **Invariants**
+//! - I1  a deleted subscription stays deleted, and one that an operator took out of replication stays local, whatever other regions
+//!   send about the same or an older generation.
+//! - I2  acknowledgements of one generation never count in another.
+//! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription.
+//!
+//! **Tests**  `topic/tests/generations.rs`.
+
+use super::{REPLICATED, STANDING, Time, UNCONFIRMED, WAITING_MAX, mark_replicated, send_heard};
+use crate::admin_command::StartAt;
+use crate::env::SubId;
+use crate::home::Stand;
+use crate::subscription::{MoveReply, Subscription};
+use crate::topic::{Topic, TopicEnv};
+use base::{Position, RegionName, SubscriptionName};
+use cursors::{Control, CursorView, Epoch, Standing, Told, Verdict, first_after};
+use std::collections::BTreeMap;
+
+impl Topic {
+    /// Completes the properties of a cursor that is created at `mark_delete`, unless another region has supplied them.
+    pub(crate) fn note_start(&self, name: &str, mark_delete: Position, properties: &mut BTreeMap<String, String>) {
+        let generation = self.log.ended.next_generation(name);
+        if properties.contains_key(STANDING) || (generation == 0 && self.settings.remote_regions.is_empty()) {
+            return;
+        }
+        let base = self.log.names.floors(mark_delete);
+        let standing = Standing { epoch: Epoch::first_of(generation), start: base.clone(), base };
+        properties.insert(STANDING.to_owned(), standing.to_text());
+        if properties.contains_key(REPLICATED) || self.settings.policies.replicate_subscription_state == Some(true) {
+            self.mark_unconfirmed(properties);
+        }
+    }
+
+    /// Replication of a subscription begins: no other region has confirmed it yet.
+    pub(super) fn mark_unconfirmed(&self, properties: &mut BTreeMap<String, String>) {
+        set_unconfirmed(properties, self.settings.remote_regions.iter().map(RegionName::as_str));
+    }
+
+    /// Records a tombstone for a subscription that is about to be deleted, if other regions may have it. The checkpoint is written
+    /// before the deletion of the cursor, so a crash never leaves the deletion without it.
+    pub(crate) fn note_deletion(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+        let Some(sub) = self.subs.by_id.get(&id) else { return };
+        let was_replicated = sub.is_replicated() || self.property(id, REPLICATED).is_some();
+        let has_peers = self.property(id, STANDING).is_some() || !self.settings.remote_regions.is_empty();
+        if was_replicated && has_peers {
+            let generation = self.standing_of(id).epoch.generation();
+            self.log.ended.insert(sub.name().as_str(), generation);
+            self.checkpoint_now(env);
+        }
+    }
+
+    /// Another region sends the acknowledgements of a subscription.
+    pub(super) fn take_told(&mut self, from: &RegionName, link: u64, told: Told, time: Time, env: &mut TopicEnv<'_>) {
+        let Ok(name) = SubscriptionName::parse(&told.subscription) else { return };
+        let generation = told.standing.epoch.generation();
+        let declined = |deleted| Control::Declined { subscription: name.to_string(), deleted }.encode();
+        let Some(id) = self.subs.by_name.get(&name).copied() else {
+            if !self.has_subscription(&name) {
+                match self.log.ended.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
+                    Some(deleted) => return send_heard(env.out, from, link, declined(Some(deleted))), // I1
+                    None => self.create_as_told(&name, &told, env),
+                }
+            }
+            return self.wait_for_cursor(name, from, link, told);
+        };
+        let is_local_successor = !self.is_shared(id) && generation < self.standing_of(id).epoch.generation();
+        if is_local_successor || self.property(id, REPLICATED) == Some("0") {
+            return send_heard(env.out, from, link, declined(None)); // I1
+        }
+        self.want_replicated(id, env);
+        if self.subs.by_id.get(&id).is_some_and(Subscription::is_resetting) {
+            return self.wait_for_cursor(name, from, link, told);
+        }
+        // I2: the epochs of two generations differ.
+        match self.with_shared(id, |shared, shown| shared.handle_told(&told, shown)) {
+            Some(Verdict::Answer(heard)) => {
+                if heard.epoch == told.standing.epoch && (told.up_to.is_some() || !told.acked.is_empty()) {
+                    self.note_confirmed(id, from, env); // These acknowledgements must not move on to a later generation.
+                }
+                self.replicated.answers.entry(id).or_default().push((from.clone(), link, heard));
+            }
+            // It could not be moved; the region tells it again.
+            Some(Verdict::Move { .. }) if time == Time::Again => (),
+            Some(Verdict::Move { standing, first }) => {
+                self.follow_epoch(id, standing, first, env);
+                self.wait_for_cursor(name, from, link, told);
+            }
+            Some(Verdict::Nothing) | None => (),
+        }
+    }
+
+    /// Resets the cursor to the start of another region's later epoch; `first` is the first entry of that epoch here.
+    fn follow_epoch(&mut self, id: SubId, mut standing: Standing, mut first: Option<Position>, env: &mut TopicEnv<'_>) {
+        let Some(sub) = self.subs.by_id.get(&id) else { return };
+        let (core, namespace) = (env.core, self.name.namespace());
+        let is_primary = core.home_record(namespace).is_some() && core.consumers_stand(namespace) == Stand::Here;
+        let is_recreation = standing.epoch == Epoch::first_of(standing.epoch.generation());
+        if is_recreation && (is_primary || sub.is_active()) {
+            let shown = self.shown(Some(sub.cursor()));
+            standing.limit_base(&self.log.names.floors(shown.mark_delete())); // I3
+            first = first_after(&standing.base, &shown);
+        }
+        let to = self.mark_for(first);
+        self.keep_standing(id, &standing.begun_at(to, &self.log.names));
+        self.with_sub(id, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Nobody, sub_env));
+    }
+
+    /// The last thing that a region told waits until the cursor is there; the region repeats the others.
+    fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, told: Told) {
+        if self.replicated.waiting.len() < WAITING_MAX {
+            self.replicated.waiting.insert((name, from.clone()), (link, told));
+        }
+    }
+
+    /// A subscription that another region has is missing here.
+    fn create_as_told(&mut self, name: &SubscriptionName, told: &Told, env: &mut TopicEnv<'_>) {
+        let to = self.mark_for(first_after(&told.standing.base, &self.shown(None)));
+        let standing = told.standing.clone().begun_at(to, &self.log.names);
+        let mut properties = BTreeMap::from([(STANDING.to_owned(), standing.to_text())]);
+        mark_replicated(&mut properties);
+        self.create_subscription_as(name.clone(), StartAt::After(to), properties, env);
+    }
+
+    fn is_unconfirmed(&self, id: SubId, region: &RegionName) -> bool {
+        self.property(id, UNCONFIRMED).is_some_and(|list| list.split(',').any(|name| name == region.as_str()))
+    }
+
+    /// A region has this subscription: if it reports a deletion later, it has deleted this one.
+    pub(super) fn note_confirmed(&mut self, id: SubId, region: &RegionName, env: &mut TopicEnv<'_>) {
+        if self.is_unconfirmed(id, region) {
+            self.edit_cursor_properties(id, MoveReply::Nobody, env, |properties| {
+                let list = properties.remove(UNCONFIRMED).unwrap_or_default();
+                set_unconfirmed(properties, list.split(',').filter(|name| *name != region.as_str()));
+            });
+        }
+    }
+
+    /// A region has deleted a subscription of this name. If it never had this one, this one moves on to the next generation, with
+    /// its cursor unchanged, and the region then accepts it.
+    pub(super) fn handle_deleted_there(&mut self, id: SubId, from: &RegionName, deleted: u32, env: &mut TopicEnv<'_>) {
+        let standing = self.standing_of(id);
+        let is_settled = self.is_shared(id) && self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
+        if is_settled && self.is_unconfirmed(id, from) && standing.epoch.generation() <= deleted {
+            let text = Standing { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
+            self.edit_cursor_properties(id, MoveReply::Nobody, env, |all| drop(all.insert(STANDING.to_owned(), text)));
+            self.replicated.moving.insert(id);
+        }
+    }
+}
+
+fn set_unconfirmed<'a>(properties: &mut BTreeMap<String, String>, regions: impl Iterator<Item = &'a str>) {
+    let list = regions.collect::<Vec<_>>().join(",");
+    if !list.is_empty() {
+        properties.insert(UNCONFIRMED.to_owned(), list);
+    }
+}

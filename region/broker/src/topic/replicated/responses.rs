@@ -1,0 +1,83 @@
+//! Responses of other regions on this topic's links, and the links that wait for them (`ack_barrier`).
+
+use super::ack_barrier::has_acks_after;
+use crate::env::SubId;
+use crate::topic::{Topic, TopicEnv};
+use base::{Mono, RegionName, SubscriptionName};
+use bytes::Bytes;
+use cursors::{Control, Heard, Known};
+use link::LinkSender;
+use std::collections::BTreeSet;
+
+impl Topic {
+    /// A region answers what was told on our link.
+    pub(crate) fn handle_region_heard(&mut self, from: &RegionName, link: u64, said: &Bytes, env: &mut TopicEnv<'_>) {
+        if self.replicated.links.get(from) != Some(&link) {
+            return; // Of an earlier link.
+        }
+        if let Ok(response) = cursors::Announcement::decode(said) {
+            return self.handle_id_claim_confirmed(from, response);
+        }
+        match Control::decode(said) {
+            Ok(Control::Status { request, status }) => {
+                return self.handle_forward_response(from, Some((request, status)), env);
+            }
+            Ok(Control::Declined { subscription, deleted }) => {
+                let Some(id) = self.sub_named(&subscription) else { return };
+                deleted.into_iter().for_each(|deleted| self.handle_deleted_there(id, from, deleted, env));
+                if !self.replicated.moving.contains(&id) {
+                    self.lower_barrier(from, id, env);
+                }
+                return;
+            }
+            Ok(Control::Create { .. }) | Err(_) => (),
+        }
+        if let (Ok(known), Some(placing)) = (Known::decode(said), self.replicated.placing.get_mut(from)) {
+            placing.handle_known(env.now.mono, known);
+            return self.handle_forward_response(from, None, env);
+        }
+        let Ok(heard) = Heard::decode(said) else { return };
+        let Some(id) = self.sub_named(&heard.subscription) else { return };
+        let handled = self.with_shared(id, |shared, shown| {
+            shared.handle_heard(env.now.mono, from, &heard, shown);
+            (shared.standing().epoch, shared.is_synced_with(from))
+        });
+        let Some((epoch, is_synced)) = handled else { return };
+        if heard.epoch.generation() >= epoch.generation() {
+            self.note_confirmed(id, from, env);
+        }
+        if is_synced || heard.epoch > epoch {
+            self.lower_barrier(from, id, env);
+        }
+    }
+
+    fn sub_named(&self, name: &str) -> Option<SubId> {
+        self.subs.by_name.get(&SubscriptionName::parse(name).ok()?).copied()
+    }
+
+    /// Until when the link to a region must not read entries.
+    pub(crate) fn awaits_acks_until(&mut self, region: &RegionName, env: &TopicEnv<'_>) -> Option<Mono> {
+        if self.replicated.by_sub.is_empty() {
+            return None;
+        }
+        self.follow_links(env); // A link reads in the step in which it opens.
+        self.replicated.barriers.holds_until(env.now.mono, region)
+    }
+
+    fn lower_barrier(&mut self, region: &RegionName, id: SubId, env: &mut TopicEnv<'_>) {
+        if self.replicated.barriers.confirm(region, id) {
+            self.with_sender(region, env, LinkSender::handle_released);
+        }
+    }
+
+    /// The replicated subscriptions that have acknowledged entries which the open link to a region has yet to send.
+    pub(super) fn acked_ahead_of(&self, region: &RegionName) -> BTreeSet<SubId> {
+        let sender = self.links.out.get(region).and_then(|link| link.sender.as_ref());
+        let Some(sender) = sender.filter(|sender| sender.streaming_link().is_some()) else { return BTreeSet::new() };
+        let is_ahead = |id: &SubId| {
+            let cursor = self.subs.by_id.get(id).and_then(|sub| self.ledger.cursor(sub.cursor()));
+            cursor.is_some_and(|cursor| has_acks_after(cursor, sender.resume().mark_delete, &self.ledger))
+        };
+        self.replicated.by_sub.keys().copied().filter(is_ahead).collect()
+    }
+}
