@@ -76,7 +76,7 @@ def trimming_overtakes(cluster, client, operator):
     subscribe(cluster, topic)
     publish(client, topic, numbered(0, 200))
     slow(cluster, topic, 1)
-    backup = operator.start("backup", "--tenant", "brief")
+    backup = operator.start("backup", "--tenant", "brief", "--apply-tenant-limits")
     until("the backup reads", lambda: any(readers(cluster, topic)))
     backup.send_signal(signal.SIGSTOP)
     owner(cluster, topic).http("DELETE", f"{path(topic)}/truncate")
@@ -96,7 +96,7 @@ def a_killed_backup_leaves_no_harm(cluster, client, operator):
     publish(client, "acme/orders/small", numbered(0, 100))
     owner(cluster, "acme/orders/large").http("POST", path("acme/orders/large/subscription/s/skip/50"))
     slow(cluster, "acme/orders/small", 1)
-    backup = operator.start("backup", "--tenant", "acme")
+    backup = operator.start("backup", "--tenant", "acme", "--apply-tenant-limits")
     until("pieces are written", lambda: len(files(f"{operator.place}/pieces")) >= 2 and readers(cluster, "acme/orders/small"))
     operator.refused("was under way", "prune", "--keep", "1", code=75)
     backup.kill()
@@ -109,7 +109,7 @@ def a_killed_backup_leaves_no_harm(cluster, client, operator):
 
 
 def two_at_once_outlast_a_node(cluster, operator):
-    backups = [operator.start("backup", "--tenant", "acme") for _ in range(2)]
+    backups = [operator.start("backup", "--tenant", "acme", "--apply-tenant-limits") for _ in range(2)]
     until("both read", lambda: len([count for count in readers(cluster, "acme/orders/small") if count]) == 2)
     node = owner(cluster, "acme/orders/small")
     node.kill()

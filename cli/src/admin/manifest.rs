@@ -1,6 +1,6 @@
 //! `meridian admin export` and `apply`: what a region is set up to be, as one file.
 //!
-//! **What**  `layout` says what a file may hold and `shape` reads it. `survey` reads a region into the same form, `plan` makes steps
+//! **What**  `layout` and `stored` say what a file may hold and `shape` reads it. `survey` reads a region into the same form, `plan` makes steps
 //! of the difference, `steps` takes them. `setup` is the same for other commands.
 //!
 //! **Invariants**
@@ -13,6 +13,7 @@ mod plan;
 pub(crate) mod setup;
 mod shape;
 mod steps;
+mod stored;
 mod survey;
 #[cfg(test)]
 mod tests;

@@ -154,6 +154,9 @@ pub(super) struct RegionArgs {
     /// Topics at once
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
     pub(super) jobs: u8,
+    /// Read as an ordinary consumer: the tenants' dispatch rates and limits apply, and they are billed
+    #[arg(long)]
+    pub(super) apply_tenant_limits: bool,
     #[command(flatten)]
     pub(super) door: DoorArgs,
 }

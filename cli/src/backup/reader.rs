@@ -11,12 +11,13 @@ use crate::client::{ClientError, Connection, Incoming};
 use crate::clock;
 use crate::exit::Failure;
 use base::{Position, TopicName};
+use broker::ask::BACKUP_READER;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::time::Duration;
 use wire::commands;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandFlow, CommandSubscribe};
+use wire::pulsar::{CommandFlow, CommandSubscribe, KeyValue};
 
 /// Messages that may be under way; it is the socket that bounds their bytes.
 const PERMITS: u32 = 200_000;
@@ -61,7 +62,8 @@ impl<'a> Reader<'a> {
                 }
                 Ok(Some(entry)) => {
                     self.connection = None;
-                    Failure::refused(format!("the server sent entry {} in place of {}", entry.position, span.next))
+                    // An admin may have skipped this reader forward, as by clearing the backlog: a new one starts over.
+                    Failure::unreachable(format!("the server sent entry {} in place of {}", entry.position, span.next))
                 }
                 Ok(None) => {
                     Failure::unreachable(format!("entry {} does not come: is a dispatch rate used up?", span.next))
@@ -122,7 +124,9 @@ impl<'a> Reader<'a> {
 
 async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result<Connection, Failure> {
     let mut connection = region.connect(topic).await?;
+    let exemption = KeyValue { key: BACKUP_READER.to_owned(), value: "true".to_owned() };
     let wish = CommandSubscribe {
+        metadata: if region.apply_tenant_limits { Vec::new() } else { vec![exemption] },
         topic: topic.to_string(),
         subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
         durable: Some(false),

@@ -30,6 +30,8 @@ pub(super) struct Region {
     pub(super) api: Api,
     /// Topics that are copied at once.
     pub(super) jobs: usize,
+    /// Readers do not ask for the exemption of a super user's backup.
+    pub(super) apply_tenant_limits: bool,
     proxy: Option<ServiceUrl>,
     wire: Wire,
     caller: Caller,
@@ -52,7 +54,8 @@ impl Region {
             return Err(Failure::refused(answer.reason()).hint(needs));
         };
         let proxy = args.service_url.as_deref().map(ServiceUrl::parse).transpose()?;
-        Ok(Self { name, api: api.persisting(PATIENCE), jobs: args.jobs.into(), proxy, wire, caller })
+        let (jobs, apply_tenant_limits) = (args.jobs.into(), args.apply_tenant_limits);
+        Ok(Self { name, api: api.persisting(PATIENCE), jobs, apply_tenant_limits, proxy, wire, caller })
     }
 
     /// Those of all tenants with all groups, or of some tenants, as far as they exist, with the groups that they use.

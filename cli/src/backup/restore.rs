@@ -20,6 +20,7 @@ mod keys;
 mod line;
 mod moment;
 mod schemas;
+mod surplus;
 mod walk;
 mod writer;
 

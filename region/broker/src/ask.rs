@@ -130,6 +130,10 @@ pub struct PublishAsk {
 /// which has no word for it.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
 
+/// In the metadata of a non-durable Exclusive consumer: it reads for a backup. If its role is a super user, it is exempt from the
+/// tenant's limits and not billed; for any other role the key has no effect.
+pub const BACKUP_READER: &str = "meridian.backup";
+
 /// A client wants to consume.
 #[derive(Clone, Debug)]
 pub struct SubscribeAsk {

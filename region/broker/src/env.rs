@@ -54,6 +54,17 @@ pub trait DispatchLimit {
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64);
 }
 
+/// The limit of a backup's reader: none.
+pub(crate) struct Unlimited;
+
+impl DispatchLimit for Unlimited {
+    fn blocked_until(&self, _: Mono) -> Option<Mono> {
+        None
+    }
+
+    fn charge(&mut self, _: Mono, _: u32, _: u64) {}
+}
+
 /// The surroundings of a subscription during one call.
 pub struct Env<'a> {
     pub now: Now,

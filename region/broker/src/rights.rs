@@ -19,6 +19,11 @@ impl Broker {
         self.sessions.may(conn, &self.core, what, on)
     }
 
+    /// False where authorization is off.
+    pub(crate) fn is_super_user(&self, conn: ConnId) -> bool {
+        self.core.authorization.is_super_user(self.sessions.get(&conn).and_then(|session| session.caller()))
+    }
+
     /// # Errors
     /// `Unauthorized` with who, what and which grant is missing; the audit log has it, too.
     pub(crate) fn permit(&mut self, conn: ConnId, what: Operation, on: Object<'_>) -> Result<(), Refusal> {

@@ -172,19 +172,19 @@ impl Sessions {
     pub(crate) fn note_sent_away(&mut self, conn: ConnId, consumer_id: u64, keep_alive: Duration) {
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         if let Some(handle) = session.consumers.remove(&consumer_id) {
+            self.usage.release_consumer(&handle);
             let until = session.last_heard + keep_alive;
             let sent = SentAway { slot: handle.slot, subscription: handle.subscription, until };
             if session.sent_away.len() < HANDLES_MAX {
                 session.sent_away.insert(consumer_id, sent);
             }
-            self.usage.release_consumer(handle.topic.tenant());
         }
     }
 
     pub(crate) fn forget_consumer(&mut self, conn: ConnId, consumer_id: u64) {
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         if let Some(handle) = session.consumers.remove(&consumer_id) {
-            self.usage.release_consumer(handle.topic.tenant());
+            self.usage.release_consumer(&handle);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::counts::Counts;
 use crate::fact::{Refusal, Why};
+use crate::session::ConsumerHandle;
 use base::TenantName;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{Directory, LimitReached, Resource, TenantUsage};
@@ -80,8 +81,10 @@ impl Usage {
         self.release(tenant, Resource::Producers);
     }
 
-    pub(crate) fn release_consumer(&mut self, tenant: &TenantName) {
-        self.release(tenant, Resource::Consumers);
+    pub(crate) fn release_consumer(&mut self, consumer: &ConsumerHandle) {
+        if !consumer.is_backup {
+            self.release(consumer.topic.tenant(), Resource::Consumers);
+        }
     }
 
     pub(crate) fn release_connection(&mut self, tenant: &TenantName) {

@@ -1,8 +1,9 @@
 //! What a file may hold. A policy is named by the last word of its path in the admin API, and has the API's keys.
 
 use super::shape::Absence::{Blank, Fault, Means, Stays};
-use super::shape::Shape::{Checked, Flag, List, Named, Number, Record, Set, Text, Word};
+use super::shape::Shape::{Checked, Derived, Flag, List, Named, Number, Record, Set, Text, Word};
 use super::shape::{Key, Shape, Verdict};
+use super::stored::tenant_keys;
 use crate::admin::field::Kind;
 use crate::admin::verbs::flags::{ACTION_WORDS, DELETE_MODES, QUOTA_POLICIES, STRATEGIES, SUBSCRIPTION_TYPES};
 use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
@@ -39,7 +40,7 @@ const GRANTS: Shape = Named(some, &Set(&Word(ACTION_WORDS)));
 pub(super) const FILE: Shape = record! {
     "version" Number(Kind::Number, 1, 1) => Means("1");
     "resourceGroups" Named(some, &GROUP);
-    "tenants" Named(|name| told(TenantName::parse(name)), &Record(&[OF_TENANT, keys! { "namespaces" NAMESPACES; }]));
+    "tenants" Named(|name| told(TenantName::parse(name)), &Derived(tenant_keys, keys! { "namespaces" NAMESPACES; }));
 };
 pub(super) const GROUP: Shape = record! {
     "publishRateInMsgs" MESSAGES => Means("-1");
@@ -47,26 +48,7 @@ pub(super) const GROUP: Shape = record! {
     "dispatchRateInMsgs" MESSAGES => Means("-1");
     "dispatchRateInBytes" BYTES => Means("-1");
 };
-pub(super) const TENANT: Shape = Record(&[OF_TENANT]);
-const OF_TENANT: &[Key] = keys! {
-    "adminRoles" NAMES;
-    "allowedClusters" NAMES;
-    "publishRate" PUBLISH;
-    "dispatchRate" DISPATCH;
-    "replicationRate" DISPATCH;
-    "maxTopics" COUNT;
-    "maxProducers" COUNT;
-    "maxConsumers" COUNT;
-    "maxConnections" COUNT;
-    "producerPublishRate" PUBLISH;
-    "publishBurstSeconds" SECONDS;
-    "lookupRate" COUNT;
-    "adminRate" COUNT;
-    "maxMessageSize" Number(Kind::Bytes, 0, INT);
-    "maxSubscriptionsPerTopic" COUNT;
-    "maxUnackedMessagesPerSubscription" COUNT;
-    "shareWeight" COUNT;
-};
+pub(super) const TENANT: Shape = Derived(tenant_keys, &[]);
 const NAMESPACES: Shape = Named(|name| told(NamespaceName::new("tenant", name)), &NAMESPACE);
 const NAMESPACE: Shape = record! {
     "bundles" Number(Kind::Number, 1, tenancy::BUNDLES_MAX as i64);
@@ -87,7 +69,7 @@ const TOPIC: Shape = record! {
 pub(super) const SCHEMA: Shape =
     record! { "type" Text => Fault; "schema" Text => Means("\"\""); "properties" PROPERTIES; };
 
-const PUBLISH: Shape = record! {
+pub(super) const PUBLISH: Shape = record! {
     "publishThrottlingRateInMsg" MESSAGES => Means("-1");
     "publishThrottlingRateInByte" BYTES => Means("-1");
 };

@@ -108,7 +108,11 @@ impl Plan {
         if to["allowedClusters"].is_null() {
             self.faults.push(format!("{what}: allowedClusters needs at least one cluster"));
         }
-        let requests = setting(if found.is_null() { "PUT" } else { "POST" }, path, &overlaid(&record, &to));
+        let mut body = overlaid(&record, &to);
+        if from["suspended"] != to["suspended"] {
+            body["suspended"] = json!(to["suspended"] == true); // For the API, null leaves a suspension as it is.
+        }
+        let requests = setting(if found.is_null() { "PUT" } else { "POST" }, path, &body);
         if let Some(step) = self.change(what, from, to, requests) {
             // A cluster is given up only when no namespace uses it any more.
             step.is_entangled = !found.is_null() && step.from["allowedClusters"] != step.to["allowedClusters"];

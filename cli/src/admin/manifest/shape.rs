@@ -27,6 +27,8 @@ pub(super) enum Shape {
     Named(fn(&str) -> Verdict, &'static Shape),
     /// Keys of ours, in groups.
     Record(&'static [&'static [Key]]),
+    /// A record with the keys of a stored type, and some more.
+    Derived(fn() -> &'static [Key], &'static [Key]),
     Checked(fn(&Value) -> Verdict, &'static Shape),
 }
 
@@ -63,8 +65,12 @@ impl Key {
 
 impl Shape {
     pub(super) fn keys(&self) -> impl Iterator<Item = &'static Key> + use<> {
-        let groups = if let Self::Record(groups) = self { *groups } else { &[] };
-        groups.iter().copied().flatten()
+        let groups = match *self {
+            Self::Record(groups) => groups.to_vec(),
+            Self::Derived(stored, more) => vec![stored(), more],
+            _ => Vec::new(),
+        };
+        groups.into_iter().flatten()
     }
 
     /// The one way to write a value: known keys in their order, defaults filled in, names and sets sorted, nothing blank.
@@ -88,7 +94,7 @@ impl Shape {
                 named.sort_keys();
                 named.into()
             }
-            Self::Record(_) => {
+            Self::Record(_) | Self::Derived(..) => {
                 let own = |key: &Key| match (key.absence, &value[key.name]) {
                     (Absence::Means(default), Value::Null) => serde_json::from_str(default).ok(),
                     (_, own) => Some(key.shape.written(own)).filter(|own| !key.is_blank(own)),
@@ -180,7 +186,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
         match self.shape {
             Shape::Text | Shape::Flag | Shape::Word(_) | Shape::Number(..) => from.deserialize_string(self),
             Shape::List(shape) | Shape::Set(shape) => from.deserialize_seq(Self { shape, ..self }),
-            Shape::Named(..) | Shape::Record(_) => from.deserialize_map(self),
+            Shape::Named(..) | Shape::Record(_) | Shape::Derived(..) => from.deserialize_map(self),
             Shape::Checked(rule, shape) => {
                 let before = self.faults.borrow().len();
                 let value = Self { shape, ..self }.visit_some(from)?;

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// Policies that the record of a namespace has under another name.
-const IN_NAMESPACE: &[(&str, &str)] = &[
+pub(super) const IN_NAMESPACE: &[(&str, &str)] = &[
     ("allowedClusters", "allowed_clusters"),
     ("autoSubscriptionCreation", "autoSubscriptionCreationOverride"),
     ("autoTopicCreation", "autoTopicCreationOverride"),
@@ -121,6 +121,12 @@ async fn namespace(api: &Api, name: &str, scope: &Value) -> Found {
     for word in BY_REGION {
         let is_set = entries(&policies[word]).next().is_some();
         policies[word] = if is_set { api.find(&format!("{path}/{word}")).await? } else { Value::Null };
+    }
+    let legacy_rates = &record["clusterDispatchRate"];
+    if policies["dispatchRate"].is_null() && entries(legacy_rates).next().is_some() {
+        // The older name of `dispatchRate`. The applied value tells whether one of its entries is for this region.
+        let applied = api.find(&format!("{path}/dispatchRate?applied=true")).await?;
+        policies["dispatchRate"] = json!(entries(legacy_rates).map(|(_, rate)| rate).find(|rate| **rate == applied));
     }
     let group = api.find(&format!("{path}/antiAffinity")).await?;
     policies["antiAffinity"] = json!((!group.is_null()).then(|| scalar(&group)));

@@ -74,9 +74,12 @@ impl Claim {
             obstacles.extend(there.map(|name| format!("{name} exists")));
         }
         let is_own_tenant = |(name, record): &(&TenantName, &Keys)| {
-            let begun = unlimited(record);
+            // Restores of older versions begin with the weight, too.
             let is_begun = |found: &Keys| {
-                found.iter().all(|(key, value)| key == "allowedClusters" || begun.get(key) == Some(value))
+                let is_early = |key: &str| ["shareWeight", "publishBurstSeconds"].contains(&key);
+                found
+                    .iter()
+                    .all(|(key, value)| key == "allowedClusters" || is_early(key) && record.get(key) == Some(value))
             };
             found.tenants.get(name).is_none_or(is_begun)
                 && found.namespaces.keys().filter(|one| one.tenant() == *name).all(is_own)
@@ -220,9 +223,9 @@ fn only(all: &Keys, is_wanted: impl Fn(&str) -> bool) -> Keys {
     all.iter().filter(|(key, _)| is_wanted(key)).map(|(key, value)| (key.clone(), value.clone())).collect()
 }
 
-/// A tenant's record without its admins, rates and maxima.
+/// A tenant's record without its admins, its quotas and its suspension.
 fn unlimited(record: &Keys) -> Keys {
-    only(record, |key| key != "adminRoles" && !key.ends_with("Rate") && !key.starts_with("max"))
+    only(record, |key| key == "allowedClusters")
 }
 
 /// The restore's two producers take all room: nobody else publishes meanwhile.

@@ -4,6 +4,7 @@ use super::Restoring;
 use super::claim::MARK;
 use super::line::Line;
 use super::schemas::{self, Versions};
+use super::surplus::unset_surplus;
 use super::walk::Walk;
 use crate::admin::setup;
 use crate::backup::args::Existing;
@@ -39,6 +40,7 @@ pub(super) async fn all(restoring: &Restoring, found: &Settings, existing: Optio
     if let Some(name) = wanted.namespaces.keys().find(is_marked) {
         return Err(Failure::refused(format!("a restore is unfinished in {name}: run it again, and verify then")));
     }
+    unset_surplus(&mut wanted, found, existing);
     if existing == Some(Existing::Keep) {
         wanted = Settings { topics: wanted.topics, ..Settings::default() };
     }

@@ -1,7 +1,7 @@
 //! Consumers of a client: coming, everything they say, leaving.
 
 use crate::admin_command::Force;
-use crate::ask::{AckAsk, AckForAsk, FailAsk, GiveBackAsk, SeekAsk, SubscribeAsk};
+use crate::ask::{AckAsk, AckForAsk, BACKUP_READER, FailAsk, GiveBackAsk, SeekAsk, SubscribeAsk};
 use crate::broker::Broker;
 use crate::fact::{Fact, Refusal, Why};
 use crate::io::ConnId;
@@ -10,14 +10,14 @@ use crate::registrar::SchemaWait;
 use crate::session::ConsumerHandle;
 use crate::session::produce::{check_handles, check_metadata};
 use crate::session::refusals::is_final;
-use crate::subscription::{ConsumerKey, ConsumerSpec, SubType, check_rule, distance};
+use crate::subscription::{ConsumerKey, ConsumerSpec, Durability, SubType, check_rule, distance};
 use crate::topic::call::{Handle, TopicCall};
 use crate::topic::replicated::is_own_property;
 use crate::topic::subscribe::SubscribeSpec;
 use crate::topic::{Topic, TopicEnv};
 use base::{Now, SubscriptionName, TopicName};
 use managed::AckSet;
-use tenancy::{EffectivePolicies, Object, Operation, Resource};
+use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
 use wire::pulsar::schema;
 
 impl Broker {
@@ -32,8 +32,12 @@ impl Broker {
     }
 
     fn begin_subscribe(&mut self, now: Now, conn: ConnId, mut ask: SubscribeAsk, proof: Proof) -> Result<(), Refusal> {
-        let (name, subscription) =
-            self.permitted_subscription(conn, &ask.topic, &ask.subscription, Operation::Consume)?;
+        let backup = self.backup_reader(conn, &ask);
+        let is_backup = backup.is_some();
+        let (name, subscription) = match backup {
+            Some(names) => names,
+            None => self.permitted_subscription(conn, &ask.topic, &ask.subscription, Operation::Consume)?,
+        };
         if self.bundles.must_prove(&self.core, &name, proof) {
             let held = Held::Subscribe(Box::new(ask));
             self.with_bundles(now, |bundles, env| bundles.prove(conn, &name, held, env));
@@ -45,7 +49,7 @@ impl Broker {
             return self.repeat_consumer(now, conn, &ask, same);
         }
         check_handles(self.handles(conn))?;
-        if let Err((why, text)) = self.take_connection(now, conn, &name) {
+        if !is_backup && let Err((why, text)) = self.take_connection(now, conn, &name) {
             let (request_id, consumer_id) = (ask.request_id, ask.consumer_id);
             self.turn_down(now, conn, Fact::ConsumerRefused { request_id, consumer_id, why, text });
             return Ok(());
@@ -55,20 +59,36 @@ impl Broker {
         }
         let create = self.creation_rule(&name, ask.create_topic, proof)?;
         let schema = ask.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
-        let spec = self.subscribe_spec(conn, ask, &name, subscription)?;
-        if let Some(policies) = self.core.directory.effective(&name) {
-            Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
-            self.limits.subscribes.try_take(now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
+        let spec = self.subscribe_spec(conn, ask, &name, subscription, is_backup)?;
+        if !is_backup {
+            if let Some(policies) = self.core.directory.effective(&name) {
+                Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
+                self.limits.subscribes.try_take(now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
+            }
+            self.sessions.count_in(conn, &self.core.directory, name.tenant(), Resource::Consumers)?;
         }
-        self.sessions.count_in(conn, &self.core.directory, name.tenant(), Resource::Consumers)?;
         let (key, subscription) = (spec.consumer.key, spec.name.clone());
         let call = TopicCall::Subscribe(Box::new(spec));
         match schema {
             Some(schema) => self.with_schema(now, conn, &name, schema, SchemaWait::Call { create, call }),
             None => self.call(now, &name, create, call),
         }
-        self.remember_consumer(key, name, subscription);
+        self.remember_consumer(key, name, subscription, is_backup);
         Ok(())
+    }
+
+    /// The topic and subscription of a request that is exempt from the tenant's limits and suspension. Without authorization, every
+    /// client is an operator.
+    fn backup_reader(&self, conn: ConnId, ask: &SubscribeAsk) -> Option<(TopicName, SubscriptionName)> {
+        let is_reader = ask.durability == Durability::Volatile && ask.sub_type == SubType::Exclusive;
+        if !is_reader || !ask.metadata.contains_key(BACKUP_READER) {
+            return None;
+        }
+        if self.core.authorization != Authorization::Off && !self.is_super_user(conn) {
+            return None;
+        }
+        let topic = TopicName::parse(&ask.topic).ok().filter(TopicName::is_persistent)?;
+        Some((topic, SubscriptionName::parse(&ask.subscription).ok()?))
     }
 
     /// A repeated SUBSCRIBE succeeds, as in Pulsar. Clients empty their receive queue before they send it, so everything that the
@@ -109,6 +129,7 @@ impl Broker {
         ask: SubscribeAsk,
         topic: &TopicName,
         name: SubscriptionName,
+        is_backup: bool,
     ) -> Result<SubscribeSpec, Refusal> {
         let Some(session) = self.sessions.get(&conn) else {
             return Err((Why::NotReady, "the connection is gone".to_owned()));
@@ -128,6 +149,7 @@ impl Broker {
             key_shared: ask.key_shared,
             epoch: ask.epoch,
             read_compacted: ask.read_compacted,
+            is_backup,
             metadata: ask.metadata,
             address: session.info.peer.clone(),
             client_version: session.client_version.clone(),
@@ -138,11 +160,17 @@ impl Broker {
         Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: ask.replicated })
     }
 
-    fn remember_consumer(&mut self, key: ConsumerKey, topic: TopicName, subscription: SubscriptionName) {
+    fn remember_consumer(
+        &mut self,
+        key: ConsumerKey,
+        topic: TopicName,
+        subscription: SubscriptionName,
+        is_backup: bool,
+    ) {
         let slot = self.topics.by_name.get(&topic).copied().unwrap_or(crate::broker::NOBODY);
         if let Some(session) = self.sessions.get_mut(&key.conn) {
             session.sent_away.remove(&key.consumer_id);
-            session.consumers.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription });
+            session.consumers.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription, is_backup });
         }
     }
 

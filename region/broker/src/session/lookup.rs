@@ -37,7 +37,7 @@ enum Partitions {
 impl Broker {
     pub(crate) fn find_owner_for(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str) {
         let name = self.permitted_topic(conn, topic, Operation::Lookup);
-        if let Err(refusal) = self.take_lookup(now, &name) {
+        if let Err(refusal) = self.take_lookup(now, conn, &name) {
             return self.turn_down(now, conn, Fact::Owner { request_id, outcome: Err(refusal) });
         }
         match name.and_then(|name| self.require_namespace(&name).map(|()| name)) {
@@ -47,9 +47,10 @@ impl Broker {
         }
     }
 
-    /// Who has no right to ask uses nothing up.
-    fn take_lookup(&mut self, now: Now, name: &Result<TopicName, Refusal>) -> Result<(), Refusal> {
-        name.as_ref().map_or(Ok(()), |name| self.limits.take_lookup(now, name, &self.core.directory))
+    /// Neither a denied request nor a super user's counts against the tenant's rate.
+    fn take_lookup(&mut self, now: Now, conn: ConnId, name: &Result<TopicName, Refusal>) -> Result<(), Refusal> {
+        let name = name.as_ref().ok().filter(|_| !self.is_super_user(conn));
+        name.map_or(Ok(()), |name| self.limits.take_lookup(now, name, &self.core.directory))
     }
 
     pub(crate) fn require_namespace(&self, name: &TopicName) -> Result<(), Refusal> {
@@ -61,7 +62,7 @@ impl Broker {
 
     pub(crate) fn find_partitions(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str, create: bool) {
         let name = self.permitted_topic(conn, topic, Operation::Lookup);
-        if let Err(refusal) = self.take_lookup(now, &name) {
+        if let Err(refusal) = self.take_lookup(now, conn, &name) {
             return self.turn_down(now, conn, Fact::Partitions { request_id, outcome: Err(refusal) });
         }
         let outcome = match name.and_then(|name| self.partitions_of(&name, create)) {

@@ -79,6 +79,8 @@ pub(crate) struct ConsumerHandle {
     pub slot: OwnerId,
     pub topic: TopicName,
     pub subscription: SubscriptionName,
+    /// It reads for a super user's backup, and does not count for the tenant.
+    pub is_backup: bool,
 }
 
 /// A consumer that the connection had.
@@ -183,7 +185,7 @@ impl Broker {
         consumers: BTreeMap<u64, ConsumerHandle>,
     ) {
         producers.values().for_each(|handle| self.sessions.usage.release_producer(handle.topic.tenant()));
-        consumers.values().for_each(|handle| self.sessions.usage.release_consumer(handle.topic.tenant()));
+        consumers.values().for_each(|handle| self.sessions.usage.release_consumer(handle));
         self.sessions.teardown.push(now.mono, conn, producers, consumers);
         self.continue_teardown(now);
     }

@@ -209,7 +209,7 @@ impl Broker {
             let handle = LostHandle::Producer(ProducerKey { conn, producer_id: *producer_id });
             Some(Lost { slot: own.slot, handle, what, denied })
         });
-        let consumers = session.consumers.iter().filter_map(|(consumer_id, own)| {
+        let consumers = session.consumers.iter().filter(|(_, own)| !own.is_backup).filter_map(|(consumer_id, own)| {
             let what = Operation::Consume;
             let denied = self.may(conn, what, Object::Subscription(&own.topic, &own.subscription)).err()?;
             let handle =

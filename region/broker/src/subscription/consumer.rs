@@ -57,6 +57,8 @@ pub struct ConsumerSpec {
     pub epoch: Option<u64>,
     /// It wants the newest message of each key only, as far as the topic is compacted.
     pub read_compacted: bool,
+    /// It reads for a super user's backup: no limit of the tenant applies to it, and the tenant is not billed.
+    pub is_backup: bool,
     pub metadata: BTreeMap<String, String>,
     /// `ip:port` of the peer.
     pub address: String,

@@ -172,7 +172,9 @@ impl Members<'_> {
         consumer.meters.record_sent(env.now, sent);
         self.meters.traffic.record_sent(env.now, sent);
         env.limit.charge(env.now.mono, sent.messages, sent.bytes);
-        env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
+        if !consumer.spec.is_backup {
+            env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
+        }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
         let delivery = Delivery {
             consumer_id: key.consumer_id,

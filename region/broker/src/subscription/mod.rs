@@ -428,6 +428,11 @@ impl Subscription {
         self.consumers.len()
     }
 
+    /// Whether its consumer reads for a backup. Such a consumer is Exclusive, so there is no other.
+    pub(crate) fn is_backup(&self) -> bool {
+        self.durability == Durability::Volatile && self.consumers.iter().next().is_some_and(|one| one.spec.is_backup)
+    }
+
     /// Whether anybody is connected.
     pub fn is_active(&self) -> bool {
         !self.consumers.is_empty()

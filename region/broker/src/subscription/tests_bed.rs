@@ -310,6 +310,7 @@ impl Bed {
             key_shared: (sub_type == SubType::KeyShared).then(KeySharedSpec::default),
             epoch: None,
             read_compacted: false,
+            is_backup: false,
             metadata: BTreeMap::new(),
             address: format!("127.0.0.1:{conn}"),
             client_version: "Pulsar Test v1".into(),

@@ -57,12 +57,13 @@ mod subscription_index;
 mod tests;
 pub(crate) mod time_search;
 mod truncation;
+mod unsubscribe;
 pub(crate) mod unwanted;
 
 use crate::accounting::outflow::Outflow;
 use crate::closings::Closings;
 use crate::core::Core;
-use crate::env::{Env, Requests, SubId};
+use crate::env::{Env, Requests, SubId, Unlimited};
 use crate::fact::{Fact, Why};
 use crate::ingress::Ingress;
 use crate::limits::{Limits, SubscriptionDispatch};
@@ -255,7 +256,7 @@ impl Topic {
             ledger_fx: &mut self.ledger_fx,
             out: &mut *env.out,
             requests: &mut self.requests,
-            limit: &mut limit,
+            limit: if sub.is_backup() { &mut Unlimited } else { &mut limit },
             outflow: &mut self.outflow,
             regions: &env.core.region_names,
             hidden: self.compaction.cursor(),

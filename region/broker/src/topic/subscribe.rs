@@ -6,7 +6,7 @@
 //! - I1  a durable subscription answers Success only after its cursor is durable.
 //! - I2  consumers that come while the cursor is being created wait for it and are served in order.
 
-use crate::admin_command::{AdminFailure, AdminReply, FailureKind, Force, StartAt};
+use crate::admin_command::{AdminFailure, AdminReply, FailureKind, StartAt};
 use crate::ask::ONLY_EXISTING;
 use crate::env::SubId;
 use crate::fact::{Fact, Refusal, Why};
@@ -15,7 +15,6 @@ use crate::outbox::{Note, Outbox};
 use crate::subscription::{ConsumerKey, ConsumerSpec, Durability, MoveReply, Subscription};
 use crate::topic::call::TopicCall;
 use crate::topic::compaction::CURSOR;
-use crate::topic::consume::no_consumer;
 use crate::topic::contest::{Busy, Silent};
 use crate::topic::replicated::{is_internal_property, mark_replicated};
 use crate::topic::time_search::Purpose;
@@ -116,7 +115,9 @@ impl Topic {
             return;
         }
         let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
-        if let Err((why, text)) = self.check_new_subscription(&spec.name, spec.durability, may_create) {
+        if !spec.consumer.is_backup
+            && let Err((why, text)) = self.check_new_subscription(&spec.name, spec.durability, may_create)
+        {
             return refuse_consumer(&spec.consumer, why, &text, env.out);
         }
         match spec.durability {
@@ -158,11 +159,17 @@ impl Topic {
     fn check_subscription_limit(&self) -> Result<(), Refusal> {
         let limit = self.settings.policies.limits.subscriptions_per_topic;
         let count = self.subs.by_id.len() + self.subs.creating.len();
-        if limit.is_some_and(|max| count >= max as usize) {
+        if self.is_at_limit(limit, count) {
             let text = format!("topic {} has reached its limit of {} subscriptions", self.name, limit.unwrap_or(0));
             return Err((Why::NotAllowed, text));
         }
         Ok(())
+    }
+
+    /// Whether so many subscriptions or consumers reach a limit. Those of backups, one of each, do not count.
+    fn is_at_limit(&self, limit: Option<u32>, count: usize) -> bool {
+        let backups = || self.subs.connected().filter(|sub| sub.is_backup()).count();
+        limit.is_some_and(|max| count >= max as usize && count - backups() >= max as usize)
     }
 
     /// The mark-delete that makes `start` the next entry read. A time must be searched for instead.
@@ -305,11 +312,10 @@ impl Topic {
             return Err((Why::NotAllowed, text));
         }
         let limits = &self.settings.policies.limits;
-        let over = |max: Option<u32>, count: usize| max.is_some_and(|max| count >= max as usize);
-        if over(limits.consumers_per_topic, self.subs.index.consumers()) {
+        if !spec.consumer.is_backup && self.is_at_limit(limits.consumers_per_topic, self.subs.index.consumers()) {
             return Err((Why::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
         }
-        if over(limits.consumers_per_subscription, sub.consumer_count()) {
+        if limits.consumers_per_subscription.is_some_and(|max| sub.consumer_count() >= max as usize) {
             return Err((Why::ConsumerBusy, format!("subscription {} has reached its limit of consumers", spec.name)));
         }
         Ok(())
@@ -336,48 +342,6 @@ impl Topic {
             let ctx = self.requests.context(SubId(0));
             self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);
         }
-    }
-
-    /// A client ends its subscription.
-    pub(crate) fn handle_unsubscribe(
-        &mut self,
-        id: SubId,
-        key: ConsumerKey,
-        request_id: u64,
-        force: Force,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let Some(sub) = self.subs.by_id.get(&id) else {
-            return env.out.refuse(key.conn, request_id, no_consumer());
-        };
-        if let Err(error) = sub.can_unsubscribe(key, force) {
-            return env.out.refuse(key.conn, request_id, (error.why, error.message));
-        }
-        self.delete_subscription(id, MoveReply::Leaver { key, request_id }, Some(key), env);
-    }
-
-    /// Ends a subscription; the reply leaves when that is durable.
-    pub(crate) fn delete_subscription(
-        &mut self,
-        id: SubId,
-        reply: MoveReply,
-        by: Option<ConsumerKey>,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if let Some(key) = by {
-            self.with_sub(id, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
-            env.out.note(Note::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
-        }
-        self.with_sub(id, env, |sub, sub_env| {
-            sub.disconnect_all(sub_env);
-            sub.end(sub_env);
-        });
-        self.note_deletion(id, env);
-        let Some(sub) = self.subs.remove(id) else { return };
-        self.meters.keep_sent(&sub.traffic(env.now.mono));
-        let ctx = self.requests.context(SubId(0));
-        self.admin.expect_cursor(ctx, reply);
-        self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);
     }
 
     /// Creates a durable subscription for another region unless it is being created.

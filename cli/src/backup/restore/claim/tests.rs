@@ -11,10 +11,10 @@ fn wanted() -> Contents {
     own.policies =
         keys(json!({ "messageTTL": 5, "deduplication": true, "backlogQuota": { "message_age": { "limitTime": 9 } } }));
     own.permissions = keys(json!({ "app": ["produce"] }));
-    contents
-        .settings
-        .tenants
-        .insert(namespace().tenant().clone(), keys(json!({ "adminRoles": ["boss"], "maxTopics": 1 })));
+    contents.settings.tenants.insert(
+        namespace().tenant().clone(),
+        keys(json!({ "adminRoles": ["boss"], "maxTopics": 1, "suspended": true })),
+    );
     contents
 }
 
@@ -30,7 +30,10 @@ fn fresh() -> Claim {
 fn limits_rights_and_what_drops_messages_come_last_and_no_hold_stays() {
     let wanted = wanted().settings;
     let early = json!([fresh().marked(&wanted, Stage::Filling), fresh().held(&wanted)]).to_string();
-    assert!(["boss", "maxTopics", "produce\"", "\"messageTTL\":5"].iter().all(|word| !early.contains(word)), "{early}");
+    assert!(
+        ["boss", "maxTopics", "suspended", "produce\"", "\"messageTTL\":5"].iter().all(|word| !early.contains(word)),
+        "{early}"
+    );
     assert!(early.contains("\"deduplication\":true"));
     let mut finished = fresh().finished(&wanted, Existing::Keep);
     let policies = &mut finished.namespaces.get_mut(&namespace()).unwrap().policies;

@@ -3,6 +3,7 @@
 mod acknowledge;
 mod answers;
 mod askers;
+mod backup;
 mod consume;
 mod counts;
 mod far_quotas;

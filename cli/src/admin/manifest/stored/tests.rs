@@ -1,0 +1,119 @@
+//! The layout of a file against the stored types (I1).
+
+use super::fields_of;
+use crate::admin::manifest::layout::{FILE, GROUP, NAMESPACE_POLICIES, TENANT, TOPIC_POLICIES};
+use crate::admin::manifest::plan::plan;
+use crate::admin::manifest::shape::{Shape, read};
+use crate::admin::manifest::survey::IN_NAMESPACE;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use tenancy::{
+    AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, DispatchRate, EntryFilters,
+    InactiveTopics, LocalPolicies, Persistence, Policies, PublishRate, ResourceGroup, Retention, SubscribeRate,
+    TenantInfo, TopicPolicies,
+};
+
+/// Stored fields that are no key of their record in a file.
+const NOT_A_KEY: &[(&str, &[&str])] = &[
+    ("bookkeeping of the servers", &["fields", "deleted"]),
+    ("beside the policies in a file", &["auth_policies", "bundles", "properties"]),
+    ("exported as dispatchRate", &["clusterDispatchRate"]),
+    ("by bundle, and a restored namespace has other bundles", &["resourceQuotas"]),
+    (
+        "the server accepts only the value that means off",
+        &[
+            "latency_stats_sample_rate",
+            "offload_threshold",
+            "offload_threshold_in_seconds",
+            "offload_deletion_lag_ms",
+            "offload_policies",
+            "offloadPolicies",
+            "migrated",
+            "dispatcherPauseOnAckStatePersistentEnabled",
+            "dispatcherPauseOnAckStatePersistent",
+            "managedLedgerMaxMarkDeleteRate",
+        ],
+    ),
+];
+
+/// Key in a file, and in the stored record of a topic.
+const STORED_OF_TOPIC: &[(&str, &str)] = &[
+    ("messageTTL", "messageTtlS"),
+    ("subscriptionExpirationTime", "subscriptionExpirationMinutes"),
+    ("inactiveTopicPolicies", "inactiveTopics"),
+    ("compactionThreshold", "compactionThresholdBytes"),
+    ("deduplicationSnapshotInterval", "deduplicationSnapshotIntervalS"),
+    ("schemaCompatibilityStrategy", "schemaCompatibility"),
+    ("replication", "replicationClusters"),
+    ("backlogQuota", "backlogQuotas"),
+];
+
+#[track_caller]
+fn assert_covered<T: DeserializeOwned>(shape: &Shape, renamed: &[(&str, &str)]) {
+    assert!(!fields_of::<T>().is_empty(), "{} is no plain struct", std::any::type_name::<T>());
+    for field in fields_of::<T>() {
+        let name = renamed.iter().find(|(_, stored)| stored == field).map_or(*field, |(name, _)| name);
+        assert!(
+            shape.keys().any(|key| key.name == name) || NOT_A_KEY.iter().any(|(_, fields)| fields.contains(field)),
+            "export and backup would lose {field} of {}: give it a key in the layout",
+            std::any::type_name::<T>()
+        );
+    }
+}
+
+fn policy(name: &str) -> &'static Shape {
+    match NAMESPACE_POLICIES.keys().find(|key| key.name == name).unwrap().shape {
+        Shape::Checked(_, inner) => inner,
+        shape => shape,
+    }
+}
+
+#[test]
+fn i1_every_stored_field_is_in_the_layout() {
+    assert_covered::<TenantInfo>(&TENANT, &[]);
+    assert_covered::<ResourceGroup>(&GROUP, &[]);
+    assert_covered::<Policies>(&NAMESPACE_POLICIES, IN_NAMESPACE);
+    assert_covered::<LocalPolicies>(&NAMESPACE_POLICIES, &[("antiAffinity", "antiAffinityGroup")]);
+    assert_covered::<TopicPolicies>(&TOPIC_POLICIES, STORED_OF_TOPIC);
+    assert_covered::<AutoSubscriptionCreation>(policy("autoSubscriptionCreation"), &[]);
+    assert_covered::<AutoTopicCreation>(policy("autoTopicCreation"), &[]);
+    assert_covered::<BookieAffinity>(policy("bookieAffinity"), &[]);
+    assert_covered::<DelayedDelivery>(policy("delayedDelivery"), &[]);
+    assert_covered::<DispatchRate>(policy("dispatchRate"), &[]);
+    assert_covered::<EntryFilters>(policy("entryFilters"), &[]);
+    assert_covered::<InactiveTopics>(policy("inactiveTopicPolicies"), &[]);
+    assert_covered::<Persistence>(policy("persistence"), &[]);
+    assert_covered::<PublishRate>(policy("publishRate"), &[]);
+    assert_covered::<Retention>(policy("retention"), &[]);
+    assert_covered::<SubscribeRate>(policy("subscribeRate"), &[]);
+}
+
+/// The body of the request that changes tenant `a` from `found` to what the file says.
+fn applied(found: &Value, file: &str) -> Value {
+    let steps = plan(&read(&FILE, file).unwrap(), &json!({ "tenants": { "a": found } }), json!(["east"])).steps;
+    steps[0].requests[0].body.clone().unwrap()
+}
+
+#[test]
+fn a_tenant_with_every_field_set_survives_export_and_apply() {
+    let sample = |shape: &Shape| match shape {
+        Shape::Flag => json!(true),
+        Shape::Number(_, _, most) => json!(most),
+        Shape::Text => json!("text"),
+        Shape::Set(_) => json!(["east"]),
+        rate => rate.keys().take(2).map(|key| (key.name, json!(7))).collect(),
+    };
+    let record: Value = TENANT.keys().map(|key| (key.name, sample(key.shape))).collect();
+    let stored: TenantInfo = serde_json::from_value(record).unwrap();
+    assert_eq!((stored.max_stored_bytes, stored.is_suspended()), (Some(i64::MAX.cast_unsigned()), true));
+    let file = FILE.written(&json!({ "tenants": { "a": stored } })).to_string();
+    assert_eq!(serde_json::from_value::<TenantInfo>(applied(&Value::Null, &file)).unwrap(), stored);
+}
+
+#[test]
+fn a_file_gives_sizes_with_units_and_can_end_a_suspension() {
+    let found = json!({ "allowedClusters": ["east"], "suspended": true });
+    let body = applied(&found, "tenants: {a: {maxStoredBytes: 8G}}");
+    assert_eq!((&body["maxStoredBytes"], &body["suspended"]), (&json!(8_u64 << 30), &json!(true)));
+    assert_eq!(applied(&found, "tenants: {a: {suspended: null}}")["suspended"], false);
+}

@@ -1,0 +1,52 @@
+//! Deleting a subscription at the request of a client, an operator or a policy.
+
+use crate::admin_command::Force;
+use crate::env::SubId;
+use crate::outbox::Note;
+use crate::subscription::{ConsumerKey, MoveReply};
+use crate::topic::consume::no_consumer;
+use crate::topic::{Topic, TopicEnv};
+
+impl Topic {
+    /// A client ends its subscription.
+    pub(crate) fn handle_unsubscribe(
+        &mut self,
+        id: SubId,
+        key: ConsumerKey,
+        request_id: u64,
+        force: Force,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(sub) = self.subs.by_id.get(&id) else {
+            return env.out.refuse(key.conn, request_id, no_consumer());
+        };
+        if let Err(error) = sub.can_unsubscribe(key, force) {
+            return env.out.refuse(key.conn, request_id, (error.why, error.message));
+        }
+        self.delete_subscription(id, MoveReply::Leaver { key, request_id }, Some(key), env);
+    }
+
+    /// Ends a subscription; the reply leaves when that is durable.
+    pub(crate) fn delete_subscription(
+        &mut self,
+        id: SubId,
+        reply: MoveReply,
+        by: Option<ConsumerKey>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some(key) = by {
+            self.with_sub(id, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
+            env.out.note(Note::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+        }
+        self.with_sub(id, env, |sub, sub_env| {
+            sub.disconnect_all(sub_env);
+            sub.end(sub_env);
+        });
+        self.note_deletion(id, env);
+        let Some(sub) = self.subs.remove(id) else { return };
+        self.meters.keep_sent(&sub.traffic(env.now.mono));
+        let ctx = self.requests.context(SubId(0));
+        self.admin.expect_cursor(ctx, reply);
+        self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);
+    }
+}
