@@ -324,3 +324,14 @@ pub const MOVER: &str = "shared-mover";
 pub const SEEKER: &str = "seeker";
 /// The name of the subscription that stands for the content of a topic.
 pub const AUDIT: &str = "audit";
+/// The name of the replicated subscription that is deleted and created again.
+pub const RECREATED: &str = "recreated";
+
+/// What the history calls one incarnation of [`RECREATED`].
+pub fn incarnation(number: u64) -> String {
+    format!("{RECREATED}#{number}")
+}
+
+pub fn is_incarnation(name: &str) -> bool {
+    name.contains('#')
+}

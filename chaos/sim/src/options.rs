@@ -75,6 +75,8 @@ pub struct Options {
     pub partial_acks: bool,
     /// Seeks of the subscription that seeks.
     pub seeks: u64,
+    /// Times that a replicated subscription of each topic is deleted and created again.
+    pub recreations: u64,
     /// Node → its clocks; those of the first region come first.
     pub clocks: Vec<Clocks>,
     /// What goes wrong between the nodes of regions; nothing where each has one.
@@ -156,6 +158,7 @@ impl Options {
             nacks: *rng.pick(&[0, 10, 40]).unwrap_or(&0),
             partial_acks: rng.percent(60),
             seeks: rng.below(4),
+            recreations: 0,
             clocks: Clocks::of_seed(seed, 2),
             cluster: ClusterOptions::default(),
             geo: GeoOptions::default(),
@@ -254,6 +257,13 @@ impl Options {
         Self { topics: rng.range(2, 3), quota: None, shared_window, messages: base.messages.min(60), ..base }
     }
 
+    /// The options of a seed for replicated subscriptions that are deleted and created again, on one node or on three.
+    pub fn of_resubscribe_seed(seed: u64) -> Self {
+        let mut rng = Rng::new(seed).fork("resubscribe options");
+        let base = if rng.percent(80) { Self::of_seed(seed) } else { Self::of_cluster_seed(seed) };
+        Self { recreations: rng.range(1, 6), quota: None, messages: base.messages.min(40), ..base }
+    }
+
     /// The tenant of a topic.
     pub(crate) fn tenant_of(&self, topic: u64) -> &'static str {
         if self.shared_window.is_some() && topic % 2 == 1 { OTHER_TENANT } else { NAMESPACE.0 }
@@ -333,6 +343,9 @@ impl fmt::Display for Options {
         }
         if let Some(recovery) = self.geo.recovery {
             write!(f, " recovery={recovery:?}")?;
+        }
+        if self.recreations > 0 {
+            write!(f, " recreations={}", self.recreations)?;
         }
         if self.regions > 2 {
             write!(f, " regions={} {}", self.regions, self.geo)?;

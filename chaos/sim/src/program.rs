@@ -3,7 +3,7 @@
 //! `sim run --seed N [--trace] [--bug B] [--true-clocks]`,
 //! `sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J]`,
 //! `sim cluster --seed N [--trace]`, `sim cluster --seeds N [--start S] [--jobs J]`, the same with `takeover` (`--bug B` and
-//! `--true-clocks` there too), `reset`, `tenants`, `home`, `recovery` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
+//! `--true-clocks` there too), `reset`, `tenants`, `resubscribe`, `home`, `recovery` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
 //! `sim ledger --seeds N [--start S]`,
 //! `sim meta --seeds N`, `sim bugs [--seeds N] [--bug PART_OF_NAME]`
 
@@ -30,6 +30,8 @@ const TAKEOVERS_SHARE: u64 = 4;
 const RESETS_SHARE: u64 = 4;
 /// A campaign plays one world with a home for so many of three regions.
 const HOMES_SHARE: u64 = 2;
+/// A campaign plays one world with recreated subscriptions for so many plain ones.
+const RESUBSCRIBE_SHARE: u64 = 20;
 /// Cluster seeds between two questions whether there is time for more.
 const STEP_SEEDS: u64 = 500;
 
@@ -62,6 +64,7 @@ fn report(verdict: &Verdict) -> bool {
     if !verdict.violations.is_empty() {
         let kind = match verdict.options.cluster.takeovers {
             _ if verdict.options.geo.recovery.is_some() => "recovery",
+            _ if verdict.options.recreations > 0 => "resubscribe",
             _ if verdict.options.geo.home.has_home() => "home",
             _ if verdict.options.regions > 2 => "geo",
             Some(_) if verdict.options.cluster.resets > 0 => "reset",
@@ -141,6 +144,8 @@ fn campaign(args: &[String], go_on: &mut dyn FnMut() -> bool) -> bool {
     let recovery = |seed| play(Options::of_recovery_seed(seed), None, Keep::Nothing);
     let wide = series("recovery ", homes.clone(), jobs(args), recovery) && wide;
     let wide = series("home ", homes, jobs(args), |seed| run_home(seed, None, Keep::Nothing)) && wide;
+    let resubscribe = |seed| play(Options::of_resubscribe_seed(seed), None, Keep::Nothing);
+    let wide = series("resubscribe ", start..start + seeds / RESUBSCRIBE_SHARE, jobs(args), resubscribe) && wide;
     let (several, end) = clusters_while(go_on, start..start + clusters, jobs(args));
     let taken = start..start + (end - start) / TAKEOVERS_SHARE;
     let resets = start..start + (taken.end - start) / RESETS_SHARE;
@@ -283,6 +288,7 @@ pub fn main(args: &[String], go_on: &mut dyn FnMut() -> bool) -> ExitCode {
     let good = match args.first().map(String::as_str) {
         Some("run") => single(args, Options::of_seed),
         Some("reset") => cluster(args, "reset ", Options::of_reset_seed),
+        Some("resubscribe") => cluster(args, "resubscribe ", Options::of_resubscribe_seed),
         Some("tenants") => cluster(args, "tenants ", Options::of_tenants_seed),
         Some("cluster") => cluster(args, "cluster ", Options::of_cluster_seed),
         Some("takeover") => cluster(args, "takeover ", Options::of_takeover_seed),

@@ -80,6 +80,11 @@ fn forty_seeds_of_two_tenants_that_take_turns_hold_all_promises() {
 }
 
 #[test]
+fn twenty_seeds_of_subscriptions_that_are_deleted_and_created_again_hold_all_promises() {
+    (0..20).for_each(|seed| holds(Options::of_resubscribe_seed(seed), "resubscribe"));
+}
+
+#[test]
 fn pinned_takeover_seeds_hold_all_promises() {
     let seeds = pinned(include_str!("../seeds/takeover.txt"), Options::of_takeover_seed);
     seeds.into_iter().for_each(|options| holds(options, "takeover"));

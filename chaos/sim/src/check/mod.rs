@@ -11,6 +11,7 @@ mod moved;
 mod owners;
 mod quota;
 mod recovery;
+mod recreated;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
@@ -86,7 +87,7 @@ const PER_CHECK_MAX: usize = 5;
 /// All findings.
 pub fn check(history: &History) -> Vec<Violation> {
     let mut found = if history.is_recovery { check_recovery(history) } else { Vec::new() };
-    let checks: [fn(&History, &mut Vec<Violation>); 18] = [
+    let checks: [fn(&History, &mut Vec<Violation>); _] = [
         copies::check_logs,
         copies::check_regions,
         copies::check_gaps,
@@ -97,6 +98,7 @@ pub fn check(history: &History) -> Vec<Violation> {
         acks::check_seeks,
         moved::check_moved,
         moved::check_heirs,
+        recreated::check_incarnations,
         homes::check_fences,
         homes::check_planned_moves,
         homes::check_followed,

@@ -1,7 +1,7 @@
 //! What regions say was used, against what clients saw.
 
 use super::{Kind, Violation};
-use crate::history::{AUDIT, History, MOVER, SubKey};
+use crate::history::{AUDIT, History, MOVER, SubKey, is_incarnation};
 use base::Position;
 use broker::accounting::{Amount, Meter, Usage};
 use std::collections::{BTreeMap, BTreeSet};
@@ -88,6 +88,7 @@ fn acknowledged(history: &History, all: &BTreeMap<&SubKey, Got>, sub: &SubKey, o
         // An acknowledgement may reach the other region and not the own log. It comes back as that region's, also when its
         // entry was sent again meanwhile.
         MOVER => (sum(acked.into_iter().filter(|at| came_once(at)).filter_map(size)), once),
+        name if is_incarnation(name) => (nothing, once),
         _ if seeks == 0 => (once, once),
         // A seek passes over what is not acknowledged, and brings again what was.
         _ => (sum(acked.into_iter().filter_map(size)), sum((0..=seeks).map(|_| once))),

@@ -5,8 +5,8 @@
 //! **Not here**  What it does with entries that it holds (`holding`).
 
 use super::holding::{Asked, Held};
-use super::{Io, Left, PATIENCE, messages_of};
-use crate::history::{AckAnswered, AckSent, Delivered, Ended, Released, Seek, SubKey};
+use super::{Io, Left, PATIENCE, Recreation, messages_of};
+use crate::history::{AckAnswered, AckSent, Delivered, Ended, RECREATED, Released, Seek, SubKey, is_incarnation};
 use crate::queue::{MS, Time};
 use base::Position;
 use bytes::Bytes;
@@ -15,8 +15,11 @@ use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 use wire::pulsar::{
     CommandAckResponse, CommandFlow, CommandMessage, CommandRedeliverUnacknowledgedMessages, CommandSeek,
-    CommandSubscribe,
+    CommandSubscribe, CommandUnsubscribe,
 };
+
+/// The id of every request to unsubscribe: no other request has it.
+const UNSUBSCRIBE: u64 = 1 << 40;
 
 /// How a consumer acknowledges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +67,7 @@ pub struct Consumer {
     pub plan: ConsumerPlan,
     /// It was subscribed at least once.
     pub was_ready: bool,
+    pub recreation: Option<Recreation>,
     state: State,
     sessions: u64,
     index: u64,
@@ -88,6 +92,7 @@ impl Consumer {
         Self {
             plan,
             was_ready: false,
+            recreation: None,
             state: State::Down,
             sessions: 0,
             index: index as u64,
@@ -106,7 +111,7 @@ impl Consumer {
     /// Everything it got is acknowledged and answered, and what it went back to came again.
     pub fn is_quiet(&self) -> bool {
         let holds = !self.held.is_empty() && self.plan.acking != Acking::Never;
-        !holds && self.asked.is_empty() && self.is_back()
+        !holds && self.asked.is_empty() && self.is_back() && self.recreation.as_ref().is_none_or(Recreation::is_done)
     }
 
     /// It is subscribed, holds nothing and waits for nothing.
@@ -160,6 +165,10 @@ impl Consumer {
     }
 
     fn work(&mut self, io: &mut Io<'_>) {
+        if self.asked.is_empty() && self.recreation.as_mut().is_some_and(|script| script.try_end(&mut self.plan)) {
+            io.close = true;
+            return;
+        }
         if self.held.is_empty() || self.seeking.is_some() || self.plan.acking == Acking::Never {
             return;
         }
@@ -240,9 +249,10 @@ impl Consumer {
         self.state = State::Subscribing;
         self.sessions += 1;
         self.requests += 1;
+        let name = &self.plan.sub.name;
         io.command(CommandSubscribe {
             topic: self.plan.sub.topic.clone(),
-            subscription: self.plan.sub.name.clone(),
+            subscription: if is_incarnation(name) { RECREATED.to_owned() } else { name.clone() },
             sub_type: self.plan.sub_type as i32,
             consumer_id: 1,
             request_id: self.requests,
@@ -283,6 +293,16 @@ impl Consumer {
                 }
                 self.subscribe(io);
             }
+            Command::Success(success)
+                if let Some(script) = self.recreation.as_mut().filter(|own| own.is_deleting()) =>
+            {
+                if success.request_id == UNSUBSCRIBE {
+                    script.handle_deleted(&mut self.plan);
+                    io.close = true;
+                } else {
+                    io.command(CommandUnsubscribe { consumer_id: 1, request_id: UNSUBSCRIBE, force: None });
+                }
+            }
             Command::Success(_) if self.state == State::Subscribing => {
                 self.state = State::Ready;
                 self.was_ready = true;
@@ -302,6 +322,7 @@ impl Consumer {
             io.close = true;
             return;
         }
+        self.recreation.iter_mut().for_each(Recreation::note_acked);
         let Asked { positions, parts } = asked;
         let Left { region, step, at, boot } = io.left;
         let sub = SubKey { region, ..self.plan.sub.clone() };

@@ -5,9 +5,11 @@
 mod consumer;
 mod holding;
 mod producer;
+mod recreation;
 
 pub use consumer::{Acking, Consumer, ConsumerPlan};
 pub use producer::{Pace, Producer};
+pub use recreation::Recreation;
 
 use crate::history::History;
 use crate::queue::Time;

@@ -7,8 +7,8 @@
 use super::World;
 use super::nemesis::one_of;
 use crate::bugs::Bug;
-use crate::client::{Acking, Client, Consumer, ConsumerPlan, Pace, Producer};
-use crate::history::{AUDIT, MOVER, Moved, ProducerPlan, SEEKER, SubKey};
+use crate::client::{Acking, Client, Consumer, ConsumerPlan, Pace, Producer, Recreation};
+use crate::history::{AUDIT, MOVER, Moved, ProducerPlan, RECREATED, SEEKER, SubKey, incarnation};
 use crate::queue::{MS, SECOND, Time};
 use crate::region::NAMESPACE;
 use base::Rng;
@@ -76,6 +76,7 @@ impl World {
                 self.add_followers(&topic, &mut rng);
             } else if !late && !self.history.is_recovery && self.options.cluster.takeovers.is_none() {
                 self.add_movers(&topic, &mut rng);
+                self.add_recreated(&topic);
             }
         }
     }
@@ -154,6 +155,34 @@ impl World {
             } else {
                 self.late.movers.push(index);
             }
+        }
+    }
+
+    /// A consumer that deletes its replicated subscription and creates it again, and one that goes on with the last incarnation in
+    /// the other region.
+    fn add_recreated(&mut self, topic: &str) {
+        let last = self.options.recreations;
+        if last == 0 {
+            return;
+        }
+        let mut rng = self.seed.fork(&format!("recreations of {topic}"));
+        let own = one_of(2, &mut rng);
+        let key = |region, name| SubKey { region, topic: topic.to_owned(), name };
+        let (from, to) = (key(own, incarnation(last)), key(1 - own, RECREATED.to_owned()));
+        self.history.subs.push(from.clone());
+        self.history.moved.push(Moved { from, to: to.clone() });
+        for sub in [key(own, incarnation(0)), to] {
+            let (index, is_first) = (self.clients.len(), sub.region == own);
+            let (sub_type, acking) = (SubType::Exclusive, Acking::Individual);
+            let plan = ConsumerPlan { sub_type, acking, nacks: 0, ..self.mover(index, sub, &mut rng) };
+            let mut consumer = Consumer::new(index, plan);
+            if is_first {
+                consumer.recreation = Some(Recreation::new((own, 1 - own), last, rng.fork("script")));
+                self.wake_at(index, rng.range(1, 50) * MS);
+            } else {
+                self.late.movers.push(index);
+            }
+            self.clients.push(Client::Consumer(consumer));
         }
     }
 

@@ -1,0 +1,55 @@
+//! A replicated subscription that is deleted and created again inherits no acknowledgement.
+//!
+//! **Not here**  That the last incarnation gets everything (`copies`), and that it is replicated in spite of the deletions (`moved`).
+
+use super::{Kind, Violation};
+use crate::history::{AUDIT, History, SubKey, is_incarnation};
+use base::Position;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Each incarnation is Exclusive and starts at the earliest message: what it gets is a prefix of the log.
+pub(super) fn check_incarnations(history: &History, found: &mut Vec<Violation>) {
+    let mut got: BTreeMap<&SubKey, BTreeSet<Position>> = BTreeMap::new();
+    for delivered in history.delivered.iter().filter(|one| one.sub.name == AUDIT || is_incarnation(&one.sub.name)) {
+        got.entry(&delivered.sub).or_default().insert(delivered.position);
+    }
+    for (sub, own) in got.iter().filter(|(sub, _)| is_incarnation(&sub.name)) {
+        let log = got.get(&SubKey { name: AUDIT.to_owned(), ..(*sub).clone() }).into_iter().flatten();
+        if let Some(skipped) = log.take_while(|position| Some(*position) < own.last()).find(|at| !own.contains(at)) {
+            found.push(Violation::new(Kind::Lost, format!("{sub:?} was new, and skipped {skipped}")));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{Delivered, incarnation};
+    use base::LedgerId;
+
+    fn violations(second_incarnation: &[i64]) -> usize {
+        let deliveries =
+            [(AUDIT.to_owned(), &[0, 1, 2, 3][..]), (incarnation(0), &[0, 1]), (incarnation(1), second_incarnation)];
+        let mut history = History::default();
+        for (name, entries) in deliveries {
+            history.delivered.extend(entries.iter().map(|entry| Delivered {
+                sub: SubKey { region: 0, topic: "t".to_owned(), name: name.clone() },
+                session: 0,
+                position: Position::new(LedgerId(1), *entry),
+                messages: Vec::new(),
+                redelivery: 0,
+                absent: Vec::new(),
+                step: 0,
+                boot: 0,
+            }));
+        }
+        let mut found = Vec::new();
+        check_incarnations(&history, &mut found);
+        found.len()
+    }
+
+    #[test]
+    fn an_incarnation_that_skips_what_an_earlier_one_got_is_found() {
+        assert_eq!([&[0, 1, 2][..], &[2, 3], &[0, 2]].map(violations), [0, 1, 1]);
+    }
+}
