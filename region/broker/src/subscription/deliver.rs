@@ -91,7 +91,12 @@ impl Members<'_> {
     /// Whether I1 lets anything go to this consumer.
     pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {
         let takes = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
-        !self.paused && takes && env.out.writable(key.conn) && env.ledger.last_confirmed() <= self.merged_up_to
+        !self.paused && takes && env.out.writable(key.conn) && !self.awaits_merge(env)
+    }
+
+    /// Whether acknowledgements of another region have to be merged before anything is sent.
+    pub(super) fn awaits_merge(&self, env: &Env<'_>) -> bool {
+        env.ledger.last_confirmed() > self.merged_up_to
     }
 
     /// Whether the entry at `position` must wait because the acknowledgements have too many holes.

@@ -231,7 +231,7 @@ impl Shared {
 
     /// One read and what it brings; false when nothing more can be done now.
     fn step(&mut self, members: &mut Members<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
-        let is_held = members.is_filter_busy() || !self.pace.may_go_on(env);
+        let is_held = members.is_filter_busy() || members.awaits_merge(env) || !self.pace.may_go_on(env);
         if self.reading.is_some() || self.is_full(members.options) || is_held {
             // I4
             return false;
@@ -428,7 +428,7 @@ impl Shared {
     }
 
     fn may_send(&mut self, members: &Members<'_>, env: &mut Env<'_>) -> bool {
-        !members.paused && !self.is_full(members.options) && self.pace.may_go_on(env)
+        !members.paused && !members.awaits_merge(env) && !self.is_full(members.options) && self.pace.may_go_on(env)
     }
 
     /// Whether the limit of all consumers together is reached (I3).
