@@ -356,6 +356,11 @@ fn a_backup_comes_back_the_same_elsewhere_and_to_a_moment() -> anyhow::Result<()
 }
 
 #[test]
+fn no_limit_of_a_tenant_binds_a_backup_and_every_quota_comes_back() -> anyhow::Result<()> {
+    live::run("backup/tenant_limits.py")
+}
+
+#[test]
 fn many_holes_in_the_acknowledgements_survive_a_crash_reach_another_region_and_are_backed_up() -> anyhow::Result<()> {
     live::run("cursors/many_holes.py")
 }
