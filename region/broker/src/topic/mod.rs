@@ -275,6 +275,9 @@ impl Topic {
             let text = format!("subscription '{}' of topic {} {warning}", sub.name(), self.name);
             env.out.effect(crate::io::BrokerEffect::Alarm { text });
         }
+        if sub.is_replicated() {
+            self.replicated.active.insert(id);
+        }
         self.subs.index.update(sub, before);
         let has_yielded = sub.next_deadline() == Some(env.now.mono);
         env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });

@@ -59,6 +59,8 @@ enum Time {
 pub(crate) struct Replicated {
     pub(super) id_claims: super::id_claims::IdClaims,
     by_sub: BTreeMap<SubId, SharedCursor<RegionName>>,
+    /// Those of them that may have something to do. The others cost nothing per input.
+    pub(super) active: BTreeSet<SubId>,
     /// Links to other regions that are open, by the number in their frames.
     links: BTreeMap<RegionName, u64>,
     placing: BTreeMap<RegionName, Placing>,
@@ -75,7 +77,7 @@ impl Replicated {
     pub(crate) fn next_deadline(&self, names: &NameIndex) -> Option<Mono> {
         let placing = self.placing.values().filter_map(|placing| placing.next_deadline(names)).min();
         let own = earliest(placing, self.forwarder.next_deadline());
-        self.by_sub.values().fold(own, |next, shared| earliest(next, shared.next_deadline()))
+        earliest(own, self.active.iter().filter_map(|id| self.by_sub.get(id)?.next_deadline()).min())
     }
 }
 
@@ -150,7 +152,10 @@ impl Topic {
     ) -> Option<R> {
         let cursor = self.ledger.cursor(self.subs.by_id.get(&id)?.cursor());
         let shown = Shown { ledger: &self.ledger, names: &self.log.names, cursor };
-        Some(act(self.replicated.if_used()?.by_sub.get_mut(&id)?, &shown))
+        let Replicated { by_sub, active, .. } = self.replicated.if_used()?;
+        let shared = by_sub.get_mut(&id)?;
+        active.insert(id);
+        Some(act(shared, &shown))
     }
 
     /// Looks at the shared part of a subscription beside its cursor.
@@ -232,6 +237,7 @@ impl Topic {
             let mut shared = SharedCursor::new(env.core.options.region, standing, &self.shown(Some(cursor)));
             self.replicated.links.keys().for_each(|region| shared.link_up(env.now.mono, region.clone()));
             self.replicated.by_sub.insert(id, shared);
+            self.replicated.active.insert(id);
         }
     }
 
@@ -311,7 +317,8 @@ impl Topic {
 
     /// A region is gone: what only some have heard of it, all are told.
     pub(crate) fn tell_again(&mut self, gone: &RegionName, now: Mono) {
-        let Some(Replicated { links, by_sub, .. }) = self.replicated.if_used() else { return };
+        let Some(Replicated { links, by_sub, active, .. }) = self.replicated.if_used() else { return };
+        active.extend(by_sub.keys());
         for region in links.keys().filter(|region| *region != gone) {
             by_sub.values_mut().for_each(|shared| shared.link_up(now, region.clone()));
         }
@@ -371,7 +378,9 @@ impl Topic {
             let ahead = self.acked_ahead_of(&region);
             self.replicated.barriers.raise(env.now.mono, &region, ahead);
             self.replicated.forwarder.resend(env.now.mono);
-            let shared = self.replicated.by_sub.values_mut();
+            let Replicated { by_sub, active, .. } = &mut *self.replicated;
+            active.extend(by_sub.keys());
+            let shared = by_sub.values_mut();
             match is {
                 Some(link) => {
                     shared.for_each(|shared| shared.link_up(env.now.mono, region.clone()));
@@ -419,8 +428,12 @@ impl Topic {
     }
 
     fn settle_each(&mut self, env: &mut TopicEnv<'_>) {
-        for id in self.replicated.by_sub.keys().copied().collect::<Vec<_>>() {
+        for id in self.replicated.active.iter().copied().collect::<Vec<_>>() {
             self.settle_one(id, env);
+            let is_busy = |shared: &SharedCursor<_>| shared.has_mail() || shared.next_deadline().is_some();
+            if !self.replicated.by_sub.get(&id).is_some_and(is_busy) {
+                self.replicated.active.remove(&id); // `with_sub` and `with_shared` bring it back.
+            }
         }
     }
 

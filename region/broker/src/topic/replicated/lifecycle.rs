@@ -150,6 +150,7 @@ impl Topic {
             let text = Standing { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
             self.edit_cursor_properties(id, MoveReply::Nobody, env, |all| drop(all.insert(STANDING.to_owned(), text)));
             self.replicated.moving.insert(id);
+            self.replicated.active.insert(id);
         }
     }
 }

@@ -151,6 +151,16 @@ fn i3_a_new_subscription_at_the_end_drops_the_backlog_only_where_it_is_not_consu
 }
 
 #[test]
+fn an_idle_replicated_subscription_is_not_visited_for_new_messages() {
+    let mut regions = Regions::with_everything_acked();
+    regions.publish(EAST, &["a3"]);
+    for bed in &regions.beds {
+        assert!(bed.broker.topics.by_slot.values().all(|topic| topic.replicated.active.is_empty()));
+    }
+    assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
+}
+
+#[test]
 fn a_deletion_on_an_empty_topic_survives_a_restart() {
     let mut regions = Regions::new();
     regions.create(EAST, StartAt::Latest);
