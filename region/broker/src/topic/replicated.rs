@@ -186,26 +186,6 @@ impl Topic {
         cursor.properties().get(name).map(String::as_str)
     }
 
-    fn standing_of(&self, id: SubId) -> Standing {
-        self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default()
-    }
-
-    /// The reply leaves when the change is durable.
-    fn edit_cursor_properties(
-        &mut self,
-        id: SubId,
-        reply: MoveReply,
-        env: &TopicEnv<'_>,
-        change: impl FnOnce(&mut BTreeMap<String, String>),
-    ) {
-        let Some(cursor) = self.subs.by_id.get(&id).map(|sub| sub.cursor()) else { return };
-        let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
-        change(&mut properties);
-        let ctx = self.requests.context(SubId(0));
-        self.admin.expect_cursor(ctx, reply);
-        self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
-    }
-
     // ---- which ----
 
     /// The topic was opened, or its policies changed.
@@ -376,7 +356,7 @@ impl Topic {
         let changed: Vec<(RegionName, Option<u64>)> = changed.map(|region| (region.clone(), open(region))).collect();
         for (region, is) in changed {
             let ahead = self.acked_ahead_of(&region);
-            self.replicated.barriers.raise(env.now.mono, &region, ahead);
+            self.replicated.barriers.raise(env.now.mono, &region, ahead); // I3
             self.replicated.forwarder.resend(env.now.mono);
             let Replicated { by_sub, active, .. } = &mut *self.replicated;
             active.extend(by_sub.keys());

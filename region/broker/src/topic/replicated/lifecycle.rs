@@ -20,9 +20,30 @@ use crate::subscription::{MoveReply, Subscription};
 use crate::topic::{Topic, TopicEnv};
 use base::{Position, RegionName, SubscriptionName};
 use cursors::{Control, CursorView, Epoch, Standing, Told, Verdict, first_after};
+use managed::Cursor;
 use std::collections::BTreeMap;
 
 impl Topic {
+    pub(super) fn standing_of(&self, id: SubId) -> Standing {
+        self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default()
+    }
+
+    /// The reply leaves when the change is durable.
+    pub(super) fn edit_cursor_properties(
+        &mut self,
+        id: SubId,
+        reply: MoveReply,
+        env: &TopicEnv<'_>,
+        change: impl FnOnce(&mut BTreeMap<String, String>),
+    ) {
+        let Some(cursor) = self.subs.by_id.get(&id).map(|sub| sub.cursor()) else { return };
+        let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+        change(&mut properties);
+        let ctx = self.requests.context(SubId(0));
+        self.admin.expect_cursor(ctx, reply);
+        self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
+    }
+
     /// Completes the properties of a cursor that is created at `mark_delete`, unless another region has supplied them.
     pub(crate) fn note_start(&self, name: &str, mark_delete: Position, properties: &mut BTreeMap<String, String>) {
         let generation = self.log.ended.next_generation(name);
