@@ -3,20 +3,23 @@
 //! **Not here**  That the last incarnation gets everything (`copies`), and that it is replicated in spite of the deletions (`moved`).
 
 use super::{Kind, Violation};
-use crate::history::{AUDIT, History, SubKey, is_incarnation};
+use crate::history::{AUDIT, History, Message, SubKey, is_incarnation};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Each incarnation is Exclusive and starts at the earliest message: what it gets is a prefix of the log.
 pub(super) fn check_incarnations(history: &History, found: &mut Vec<Violation>) {
-    let mut got: BTreeMap<&SubKey, BTreeSet<Position>> = BTreeMap::new();
+    // By message, since the ids of a replicated subscription may differ from the positions in the log.
+    let mut got: BTreeMap<&SubKey, BTreeMap<Position, &[Message]>> = BTreeMap::new();
     for delivered in history.delivered.iter().filter(|one| one.sub.name == AUDIT || is_incarnation(&one.sub.name)) {
-        got.entry(&delivered.sub).or_default().insert(delivered.position);
+        got.entry(&delivered.sub).or_default().insert(delivered.position, &delivered.messages);
     }
     for (sub, own) in got.iter().filter(|(sub, _)| is_incarnation(&sub.name)) {
-        let log = got.get(&SubKey { name: AUDIT.to_owned(), ..(*sub).clone() }).into_iter().flatten();
-        if let Some(skipped) = log.take_while(|position| Some(*position) < own.last()).find(|at| !own.contains(at)) {
-            found.push(Violation::new(Kind::Lost, format!("{sub:?} was new, and skipped {skipped}")));
+        let own: BTreeSet<&[Message]> = own.values().copied().collect();
+        let Some(log) = got.get(&SubKey { name: AUDIT.to_owned(), ..(*sub).clone() }) else { continue };
+        let mut before_last = log.values().rev().skip_while(|entry| !own.contains(**entry));
+        if let Some(skipped) = before_last.find(|entry| !own.contains(**entry)) {
+            found.push(Violation::new(Kind::Lost, format!("{sub:?} was new, and skipped {skipped:?}")));
         }
     }
 }
@@ -36,7 +39,7 @@ mod tests {
                 sub: SubKey { region: 0, topic: "t".to_owned(), name: name.clone() },
                 session: 0,
                 position: Position::new(LedgerId(1), *entry),
-                messages: Vec::new(),
+                messages: vec![Message { producer: 0, number: entry.unsigned_abs() }],
                 redelivery: 0,
                 absent: Vec::new(),
                 step: 0,
