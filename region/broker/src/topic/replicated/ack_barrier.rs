@@ -43,9 +43,7 @@ impl AckBarriers {
 
 /// Whether a cursor has acknowledged any entry after `sent`, wholly or in part.
 pub(super) fn has_acks_after(cursor: &Cursor, sent: Position, ledger: &ManagedLedger) -> bool {
-    ledger.entries_after(cursor.mark_delete()) < ledger.entries_after(sent)
-        || cursor.individually_acked().any(|(ledger, _, end)| Position::new(ledger, end) > sent)
-        || cursor.batch_acks().any(|(position, _)| position > sent)
+    ledger.entries_after(cursor.last_acked()) < ledger.entries_after(sent)
 }
 
 #[cfg(test)]
