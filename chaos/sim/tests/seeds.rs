@@ -2,8 +2,8 @@
 
 use sim::bugs::Bug;
 use sim::campaign::{
-    catches, geo_shows, home_shows, play, run, run_cluster, run_geo, run_takeovers, same_twice, seeds_to_catch,
-    takeovers_show,
+    catches, geo_shows, home_shows, play, recovery_shows, run, run_cluster, run_geo, run_takeovers, same_twice,
+    seeds_to_catch, takeovers_show,
 };
 use sim::options::Options;
 use sim::trace::Keep;
@@ -149,6 +149,14 @@ fn each_mistake_between_three_regions_is_caught() {
 #[test]
 fn thirty_seeds_of_failbacks_and_old_disks_lose_no_message() {
     (0..30).for_each(|seed| holds(Options::of_recovery_seed(seed), "recovery"));
+}
+
+#[test]
+fn reused_sequence_ids_and_reused_ledger_ids_are_caught_as_loss() {
+    for bug in Bug::RECOVERY {
+        let caught = seeds_to_catch(0, 40, |seed| recovery_shows(seed, bug).is_some_and(|text| text.contains("R1")));
+        assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
+    }
 }
 
 #[test]

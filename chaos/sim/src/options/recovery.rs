@@ -18,14 +18,16 @@ impl Options {
     pub fn of_recovery_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("recovery options");
         let base = Self::of_seed(seed);
+        // Other outages often end the planned one early, or keep messages from being replicated at all.
+        let base = if rng.percent(70) { base.with_calm() } else { base };
         let mut options = Self {
             topics: 1,
             producers_per_topic: 1,
-            messages: 60 * (1 + base.batch_max) / 2,
+            messages: 70 * (1 + base.batch_max) / 2,
             payload_max: 16,
             pause_max: rng.range(500, 700) * MS,
             faults_for: 20 * SECOND,
-            crashes: rng.below(3),
+            crashes: base.crashes.min(2),
             freezes: 0,
             clock_jumps: 0,
             quota: None,

@@ -284,9 +284,7 @@ impl World {
         let mut hosts: Vec<Host> =
             places.zip(&options.clocks).map(|((region, node), clocks)| Host::new(region, node, *clocks)).collect();
         for host in &mut hosts {
-            host.wall_jump(
-                options.geo.skew_ms.get(host.region).copied().unwrap_or(0) + bug.map_or(0, Bug::clock_offset_ms),
-            );
+            host.wall_jump(options.geo.skew_ms.get(host.region).copied().unwrap_or(0));
         }
         let history = History {
             regions: options.regions,
@@ -294,7 +292,6 @@ impl World {
             is_orderly: options.geo.calm,
             carries: options.regions > 2,
             follows_home: options.geo.home.has_home(),
-            is_recovery: options.geo.recovery.is_some(),
             quota: options.quota,
             // Only regions of one node have a quota.
             quota_clocks: options.clocks.iter().map(|clocks| clocks.mono).collect(),

@@ -57,6 +57,7 @@ const KINDS: [Kind; 6] = [
 
 impl World {
     pub(super) fn add_clients(&mut self) {
+        self.prepare_recovery();
         let mut rng = self.seed.fork("plan");
         for topic in 0..self.options.topics + u64::from(self.options.late_topic) {
             let late = topic == self.options.topics;

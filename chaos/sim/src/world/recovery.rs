@@ -3,6 +3,7 @@
 //! **Not here**  Judging (`check::recovery`).
 
 use super::{Event, Fault, World};
+use crate::bugs::Bug;
 use crate::client::Client;
 use crate::history::Restored;
 use crate::options::Recovery;
@@ -30,11 +31,18 @@ pub enum RecoveryStep {
 }
 
 impl World {
+    pub(super) fn prepare_recovery(&mut self) {
+        self.history.is_recovery = self.options.geo.recovery.is_some();
+        let offset_ms = self.mistakes.bug.map_or(0, Bug::clock_offset_ms);
+        self.hosts.iter_mut().for_each(|host| host.wall_jump(offset_ms));
+    }
+
     pub(super) fn plan_recovery(&mut self, from: Time, until: Time) {
         let Some(recovery) = self.options.geo.recovery else { return };
         let mut rng = self.rng.nemesis.fork("recovery");
         let step = Fault::Recovery;
-        let (start, lasts) = (from + rng.range(SECOND, 3 * SECOND), rng.range(SECOND, 4 * SECOND));
+        // Long enough for regions to connect again after a crash, and to replicate something.
+        let (start, lasts) = (from + rng.range(SECOND, 2 * SECOND), rng.range(5 * SECOND, 7 * SECOND));
         let (fails, back) = (start + lasts, rng.range(2 * SECOND, 4 * SECOND));
         let mut faults = match recovery {
             Recovery::Failback => vec![
@@ -48,9 +56,9 @@ impl World {
             ],
             Recovery::OldDisk => vec![
                 (start, step(RecoveryStep::CopyDisk { restore_after: lasts })),
-                (start + rng.below(lasts), Fault::Crash { host: FAILED, down_for: 10 * MS }),
-                (fails, Fault::Cut { way: 0, for_time: rng.below(2 * back) }),
-                (fails + rng.below(3 * back), Fault::Crash { host: FAILED, down_for: 10 * MS }),
+                (start + rng.below(SECOND), Fault::Crash { host: FAILED, down_for: 10 * MS }),
+                (fails, Fault::Cut { way: 0, for_time: if rng.percent(70) { lasts + back } else { 0 } }),
+                (fails + rng.below(6 * back), Fault::Crash { host: FAILED, down_for: 10 * MS }),
             ],
         };
         for _ in 0..rng.below(4) {
