@@ -4,6 +4,7 @@
 
 use crate::{Cursor, CursorId, CursorKind};
 use base::{Position, SmallMap};
+use std::collections::BTreeMap;
 
 type Ordered = SmallMap<(Position, CursorId), ()>;
 
@@ -30,6 +31,8 @@ pub(crate) struct CursorIndex {
     durable: Ordered,
     volatile: Ordered,
     floors: Ordered,
+    /// Deleted, but not durably: the floor that each still needs.
+    leaving: BTreeMap<CursorId, Position>,
     durable_names: SmallMap<Box<str>, ()>,
 }
 
@@ -47,11 +50,20 @@ impl CursorIndex {
         if cursor.kind() == CursorKind::Durable {
             self.durable_names.remove(&cursor.name().into());
             self.floors.insert((cursor.floor(), id), ());
+            self.leaving.insert(id, cursor.floor());
         }
     }
 
-    pub(crate) fn release_floor(&mut self, id: CursorId, floor: Position) {
-        self.floors.remove(&(floor, id));
+    /// The cursor's deletion is durable.
+    pub(crate) fn release_floor(&mut self, id: CursorId) {
+        if let Some(floor) = self.leaving.remove(&id) {
+            self.floors.remove(&(floor, id));
+        }
+    }
+
+    /// The cursors whose deletion is not durable yet.
+    pub(crate) fn leaving(&self) -> impl Iterator<Item = CursorId> + '_ {
+        self.leaving.keys().copied()
     }
 
     /// Changes a cursor and follows its positions.

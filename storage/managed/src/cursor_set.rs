@@ -13,7 +13,6 @@ use crate::cursor_record::CursorOp;
 use crate::note::{NOTES, Note};
 use crate::{Cursor, CursorId, CursorKind};
 use base::Position;
-use std::collections::BTreeMap;
 
 /// The cursors.
 #[derive(Debug)]
@@ -21,8 +20,6 @@ pub(crate) struct CursorSet {
     /// By ascending id.
     cursors: Vec<(CursorId, Box<Cursor>)>,
     next_id: u64,
-    /// Deleted, but not durably: id and the position that each still needs.
-    leaving: BTreeMap<CursorId, Position>,
     /// `None` while there has been one cursor at most and none was removed, as in most logs.
     ordered: Option<Box<CursorIndex>>,
     note: Option<Box<Note>>,
@@ -30,7 +27,7 @@ pub(crate) struct CursorSet {
 
 impl CursorSet {
     pub(crate) fn new() -> Self {
-        Self { cursors: Vec::new(), next_id: 1, leaving: BTreeMap::new(), ordered: None, note: None }
+        Self { cursors: Vec::new(), next_id: 1, ordered: None, note: None }
     }
 
     /// A fresh id.
@@ -157,10 +154,7 @@ impl CursorSet {
         if let Some(index) = self.index(id) {
             self.ordered(); // Built while it still has the cursor.
             let (_, cursor) = self.cursors.remove(index);
-            self.ordered().remove(id, &cursor);
-            if cursor.kind() == CursorKind::Durable {
-                self.leaving.insert(id, cursor.floor()); // I3
-            }
+            self.ordered().remove(id, &cursor); // I3
         }
     }
 
@@ -177,7 +171,7 @@ impl CursorSet {
             match mark {
                 Some(_) if *id == NOTES => self.note.iter_mut().for_each(|note| note.confirm()),
                 Some(mark) => self.change(id.0, |cursor| cursor.set_durable(*mark)),
-                None => self.leaving.remove(id).into_iter().for_each(|floor| self.ordered().release_floor(*id, floor)),
+                None => self.ordered.iter_mut().for_each(|ordered| ordered.release_floor(*id)),
             }
         }
     }
@@ -198,7 +192,7 @@ impl CursorSet {
 
     /// The same for a snapshot, which is of all cursors.
     pub(crate) fn seal_all(&mut self) -> Vec<(CursorId, Option<Position>)> {
-        let gone = self.leaving.keys().copied();
+        let gone = self.ordered.iter().flat_map(|ordered| ordered.leaving());
         let ids: Vec<CursorId> =
             self.durable().map(|(id, _)| id).chain(gone).chain(self.note().map(|_| NOTES)).collect();
         self.seal(&ids)
