@@ -26,13 +26,13 @@ pub const SUBCOMMAND: &str = "watchdog";
 /// Beats and looks per limit.
 const STEPS: u32 = 10;
 
-/// Starts the child and the thread that beats, for a node that has others beside it and whose configuration gives a limit.
+/// Starts the child and the thread that beats, for a node whose configuration gives a limit. The only node of a region must opt in.
 ///
 /// # Errors
 /// When there can be no child or thread.
 pub fn guard(config: &ServerConfig) -> io::Result<()> {
     let limit = Duration::from_millis(config.node.watchdog_ms);
-    if limit.is_zero() || !config.node.is_of_several() {
+    if limit.is_zero() || !(config.node.is_of_several() || config.node.watchdog_single_node) {
         return Ok(());
     }
     let mut command = Command::new(std::env::current_exe()?);

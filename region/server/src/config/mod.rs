@@ -143,6 +143,7 @@ impl ServerConfig {
                 lost_after_s: 30,
                 repair_bytes_per_s: 16 << 20,
                 watchdog_ms: 500,
+                watchdog_single_node: false,
                 balance_interval_s: 10,
                 ..NodeConfig::default()
             },

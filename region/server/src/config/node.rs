@@ -29,6 +29,8 @@ pub struct NodeConfig {
     pub repair_bytes_per_s: u64,
     /// After how long a process that stands still is killed, milliseconds; 0: never.
     pub watchdog_ms: u64,
+    /// Whether the only node of a region has a watchdog too, so that its clients reconnect to another region.
+    pub watchdog_single_node: bool,
     /// How often nodes compare what they serve, seconds.
     pub balance_interval_s: u64,
 }

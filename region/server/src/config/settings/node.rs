@@ -16,6 +16,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "node" "lost_bookie_recovery_delay_seconds" "lostBookieRecoveryDelay" |s, v| number(&mut s.config.node.lost_after_s, v);
     "node" "re_replication_bytes_per_second" "" |s, v| number(&mut s.config.node.repair_bytes_per_s, v);
     "node" "watchdog_ms" "" |s, v| number(&mut s.config.node.watchdog_ms, v);
+    "node" "watchdog_single_node" "" |s, v| flag(&mut s.config.node.watchdog_single_node, v);
     "node" "load_balancer_interval_seconds" "" |s, v| number(&mut s.config.node.balance_interval_s, v);
     "node" "identity" "" |s, v| { s.config.node.identity = text(v).map(PathBuf::from); Ok(()) };
 };
