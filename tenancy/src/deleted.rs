@@ -76,7 +76,12 @@ impl Deleted {
 
     /// Whether the topic was deleted, by itself or with all partitions.
     pub fn covers(&self, name: &TopicName) -> bool {
-        self.topic(name).is_some() || (name.partition().is_some() && self.topic(&name.partitioned()).is_some())
+        self.topic(name).is_some() || (name.partition().is_some() && self.was_partitioned(&name.partitioned()))
+    }
+
+    /// Whether a partitioned topic of this name was deleted. Deleting a non-partitioned one says nothing about partitions.
+    pub fn was_partitioned(&self, name: &TopicName) -> bool {
+        self.topic(name).is_some_and(|mark| mark.partitions.is_some())
     }
 
     /// The marks of a namespace's topics, by name.
@@ -121,6 +126,8 @@ mod tests {
     fn a_partitioned_topic_covers_its_partitions_and_takes_their_marks_along() {
         let mut deleted = Deleted::default();
         deleted.set_topic(topic("t"), mark(1));
+        assert!(!deleted.covers(&topic("t-partition-0")), "the deleted topic had no partitions");
+        deleted.set_topic(topic("t"), Some(DeletedRecord { partitions: Some(4), ..DeletedRecord::default() }));
         deleted.set_topic(topic("t-partition-3"), mark(1));
         deleted.set_topic(topic("u-partition-1"), mark(1));
         assert!(deleted.covers(&topic("t-partition-0")) && !deleted.covers(&topic("u")));

@@ -1,14 +1,18 @@
 //! `meridian geo`: how regions stand to each other.
 //!
 //! **What**  `status` asks one region how far the others are behind; `verify` asks all of them for proofs of what they hold;
-//! `switchover`, `failover` and `failback` move the homes of namespaces. What the answers mean, and what to do next, is decided in
+//! `switchover`, `failover` and `failback` move the homes of namespaces, `set-primary` and `remove-primary` create and remove them.
+//! What the answers mean, and what to do next, is decided in
 //! `parity`; here questions are carried and answers shown.
 
 mod atlas;
 mod courier;
 mod deleted;
+mod inventory;
 mod moved;
 mod moving;
+mod policies;
+mod primary;
 mod regions;
 mod scope;
 mod status;
@@ -34,6 +38,10 @@ pub(crate) enum GeoCommand {
     Failover(moving::FailoverArgs),
     /// Come back to a region that was lost: it gets what it lacks, is compared with the others, and is the home again
     Failback(moving::LeaveArgs),
+    /// Give a namespace a primary region: other regions redirect its clients there
+    SetPrimary(primary::SetArgs),
+    /// Remove the primary region of a namespace: every region serves its own clients
+    RemovePrimary(primary::NamespaceArgs),
 }
 
 /// Where the region is that is asked first, and what of it.
@@ -63,5 +71,7 @@ pub(crate) fn run(command: GeoCommand) -> Result<(), Failure> {
         GeoCommand::Switchover(args) => moving::leave(&args, Kind::Switchover),
         GeoCommand::Failover(args) => moving::take(&args),
         GeoCommand::Failback(args) => moving::leave(&args, Kind::Failback),
+        GeoCommand::SetPrimary(args) => primary::set(&args),
+        GeoCommand::RemovePrimary(args) => primary::remove(&args),
     }
 }

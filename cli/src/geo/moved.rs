@@ -13,6 +13,14 @@ use std::time::Duration;
 /// Topics of which people read where they end; programs get all.
 const TOPICS_SHOWN: usize = 10;
 
+/// The result for one namespace.
+#[derive(Clone, Debug)]
+pub(super) struct Report {
+    pub(super) outcome: Outcome,
+    /// What does not prevent the move, but needs attention afterwards.
+    pub(super) warnings: Vec<String>,
+}
+
 /// What came of all namespaces so far.
 pub(super) struct Tally {
     plan: Plan,
@@ -87,28 +95,30 @@ impl Tally {
     pub(super) fn take(
         &mut self,
         namespace: &NamespaceName,
-        outcome: Result<Option<Outcome>, Failure>,
+        report: Result<Option<Report>, Failure>,
     ) -> Result<(), Failure> {
         self.under_way.remove(namespace);
-        let outcome = match outcome {
-            Ok(Some(outcome)) => outcome,
+        let report = match report {
+            Ok(Some(report)) => report,
             Ok(None) => {
                 self.elsewhere += 1;
                 return Ok(());
             }
             Err(failure) => {
                 let region = self.plan.to.clone();
-                Outcome::Refused(Obstacle::Refused { region, why: failure.reason().to_owned() })
+                let outcome = Outcome::Refused(Obstacle::Refused { region, why: failure.reason().to_owned() });
+                Report { outcome, warnings: Vec::new() }
             }
         };
-        self.count(namespace, &outcome);
+        self.count(namespace, &report.outcome);
         if self.is_json {
-            return term::answer(&described(namespace, &outcome).to_string());
+            return term::answer(&described(namespace, &report).to_string());
         }
         if term::is_terminal() {
             term::status_line("");
         }
-        self.lines(namespace, &outcome).iter().try_for_each(|line| term::answer(line))
+        let warnings = report.warnings.iter().map(|warning| format!("  {} {warning}", paint("33", "warning:")));
+        self.lines(namespace, &report.outcome).into_iter().chain(warnings).try_for_each(|line| term::answer(&line))
     }
 
     fn count(&mut self, namespace: &NamespaceName, outcome: &Outcome) {
@@ -264,7 +274,7 @@ fn described_missing(missing: &[Missing]) -> Value {
     missing.iter().map(one).collect()
 }
 
-pub(super) fn described(namespace: &NamespaceName, outcome: &Outcome) -> Value {
+pub(super) fn described(namespace: &NamespaceName, Report { outcome, warnings }: &Report) -> Value {
     let obstacle = |obstacle: &Obstacle| json!({ "what": obstacle.to_string(), "advice": obstacle.remedy() });
     let obstacles = |list: &[Obstacle]| list.iter().map(obstacle).collect::<Vec<_>>();
     let mut value = match outcome {
@@ -290,6 +300,7 @@ pub(super) fn described(namespace: &NamespaceName, outcome: &Outcome) -> Value {
         }),
     };
     value["namespace"] = json!(namespace);
+    value["warnings"] = json!(warnings);
     value
 }
 
@@ -311,13 +322,14 @@ mod tests {
         let (pause, accepted) = (Duration::ZERO, Vec::new());
         let outcome = Outcome::Moved { from: Some(from), pause, redelivered: 0, missing, accepted, proof: None };
         let (mut tally, namespace) = (tally(Kind::Failover), NamespaceName::parse("acme/orders").unwrap());
-        tally.take(&namespace, Ok(Some(outcome.clone()))).unwrap();
+        let report = Report { outcome: outcome.clone(), warnings: Vec::new() };
+        tally.take(&namespace, Ok(Some(report.clone()))).unwrap();
         let lines: Vec<String> = tally.missing.values().flat_map(missing_lines).collect();
         assert!(lines[0].contains("region east since 20") && lines[0].contains("UTC, 42 s ago"), "{}", lines[0]);
         assert_eq!(lines[1], "  persistent://acme/orders/t: the last entry is 7:41");
         assert_eq!(tally.lines(&namespace, &outcome), ["moved    acme/orders  east -> west"]);
         assert!(tally.end(Duration::ZERO).is_ok());
-        assert_eq!(described(&namespace, &outcome)["missing"][0]["topics"][0]["upTo"], "7:41");
+        assert_eq!(described(&namespace, &report)["missing"][0]["topics"][0]["upTo"], "7:41");
     }
 
     #[test]
@@ -325,7 +337,8 @@ mod tests {
         let (mut tally, namespace) = (tally(Kind::Switchover), NamespaceName::parse("acme/orders").unwrap());
         tally.is_json = true;
         let to = RegionName::parse("west").unwrap();
-        tally.take(&namespace, Ok(Some(Outcome::Refused(Obstacle::NotReplicated { to })))).unwrap();
+        let outcome = Outcome::Refused(Obstacle::NotReplicated { to });
+        tally.take(&namespace, Ok(Some(Report { outcome, warnings: Vec::new() }))).unwrap();
         let failure = tally.end(Duration::ZERO).unwrap_err();
         for part in ["1 of 1 namespace", "acme/orders: it is not replicated to region west", "what to do: "] {
             assert!(failure.reason().contains(part), "{failure}");

@@ -9,7 +9,8 @@
 use super::CommonArgs;
 use super::atlas::Atlas;
 use super::courier;
-use super::moved::{Tally, described};
+use super::moved::{Report, Tally, described};
+use super::policies;
 use super::regions::named;
 use super::scope::Scope;
 use super::verify;
@@ -132,8 +133,8 @@ pub(crate) async fn one(first: Access, namespace: NamespaceName, plan: Plan) -> 
     let atlas = Atlas::find(first, &Scope::Namespace(namespace.clone()).path(), &[]).await?;
     let convoy = Arc::new(Convoy { atlas, plan, is_one: true, began: clock::now() });
     let (tell, _) = mpsc::channel(1);
-    let outcome = convoy.drive(&namespace, &tell).await?;
-    Ok(outcome.map(|outcome| described(&namespace, &outcome)).unwrap_or_default())
+    let report = convoy.drive(&namespace, &tell).await?;
+    Ok(report.map(|report| described(&namespace, &report)).unwrap_or_default())
 }
 
 /// What the moves of one command share.
@@ -185,12 +186,24 @@ impl Convoy {
         Now { mono: Mono(mono), wall_ms: clock::wall_ms() }
     }
 
+    /// What blocks publishing after a failover. It is read afterwards, so that it cannot delay or prevent one.
+    async fn warnings(&self, namespace: &NamespaceName, outcome: &Outcome) -> Vec<String> {
+        let is_failover = self.plan.kind == Kind::Failover && !matches!(outcome, Outcome::Refused(_));
+        let (true, Ok(http)) = (is_failover, self.atlas.http(&self.plan.to)) else { return Vec::new() };
+        match policies::read(http, namespace).await {
+            Ok(policies) => {
+                policies.failover_warnings(namespace, &self.plan.to, |region| self.atlas.http(region).is_ok())
+            }
+            Err(failure) => vec![format!("cannot check whether geoDurability blocks publishing: {failure}")],
+        }
+    }
+
     /// Moves one namespace; `None`: it does not concern it.
     async fn drive(
         self: &Arc<Self>,
         namespace: &NamespaceName,
         tell: &mpsc::Sender<Told>,
-    ) -> Result<Option<Outcome>, Failure> {
+    ) -> Result<Option<Report>, Failure> {
         let places = self.atlas.places(namespace).await?;
         let is_there = places.len() > 1 && places.iter().any(|place| place.name == self.plan.to);
         if !self.is_one && !is_there {
@@ -199,8 +212,8 @@ impl Convoy {
         // V1: it begins with what the regions say.
         let mut moving = Move::new(self.now(), self.plan.clone(), places);
         loop {
-            if let Some(outcome) = moving.outcome() {
-                return Ok(Some(outcome.clone()));
+            if let Some(outcome) = moving.outcome().cloned() {
+                return Ok(Some(Report { warnings: self.warnings(namespace, &outcome).await, outcome }));
             }
             // When nobody has time to read it, the next word will do.
             let _ = tell.try_send((namespace.clone(), moving.progress()));

@@ -81,8 +81,12 @@ impl Regions {
         self.known.get(&self.own).ok_or_else(|| Failure::refused("the first region is gone"))
     }
 
-    /// The regions among which a namespace is replicated; one alone when it is not.
-    pub(super) async fn of(&mut self, namespace: &NamespaceName) -> Result<Vec<(RegionName, HttpClient)>, Failure> {
+    /// The regions among which a namespace is replicated, this one, and the `others`.
+    pub(super) async fn of(
+        &mut self,
+        namespace: &NamespaceName,
+        others: BTreeSet<RegionName>,
+    ) -> Result<Vec<(RegionName, HttpClient)>, Failure> {
         let path = format!("/admin/v2/namespaces/{}/replication", namespace_path(namespace));
         let names = strings(&read(self.own()?, &path).await?);
         let mut names = names
@@ -90,6 +94,7 @@ impl Regions {
             .map(|name| RegionName::parse(name).map_err(Failure::refused))
             .collect::<Result<BTreeSet<_>, _>>()?;
         names.insert(self.own.clone());
+        names.extend(others);
         let mut regions = Vec::new();
         for name in names {
             let http = match self.known.get(&name) {

@@ -4,6 +4,7 @@ use super::CommonArgs;
 use super::atlas::{self, Homes};
 use super::scope::Scope;
 use crate::access::{Access, WebUrl, Wire};
+use crate::clock;
 use crate::exit::Failure;
 use crate::http::HttpClient;
 use crate::runtime::block_on;
@@ -11,13 +12,17 @@ use crate::term::{self, paint};
 use base::RegionName;
 use parity::{Lag, NodeAddress, Remote, Survey, count, size, span};
 use serde_json::json;
+use std::time::Duration;
 use tenancy::{HomePhase, HomeRecord};
 
 const PATH: &str = "/admin/v2/meridian/geo/status";
+/// How long topics may take to load, which the first survey triggers, and the pause between surveys.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(3);
+const LOAD_POLL: Duration = Duration::from_millis(250);
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Exit code 0: every way to another region is well; 1: one is not, and what to do is printed.\n\nExamples:\n  \
+    after_help = "Exit code 0: every link is healthy and every topic is accounted for; 1: otherwise, and what to do is printed.\n\nExamples:\n  \
 meridian geo status\n  meridian geo status --namespace acme/orders --limit 50\n  \
 meridian geo status --json | jq '.regions[].lag'"
 )]
@@ -47,7 +52,12 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let access = args.common.access()?;
     let (limit, page) = (usize::from(args.limit), usize::from(args.page));
     let (mut survey, silent, homes) = block_on(async {
-        let (survey, silent) = gather(&access, &scope, limit * page).await?;
+        let deadline = clock::now() + LOAD_TIMEOUT;
+        let (mut survey, mut silent) = gather(&access, &scope, limit * page).await?;
+        while survey.unknown.topics() > 0 && silent.is_none() && clock::now() < deadline {
+            tokio::time::sleep(LOAD_POLL).await;
+            (survey, silent) = gather(&access, &scope, limit * page).await?;
+        }
         // A region of an older version has no homes, and whoever manages one tenant does not see all: then nothing is said of them.
         let homes = atlas::homes(&HttpClient::new(access.web.clone(), access.caller.clone())).await.ok();
         let covered = |homes: Homes| homes.into_iter().filter(|(name, _)| scope.covers(name)).collect::<Homes>();
@@ -58,14 +68,16 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         remote.tenants.rows.truncate(limit);
         remote.namespaces.rows.truncate(limit);
     }
+    let is_complete = survey.is_complete() && silent.is_none();
     if args.common.json {
         let mut value = json!(survey);
-        value["isWell"] = json!(survey.is_well());
+        value["isWell"] = json!(survey.is_well() && silent.is_none());
+        value["onlyHere"]["isComplete"] = json!(is_complete);
         value["homes"] = json!(homes);
         term::answer(&serde_json::to_string_pretty(&value).unwrap_or_default())?;
     } else {
         let skipped = limit * (page - 1);
-        lines(&survey, skipped).iter().try_for_each(|line| term::answer(line))?;
+        lines(&survey, skipped, is_complete).iter().try_for_each(|line| term::answer(line))?;
         if let Some(homes) = &homes {
             home_lines(homes, skipped, limit, survey.taken_at).iter().try_for_each(|line| term::answer(line))?;
         }
@@ -74,7 +86,10 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         survey.regions.iter().filter(|(_, remote)| !remote.is_well).map(|(name, _)| name.as_str()).collect();
     match (ill.is_empty(), silent) {
         (_, Some(silent)) => Err(Failure::refused(format!("topics of one node are not counted: {silent}"))),
-        (true, None) => Ok(()),
+        (true, None) => match survey.unknown.topics() {
+            0 => Ok(()),
+            unknown => Err(Failure::refused(format!("the lag of {} is not known", count(unknown, "topic")))),
+        },
         (false, None) => Err(Failure::refused(format!("the way to {} is not well", ill.join(", ")))),
     }
 }
@@ -118,7 +133,7 @@ async fn ask(http: &HttpClient, path: &str) -> Result<Survey, Failure> {
 }
 
 /// What people read.
-fn lines(survey: &Survey, skipped: usize) -> Vec<String> {
+fn lines(survey: &Survey, skipped: usize, is_complete: bool) -> Vec<String> {
     let mut lines = Vec::new();
     if survey.regions.is_empty() {
         lines.push(format!("region {} knows no other region: see `meridian admin clusters create`", survey.region));
@@ -127,16 +142,25 @@ fn lines(survey: &Survey, skipped: usize) -> Vec<String> {
         lines.extend(of_region(&survey.region, name, remote, survey.taken_at, skipped));
         lines.push(String::new());
     }
-    let only_here = survey.only_here.lag;
-    lines.push(if only_here.messages == 0 {
-        format!("If region {} were gone now, nothing that is replicated would be lost.", survey.region)
-    } else {
-        format!(
-            "If region {} were gone now, {} would be lost: no other region has them.",
-            survey.region,
-            amount(only_here)
-        )
+    let (region, only_here) = (&survey.region, survey.only_here.lag);
+    lines.push(match (only_here.messages, is_complete) {
+        (0, true) => format!("If region {region} were gone now, nothing that is replicated would be lost."),
+        (0, false) => format!("It is not known whether messages would be lost with region {region}."),
+        _ => {
+            format!("If region {region} were gone now, {} would be lost: no other region has them.", amount(only_here))
+        }
     });
+    lines.extend(survey.unknown.first.iter().map(|first| {
+        format!(
+            "Not known: the lag of {} not loaded, first {first}. Loading has started: run this again; if a topic stays, \
+             `meridian admin topics stats` shows why.",
+            count(survey.unknown.topics(), "topic")
+        )
+    }));
+    if survey.only_here.unreplicated_topics > 0 {
+        let topics = count(survey.only_here.unreplicated_topics, "topic");
+        lines.push(format!("Not counted: {topics} kept in this region by a topic policy."));
+    }
     match survey.only_here.unreplicated_namespaces {
         0 => (),
         alone => lines.push(format!("Not counted: {} replicated nowhere.", count(alone, "namespace"))),
@@ -190,6 +214,10 @@ fn of_region(own: &str, name: &str, remote: &Remote, now_ms: u64, skipped: usize
     let colour = if remote.is_well { "32" } else { "31" };
     let mut lines = vec![format!("{own} -> {name}: {}", paint(colour, &remote.state))];
     lines.extend(remote.advice.iter().map(|advice| format!("  what to do: {advice}")));
+    // Without a connection, every topic has the same trouble.
+    let troubled = remote.lagging_topics.iter().filter(|_| remote.connection.is_up);
+    let troubles = troubled.filter_map(|topic| Some(format!("{}: {}", topic.row.name, topic.trouble.as_ref()?)));
+    lines.extend(troubles.filter(|text| Some(text) != remote.advice.as_ref()).map(|text| format!("  also: {text}")));
     lines.extend(remote.first_held.iter().map(|topic| held(name, remote.held, topic)));
     let progress = ago(remote.last_progress_at, now_ms);
     if remote.lag.is_none() {
@@ -250,15 +278,22 @@ mod tests {
         surveyor.add_region(&west, connection);
         let lag = Lag { messages, bytes: messages * 1024, age_ms: messages * 1000 };
         let holds = messages > 10;
-        let link =
-            TopicLink { region: west, lag, trouble: None, progress_ms: Some(97_000), is_deleted_there: false, holds };
+        let link = TopicLink {
+            region: west,
+            lag,
+            trouble: None,
+            progress_ms: Some(97_000),
+            is_deleted_there: false,
+            is_diverged: false,
+            holds,
+        };
         surveyor.add_topic(&TopicName::parse("acme/orders/t").unwrap(), vec![link]);
         surveyor.finish(&RegionName::parse("east").unwrap(), 2, Vec::new())
     }
 
     #[test]
     fn people_read_who_is_behind_what_would_be_lost_and_what_to_do() {
-        let lines = lines(&survey(12, false), 0);
+        let lines = lines(&survey(12, false), 0, true);
         assert_eq!(lines[0], "east -> west: not connected for 12 s");
         assert!(lines[1].starts_with("  what to do: look whether region west runs"), "{}", lines[1]);
         let behind = "  behind by 12 messages (12.0 KiB, the oldest 12 s old) in 1 of 1 topic, last progress 3.0 s ago";
@@ -277,10 +312,19 @@ mod tests {
 
     #[test]
     fn nothing_is_behind_in_few_words() {
-        let lines = lines(&survey(0, true), 0);
+        let lines = lines(&survey(0, true), 0, true);
         assert_eq!(lines[0], "east -> west: connected, nothing waits");
         assert_eq!(lines[1], "  behind by nothing in 1 topic, last progress 3.0 s ago");
         assert_eq!(lines[3], "If region east were gone now, nothing that is replicated would be lost.");
+    }
+
+    #[test]
+    fn an_incomplete_survey_does_not_claim_that_nothing_would_be_lost() {
+        let mut survey = survey(0, true);
+        (survey.unknown.unloaded, survey.unknown.first) = (2, Some("persistent://acme/orders/u".to_owned()));
+        let lines = lines(&survey, 0, survey.is_complete());
+        assert_eq!(lines[3], "It is not known whether messages would be lost with region east.");
+        assert!(lines[4].contains("2 topics not loaded, first persistent://acme/orders/u"), "{}", lines[4]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! What `meridian geo verify` says of a topic: a line when regions hold the same, the first difference and what helps when not.
 
-use super::verify::Proof;
+use super::verify::{Finding, Proof};
 use crate::exit::Failure;
 use crate::term::{self, paint};
 use base::{RegionId, RegionName, TopicName};
@@ -22,11 +22,17 @@ pub(super) struct Tally {
 
 impl Tally {
     /// Counts a topic; answers the words about its difference.
-    pub(super) fn take(&mut self, topic: &TopicName, (verdict, acked): &Proof) -> Option<(String, String)> {
-        let names = Names::of_verdict(verdict);
-        let of_log = verdict.difference.map(|found| explain(&found, topic, &names));
-        let of_acked = acked.as_ref().and_then(|acked| acked.difference.as_ref());
-        let difference = of_log.or_else(|| Some(explain_acked(of_acked?, topic, &names)));
+    pub(super) fn take(&mut self, topic: &TopicName, finding: &Finding) -> Option<(String, String)> {
+        let difference = match finding {
+            Finding::Compared(proof) => {
+                let (verdict, acked) = &**proof;
+                let names = Names::of_verdict(verdict);
+                let of_log = verdict.difference.map(|found| explain(&found, topic, &names));
+                let of_acked = acked.as_ref().and_then(|acked| acked.difference.as_ref());
+                of_log.or_else(|| Some(explain_acked(of_acked?, topic, &names)))
+            }
+            Finding::Diverged(what, advice) => Some((what.clone(), advice.clone())),
+        };
         match &difference {
             Some((what, advice)) => {
                 self.different += 1;
@@ -56,9 +62,13 @@ impl<'a> Names<'a> {
 }
 
 /// Prints a topic's line, or its JSON.
-pub(super) fn tell(topic: &TopicName, proof: &Proof, is_json: bool, tally: &mut Tally) -> Result<(), Failure> {
+pub(super) fn tell(topic: &TopicName, finding: &Finding, is_json: bool, tally: &mut Tally) -> Result<(), Failure> {
+    let proof = match finding {
+        Finding::Compared(proof) => &**proof,
+        Finding::Diverged(..) => &Proof::default(),
+    };
     let (verdict, acked) = proof;
-    let (names, difference) = (Names::of_verdict(verdict), tally.take(topic, proof));
+    let (names, difference) = (Names::of_verdict(verdict), tally.take(topic, finding));
     if is_json {
         return term::answer(&described(topic, proof, &difference, &names).to_string());
     }
@@ -253,7 +263,7 @@ mod tests {
         for fault in [Fault::Missing, Fault::LostAtOrigin, Fault::Changed, Fault::OutOfOrder] {
             let verdict = verdict(Some(fault));
             let mut tally = Tally::default();
-            tell(&topic, &(verdict, None), false, &mut tally).unwrap();
+            tell(&topic, &Finding::Compared(Box::new((verdict, None))), false, &mut tally).unwrap();
             let first = tally.first.unwrap();
             for part in ["persistent://acme/orders/t", "region west", "origin east", "7:41", "what to do: "] {
                 assert!(first.contains(part), "{first} lacks {part}");

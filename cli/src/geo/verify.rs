@@ -7,16 +7,17 @@
 //! **Not here**  What to ask and what follows from it (`parity::Check`), the words (`told`).
 
 use super::CommonArgs;
-use super::deleted::Deleted;
+use super::inventory::{self, Task};
+use super::policies;
 use super::regions::{Regions, named, patiently, read, strings};
-use super::scope::{Scope, namespace_path, topic_path};
+use super::scope::{Scope, topic_path};
 use super::told::{self, Tally};
 use crate::exit::Failure;
 use crate::http::{Answer, HttpClient, encode};
 use crate::runtime::block_on;
 use crate::term;
 use base::{NamespaceName, RegionName, TopicName};
-use parity::{AckedCheck, AckedVerdict, Ask, Check, DigestPiece, Verdict, count};
+use parity::{AckedCheck, AckedVerdict, Ask, Check, DigestPiece, Divergence, Verdict, count};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,15 +67,16 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
         let mut regions = Regions::find(first, &scope.wider().path(), &places).await?;
         let mut tally = Tally::default();
         for namespace in namespaces(&regions, &scope).await? {
-            let places = regions.of(&namespace).await?;
+            let policies = policies::read(regions.own()?, &namespace).await?;
+            let places = regions.of(&namespace, inventory::regions_of_topics(&policies)).await?;
             if places.len() < 2 {
                 continue;
             }
-            let topics = topics(&places, &namespace, &scope).await?;
-            let topics = topics.into_iter().filter(|topic| after.as_ref().is_none_or(|after| topic > after));
+            let mut tasks = inventory::tasks(&places, &namespace, &policies, &scope).await?;
+            tasks.retain(|(topic, _)| after.as_ref().is_none_or(|after| topic > after));
             let (parallel, is_json) = (usize::from(args.parallel), args.common.json);
-            let tell = |topic: &TopicName, proof: Proof| told::tell(topic, &proof, is_json, &mut tally);
-            compare(&places, topics.collect(), parallel, tell).await?; // V2
+            let tell = |topic: &TopicName, finding: Finding| told::tell(topic, &finding, is_json, &mut tally);
+            compare(tasks, parallel, tell).await?; // V2
         }
         Ok(tally)
     })?;
@@ -112,28 +114,6 @@ pub(super) async fn namespaces(regions: &Regions, scope: &Scope) -> Result<BTree
     Ok(all)
 }
 
-/// The topics that any of the regions has, in order.
-async fn topics(places: &Places, namespace: &NamespaceName, scope: &Scope) -> Result<BTreeSet<TopicName>, Failure> {
-    let mut all = BTreeSet::new();
-    for (region, http) in places {
-        let path = format!("/admin/v2/persistent/{}", namespace_path(namespace));
-        let answer = patiently(http, "GET", &path, None).await?;
-        if !answer.is_success() {
-            return Err(Failure::refused(format!("region {region}: {}", answer.reason())));
-        }
-        for name in strings(&answer.json()) {
-            all.insert(TopicName::parse(&name).map_err(Failure::refused)?);
-        }
-    }
-    if let Scope::Topic(wanted) = scope {
-        all.retain(|topic| topic == wanted || topic.partitioned() == *wanted);
-        if all.is_empty() {
-            return Err(Failure::refused(format!("no region has a topic {wanted}")));
-        }
-    }
-    Ok(all)
-}
-
 /// Proves that all regions hold the same of a namespace.
 ///
 /// # Errors
@@ -142,10 +122,14 @@ pub(super) async fn hold_the_same(
     places: &Places,
     namespace: &NamespaceName,
 ) -> Result<Result<String, String>, Failure> {
-    let topics = topics(places, namespace, &Scope::Namespace(namespace.clone())).await?;
+    let policies = match places.first() {
+        Some((_, http)) => policies::read(http, namespace).await?,
+        None => parity::ReplicationPolicies::default(),
+    };
+    let tasks = inventory::tasks(places, namespace, &policies, &Scope::Namespace(namespace.clone())).await?;
     let mut tally = Tally::default();
-    compare(places, topics.into_iter().collect(), PARALLEL, |topic, proof| {
-        tally.take(topic, &proof);
+    compare(tasks, PARALLEL, |topic, finding| {
+        tally.take(topic, &finding);
         Ok(())
     })
     .await?;
@@ -158,40 +142,51 @@ pub(super) async fn hold_the_same(
 /// What is proven of one topic: of its log, and of what its replicated subscriptions have acknowledged, where that can be asked.
 pub(super) type Proof = (Verdict, Option<AckedVerdict>);
 
+/// The result for one topic.
+pub(super) enum Finding {
+    Compared(Box<Proof>),
+    /// The topic cannot be compared: the difference and its remedy.
+    Diverged(String, String),
+}
+
 /// Compares some topics at a time and tells of them in order (V1).
 async fn compare(
-    places: &Places,
-    topics: Vec<TopicName>,
+    tasks: Vec<(TopicName, Task)>,
     parallel: usize,
-    mut tell: impl FnMut(&TopicName, Proof) -> Result<(), Failure>,
+    mut tell: impl FnMut(&TopicName, Finding) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let Some(first) = topics.first() else { return Ok(()) };
-    let deleted = Deleted::ask(places, first.namespace()).await?;
     let (mut under_way, mut done) = (JoinSet::new(), BTreeMap::new());
-    let mut waiting = topics.iter().enumerate();
-    for (turn, topic) in topics.iter().enumerate() {
+    let mut waiting = tasks.into_iter().enumerate();
+    for turn in 0..waiting.len() {
         while !done.contains_key(&turn) {
             // What is done waits for one that takes long, but not in any number.
             while under_way.len() < parallel
                 && done.len() < DONE_MAX
-                && let Some((index, topic)) = waiting.next()
+                && let Some((index, (topic, task))) = waiting.next()
             {
-                let proof = prove(deleted.others(places, topic), topic.clone());
-                under_way.spawn(async move { (index, proof.await) });
+                under_way.spawn(async move { (index, examine(&topic, task).await, topic) });
             }
             let Some(next) = under_way.join_next().await else { break };
-            let (index, proof) = next.map_err(|error| Failure::io("comparing", error))?;
-            done.insert(index, proof);
+            let (index, finding, topic) = next.map_err(|error| Failure::io("comparing", error))?;
+            done.insert(index, (topic, finding));
         }
-        if let Some(proof) = done.remove(&turn) {
-            tell(topic, proof?)?;
+        if let Some((topic, finding)) = done.remove(&turn) {
+            tell(&topic, finding?)?;
         }
     }
     Ok(())
 }
 
-async fn prove(places: Places, topic: TopicName) -> Result<Proof, Failure> {
-    Ok((prove_log(&places, &topic).await?, prove_acked(&places, &topic).await?))
+async fn examine(topic: &TopicName, task: Task) -> Result<Finding, Failure> {
+    let divergence = match &task {
+        Task::Compare(places) => {
+            let proof = (prove_log(places, topic).await?, prove_acked(places, topic).await?);
+            return Ok(Finding::Compared(Box::new(proof)));
+        }
+        Task::Conflict { partitioned, plain } if partitioned == plain => Divergence::BothKinds { region: plain },
+        Task::Conflict { partitioned, plain } => Divergence::Partitioning { partitioned, plain },
+    };
+    Ok(Finding::Diverged(format!("{topic}: {divergence}"), divergence.remedy(topic)))
 }
 
 /// Asks the regions until it is clear whether they have the same of a topic.

@@ -11,10 +11,10 @@ use crate::call::Call;
 use crate::record::require_namespace;
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, exists, require_persistent, single, unexpected};
-use base::{NamespaceName, OwnerId, RegionName, TopicName};
+use base::{NamespaceName, RegionName, TopicName};
 use broker::Core;
-use broker::admin_command::{AdminCommand, AdminReply, LagScope, TopicOp};
-use parity::{Connection, NodeAddress, Surveyor};
+use broker::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, TopicOp};
+use parity::{Connection, NodeAddress, ReplicationPolicies, ReplicationPolicy, Surveyor};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Topics that an answer names for each region, unless the query says otherwise, and at most.
@@ -22,6 +22,8 @@ const TOPICS: usize = 20;
 const TOPICS_MAX: usize = 10_000;
 /// Regions that are compared at once: as many as there are numbers.
 const REGIONS_MAX: usize = 255;
+/// Topic policies that one page looks at.
+const POLICIES_MAX: usize = 1_000;
 
 pub(crate) fn of_region(context: &Context<'_>, call: Call) -> Next {
     status(context, &call, LagScope::Region)
@@ -51,22 +53,13 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
     status(context, &call, LagScope::Topic(topic))
 }
 
-fn covers(scope: &LagScope, namespace: &NamespaceName) -> bool {
-    match scope {
-        LagScope::Region => true,
-        LagScope::Tenant(tenant) => namespace.tenant() == tenant,
-        LagScope::Namespace(own) => own == namespace,
-        LagScope::Topic(topic) => topic.namespace() == namespace,
-    }
-}
-
 fn status(context: &Context<'_>, call: &Call, scope: LagScope) -> Next {
     let topics_max = match call.query.get("topics").map(|text| text.parse::<usize>()) {
         None => TOPICS,
         Some(Ok(count)) if count <= TOPICS_MAX => count,
         Some(_) => return Err(Refusal::bad_value(format!("topics must be a number up to {TOPICS_MAX}"))),
     };
-    let (regions, alone) = connections(context, |namespace| covers(&scope, namespace));
+    let (regions, alone) = connections(context, |namespace| scope.covers_namespace(namespace));
     let mut surveyor = Surveyor::new(context.now.wall_ms, topics_max);
     regions.into_iter().for_each(|(region, connection)| surveyor.add_region(&region, connection));
     gather(Box::new(surveyor), scope, alone, None)
@@ -91,12 +84,17 @@ pub(crate) fn connections(
     (regions.map(|(region, _)| (region.clone(), connected(region))).collect(), alone)
 }
 
-fn gather(mut surveyor: Box<Surveyor>, scope: LagScope, alone: u64, after: Option<OwnerId>) -> Next {
-    Step::command(AdminCommand::Lags { after, scope: scope.clone() }, move |context, reply| {
-        let AdminReply::Lags { list, last } = reply else { return Err(unexpected()) };
-        list.into_iter().for_each(|(topic, links)| surveyor.add_topic(&topic, links));
-        match last {
-            Some(last) => Ok(Step::Rest { then: Box::new(move |_, ()| gather(surveyor, scope, alone, Some(last))) }),
+fn gather(mut surveyor: Box<Surveyor>, scope: LagScope, alone: u64, from: Option<SurveyCursor>) -> Next {
+    Step::command(AdminCommand::Survey { from, scope: scope.clone() }, move |context, reply| {
+        let AdminReply::Survey { list, next } = reply else { return Err(unexpected()) };
+        for (topic, state) in list {
+            match state {
+                Ok(links) => surveyor.add_topic(&topic, links),
+                Err(why) => surveyor.add_uncounted(&topic, why),
+            }
+        }
+        match next {
+            Some(next) => Ok(Step::Rest { then: Box::new(move |_, ()| gather(surveyor, scope, alone, Some(next))) }),
             None => {
                 let core = context.broker.core();
                 let survey = surveyor.finish(&core.options.region_name, alone, other_nodes(core));
@@ -126,6 +124,22 @@ pub(crate) fn deleted(context: &Context<'_>, call: Call) -> Next {
     let gone = directory.deleted().topics_of(&namespace).filter(|(topic, _)| !is_back(topic));
     let gone: BTreeMap<String, u64> = gone.map(|(topic, mark)| (topic.to_string(), mark.deleted_ms)).collect();
     Ok(Step::Reply(json(&gone)))
+}
+
+/// The effective replication policy of a namespace, and one page of the topics whose policy differs from it.
+pub(crate) fn policies(context: &Context<'_>, call: Call) -> Next {
+    let (name, directory) = (call.namespace()?, context.directory());
+    require_namespace(context, &name)?;
+    let namespace = directory.effective_of_namespace(&name).map(ReplicationPolicy::from).unwrap_or_default();
+    let after = call.query.get("after").map_or("", String::as_str);
+    let page: Vec<TopicName> = directory.topics_with_policies(&name, after).take(POLICIES_MAX).collect();
+    let next = page.get(POLICIES_MAX - 1).map(|last| last.local().to_owned());
+    let resolved = page.into_iter().filter_map(|topic| {
+        let policy = ReplicationPolicy::from(directory.effective(&topic)?);
+        (policy != namespace).then_some((topic, policy))
+    });
+    let topics = resolved.collect();
+    Ok(Step::Reply(json(&ReplicationPolicies { namespace, topics, next })))
 }
 
 pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {

@@ -10,7 +10,7 @@ use crate::step::{Context, Next, Step};
 use crate::topics::{command, unexpected};
 use base::{Domain, NamespaceName, RegionName, TopicName};
 use broker::admin_command::{AdminReply, FailureKind, TopicDrain, TopicOp};
-use parity::{Drain, Heard, HeardTopic};
+use parity::{Blocked, Drain, Heard, HeardTopic};
 use std::collections::BTreeMap;
 
 /// Reasons that an answer names.
@@ -50,6 +50,11 @@ fn add(sum: &mut Drain, topic: &TopicName, to: Option<&RegionName>, one: TopicDr
         let behind = sum.behind.entry(region).or_default();
         behind.messages += messages;
         behind.bytes += bytes;
+    }
+    for (region, reason) in one.blockers {
+        sum.drained &= to != Some(&region);
+        let first = || Blocked { topics: 0, first: format!("{topic}: {reason}") };
+        sum.blocked.entry(region).or_insert_with(first).topics += 1;
     }
     let reasons = [
         (one.producers, "producers connected"),

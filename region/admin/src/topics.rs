@@ -296,7 +296,9 @@ fn is_partition(context: &Context<'_>, topic: &TopicName) -> bool {
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
-    if context.directory().partitions(&topic).is_some() {
+    // Replication by older versions could create both kinds under one name: then this deletes the non-partitioned one.
+    let is_partitioned = context.directory().partitions(&topic).is_some();
+    if is_partitioned && !context.directory().has_topic(&topic) {
         let reason = format!("{topic} is a partitioned topic: delete it with DELETE …/{}/partitions", topic.local());
         return Err(Refusal::new(409, reason));
     }
@@ -308,7 +310,10 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         let gone = topic.clone();
         Step::wait(
             move |broker| !broker.core().directory.has_topic(&gone),
-            move |context| schemas::forget(context, &topic.clone(), |context| forget_grants(context, vec![topic])),
+            move |context| match is_partitioned {
+                true => Ok(Step::Reply(no_content())),
+                false => schemas::forget(context, &topic.clone(), |context| forget_grants(context, vec![topic])),
+            },
         )
     })
 }

@@ -76,8 +76,19 @@ pub enum AdminCommand {
     /// How far other regions are behind the loaded topics that follow those of an earlier answer.
     Lags {
         after: Option<OwnerId>,
+    },
+    /// The same for all topics that exist, loaded or not; starts loading those that are not.
+    Survey {
+        from: Option<SurveyCursor>,
         scope: LagScope,
     },
+}
+
+/// Where a survey continues.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SurveyCursor {
+    pub(crate) namespace: NamespaceName,
+    pub(crate) after: Option<TopicName>,
 }
 
 /// Of which topics lags are told.
@@ -237,6 +248,12 @@ pub enum AdminReply {
         list: Vec<(TopicName, Vec<TopicLink>)>,
         last: Option<OwnerId>,
     },
+    /// `next`: there are more, from here.
+    #[serde(skip)]
+    Survey {
+        list: Vec<(TopicName, Result<Vec<TopicLink>, parity::Uncounted>)>,
+        next: Option<SurveyCursor>,
+    },
     /// `last`: as for topics.
     #[serde(skip)]
     Checked {
@@ -279,6 +296,8 @@ pub struct TopicDrain {
     pub behind: BTreeMap<RegionName, (u64, u64)>,
     /// Subscriptions whose acknowledgements another region lacks.
     pub untold: u64,
+    /// Regions that must not become primary because of this topic, with the reason and the remedy.
+    pub blockers: BTreeMap<RegionName, String>,
 }
 
 /// The last entry of another region that is here.

@@ -319,6 +319,9 @@ impl Broker {
             Note::AskLiveness { conn, slot } => self.ask_liveness(now, conn, slot),
             Note::LinkStarted { slot, number } => self.topics.links.send_from(slot, number),
             Note::LinkAccepted { slot, from, link } => self.topics.links.receive_at(slot, from, link),
+            Note::ReplicaIsNew { topic, region } => {
+                crate::policy_sync::send_topic(&topic, &region, &self.schemas.known, &self.core, &mut self.out);
+            }
         }
     }
 

@@ -14,10 +14,12 @@ use crate::topic::TopicEnv;
 use crate::topic::call::TopicCall;
 use crate::topic::links::RegionState;
 use crate::topic::open::CreateTopic;
+use crate::topic::replicas::{self, CONFLICT, ReplicaState};
 use crate::topics::Topics;
 use base::{NodeId, Now, OwnerId, RegionId, RegionName, TopicName};
 use cluster::Owner;
 use link::link_number;
+use parity::Divergence;
 use std::collections::BTreeMap;
 use wire::region::RegionFrame;
 
@@ -70,7 +72,10 @@ impl Topics {
             }
             RegionFrame::Heard { link, said } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
-                    self.with(slot, env, |topic, env| topic.handle_region_heard(from, link, &said, env));
+                    self.with(slot, env, |topic, env| match ReplicaState::decode(&said) {
+                        Some(state) => replicas::handle_state(topic, from, link, state),
+                        None => topic.handle_region_heard(from, link, &said, env),
+                    });
                 }
             }
             RegionFrame::Close { link, .. }
@@ -85,7 +90,10 @@ impl Topics {
             | RegionFrame::Rewind { link, .. }
             | RegionFrame::Close { link, .. } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
-                    self.with(slot, env, |topic, env| topic.handle_sender_frame(from, &frame, env));
+                    self.with(slot, env, |topic, env| {
+                        replicas::handle_response(topic, from, &frame, env);
+                        topic.handle_sender_frame(from, &frame, env);
+                    });
                 }
             }
             RegionFrame::Hello { .. }
@@ -152,7 +160,8 @@ impl Broker {
 
     /// A remote region wants to forward a topic to us: the topic decides, where one may be.
     fn open_link(&mut self, now: Now, from: RegionName, (link, origin): (u64, Option<RegionId>), topic: &TopicName) {
-        if let Some(reason) = self.core.why_deleted(topic).filter(|_| !self.topics.has(topic)) {
+        let is_absent = !self.topics.has(topic) && self.partitioning_conflict(topic, &from).is_none();
+        if let Some(reason) = self.core.why_deleted(topic).filter(|_| is_absent) {
             let frame = RegionFrame::Refused { link, retry: false, reason };
             return self.out.effect(BrokerEffect::Region { to: from, group: link_number(link), frame });
         }
@@ -177,13 +186,31 @@ impl Broker {
         let policies = self.core.directory.effective(topic).filter(|p| p.replication_clusters.contains(from)); // I1
         if policies.is_none() {
             return Err(format!(
-                "namespace {} does not exist here or does not replicate with {from}",
-                topic.namespace()
+                "namespace {} does not exist here or does not replicate with {from}, and neither does the topic: in region {}, add \
+                 {from} with `meridian admin namespaces set-clusters`, or create the topic and use `topics set-replication-clusters`",
+                topic.namespace(),
+                self.core.options.region_name
             ));
+        }
+        if let Some(conflict) = self.partitioning_conflict(topic, from) {
+            return Err(format!("{CONFLICT}{}", conflict.explain(topic)));
         }
         if self.core.directory.has_topic(topic) || self.topics.has(topic) {
             return Ok(CreateTopic::Never);
         }
         Ok(CreateTopic::IfAbsent { properties: BTreeMap::new() })
+    }
+
+    /// Whether the name is partitioned in only one of the two regions. Clients here could not reach the entries of such a link, so
+    /// it is refused, and the sender keeps them.
+    fn partitioning_conflict<'a>(&'a self, topic: &TopicName, from: &'a RegionName) -> Option<Divergence<'a>> {
+        let (directory, own, name) = (&self.core.directory, &self.core.options.region_name, topic.partitioned());
+        match (topic.partition(), directory.partitions(&name)) {
+            (None, Some(_)) => Some(Divergence::Partitioning { partitioned: own, plain: from }),
+            (Some(_), None) if directory.has_topic(&name) && !directory.has_topic(topic) => {
+                Some(Divergence::Partitioning { partitioned: from, plain: own })
+            }
+            _ => None,
+        }
     }
 }

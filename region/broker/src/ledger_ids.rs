@@ -71,6 +71,12 @@ impl LedgerIds {
         None
     }
 
+    /// Drops the rest of the block, so that the next id is larger than every id that any node has handed out so far.
+    pub(crate) fn discard_block(&mut self) {
+        // The next block is small, so that frequent deletions do not use up the counter.
+        (self.next, self.block) = (self.end, FIRST_BLOCK);
+    }
+
     /// The reservation to send now, if one is needed.
     pub(crate) fn reservation(&mut self, wall_ms: u64) -> Option<MetaRequest> {
         if self.reserving || self.waiting.is_empty() {
@@ -143,6 +149,9 @@ mod tests {
         assert_eq!(served, [(OwnerId(20), request, LedgerId::compose(RegionId(3), 1))]);
         assert_eq!(ids.take(OwnerId(21), request), Some(LedgerId::compose(RegionId(3), 2)), "I1");
         assert!(ids.reservation(0).is_none());
+        ids.discard_block();
+        assert_eq!(ids.take(OwnerId(21), request), None);
+        assert!(matches!(ids.reservation(0), Some(MetaRequest::Reserve { by: FIRST_BLOCK, .. })));
     }
 
     /// The first id of each of two nodes that start at the same time.

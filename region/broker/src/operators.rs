@@ -59,8 +59,12 @@ impl Broker {
                 let reply = topics.figures(after, &env);
                 admin::reply(&mut self.out, id, reply);
             }
-            AdminCommand::Lags { after, scope } => {
-                let reply = self.topics.lags(after, &scope, now);
+            AdminCommand::Lags { after } => {
+                let reply = self.topics.lags(after, now, &self.core);
+                admin::reply(&mut self.out, id, reply);
+            }
+            AdminCommand::Survey { from, scope } => {
+                let reply = crate::survey::page(from, &scope, now, &self.topics, &self.core, &mut self.rounds);
                 admin::reply(&mut self.out, id, reply);
             }
         }

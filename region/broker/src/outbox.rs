@@ -43,6 +43,8 @@ pub enum Note {
     LinkStarted { slot: OwnerId, number: u64 },
     /// Entries of this link from this region go to the topic.
     LinkAccepted { slot: OwnerId, from: RegionName, link: u64 },
+    /// This region has no entry of ours for the topic, so it may lack the topic's metadata too.
+    ReplicaIsNew { topic: base::TopicName, region: RegionName },
 }
 
 /// How a client hears facts.

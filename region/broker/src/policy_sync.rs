@@ -7,7 +7,7 @@
 //! must also reach one that its writer cannot reach.
 //!
 //! **Invariants**
-//! - I1  a record is stored only for a namespace that replicates with the region it came from.
+//! - I1  a record is stored only for a namespace, or a topic, that replicates with the region it came from.
 //! - I2  a record replaces exactly the one that it was compared with; when another came between, it is compared again.
 //! - I3  what is one region's own (local policies of namespaces and topics, the bundles, the properties of a partitioned topic) stays its own.
 //! - I4  what was deleted here does not come back with another region's record, until somebody here creates it.
@@ -25,11 +25,13 @@ use crate::broker::RECORDS;
 use crate::core::Core;
 use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
+use crate::schema::SchemaRegistry;
 use crate::waits::Waits;
-use base::{NamespaceName, RegionName, RequestId};
+use base::{NamespaceName, RegionName, RequestId, TopicName};
 use bytes::Bytes;
-use merge::{is_deleted, merge};
+use merge::{is_deleted, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tenancy::keys::{self, Key};
 use tenancy::{Directory, Fields, Stamp};
@@ -74,7 +76,8 @@ impl PolicySync {
         let Some(parsed) = Key::parse(key) else { return };
         let concerned = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
-            Key::Tenant(_) | Key::TopicPolicies(_) | Key::Partitioned(_) | Key::Home(_) => Vec::new(),
+            Key::Tenant(_) | Key::TopicPolicies(_) | Key::Home(_) => Vec::new(),
+            Key::Partitioned(topic) => vec![keys::topic_policies_key(topic)],
             // I4
             Key::DeletedNamespace(namespace) => vec![keys::namespace_key(namespace)],
             Key::DeletedTopic(topic) => vec![keys::partitioned_key(topic), keys::topic_policies_key(topic)],
@@ -197,7 +200,7 @@ pub(crate) fn tell_left_out(key: &Key, before: &BTreeSet<RegionName>, core: &Cor
     let Some((now, _, version, value)) = record_of(key, &core.directory).filter(|_| core.is_gateway) else {
         return;
     };
-    let left = before.difference(now).filter(|region| core.is_region_up(region));
+    let left = before.difference(&now).filter(|region| core.is_region_up(region));
     for to in left.cloned() {
         let (writer, value) = (core.options.region, Some(value.clone()));
         let frame = RegionFrame::Policy { key: key.text(), version, writer, value };
@@ -226,6 +229,25 @@ fn send_record(key: &Key, only: Option<&RegionName>, core: &Core, out: &mut Outb
     }
 }
 
+/// Sends a topic's metadata to a region that has no entries of it from here. The region may have discarded the metadata earlier,
+/// because it had deleted the topic, had another kind of topic under that name, or did not replicate it yet.
+pub(crate) fn send_topic(topic: &TopicName, to: &RegionName, known: &SchemaRegistry, core: &Core, out: &mut Outbox) {
+    let name = topic.partitioned();
+    for key in [Key::Partitioned(name.clone()), Key::TopicPolicies(name.clone())] {
+        if let Some((.., version, value)) = record_of(&key, &core.directory).filter(|record| record.0.contains(to)) {
+            let (writer, value) = (core.options.region, Some(value));
+            let frame = RegionFrame::Policy { key: key.text(), version, writer, value };
+            out.effect(BrokerEffect::Region { to: to.clone(), group: 0, frame });
+        }
+    }
+    // The schemas of a replicated namespace are there already.
+    if topic.partition().is_none_or(|index| index == 0) && !is_shared(name.namespace(), to, core) {
+        for stored in known.versions(&name).into_iter().flat_map(BTreeMap::values) {
+            schemas::send(&name, stored, to, core, out);
+        }
+    }
+}
+
 /// When the fields of a record were changed, where it tells.
 fn fields_of<'a>(key: &Key, directory: &'a Directory) -> Option<&'a Fields> {
     match key {
@@ -237,10 +259,9 @@ fn fields_of<'a>(key: &Key, directory: &'a Directory) -> Option<&'a Fields> {
 }
 
 /// Regions that share a record of the directory, its writer, version and bytes.
-fn record_of<'a>(
-    key: &Key,
-    directory: &'a Directory,
-) -> Option<(&'a BTreeSet<RegionName>, Option<RegionName>, u64, Bytes)> {
+type SharedRecord<'a> = (Cow<'a, BTreeSet<RegionName>>, Option<RegionName>, u64, Bytes);
+
+fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>> {
     let regions = |namespace: &NamespaceName| Some(&directory.namespace(namespace)?.replication_clusters);
     let (regions, writer, version, value) = match key {
         Key::Tenant(name) => {
@@ -266,6 +287,13 @@ fn record_of<'a>(
         }
         _ => return None,
     };
+    let mut regions = Cow::Borrowed(regions);
+    // Partitions also follow a topic that only its own policy replicates.
+    if let Key::Partitioned(topic) = key
+        && directory.topic_policies(topic).is_some()
+    {
+        regions.to_mut().extend(directory.effective(topic)?.replication_clusters);
+    }
     Some((regions, writer, version, value.ok()?.into()))
 }
 

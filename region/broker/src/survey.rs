@@ -1,20 +1,23 @@
 //! How far other regions are behind this node's topics, and how they are connected.
 //!
 //! **Invariants**
-//! - I1  one portion looks at [`PORTION`] topics at most, so that nobody waits for long; slots are never reused, so a topic that is
-//!   loaded all the while is in exactly one portion.
+//! - I1  one page of a survey looks at [`PORTION`] topics and namespaces at most, so that other requests do not wait for long.
+//! - I2  a survey lists every replicated topic that no other node owns: with its links, or as unknown.
 //!
-//! **Not here**  Sums and words (`parity`), who asks for the next portion (`admin`). Topics that are replicated are loaded all the
-//! time (`ownership`).
+//! **Not here**  Sums and words (`parity`), who asks for the next portion (`admin`). Loading topics (`upkeep::rounds`).
 
-use crate::admin_command::{AdminReply, LagScope};
+use crate::admin_command::{AdminReply, LagScope, SurveyCursor};
 use crate::core::Core;
+use crate::topic::divergence;
 use crate::topics::Topics;
-use base::{Now, OwnerId, RegionId, RegionName, TopicName};
-use parity::Connection;
+use crate::upkeep::rounds::Rounds;
+use base::{Domain, NamespaceName, Now, OwnerId, RegionId, RegionName, TopicName};
+use cluster::Owner;
+use parity::{Connection, TopicLink, Uncounted};
 use std::ops::Bound;
+use tenancy::{Directory, EffectivePolicies};
 
-const PORTION: usize = 2_000;
+pub(crate) const PORTION: usize = 500;
 /// So many topics tell their lag in the time that one part of a topic tells its numbers.
 const LIGHTER: usize = 2;
 
@@ -29,36 +32,111 @@ pub(crate) struct Way {
 }
 
 impl LagScope {
-    fn covers(&self, topic: &TopicName) -> bool {
+    /// Whether the scope includes topics of this namespace.
+    pub fn covers_namespace(&self, namespace: &NamespaceName) -> bool {
         match self {
             Self::Region => true,
-            Self::Tenant(tenant) => topic.tenant() == tenant,
-            Self::Namespace(namespace) => topic.namespace() == namespace,
+            Self::Tenant(tenant) => namespace.tenant() == tenant,
+            Self::Namespace(own) => own == namespace,
+            Self::Topic(topic) => topic.namespace() == namespace,
+        }
+    }
+
+    fn covers(&self, topic: &TopicName) -> bool {
+        match self {
             Self::Topic(name) => topic == name || topic.partitioned() == *name,
+            _ => self.covers_namespace(topic.namespace()),
+        }
+    }
+
+    fn first_namespace<'a>(&'a self, directory: &'a Directory) -> Option<&'a NamespaceName> {
+        match self {
+            Self::Region => directory.namespace_after(None),
+            Self::Tenant(tenant) => directory.namespaces_of(tenant).next().map(|(name, _)| name),
+            Self::Namespace(namespace) => Some(namespace),
+            Self::Topic(topic) => Some(topic.namespace()),
         }
     }
 }
 
 impl Topics {
-    /// The lags of the topics behind `after`, where an earlier portion ended.
-    pub(crate) fn lags(&mut self, after: Option<OwnerId>, scope: &LagScope, now: Now) -> AdminReply {
-        // Less than a region is what a switchover asks for, while clients wait.
-        let most = if matches!(scope, LagScope::Region) {
-            self.pace.weight(now.mono, after, self.by_name.len()) * LIGHTER
-        } else {
-            PORTION
-        };
+    /// The lags of the loaded topics behind `after`, where an earlier portion ended.
+    pub(crate) fn lags(&mut self, after: Option<OwnerId>, now: Now, core: &Core) -> AdminReply {
+        let most = self.pace.weight(now.mono, after, self.by_name.len()) * LIGHTER;
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut rest = self.by_slot.range((from, Bound::Unbounded));
         let (mut list, mut last) = (Vec::new(), None);
         for (slot, topic) in rest.by_ref().take(most) {
-            // I1
             last = Some(*slot);
-            if !topic.links.out.is_empty() && scope.covers(&topic.name) {
-                list.push((topic.name.clone(), topic.lags(now)));
+            let links = divergence::links(topic, now, core);
+            if !links.is_empty() {
+                list.push((topic.name.clone(), links));
             }
         }
         AdminReply::Lags { list, last: last.filter(|_| rest.next().is_some()) }
+    }
+}
+
+/// One page of the topics in the directory (I1, I2).
+pub(crate) fn page(
+    from: Option<SurveyCursor>,
+    scope: &LagScope,
+    now: Now,
+    topics: &Topics,
+    core: &Core,
+    rounds: &mut Rounds,
+) -> AdminReply {
+    let directory = &core.directory;
+    let start = |namespace: &NamespaceName| SurveyCursor { namespace: namespace.clone(), after: None };
+    let is_replicated = |policies: Option<EffectivePolicies>| {
+        let regions = policies.map(|policies| policies.replication_clusters).unwrap_or_default();
+        regions.len() > 1 && regions.contains(&core.options.region_name)
+    };
+    let mut next = from.or_else(|| scope.first_namespace(directory).map(start));
+    let (mut list, mut budget) = (Vec::new(), PORTION);
+    while budget > 0
+        && let Some(SurveyCursor { namespace, after }) = next.take()
+    {
+        let by_default = is_replicated(directory.effective_of_namespace(&namespace));
+        let limit = if by_default || directory.has_topic_policies(&namespace) { budget } else { 0 };
+        let names = directory.topics_of(&namespace, Domain::Persistent, after.as_ref().map(TopicName::local), limit);
+        next = if names.len() == budget {
+            Some(SurveyCursor { namespace, after: names.last().cloned() })
+        } else {
+            directory.namespace_after(Some(&namespace)).filter(|next| scope.covers_namespace(next)).map(start)
+        };
+        budget -= names.len().max(1);
+        for name in names.into_iter().filter(|name| scope.covers(name)) {
+            let has_policies = directory.topic_policies(&name).is_some();
+            let state = if (has_policies && is_replicated(directory.effective(&name))) || (!has_policies && by_default)
+            {
+                state_of(&name, now, topics, core)
+            } else {
+                by_default.then_some(Err(Uncounted::Unreplicated))
+            };
+            if matches!(state, Some(Err(Uncounted::Unloaded | Uncounted::Unowned))) {
+                rounds.begin_by(now.mono);
+            }
+            list.extend(state.map(|state| (name, state)));
+        }
+    }
+    AdminReply::Survey { list, next }
+}
+
+/// The links of a replicated topic, or why they are not known; `None` if another node reports it.
+fn state_of(name: &TopicName, now: Now, topics: &Topics, core: &Core) -> Option<Result<Vec<TopicLink>, Uncounted>> {
+    match core.owner_of(name) {
+        Owner::By(_) => None,
+        Owner::Nobody => Some(Err(Uncounted::Unowned)),
+        Owner::Us { .. } => {
+            let topic = topics.slot_of(name).and_then(|slot| topics.by_slot.get(&slot));
+            let links = topic.filter(|topic| topic.is_ready()).and_then(|topic| {
+                let links = divergence::links(topic, now, core);
+                // The topic may not have applied a new policy yet, or have failed to create a link.
+                (links.len() >= topic.settings.remote_regions.len().max(1)).then_some(links)
+            });
+            Some(links.ok_or(Uncounted::Unloaded))
+        }
     }
 }
 

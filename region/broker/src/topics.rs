@@ -61,7 +61,7 @@ pub(crate) struct Topics {
     cache: CacheUse,
     /// Topics that may hold spare room, in the order in which they began to.
     roomy: VecDeque<OwnerId>,
-    ledger_ids: LedgerIds,
+    pub(crate) ledger_ids: LedgerIds,
     last_slot: u64,
     rng: Rng,
 }

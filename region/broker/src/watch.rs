@@ -116,6 +116,10 @@ impl Broker {
         if gone {
             self.endings.note_progress(now.mono, topic.namespace());
             self.handle_topic_gone(now, topic);
+            // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
+            if topic.is_persistent() && self.core.cluster.view().is_some() && self.core.is_replicated(topic) {
+                self.topics.ledger_ids.discard_block();
+            }
         } else {
             self.topics.coming.end(topic);
         }

@@ -20,9 +20,11 @@ mod acked;
 mod check;
 mod compare;
 mod digest;
+mod divergence;
 mod hex;
 mod lag;
 mod moves;
+mod policies;
 mod survey;
 mod words;
 
@@ -30,9 +32,13 @@ pub use acked::{AckedAnswer, AckedAsk, AckedCheck, AckedDifference, AckedFault, 
 pub use check::{Ask, Check, OriginProof, Verdict};
 pub use compare::{Difference, Fault};
 pub use digest::{BLOCK_ENTRIES, Block, Digest, DigestAsk, DigestPiece, Hash, Rules};
+pub use divergence::Divergence;
 pub use hex::Opaque;
 pub use lag::{Lag, Ranking, Row};
-pub use moves::{Answer, Ask as MoveAsk, Behind, Drain, Heard, HeardTopic, Kind, Missing, Move, Obstacle};
+pub use moves::{Answer, Ask as MoveAsk, Behind, Blocked, Drain, Heard, HeardTopic, Kind, Missing, Move, Obstacle};
 pub use moves::{Outcome, Place, Plan, Progress, Question};
-pub use survey::{Connection, NodeAddress, OnlyHere, Remote, Survey, Surveyor, TopicLink, TopicRow};
+pub use policies::{ReplicationPolicies, ReplicationPolicy};
+pub use survey::{
+    Connection, NodeAddress, OnlyHere, Remote, Survey, Surveyor, TopicLink, TopicRow, Uncounted, Unknown,
+};
 pub use words::{count, size, span};

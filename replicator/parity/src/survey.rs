@@ -6,6 +6,7 @@
 //! **Invariants**
 //! - S1  sums are over all topics; only rows of topics, tenants and namespaces are left out, and their number is told.
 //! - S2  a way to another region is well only if it is connected, or not needed, and no topic stands still on it.
+//! - S3  a survey is healthy only if it covers every replicated topic.
 
 use crate::lag::{Lag, Ranking, Row};
 use crate::words::{count, span};
@@ -28,8 +29,36 @@ pub struct TopicLink {
     pub progress_ms: Option<u64>,
     /// It was deleted there on purpose: nothing waits for it.
     pub is_deleted_there: bool,
+    /// The replicas differ until an operator acts; `trouble` says how.
+    pub is_diverged: bool,
     /// Publishing to the topic waits for the region.
     pub holds: bool,
+}
+
+/// Why a survey has no links for a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Uncounted {
+    /// The node owns it and has not loaded it.
+    Unloaded,
+    /// No node owns it.
+    Unowned,
+    /// Its own policy keeps it in this region, although its namespace is replicated.
+    Unreplicated,
+}
+
+/// Replicated topics whose lag is not known.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Unknown {
+    pub unloaded: u64,
+    pub unowned: u64,
+    pub first: Option<String>,
+}
+
+impl Unknown {
+    pub fn topics(&self) -> u64 {
+        self.unloaded + self.unowned
+    }
 }
 
 /// How a region is connected.
@@ -75,6 +104,10 @@ pub struct Remote {
     /// Topics that are replicated there, and those of them that stand still.
     pub topics: u64,
     pub troubled: u64,
+    /// Those of the troubled topics that differ between the regions until an operator acts.
+    pub diverged: u64,
+    /// One troubled topic with its reason, even if `lagging_topics` has no room for it.
+    pub first_trouble: Option<String>,
     /// Topics that were deleted there and live on here.
     pub deleted_there: u64,
     pub last_progress_at: Option<u64>,
@@ -94,6 +127,8 @@ pub struct OnlyHere {
     pub lag: Lag,
     /// Namespaces that are replicated nowhere, on purpose: what they hold is not counted.
     pub unreplicated_namespaces: u64,
+    /// The same for topics of replicated namespaces.
+    pub unreplicated_topics: u64,
 }
 
 /// A node of the region that has a survey of its own.
@@ -115,6 +150,7 @@ pub struct Survey {
     pub taken_at: u64,
     pub regions: BTreeMap<String, Remote>,
     pub only_here: OnlyHere,
+    pub unknown: Unknown,
     /// The other nodes of the region, which serve other topics.
     pub other_nodes: Vec<NodeAddress>,
 }
@@ -132,13 +168,20 @@ pub struct Surveyor {
     now_ms: u64,
     topics_max: usize,
     regions: BTreeMap<String, Sums>,
-    only_here: Lag,
+    only_here: OnlyHere,
+    unknown: Unknown,
 }
 
 impl Surveyor {
     /// One that names the `topics_max` topics which are furthest behind, for each region.
     pub fn new(now_ms: u64, topics_max: usize) -> Self {
-        Self { now_ms, topics_max, regions: BTreeMap::new(), only_here: Lag::default() }
+        Self {
+            now_ms,
+            topics_max,
+            regions: BTreeMap::new(),
+            only_here: OnlyHere::default(),
+            unknown: Unknown::default(),
+        }
     }
 
     /// A region that is known here.
@@ -146,20 +189,34 @@ impl Surveyor {
         self.regions.entry(region.to_string()).or_default().remote.connection = connection;
     }
 
+    /// A topic that has no links to report.
+    pub fn add_uncounted(&mut self, topic: &TopicName, why: Uncounted) {
+        match why {
+            Uncounted::Unreplicated => return self.only_here.unreplicated_topics += 1,
+            Uncounted::Unloaded => self.unknown.unloaded += 1,
+            Uncounted::Unowned => self.unknown.unowned += 1,
+        }
+        self.unknown.first.get_or_insert_with(|| topic.to_string());
+    }
+
     /// A topic with all of its links.
     pub fn add_topic(&mut self, topic: &TopicName, links: Vec<TopicLink>) {
         // Each region has the beginning of what was published here: the one that is least behind lacks what all lack.
         let least = links.iter().filter(|link| !link.is_deleted_there).map(|link| link.lag).min_by_key(Lag::weight);
-        self.only_here.add(least.unwrap_or_default());
+        self.only_here.lag.add(least.or_else(|| Some(links.first()?.lag)).unwrap_or_default());
         for link in links {
             let sums = self.regions.entry(link.region.to_string()).or_default();
             let remote = &mut sums.remote;
-            if link.is_deleted_there {
-                remote.deleted_there += 1;
+            remote.deleted_there += u64::from(link.is_deleted_there);
+            if link.is_deleted_there && !link.is_diverged {
                 continue;
             }
             remote.topics += 1;
             remote.troubled += u64::from(link.trouble.is_some());
+            remote.diverged += u64::from(link.is_diverged);
+            if let Some(trouble) = &link.trouble {
+                remote.first_trouble.get_or_insert_with(|| format!("{topic}: {trouble}"));
+            }
             remote.last_progress_at = remote.last_progress_at.max(link.progress_ms);
             remote.lag.add(link.lag); // S1
             if link.holds {
@@ -195,7 +252,8 @@ impl Surveyor {
             region: region.to_string(),
             taken_at: now_ms,
             regions: regions.collect(),
-            only_here: OnlyHere { lag: self.only_here, unreplicated_namespaces },
+            only_here: OnlyHere { unreplicated_namespaces, ..self.only_here },
+            unknown: self.unknown,
             other_nodes,
         }
     }
@@ -219,11 +277,20 @@ impl Survey {
             mine.judge(&name, self.taken_at);
         }
         self.only_here.lag.add(other.only_here.lag);
+        self.unknown.unloaded += other.unknown.unloaded;
+        // Every node counts the topics without an owner.
+        self.unknown.unowned = self.unknown.unowned.max(other.unknown.unowned);
+        self.unknown.first = self.unknown.first.take().or(other.unknown.first);
     }
 
     /// Whether every way to another region is well.
     pub fn is_well(&self) -> bool {
-        self.regions.values().all(|remote| remote.is_well)
+        self.unknown.topics() == 0 && self.regions.values().all(|remote| remote.is_well) // S3
+    }
+
+    /// Whether `only_here` is everything that would be lost with this region.
+    pub fn is_complete(&self) -> bool {
+        self.unknown.topics() == 0 && self.regions.values().all(|remote| remote.troubled == 0)
     }
 }
 
@@ -237,6 +304,8 @@ impl Remote {
         self.lag.add(other.lag);
         self.topics += other.topics;
         self.troubled += other.troubled;
+        self.diverged += other.diverged;
+        self.first_trouble = self.first_trouble.take().or(other.first_trouble);
         self.deleted_there += other.deleted_there;
         self.held += other.held;
         self.first_held = self.first_held.take().or(other.first_held);
@@ -275,10 +344,16 @@ impl Remote {
                 (false, state, Some(advice))
             }
             (_, true, _) if self.troubled > 0 => {
-                let state = format!("{up}, but {} of {} not moving", self.troubled, count(self.topics, "topic"));
+                let how = match self.diverged {
+                    0 => "not moving",
+                    diverged if diverged == self.troubled => "diverged",
+                    _ => "not moving or diverged",
+                };
+                let state = format!("{up}, but {} of {} {how}", self.troubled, count(self.topics, "topic"));
                 let first =
                     self.lagging_topics.iter().find_map(|topic| Some((&topic.row.name, topic.trouble.as_ref()?)));
-                (false, state, first.map(|(topic, trouble)| format!("{topic}: {trouble}")))
+                let first = first.map(|(topic, trouble)| format!("{topic}: {trouble}"));
+                (false, state, first.or_else(|| self.first_trouble.clone()))
             }
             (_, true, _) if self.lag.is_none() => (true, format!("{up}, nothing waits"), None),
             (_, true, _) => (true, format!("{up}, on its way"), None),
@@ -292,111 +367,4 @@ impl Remote {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const NOW: u64 = 1_000_000;
-
-    fn region(name: &str) -> RegionName {
-        RegionName::parse(name).unwrap()
-    }
-
-    fn up() -> Connection {
-        let address = Some("quic://west:6660".to_owned());
-        Connection { is_up: true, since_ms: Some(1), address, is_needed: true, ..Connection::default() }
-    }
-
-    fn link(name: &str, messages: u64) -> TopicLink {
-        let lag = Lag { messages, bytes: messages * 10, age_ms: messages * 100 };
-        TopicLink {
-            region: region(name),
-            lag,
-            trouble: None,
-            progress_ms: Some(NOW - messages),
-            is_deleted_there: false,
-            holds: false,
-        }
-    }
-
-    fn topic(name: &str) -> TopicName {
-        TopicName::parse(&format!("persistent://{name}")).unwrap()
-    }
-
-    fn survey(topics: &[(&str, Vec<TopicLink>)], topics_max: usize) -> Survey {
-        let mut surveyor = Surveyor::new(NOW, topics_max);
-        surveyor.add_region(&region("west"), up());
-        topics.iter().for_each(|(name, links)| surveyor.add_topic(&topic(name), links.clone()));
-        surveyor.finish(&region("east"), 0, Vec::new())
-    }
-
-    #[test]
-    fn sums_are_over_all_topics_and_only_the_furthest_are_named() {
-        let topics: Vec<(String, u64)> = (0..100).map(|at| (format!("acme/n{}/t{at}", at % 2), at)).collect();
-        let topics: Vec<_> = topics.iter().map(|(name, lag)| (name.as_str(), vec![link("west", *lag)])).collect();
-        let survey = survey(&topics, 3);
-        let west = &survey.regions["west"];
-        assert_eq!((west.topics, west.lagging, west.lag.messages, west.lag.age_ms), (100, 99, 4950, 9900));
-        let named: Vec<u64> = west.lagging_topics.iter().map(|topic| topic.row.lag.messages).collect();
-        assert_eq!(named, [99, 98, 97]);
-        let spaces: Vec<_> = west.namespaces.rows.iter().map(|row| (row.name.as_str(), row.lag.messages)).collect();
-        assert_eq!(spaces, [("acme/n1", 2500), ("acme/n0", 2450)]);
-        assert_eq!((west.tenants.count, west.last_progress_at), (1, Some(NOW)));
-        assert!(survey.is_well(), "what moves is well: {}", west.state);
-    }
-
-    #[test]
-    fn only_what_no_other_region_has_would_be_lost() {
-        let links = [("acme/a/t", vec![link("west", 5), link("north", 2)]), ("acme/a/u", vec![link("west", 1)])];
-        assert_eq!(survey(&links, 9).only_here.lag, Lag { messages: 3, bytes: 30, age_ms: 200 });
-    }
-
-    #[test]
-    fn what_was_deleted_in_a_region_on_purpose_is_told_and_is_no_trouble() {
-        let gone = TopicLink { is_deleted_there: true, ..link("west", 0) };
-        let survey = survey(&[("acme/a/t", vec![gone, link("north", 2)]), ("acme/a/u", vec![link("west", 0)])], 9);
-        let west = &survey.regions["west"];
-        assert_eq!((west.topics, west.deleted_there, west.is_well), (1, 1, true));
-        assert_eq!(west.state, "connected, nothing waits; 1 topic deleted there on purpose");
-        assert_eq!(survey.only_here.lag.messages, 2, "the other region lacks them");
-    }
-
-    #[test]
-    fn nodes_add_up_to_their_region() {
-        let all = [
-            ("acme/a/t", vec![link("west", 5)]),
-            ("acme/b/u", vec![link("west", 7)]),
-            ("b/b/v", vec![link("west", 6)]),
-        ];
-        let mut first = survey(&all[..1], 2);
-        first.add(survey(&all[1..], 2), 2);
-        assert_eq!(first, survey(&all, 2));
-    }
-
-    #[test]
-    fn what_is_not_well_is_named_with_what_to_do() {
-        let judged = |connection: Connection, trouble: Option<&str>| {
-            let mut surveyor = Surveyor::new(NOW, 9);
-            surveyor.add_region(&region("west"), connection);
-            let link = TopicLink { trouble: trouble.map(str::to_owned), ..link("west", 1) };
-            surveyor.add_topic(&topic("acme/a/t"), vec![link]);
-            let survey = surveyor.finish(&region("east"), 0, Vec::new());
-            let west = survey.regions["west"].clone();
-            assert!(!survey.is_well() && !west.is_well);
-            (west.state, west.advice.unwrap())
-        };
-        let reason = Some("timed out".to_owned());
-        let down = Connection { is_up: false, since_ms: Some(NOW - 12_000), reason, ..up() };
-        let (state, advice) = judged(down.clone(), None);
-        assert_eq!(state, "not connected for 12 s: timed out");
-        assert!(advice.contains("quic://west:6660"), "{advice}");
-        let (state, _) = judged(Connection { since_ms: None, reason: None, ..down.clone() }, None);
-        assert_eq!(state, "not connected since this node started");
-        let far = Connection { by: vec!["north".to_owned()], ..up() };
-        assert_eq!(judged(far, Some("full")).0, "reached by way of north, but 1 of 1 topic not moving");
-        let (_, advice) = judged(Connection { address: None, ..down }, None);
-        assert!(advice.contains("--replicator-url"), "{advice}");
-        let (state, advice) = judged(up(), Some("the remote region refuses the topic"));
-        assert_eq!(state, "connected, but 1 of 1 topic not moving");
-        assert_eq!(advice, "persistent://acme/a/t: the remote region refuses the topic");
-    }
-}
+mod tests;

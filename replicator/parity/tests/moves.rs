@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use base::{Mono, Now, RegionId, RegionName};
-use parity::{Answer, Behind, Drain, Heard, HeardTopic, Kind, Move, MoveAsk, Obstacle, Outcome, Place};
+use parity::{Answer, Behind, Blocked, Drain, Heard, HeardTopic, Kind, Move, MoveAsk, Obstacle, Outcome, Place};
 use parity::{Plan, Question};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -180,6 +180,38 @@ fn refused(outcome: Outcome) -> Obstacle {
         }
         other => panic!("not refused: {other:?}"),
     }
+}
+
+fn block(world: &mut World, to: &str) {
+    let blocked = Blocked { topics: 1, first: "t: terminated".to_owned() };
+    world.region("east").drain.blocked.insert(name(to), blocked);
+}
+
+#[test]
+fn a_diverged_topic_refuses_planned_moves_to_that_region_before_clients_pause() {
+    let mut world = World::new(Some("east"));
+    block(&mut world, "west");
+    for kind in [Kind::Switchover, Kind::Failback] {
+        assert!(matches!(refused(world.run("ann", plan(kind, "west"))), Obstacle::Diverged { topics: 1, .. }));
+        let dry = world.run("ann", Plan { is_dry: true, ..plan(kind, "west") });
+        let Outcome::Would { obstacles, .. } = dry else { panic!("{dry:?}") };
+        assert!(matches!(obstacles[..], [Obstacle::Diverged { .. }]), "{obstacles:?}");
+    }
+    assert!(world.deeds.is_empty(), "{:?}", world.deeds);
+    assert!(matches!(world.run("ann", plan(Kind::Switchover, "north")), Outcome::Moved { .. }));
+}
+
+#[test]
+fn a_divergence_found_while_draining_restores_the_old_primary() {
+    let mut world = World::new(Some("east"));
+    let mut moving = Move::new(world.now, plan(Kind::Switchover, "west"), world.places());
+    world.step("ann", &mut moving, |_| false);
+    block(&mut world, "west");
+    while moving.outcome().is_none() {
+        world.step("ann", &mut moving, |_| false);
+    }
+    assert!(matches!(moving.outcome(), Some(Outcome::Refused(Obstacle::Diverged { .. }))), "{moving:?}");
+    assert_eq!(world.deeds, ["ann east Leaving east", "ann east Settled east"]);
 }
 
 #[test]

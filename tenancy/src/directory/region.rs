@@ -3,7 +3,7 @@
 use super::{Change, Directory};
 use crate::resource_group::ResourceGroup;
 use crate::settings::RegionSetting;
-use base::{NamespaceName, TenantName};
+use base::{Domain, NamespaceName, TenantName, TopicName};
 use std::ops::Bound;
 
 impl Directory {
@@ -59,6 +59,18 @@ impl Directory {
     pub fn tenants_after(&self, after: Option<&TenantName>) -> impl Iterator<Item = &TenantName> + use<'_> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         self.tenants.range((from, Bound::Unbounded)).map(|(name, _)| name)
+    }
+
+    /// Persistent topics of the namespace that have policies of their own, sorted, those after `after`.
+    pub fn topics_with_policies<'a>(
+        &'a self,
+        namespace: &'a NamespaceName,
+        after: &str,
+    ) -> impl Iterator<Item = TopicName> + use<'a> {
+        let from = Bound::Excluded((Domain::Persistent, Box::from(after)));
+        let all = self.topics.get(namespace).map(|topics| topics.policies.range((from, Bound::Unbounded)));
+        let persistent = all.into_iter().flatten().take_while(|((domain, _), _)| *domain == Domain::Persistent);
+        persistent.filter_map(|((domain, local), _)| TopicName::new(*domain, namespace.clone(), local).ok())
     }
 
     /// Whether a topic of the namespace has policies of its own.

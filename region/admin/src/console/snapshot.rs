@@ -12,7 +12,7 @@
 use crate::step::{Context, Next, Step, Then};
 use crate::topics::unexpected;
 use base::{Mono, NamespaceName, OwnerId, SubscriptionName, TenantName, TopicName};
-use broker::admin_command::{AdminCommand, AdminReply, LagScope};
+use broker::admin_command::{AdminCommand, AdminReply};
 use broker::stats::TopicFigures;
 use parity::TopicLink;
 use serde::Serialize;
@@ -201,17 +201,11 @@ impl Taking {
                     None => self.take(context, Stage::Tenants),
                 }
             }),
-            Stage::Links(after) => {
-                Step::command(AdminCommand::Lags { after, scope: LagScope::Region }, move |context, reply| {
-                    let AdminReply::Lags { list, last } = reply else { return Err(unexpected()) };
-                    self.links.push(list);
-                    if last.is_some() {
-                        self.after_others(Stage::Links(last))
-                    } else {
-                        self.take(context, Stage::Tenants)
-                    }
-                })
-            }
+            Stage::Links(after) => Step::command(AdminCommand::Lags { after }, move |context, reply| {
+                let AdminReply::Lags { list, last } = reply else { return Err(unexpected()) };
+                self.links.push(list);
+                if last.is_some() { self.after_others(Stage::Links(last)) } else { self.take(context, Stage::Tenants) }
+            }),
             Stage::Tenants if self.add_tenants(context) == PORTION_TENANTS => self.after_others(Stage::Tenants),
             Stage::Tenants => self.keep(context),
         }

@@ -99,6 +99,7 @@ pub(super) const GEO: &[Route] = rows! { "admin/v2/meridian/geo";
     Get "/homes/:tenant/:namespace" (Namespace ReadNamespacePolicies) homes::get;
     Post "/homes/:tenant/:namespace" (Namespace WriteNamespacePolicies) homes::change;
     Get "/deleted/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::deleted;
+    Get "/policies/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::policies;
     Get "/drain/:tenant/:namespace" (Namespace ReadNamespacePolicies) leaving::drain;
     Get "/heard/:tenant/:namespace" (Namespace ReadNamespacePolicies) leaving::heard;
     Post "/digest/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) geo::digest;

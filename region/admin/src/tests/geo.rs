@@ -125,3 +125,39 @@ fn what_is_deleted_here_is_told_and_comes_back_as_other_regions_have_it() {
     bed.ok(Put, "/admin/v2/namespaces/acme/orders", "");
     assert_eq!(version(&bed), before + 1, "it is newer than what other regions have of the one before");
 }
+
+#[test]
+fn a_topic_that_is_not_loaded_is_reported_as_unknown() {
+    let mut bed = bed();
+    bed.ok(Put, "/admin/v2/persistent/acme/orders/t/unload", "");
+    let unknown = json!({ "unloaded": 1, "unowned": 0, "first": "persistent://acme/orders/t" });
+    assert_eq!(bed.get(STATUS)["unknown"], unknown);
+    assert_eq!(bed.get(&format!("{STATUS}/globex"))["unknown"]["unloaded"], json!(0));
+}
+
+#[test]
+fn policies_list_the_topics_that_differ_from_their_namespace() {
+    let mut bed = bed();
+    let path = "/admin/v2/meridian/geo/policies/acme/orders";
+    bed.ok(Post, "/admin/v2/persistent/acme/orders/t/maxProducers", "5");
+    let namespace = json!({ "regions": ["east", "west"], "geoDurability": { "mode": "async" } });
+    assert_eq!(bed.get(path), json!({ "namespace": namespace, "topics": {} }));
+    bed.ok(Post, "/admin/v2/persistent/acme/orders/t/replication", r#"["east"]"#);
+    assert_eq!(bed.get(path)["topics"]["persistent://acme/orders/t"]["regions"], json!(["east"]));
+    assert_eq!(bed.get(&format!("{path}?after=t"))["topics"], json!({}));
+}
+
+#[test]
+fn of_two_kinds_under_one_name_the_plain_topic_blocks_a_move_and_can_be_deleted_alone() {
+    let mut bed = bed();
+    let (path, drain) = ("/admin/v2/persistent/acme/orders/t", "/admin/v2/meridian/geo/drain/acme/orders");
+    bed.ok(Post, &format!("{path}/maxProducers"), "5");
+    let topic = base::TopicName::parse("acme/orders/t").unwrap();
+    bed.put(tenancy::keys::partitioned_key(&topic), r#"{"partitions":2}"#.into());
+    assert_eq!(bed.get(drain)["blocked"]["west"]["topics"], json!(1));
+    bed.ok(Delete, &format!("{path}?force=true"), "");
+    assert_eq!(bed.get(drain)["blocked"], json!({}));
+    assert_eq!(bed.get(&format!("{path}/partitions"))["partitions"], json!(2));
+    assert_eq!(bed.get(&format!("{path}/maxProducers")), json!(5));
+    assert_eq!(bed.refused(Delete, path, "").0, 409);
+}

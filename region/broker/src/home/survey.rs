@@ -3,7 +3,7 @@
 //! **Not here**  Sums over topics and words (`admin`).
 
 use crate::admin_command::{TopicDrain, TopicHeard};
-use crate::topic::{Topic, TopicEnv};
+use crate::topic::{Topic, TopicEnv, divergence};
 use base::RegionName;
 
 impl Topic {
@@ -17,6 +17,7 @@ impl Topic {
             unacked: replicated.map(|sub| sub.unacked(&self.ledger)).sum(),
             behind: behind.collect(),
             untold: self.untold(env),
+            blockers: divergence::move_blockers(self, env.now, env.core),
         }
     }
 

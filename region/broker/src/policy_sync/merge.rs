@@ -5,6 +5,7 @@
 use crate::core::Core;
 use crate::home;
 use base::{NamespaceName, RegionName, TenantName, TopicName};
+use parity::Divergence;
 use serde::Serialize;
 use tenancy::keys::Key;
 use tenancy::{PartitionedRecord, PolicyRecord, TenantInfo, TopicPolicyRecord};
@@ -30,6 +31,7 @@ pub(super) fn is_deleted(key: &Key, core: &Core) -> bool {
         Key::Namespace(name) => {
             directory.deleted().namespace(name).is_some() && directory.namespace_record(name).is_none()
         }
+        Key::Partitioned(topic) if !directory.deleted().was_partitioned(topic) => false,
         Key::TopicPolicies(topic) | Key::Partitioned(topic) => {
             directory.deleted().covers(topic) && !directory.has_topic(topic) && directory.partitions(topic).is_none()
         }
@@ -43,7 +45,9 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &Core) -> 
         Key::Tenant(name) => merge_tenant(from, name, value, core),
         Key::Namespace(namespace) => merge_namespace(from, namespace, value, core),
         Key::TopicPolicies(topic) if is_shared(topic.namespace(), from, core) => merge_topic(topic, value, core),
-        Key::Partitioned(topic) if is_shared(topic.namespace(), from, core) => merge_partitions(topic, value, core),
+        Key::Partitioned(topic) if is_shared(topic.namespace(), from, core) || is_topic_shared(topic, from, core) => {
+            merge_partitions(from, topic, value, core)
+        }
         Key::Home(namespace) if is_shared(namespace, from, core) => {
             home::merge(core.directory.home(namespace), value, core)
         }
@@ -96,10 +100,10 @@ fn merge_topic(topic: &TopicName, value: &[u8], core: &Core) -> Merged {
 }
 
 /// Partitions are only ever added, so the larger number holds.
-fn merge_partitions(topic: &TopicName, value: &[u8], core: &Core) -> Merged {
+fn merge_partitions(from: &RegionName, topic: &TopicName, value: &[u8], core: &Core) -> Merged {
     let theirs: PartitionedRecord = serde_json::from_slice(value).map_err(text_of)?;
     if core.directory.has_topic(topic) {
-        return Err("a topic of this name that is not partitioned exists here; delete one of the two".to_owned());
+        return Err(Divergence::Partitioning { partitioned: from, plain: &core.options.region_name }.explain(topic));
     }
     let ours = core.directory.partitioned(topic);
     if ours.is_some_and(|ours| ours.partitions >= theirs.partitions) {

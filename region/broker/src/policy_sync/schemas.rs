@@ -17,7 +17,7 @@ use bytes::Bytes;
 use tenancy::keys::Key;
 use wire::region::RegionFrame;
 
-fn send(topic: &TopicName, stored: &StoredSchema, to: &RegionName, core: &Core, out: &mut Outbox) {
+pub(super) fn send(topic: &TopicName, stored: &StoredSchema, to: &RegionName, core: &Core, out: &mut Outbox) {
     let (key, version, writer) =
         (Key::Schema(topic.clone(), stored.version).text(), stored.version, core.options.region);
     let value = Some(encode(&stored.schema, stored.registered_ms));

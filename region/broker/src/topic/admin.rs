@@ -345,6 +345,7 @@ impl Topic {
         for sub in subs {
             self.with_sub(sub, env, |sub, sub_env| sub.handle_terminated(sub_env));
         }
+        super::replicas::report_state(self, |_| true, env.out);
     }
 
     fn admin_delete(&mut self, id: AdminId, force: Force, env: &mut TopicEnv<'_>) {
@@ -372,7 +373,10 @@ impl Topic {
         }
         // The mark comes first: nobody sees the topic gone without it.
         let mut more = env.core.mark_topic(env.now, &self.name, None);
-        more.push(Write::Delete { key: tenancy::keys::topic_policies_key(&self.name) });
+        // A partitioned topic of the same name keeps the policies.
+        if env.core.directory.partitions(&self.name).is_none() {
+            more.push(Write::Delete { key: tenancy::keys::topic_policies_key(&self.name) });
+        }
         let mut writes = self.admin.inactive.clone().unwrap_or(more);
         writes.extend(self.end_of_mark());
         let (id, request) = self.record.delete(writes);

@@ -9,7 +9,7 @@
 use crate::core::Core;
 use crate::outbox::Note;
 use crate::topic::links::{send, send_all};
-use crate::topic::{Topic, TopicEnv};
+use crate::topic::{Topic, TopicEnv, replicas};
 use base::{Effects, EntryData, Position, RegionId, RegionName};
 use link::{EntryVerdict, LinkReceiver, ReceiverOptions};
 use wire::region::RegionFrame;
@@ -49,6 +49,7 @@ impl Topic {
         self.links.incoming.insert(key, receiver);
         env.out.note(Note::LinkAccepted { slot: self.slot, from: from.clone(), link: link::link_number(number) });
         send_all(env.out, &from, fx);
+        replicas::report_state(self, |region| *region == from, env.out);
         self.note_wanted(&from, env);
     }
 
@@ -64,7 +65,8 @@ impl Topic {
     ) {
         let Some(key) = self.links.incoming_by(from, link) else { return self.refuse_attempt(from, link, env) };
         let Some(mut receiver) = self.links.incoming.remove(&key) else { return };
-        if self.is_ready() && self.terminated.is_none() {
+        // Termination stops producers only, but it is stored only once no append is in flight.
+        if self.is_ready() && (self.terminated.is_none() || self.is_terminated_durably()) {
             let mut fx = Effects::new();
             let verdict = receiver.handle_entry(env.now, &self.log.origins, previous, position, &data, &mut fx);
             if verdict == EntryVerdict::Store {

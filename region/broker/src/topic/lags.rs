@@ -28,6 +28,7 @@ impl Topic {
                 trouble: None,
                 progress_ms: None,
                 is_deleted_there: false,
+                is_diverged: false,
                 holds,
             };
         };
@@ -39,7 +40,15 @@ impl Topic {
         };
         let lag = Lag { messages: behind.messages, bytes, age_ms: behind.oldest_ms };
         let progress_ms = sender.times().acked_ms;
-        TopicLink { region: region.clone(), lag, trouble, progress_ms, is_deleted_there: false, holds }
+        TopicLink {
+            region: region.clone(),
+            lag,
+            trouble,
+            progress_ms,
+            is_deleted_there: false,
+            is_diverged: false,
+            holds,
+        }
     }
 }
 

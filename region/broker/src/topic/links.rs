@@ -21,9 +21,11 @@ use crate::core::Core;
 use crate::env::SubId;
 use crate::io::BrokerEffect;
 use crate::outbox::{Note, Outbox};
+use crate::rare::Rare;
 use crate::topic::call::TopicCall;
 use crate::topic::carried::CarriedLinks;
 use crate::topic::publish::regions::{FILLING, filling};
+use crate::topic::replicas::Replicas;
 use crate::topic::unwanted::Unwanted;
 use crate::topic::{Topic, TopicEnv};
 use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
@@ -89,6 +91,7 @@ pub(crate) struct Links {
     /// What the topic sends keeps one order, whichever region it goes to: on the first part of the way it may be the same connection.
     group: u64,
     pub unwanted: Unwanted,
+    pub replicas: Rare<Replicas>,
 }
 
 impl Links {

@@ -4,7 +4,7 @@
 //! - I1  one write is under way at a time; what is changed meanwhile goes into the next.
 //! - I2  a waiter hears of its change only after the write that holds it was committed.
 
-use base::{OwnerId, Position, RequestId};
+use base::{OwnerId, Position, RegionName, RequestId};
 use bytes::Bytes;
 use managed::Birth;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
@@ -32,6 +32,16 @@ pub(crate) struct TopicRecord {
     /// The highest range of message ids in use by consumers that move between regions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id_claim: Option<Box<cursors::IdClaim>>,
+    /// Boxed, because few topics have one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub predecessor: Option<Box<Predecessor>>,
+}
+
+/// What other regions received from a deleted topic of the same name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Predecessor {
+    pub last_entries: BTreeMap<RegionName, Position>,
 }
 
 impl TopicRecord {

@@ -58,6 +58,7 @@ impl Unwanted {
             trouble: None,
             progress_ms: None,
             is_deleted_there: true,
+            is_diverged: false,
             holds: false,
         })
     }

@@ -92,7 +92,8 @@ impl Rounds {
         }
     }
 
-    fn begin_by(&mut self, at: Mono) {
+    /// Starts the next round no later than `at`.
+    pub(crate) fn begin_by(&mut self, at: Mono) {
         self.next = earliest(self.next, Some(at));
     }
 }

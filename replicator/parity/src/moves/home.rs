@@ -1,5 +1,6 @@
 //! What regions tell of a namespace beside the record of its home.
 
+use super::Obstacle;
 use base::{Position, RegionName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -10,6 +11,15 @@ use std::collections::BTreeMap;
 pub struct Behind {
     pub messages: u64,
     pub bytes: u64,
+}
+
+/// Topics that forbid a planned move to a region.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Blocked {
+    pub topics: u64,
+    /// The first of them, with the reason and the remedy.
+    pub first: String,
 }
 
 /// What stands between a namespace and its leaving a region.
@@ -25,6 +35,8 @@ pub struct Drain {
     pub behind: BTreeMap<RegionName, Behind>,
     /// Subscriptions of whose acknowledgements the other region lacks some.
     pub untold: u64,
+    /// By target region. Waiting does not resolve these.
+    pub blocked: BTreeMap<RegionName, Blocked>,
     pub drained: bool,
     /// In words, some of them.
     pub waits_for: Vec<String>,
@@ -34,6 +46,12 @@ impl Drain {
     /// What `region` lacks.
     pub fn behind(&self, region: &RegionName) -> Behind {
         self.behind.get(region).copied().unwrap_or_default()
+    }
+
+    /// Why `to` must not become primary, however long the move waits.
+    pub fn divergence(&self, to: &RegionName) -> Option<Obstacle> {
+        let Blocked { topics, first } = self.blocked.get(to)?.clone();
+        Some(Obstacle::Diverged { to: to.clone(), topics, first })
     }
 }
 

@@ -68,14 +68,15 @@ impl Move {
             messages: behind.messages,
             untold: drain.untold,
         };
+        let obstacle = drain.divergence(&to).or_else(|| lags.then(undrained));
         if self.plan.is_dry {
-            let obstacles = if lags { vec![undrained()] } else { Vec::new() };
+            let obstacles = obstacle.into_iter().collect();
             let steps = self.steps_of_leaving(&home, drain);
             let (from, missing) = (Some(home), Vec::new());
             return self.end(Outcome::Would { from, steps, obstacles, missing });
         }
-        if lags {
-            return self.end(Outcome::Refused(undrained()));
+        if let Some(obstacle) = obstacle {
+            return self.end(Outcome::Refused(obstacle));
         }
         self.paused_since = Some(now.mono);
         self.stage = if self.best.home.is_none() { Stage::Claiming(home) } else { Stage::Leaving(home) };
@@ -103,6 +104,12 @@ impl Move {
     /// What is under way while nobody is served.
     pub(super) fn take_drain(&mut self, now: Now, home: RegionName, drain: &Drain) {
         let to = self.plan.to.clone();
+        // A topic that the first look had to load may have heard from the other region only since.
+        if let Some(obstacle) = drain.divergence(&to) {
+            self.ask_at_once();
+            self.stage = Stage::Returning(home, obstacle);
+            return;
+        }
         // Where everybody may publish messages flow on: what comes later is delivered in the new home.
         let flows = self.best.publishers == Publishers::Everywhere;
         let messages = if flows { 0 } else { drain.behind(&to).messages };

@@ -17,7 +17,7 @@ mod plan;
 mod returning;
 mod taking;
 
-pub use home::{Behind, Drain, Heard, HeardTopic};
+pub use home::{Behind, Blocked, Drain, Heard, HeardTopic};
 pub use mover::{Answer, Ask, Move, Question};
 pub use obstacle::Obstacle;
 pub use outcome::{Missing, Outcome, Progress};

@@ -24,6 +24,8 @@ pub enum Obstacle {
     Unacked { home: RegionName, unacked: u64, waits_for: Vec<String> },
     /// The other region does not have everything in time.
     Undrained { home: RegionName, to: RegionName, messages: u64, untold: u64 },
+    /// Topics differ between the regions until an operator acts.
+    Diverged { to: RegionName, topics: u64, first: String },
     /// The regions do not hold the same.
     Unequal { what: String },
     /// A region refused, in its words.
@@ -71,6 +73,9 @@ impl Obstacle {
                 format!(
                     "see what lags with `meridian geo status`, asked in {home}, and run this again when it has caught up"
                 )
+            }
+            Self::Diverged { .. } => {
+                "apply that remedy, then run this again; `meridian geo status` lists diverged topics".to_owned()
             }
             Self::Unequal { .. } => {
                 "see `meridian geo verify` for all differences and what to do about each".to_owned()
@@ -129,6 +134,9 @@ impl fmt::Display for Obstacle {
                 count(*messages, "message"),
                 super::leaving::told(*untold)
             ),
+            Self::Diverged { to, topics, first } => {
+                write!(f, "{} would not be the same in region {to}, first {first}", count(*topics, "topic"))
+            }
             Self::Unequal { what } => write!(f, "the regions do not hold the same: {what}"),
             Self::Refused { region, why } => write!(f, "region {region} says: {why}"),
         }

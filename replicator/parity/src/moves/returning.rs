@@ -23,6 +23,7 @@ impl Move {
             }
         }
         let waits = self.unsent(&drains);
+        let obstacle = drains.get(&self.source()).and_then(|drain| drain.divergence(&self.plan.to));
         if self.plan.is_dry {
             let to = &self.plan.to;
             let mut steps = vec![match waits.is_empty() {
@@ -34,8 +35,11 @@ impl Move {
                 true => format!("region {to} is the home already: nothing moves"),
                 false => format!("switch over from {} to {to}: see `meridian geo switchover --dry-run`", self.source()),
             });
-            let (from, obstacles, missing) = (self.best.home.clone(), Vec::new(), Vec::new());
+            let (from, obstacles, missing) = (self.best.home.clone(), obstacle.into_iter().collect(), Vec::new());
             return self.end(Outcome::Would { from, steps, obstacles, missing });
+        }
+        if let Some(obstacle) = obstacle {
+            return self.end(Outcome::Refused(obstacle));
         }
         self.waits_for = waits.join("; ");
         if waits.is_empty() {

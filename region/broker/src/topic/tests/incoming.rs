@@ -129,15 +129,16 @@ fn a_region_that_a_namespace_does_not_replicate_with_is_refused_for_now() {
 }
 
 #[test]
-fn a_topic_that_closes_ends_the_link_and_a_terminated_one_takes_no_entry() {
+fn a_topic_that_closes_ends_the_link_and_a_terminated_one_still_takes_entries() {
     let mut bed = bed();
     to_west(&mut bed);
     opened(&mut bed);
     bed.ask(TopicOp::Terminate);
+    told(&mut bed);
     entry(&mut bed, -1, 0);
-    assert!(told(&mut bed).is_empty());
+    assert_eq!(told(&mut bed), ["stored 0"]);
     bed.ask(TopicOp::Unload);
     let told = told(&mut bed);
     assert!(told.iter().any(|words| words.starts_with("refused, retry true: the topic is unloaded")), "{told:?}");
-    assert_eq!(read(&mut bed), ["end of topic 1"]);
+    assert_eq!(read(&mut bed), ["message 1 at 0 w0 from west"]);
 }

@@ -7,6 +7,7 @@ mod compaction;
 mod deduplication;
 mod delete;
 mod dispatch;
+mod divergence;
 mod everywhere;
 mod generations;
 mod gone;

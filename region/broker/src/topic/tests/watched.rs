@@ -1,7 +1,7 @@
 //! What operators see of a topic on its way to another region, and proofs of what its log holds.
 
 use super::regions::{bed, from_west, to_west, west};
-use crate::admin_command::{AdminCommand, AdminReply, LagScope, TopicOp};
+use crate::admin_command::{AdminCommand, AdminReply, TopicOp};
 use crate::bed::Bed;
 use crate::io::{BrokerInput, RegionEvent};
 use base::{Position, RegionId, RegionName};
@@ -11,7 +11,7 @@ use wire::pulsar::MessageMetadata;
 use wire::region::RegionFrame;
 
 fn link(bed: &mut Bed) -> TopicLink {
-    let replies = bed.command(AdminCommand::Lags { after: None, scope: LagScope::Region });
+    let replies = bed.command(AdminCommand::Lags { after: None });
     let [AdminReply::Lags { list, last: None }] = &replies[..] else { panic!("{replies:?}") };
     let [(_, links)] = &list[..] else { panic!("{list:?}") };
     links[0].clone()

@@ -1,0 +1,92 @@
+//! States in which a topic differs between two regions and does not converge without an operator.
+//!
+//! **What**  Each state has one description and one remedy that keeps the data. `geo status`, `geo verify` and planned moves print
+//! the same text.
+//!
+//! **Not here**  Detecting these states (`broker`).
+
+use base::{RegionName, TopicName};
+use std::fmt;
+
+/// How a topic differs between two regions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Divergence<'a> {
+    /// The name is a partitioned topic in one region and a non-partitioned topic in the other.
+    Partitioning { partitioned: &'a RegionName, plain: &'a RegionName },
+    /// One region has both a partitioned and a non-partitioned topic of this name.
+    BothKinds { region: &'a RegionName },
+    /// Only one region has terminated the topic.
+    Termination { terminated: &'a RegionName, open: &'a RegionName },
+    /// One region deleted the topic, and the other still has messages in it.
+    Deleted { deleted: &'a RegionName, kept: &'a RegionName },
+    /// One region deleted the topic and created it again, and the other still has messages published before that.
+    Recreated { recreated: &'a RegionName, kept: &'a RegionName },
+    /// The topic's own replication policy leaves out a region of its namespace.
+    Excluded { excluded: &'a RegionName, kept: &'a RegionName },
+}
+
+impl Divergence<'_> {
+    /// What the operator can do without losing messages.
+    pub fn remedy(&self, topic: &TopicName) -> String {
+        let topic = topic.partitioned();
+        match self {
+            Self::Partitioning { plain, .. } => format!(
+                "in region {plain}, stop the topic's clients, read its messages (or save them with `meridian backup`), and run \
+                 `meridian admin topics delete {topic} --force`; the partitions and their messages then arrive there"
+            ),
+            Self::BothKinds { region } => format!(
+                "read the non-partitioned topic in the region that created it, then run `meridian admin topics delete {topic} \
+                 --force` there and in region {region}; the partitions are kept"
+            ),
+            Self::Termination { open, .. } => {
+                format!("terminate it in region {open} too; messages published until then still reach every region")
+            }
+            Self::Deleted { deleted, kept } => format!(
+                "create it in region {deleted} again (if partitioned, also run `meridian admin topics create-missed-partitions \
+                 {topic}`), and region {kept} sends its messages; if they are not needed, delete it in region {kept} too"
+            ),
+            Self::Recreated { kept, .. } => format!(
+                "consume them in region {kept} or save them with `meridian backup`; if retention keeps them, delete the topic in \
+                 region {kept} afterwards and create it again"
+            ),
+            Self::Excluded { excluded, .. } => format!(
+                "add {excluded} with `meridian admin topics set-replication-clusters {topic}`, or consume the messages first"
+            ),
+        }
+    }
+
+    /// The description followed by the remedy.
+    pub fn explain(&self, topic: &TopicName) -> String {
+        format!("{self}: {}", self.remedy(topic))
+    }
+}
+
+impl fmt::Display for Divergence<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Partitioning { partitioned, plain } => {
+                write!(f, "it is partitioned in region {partitioned} and non-partitioned in region {plain}")
+            }
+            Self::BothKinds { region } => {
+                write!(f, "region {region} has both a partitioned and a non-partitioned topic of this name")
+            }
+            Self::Termination { terminated, open } => {
+                write!(f, "it is terminated in region {terminated} and accepts producers in region {open}")
+            }
+            Self::Deleted { deleted, kept } => {
+                write!(f, "it was deleted in region {deleted} and still has messages in region {kept}")
+            }
+            Self::Recreated { recreated, kept } => write!(
+                f,
+                "it was deleted and created again in region {recreated}, and region {kept} still has messages that {recreated} \
+                 published before"
+            ),
+            Self::Excluded { excluded, kept } => {
+                write!(
+                    f,
+                    "it has messages in region {kept}, and its own policy does not replicate it to region {excluded}"
+                )
+            }
+        }
+    }
+}
