@@ -236,6 +236,18 @@ pub struct LogChanged {
     pub step: u64,
 }
 
+/// What happened to the topic that is deleted and created again.
+#[derive(Clone, Debug, Default)]
+pub struct Recreated {
+    pub topic: String,
+    /// The ledgers that were deleted with it, in any region.
+    pub deleted_ledgers: BTreeSet<base::LedgerId>,
+    /// The regions that did not have the topic when the status was requested; `None` until then.
+    pub absent: Option<BTreeSet<usize>>,
+    /// The regions whose status was not healthy then.
+    pub unhealthy: BTreeSet<usize>,
+}
+
 /// Everything that clients saw in a run, which server opened which topic when, and what became of owners and logs in the
 /// metadata of regions with several nodes.
 #[derive(Clone, Debug, Default)]
@@ -256,6 +268,7 @@ pub struct History {
     pub released: Vec<Released>,
     pub ended: Vec<Ended>,
     pub seeks: Vec<Seek>,
+    pub recreated: Option<Recreated>,
     pub moved: Vec<Moved>,
     /// Acknowledgements of the subscriptions that move, in worlds that may lose a region.
     pub ack_sent: Vec<AckSent>,

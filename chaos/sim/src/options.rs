@@ -73,6 +73,8 @@ pub struct Options {
     pub nacks: u64,
     /// Shared consumers acknowledge batches message by message.
     pub partial_acks: bool,
+    /// Times that an extra topic is deleted while its producers create it again (`world::recreation`).
+    pub topic_deletions: u64,
     /// Seeks of the subscription that seeks.
     pub seeks: u64,
     /// Times that a replicated subscription of each topic is deleted and created again.
@@ -159,6 +161,7 @@ impl Options {
             partial_acks: rng.percent(60),
             seeks: rng.below(4),
             recreations: 0,
+            topic_deletions: 0,
             clocks: Clocks::of_seed(seed, 2),
             cluster: ClusterOptions::default(),
             geo: GeoOptions::default(),
@@ -264,6 +267,13 @@ impl Options {
         Self { recreations: rng.range(1, 6), quota: None, messages: base.messages.min(40), ..base }
     }
 
+    /// The options of a seed for a topic that is deleted and created again, on one node or on three.
+    pub fn of_recreate_seed(seed: u64) -> Self {
+        let mut rng = Rng::new(seed).fork("recreate options");
+        let base = if rng.percent(50) { Self::of_seed(seed) } else { Self::of_cluster_seed(seed) };
+        Self { topic_deletions: rng.range(1, 4), topics: 1, messages: 10, quota: None, late_topic: false, ..base }
+    }
+
     /// The tenant of a topic.
     pub(crate) fn tenant_of(&self, topic: u64) -> &'static str {
         if self.shared_window.is_some() && topic % 2 == 1 { OTHER_TENANT } else { NAMESPACE.0 }
@@ -346,6 +356,9 @@ impl fmt::Display for Options {
         }
         if self.recreations > 0 {
             write!(f, " recreations={}", self.recreations)?;
+        }
+        if self.topic_deletions > 0 {
+            write!(f, " topic-deletions={}", self.topic_deletions)?;
         }
         if self.regions > 2 {
             write!(f, " regions={} {}", self.regions, self.geo)?;

@@ -32,13 +32,15 @@ const RESETS_SHARE: u64 = 4;
 const HOMES_SHARE: u64 = 2;
 /// A campaign plays one world with recreated subscriptions for so many plain ones.
 const RESUBSCRIBE_SHARE: u64 = 20;
+/// A campaign plays one world with a deleted topic for so many of two regions.
+const RECREATE_SHARE: u64 = 20;
 /// Cluster seeds between two questions whether there is time for more.
 const STEP_SEEDS: u64 = 500;
 
 const USAGE: &str = "usage: sim run --seed N [--trace] [--bug B] [--true-clocks] | \
     sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J] | \
-    sim cluster|takeover|reset|geo|home|recovery --seed N [--trace] [--bug B] [--true-clocks] | \
-    sim cluster|takeover|reset|geo|home|recovery --seeds N [--start S] [--jobs J] | \
+    sim cluster|takeover|reset|geo|home|recovery|recreate --seed N [--trace] [--bug B] [--true-clocks] | \
+    sim cluster|takeover|reset|geo|home|recovery|recreate --seeds N [--start S] [--jobs J] | \
     sim geo … [--regions R] [--shape mesh|ring|chain|star] | \
     sim ledger --seeds N [--start S] | sim meta --seeds N | sim bugs [--seeds N] [--bug PART_OF_NAME]";
 
@@ -66,6 +68,7 @@ fn report(verdict: &Verdict) -> bool {
             _ if verdict.options.geo.recovery.is_some() => "recovery",
             _ if verdict.options.recreations > 0 => "resubscribe",
             _ if verdict.options.geo.home.has_home() => "home",
+            _ if verdict.options.topic_deletions > 0 => "recreate",
             _ if verdict.options.regions > 2 => "geo",
             Some(_) if verdict.options.cluster.resets > 0 => "reset",
             Some(_) => "takeover",
@@ -146,6 +149,8 @@ fn campaign(args: &[String], go_on: &mut dyn FnMut() -> bool) -> bool {
     let wide = series("home ", homes, jobs(args), |seed| run_home(seed, None, Keep::Nothing)) && wide;
     let resubscribe = |seed| play(Options::of_resubscribe_seed(seed), None, Keep::Nothing);
     let wide = series("resubscribe ", start..start + seeds / RESUBSCRIBE_SHARE, jobs(args), resubscribe) && wide;
+    let recreate = |seed| play(Options::of_recreate_seed(seed), None, Keep::Nothing);
+    let single = series("recreate ", start..start + seeds / RECREATE_SHARE, jobs(args), recreate) && single;
     let (several, end) = clusters_while(go_on, start..start + clusters, jobs(args));
     let taken = start..start + (end - start) / TAKEOVERS_SHARE;
     let resets = start..start + (taken.end - start) / RESETS_SHARE;
@@ -289,6 +294,7 @@ pub fn main(args: &[String], go_on: &mut dyn FnMut() -> bool) -> ExitCode {
         Some("run") => single(args, Options::of_seed),
         Some("reset") => cluster(args, "reset ", Options::of_reset_seed),
         Some("resubscribe") => cluster(args, "resubscribe ", Options::of_resubscribe_seed),
+        Some("recreate") => cluster(args, "recreate ", Options::of_recreate_seed),
         Some("tenants") => cluster(args, "tenants ", Options::of_tenants_seed),
         Some("cluster") => cluster(args, "cluster ", Options::of_cluster_seed),
         Some("takeover") => cluster(args, "takeover ", Options::of_takeover_seed),

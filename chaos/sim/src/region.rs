@@ -203,6 +203,10 @@ impl Region {
         record.is_some_and(|record| record.policies.replication_clusters.len() == regions)
     }
 
+    pub(crate) fn has_key(&self, key: &str) -> bool {
+        self.meta.get(key).is_some()
+    }
+
     /// Whose home the namespace is here.
     pub(crate) fn home(&self) -> HomeRecord {
         let namespace = NamespaceName::new(NAMESPACE.0, NAMESPACE.1).ok();

@@ -85,6 +85,11 @@ fn twenty_seeds_of_subscriptions_that_are_deleted_and_created_again_hold_all_pro
 }
 
 #[test]
+fn twenty_seeds_of_a_topic_that_is_deleted_and_created_again_hold_all_promises() {
+    (0..20).for_each(|seed| holds(Options::of_recreate_seed(seed), "recreate"));
+}
+
+#[test]
 fn pinned_takeover_seeds_hold_all_promises() {
     let seeds = pinned(include_str!("../seeds/takeover.txt"), Options::of_takeover_seed);
     seeds.into_iter().for_each(|options| holds(options, "takeover"));

@@ -12,6 +12,7 @@ mod owners;
 mod quota;
 mod recovery;
 mod recreated;
+mod recreated_topic;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
@@ -20,6 +21,7 @@ mod usage;
 
 pub(crate) use moved::heritage;
 pub(crate) use recovery::check_recovery;
+pub(crate) use recreated_topic::recreated_missing;
 pub(crate) use usage::check_usage;
 
 use crate::history::History;
@@ -114,6 +116,7 @@ pub fn check(history: &History) -> Vec<Violation> {
         some.truncate(PER_CHECK_MAX);
         found.extend(some);
     }
+    recreated_topic::check_recreated(history, &mut found);
     if let Some(text) = &history.unfinished {
         found.push(Violation::new(Kind::Liveness, text.clone()));
     }

@@ -161,7 +161,11 @@ impl Options {
 
     /// Whether topics keep all that they ever had: who comes back, or takes over, is then to get everything.
     pub(crate) fn keeps_all(&self) -> bool {
-        self.geo.loses_region || self.geo.departures > 0 || self.geo.recovery.is_some() || self.recreations > 0
+        self.geo.loses_region
+            || self.geo.departures > 0
+            || self.geo.recovery.is_some()
+            || self.recreations > 0
+            || self.topic_deletions > 0
     }
 }
 

@@ -21,6 +21,7 @@ mod peers;
 mod plan;
 mod progress;
 mod recovery;
+mod recreation;
 mod resets;
 mod server;
 mod store;
@@ -239,6 +240,7 @@ pub struct World {
     operators: homes::Operators,
     history: History,
     late: plan::Late,
+    recreation: recreation::Recreation,
     progress: progress::Progress,
     mistakes: Mistakes,
     trace: Trace,
@@ -323,6 +325,7 @@ impl World {
             operators: homes::Operators::default(),
             history,
             late: plan::Late::default(),
+            recreation: recreation::Recreation::default(),
             progress: progress::Progress::default(),
             mistakes: Mistakes::new(bug),
             trace: Trace::new(keep),
@@ -334,6 +337,7 @@ impl World {
             options,
         };
         world.add_clients();
+        world.add_recreated_topic();
         world
     }
 
@@ -400,7 +404,11 @@ impl World {
         }
         let rest = match self.phase {
             Phase::Healed { .. } => {
-                self.is_whole() && self.is_settled() && self.is_at_rest() && self.lacking_copy().is_none()
+                self.is_whole()
+                    && self.is_settled()
+                    && self.is_at_rest()
+                    && self.lacking_copy().is_none()
+                    && self.has_read_recreated_topic()
             }
             Phase::Moving { since } => self.has_moved(since),
             Phase::ReadBack { .. } => self.has_read_back(),
@@ -414,7 +422,7 @@ impl World {
                 self.plan_faults(until);
                 self.plan_late(until);
                 for client in 0..self.clients.len() {
-                    if !self.late.waits(client) {
+                    if !self.late.waits(client) && !self.recreation.readers.contains(&client) {
                         self.wake_at(client, self.now);
                     }
                 }

@@ -98,6 +98,10 @@ pub enum Fault {
     },
     Wide(WideFault),
     Recovery(RecoveryStep),
+    /// An operator deletes the topic that its producers create again.
+    DeleteTopic {
+        region: usize,
+    },
     /// An operator moves the home of the namespace.
     MoveHome {
         to: usize,
@@ -169,6 +173,7 @@ impl World {
         self.plan_recovery(from, until);
         self.plan_wide(from, until);
         self.plan_moves(from, until);
+        self.plan_deletions(from, until);
     }
 
     /// In regions of several nodes bundles are divided. From a source of their own, so that pinned seeds mean what they meant.
@@ -238,6 +243,7 @@ impl World {
                 let path = format!("/admin/v2/persistent/{tenant}/{}/topic-{topic}/unload", NAMESPACE.1);
                 self.operate(region, Method::Put, path, String::new(), Bytes::new());
             }
+            Fault::DeleteTopic { region } => self.delete_topic(region),
             Fault::Split { region, unload } => {
                 let path = format!("/admin/v2/namespaces/{}/{}/LARGEST/split", NAMESPACE.0, NAMESPACE.1);
                 let query = format!("unload={unload}&splitAlgorithmName=topic_count_equally_divide");

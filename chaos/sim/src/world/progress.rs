@@ -20,7 +20,9 @@ impl World {
         let mut clients = self.clients.iter().enumerate();
         clients.all(|(index, client)| match client {
             Client::Producer(_) => true,
-            Client::Consumer(consumer) => consumer.was_ready || self.late.waits(index),
+            Client::Consumer(consumer) => {
+                consumer.was_ready || self.late.waits(index) || self.recreation.readers.contains(&index)
+            }
         })
     }
 

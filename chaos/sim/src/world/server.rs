@@ -167,6 +167,7 @@ impl World {
             Output::Http { id, response } => {
                 self.trace.note(self.now, format_args!("http {} {}", id.0, response.status));
                 self.on_http_answer(id, &response);
+                self.on_status(id, &response);
             }
             Output::ConnectRegions { active } => self.set_active(index, active),
             Output::PeerRequest { to, request } => {

@@ -168,6 +168,7 @@ impl World {
         if let (MetaResponse::Committed { .. }, Some((by, before))) = (&response, by) {
             self.note_change(region, by, before);
         }
+        self.note_deletion(request, &response);
         self.announce_changes(region);
         response
     }

@@ -24,7 +24,8 @@ impl World {
     /// Everything is at rest. A planted bug is to be found by what it does to messages.
     pub(super) fn begin_counting(&mut self) {
         let (since, next) = (self.now, self.now + COUNTED_AFTER);
-        let is_over = self.mistakes.bug.is_some() || self.history.is_recovery;
+        // The history does not show what a deleted topic had stored.
+        let is_over = self.mistakes.bug.is_some() || self.history.is_recovery || self.history.recreated.is_some();
         self.phase = if is_over { Phase::Over } else { Phase::Counting { since, next } };
     }
 

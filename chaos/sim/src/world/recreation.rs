@@ -1,0 +1,149 @@
+//! A topic that operators delete, in one region or in all, while its producers create it again.
+//!
+//! **What**  One extra topic has a producer in each region and keeps everything. Once the faults are over, every node is asked for
+//! the topic's `geo status`. Then a reader subscribes in each region, which creates the topic where it is still deleted, and reads
+//! it from the start.
+//!
+//! **Not here**  What the readers must get (`check::recreated_topic`).
+
+use super::nemesis::one_of;
+use super::{Event, Fault, World};
+use crate::check::recreated_missing;
+use crate::client::{Acking, Client, Consumer, ConsumerPlan, Pace, Producer};
+use crate::history::{ProducerPlan, Recreated, SubKey};
+use crate::queue::{MS, SECOND, Time};
+use crate::region::NAMESPACE;
+use admin::{HttpId, HttpResponse, Method};
+use base::TopicName;
+use bytes::Bytes;
+use meta_api::{MetaRequest, MetaResponse, Write};
+use std::collections::BTreeMap;
+use tenancy::keys::{self, Key};
+use wire::pulsar::command_subscribe::SubType;
+
+const TOPIC: &str = "recreated";
+/// Messages of each producer.
+const MESSAGES: u64 = 40;
+/// How long after its producers have finished the topic is left alone, so that deletions and link retries end.
+const QUIET: Time = 45 * SECOND;
+
+/// How far the scenario is.
+#[derive(Debug, Default)]
+pub(super) struct Recreation {
+    /// The readers, until they start.
+    pub(super) readers: Vec<usize>,
+    /// When the status is requested.
+    status_at: Option<Time>,
+    /// Status requests in flight, with their region.
+    asked: BTreeMap<HttpId, usize>,
+}
+
+impl World {
+    pub(super) fn add_recreated_topic(&mut self) {
+        if self.options.topic_deletions == 0 {
+            return;
+        }
+        let topic = format!("persistent://{}/{}/{TOPIC}", NAMESPACE.0, NAMESPACE.1);
+        let mut rng = self.seed.fork("recreated topic");
+        for region in 0..self.regions.len() {
+            // Some producers finish early, so that a deleted topic stays deleted.
+            let pause_max = rng.range(1, 4) * self.options.faults_for / MESSAGES;
+            let plan = ProducerPlan { region, topic: topic.clone(), messages: MESSAGES, local: false };
+            let pace = Pace { window: 3, batch_max: 1, payload_max: 16, pause_max };
+            self.clients.push(Client::Producer(Producer::new(self.history.producers.len(), plan.clone(), pace)));
+            self.history.producers.push(plan);
+            let index = self.clients.len();
+            let plan = ConsumerPlan {
+                region,
+                sub: SubKey { region, topic: topic.clone(), name: "reader".to_owned() },
+                name: format!("consumer-{index}"),
+                sub_type: SubType::Exclusive,
+                acking: Acking::Never,
+                permits: 100,
+                pause_max: SECOND,
+                nacks: 0,
+                seeks: 0,
+                replicated: false,
+            };
+            self.clients.push(Client::Consumer(Consumer::new(index, plan)));
+            self.recreation.readers.push(index);
+        }
+        self.history.recreated = Some(Recreated { topic, ..Recreated::default() });
+    }
+
+    pub(super) fn plan_deletions(&mut self, from: Time, until: Time) {
+        let mut rng = self.seed.fork("topic deletions");
+        for _ in 0..self.options.topic_deletions {
+            let (at, only, is_everywhere) =
+                (from + rng.below(until - from), one_of(self.regions.len(), &mut rng), rng.percent(30));
+            for region in (0..self.regions.len()).filter(|region| is_everywhere || *region == only) {
+                self.queue.plan(at + rng.below(300 * MS), Event::Fault(Fault::DeleteTopic { region }));
+            }
+        }
+    }
+
+    pub(super) fn delete_topic(&mut self, region: usize) {
+        let path = format!("/admin/v2/persistent/{}/{}/{TOPIC}", NAMESPACE.0, NAMESPACE.1);
+        self.operate(region, Method::Delete, path, "force=true".to_owned(), Bytes::new());
+    }
+
+    /// Records the ledgers that are deleted together with the topic's log.
+    pub(super) fn note_deletion(&mut self, request: &MetaRequest, response: &MetaResponse) {
+        let (Some(recreated), MetaRequest::Txn { writes, .. }, MetaResponse::Committed { .. }) =
+            (&mut self.history.recreated, request, response)
+        else {
+            return;
+        };
+        let deleted = writes.iter().filter_map(|write| match write {
+            Write::Delete { key } => Key::parse(key),
+            _ => None,
+        });
+        if deleted.clone().any(|key| matches!(key, Key::ManagedLedger(topic) if topic.local() == TOPIC)) {
+            recreated.deleted_ledgers.extend(deleted.filter_map(|key| match key {
+                Key::Ledger(ledger) => Some(ledger),
+                _ => None,
+            }));
+        }
+    }
+
+    /// Advances the scenario in a world that is otherwise at rest; true when the readers have everything.
+    pub(super) fn has_read_recreated_topic(&mut self) -> bool {
+        if self.recreation.readers.is_empty() {
+            return recreated_missing(&self.history).is_none();
+        }
+        let status_at = *self.recreation.status_at.get_or_insert(self.now + QUIET);
+        if self.now >= status_at && self.history.recreated.as_ref().is_some_and(|topic| topic.absent.is_none()) {
+            self.ask_status();
+        } else if self.now >= status_at && self.recreation.asked.is_empty() {
+            for reader in std::mem::take(&mut self.recreation.readers) {
+                self.wake_at(reader, self.now);
+            }
+        }
+        false
+    }
+
+    fn ask_status(&mut self) {
+        let Some(recreated) = &mut self.history.recreated else { return };
+        let Ok(name) = TopicName::parse(&recreated.topic) else { return };
+        let is_absent = |region: &usize| !self.regions[*region].has_key(&keys::topic_key(&name));
+        recreated.absent = Some((0..self.regions.len()).filter(is_absent).collect());
+        let path = format!("/admin/v2/meridian/geo/status/persistent/{}/{}/{TOPIC}", NAMESPACE.0, NAMESPACE.1);
+        for host in 0..self.hosts.len() {
+            self.http_ids += 1;
+            let id = HttpId(self.http_ids);
+            self.recreation.asked.insert(id, self.hosts[host].region);
+            self.ask_host(host, id, Method::Get, path.clone(), String::new(), Bytes::new());
+        }
+    }
+
+    pub(super) fn on_status(&mut self, id: HttpId, response: &HttpResponse) {
+        let (Some(region), Some(recreated)) = (self.recreation.asked.remove(&id), &mut self.history.recreated) else {
+            return;
+        };
+        let survey: parity::Survey = serde_json::from_slice(response.body.whole()).unwrap_or_default();
+        self.trace.note(self.now, format_args!("status of region {region}: {survey:?}"));
+        if !survey.is_well() {
+            recreated.unhealthy.insert(region);
+        }
+    }
+}
