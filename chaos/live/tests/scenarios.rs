@@ -196,6 +196,16 @@ fn what_lags_while_a_link_is_cut_is_shown_and_regions_are_proven_equal_or_not() 
 }
 
 #[test]
+fn topics_that_differ_between_regions_are_reported_and_block_planned_moves() -> anyhow::Result<()> {
+    live::run("geo/diverged_topics.py")
+}
+
+#[test]
+fn a_producer_continues_after_a_failover_from_a_primary_region_that_stops_responding() -> anyhow::Result<()> {
+    live::run("geo/silent_primary.py")
+}
+
+#[test]
 fn receipts_wait_for_another_region_as_long_as_the_policy_wants() -> anyhow::Result<()> {
     live::run("held_receipts.py")
 }
