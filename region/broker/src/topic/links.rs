@@ -90,7 +90,7 @@ pub(crate) struct Links {
     pub carried: CarriedLinks,
     /// What the topic sends keeps one order, whichever region it goes to: on the first part of the way it may be the same connection.
     group: u64,
-    pub unwanted: Unwanted,
+    pub unwanted: Rare<Unwanted>,
     pub replicas: Rare<Replicas>,
 }
 

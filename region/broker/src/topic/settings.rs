@@ -203,7 +203,7 @@ impl crate::topic::Topic {
             self.with_sub(id, env, |sub, sub_env| sub.set_options(options, sub_env));
         }
         self.refresh_all_replicated(env);
-        self.links.unwanted.ask_again();
+        self.links.unwanted.if_used().into_iter().for_each(|unwanted| unwanted.ask_again());
         self.reconcile_links(env);
         self.arm_backlog(env);
         self.follow_home(env);

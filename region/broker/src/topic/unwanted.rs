@@ -7,6 +7,7 @@
 //! **Not here**  Why a region refuses (`deleted`).
 
 use crate::io::BrokerEffect;
+use crate::rare::untouched;
 use crate::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
 use crate::topic::{Topic, TopicEnv};
 use base::{Mono, RegionName};
@@ -31,6 +32,8 @@ struct Refusal {
 pub(crate) struct Unwanted {
     by_region: BTreeMap<RegionName, Refusal>,
 }
+
+untouched!(Unwanted);
 
 impl Unwanted {
     pub(crate) fn contains(&self, region: &RegionName) -> bool {
@@ -92,7 +95,7 @@ impl Topic {
 
     /// A region has the topic, whatever it said before.
     pub(super) fn note_wanted(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
-        if self.links.unwanted.by_region.remove(region).is_some() {
+        if self.links.unwanted.if_used().is_some_and(|unwanted| unwanted.by_region.remove(region).is_some()) {
             self.reconcile_links(env);
         }
     }
