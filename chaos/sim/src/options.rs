@@ -348,6 +348,14 @@ impl fmt::Display for Options {
             self.seeks,
             Drifting(&self.clocks),
         )?;
+        self.fmt_optional(f)
+    }
+}
+
+impl Options {
+    /// The options that only some kinds of run have.
+    fn fmt_optional(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ms = |time: Time| time / MS;
         if let Some(bytes) = self.shared_window {
             write!(f, " shared-window={bytes}")?;
         }

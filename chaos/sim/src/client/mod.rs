@@ -62,7 +62,7 @@ impl Io<'_> {
 /// Any client.
 pub enum Client {
     Producer(Producer),
-    Consumer(Consumer),
+    Consumer(Box<Consumer>),
 }
 
 impl Client {

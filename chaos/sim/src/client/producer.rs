@@ -218,7 +218,7 @@ impl Producer {
             Command::CloseProducer(_) => self.open(io),
             Command::ProducerSuccess(success) if success.producer_ready() => {
                 self.state = State::Ready;
-                self.sequence_id.get_or_insert(u64::try_from(success.last_sequence_id() + 1).unwrap_or(0));
+                self.sequence_id.get_or_insert_with(|| u64::try_from(success.last_sequence_id() + 1).unwrap_or(0));
                 for pending in &self.pending {
                     io.history
                         .sent_again

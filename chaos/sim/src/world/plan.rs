@@ -130,7 +130,7 @@ impl World {
                 seeks: if kind.name == SEEKER { options.seeks } else { 0 },
                 replicated: false,
             };
-            self.clients.push(Client::Consumer(Consumer::new(index, plan)));
+            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
             if late {
                 self.late.consumers.push(index);
             } else {
@@ -150,7 +150,7 @@ impl World {
         for region in [home, next] {
             let index = self.clients.len();
             let plan = self.mover(index, key(region), rng);
-            self.clients.push(Client::Consumer(Consumer::new(index, plan)));
+            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
             if region == home {
                 self.wake_at(index, rng.range(1, 50) * MS);
             } else {
@@ -183,7 +183,7 @@ impl World {
             } else {
                 self.late.movers.push(index);
             }
-            self.clients.push(Client::Consumer(consumer));
+            self.clients.push(Client::Consumer(Box::new(consumer)));
         }
     }
 
@@ -199,7 +199,7 @@ impl World {
             if cumulative {
                 (plan.sub_type, plan.acking, plan.nacks) = (SubType::Exclusive, Acking::Cumulative, 0);
             }
-            self.clients.push(Client::Consumer(Consumer::new(index, plan)));
+            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
             self.wake_at(index, rng.range(1, 50) * MS);
         }
     }

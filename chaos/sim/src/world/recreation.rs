@@ -65,7 +65,7 @@ impl World {
                 seeks: 0,
                 replicated: false,
             };
-            self.clients.push(Client::Consumer(Consumer::new(index, plan)));
+            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
             self.recreation.readers.push(index);
         }
         self.history.recreated = Some(Recreated { topic, ..Recreated::default() });

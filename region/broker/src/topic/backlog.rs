@@ -76,7 +76,7 @@ impl Topic {
 
     /// The log grew or the policies changed: judge soon.
     pub(crate) fn arm_backlog(&mut self, env: &TopicEnv<'_>) {
-        if self.backlog.still_at.take().is_some() {
+        if self.backlog.if_used().and_then(|backlog| backlog.still_at.take()).is_some() {
             self.backlog.due = self.backlog.due.filter(|due| *due < env.now.mono + CHECK_EVERY);
         }
         if self.backlog.due.is_none() && self.has_backlog_rule() && !self.subs.by_id.is_empty() {

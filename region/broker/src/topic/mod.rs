@@ -204,19 +204,21 @@ pub(crate) struct Topic {
     pub(crate) waiters: Vec<TopicCall>,
     /// When the last consumers leave, while the home is left.
     pub(crate) leaving: Option<Mono>,
-    pub(crate) backlog: backlog::BacklogGuard,
+    pub(crate) backlog: Rare<backlog::BacklogGuard>,
     pub(crate) admin: Rare<admin::AdminPending>,
     pub(crate) meters: TopicMeters,
     pub(crate) account: Box<account::Account>,
     pub(crate) outflow: Rare<Outflow>,
     dating: Rare<dating::Dating>,
-    pub(crate) published: Published,
+    pub(crate) published: Rare<Published>,
     pub(crate) rng: Rng,
     /// It is one of those that may keep spare room (`Topics` I4).
     pub(crate) is_roomy: bool,
 }
 
 untouched!(Compaction);
+untouched!(Published);
+untouched!(backlog::BacklogGuard);
 untouched!(replicated::Replicated);
 untouched!(admin::AdminPending);
 

@@ -21,7 +21,7 @@ use crate::topic::meters::TopicMeters;
 use crate::topic::producers::Producers;
 use crate::topic::publish::PublishQueue;
 use crate::topic::record::{RecordEvent, RecordKeeper, TopicRecord};
-use crate::topic::{Phase, Subscriptions, Topic, TopicEnv, WAITERS_MAX, backlog, compaction};
+use crate::topic::{Phase, Subscriptions, Topic, TopicEnv, WAITERS_MAX, compaction};
 use base::{Effects, OwnerId, Position, RequestId, Rng, SubscriptionName, TopicName};
 use managed::{Checkpoint, CursorId, Entry, ManagedLedger, OpenMode, Read, ReadError, ReadId};
 use meta_api::MetaResponse;
@@ -112,7 +112,7 @@ impl Topic {
             requests: Default::default(),
             waiters: Vec::new(),
             leaving: None,
-            backlog: backlog::BacklogGuard::default(),
+            backlog: Default::default(),
             admin: Default::default(),
             dating: Default::default(),
             meters: TopicMeters::default(),
