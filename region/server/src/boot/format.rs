@@ -15,7 +15,8 @@ use std::io::{self, Write};
 use std::path::Path;
 
 const FILE: &str = "format.json";
-/// The latest format that this program reads and writes; docs/operating.md lists them.
+/// The format that a version must know to open the directory; docs/operating.md lists them. Format 4 does not raise it: its records
+/// are rare, older versions refuse each of them, and a higher number would prevent every rollback.
 const FORMAT: u32 = 3;
 
 /// The file's content. Later versions may say more.
