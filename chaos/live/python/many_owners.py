@@ -185,8 +185,8 @@ def main(folder):
         reader = client.create_reader(partition(0), pulsar.MessageId.earliest)
         got = [reader.read_next(10000).data().decode() for _ in range(EACH)]
         assert got == [f"0:{number}" for number in range(EACH)]
-        terminated(cluster, client)
         done(asked, "DELETE", f"{PATH}/partitions", status=412)  # The reader is connected.
+        terminated(cluster, client)
         truncated(asked)
         client.close()
         until("the deletion is done", lambda: asked.ask("DELETE", f"{PATH}/partitions")[0] in (204, 404))
