@@ -50,7 +50,7 @@ def check_files(folder):
         "[auth]\nauthorization_enabled = true": ("authorizationEnabled", "authenticationEnabled"),
         "[auth]\nauthentication_enabled = true\ntoken_secret_key = 'file:///nowhere/key'": ("tokenSecretKey", "/nowhere/key"),
         "[auth]\nauthentication_enabled = true\ntoken_secret_key = 'data:;base64,c2hvcnQ='": ("tokenSecretKey", "32"),
-        "[auth]\ntoken_public_key = 'x'\ntoken_public_alg = 'XX9'": ("tokenPublicAlg", "XX9"),
+        "[auth]\ntoken_public_key = 'x'\ntoken_public_alg = 'XX9'": ("tokenPublicAlg", "unknown key algorithm", "RS256"),
         "[auth]\nauthentication_providers = ['ldap']": ("config.toml:2", "auth.authentication_providers", "'ldap'", "token"),
         "[tls]\npulsar_port = 6651": ("tlsCertificateFilePath", "--tls-cert", "--tls-key"),
     }

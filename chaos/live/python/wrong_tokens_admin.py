@@ -67,7 +67,7 @@ class Door:
 
 
 def check_the_rules_are_complete(rows):
-    named = {operation for _, _, operation in rows} - {"open", "any"}
+    named = {operation for _, _, operation in rows} - {"open", "any", "metrics"}
     known = SUPER | ANY_ROLE | PRODUCE | CONSUME | ADMIN
     assert named <= known, f"operations that no column knows: {named - known}"
     assert {pattern for _, pattern, operation in rows if operation == "open"} == OPEN

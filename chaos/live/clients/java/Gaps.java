@@ -21,7 +21,12 @@ public class Gaps {
 
     private Gaps(PulsarClient client, String topic) throws Exception {
         cumulative = topic.endsWith("cumulative");
-        consumer = client.newConsumer().topic(topic).subscriptionName("s").replicateSubscriptionState(true).subscribe();
+        var builder = client.newConsumer().topic(topic).subscriptionName("s").replicateSubscriptionState(true);
+        if (topic.contains("seek")) {
+            // The client keeps grouped batch acknowledgements over a seek, and would apply them to the redelivered messages.
+            builder.acknowledgmentGroupTime(0, TimeUnit.SECONDS);
+        }
+        consumer = builder.subscribe();
         producer = client.newProducer().topic(topic).batchingMaxMessages(10).create();
         for (int number = 0; number < LAST; number++) {
             producer.sendAsync(String.valueOf(number).getBytes());
