@@ -144,7 +144,7 @@ impl Server {
             true => Some(pool.block_on(Entry::find(&config, &identity, cookie(), folders))?),
             false => None,
         };
-        let storage = pool.block_on(open_metadata(&config, &identity, entry.as_mut()))?;
+        let mut storage = pool.block_on(open_metadata(&config, &identity, entry.as_mut()))?;
         if entry.is_none() {
             folders.check_entries(&config, storage.ledgers.known.len())?;
         }
@@ -155,7 +155,7 @@ impl Server {
             Some(entry) => pool.block_on(entry.take_office(&meta, &config, &urls))?,
             None => Me { node: SOLE, incarnation: 0, shared: false },
         };
-        pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared))?;
+        pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared, &mut storage.watch.items))?;
 
         let options = broker_options(&config, &urls, storage.number, me);
         let broker = Broker::new(core(&config, options, secrets, named_itself), Rng::new(seed).fork("broker"));

@@ -125,11 +125,14 @@ pub(super) async fn create_defaults(meta: &MetaHandle, region: &RegionName) -> R
 }
 
 /// Writes down where this region is reached now: at this process, or at every node that has ever started.
+///
+/// `snapshot` was read before this write and is updated too, so that the first request already sees the addresses.
 pub(super) async fn publish_own_cluster(
     meta: &MetaHandle,
     config: &ServerConfig,
     urls: &Urls,
     shared: bool,
+    snapshot: &mut [(String, Versioned)],
 ) -> Result<(), BootError> {
     let key = keys::cluster_key(&config.region);
     for _ in 0..PUBLISH_TRIES {
@@ -152,10 +155,15 @@ pub(super) async fn publish_own_cluster(
             return Ok(());
         }
         let value = serde_json::to_vec(&data).map_err(|error| BootError::Storage(error.to_string()))?;
-        let compare = vec![Compare::Version { key: key.clone(), version }];
-        let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.into() }] };
+        let (value, compare) = (bytes::Bytes::from(value), vec![Compare::Version { key: key.clone(), version }]);
+        let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
         match ask(meta, request).await {
-            MetaResponse::Committed { .. } => return Ok(()),
+            MetaResponse::Committed { .. } => {
+                if let Some((_, stale)) = snapshot.iter_mut().find(|(found, _)| *found == key) {
+                    stale.value = value;
+                }
+                return Ok(());
+            }
             // Another node of this region starts at the same time.
             MetaResponse::Conflict { .. } => (),
             other => {
