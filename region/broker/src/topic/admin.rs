@@ -379,7 +379,7 @@ impl Topic {
         }
         let mut writes = self.admin.inactive.clone().unwrap_or(more);
         writes.extend(self.end_of_mark());
-        let (id, request) = self.record.delete(writes);
+        let (id, request) = self.record.delete(self.ledger.birth(), writes);
         env.out.effect(BrokerEffect::Meta { id, request });
     }
 

@@ -189,10 +189,11 @@ impl RecordKeeper {
         )
     }
 
-    /// Deletes the record, after the other writes that belong to it.
-    pub(crate) fn delete(&mut self, mut writes: Vec<Write>) -> (RequestId, MetaRequest) {
+    /// Deletes the record, after the other writes that belong to it. `log` fences the deletion: a late one by a former owner must not
+    /// remove the record of a topic that the next owner has opened.
+    pub(crate) fn delete(&mut self, log: Birth, mut writes: Vec<Write>) -> (RequestId, MetaRequest) {
         writes.push(Write::Delete { key: self.key.clone() });
-        self.request(Awaiting::Delete, MetaRequest::Txn { compare: Vec::new(), writes })
+        self.request(Awaiting::Delete, MetaRequest::Txn { compare: log.compare, writes })
     }
 
     /// Takes in an answer; the second part is the next write to send.
@@ -287,6 +288,15 @@ mod tests {
         assert_eq!(event, Some((RecordEvent::Created { log_version: 9 }, None)));
         let (_, change) = keeper.changed();
         assert!(change.is_some(), "the next change is sent at once");
+    }
+
+    #[test]
+    fn a_record_is_deleted_only_by_its_owner_and_while_it_has_no_log() {
+        let mut keeper = RecordKeeper::new(OwnerId(3), "/topic".to_owned());
+        let (id, request) = keeper.delete(log(), Vec::new());
+        assert!(matches!(request, MetaRequest::Txn { compare, .. } if compare == log().compare));
+        let event = keeper.handle_response(id, MetaResponse::Conflict { index: 1, actual: None });
+        assert!(matches!(event, Some((RecordEvent::Lost { .. }, None))), "{event:?}");
     }
 
     #[test]
