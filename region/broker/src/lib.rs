@@ -32,6 +32,7 @@ mod bed;
 mod broker;
 pub mod budget;
 mod cache_use;
+mod client_library;
 mod closings;
 pub mod compression;
 mod core;

@@ -9,15 +9,17 @@
 
 mod leaving;
 
-use crate::fact::{Delivered, Delivery, Fact, Refusal, Why};
+use crate::client_library::ClientLibrary;
+use crate::fact::{Delivered, Delivery, Fact, Moved, Refusal, Why};
 use crate::holdings::{GRAIN_BYTES, Holding, Holdings};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use crate::payers::Payer;
-use crate::session::speech;
+use crate::session::{HANDLES_MAX, speech};
 use crate::work::WorkMeter;
 use base::{FixedMap, OwnerId, RegionName};
 use bytes::BytesMut;
 use leaving::Leaving;
+use std::collections::BTreeMap;
 use wire::commands::BrokerUrls;
 use wire::pulsar::BaseCommand;
 
@@ -62,8 +64,9 @@ struct Window {
     speech: Speech,
     holding: Holding,
     bytes_max: u64,
-    /// See [`speech::needs_close_to_retry`].
-    needs_close_to_retry: bool,
+    library: ClientLibrary,
+    /// Redirects of consumers that wait for their FLOW, by consumer id.
+    redirects: BTreeMap<u64, BrokerUrls>,
 }
 
 impl Window {
@@ -73,7 +76,8 @@ impl Window {
             speech,
             holding: Holding::default(),
             bytes_max: WINDOW_BYTES,
-            needs_close_to_retry: false,
+            library: ClientLibrary::Other,
+            redirects: BTreeMap::new(),
         }
     }
 
@@ -128,7 +132,7 @@ impl Outbox {
     /// Records which client library is on a connection, from the version string in its CONNECT.
     pub(crate) fn set_client_version(&mut self, conn: ConnId, client_version: &str) {
         if let Some(window) = self.windows.get_mut(&conn) {
-            window.needs_close_to_retry = speech::needs_close_to_retry(client_version);
+            window.library = ClientLibrary::of(client_version);
         }
     }
 
@@ -161,7 +165,9 @@ impl Outbox {
             }
             (Speech::Pulsar { version, tls }, fact) => {
                 let close = match fact {
-                    Fact::ConsumerRefused { consumer_id, why: Why::NotReady, .. } if window.needs_close_to_retry => {
+                    Fact::ConsumerRefused { consumer_id, why: Why::NotReady, .. }
+                        if window.library == ClientLibrary::Cpp =>
+                    {
                         Some(Fact::ConsumerClosed { consumer_id })
                     }
                     _ => None,
@@ -172,6 +178,27 @@ impl Outbox {
             }
             (Speech::Facts, fact) => window.tell(conn, fact, effects),
         }
+    }
+
+    /// Sends a consumer whose SUBSCRIBE has just succeeded to other brokers. For [`ClientLibrary::Go`] that waits for the consumer's
+    /// FLOW, which shows that it has finished with this SUBSCRIBE.
+    pub(crate) fn redirect_new_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
+        match self.windows.get_mut(&conn) {
+            Some(window) if window.library == ClientLibrary::Go && window.redirects.len() < HANDLES_MAX => {
+                window.redirects.insert(consumer_id, urls);
+            }
+            _ => self.redirect_consumer(conn, consumer_id, urls),
+        }
+    }
+
+    /// Removes the redirect that waits for this consumer's FLOW, if there is one.
+    pub(crate) fn take_redirect(&mut self, conn: ConnId, consumer_id: u64) -> Option<BrokerUrls> {
+        self.windows.get_mut(&conn)?.redirects.remove(&consumer_id)
+    }
+
+    pub(crate) fn redirect_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
+        self.tell(conn, Fact::Moved { what: Moved::Consumer(consumer_id), urls });
+        self.tell(conn, Fact::ConsumerClosed { consumer_id });
     }
 
     /// Whether a client can be sent to other brokers, by the URL that its kind of connection takes.

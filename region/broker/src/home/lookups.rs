@@ -9,6 +9,7 @@
 //! - I3  at most [`PARKED_MAX`] lookups wait, each at most [`PARKED_TIME_MAX`]; each is answered once.
 
 use crate::broker::Broker;
+use crate::client_library::ClientLibrary;
 use crate::fact::{Fact, Home, Why};
 use crate::home::{Stand, one_of};
 use crate::io::ConnId;
@@ -23,9 +24,6 @@ const PARKED_MAX: usize = 100_000;
 const PARKED_TIME_MAX: Duration = Duration::from_secs(12);
 /// The first version of Pulsar's protocol that can send a producer or consumer to another region.
 pub(crate) const MOVED_VERSION: i32 = 20;
-
-/// How the Go client calls itself.
-const GO: &str = "Pulsar Go";
 
 /// A lookup that waits.
 #[derive(Debug)]
@@ -87,7 +85,10 @@ impl Broker {
     /// A lone server that found its name by itself has clients come back by the address that they used. The Go client takes for that
     /// any one of the addresses that it was given, also that of another region: it is told the one that is registered.
     fn name_ourselves(&mut self, conn: ConnId, request_id: u64, namespace: &NamespaceName) -> bool {
-        let is_go = self.sessions.get(&conn).is_some_and(|session| session.client_version.starts_with(GO));
+        let is_go = self
+            .sessions
+            .get(&conn)
+            .is_some_and(|session| ClientLibrary::of(&session.client_version) == ClientLibrary::Go);
         if !is_go || !self.core.clients_stay || self.core.home_record(namespace).is_none() {
             return false;
         }

@@ -109,8 +109,7 @@ impl Topic {
     pub(crate) fn redirect_consumer(&self, consumer: &ConsumerSpec, primary: &RegionName, env: &mut TopicEnv<'_>) {
         let (conn, consumer_id, urls) = (consumer.key.conn, consumer.key.consumer_id, self.way(Some(primary), env));
         env.out.tell(conn, Fact::Done { request_id: consumer.request_id }); // I7
-        env.out.tell(conn, Fact::Moved { what: Moved::Consumer(consumer_id), urls });
-        env.out.tell(conn, Fact::ConsumerClosed { consumer_id });
+        env.out.redirect_new_consumer(conn, consumer_id, urls);
         env.out.note(Note::ConsumerSentAway { conn, consumer_id });
     }
 

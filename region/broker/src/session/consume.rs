@@ -23,6 +23,7 @@ use wire::pulsar::schema;
 impl Broker {
     pub(crate) fn subscribe(&mut self, now: Now, conn: ConnId, ask: SubscribeAsk, proof: Proof) {
         let (request_id, consumer_id) = (ask.request_id, ask.consumer_id);
+        self.out.take_redirect(conn, consumer_id);
         let Err((why, text)) = self.begin_subscribe(now, conn, ask, proof) else { return };
         if self.sessions.get(&conn).is_some_and(|session| session.consumers.contains_key(&consumer_id)) {
             return self.out.refuse(conn, request_id, (why, text)); // The other consumer goes on.
@@ -189,6 +190,9 @@ impl Broker {
     }
 
     pub(crate) fn flow(&mut self, now: Now, conn: ConnId, consumer_id: u64, messages: u32) {
+        if let Some(urls) = self.out.take_redirect(conn, consumer_id) {
+            return self.out.redirect_consumer(conn, consumer_id, urls);
+        }
         let outcome = self
             .with_consumer(now, conn, consumer_id, |topic, name, key, env| topic.handle_flow(name, key, messages, env));
         if let Some(Err(error)) = outcome {
@@ -252,6 +256,7 @@ impl Broker {
         let key = ConsumerKey { conn, consumer_id };
         self.drop_coming(|handle| handle == Handle::Consumer(key));
         self.sessions.forget_consumer(conn, consumer_id);
+        self.out.take_redirect(conn, consumer_id);
         self.out.tell(conn, Fact::Done { request_id });
     }
 

@@ -60,15 +60,6 @@ pub(crate) fn can_move(version: i32, tls: bool, urls: &BrokerUrls) -> bool {
     version >= MOVED_VERSION && (if tls { &urls.tls } else { &urls.plain }).is_some()
 }
 
-/// Whether this client retries its first SUBSCRIBE only when a `CloseConsumer` follows the error: the C++ client and those built on
-/// it, Python and Node.js (`ConsumerImpl::handleCreateConsumer` of 3.7.0, 4.0.0 and 4.2.0).
-///
-/// No other client may get that command. Go would retry once for the error and once for the close, and discard the messages that it
-/// received between the two.
-pub(crate) fn needs_close_to_retry(client_version: &str) -> bool {
-    client_version.starts_with("Pulsar-CPP")
-}
-
 fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) -> BaseCommand {
     let partition = u32::try_from(last.partition).ok();
     let mut id = commands::message_id_in(last.position, partition);

@@ -111,3 +111,20 @@ fn a_primary_region_of_an_older_version_gets_the_consumer_as_before() {
     }
     assert_eq!(regions.beds[WEST].said(2), redirected());
 }
+
+#[test]
+fn a_go_consumer_is_redirected_only_after_its_flow() {
+    for client_version in ["Pulsar-Go-v0.20.0", "Pulsar Go v0.12.0"] {
+        let mut regions = regions();
+        settle_in(&mut regions, EAST, EAST);
+        let (west, client_version) = (&mut regions.beds[WEST], client_version.to_owned());
+        west.open(2);
+        west.say(2, wire::pulsar::CommandConnect { client_version, protocol_version: Some(21), ..Default::default() });
+        west.taken(2);
+        subscribe(&mut regions);
+        regions.settle();
+        assert_eq!(regions.beds[WEST].said(2), redirected()[..1]);
+        (0..2).for_each(|_| regions.beds[WEST].flow(2, 10));
+        assert_eq!(regions.beds[WEST].said(2), redirected()[1..]);
+    }
+}
