@@ -1,4 +1,4 @@
-"""Writes the test data of format 4 into OUT: what `kept.py` writes, and on the single server a topic whose ledger list is paged."""
+"""Writes the test data of format 4 into OUT: what `kept.py` writes, and on the single server a paged ledger list."""
 
 import os
 import sys
