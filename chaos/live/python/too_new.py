@@ -41,7 +41,7 @@ def check_folder(node):
     written = (data / "format.json").read_text()
     mark = json.loads(written)
     kept = max(int(path.name.removeprefix("format-")) for path in (Path(__file__).parents[1] / "data-folders").iterdir())
-    assert mark == {"format": kept, "version": own}, f"{mark}: the program names the latest format of which a folder is kept"
+    assert (kept, mark) == (4, {"format": 3, "version": own}), f"{mark}: format 4 keeps the mark at 3; a later one must raise it"
     (data / "format.json").write_text(json.dumps({"format": kept + 1, "version": "9.1.0"}))
     before = contents(data)
     code, out, error = run("server", "--config", node.config)
