@@ -16,7 +16,7 @@ const fn room(name: &'static str, level: u8, kind: &'static str) -> Room {
 }
 
 /// The levels of docs/ARCHITECTURE.md. A crate depends only on crates of strictly lower levels.
-const ROOMS: [Room; 32] = [
+const ROOMS: [Room; 34] = [
     room("base", 0, "core"),
     room("wire", 1, "core"),
     room("auth", 1, "core"),
@@ -39,6 +39,8 @@ const ROOMS: [Room; 32] = [
     room("identity", 6, "shell"),
     room("transport", 6, "shell"),
     room("tls", 6, "shell"),
+    room("http-client", 6, "shell"),
+    room("object", 7, "shell"),
     room("disk", 7, "shell"),
     room("meta", 7, "shell"),
     room("peer", 7, "shell"),

@@ -23,17 +23,22 @@ const LICENCES: [&str; 8] = [
 /// Where the reasons are.
 const REASONS: &str = "docs/dependencies.md";
 /// Crates that are built in two versions, and why we cannot avoid it. An entry that is not needed any more is a finding.
-const DUPLICATES: [(&str, &str); 14] = [
+const DUPLICATES: [(&str, &str); 19] = [
     ("base64", "pem 4 (rcgen) is ahead of jsonwebtoken"),
+    ("block-buffer", "follows digest"),
     ("cpufeatures", "curve25519-dalek 4 and sha2 0.10 (jsonwebtoken) against chacha20 0.10 (proptest's rand)"),
+    ("crypto-common", "follows digest"),
+    ("digest", "follows md-5"),
     ("foldhash", "petgraph 0.8 (prost-build) against foyer"),
     ("getrandom", "ring 0.17 against tempfile and rand 0.10"),
     ("hashbrown", "petgraph, governor and foyer each hold another one"),
     ("itertools", "prost-build against prost-derive and foyer"),
+    ("md-5", "object_store is on 0.11; auth shares digest 0.10 with jsonwebtoken"),
     ("pem", "jsonwebtoken 11 against rcgen 0.14"),
     ("rand", "openraft 0.9 and rsa 0.9 against foyer and quinn"),
     ("rand_chacha", "follows rand"),
     ("rand_core", "follows rand"),
+    ("spin", "crc-fast (object_store) against lazy_static (rsa)"),
     ("syn", "derive macros are moving from 2 to 3"),
     ("thiserror", "openraft 0.9 stays on 1"),
     ("thiserror-impl", "follows thiserror"),

@@ -1,0 +1,91 @@
+//! Why a request to a bucket failed, and whether another attempt can succeed.
+
+use http_client::ErrorKind;
+use std::error::Error as StdError;
+
+/// Error codes that Amazon's SDKs retry whatever the status is; S3 and STS send most of them with 400.
+const TRANSIENT_CODES: [&str; 8] = [
+    "RequestTimeout",
+    "RequestTimeoutException",
+    "SlowDown",
+    "InternalError",
+    "OperationAborted",
+    "Throttling",
+    "ThrottlingException",
+    "IDPCommunicationError",
+];
+
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum Error {
+    /// A setting cannot be used.
+    #[error("{0}")]
+    Config(String),
+    /// No complete response arrived from `host`.
+    #[error("{cause}")]
+    Unreachable { host: String, cause: http_client::Error },
+    /// The store responded with an error.
+    #[error("{0}")]
+    Rejected(Rejection),
+    /// The service that issues temporary credentials responded with an error.
+    #[error("cannot obtain credentials: {0}")]
+    CredentialsRejected(Rejection),
+    /// A response or a token file could not be read.
+    #[error("{0}")]
+    Invalid(String),
+}
+
+/// An error response.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{message:.500} ({code:.80}, HTTP {status})")]
+pub struct Rejection {
+    pub status: u16,
+    /// Such as `NoSuchBucket`; empty if the response has none.
+    pub code: String,
+    pub message: String,
+    /// The bucket's region, if the store names it.
+    pub region: Option<String>,
+}
+
+impl Error {
+    /// The object exists, but has to be restored from an archive storage class before it can be read.
+    pub fn is_archived(&self) -> bool {
+        matches!(self, Self::Rejected(rejection) if rejection.code == "InvalidObjectState")
+    }
+
+    pub(crate) fn is_absent(&self) -> bool {
+        matches!(self, Self::Rejected(rejection) if rejection.status == 404 && rejection.code != "NoSuchBucket")
+    }
+
+    pub(crate) fn is_transient(&self) -> bool {
+        match self {
+            Self::Unreachable { cause, .. } => {
+                matches!(cause.kind(), ErrorKind::Connect | ErrorKind::Timeout | ErrorKind::Interrupted)
+            }
+            Self::Rejected(rejection) | Self::CredentialsRejected(rejection) => {
+                matches!(rejection.status, 408 | 429 | 500 | 502..=504)
+                    || TRANSIENT_CODES.contains(&rejection.code.as_str())
+            }
+            Self::Config(_) | Self::Invalid(_) => false,
+        }
+    }
+
+    pub(crate) fn not_a_listing() -> Self {
+        Self::Invalid("the response is not a complete S3 listing".to_owned())
+    }
+}
+
+/// Recovers the error that the transport reported. The outer layers quote URLs, so only the innermost one is kept otherwise.
+impl From<object_store::Error> for Error {
+    fn from(error: object_store::Error) -> Self {
+        let mut cause: &(dyn StdError + 'static) = &error;
+        loop {
+            if let Some(own) = cause.downcast_ref::<Self>() {
+                return own.clone();
+            }
+            match cause.source() {
+                Some(source) => cause = source,
+                None => return Self::Invalid(cause.to_string()),
+            }
+        }
+    }
+}

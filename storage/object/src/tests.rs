@@ -1,0 +1,198 @@
+//! A bucket against scripted responses on loopback. The XML has the form of the examples in Amazon's API reference.
+
+use super::*;
+use http_client::{Proxies, Tls};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
+
+fn config(endpoint: Option<&str>) -> Config {
+    Config {
+        bucket: "safe".to_owned(),
+        region: "eu-west-1".to_owned(),
+        endpoint: endpoint.map(str::to_owned),
+        addressing: None,
+        credentials: Credentials::Static { key_id: "id".to_owned(), secret: "secret".to_owned(), session_token: None },
+        checksum: Checksum::default(),
+        encryption: None,
+        retry: RetryPolicy { duration: Duration::from_secs(300), report: |_| () },
+        tls: Tls::loaded(Err("no CA".to_owned()), ToString::to_string),
+        proxies: Proxies::default(),
+    }
+}
+
+fn response(status: u16, body: &str) -> String {
+    format!("HTTP/1.1 {status} X\r\nETag: \"1\"\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+}
+
+fn error(status: u16, code: &str) -> String {
+    let body =
+        format!("<Error><Code>{code}</Code><Message>a &amp; b</Message><StringToSign>canary</StringToSign></Error>");
+    response(status, &format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{body}"))
+}
+
+/// Runs `work` against a server that sends `responses` in turn. Also returns the heads of the requests, in lower case.
+async fn run<T>(
+    adjust: impl FnOnce(&mut Config),
+    responses: &[String],
+    work: impl AsyncFnOnce(&Bucket) -> T,
+) -> (T, Vec<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut config = config(Some(&format!("http://{}", listener.local_addr().unwrap())));
+    adjust(&mut config);
+    let (bucket, mut heads) = (Bucket::new(config).unwrap(), Vec::new());
+    let server = async {
+        for response in responses {
+            let (mut stream, mut head) = (listener.accept().await.unwrap().0, String::new());
+            while !head.ends_with("\r\n\r\n") {
+                head.push(char::from(stream.read_u8().await.unwrap().to_ascii_lowercase()));
+            }
+            let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+            stream.read_exact(&mut vec![0; length.unwrap_or(0)]).await.unwrap();
+            heads.push(head);
+            stream.write_all(response.as_bytes()).await.unwrap();
+        }
+        drop(listener.accept().await);
+    };
+    let outcome = tokio::select! {
+        outcome = work(&bucket) => outcome,
+        () = server => panic!("more requests than responses"),
+    };
+    assert_eq!(heads.len(), responses.len());
+    (outcome, heads)
+}
+
+async fn put(bucket: &Bucket) -> Result<(), Error> {
+    bucket.put("a=1/b", Bytes::from_static(b"abc")).await
+}
+
+#[test]
+fn urls_follow_the_partition_and_the_addressing_style() {
+    let url = |bucket: &str, region: &str, endpoint, addressing| {
+        Config { bucket: bucket.to_owned(), region: region.to_owned(), addressing, ..config(endpoint) }.bucket_url()
+    };
+    let hosted = Some(Addressing::VirtualHosted);
+    assert_eq!(url("b", "eu-west-1", None, None).unwrap(), "https://b.s3.eu-west-1.amazonaws.com");
+    assert_eq!(url("b", "cn-north-1", None, None).unwrap(), "https://b.s3.cn-north-1.amazonaws.com.cn");
+    assert_eq!(url("b.c", "eu-west-1", None, None).unwrap(), "https://s3.eu-west-1.amazonaws.com/b.c");
+    assert_eq!(url("b", "r", Some("http://A.invalid:80/s3/"), None).unwrap(), "http://a.invalid/s3/b");
+    assert_eq!(url("b", "r", Some("https://a.invalid:9000"), hosted).unwrap(), "https://b.a.invalid:9000");
+    assert!(url("b", "r", Some("http://127.0.0.1:9000"), hosted).is_err());
+    for endpoint in ["a.invalid:9000", "ftp://a.invalid", "http://u:p@a.invalid", "http://a.invalid:99999"] {
+        assert!(url("b", "r", Some(endpoint), None).is_err(), "{endpoint}");
+    }
+}
+
+#[tokio::test]
+async fn transient_errors_are_retried_and_permanent_ones_are_reported_without_the_request() {
+    let responses = [error(400, "RequestTimeout"), error(503, "SlowDown"), String::new(), response(200, "")];
+    let (outcome, heads) = run(|_| (), &responses, put).await;
+    outcome.unwrap();
+    assert!(heads.iter().all(|head| head.starts_with("put /safe/a%3d1/b http/1.1")), "{heads:?}");
+    let (outcome, _) = run(|_| (), &[error(400, "ExpiredToken")], put).await;
+    assert_eq!(outcome.unwrap_err().to_string(), "a & b (ExpiredToken, HTTP 400)");
+    let (outcome, _) = run(|config| config.retry.duration = Duration::ZERO, &[error(503, "SlowDown")], put).await;
+    assert!(matches!(outcome, Err(Error::Rejected(Rejection { status: 503, .. }))));
+}
+
+#[tokio::test]
+async fn checksum_and_encryption_headers_follow_the_settings() {
+    let (_, heads) = run(|_| (), &[response(200, "")], put).await;
+    assert!(heads[0].contains("x-amz-checksum-sha256: ") && !heads[0].contains("encryption"), "{heads:?}");
+    let adjust = |config: &mut Config| {
+        config.checksum = Checksum::Off;
+        config.encryption = Some(Encryption { algorithm: "aws:kms".to_owned(), kms_key_id: Some("k1".to_owned()) });
+    };
+    let (_, heads) = run(adjust, &[response(200, "")], put).await;
+    assert!(!heads[0].contains("checksum"), "{heads:?}");
+    for header in ["side-encryption: aws:kms\r", "kms-key-id: k1\r", "x-amz-content-sha256: ba7816bf"] {
+        assert!(heads[0].contains(header), "{heads:?}");
+    }
+}
+
+#[tokio::test]
+async fn missing_and_archived_objects_are_told_apart_from_failures() {
+    let archived = error(403, "InvalidObjectState");
+    let chunked = "HTTP/1.1 200 OK\r\nx-amz-version-id: 3\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n";
+    let responses = [error(404, "NoSuchKey"), error(404, "NoSuchBucket"), archived.clone(), archived, chunked.into()];
+    run(
+        |_| (),
+        &responses,
+        async |bucket| {
+            assert_eq!(bucket.get("a").await.unwrap(), None);
+            assert!(bucket.delete("a").await.unwrap_err().to_string().contains("NoSuchBucket"));
+            assert!(bucket.get("a").await.unwrap_err().is_archived());
+            assert!(bucket.is_archived("a").await.unwrap() && !bucket.is_versioned());
+            assert_eq!(bucket.get("a").await.unwrap().unwrap(), "a");
+            assert!(bucket.is_versioned());
+        },
+    )
+    .await;
+}
+
+fn page(objects: &[(&str, &str)], rest: &str) -> String {
+    let object = |(key, class): &(&str, &str)| {
+        format!(
+            "<Contents><Key>{key}</Key><LastModified>2026-06-28T16:53:08.000Z</LastModified><Size>3</Size>\
+             <StorageClass>{class}</StorageClass></Contents>"
+        )
+    };
+    response(200, &format!("<ListBucketResult>{}{rest}", objects.iter().map(object).collect::<String>()))
+}
+
+#[tokio::test]
+async fn a_listing_has_all_pages_with_storage_classes_or_is_an_error() {
+    let more = "<IsTruncated>true</IsTruncated><NextContinuationToken>t+/=</NextContinuationToken></ListBucketResult>";
+    let end = "<IsTruncated>false</IsTruncated></ListBucketResult>";
+    let list = async |bucket: &Bucket| bucket.list("x/").await;
+    let pages = [page(&[("x/a&amp;b", "GLACIER_IR"), ("x/c", "DEEP_ARCHIVE")], more), page(&[("x/d", "GLACIER")], end)];
+    let (objects, heads) = run(|_| (), &pages, list).await;
+    let expected = [("x/a&b", Tier::Online), ("x/c", Tier::Archive), ("x/d", Tier::Archive)];
+    assert_eq!(objects.unwrap(), expected.map(|(key, tier)| Object { key: key.to_owned(), bytes: 3, tier }));
+    assert!(heads[1].contains("continuation-token=t%2b%2f%3d"), "{heads:?}");
+    for broken in [
+        vec![response(200, "<html>welcome</html>")],
+        vec![page(&[], "<IsTruncated>false</IsTruncated>")],
+        vec![page(&[], "<IsTruncated>true</IsTruncated></ListBucketResult>")],
+        vec![page(&[], more), page(&[], more)],
+    ] {
+        assert!(matches!(run(|_| (), &broken, list).await.0, Err(Error::Invalid(_))), "{broken:?}");
+    }
+}
+
+#[tokio::test]
+async fn web_identity_credentials_are_renewed_with_the_current_token() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let adjust = |config: &mut Config| {
+        config.credentials = Credentials::WebIdentity {
+            token_file: file.path().display().to_string(),
+            role_arn: "role".to_owned(),
+            session_name: "test".to_owned(),
+            sts_endpoint: config.endpoint.clone(),
+        };
+    };
+    let issued = |id: &str, year: u32| {
+        let keys = format!(
+            "<Credentials><SessionToken>session-{id}</SessionToken><SecretAccessKey>s</SecretAccessKey>\
+             <Expiration>{year}-01-01T00:00:00Z</Expiration><AccessKeyId>{id}</AccessKeyId></Credentials>"
+        );
+        let result = format!("<AssumeRoleWithWebIdentityResult>{keys}</AssumeRoleWithWebIdentityResult>");
+        response(200, &format!("<AssumeRoleWithWebIdentityResponse>{result}</AssumeRoleWithWebIdentityResponse>"))
+    };
+    let denied =
+        response(404, "<ErrorResponse><Error><Code>Denied</Code><Message>no</Message></Error></ErrorResponse>");
+    let ok = response(200, "");
+    let responses = [denied, issued("old", 2000), ok.clone(), issued("new", 2100), ok.clone(), ok];
+    let work = async |bucket: &Bucket| {
+        assert_eq!(bucket.get("a").await.unwrap_err().to_string(), "cannot obtain credentials: no (Denied, HTTP 404)");
+        for token in ["first", "second", "unused"] {
+            std::fs::write(file.path(), token).unwrap();
+            put(bucket).await.unwrap();
+        }
+    };
+    let ((), heads) = run(adjust, &responses, work).await;
+    let expected = ["token=first ", "credential=old/", "token=second ", "token: session-new\r", "credential=new/"];
+    for (head, part) in heads[1..].iter().zip(expected) {
+        assert!(head.contains(part), "{part}: {head}");
+    }
+}
