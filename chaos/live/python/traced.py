@@ -2,6 +2,7 @@
 test's own reads them with OpenTelemetry's official protocol classes. A collector that refuses or stands still holds nobody up."""
 
 import contextlib
+import gzip
 import http.server
 import os
 import re
@@ -47,11 +48,13 @@ class Door(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self):
         collector = self.server
-        request = ExportTraceServiceRequest.FromString(self.rfile.read(int(self.headers["Content-Length"])))
+        sent = self.rfile.read(int(self.headers["Content-Length"]))
+        request = ExportTraceServiceRequest.FromString(gzip.decompress(sent) if self.headers["Content-Encoding"] else sent)
         collector.requests.append((self.path, self.headers))
         collector.going.wait()
         status, answer = collector.answers.pop(0) if collector.answers else 200, ExportTraceServiceResponse()
         answer.partial_success.rejected_spans = collector.rejects
+        answer.partial_success.error_message = "the span is too old" if collector.rejects else ""
         if status == 200:
             collector.spans += [read(own.resource, span) for own in request.resource_spans for span in own.scope_spans[0].spans]
         body = answer.SerializeToString()
@@ -162,6 +165,7 @@ def check_bad_collector(collector, east):
     collector.rejects = 1
     producer.send(b"is rejected", properties=context(7))
     until("so is a rejected one", lambda: counted(east, 'dropped_total.*"collector"') == 2)
+    until("the reason is logged", lambda: "rejected 1 spans of a request: the span is too old" in east.logged())
     collector.rejects = 0
 
     collector.going.clear()
@@ -189,6 +193,7 @@ def check_settings(folder):
     with open(config, "w") as file:
         file.write(f'[tracing]\nendpoint = "{collector.url}/own"\ntrust_certs_file = "{authority.certificate}"\n')
     os.environ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "grpc"
+    os.environ.update(OTEL_EXPORTER_OTLP_COMPRESSION="gzip", OTEL_RESOURCE_ATTRIBUTES="team=a%20b")
     for name, flags in (("on", ["--config", config]), ("off", [])):
         region = Region(folder, name, *flags)
         try:
@@ -197,6 +202,7 @@ def check_settings(folder):
             client.close()
             if flags:
                 assert collector.of(1, 1)[0].step == ("on", "store") and collector.requests[0][0] == "/own"
+                assert (collector.requests[0][1]["Content-Encoding"], collector.spans[0].said["team"]) == ("gzip", "a b")
             else:
                 assert counted(region, "exported_total") is None
                 until("the log says why", lambda region=region: "http/protobuf" in region.logged())

@@ -15,41 +15,30 @@ use crate::shard::{NodeHandle, ShardInput};
 use crate::task;
 use ::auth::{FetchedKeys, IssuerError, IssuerKeys, discovery_url, keys_url};
 use bytes::Bytes;
-use http_body_util::{BodyExt, Empty, LengthLimitError, Limited};
-use hyper::client::conn::http1;
-use hyper::header::{ACCEPT, CONNECTION, HOST, USER_AGENT};
-use hyper::{Request, Response, Uri, body::Incoming};
-use hyper_util::rt::TokioIo;
+use http_client::{Client, ErrorKind, Proxies, Tls};
+use hyper::header::ACCEPT;
+use hyper::{Request, StatusCode};
 use node::Input;
 use std::collections::BTreeMap;
-use std::future::{Future, pending};
+use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 use tls::{ClientTlsOptions, client_config, explain_server};
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::ServerName;
 
 /// Largest document of an issuer, in bytes: a hundred keys with their certificates.
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
-/// Largest head of an answer, in bytes.
-const HEAD_BYTES_MAX: usize = 64 * 1024;
-/// Addresses of one host that are tried.
-const ADDRESSES_MAX: usize = 4;
+/// Kubernetes serves its keys only as the first type, and most other issuers as the second.
+const KEY_SET_TYPES: &str = "application/jwk-set+json, application/json";
 /// After a failure an issuer is asked again, each time after twice as long.
 const RETRY_MIN: Duration = Duration::from_secs(5);
 const RETRY_MAX: Duration = Duration::from_secs(300);
 
 /// How issuers are reached.
 pub(crate) struct IssuerClient {
-    /// `None`: nobody is trusted, which matters to https alone.
-    tls: Option<TlsConnector>,
-    connect_max: Duration,
-    read_max: Duration,
+    http: Client,
 }
 
 impl IssuerClient {
@@ -66,113 +55,60 @@ impl IssuerClient {
         let options = ClientTlsOptions { trust: config.trust.clone(), ..ClientTlsOptions::default() };
         let mut warnings = Vec::new();
         let tls = match client_config(&options, &mut warnings) {
-            Ok(tls) => Some(TlsConnector::from(tls)),
-            Err(_) if config.trust.is_none() && !config.rules.require_https => None,
+            Ok(tls) => Ok(tls),
+            Err(_) if config.trust.is_none() && !config.rules.require_https => {
+                Err("nobody vouches for it: set openIDTokenIssuerTrustCertsFilePath".to_owned())
+            }
             Err(error) => return Err(ConfigError::new("openIDTokenIssuerTrustCertsFilePath", error.to_string())),
         };
         for warning in warnings {
             tracing::warn!("openIDTokenIssuerTrustCertsFilePath: {warning}");
         }
-        let (connect_max, read_max) = (Duration::from_millis(config.connect_ms), Duration::from_millis(config.read_ms));
-        Ok(Self { tls, connect_max, read_max })
+        let mut warnings = Vec::new();
+        let proxies = Proxies::from_env(&mut warnings);
+        for warning in warnings {
+            tracing::warn!("token issuers: {warning}");
+        }
+        let http = Client::new(http_client::Config {
+            tls: Tls::loaded(tls, explain_server),
+            proxies,
+            connect_timeout: Duration::from_millis(config.connect_ms),
+            response_timeout: Duration::from_millis(config.read_ms),
+            idle_timeout: None,
+            response_bytes_max: DOCUMENT_BYTES_MAX,
+        });
+        Ok(Self { http })
     }
 
     /// The body of a document, from the address that is given and no other (F2).
-    async fn get(&self, url: &str) -> Result<Vec<u8>, IssuerError> {
+    async fn get(&self, url: &str, accept: &str) -> Result<Bytes, IssuerError> {
         let failed = |cause: String| IssuerError::Unreachable(format!("{url}: {cause}"));
-        let uri: Uri = url.parse().map_err(|_| failed("this is no address".to_owned()))?;
-        let host = uri.host().ok_or_else(|| failed("this address names no host".to_owned()))?;
-        let is_https = uri.scheme_str() == Some("https");
-        let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
-        let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
-        let stream = self.connect(&host, port).await.map_err(failed)?;
-        let exchange = async {
-            if !is_https {
-                return exchange(stream, &uri).await;
+        let request = Request::get(url).header(ACCEPT, accept).body(Bytes::new());
+        let request = request.map_err(|_| failed("this is no address".to_owned()))?;
+        let response = self.http.send(request).await.map_err(|error| match error.kind() {
+            ErrorKind::Timeout => {
+                failed(format!("no whole answer within {} ms", self.http.config().response_timeout.as_millis()))
             }
-            let name = ServerName::try_from(host).map_err(|_| "its host is no name for a certificate".to_owned())?;
-            let tls = self.tls.as_ref().ok_or("nobody vouches for it: set openIDTokenIssuerTrustCertsFilePath")?;
-            let stream = tls.connect(name, stream).await.map_err(|error| explain(&error))?;
-            exchange(stream, &uri).await
+            _ => failed(error.to_string()),
+        })?;
+        let status = response.status();
+        let remedy = match status {
+            _ if status.is_success() => return Ok(response.into_body()),
+            _ if status.is_redirection() => ", and redirects are not followed: write the address that it leads to",
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+                ", but must serve this without a login: in Kubernetes, bind the cluster role \
+                 system:service-account-issuer-discovery to the group system:unauthenticated"
+            }
+            _ => "",
         };
-        match timeout(self.read_max, exchange).await {
-            Ok(answer) => answer.map_err(failed),
-            Err(_) => Err(failed(format!("no whole answer within {} ms", self.read_max.as_millis()))),
-        }
-    }
-
-    /// Tries the addresses of a host one after the other, so that a dead one does not hide the others.
-    async fn connect(&self, host: &str, port: u16) -> Result<TcpStream, String> {
-        let slow = || format!("no connection within {} ms", self.connect_max.as_millis());
-        let looked_up = timeout(self.connect_max, tokio::net::lookup_host((host, port))).await.map_err(|_| slow())?;
-        let addresses = looked_up.map_err(|error| format!("its host is not found: {error}"))?;
-        let mut last = "its host has no address".to_owned();
-        for address in addresses.take(ADDRESSES_MAX) {
-            match timeout(self.connect_max, TcpStream::connect(address)).await {
-                Ok(Ok(stream)) => return Ok(stream),
-                Ok(Err(error)) => last = format!("{address}: {error}"),
-                Err(_) => last = slow(),
-            }
-        }
-        Err(last)
-    }
-}
-
-fn explain(error: &std::io::Error) -> String {
-    let tls = error.get_ref().and_then(|inner| inner.downcast_ref::<tokio_rustls::rustls::Error>());
-    tls.map_or_else(|| error.to_string(), explain_server)
-}
-
-/// One request on a new connection.
-async fn exchange<S>(stream: S, uri: &Uri) -> Result<Vec<u8>, String>
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
-    let (mut sender, connection) = http1::Builder::new()
-        .max_buf_size(HEAD_BYTES_MAX)
-        .handshake(TokioIo::new(stream))
-        .await
-        .map_err(|error| error.to_string())?;
-    let request = Request::get(uri.path_and_query().map_or("/", |path| path.as_str()))
-        .header(HOST, uri.authority().map_or("", |authority| authority.as_str()))
-        .header(ACCEPT, "application/json")
-        .header(USER_AGENT, "meridian")
-        .header(CONNECTION, "close")
-        .body(Empty::<Bytes>::new())
-        .map_err(|error| error.to_string())?;
-    let answer = async { read(sender.send_request(request).await.map_err(|error| error.to_string())?).await };
-    let driver = async {
-        // Whatever ends the connection, the answer's reader hears of it.
-        let _ = connection.await;
-        pending::<Result<Vec<u8>, String>>().await
-    };
-    tokio::select! {
-        read = answer => read,
-        never = driver => never,
-    }
-}
-
-async fn read(response: Response<Incoming>) -> Result<Vec<u8>, String> {
-    let status = response.status();
-    if status.is_redirection() {
-        return Err(format!("it answers {status}, and redirects are not followed: write the address that it leads to"));
-    }
-    if !status.is_success() {
-        return Err(format!("it answers {status}"));
-    }
-    match Limited::new(response.into_body(), DOCUMENT_BYTES_MAX).collect().await {
-        Ok(body) => Ok(body.to_bytes().to_vec()),
-        Err(error) if error.is::<LengthLimitError>() => {
-            Err(format!("its answer is longer than {DOCUMENT_BYTES_MAX} bytes"))
-        }
-        Err(error) => Err(format!("its answer broke off: {error}")),
+        Err(failed(format!("it answers {status}{remedy}")))
     }
 }
 
 /// Asks an issuer where its keys are, and for them.
 async fn fetch(client: &IssuerClient, issuer: &str) -> FetchedKeys {
-    let configuration = client.get(&discovery_url(issuer)).await?;
-    let keys = client.get(&keys_url(issuer, &configuration)?).await?;
+    let configuration = client.get(&discovery_url(issuer), "application/json").await?;
+    let keys = client.get(&keys_url(issuer, &configuration)?, KEY_SET_TYPES).await?;
     IssuerKeys::parse(&keys)
 }
 

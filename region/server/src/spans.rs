@@ -29,6 +29,8 @@ const BATCH_WAIT: Duration = Duration::from_millis(200);
 /// Between the tries of one request.
 const PAUSES: [Duration; 3] = [Duration::from_millis(500), Duration::from_secs(2), Duration::from_secs(5)];
 const LAST_WAIT: Duration = Duration::from_secs(1);
+/// Between two log lines about partial successes.
+const PARTIAL_SUCCESS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Spans with their places in the queue.
 type Waiting = (Box<Spans>, OwnedSemaphorePermit);
@@ -53,6 +55,8 @@ struct Exporter {
     exported: u64,
     refused: u64,
     is_failing: bool,
+    /// When the next partial success may be logged.
+    quiet_until: Instant,
 }
 
 /// Starts exporting, where a collector is named.
@@ -66,13 +70,14 @@ pub(crate) fn start(
     let Some(traces) = &config.traces else { return (None, LastSpans(ended)) };
     let (queue, waiting) = SpanQueue::new();
     let exporter = Exporter {
-        collector: Collector::new(traces.clone(), pool.clone()),
-        resource: otlp::resource(&traces.service_name, &config.region, node),
+        collector: Collector::new(traces.clone()),
+        resource: otlp::resource(traces, &config.region, node),
         numbers: numbers.clone(),
         crowded_out: Arc::clone(&queue.crowded_out),
         exported: 0,
         refused: 0,
         is_failing: false,
+        quiet_until: Instant::now(),
     };
     tracing::info!("spans of traced messages go to {}", exporter.collector.name());
     task::spawn(pool, "spans", async move {
@@ -134,7 +139,9 @@ impl Exporter {
                     if std::mem::take(&mut self.is_failing) {
                         tracing::info!("the collector {} takes spans again", self.collector.name());
                     }
-                    return count.saturating_sub(otlp::rejected(&answer));
+                    let (rejected, message) = otlp::partial_success(&answer);
+                    self.log_partial_success(rejected, &message);
+                    return count.saturating_sub(rejected);
                 }
                 Err(refusal) => refusal,
             };
@@ -143,6 +150,16 @@ impl Exporter {
                 Some(pause) => tokio::time::sleep(pause.max(refusal.after)).await,
                 None => return 0,
             }
+        }
+    }
+
+    /// A message without rejected spans is a warning of the collector.
+    fn log_partial_success(&mut self, rejected: u64, message: &str) {
+        if (rejected > 0 || !message.is_empty()) && Instant::now() >= self.quiet_until {
+            self.quiet_until = Instant::now() + PARTIAL_SUCCESS_LOG_INTERVAL;
+            let message: String = message.chars().filter(|letter| !letter.is_control()).take(500).collect();
+            let message = if message.is_empty() { "it gives no reason" } else { &message };
+            tracing::warn!("the collector {} rejected {rejected} spans of a request: {message}", self.collector.name());
         }
     }
 

@@ -77,7 +77,7 @@ pub struct ServerConfig {
     pub network_gbps: Option<f64>,
     /// `None`: no spans are made.
     pub traces: Option<TracesConfig>,
-    /// Why OpenTelemetry's variables are not followed.
+    /// Which of OpenTelemetry's variables are not followed, and why.
     pub traces_doubt: Option<String>,
 }
 

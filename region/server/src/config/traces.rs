@@ -4,19 +4,24 @@
 //!
 //! **Invariants**
 //! - I1  what `[tracing]` gets wrong ends the start. The variables may be meant for other programs: what cannot be used of them
-//!   turns tracing off, and is told.
+//!   is told, and turns tracing off if the collector cannot be reached without it.
 //! - I2  no message quotes an address or a header: both may hold a secret.
 
 use super::ConfigError;
 use hyper::Uri;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use percent_encoding::percent_decode_str;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 use tls::{ClientTlsOptions, client_config};
 use tokio_rustls::rustls::ClientConfig;
 
 const PATH: &str = "/v1/traces";
+/// The default of OpenTelemetry's exporters.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A collector that takes OTLP over HTTP.
 #[derive(Clone, Debug)]
@@ -26,6 +31,11 @@ pub struct TracesConfig {
     /// For `https`.
     pub(crate) tls: Option<Arc<ClientConfig>>,
     pub(crate) service_name: String,
+    /// Further attributes of the resource.
+    pub(crate) attributes: BTreeMap<String, String>,
+    pub(crate) gzip: bool,
+    /// For connecting, and for a response.
+    pub(crate) timeout: Duration,
 }
 
 /// The settings as they are written.
@@ -47,24 +57,29 @@ impl TracesWords {
         }
     }
 
-    /// The collector, if there is one; else perhaps why the variables name none.
+    /// The collector, if there is one, and a warning about variables that cannot be used.
     pub(super) fn finish(&self) -> Result<(Option<TracesConfig>, Option<String>), ConfigError> {
-        match self.endpoint.as_deref() {
-            Some("") => Ok((None, None)),
+        let mut ignored = Vec::new();
+        let found = match self.endpoint.as_deref() {
+            Some("") => None,
             Some(endpoint) => {
                 let has_path = endpoint.parse::<Uri>().is_ok_and(|url| url.path().len() > 1 || url.query().is_some());
-                let found = self.collector(&if has_path { endpoint.to_owned() } else { below(endpoint) });
-                Ok((Some(found.map_err(|rule| ConfigError::new("[tracing]", rule))?), None))
+                let found = self.collector(&if has_path { endpoint.to_owned() } else { below(endpoint) }, &mut ignored);
+                Some(found.map_err(|rule| ConfigError::new("[tracing]", rule))?)
             }
             // I1
-            None => Ok(self.of_variables().map_or_else(
-                |rule| (None, Some(format!("no spans are sent, since OTEL_EXPORTER_OTLP_… cannot be used: {rule}"))),
-                |found| (found, None),
-            )),
-        }
+            None => match self.of_variables(&mut ignored) {
+                Ok(found) => found,
+                Err(rule) => {
+                    let warning = format!("no spans are sent, since OTEL_EXPORTER_OTLP_… cannot be used: {rule}");
+                    return Ok((None, Some(warning)));
+                }
+            },
+        };
+        Ok((found, (!ignored.is_empty()).then(|| format!("tracing ignores {}", ignored.join("; ")))))
     }
 
-    fn of_variables(&self) -> Result<Option<TracesConfig>, String> {
+    fn of_variables(&self, ignored: &mut Vec<&str>) -> Result<Option<TracesConfig>, String> {
         let variable = |name: &str| self.variables.get(name).map(|value| value.to_ascii_lowercase());
         let is_off = variable("OTEL_SDK_DISABLED").is_some_and(|value| value == "true")
             || variable("OTEL_TRACES_EXPORTER").is_some_and(|value| !value.contains("otlp"));
@@ -75,7 +90,7 @@ impl TracesWords {
         if self.of_exporter("PROTOCOL").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("http/protobuf")) {
             return Err("only the protocol http/protobuf is spoken, for which collectors have port 4318".to_owned());
         }
-        self.collector(&url).map(Some)
+        self.collector(&url, ignored).map(Some)
     }
 
     /// The variable for traces, else that for all signals.
@@ -84,7 +99,7 @@ impl TracesWords {
         names.iter().find_map(|name| self.variables.get(name)).map(String::as_str)
     }
 
-    fn collector(&self, url: &str) -> Result<TracesConfig, String> {
+    fn collector(&self, url: &str, ignored: &mut Vec<&str>) -> Result<TracesConfig, String> {
         let is_web = |url: &Uri| {
             matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some_and(|host| !host.is_empty())
         };
@@ -100,8 +115,35 @@ impl TracesWords {
         let vouched = || client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, &mut Vec::new());
         let tls = (url.scheme_str() == Some("https")).then(vouched).transpose().map_err(|error| error.to_string())?;
         let headers = headers(self.headers.as_deref().or_else(|| self.of_exporter("HEADERS")).unwrap_or_default())?;
-        let named = self.service_name.as_ref().or_else(|| self.variables.get("OTEL_SERVICE_NAME"));
-        Ok(TracesConfig { url, headers, tls, service_name: named.map_or("meridian", String::as_str).to_owned() })
+        let mut attributes = attributes(self.variables.get("OTEL_RESOURCE_ATTRIBUTES").map_or("", String::as_str));
+        let named = self.service_name.as_ref().or_else(|| self.variables.get("OTEL_SERVICE_NAME")).cloned();
+        let in_attributes = attributes.as_mut().and_then(|attributes| attributes.remove("service.name"));
+        let compression = self.of_exporter("COMPRESSION").unwrap_or("none").to_ascii_lowercase();
+        let timeout = self.of_exporter("TIMEOUT").map_or(Some(TIMEOUT), |ms| {
+            ms.parse::<u32>().ok().filter(|ms| *ms > 0).map(|ms| Duration::from_millis(ms.into()))
+        });
+        let checks = [
+            (attributes.is_none(), "OTEL_RESOURCE_ATTRIBUTES, which is not key=value,key=value"),
+            (
+                compression != "gzip" && compression != "none",
+                "OTEL_EXPORTER_OTLP_COMPRESSION, which is not gzip or none",
+            ),
+            (timeout.is_none(), "OTEL_EXPORTER_OTLP_TIMEOUT, which is not a positive number of milliseconds"),
+            (
+                self.of_exporter("CLIENT_CERTIFICATE").is_some(),
+                "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: authenticate with a header instead",
+            ),
+        ];
+        ignored.extend(checks.into_iter().filter_map(|(is_ignored, what)| is_ignored.then_some(what)));
+        Ok(TracesConfig {
+            url,
+            headers,
+            tls,
+            service_name: named.or(in_attributes).unwrap_or_else(|| "meridian".to_owned()),
+            attributes: attributes.unwrap_or_default(),
+            gzip: compression == "gzip",
+            timeout: timeout.unwrap_or(TIMEOUT),
+        })
     }
 }
 
@@ -113,7 +155,7 @@ fn below(base: &str) -> String {
 fn headers(text: &str) -> Result<HeaderMap, String> {
     let header = |pair: &str| {
         let (name, value) = pair.split_once('=')?;
-        let mut value = HeaderValue::from_bytes(&unescaped(value.trim())).ok()?;
+        let mut value = HeaderValue::from_bytes(&Cow::from(percent_decode_str(value.trim()))).ok()?;
         value.set_sensitive(true);
         Some((HeaderName::from_bytes(name.trim().as_bytes()).ok()?, value))
     };
@@ -123,17 +165,14 @@ fn headers(text: &str) -> Result<HeaderMap, String> {
         .collect()
 }
 
-fn unescaped(text: &str) -> Vec<u8> {
-    let mut parts = text.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let escaped =
-            part.split_at_checked(2).and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest)));
-        let (byte, rest) = escaped.unwrap_or((b'%', part));
-        bytes.push(byte);
-        bytes.extend(rest.as_bytes());
-    }
-    bytes
+/// `key=value,key=value`, percent-encoded. OpenTelemetry discards the whole list if a part is malformed.
+fn attributes(text: &str) -> Option<BTreeMap<String, String>> {
+    let decode = |text: &str| percent_decode_str(text.trim()).decode_utf8().ok().map(Cow::into_owned);
+    let attribute = |pair: &str| {
+        let (key, value) = pair.split_once('=')?;
+        decode(key).filter(|key| !key.is_empty()).zip(decode(value))
+    };
+    text.split(',').filter(|pair| !pair.trim().is_empty()).map(attribute).collect()
 }
 
 #[cfg(test)]
@@ -170,6 +209,21 @@ mod tests {
         let found = read(None, &[ALL, ("EXPORTER_OTLP_HEADERS", "A=Basic%20canary==, b = 5%,")]).unwrap().0.unwrap();
         assert_eq!([&found.headers["a"], &found.headers["b"]], ["Basic canary==", "5%"]);
         assert!(!format!("{found:?}").contains("canary"));
+    }
+
+    #[test]
+    fn optional_variables_are_applied_or_named_in_a_warning() {
+        let attributes = ("RESOURCE_ATTRIBUTES", "service.name=queue, team = a%2Cb");
+        let more = [ALL, attributes, ("EXPORTER_OTLP_COMPRESSION", "GZIP"), ("EXPORTER_OTLP_TRACES_TIMEOUT", "1500")];
+        let (Some(found), None) = read(None, &more).unwrap() else { panic!("tracing is off, or has a warning") };
+        assert_eq!((found.service_name.as_str(), found.gzip, found.timeout.as_millis()), ("queue", true, 1500));
+        assert_eq!(found.attributes, [("team".to_owned(), "a,b".to_owned())].into());
+        let named = read(None, &[ALL, attributes, ("SERVICE_NAME", "own")]).unwrap().0.unwrap();
+        assert_eq!((named.service_name.as_str(), named.attributes.len()), ("own", 1));
+        for name in ["RESOURCE_ATTRIBUTES", "EXPORTER_OTLP_COMPRESSION", "EXPORTER_OTLP_TIMEOUT"] {
+            let (found, warning) = read(None, &[ALL, (name, "canary")]).unwrap();
+            assert!(found.is_some() && warning.is_some_and(|text| text.contains(name) && !text.contains("canary")));
+        }
     }
 
     #[test]

@@ -81,7 +81,11 @@ async fn say<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S, answer: Answer, o
     }
     let request = String::from_utf8(request).unwrap();
     let count = asked.fetch_add(1, Ordering::SeqCst);
-    match answer(own, request.split(' ').nth(1).unwrap(), count) {
+    let path = request.split(' ').nth(1).unwrap();
+    // As kube-apiserver 1.34 does.
+    let is_unacceptable = path == "/openid/v1/jwks" && !request.contains("application/jwk-set+json");
+    let refusal = || "HTTP/1.1 406 Not Acceptable\r\nContent-Length: 0\r\n\r\n".to_owned();
+    match is_unacceptable.then(refusal).or_else(|| answer(own, path, count)) {
         // The client may have heard enough before the end.
         Some(text) => drop(stream.write_all(text.as_bytes()).await),
         None => drop(stream.read_buf(&mut Vec::new()).await),
@@ -151,6 +155,17 @@ async fn an_issuer_is_reached_over_https_if_somebody_trusted_vouches_for_it() {
     let issuer = TestIssuer::start(good, Some(server)).await;
     let refused = words(fetch(&client(Some(&trust), 10_000), &issuer.url).await);
     assert!(refused.contains("elsewhere.example"), "the host's name is verified: {refused}");
+}
+
+#[tokio::test]
+async fn kubernetes_serves_its_keys_and_a_refusal_names_the_role_to_bind() {
+    let kubernetes: Answer = |own, path, _| match path {
+        "/openid/v1/jwks" => json(KEYS),
+        _ => json(&format!(r#"{{"issuer": "{own}", "jwks_uri": "{own}/openid/v1/jwks"}}"#)),
+    };
+    assert_eq!(fetched(kubernetes).await.unwrap().count(), 1);
+    let closed: Answer = |_, _, _| Some("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n".to_owned());
+    assert!(words(fetched(closed).await).contains("system:service-account-issuer-discovery"));
 }
 
 #[tokio::test]

@@ -1,24 +1,20 @@
-//! One connection to a collector, made when it is needed and kept while it works. Redirects are not followed.
+//! Requests to a collector, on a connection that is reused. Redirects are not followed.
 
+use crate::clock::Clock;
 use crate::config::TracesConfig;
-use crate::task;
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{CONTENT_TYPE, HOST, RETRY_AFTER, USER_AGENT};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use http_client::{Client, Proxies, Tls};
+use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use hyper::{Request, StatusCode};
-use hyper_util::rt::TokioIo;
 use std::fmt::Display;
-use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio::runtime::Handle;
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::ServerName;
+use std::io::Write;
+use std::time::{Duration, UNIX_EPOCH};
 
-/// For one request with its connection, as OpenTelemetry's exporters have it.
-const TIME_MAX: Duration = Duration::from_secs(10);
 const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// Below the time after which load balancers drop an idle connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// What a collector may ask to be left in peace for.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
 /// After these OTLP has a request sent again.
@@ -29,12 +25,9 @@ const PASSING: [StatusCode; 4] = [
     StatusCode::GATEWAY_TIMEOUT,
 ];
 
-type Connection = SendRequest<Full<Bytes>>;
-
 pub(super) struct Collector {
     config: TracesConfig,
-    pool: Handle,
-    kept: Option<Connection>,
+    http: Client,
 }
 
 /// Why a request was not taken.
@@ -51,8 +44,21 @@ fn lost(why: impl Display) -> Refusal {
 }
 
 impl Collector {
-    pub(super) fn new(config: TracesConfig, pool: Handle) -> Self {
-        Self { config, pool, kept: None }
+    pub(super) fn new(config: TracesConfig) -> Self {
+        let mut warnings = Vec::new();
+        let proxies = Proxies::from_env(&mut warnings);
+        for warning in warnings {
+            tracing::warn!("tracing: {warning}");
+        }
+        let http = Client::new(http_client::Config {
+            tls: Tls::loaded(config.tls.clone().ok_or_else(|| "TLS is not configured".to_owned()), tls::explain_server),
+            proxies,
+            connect_timeout: config.timeout,
+            response_timeout: config.timeout,
+            idle_timeout: Some(IDLE_TIMEOUT),
+            response_bytes_max: ANSWER_BYTES_MAX,
+        });
+        Self { config, http }
     }
 
     /// Host and port: the rest of its address may hold a secret.
@@ -61,57 +67,61 @@ impl Collector {
     }
 
     /// The body of its answer.
-    pub(super) async fn post(&mut self, body: Bytes) -> Result<Bytes, Refusal> {
-        let late = |_| lost(format!("no answer within {} s", TIME_MAX.as_secs()));
-        tokio::time::timeout(TIME_MAX, self.exchange(body)).await.map_err(late)?
-    }
-
-    async fn exchange(&mut self, body: Bytes) -> Result<Bytes, Refusal> {
-        let mut kept = self.kept.take();
-        if let Some(connection) = &mut kept
-            && connection.ready().await.is_err()
-        {
-            kept = None; // The collector has closed it meanwhile.
+    pub(super) async fn post(&self, mut body: Bytes) -> Result<Bytes, Refusal> {
+        let mut request = Request::post(self.config.url.clone()).header(CONTENT_TYPE, "application/x-protobuf");
+        if self.config.gzip {
+            request = request.header(CONTENT_ENCODING, "gzip");
+            body = gzip(&body).map_err(lost)?.into();
         }
-        let mut connection = match kept {
-            Some(connection) => connection,
-            None => self.connect().await?,
-        };
-        let mut request = Request::post(self.config.url.path_and_query().map_or("/", |path| path.as_str()))
-            .header(HOST, self.name())
-            .header(CONTENT_TYPE, "application/x-protobuf")
-            .header(USER_AGENT, "meridian")
-            .body(Full::new(body))
-            .map_err(lost)?;
+        let mut request = request.body(body).map_err(lost)?;
         request.headers_mut().extend(self.config.headers.clone());
-        let (head, answer) = connection.send_request(request).await.map_err(lost)?.into_parts();
-        let answer = Limited::new(answer, ANSWER_BYTES_MAX).collect().await.ok();
-        self.kept = answer.is_some().then_some(connection);
-        if head.status.is_success() {
-            return Ok(answer.map(|answer| answer.to_bytes()).unwrap_or_default());
+        let (status, after, body) = match self.http.send(request).await {
+            Ok(response) => {
+                let after = response.headers().get(RETRY_AFTER);
+                let after = after.and_then(|value| retry_after(value, Clock::start().now().wall_ms));
+                (response.status(), after.unwrap_or_default(), response.into_body())
+            }
+            // The status decides even if the body is unreadable: spans that were accepted are not sent twice.
+            Err(error) => (error.status().ok_or_else(|| lost(&error))?, Duration::ZERO, Bytes::new()),
+        };
+        if status.is_success() {
+            return Ok(body);
         }
-        let seconds = head.headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
-        let after = Duration::from_secs(seconds.unwrap_or(0)).min(RETRY_AFTER_MAX);
-        Err(Refusal { why: format!("it answers {}", head.status), may_pass: PASSING.contains(&head.status), after })
+        Err(Refusal { why: format!("it answers {status}"), may_pass: PASSING.contains(&status), after })
     }
+}
 
-    async fn connect(&self) -> Result<Connection, Refusal> {
-        let TracesConfig { url, tls, .. } = &self.config;
-        let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-        let port = url.port_u16().unwrap_or_else(|| if tls.is_some() { 443 } else { 80 });
-        let stream = TcpStream::connect((host, port)).await.map_err(lost)?;
-        stream.set_nodelay(true).map_err(lost)?;
-        let Some(tls) = tls else { return self.speak(stream).await };
-        let name = ServerName::try_from(host.to_owned()).map_err(lost)?;
-        self.speak(TlsConnector::from(tls.clone()).connect(name, stream).await.map_err(lost)?).await
-    }
+fn gzip(body: &[u8]) -> std::io::Result<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(body)?;
+    encoder.finish()
+}
 
-    async fn speak(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Result<Connection, Refusal> {
-        let (connection, driver) = http1::handshake(TokioIo::new(stream)).await.map_err(lost)?;
-        task::spawn(&self.pool, "collector", async {
-            // Whatever ends it, the next request hears of it.
-            let _ = driver.await;
-        });
-        Ok(connection)
+/// `Retry-After` holds seconds or an HTTP date.
+fn retry_after(value: &HeaderValue, now_ms: u64) -> Option<Duration> {
+    let text = value.to_str().ok()?;
+    let wait = match text.parse() {
+        Ok(seconds) => Duration::from_secs(seconds),
+        Err(_) => {
+            let date = httpdate::parse_http_date(text).ok()?.duration_since(UNIX_EPOCH).ok()?;
+            date.saturating_sub(Duration::from_millis(now_ms))
+        }
+    };
+    Some(wait.min(RETRY_AFTER_MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retry_after_is_seconds_or_a_date_and_is_capped() {
+        // Seven seconds before the date of RFC 9110's examples.
+        let seconds = |text| retry_after(&HeaderValue::from_static(text), 784_111_770_000).map(|wait| wait.as_secs());
+        for text in ["7", "Sun, 06 Nov 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994"]
+        {
+            assert_eq!(seconds(text), Some(7), "{text}");
+        }
+        assert_eq!(["3600", "Sat, 05 Nov 1994 08:49:37 GMT", "soon"].map(seconds), [Some(30), Some(0), None]);
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! **Tests**  A live scenario reads them with the official `opentelemetry-proto`.
 
+use crate::config::TracesConfig;
 use base::{NodeId, RegionName};
 use broker::spans::{Spans, Step};
 use bytes::Bytes;
@@ -100,6 +101,8 @@ struct ExportResponse {
 struct PartialSuccess {
     #[prost(int64, tag = "1")]
     rejected_spans: i64,
+    #[prost(string, tag = "2")]
+    error_message: String,
 }
 
 fn text(key: &str, value: impl ToString) -> KeyValue {
@@ -110,13 +113,16 @@ fn number(key: &str, value: impl Into<u64>) -> KeyValue {
     KeyValue { key: key.to_owned(), value: Some(AnyValue { text: None, number: Some(value.into().cast_signed()) }) }
 }
 
-pub(super) fn resource(service: &str, region: &RegionName, node: NodeId) -> Resource {
-    let attributes = vec![
-        text("service.name", service),
+/// The configured attributes replace ours of the same name.
+pub(super) fn resource(config: &TracesConfig, region: &RegionName, node: NodeId) -> Resource {
+    let mut attributes = vec![
+        text("service.name", &config.service_name),
         text("service.version", VERSION),
         text("service.instance.id", format!("{region}-{node}")),
         text("meridian.region", region),
     ];
+    attributes.retain(|own| !config.attributes.contains_key(&own.key));
+    attributes.extend(config.attributes.iter().map(|(key, value)| text(key, value)));
     Resource { attributes }
 }
 
@@ -128,10 +134,10 @@ pub(super) fn request(resource: &Resource, batch: Vec<Spans>) -> Bytes {
     ExportRequest { resource_spans }.encode_to_vec().into()
 }
 
-/// How many spans an answer says were not taken.
-pub(super) fn rejected(answer: &[u8]) -> u64 {
-    let partial = ExportResponse::decode(answer).ok().and_then(|answer| answer.partial_success);
-    partial.and_then(|partial| u64::try_from(partial.rejected_spans).ok()).unwrap_or(0)
+/// How many spans a response says were rejected, and the collector's message.
+pub(super) fn partial_success(answer: &[u8]) -> (u64, String) {
+    let partial = ExportResponse::decode(answer).ok().and_then(|answer| answer.partial_success).unwrap_or_default();
+    (u64::try_from(partial.rejected_spans).unwrap_or(0), partial.error_message)
 }
 
 fn spans(Spans { step, topic, position, start_ms, duration, bytes, spans }: Spans) -> impl Iterator<Item = Span> {
