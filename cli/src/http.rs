@@ -1,18 +1,21 @@
-//! A small HTTP client: one request at a time on a connection. Enough for admin calls and the playground's control port.
+//! Requests to the admin API and the playground's control port: login, failover between servers, redirects.
+//!
+//! They never go through a proxy: `HTTP_PROXY` is usually set to reach the internet, and a region's nodes are not there.
 
-mod kept;
-mod transfer;
-
-pub(crate) use transfer::{Transfer, Transfers};
+mod warning;
 
 use crate::access::{Caller, WebUrl, Wire};
 use crate::exit::Failure;
-use crate::stream::Stream;
-use kept::Kept;
+use crate::stream::explain_tls;
+use bytes::Bytes;
+use http_client::http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http_client::http::uri::PathAndQuery;
+use http_client::http::{Request, Response};
+use http_client::{Client, Config, ErrorKind, Proxies, Tls};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
-use std::io;
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Largest answer that is read, in bytes.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
@@ -20,6 +23,10 @@ const ANSWER_BYTES_MAX: usize = 64 << 20;
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(35);
 /// Most redirects that a request follows.
 const REDIRECTS_MAX: usize = 5;
+/// Well below the time after which servers and load balancers close an idle connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Everything but RFC 3986's unreserved characters.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 /// What came back.
 #[derive(Debug)]
@@ -34,8 +41,10 @@ impl Answer {
         self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.as_str())
     }
 
-    fn is_chunked(&self) -> bool {
-        self.header("transfer-encoding").is_some_and(|coding| coding.to_ascii_lowercase().contains("chunked"))
+    /// The texts of all `Warning` headers.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        let headers = self.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case("warning"));
+        headers.flat_map(|(_, value)| warning::texts(value))
     }
 
     pub(crate) fn is_success(&self) -> bool {
@@ -56,13 +65,21 @@ impl Answer {
     }
 }
 
+impl From<Response<Bytes>> for Answer {
+    fn from(response: Response<Bytes>) -> Self {
+        let (head, body) = response.into_parts();
+        let headers = head.headers.iter();
+        let headers = headers.map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into()));
+        Self { status: head.status.as_u16(), body: body.into(), headers: headers.collect() }
+    }
+}
+
 /// Where to ask, and as whom.
 #[derive(Clone, Debug)]
 pub(crate) struct HttpClient {
     url: WebUrl,
     caller: Caller,
-    patience: Duration,
-    kept: Option<Kept>,
+    client: Client,
 }
 
 /// One request, wherever it goes.
@@ -74,12 +91,24 @@ struct Question<'a> {
 
 impl HttpClient {
     pub(crate) fn new(url: WebUrl, caller: Caller) -> Self {
-        Self { url, patience: caller.patience.unwrap_or(ANSWER_TIME_MAX), caller, kept: None }
+        let (timeout, owner) = (caller.patience.unwrap_or(ANSWER_TIME_MAX), caller.clone());
+        let client = Client::new(Config {
+            tls: Tls { config: Arc::new(move || owner.tls()), explain: explain_tls },
+            proxies: Proxies::default(),
+            connect_timeout: timeout,
+            response_timeout: timeout,
+            idle_timeout: None,
+            response_bytes_max: ANSWER_BYTES_MAX,
+        });
+        Self { url, caller, client }
     }
 
     /// Keeps connections for further requests.
     pub(crate) fn keeping(self) -> Self {
-        Self { kept: Some(Kept::default()), ..self }
+        Self {
+            client: Client::new(Config { idle_timeout: Some(IDLE_TIMEOUT), ..self.client.config().clone() }),
+            ..self
+        }
     }
 
     /// Asks the control port of a playground.
@@ -121,101 +150,42 @@ impl HttpClient {
         Err(Failure::refused(format!("{method} {path}: more than {REDIRECTS_MAX} redirects")))
     }
 
-    async fn ask(&self, url: &WebUrl, path: &str, question: Question<'_>) -> Result<Answer, Failure> {
+    async fn ask(&self, url: &WebUrl, path: &str, Question { method, body }: Question<'_>) -> Result<Answer, Failure> {
+        if let Err(error) = path.parse::<PathAndQuery>() {
+            return Err(Failure::refused(format!("{method} {path}: {error}")));
+        }
         let mut last = Failure::unreachable("no server is named");
         for server in &url.servers {
-            let lost = |error: &dyn std::fmt::Display| {
-                let (method, scheme) = (question.method, url.scheme());
-                Failure::unreachable(format!("{method} {scheme}://{server}{path}: {error}"))
-            };
-            let absent = |error: &dyn std::fmt::Display| lost(&format!("{error}; is the server running there?"));
-            let login = self.caller.login.header().map_err(Failure::config)?;
-            let request = self.request(server, path, question, login.as_deref());
-            if let Some(stream) = self.kept.as_ref().and_then(|kept| kept.take(url.wire, server)) {
-                match self.exchange(stream, url.wire, server, &request).await {
-                    // The server may have closed it meanwhile. Only what changes nothing is asked twice.
-                    Err(error) if question.method == "GET" && error.kind() != io::ErrorKind::TimedOut => (),
-                    done => return done.map_err(|error| lost(&error)),
-                }
+            let target = format!("{}://{server}{path}", url.scheme());
+            let lost = |error: &dyn std::fmt::Display| Failure::unreachable(format!("{method} {target}: {error}"));
+            let mut request = Request::builder().method(method).uri(&target);
+            if let Some(login) = self.caller.login.header().map_err(Failure::config)? {
+                request = request.header(AUTHORIZATION, login);
             }
-            let connected = tokio::time::timeout(self.patience, Stream::connect(server, url.wire, &self.caller)).await;
-            let stream = match connected {
-                Ok(Ok(stream)) => stream,
-                // This machine's files would fail everywhere.
-                Ok(Err(error)) if error.kind() == io::ErrorKind::InvalidInput => return Err(Failure::config(error)),
-                Ok(Err(error)) => {
-                    // What TLS found says more than the system's codes: somebody is there.
-                    last = if error.kind() == io::ErrorKind::Other { lost(&error) } else { absent(&error) };
-                    continue;
-                }
-                Err(_) => {
-                    last = absent(&format!("no connection within {} s", self.patience.as_secs()));
+            if !body.is_empty() || matches!(method, "PUT" | "POST") {
+                request = request.header(CONTENT_TYPE, "application/json");
+            }
+            let sent = match request.body(Bytes::copy_from_slice(body.as_bytes())) {
+                Ok(request) => self.client.send(request).await,
+                Err(error) => {
+                    last = lost(&error);
                     continue;
                 }
             };
-            return self.exchange(stream, url.wire, server, &request).await.map_err(|error| lost(&error));
+            last = match sent {
+                Ok(response) => return Ok(response.into()),
+                Err(error) => match error.kind() {
+                    // This machine's files would fail for every server.
+                    ErrorKind::Config => return Err(Failure::config(error)),
+                    ErrorKind::Connect => lost(&format!("{error}; is the server running there?")),
+                    ErrorKind::Handshake => lost(&error),
+                    // The request may have been executed, so no other server gets it.
+                    ErrorKind::Timeout | ErrorKind::Interrupted | ErrorKind::TooLarge => return Err(lost(&error)),
+                },
+            };
         }
         Err(last)
     }
-
-    fn request(
-        &self,
-        server: &str,
-        path: &str,
-        Question { method, body }: Question<'_>,
-        login: Option<&str>,
-    ) -> String {
-        let mut head = format!("{method} {path} HTTP/1.1\r\nHost: {server}\r\n");
-        if self.kept.is_none() {
-            head.push_str("Connection: close\r\n");
-        }
-        if let Some(login) = login {
-            head.push_str(&format!("Authorization: {login}\r\n"));
-        }
-        if !body.is_empty() || matches!(method, "PUT" | "POST") {
-            head.push_str("Content-Type: application/json\r\n");
-        }
-        format!("{head}Content-Length: {}\r\n\r\n{body}", body.len())
-    }
-
-    async fn exchange(&self, mut stream: Stream, wire: Wire, server: &str, request: &str) -> io::Result<Answer> {
-        let talk = async {
-            stream.write_all(request.as_bytes()).await?;
-            stream.flush().await?;
-            receive(&mut stream, ANSWER_BYTES_MAX).await
-        };
-        let late =
-            |_| io::Error::new(io::ErrorKind::TimedOut, format!("no answer within {} s", self.patience.as_secs()));
-        let (answer, is_open) = tokio::time::timeout(self.patience, talk).await.map_err(late)??;
-        if let Some(kept) = self.kept.as_ref().filter(|_| is_open) {
-            kept.put(wire, server, stream);
-        }
-        Ok(answer)
-    }
-}
-
-/// Reads one answer, and says whether the connection can take another request.
-async fn receive(stream: &mut Stream, bytes_max: usize) -> io::Result<(Answer, bool)> {
-    let mut raw = Vec::with_capacity(4096);
-    while raw.len() <= bytes_max {
-        let count = match stream.read_buf(&mut raw).await {
-            // Not every server says good-bye under TLS: whether the answer is whole is seen by its length.
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => 0,
-            count => count?,
-        };
-        if count == 0 {
-            return Ok((parse(&raw).ok_or_else(|| io::Error::other("the answer is not HTTP, or not whole"))?, false));
-        }
-        let may_be_whole = head(&raw).is_some_and(|(head, body)| match head.is_chunked() {
-            true => body.ends_with(b"0\r\n\r\n"),
-            false => head.status == 204 || head.header("content-length").is_some(),
-        });
-        if may_be_whole && let Some(answer) = parse(&raw) {
-            let closes = answer.header("connection").is_some_and(|word| word.eq_ignore_ascii_case("close"));
-            return Ok((answer, !closes && raw.starts_with(b"HTTP/1.1")));
-        }
-    }
-    Err(io::Error::other(format!("the answer has more than {} MiB", bytes_max >> 20)))
 }
 
 /// `https://host:port/path` in two.
@@ -225,49 +195,9 @@ fn split(url: &str) -> Option<(&str, &str)> {
     Some((&url[..path], if path == url.len() { "/" } else { &url[path..] }))
 }
 
-/// An answer without its body, and what follows its head.
-fn head(raw: &[u8]) -> Option<(Answer, &[u8])> {
-    let end = raw.windows(4).position(|window| window == b"\r\n\r\n")?;
-    let head = String::from_utf8_lossy(raw.get(..end)?);
-    let mut lines = head.split("\r\n");
-    let status = lines.next()?.split(' ').nth(1)?.parse().ok()?;
-    let headers = lines.filter_map(|line| line.split_once(':'));
-    let headers = headers.map(|(name, value)| (name.to_owned(), value.trim().to_owned())).collect();
-    Some((Answer { status, body: Vec::new(), headers }, raw.get(end + 4..)?))
-}
-
-/// Reads a whole answer. One that does not tell its length ends with `raw`.
-fn parse(raw: &[u8]) -> Option<Answer> {
-    let (head, body) = head(raw)?;
-    let body = if head.is_chunked() {
-        unchunk(body)?
-    } else if let Some(length) = head.header("content-length") {
-        body.get(..length.parse().ok()?)?.to_vec()
-    } else {
-        body.to_vec()
-    };
-    Some(Answer { body, ..head })
-}
-
-fn unchunk(mut rest: &[u8]) -> Option<Vec<u8>> {
-    let mut body = Vec::new();
-    loop {
-        let end = rest.windows(2).position(|window| window == b"\r\n")?;
-        let size = std::str::from_utf8(rest.get(..end)?).ok()?.split(';').next()?.trim();
-        let size = usize::from_str_radix(size, 16).ok()?;
-        if size == 0 {
-            return Some(body);
-        }
-        let chunk = rest.get(end + 2..end + 2 + size)?;
-        body.extend_from_slice(chunk);
-        rest = rest.get(end + 2 + size + 2..)?;
-    }
-}
-
 /// Encodes one segment of a path or a value of a query.
 pub(crate) fn encode(text: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'~');
-    text.bytes().map(|byte| if plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }).collect()
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 #[cfg(test)]

@@ -57,12 +57,17 @@ fn unmet(error: io::Error) -> io::Error {
 /// The words of TLS instead of its codes. A server may refuse a certificate after the client has finished the handshake.
 fn explain(error: io::Error) -> io::Error {
     let Some(found) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) else { return error };
-    let flags = match found {
+    io::Error::other(explain_tls(found))
+}
+
+/// A TLS error in words, with the flags that fix it.
+pub(crate) fn explain_tls(error: &rustls::Error) -> String {
+    let flags = match error {
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => " (--tls-trust-certs)",
         rustls::Error::AlertReceived(AlertDescription::CertificateRequired) => " (--tls-cert, --tls-key)",
         _ => "",
     };
-    io::Error::other(tls::explain_server(found) + flags)
+    tls::explain_server(error) + flags
 }
 
 impl AsyncRead for Stream {

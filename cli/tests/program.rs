@@ -1,5 +1,7 @@
 //! The program itself, as a shell sees it. `cargo xtask test` runs the live scenarios on what is built for these tests.
 
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::process::{Command, Output};
 
 fn meridian(words: &[&str]) -> Output {
@@ -19,6 +21,24 @@ fn a_command_that_it_does_not_know_is_named_and_ends_with_2() {
     let text = String::from_utf8(said.stderr).unwrap();
     assert_eq!(said.status.code(), Some(2), "{text}");
     assert!(text.contains("'serve'") && text.contains("server"), "{text}");
+}
+
+#[test]
+fn admin_prints_warning_headers_to_standard_error_and_ignores_proxy_variables() {
+    let (listener, proxy) = (TcpListener::bind("127.0.0.1:0").unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let [url, proxy_url] = [&listener, &proxy].map(|listener| format!("http://{}", listener.local_addr().unwrap()));
+    let server = std::thread::spawn(move || {
+        let mut stream = listener.accept().unwrap().0;
+        BufReader::new(&stream).lines().find(|line| line.as_ref().unwrap().is_empty());
+        let warnings = "Warning: 299 - \"\\\"a\\\" has no effect\"\r\nWarning: 299 - \"b, too\"";
+        write!(stream, "HTTP/1.1 200 OK\r\n{warnings}\r\nContent-Length: 8\r\n\r\n[\"acme\"]").unwrap();
+    });
+    let mut command = Command::new(env!("CARGO_BIN_EXE_meridian"));
+    let said =
+        command.args(["admin", "tenants", "list", "--admin-url", &url]).env("HTTP_PROXY", proxy_url).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&said.stderr), "warning: \"a\" has no effect\nwarning: b, too\n");
+    assert!(said.status.success() && String::from_utf8_lossy(&said.stdout).contains("acme"));
+    server.join().unwrap();
 }
 
 #[test]

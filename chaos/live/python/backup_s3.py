@@ -21,7 +21,7 @@ MESSAGES = numbered(0, 400, 30_000)
 STRAYS = 1000
 
 
-def start(program, folder, authority, stack):
+def start(program, folder, authority, stack, **settings):
     """A server with the bucket `safe`; it looks for no update and calls nobody."""
     (folder / "data/safe").mkdir(parents=True)
     for made, name in zip(authority.issue("s3", SERVER), ("public.crt", "private.key"), strict=True):
@@ -29,7 +29,7 @@ def start(program, folder, authority, stack):
     trust = ssl.create_default_context(cafile=authority.certificate)
     address = f"127.0.0.1:{free_ports(1)[0]}"
     quiet = {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", "HOME": str(folder)}
-    variables = CLEAN | quiet | {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET}
+    variables = CLEAN | quiet | settings | {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET}
     with open(folder / "server.log", "wb") as log:
         command = [program, "server", "--quiet", "--certs-dir", folder, "--address", address, folder / "data"]
         server = subprocess.Popen(command, env=variables, stdout=log, stderr=log)

@@ -396,6 +396,11 @@ fn backups_go_to_a_real_s3_server_and_come_back() -> anyhow::Result<()> {
 }
 
 #[test]
+fn s3_backups_retry_resume_and_detect_archived_pieces() -> anyhow::Result<()> {
+    live::run("backup/s3_faults.py")
+}
+
+#[test]
 fn a_backup_that_fills_its_disk_leaves_the_earlier_ones_whole() -> anyhow::Result<()> {
     live::run("backup_full_disk.py")
 }

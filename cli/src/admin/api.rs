@@ -1,9 +1,10 @@
 //! The admin API in values and refusals, on kept connections.
 
 use super::request::Request;
-use crate::clock;
+use super::show::harmless;
 use crate::exit::Failure;
 use crate::http::{Answer, HttpClient};
+use crate::{clock, term};
 use serde_json::Value;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -31,7 +32,7 @@ impl Api {
         Self { persistence, ..self }
     }
 
-    /// The answer, whatever it says.
+    /// The answer, whatever it says. Its `Warning` headers are printed to standard error.
     pub(crate) async fn ask(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Answer, Failure> {
         let _turn = self.turns.acquire().await;
         let until = clock::now() + self.persistence;
@@ -42,6 +43,9 @@ impl Api {
                 Err(failure) => failure.is_unreachable() && method == "GET",
             };
             if !may_pass || clock::now() >= until {
+                for warning in answer.iter().flat_map(Answer::warnings) {
+                    term::error_line(&harmless(&format!("warning: {warning}")));
+                }
                 return answer;
             }
             tokio::time::sleep(PAUSE).await;

@@ -5,6 +5,8 @@ use super::time;
 use crate::access::DoorArgs;
 use crate::token::duration;
 use base::TenantName;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use object::{Addressing, Checksum};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -179,4 +181,35 @@ pub(super) struct S3Args {
     /// Certificates of the authorities that vouch for the endpoint [default: AWS_CA_BUNDLE, else this machine's]
     #[arg(long, value_name = "FILE")]
     pub(super) s3_trust_certs: Option<PathBuf>,
+    /// Without a key or web identity, get credentials from the metadata service of this EC2 instance, ECS task or EKS pod
+    #[arg(long)]
+    pub(super) s3_instance_credentials: bool,
+    /// Whether the bucket's name is in the path or the host name [default: virtual at Amazon, path with an endpoint]
+    #[arg(long, value_name = "STYLE", value_parser = addressing())]
+    pub(super) s3_addressing: Option<Addressing>,
+    /// The checksum header of uploads
+    #[arg(long, value_name = "KIND", value_parser = checksum(), default_value = "sha256")]
+    pub(super) s3_checksum: Checksum,
+    /// Server-side encryption of uploads [default: the bucket's]
+    #[arg(long, value_name = "KIND", value_parser = ["AES256", "aws:kms", "aws:kms:dsse"])]
+    pub(super) s3_sse: Option<String>,
+    /// The KMS key for server-side encryption; implies --s3-sse aws:kms
+    #[arg(long, value_name = "ID")]
+    pub(super) s3_sse_kms_key_id: Option<String>,
+    /// How long a request is retried after timeouts, throttling and server errors
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5m")]
+    pub(super) s3_retry_for: Duration,
+}
+
+fn addressing() -> impl TypedValueParser<Value = Addressing> {
+    PossibleValuesParser::new(["path", "virtual"])
+        .map(|style| if style == "path" { Addressing::Path } else { Addressing::VirtualHosted })
+}
+
+fn checksum() -> impl TypedValueParser<Value = Checksum> {
+    PossibleValuesParser::new(["sha256", "crc64nvme", "off"]).map(|kind| match kind.as_str() {
+        "sha256" => Checksum::Sha256,
+        "crc64nvme" => Checksum::Crc64Nvme,
+        _ => Checksum::Off,
+    })
 }

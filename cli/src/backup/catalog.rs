@@ -1,15 +1,17 @@
-//! The backups of a place: `backups/ID` is a manifest, `pieces/ID/N` a piece, `running/ID` the sign of life of one under way.
-//! Files of other names are somebody else's.
+//! The backups of a place: `backups/ID` is a manifest, `pieces/ID/N` a piece, `running/ID` the sign of life of one under way,
+//! `progress/ID` the checkpoint of an unfinished one. Files of other names are somebody else's.
 
 use super::manifest::{Contents, Manifest, Piece};
 use super::names::BackupId;
-use super::place::{Listing, Place};
-use super::{piece, some_of};
+use super::place::{Listing, Place, Unreadable};
+use super::progress::Progress;
+use super::{note, piece, some_of};
 use crate::clock;
 use crate::exit::Failure;
 use base::TopicName;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use object::Tier;
 
 /// Requests to the place that are under way at once, where each is small.
 const REQUESTS_MAX: usize = 16;
@@ -32,7 +34,8 @@ impl Catalog {
     pub(super) async fn some_ids(&self) -> Result<Vec<BackupId>, Failure> {
         let ids = self.ids().await?;
         if ids.is_empty() {
-            let half = if self.ids_in("running").await?.is_empty() { "" } else { ", only one that has not finished" };
+            let is_empty = self.ids_in("running").await?.is_empty() && self.checkpoints().await?.is_empty();
+            let half = if is_empty { "" } else { ", only one that has not finished" };
             let place = &self.place;
             return Err(Failure::refused(format!(
                 "there is no backup in {place}{half}: `meridian backup --to` makes one"
@@ -48,8 +51,9 @@ impl Catalog {
 
     pub(super) async fn manifest(&self, id: &BackupId) -> Checked<Manifest> {
         let read = match self.place.get(&format!("backups/{id}")).await? {
-            Some(file) => Manifest::decode(&file),
-            None => Err("is not there: the backup was pruned, or has never finished".to_owned()),
+            Ok(file) => Manifest::decode(&file),
+            Err(Unreadable::Missing) => Err("is not there: the backup was pruned, or has never finished".to_owned()),
+            Err(archived) => Err(archived.to_string()),
         };
         let read = read.and_then(|read| if read.id == *id { Ok(read) } else { Err(format!("is that of {}", read.id)) });
         Ok(read.map_err(|fault| format!("the manifest {}/backups/{id} {fault}", self.place)))
@@ -61,22 +65,32 @@ impl Catalog {
     }
 
     pub(super) async fn entries(&self, topic: &TopicName, piece: &Piece) -> Checked<Vec<Bytes>> {
-        let file = self.place.get(&piece.key()).await?.ok_or_else(|| "is missing".to_owned());
+        let file = self.place.get(&piece.key()).await?.map_err(|unreadable| unreadable.to_string());
         Ok(file.and_then(|file| piece::entries(piece, file)).map_err(|fault| self.fault(topic, piece, &fault)))
     }
 
-    /// Looks at names and sizes only.
+    /// Looks at names and sizes, and reads one byte of each piece in a tier that `probes` selects.
     ///
     /// # Errors
-    /// The pieces that are missing or cut.
-    pub(super) async fn check_presence(&self, contents: &Contents) -> Result<(), Failure> {
+    /// The pieces that are missing, cut or archived.
+    pub(super) async fn check_presence(&self, contents: &Contents, probes: fn(Tier) -> bool) -> Result<(), Failure> {
         let listing = self.place.list("pieces").await?;
         let lacking = contents.pieces().filter(|(_, piece)| !is_there(piece, &listing));
         let faults: Vec<String> = lacking.map(|(topic, piece)| self.fault(topic, piece, "is missing or cut")).collect();
+        if !faults.is_empty() {
+            return Err(Failure::refused(format!("pieces are lacking:\n{}", some_of(&faults).trim_end())));
+        }
+        let doubtful = contents.pieces().filter(|(_, piece)| probes(tier(piece, &listing)));
+        let probed = stream::iter(doubtful).map(async |(topic, piece)| {
+            let is_archived = self.place.is_archived(&piece.key()).await?;
+            Ok::<_, Failure>(is_archived.then(|| self.fault(topic, piece, &Unreadable::Archived.to_string())))
+        });
+        let probed: Vec<Option<String>> = probed.buffered(REQUESTS_MAX).try_collect().await?;
+        let faults: Vec<String> = probed.into_iter().flatten().collect();
         if faults.is_empty() {
             Ok(())
         } else {
-            Err(Failure::refused(format!("pieces are lacking:\n{}", some_of(&faults).trim_end())))
+            Err(Failure::refused(format!("pieces are archived:\n{}", some_of(&faults).trim_end())))
         }
     }
 
@@ -97,11 +111,40 @@ impl Catalog {
     pub(super) async fn unfinished(&self) -> Result<Vec<(BackupId, u64)>, Failure> {
         let mut found = Vec::new();
         for id in self.ids_in("running").await? {
-            if let Some(file) = self.place.get(&format!("running/{id}")).await? {
+            if let Ok(file) = self.place.get(&format!("running/{id}")).await? {
                 found.push((id, String::from_utf8_lossy(&file).parse().unwrap_or(0)));
             }
         }
         Ok(found)
+    }
+
+    /// The backups that have a checkpoint, the oldest first.
+    pub(super) async fn checkpoints(&self) -> Result<Vec<BackupId>, Failure> {
+        self.ids_in("progress").await
+    }
+
+    /// `None` if it is gone or unusable, which only costs copying its pieces again.
+    pub(super) async fn progress(&self, id: &BackupId) -> Result<Option<Progress>, Failure> {
+        let Ok(file) = self.place.get(&format!("progress/{id}")).await? else { return Ok(None) };
+        let ignore =
+            |fault: &String| note(&format!("the checkpoint {}/progress/{id} is ignored: it {fault}", self.place));
+        Ok(Progress::decode(&file).inspect_err(ignore).ok())
+    }
+
+    pub(super) async fn save_progress(&self, id: &BackupId, file: Vec<u8>) -> Result<(), Failure> {
+        self.place.put(&format!("progress/{id}"), file.into()).await
+    }
+
+    /// Deletes the checkpoints of these backups. The listing waits for a write that was abandoned.
+    pub(super) async fn delete_progress(&self, ids: &[BackupId]) -> Result<(), Failure> {
+        let listing = self.place.list("progress").await?;
+        self.delete_all(listing.keys().filter(|key| writer_of(key).is_some_and(|id| ids.contains(&id)))).await
+    }
+
+    /// All backups that are running, interrupted or finished. They are listed in the order in which a backup passes through
+    /// these states, so that none is missed.
+    pub(super) async fn all_ids(&self) -> Result<Vec<BackupId>, Failure> {
+        Ok([self.ids_in("running").await?, self.checkpoints().await?, self.ids().await?].concat())
     }
 
     pub(super) async fn delete_all(&self, keys: impl Iterator<Item = &String>) -> Result<(), Failure> {
@@ -110,13 +153,17 @@ impl Catalog {
 }
 
 pub(super) fn is_there(piece: &Piece, listing: &Listing) -> bool {
-    listing.get(&piece.key()) == Some(&u64::from(piece.bytes))
+    listing.get(&piece.key()).is_some_and(|stored| stored.bytes == u64::from(piece.bytes))
+}
+
+pub(super) fn tier(piece: &Piece, listing: &Listing) -> Tier {
+    listing.get(&piece.key()).map(|stored| stored.tier).unwrap_or_default()
 }
 
 /// The backup that has written a file, or has begun to.
 pub(super) fn writer_of(key: &str) -> Option<BackupId> {
     match key.strip_suffix(".part").unwrap_or(key).split('/').collect::<Vec<_>>()[..] {
-        ["backups" | "running", id] => BackupId::parse(id).ok(),
+        ["backups" | "running" | "progress", id] => BackupId::parse(id).ok(),
         ["pieces", id, number] if number.parse::<u64>().is_ok() => BackupId::parse(id).ok(),
         _ => None,
     }

@@ -6,6 +6,7 @@
 use super::names::BackupId;
 use super::settings::Settings;
 use base::{LedgerId, Position, SubscriptionName, TenantName, TopicName};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -113,31 +114,53 @@ pub(super) struct Size {
     pub(super) bytes: u64,
 }
 
+/// A line with `magic`, the format and a checksum, then `value` as JSON.
+pub(super) fn seal(magic: &str, value: &impl Serialize) -> Vec<u8> {
+    // Texts, numbers and maps with texts for keys always serialise.
+    let json = serde_json::to_vec(value).unwrap_or_default();
+    let mut file = format!("{magic} {FORMAT} {:08x}\n", crc32c::crc32c(&json)).into_bytes();
+    file.extend(json);
+    file
+}
+
+/// Reads what [`seal`] wrote.
+pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T, String> {
+    let (line, json) = file.split_at(file.iter().position(|byte| *byte == b'\n').map_or(0, |at| at + 1));
+    let line = String::from_utf8_lossy(line);
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let (format, checksum) = match words[..] {
+        [first, format, checksum, ..] if first == magic => (format, checksum),
+        _ => return Err("does not begin as a manifest does".to_owned()),
+    };
+    if format != FORMAT.to_string() {
+        return Err(format!("has format {format:.10}, and this program reads {FORMAT}: use a newer one"));
+    }
+    if checksum != format!("{:08x}", crc32c::crc32c(json)) {
+        return Err("is damaged: its checksum is wrong".to_owned());
+    }
+    serde_json::from_slice(json).map_err(|error| format!("cannot be read: {error}"))
+}
+
+impl Log {
+    /// Its pieces are in order.
+    pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
+        let is_sound = |piece: &Piece| piece.entries > 0 && (0..1 << 48).contains(&piece.first);
+        if !self.pieces.iter().all(is_sound) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
+            return Err(format!("has the pieces of {topic} out of order"));
+        }
+        Ok(())
+    }
+}
+
 impl Manifest {
     pub(super) fn encode(&self) -> Vec<u8> {
-        // Texts, numbers and maps with texts for keys always serialise.
-        let json = serde_json::to_vec(self).unwrap_or_default();
-        let mut file = format!("{MAGIC} {FORMAT} {:08x}\n", crc32c::crc32c(&json)).into_bytes();
-        file.extend(json);
-        file
+        seal(MAGIC, self)
     }
 
     /// # Errors
     /// What is wrong with the file, as the end of a sentence about it.
     pub(super) fn decode(file: &[u8]) -> Result<Self, String> {
-        let (line, json) = file.split_at(file.iter().position(|byte| *byte == b'\n').map_or(0, |at| at + 1));
-        let line = String::from_utf8_lossy(line);
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let [MAGIC, format, checksum, ..] = words[..] else {
-            return Err("does not begin as a manifest does".to_owned());
-        };
-        if format != FORMAT.to_string() {
-            return Err(format!("has format {format:.10}, and this program reads {FORMAT}: use a newer one"));
-        }
-        if checksum != format!("{:08x}", crc32c::crc32c(json)) {
-            return Err("is damaged: its checksum is wrong".to_owned());
-        }
-        let manifest: Self = serde_json::from_slice(json).map_err(|error| format!("cannot be read: {error}"))?;
+        let manifest: Self = unseal(MAGIC, file)?;
         manifest.check().map(|()| manifest)
     }
 
@@ -153,13 +176,7 @@ impl Manifest {
         if let Some(topic) = topics.find(|topic| !settings.namespaces.contains_key(topic.namespace())) {
             return Err(format!("names {topic} without its namespace"));
         }
-        for (topic, log) in logs {
-            let is_sound = |piece: &Piece| piece.entries > 0 && (0..1 << 48).contains(&piece.first);
-            if !log.pieces.iter().all(is_sound) || !log.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
-                return Err(format!("has the pieces of {topic} out of order"));
-            }
-        }
-        Ok(())
+        logs.iter().try_for_each(|(topic, log)| log.check(topic))
     }
 
     /// What it is a backup of.

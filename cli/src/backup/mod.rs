@@ -2,7 +2,7 @@
 //!
 //! **What**  A *backup* is a `manifest` and the `piece`s that it names, in a `place`; the `catalog` knows the backups of a place.
 //! `take` makes one: `region` and `reader` ask the servers as any client does, `cut` decides what is copied. `upkeep` lists,
-//! verifies and prunes. `restore` goes the other way.
+//! verifies and prunes; `progress` lets a backup resume an interrupted one. `restore` goes the other way.
 //!
 //! A manifest is written after all of its pieces, and deleted before any of them. No name of a user is part of a path: keys are
 //! made of ids and numbers. A backup leaves nothing in the region, however it ends.
@@ -16,6 +16,7 @@ mod manifest;
 mod names;
 mod piece;
 mod place;
+mod progress;
 mod reader;
 mod region;
 mod restore;

@@ -7,11 +7,27 @@ use super::args::S3Args;
 use crate::exit::Failure;
 use bytes::Bytes;
 use folder::Folder;
+use object::Tier;
 use s3::S3;
 use std::collections::BTreeMap;
 
-/// Keys and sizes.
-pub(super) type Listing = BTreeMap<String, u64>;
+/// Files by key.
+pub(super) type Listing = BTreeMap<String, Stored>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Stored {
+    pub(super) bytes: u64,
+    pub(super) tier: Tier,
+}
+
+/// Why a working place cannot return a file. Displayed as the end of a sentence about the file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Unreadable {
+    #[error("is missing")]
+    Missing,
+    #[error("is in an archive storage class: restore the object first (`aws s3api restore-object`)")]
+    Archived,
+}
 
 #[derive(Debug)]
 pub(super) enum Place {
@@ -38,15 +54,33 @@ impl Place {
     pub(super) async fn put(&self, key: &str, file: Bytes) -> Result<(), Failure> {
         match self {
             Self::Folder(folder) => folder.put(key, file).await,
-            Self::S3(s3) => Box::pin(s3.put(key, &file)).await,
+            Self::S3(s3) => Box::pin(s3.put(key, file)).await,
         }
     }
 
-    pub(super) async fn get(&self, key: &str) -> Result<Option<Bytes>, Failure> {
+    pub(super) async fn get(&self, key: &str) -> Result<Result<Bytes, Unreadable>, Failure> {
         match self {
-            Self::Folder(folder) => folder.get(key).await,
+            Self::Folder(folder) => Ok(folder.get(key).await?.ok_or(Unreadable::Missing)),
             Self::S3(s3) => Box::pin(s3.get(key)).await,
         }
+    }
+
+    /// Whether a file has to be restored from an archive before it can be read.
+    pub(super) async fn is_archived(&self, key: &str) -> Result<bool, Failure> {
+        match self {
+            Self::Folder(_) => Ok(false),
+            Self::S3(s3) => Box::pin(s3.is_archived(key)).await,
+        }
+    }
+
+    /// Whether a write has failed for lack of space.
+    pub(super) fn is_full(&self) -> bool {
+        matches!(self, Self::Folder(folder) if folder.is_full.get())
+    }
+
+    /// Whether a read or write has shown that deleted files are kept as old versions.
+    pub(super) fn is_versioned(&self) -> bool {
+        matches!(self, Self::S3(s3) if s3.bucket.is_versioned())
     }
 
     /// Everything below `folder`, which is a key without its last slash.

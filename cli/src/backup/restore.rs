@@ -51,7 +51,7 @@ pub(super) async fn run(args: &RestoreArgs) -> Result<(), Failure> {
     let began = clock::now();
     let catalog = upkeep::catalog(&args.source)?;
     let mut image = choice::image(&catalog, args).await?;
-    catalog.check_presence(&image.contents).await?;
+    catalog.check_presence(&image.contents, |tier| tier != object::Tier::Online).await?;
     let tenants = &image.contents.settings.tenants;
     let region = Region::find(&args.region, tenants.keys().next().filter(|_| tenants.len() == 1)).await?;
     let found = look_around(&region, &mut image).await?;

@@ -2,14 +2,16 @@
 //!
 //! **What**  A round looks at all logs twice (`cut`) and copies what no piece holds yet. Where the region has trimmed entries
 //! that the backup's subscriptions still needed, another round follows, with newer acknowledgements and less to copy.
+//! Stored pieces are recorded in a checkpoint (`progress`), from which the next backup resumes if this one does not finish.
 
 use super::args::TakeArgs;
-use super::catalog::{Catalog, is_there};
+use super::catalog::{Catalog, is_there, tier};
 use super::cut::{Cut, Shape, Span};
 use super::manifest::{Contents, Log, Manifest, Piece, Schema, Subscription};
 use super::names::BackupId;
 use super::piece::Filling;
 use super::place::{Listing, Place};
+use super::progress::Progress;
 use super::reader::{Entry, Reader};
 use super::region::{COMPACTION, REQUESTS_MAX, Region, about};
 use super::settings::topic_of;
@@ -21,14 +23,19 @@ use base::TopicName;
 use bytes::Bytes;
 use futures_util::future::try_join;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use object::Tier;
 use serde_json::{Value, json};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const ROUNDS_MAX: u32 = 3;
 /// Between two signs of life.
 const PULSE: Duration = Duration::from_secs(30);
+/// The time between checkpoints doubles from this up to [`PULSE`].
+const FIRST_CHECKPOINT: Duration = Duration::from_secs(1);
+/// For each cleanup step after a failure, when the place itself may be down.
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
 
 struct Taking<'a> {
     args: &'a TakeArgs,
@@ -36,6 +43,11 @@ struct Taking<'a> {
     catalog: Catalog,
     id: BackupId,
     pieces: Cell<u64>,
+    progress: RefCell<Progress>,
+    /// The checkpoints that this backup's manifest makes obsolete.
+    superseded: RefCell<Vec<BackupId>>,
+    /// The backups that had finished when this one began.
+    finished_before: Vec<BackupId>,
 }
 
 pub(super) async fn run(args: &TakeArgs) -> Result<(), Failure> {
@@ -46,12 +58,15 @@ pub(super) async fn run(args: &TakeArgs) -> Result<(), Failure> {
     rustix::rand::getrandom(&mut chance[..], rustix::rand::GetRandomFlags::empty())
         .map_err(|error| Failure::io("cannot draw an id", error))?;
     let id = BackupId::new(clock::wall_ms(), u32::from_le_bytes(chance));
-    let taking = Taking { args, region, catalog, id, pieces: Cell::new(0) };
+    let progress = Progress { region: region.name.clone(), tenant: args.tenant.clone(), ..Progress::default() }.into();
+    let (superseded, finished_before) = (vec![id.clone()].into(), catalog.ids().await?);
+    let taking = Taking { args, region, catalog, id, pieces: Cell::new(0), progress, superseded, finished_before };
     // Before any manifest is read: a prune that begins later leaves everything alone.
     taking.catalog.show_life(&taking.id).await?;
     let copied = tokio::select! {
         copied = Box::pin(taking.copy()) => copied,
         failure = taking.pulse() => Err(failure),
+        failure = taking.write_checkpoints() => Err(failure),
     };
     let manifest = match copied {
         Ok(manifest) => manifest,
@@ -59,6 +74,11 @@ pub(super) async fn run(args: &TakeArgs) -> Result<(), Failure> {
     };
     // Whether a write that fails has arrived is not known, so the pieces stay.
     let published = taking.catalog.publish(&manifest).await;
+    if published.is_ok()
+        && let Err(failure) = taking.catalog.delete_progress(&taking.superseded.take()).await
+    {
+        note(failure.reason());
+    }
     if let Err(failure) = taking.catalog.end_life(&taking.id).await {
         note(failure.reason());
     }
@@ -88,19 +108,53 @@ impl Taking<'_> {
         }
     }
 
-    /// Takes away what it has written, as far as the place lets it; a prune does the rest.
-    async fn give_up(&self, failure: Failure) -> Failure {
-        if let Ok(written) = self.catalog.place.list(&format!("pieces/{}", self.id)).await {
-            drop(self.catalog.delete_all(written.keys()).await);
+    /// Returns only when a checkpoint cannot be written.
+    async fn write_checkpoints(&self) -> Failure {
+        let (mut pause, mut saved) = (FIRST_CHECKPOINT, 0);
+        loop {
+            tokio::time::sleep(pause).await;
+            let revision = self.progress.borrow().revision;
+            if revision != saved {
+                if let Err(failure) = self.save_progress().await {
+                    return failure;
+                }
+                (pause, saved) = (PULSE.min(pause * 2), revision);
+            }
         }
-        drop(self.catalog.end_life(&self.id).await);
-        failure.hint("No backup was made; the earlier ones are as they were")
+    }
+
+    async fn save_progress(&self) -> Result<(), Failure> {
+        let file = self.progress.borrow().encode();
+        self.catalog.save_progress(&self.id, file).await
+    }
+
+    /// Leaves the pieces for the next backup, unless they fill the disk.
+    async fn give_up(&self, failure: Failure) -> Failure {
+        let mut failure = failure.hint("No backup was made; the earlier ones are as they were");
+        if self.catalog.place.is_full() {
+            drop(self.delete_pieces().await);
+        } else if self.progress.borrow().revision > 0 {
+            drop(tokio::time::timeout(CLEANUP_TIMEOUT, self.save_progress()).await);
+            failure = failure.hint("What was copied is kept: run the backup again, without --full, to resume it");
+        }
+        drop(tokio::time::timeout(CLEANUP_TIMEOUT, self.catalog.end_life(&self.id)).await);
+        failure
+    }
+
+    /// A backup that overlaps this one may have resumed from its checkpoint; then the pieces are left to a prune.
+    async fn delete_pieces(&self) -> Result<(), Failure> {
+        let had_checkpoint = self.progress.borrow().revision > 0;
+        self.catalog.delete_progress(std::slice::from_ref(&self.id)).await?;
+        let others = self.catalog.all_ids().await?;
+        if had_checkpoint && others.iter().any(|id| *id != self.id && !self.finished_before.contains(id)) {
+            return Ok(());
+        }
+        self.catalog.delete_all(self.catalog.place.list(&format!("pieces/{}", self.id)).await?.keys()).await
     }
 
     /// Everything but the writing of the manifest.
     async fn copy(&self) -> Result<Manifest, Failure> {
-        let mut before =
-            self.last().await?.filter(|_| !self.args.full).map(|last| last.contents.logs).unwrap_or_default();
+        let mut before = self.base().await?;
         let mut round = 1;
         loop {
             let (mut manifest, overtaken) = self.round(&before).await?;
@@ -108,11 +162,27 @@ impl Taking<'_> {
                 manifest.notes.extend(overtaken.iter().map(|topic| {
                     format!("{topic} let go of messages before they were copied: by then they were acknowledged, expired or deleted")
                 }));
-                self.catalog.check_presence(&manifest.contents).await?;
+                self.catalog.check_presence(&manifest.contents, |_| false).await?;
                 return Ok(manifest);
             }
             (before, round) = (manifest.contents.logs, round + 1);
         }
+    }
+
+    /// The logs whose pieces may be reused: those of the last backup, and of the interrupted ones since.
+    async fn base(&self) -> Result<BTreeMap<TopicName, Log>, Failure> {
+        let (last_id, mut logs) =
+            self.last().await?.map(|last| (Some(last.id), last.contents.logs)).unwrap_or_default();
+        for id in self.catalog.checkpoints().await? {
+            let is_same = |other: &Progress| other.region == self.region.name && other.tenant == self.args.tenant;
+            let Some(progress) = self.catalog.progress(&id).await?.filter(is_same) else { continue };
+            if !self.args.full && Some(&id) > last_id.as_ref() {
+                note(&format!("resuming from the pieces of the unfinished backup {id}"));
+                logs.extend(progress.logs);
+            }
+            self.superseded.borrow_mut().push(id);
+        }
+        Ok(if self.args.full { BTreeMap::new() } else { logs })
     }
 
     /// The newest backup of the same.
@@ -136,6 +206,13 @@ impl Taking<'_> {
     /// Also gives the topics that the region has trimmed too early.
     async fn round(&self, before: &BTreeMap<TopicName, Log>) -> Result<(Manifest, Vec<TopicName>), Failure> {
         let stored = self.catalog.place.list("pieces").await?;
+        let archived =
+            before.values().flat_map(|log| &log.pieces).filter(|piece| tier(piece, &stored) == Tier::Archive);
+        if let count @ 1.. = archived.count() {
+            note(&format!(
+                "{count} pieces of the last backup are in an archive storage class: their messages are copied again"
+            ));
+        }
         let begun_ms = clock::wall_ms();
         let mut first = self.shapes(self.logs().await?).await?;
         // Listed before the settings are read, so that each log has its topic in them.
@@ -196,7 +273,7 @@ impl Taking<'_> {
             let acknowledged = shape.cursors.get(name.as_str())?.clone();
             Some((name, Subscription { properties, replicated, acknowledged }))
         });
-        let mut pieces = cut.reusable(before, |piece| is_there(piece, stored));
+        let mut pieces = cut.reusable(before, |piece| is_there(piece, stored) && tier(piece, stored) != Tier::Archive);
         if let Some(last) = pieces.last()
             && !self.goes_on(name, shape, last).await?
         {
@@ -204,7 +281,10 @@ impl Taking<'_> {
         }
         let wanted = shape.spans_after(pieces.last().map(Piece::end));
         let mut reader = Reader::new(&self.region, name, shape.created_ms, wanted);
-        self.copy_entries(&mut reader, &mut pieces).await?;
+        let record = |earlier: &[Piece], piece: &Piece| {
+            self.progress.borrow_mut().record(name, shape.created_ms, earlier, piece);
+        };
+        self.copy_entries(&mut reader, &mut pieces, record).await?;
         Ok(Log {
             created_ms: shape.created_ms,
             properties: shape.properties.clone(),
@@ -227,13 +307,18 @@ impl Taking<'_> {
     }
 
     /// One piece is filled while the one before it is stored.
-    async fn copy_entries(&self, reader: &mut Reader<'_>, pieces: &mut Vec<Piece>) -> Result<(), Failure> {
+    async fn copy_entries(
+        &self,
+        reader: &mut Reader<'_>,
+        pieces: &mut Vec<Piece>,
+        on_stored: impl Fn(&[Piece], &Piece),
+    ) -> Result<(), Failure> {
         let mut next = reader.next().await.map_err(unreadable)?;
         let (mut full, mut spare): (Option<(Piece, Bytes)>, _) = (None, None);
         while next.is_some() || full.is_some() {
             let store = async {
                 let Some((piece, file)) = &full else { return Ok(()) };
-                self.catalog.place.put(&piece.key(), file.clone()).await
+                self.catalog.place.put(&piece.key(), file.clone()).await.map(|()| on_stored(pieces, piece))
             };
             let ((), filled) = try_join(store, self.fill(reader, &mut next, spare.take())).await?;
             if let Some((piece, file)) = std::mem::replace(&mut full, filled) {

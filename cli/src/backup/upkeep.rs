@@ -5,7 +5,7 @@ use super::catalog::{Catalog, writer_of};
 use super::manifest::{Manifest, Piece, Size};
 use super::names::BackupId;
 use super::place::Place;
-use super::{some_of, time};
+use super::{note, some_of, time};
 use crate::admin::harmless;
 use crate::exit::Failure;
 use crate::{clock, term};
@@ -38,7 +38,13 @@ pub(super) async fn list(args: &ListArgs) -> Result<(), Failure> {
             Err(fault) => (json!({ "id": id, "state": "damaged", "reason": fault }), format!("{id}  damaged: {fault}")),
         });
     }
-    for (id, alive_ms) in catalog.unfinished().await?.iter().filter(|(id, _)| !ids.contains(id)) {
+    let unfinished = catalog.unfinished().await?;
+    let has_stopped = |id: &&BackupId| !ids.contains(id) && unfinished.iter().all(|(other, _)| other != *id);
+    for id in catalog.checkpoints().await?.iter().filter(has_stopped) {
+        let line = format!("{id}  interrupted: the next backup resumes it");
+        rows.push((json!({ "id": id, "state": "interrupted" }), line));
+    }
+    for (id, alive_ms) in unfinished.iter().filter(|(id, _)| !ids.contains(id)) {
         let alive = time::shown(*alive_ms);
         let line = format!("{id}  unfinished: under way or killed, last sign of life at {alive}");
         rows.push((json!({ "id": id, "state": "unfinished", "alive": alive }), line));
@@ -111,30 +117,28 @@ async fn fault_of(catalog: &Catalog, topic: &TopicName, piece: &Piece) -> Result
 }
 
 /// Takes no lock. Only what was listed before the look for running backups can go, and a backup that begins after that look
-/// builds on the newest one, which stays.
+/// builds on the newest one, which stays. It could also resume from a checkpoint, so those are deleted first, and the look is
+/// repeated.
 pub(super) async fn prune(args: &PruneArgs) -> Result<(), Failure> {
     let (catalog, now_ms) = (catalog(&args.source)?, clock::wall_ms());
     let mut files = catalog.place.list("pieces").await?;
     files.extend(catalog.place.list("backups").await?);
     files.extend(catalog.place.list("running").await?);
-    let is_alive =
-        |(_, alive_ms): &(BackupId, u64)| u128::from(now_ms.saturating_sub(*alive_ms)) < args.dead_after.as_millis();
-    if let Some((id, alive_ms)) = catalog.unfinished().await?.into_iter().find(is_alive) {
-        let words = format!(
-            "backup {id} was under way at {}: prune when it has ended. If it was killed, wait, or say --dead-after 0s",
-            time::shown(alive_ms)
-        );
-        return Err(Failure::with_code(75, words));
-    }
+    files.extend(catalog.place.list("progress").await?);
+    refuse_while_running(&catalog, now_ms, args).await?;
     let read = async |id: &BackupId| {
         let remedy = "which pieces it needs is not known: delete that file, or repair it. Nothing was deleted";
         catalog.manifest(id).await?.map_err(|fault| Failure::refused(fault).hint(remedy))
     };
-    let (ids, mut ages) = (catalog.ids().await?, Vec::new());
-    for id in ids.iter().filter(|id| files.contains_key(&format!("backups/{id}"))) {
+    let mut ages = Vec::new();
+    for id in catalog.ids().await?.iter().filter(|id| files.contains_key(&format!("backups/{id}"))) {
         let Manifest { id, tenant, begun_ms, .. } = read(id).await?;
         ages.push(Age { id, tenant, begun_ms });
     }
+    if !args.dry_run {
+        delete_checkpoints(&catalog, now_ms, args).await?;
+    }
+    let ids = catalog.ids().await?;
     let since_ms = now_ms.saturating_sub(u64::try_from(args.keep_within.as_millis()).unwrap_or(u64::MAX));
     let old = outdated(&ages, args.keep, since_ms);
     for id in ids.iter().filter(|id| !old.contains(id)) {
@@ -148,14 +152,40 @@ pub(super) async fn prune(args: &PruneArgs) -> Result<(), Failure> {
         catalog.delete_all(files.keys().filter(|key| key.starts_with("backups/"))).await?;
         catalog.delete_all(files.keys().filter(|key| !key.starts_with("backups/"))).await?;
     }
+    if catalog.place.is_versioned() && !files.is_empty() {
+        note(
+            "the bucket is versioned: deleted files stay, and are billed, until a lifecycle rule expires noncurrent versions",
+        );
+    }
     let verb = if args.dry_run { "would delete" } else { "deleted" };
     let lines: String = old.iter().map(|id| format!("{verb} {id}\n")).collect();
-    let megabytes = files.values().sum::<u64>() as f64 / 1e6;
+    let megabytes = files.values().map(|stored| stored.bytes).sum::<u64>() as f64 / 1e6;
     term::answer(&format!(
         "{lines}{verb} {} files with {megabytes:.1} MB; {} backups stay",
         files.len(),
-        ids.len() - old.len()
+        ids.iter().filter(|id| !old.contains(id)).count()
     ))
+}
+
+async fn refuse_while_running(catalog: &Catalog, now_ms: u64, args: &PruneArgs) -> Result<(), Failure> {
+    let is_alive =
+        |(_, alive_ms): &(BackupId, u64)| u128::from(now_ms.saturating_sub(*alive_ms)) < args.dead_after.as_millis();
+    let Some((id, alive_ms)) = catalog.unfinished().await?.into_iter().find(is_alive) else { return Ok(()) };
+    let words = format!(
+        "backup {id} was under way at {}: prune when it has ended. If it was killed, wait, or say --dead-after 0s",
+        time::shown(alive_ms)
+    );
+    Err(Failure::with_code(75, words))
+}
+
+/// A backup that read a checkpoint before its deletion is still running, has left a checkpoint of its own, or has a manifest.
+async fn delete_checkpoints(catalog: &Catalog, now_ms: u64, args: &PruneArgs) -> Result<(), Failure> {
+    catalog.delete_progress(&catalog.checkpoints().await?).await?;
+    refuse_while_running(catalog, now_ms, args).await?;
+    match catalog.checkpoints().await?.first() {
+        Some(id) => Err(Failure::with_code(75, format!("backup {id} ran during the prune: prune again"))),
+        None => Ok(()),
+    }
 }
 
 /// Of backups that stand oldest first: those that are neither among the `keep` newest of their kind nor younger than `since_ms`.

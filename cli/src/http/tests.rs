@@ -1,6 +1,6 @@
 //! Answers as servers send them, in clear and under TLS.
 
-use super::{HttpClient, encode, parse, split};
+use super::{HttpClient, encode, split};
 use crate::access::{Caller, WebUrl};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,21 +9,22 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-#[test]
-fn answers_are_read_with_and_without_chunks() {
-    let plain = parse(b"HTTP/1.1 409 Conflict\r\nContent-Type: application/json\r\n\r\n{\"reason\":\"x\"}").unwrap();
+#[tokio::test]
+async fn a_refusal_has_its_reason_and_a_huge_chunk_size_is_an_error() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let client = client(&format!("http://{}", listener.local_addr().unwrap()), None);
+    let get = async |response: &str| {
+        let serve = async { reply(listener.accept().await.unwrap().0, response.to_owned()).await };
+        tokio::join!(client.send("GET", "/", None), serve).0
+    };
+    let plain = get("HTTP/1.1 409 Conflict\r\nContent-Type: application/json\r\n\r\n{\"reason\":\"x\"}").await.unwrap();
     assert_eq!((plain.status, plain.is_success(), plain.reason()), (409, false, "x (HTTP 409)".to_owned()));
-    let chunked =
-        parse(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n").unwrap();
-    assert_eq!(chunked.body, b"abcde");
-}
-
-#[test]
-fn cut_answers_are_no_answers() {
-    assert!(parse(b"HTTP/1.1 200 OK\r\n").is_none());
-    assert!(parse(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nab").is_none());
-    assert!(parse(b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nab").is_none());
-    assert!(parse(b"nonsense\r\n\r\n").is_none());
+    let huge = get("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\na\r\n0\r\n\r\n").await;
+    assert!(huge.unwrap_err().is_unreachable());
+    // A peek returns a message's properties in one header.
+    let properties = "p".repeat(1 << 20);
+    let peeked = get(&format!("HTTP/1.1 200 OK\r\nX-Pulsar-PROPERTY: {properties}\r\n\r\n")).await.unwrap();
+    assert!(peeked.header("X-Pulsar-Property") == Some(&properties));
 }
 
 #[test]

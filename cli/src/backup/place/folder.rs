@@ -1,10 +1,12 @@
 //! A place in a file system. Only its owner can read what is made here: messages are in clear.
 
-use super::Listing;
+use super::{Listing, Stored};
 use crate::backup::piece::ALIGNMENT;
 use crate::exit::Failure;
 use bytes::Bytes;
+use object::Tier;
 use rustix::fs::{OFlags, fcntl_setfl};
+use std::cell::Cell;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
@@ -20,11 +22,12 @@ pub(in crate::backup) struct Folder {
     pub(super) root: PathBuf,
     /// A write goes on when nobody waits for it any more: a listing comes after it.
     writes: Arc<RwLock<()>>,
+    pub(super) is_full: Cell<bool>,
 }
 
 impl Folder {
     pub(super) fn new(root: &str) -> Self {
-        Self { root: root.into(), writes: Arc::default() }
+        Self { root: root.into(), writes: Arc::default(), is_full: Cell::new(false) }
     }
 
     pub(super) async fn put(&self, key: &str, file: Bytes) -> Result<(), Failure> {
@@ -80,6 +83,7 @@ impl Folder {
         let done = tokio::task::spawn_blocking(move || work(&path)).await;
         done.map_err(io::Error::other).flatten().map_err(|error| match error.kind() {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
+                self.is_full.set(true);
                 Failure::io(what, error).hint("make room there: `meridian backup prune` deletes old backups")
             }
             _ => Failure::io(what, error),
@@ -132,7 +136,7 @@ fn walk(path: &Path, key: &str, listing: &mut Listing) -> io::Result<()> {
         let key = format!("{key}/{}", entry.file_name().to_string_lossy());
         match if_there(entry.metadata())? {
             Some(found) if found.is_dir() => walk(&entry.path(), &key, listing)?,
-            Some(found) => drop(listing.insert(key, found.len())),
+            Some(found) => drop(listing.insert(key, Stored { bytes: found.len(), tier: Tier::Online })),
             None => (),
         }
     }

@@ -1,0 +1,73 @@
+//! The checkpoint of an unfinished backup: the pieces that it has stored, so that the next backup need not copy them again.
+//!
+//! **What**  The next backup treats these pieces like those of a finished backup, with the same checks (`cut`). A checkpoint is
+//! never restored.
+
+use super::manifest::{Log, Piece, seal, unseal};
+use base::{TenantName, TopicName};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+const MAGIC: &str = "meridian-progress";
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Progress {
+    pub(super) region: String,
+    /// `None`: the whole region.
+    pub(super) tenant: Option<TenantName>,
+    /// The logs to which the backup has added a piece, each with all its pieces up to that one.
+    pub(super) logs: BTreeMap<TopicName, Log>,
+    /// Counts changes, so that an unchanged checkpoint is not written again.
+    #[serde(skip)]
+    pub(super) revision: u64,
+}
+
+impl Progress {
+    /// Records a stored piece that follows `earlier` in its log.
+    pub(super) fn record(&mut self, topic: &TopicName, created_ms: u64, earlier: &[Piece], piece: &Piece) {
+        let log = self.logs.entry(topic.clone()).or_default();
+        if log.pieces.len() != earlier.len() || log.pieces.last() != earlier.last() {
+            log.pieces = earlier.to_vec();
+        }
+        log.created_ms = created_ms;
+        log.pieces.push(piece.clone());
+        self.revision += 1;
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        seal(MAGIC, self)
+    }
+
+    /// # Errors
+    /// What is wrong with the file, as the end of a sentence about it.
+    pub(super) fn decode(file: &[u8]) -> Result<Self, String> {
+        let progress: Self = unseal(MAGIC, file)?;
+        progress.logs.iter().try_for_each(|(topic, log)| log.check(topic)).map(|()| progress)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::samples::{log, manifest, piece, topic};
+    use super::*;
+
+    #[test]
+    fn a_checkpoint_has_reused_and_new_pieces_and_starts_over_with_its_log() {
+        let (mut progress, pieces) = (Progress::default(), [piece(7, 0, 3), piece(7, 3, 2), piece(8, 0, 1)]);
+        progress.record(&topic("a"), 5, &pieces[..1], &pieces[1]);
+        progress.record(&topic("a"), 5, &pieces[..2], &pieces[2]);
+        assert_eq!(Progress::decode(&progress.encode()).unwrap().logs, [(topic("a"), log(5, pieces))].into());
+        progress.record(&topic("a"), 6, &[], &piece(9, 0, 1));
+        assert_eq!(progress.logs[&topic("a")], log(6, [piece(9, 0, 1)]));
+    }
+
+    #[test]
+    fn a_damaged_checkpoint_and_a_manifest_are_refused() {
+        let mut progress = Progress::default();
+        progress.record(&topic("a"), 5, &[piece(7, 0, 3)], &piece(7, 2, 2));
+        let file = progress.encode();
+        assert!(Progress::decode(&file).unwrap_err().contains("out of order"));
+        assert!(Progress::decode(&file[..file.len() - 1]).unwrap_err().contains("checksum"));
+        assert!(Progress::decode(&manifest(1, []).encode()).is_err());
+    }
+}
