@@ -3,6 +3,7 @@ starts again while not a byte is free, serves readers, and takes part again, wit
 little for all that it missed, so the disk fills up again; when more is freed, it has got everything, and no more than it lacked."""
 
 import os
+import re
 import sys
 import time
 
@@ -17,13 +18,22 @@ from steady import TOPIC, Writer, measured, read_all
 
 BULK = "persistent://public/default/bulk"
 ROOM, BALLASTS, PIECE, AT_ONCE = 312 * disks.MIB, (200 * disks.MIB, 256 * disks.MIB), 512 << 10, 16
-# A log file takes its whole size at once.
-LOG_FILE_MIB = 64
+MARK = os.urandom(16)
 PAUSE_MAX_S = 5
 
 
 def log_files(node):
     return len(os.listdir(os.path.join(node.folder, "data", "log")))
+
+
+def held(node):
+    """How many bulk messages the node's log files hold."""
+    folder, found = os.path.join(node.folder, "data", "log"), set()
+    for name in os.listdir(folder):
+        with open(os.path.join(folder, name), "rb") as file:
+            data = file.read()
+        found |= {data[mark.start() - 8:mark.start()] for mark in re.finditer(re.escape(MARK), data)}
+    return len(found)
 
 
 def number(body):
@@ -40,7 +50,7 @@ class Bulk:
 
     def send(self):
         for _ in range(AT_ONCE):
-            body = self.count.to_bytes(8, "big") + os.urandom(PIECE - 8)
+            body = self.count.to_bytes(8, "big") + MARK + os.urandom(PIECE - 8 - len(MARK))
             self.producer.send_async(body, lambda result, _: result == pulsar.Result.Ok or self.failed.append(result))
             self.count += 1
         self.producer.flush()
@@ -83,6 +93,7 @@ def main(folder):
         writer.goes_on("while not a byte is free")
         # It starts without a free byte, and serves what it is asked for.
         node.kill()
+        told["held"] = [held(node)]
         disks.fill(more := os.path.join(disk.folder, "more-crumbs"))
         node.start()
         move(cluster, BULK, node)
@@ -100,6 +111,7 @@ def main(folder):
         bulk.send()
         writer.goes_on("after another node was killed")
         told["longest_pause_s"] = writer.longest_pause_since(began)
+        told["held"].append(held(other))
         other.start()
         writer.stop()
         assert read_all(cluster, bulk.count, BULK, number) == list(range(bulk.count))
@@ -121,9 +133,9 @@ def gets_all_back(cluster, node, count, ballast, told):
     until("it has got what it missed", lambda: lacking(cluster) == 0, 120)
     told["got_all_after_s"] = round(time.monotonic() - freed, 2)
     copied = metric(cluster, "replication_worker_NUM_BYTES_WRITTEN") / disks.MIB
-    # Its last log file may have been all but empty when the disk was full at first. When a node was killed, itself or the other one,
-    # copies of what was sent at once were on their way.
-    lacked = (count + 2 * AT_ONCE) * PIECE / disks.MIB - (told["log_files"][node.index] - 1) * LOG_FILE_MIB
+    # The two nodes that were killed lacked at most what was not in their logs then.
+    lacked = sum(count - messages for messages in told["held"]) * PIECE / disks.MIB
+    assert [held(one) for one in cluster.nodes] == [count] * len(cluster.nodes), told
     told["copied_mib"], told["lacked_mib_max"] = round(copied, 1), lacked
     assert 0 < copied <= lacked, told
 
