@@ -11,6 +11,11 @@ fn go_java_and_python_consumers_skip_nothing_when_they_reconnect() -> anyhow::Re
 }
 
 #[test]
+fn go_java_and_python_clients_of_a_standby_region_survive_failover_failback_and_deletion() -> anyhow::Result<()> {
+    live::run("delivery/through_standby.py")
+}
+
+#[test]
 fn every_case_of_the_conformance_suite_holds_with_the_official_client() -> anyhow::Result<()> {
     live::run("conformance.py")
 }

@@ -125,6 +125,7 @@ impl Broker {
     /// Handles one input; effects are taken with [`Broker::take_effects`].
     pub fn handle(&mut self, now: Now, input: BrokerInput) {
         self.limits.set_now(now.mono);
+        self.out.wall_ms = now.wall_ms;
         self.out.work.begin_step();
         if !matches!(input, BrokerInput::MetaEvents(_)) {
             self.begin_homes(now);
@@ -319,6 +320,7 @@ impl Broker {
             Note::AskLiveness { conn, slot } => self.ask_liveness(now, conn, slot),
             Note::LinkStarted { slot, number } => self.topics.links.send_from(slot, number),
             Note::LinkAccepted { slot, from, link } => self.topics.links.receive_at(slot, from, link),
+            Note::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
             Note::ReplicaIsNew { topic, region } => {
                 crate::policy_sync::send_topic(&topic, &region, &self.schemas.known, &self.core, &mut self.out);
             }

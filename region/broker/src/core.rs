@@ -1,5 +1,6 @@
 //! What every part of a broker reads and only the broker changes: options, the metadata view, who may do what.
 
+use crate::deleted_claims::DeletedClaims;
 use crate::home::Doubts;
 use crate::keyring::Keyring;
 use crate::survey::Way;
@@ -147,6 +148,7 @@ pub struct Core {
     pub(crate) ways: BTreeMap<RegionName, Way>,
     /// Homes that this region had before it started.
     pub(crate) doubts: Doubts,
+    pub(crate) deleted_claims: DeletedClaims,
     /// Key → version of the records that the directory shows, of those that live in several regions.
     versions: BTreeMap<String, u64>,
     /// Up to which revision this broker has been told of changes.
@@ -223,6 +225,7 @@ impl Core {
             regions_up: FixedSet::default(),
             ways: BTreeMap::new(),
             doubts: Doubts::default(),
+            deleted_claims: DeletedClaims::default(),
             versions: BTreeMap::new(),
             revision: 0,
             link_numbers,

@@ -38,6 +38,7 @@ pub mod compression;
 mod core;
 mod counts;
 mod deleted;
+mod deleted_claims;
 mod endings;
 pub mod env;
 pub mod fact;

@@ -47,6 +47,8 @@ pub enum Note {
     LinkAccepted { slot: OwnerId, from: RegionName, link: u64 },
     /// This region has no entry of ours for the topic, so it may lack the topic's metadata too.
     ReplicaIsNew { topic: base::TopicName, region: RegionName },
+    /// A topic was deleted whose consumers may have seen ids up to this claim.
+    ClaimedTopicDeleted { topic: base::TopicName, claim: cursors::IdClaim },
 }
 
 /// How a client hears facts.
@@ -117,6 +119,8 @@ pub struct Outbox {
     frames: BytesMut,
     /// Kept here because every part of the broker has the outbox at hand.
     pub(crate) work: WorkMeter,
+    /// The time of the input being handled, in Unix milliseconds.
+    pub(crate) wall_ms: u64,
 }
 
 impl Outbox {
@@ -134,6 +138,10 @@ impl Outbox {
         if let Some(window) = self.windows.get_mut(&conn) {
             window.library = ClientLibrary::of(client_version);
         }
+    }
+
+    pub(crate) fn library(&self, conn: ConnId) -> ClientLibrary {
+        self.windows.get(&conn).map_or(ClientLibrary::Other, |window| window.library)
     }
 
     /// A connection is gone; what is still sent to it is dropped.
@@ -163,7 +171,10 @@ impl Outbox {
                 let receipt = wire::commands::receipt(producer_id, sequence_id, highest_sequence_id, position);
                 window.outstanding += effects.push_receipt(conn, &receipt); // I1
             }
-            (Speech::Pulsar { version, tls }, fact) => {
+            (Speech::Pulsar { version, tls }, mut fact) => {
+                if let Fact::Moved { urls, .. } = &mut fact {
+                    window.library.adapt_redirect(urls, self.wall_ms);
+                }
                 let close = match fact {
                     Fact::ConsumerRefused { consumer_id, why: Why::NotReady, .. }
                         if window.library == ClientLibrary::Cpp =>

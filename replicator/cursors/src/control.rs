@@ -1,4 +1,5 @@
-//! Frames about the existence of a subscription. They travel on the topic's link, like acknowledgements.
+//! Requests of a standby region to the primary region, and frames about the existence of a subscription. They
+//! travel on the topic's link, like acknowledgements.
 //!
 //! **Invariants**
 //! - I1  versions that predate these frames discard them without an alarm.
@@ -53,6 +54,10 @@ pub enum Control {
     /// The response to acknowledgements that the region does not apply: it deleted the subscription, up to the generation
     /// `deleted`, or does not replicate it.
     Declined { subscription: String, deleted: Option<u32> },
+    /// Asks for the last sequence id that is stored under a producer name.
+    GetSequence { request: u64, producer: String },
+    /// The response to [`Control::GetSequence`]. `in_use`: a producer of that name is connected, so `last` may still grow.
+    Sequence { request: u64, last: Option<u64>, in_use: bool },
 }
 
 impl Control {
@@ -80,6 +85,14 @@ impl Control {
                 put_text(out, subscription);
                 put(out, deleted.map_or(0, |generation| u64::from(generation) + 1));
             }
+            Self::GetSequence { request, producer } => {
+                [3, *request].into_iter().for_each(|number| put(out, number));
+                put_text(out, producer);
+            }
+            Self::Sequence { request, last, in_use } => {
+                let numbers = [4, *request, u64::from(*in_use), u64::from(last.is_some()), last.unwrap_or(0)];
+                numbers.into_iter().for_each(|number| put(out, number));
+            }
         }
         frame
     }
@@ -104,6 +117,11 @@ impl Control {
                 let subscription = take_text(rest)?;
                 let deleted = take(rest)?.checked_sub(1).map(u32::try_from).transpose();
                 Self::Declined { subscription, deleted: deleted.map_err(|_| FrameError::Number)? }
+            }
+            3 => Self::GetSequence { request: take(rest)?, producer: take_text(rest)? },
+            4 => {
+                let (request, in_use) = (take(rest)?, take_flag(rest)?);
+                Self::Sequence { request, in_use, last: take_flag(rest)?.then_some(take(rest)?) }
             }
             _ => return Err(FrameError::Format),
         };
@@ -168,6 +186,9 @@ mod tests {
             declined(None),
             declined(Some(0)),
             declined(Some(u32::MAX)),
+            Control::GetSequence { request: 8, producer: "p".to_owned() },
+            Control::Sequence { request: 8, last: None, in_use: true },
+            Control::Sequence { request: 8, last: Some(u64::MAX), in_use: false },
         ] {
             let frame = control.encode();
             assert_eq!(Control::decode(&frame), Ok(control));

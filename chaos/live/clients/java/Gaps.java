@@ -10,7 +10,7 @@ import org.apache.pulsar.client.api.MessageId;
 import org.apache.pulsar.client.api.Producer;
 import org.apache.pulsar.client.api.PulsarClient;
 
-/** The Java client of python/delivery/no_gaps.py, which describes the commands on standard input. */
+/** The Java client of python/delivery/gap_trials.py, which describes the commands on standard input. */
 public class Gaps {
     private static final int LAST = 200;
 

@@ -1,4 +1,4 @@
-"""The Python client of no_gaps.py, which describes the commands on standard input."""
+"""The Python client of gap_trials.py, which describes the commands on standard input."""
 
 import os
 import sys

@@ -3,7 +3,7 @@
 use crate::fact::{Fact, Moved, ProducerReady, Refusal, Why};
 use crate::fleeting::Fleeting;
 use crate::home::Stand;
-use crate::home::topics::{turn_producer_away, way_to};
+use crate::home::topics::{LastSequenceId, turn_producer_away, way_to};
 use crate::io::ConnId;
 use crate::outbox::Note;
 use crate::topic::TopicEnv;
@@ -33,7 +33,7 @@ pub(super) fn explain(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>
 impl Fleeting {
     /// A client wants to produce.
     pub(super) fn handle_produce(&mut self, spec: ProducerSpec, asked: &Silent, env: &mut TopicEnv<'_>) {
-        if !env.out.is_open(spec.key.conn) || turn_producer_away(&self.name, false, &spec, env) {
+        if !env.out.is_open(spec.key.conn) || turn_producer_away(&self.name, LastSequenceId::Known(None), &spec, env) {
             return;
         }
         if let Err(refusal) = self.check_producer(&spec) {

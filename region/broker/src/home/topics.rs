@@ -11,6 +11,7 @@
 //!   with it, when it is told to move while its command is not answered (`ClientConnection::handleTopicMigrated` of 4.2.0); the Go
 //!   client gives up when its first command is refused.
 
+use crate::client_library::ClientLibrary;
 use crate::env::SubId;
 use crate::fact::{Fact, Moved, ProducerReady, Why};
 use crate::home::{SERVED, Stand, says_everywhere};
@@ -28,10 +29,18 @@ use wire::commands::BrokerUrls;
 /// So long before the end of a move the last consumers are sent away.
 const FAREWELL: Duration = Duration::from_millis(500);
 
+/// The last sequence id of a producer's name in the primary region.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum LastSequenceId {
+    /// `None`: the name is new, or deduplication is off.
+    Known(Option<u64>),
+    Unknown,
+}
+
 /// What a producer is told that goes on at once: what it brought stays as it is.
-fn passing(spec: &ProducerSpec) -> ProducerReady {
+fn passing(spec: &ProducerSpec, last_sequence_id: Option<u64>) -> ProducerReady {
     let ProducerSpec { request_id, schema_version, topic_epoch, .. } = *spec;
-    ProducerReady { request_id, name: spec.name.clone(), last_sequence_id: None, schema_version, topic_epoch }
+    ProducerReady { request_id, name: spec.name.clone(), last_sequence_id, schema_version, topic_epoch }
 }
 
 /// Where clients of a topic are told to look; nowhere, while that is not known.
@@ -49,21 +58,24 @@ fn way_out(topic: &TopicName, stand: Stand<'_>, env: &TopicEnv<'_>) -> Option<(B
     Some((way, stand.reason(topic.namespace(), has_way)))
 }
 
-/// Sends a producer that is served elsewhere there; false when it is served here. `is_numbered`: where messages are numbered, its
-/// numbers are to begin behind those at home, which this region may not know yet.
+/// Sends a producer that is served elsewhere there; false when it is served here. It gets a success response only if its last
+/// sequence id is known: it would reuse ids otherwise, and its messages would be dropped as duplicates.
 pub(crate) fn turn_producer_away(
     topic: &TopicName,
-    is_numbered: bool,
+    last: LastSequenceId,
     spec: &ProducerSpec,
     env: &mut TopicEnv<'_>,
 ) -> bool {
     let core = env.core;
     let Some((way, text)) = way_out(topic, core.producers_stand(topic.namespace()), env) else { return false };
     let (conn, producer_id) = (spec.key.conn, spec.key.producer_id);
-    let is_let_in = env.out.can_move(conn, &way) && !is_numbered;
-    if is_let_in {
-        env.out.tell(conn, Fact::ProducerReady(Box::new(passing(spec)))); // I7
-    }
+    let is_let_in = match last {
+        LastSequenceId::Known(last) if env.out.can_move(conn, &way) => {
+            env.out.tell(conn, Fact::ProducerReady(Box::new(passing(spec, last)))); // I7
+            true
+        }
+        _ => false,
+    };
     env.out.tell(conn, Fact::Moved { what: Moved::Producer(producer_id), urls: way });
     if is_let_in {
         env.out.tell(conn, Fact::ProducerClosed { producer_id });
@@ -83,7 +95,19 @@ impl Topic {
 
     /// Sends a producer that is served elsewhere there; false when it is served here.
     pub(crate) fn turn_producer_away(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) -> bool {
-        turn_producer_away(&self.name, self.settings.policies.deduplication_enabled, spec, env)
+        if !self.settings.policies.deduplication_enabled {
+            return turn_producer_away(&self.name, LastSequenceId::Known(None), spec, env);
+        }
+        // The Go client retries only after its first success, which raises its epoch.
+        if let Stand::By(primary) = env.core.producers_stand(self.name.namespace())
+            && env.out.library(spec.key.conn) == ClientLibrary::Go
+            && spec.epoch == 0
+            && self.settings.remote_regions.contains(primary)
+            && self.replicated.sequence_queries.add(env.now.mono, spec)
+        {
+            return true;
+        }
+        turn_producer_away(&self.name, LastSequenceId::Unknown, spec, env)
     }
 
     /// The same of a consumer.

@@ -387,6 +387,9 @@ impl Topic {
         if self.admin.inactive.is_some() && env.core.directory.has_topic(&self.name) {
             return; // `upkeep::inactive` I1
         }
+        if let Some(claim) = self.record.value.id_claim.take() {
+            env.out.note(crate::outbox::Note::ClaimedTopicDeleted { topic: self.name.clone(), claim: *claim });
+        }
         for id in std::mem::take(&mut self.admin.deleting) {
             reply(env.out, id, AdminReply::Done);
         }

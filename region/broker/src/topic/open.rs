@@ -199,6 +199,7 @@ impl Topic {
                     created_ms: env.now.wall_ms,
                     incarnation: self.rng.range(1, u64::MAX >> 11),
                     properties,
+                    id_claim: env.core.deleted_claims.get(&self.name).map(Box::new),
                     ..TopicRecord::default()
                 };
                 let namespace = tenancy::keys::namespace_key(self.name.namespace());

@@ -202,7 +202,12 @@ impl Topic {
     /// The request of a producer that still waits for its place, or for its epoch to be stored.
     pub(crate) fn unanswered_producer(&self, key: ProducerKey) -> Option<u64> {
         let storing = self.awaiting_epoch.list.iter().map(|(_, spec)| &**spec);
-        let mut waiting = self.contests.producers().chain(self.producers.queued()).chain(storing);
+        let mut waiting = self
+            .contests
+            .producers()
+            .chain(self.producers.queued())
+            .chain(storing)
+            .chain(self.replicated.sequence_queries.producers());
         waiting.find(|spec| spec.key == key).map(|spec| spec.request_id)
     }
 
@@ -213,6 +218,9 @@ impl Topic {
         self.awaiting_epoch.list.retain(|(_, spec)| spec.key != key);
         self.waiters.retain(|call| call.handle() != Some(Handle::Producer(key)));
         self.contests.forget(Handle::Producer(key));
+        if let Some(replicated) = self.replicated.if_used() {
+            replicated.sequence_queries.forget(key);
+        }
         self.contests.note_left();
         if !self.is_ready() {
             return;

@@ -17,6 +17,7 @@ mod ack_barrier;
 mod forward;
 mod lifecycle;
 mod responses;
+mod sequence_query;
 pub(crate) mod tombstones;
 
 use crate::env::SubId;
@@ -71,12 +72,13 @@ pub(crate) struct Replicated {
     answers: BTreeMap<SubId, Vec<(RegionName, u64, Heard)>>,
     barriers: AckBarriers,
     forwarder: Forwarder<SubscribeSpec>,
+    pub(crate) sequence_queries: sequence_query::SequenceQueries,
 }
 
 impl Replicated {
     pub(crate) fn next_deadline(&self, names: &NameIndex) -> Option<Mono> {
         let placing = self.placing.values().filter_map(|placing| placing.next_deadline(names)).min();
-        let own = earliest(placing, self.forwarder.next_deadline());
+        let own = earliest(placing, earliest(self.forwarder.next_deadline(), self.sequence_queries.next_deadline()));
         earliest(own, self.active.iter().filter_map(|id| self.by_sub.get(id)?.next_deadline()).min())
     }
 }
@@ -279,8 +281,14 @@ impl Topic {
         if let Ok(announcement) = cursors::Announcement::decode(said) {
             return self.handle_id_claim(from, link, announcement, env);
         }
-        if let Ok(Control::Create { request, subscription }) = Control::decode(said) {
-            return self.handle_create_request((from, link), request, subscription, env);
+        match Control::decode(said) {
+            Ok(Control::Create { request, subscription }) => {
+                return self.handle_create_request((from, link), request, subscription, env);
+            }
+            Ok(Control::GetSequence { request, producer }) => {
+                return sequence_query::handle_request(self, (from, link), request, &producer, env);
+            }
+            _ => (),
         }
         if is_about_places(said) {
             return self.take_places(from, link, said, env);

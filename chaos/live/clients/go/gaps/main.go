@@ -1,4 +1,4 @@
-// The Go client of python/delivery/no_gaps.py, which describes the commands on standard input.
+// The Go client of python/delivery/gap_trials.py, which describes the commands on standard input.
 package main
 
 import (

@@ -57,6 +57,7 @@ impl Topic {
 
     /// Sends the requests that are due. After a failover or during a switchover, the waiting clients start over.
     pub(super) fn settle_forwarded(&mut self, env: &mut TopicEnv<'_>) {
+        super::sequence_query::settle(self, env);
         if self.replicated.forwarder.is_empty() {
             return;
         }
@@ -121,9 +122,11 @@ impl Topic {
         }
     }
 
-    /// The topic closes: waiting consumers look it up again.
+    /// The topic closes: waiting clients look it up again.
     pub(crate) fn refuse_forwarded(&mut self, reason: &str, out: &mut Outbox) {
-        for spec in self.replicated.if_used().map(|replicated| replicated.forwarder.take_all()).unwrap_or_default() {
+        let Some(replicated) = self.replicated.if_used() else { return };
+        replicated.sequence_queries.refuse_all(reason, out);
+        for spec in replicated.forwarder.take_all() {
             refuse_consumer(&spec.consumer, Why::NotReady, reason, out);
         }
     }

@@ -30,7 +30,10 @@ impl Topic {
                 }
                 return;
             }
-            Ok(Control::Create { .. }) | Err(_) => (),
+            Ok(Control::Sequence { request, last, in_use }) => {
+                return super::sequence_query::handle_response(self, from, request, (last, in_use), env);
+            }
+            Ok(Control::Create { .. } | Control::GetSequence { .. }) | Err(_) => (),
         }
         if let (Ok(known), Some(placing)) = (Known::decode(said), self.replicated.placing.get_mut(from)) {
             placing.handle_known(env.now.mono, known);

@@ -1,7 +1,8 @@
 //! Message ids of consumers and readers that move between east (region 1) and west (region 2).
 
 use super::everywhere::{EAST, Regions, WEST, region};
-use crate::admin_command::{AdminReply, TopicOp};
+use crate::admin_command::{AdminReply, Force, TopicOp};
+use crate::bed::clients::named;
 use base::{NamespaceName, Position, SubscriptionName};
 use tenancy::{HomeAsk, HomeRecord, HomeStamp, keys};
 use wire::commands::{message_id, position};
@@ -150,6 +151,20 @@ fn a_cumulative_consumer_gets_the_backlog_and_new_messages_after_every_move() {
         assert!(client.received.is_sorted_by(|a, b| a < b));
         assert!(regions.beds.iter().all(|bed| bed.alarms.is_empty() && bed.sent.is_empty()));
     }
+}
+
+#[test]
+fn ids_keep_growing_when_the_topic_is_deleted_everywhere_and_created_again() {
+    let mut regions = Regions::new();
+    let mut client = moved_to_east(&mut regions);
+    client.ack(&mut regions, AckType::Cumulative, *client.received.last().unwrap());
+    for at in [WEST, EAST] {
+        assert!(matches!(regions.beds[at].ask(TopicOp::Delete { force: Force::Yes })[..], [AdminReply::Done]));
+    }
+    client.connect(&mut regions, EAST);
+    regions.beds[EAST].produce(1, named(2, "p"));
+    regions.publish(EAST, &["new"]);
+    assert_eq!(client.receive(&mut regions), ["new"]);
 }
 
 #[test]

@@ -1,13 +1,16 @@
-//! Consumers that subscribe through a standby region.
+//! Producers and consumers that connect through a standby region.
 
 use super::everywhere::{EAST, Regions, WEST, region};
 use super::homes::{TO_EAST, decide, regions, settle_in};
+use crate::bed::Bed;
+use crate::bed::clients::named;
 use crate::io::{BrokerInput, RegionEvent};
 use cursors::Control;
 use std::time::Duration;
 use tenancy::{HomeAsk, TenantInfo};
+use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandSubscribe, KeyValue};
+use wire::pulsar::{CommandConnect, CommandSubscribe, KeyValue};
 use wire::region::RegionFrame;
 
 /// East is the primary region and has one old message.
@@ -117,14 +120,80 @@ fn a_go_consumer_is_redirected_only_after_its_flow() {
     for client_version in ["Pulsar-Go-v0.20.0", "Pulsar Go v0.12.0"] {
         let mut regions = regions();
         settle_in(&mut regions, EAST, EAST);
-        let (west, client_version) = (&mut regions.beds[WEST], client_version.to_owned());
-        west.open(2);
-        west.say(2, wire::pulsar::CommandConnect { client_version, protocol_version: Some(21), ..Default::default() });
-        west.taken(2);
+        connect_as(&mut regions.beds[WEST], 2, client_version);
         subscribe(&mut regions);
         regions.settle();
         assert_eq!(regions.beds[WEST].said(2), redirected()[..1]);
         (0..2).for_each(|_| regions.beds[WEST].flow(2, 10));
         assert_eq!(regions.beds[WEST].said(2), redirected()[1..]);
     }
+}
+
+fn connect_as(bed: &mut Bed, conn: u64, client_version: &str) {
+    let client_version = client_version.to_owned();
+    bed.open(conn);
+    bed.say(conn, CommandConnect { client_version, protocol_version: Some(21), ..Default::default() });
+    bed.taken(conn);
+}
+
+#[test]
+fn the_redirect_url_of_a_java_client_changes_over_time() {
+    let mut regions = with_primary();
+    let west = &mut regions.beds[WEST];
+    connect_as(west, 3, "Pulsar-Java-v4.2.4");
+    let mut redirect = |after_s| {
+        west.pass(Duration::from_secs(after_s));
+        west.produce(3, named(9, "j"));
+        west.said(3).into_iter().find(|line| line.starts_with("moved")).unwrap()
+    };
+    let (first, same, later) = (redirect(0), redirect(0), redirect(5));
+    assert!(first.starts_with(&format!("moved producer 1 {TO_EAST}/")), "{first}");
+    assert!(first == same && first != later, "{first} {same} {later}");
+}
+
+/// Producer "p" has stored sequence ids 0 to 2 in east, and a Go client is connected to west.
+fn deduplicating() -> Regions {
+    let mut regions = regions();
+    for bed in &mut regions.beds {
+        bed.set_policies(|policies| {
+            policies.replication_clusters = [region(EAST), region(WEST)].into();
+            policies.deduplication_enabled = Some(true);
+        });
+    }
+    settle_in(&mut regions, EAST, EAST);
+    regions.publish(EAST, &["a", "b", "c"]);
+    connect_as(&mut regions.beds[WEST], 3, "Pulsar-Go-v0.20.0");
+    regions
+}
+
+#[test]
+fn a_go_producer_gets_its_last_sequence_id_from_the_primary_region() {
+    let mut regions = deduplicating();
+    regions.beds[WEST].produce(3, named(9, "p"));
+    regions.settle();
+    assert_eq!(regions.beds[WEST].refusal(3, &["producer p", "region east"]), "error 9 ProducerBusy");
+    // West never receives this message.
+    regions.beds[EAST].publish(1, 7, "d");
+    regions.beds[EAST].sent.clear();
+    regions.beds[EAST].close(1);
+    regions.beds[WEST].produce(3, named(10, "p"));
+    regions.settle();
+    let said = regions.beds[WEST].taken(3);
+    let [Command::ProducerSuccess(success), Command::TopicMigrated(_), Command::CloseProducer(_)] = &said[..] else {
+        panic!("{said:?}")
+    };
+    assert_eq!(success.last_sequence_id, Some(7), "sequence_query I1");
+}
+
+#[test]
+fn a_go_producer_that_waits_for_the_primary_region_is_refused_in_time_or_served_after_a_failover() {
+    let mut regions = deduplicating();
+    regions.cut();
+    regions.beds[WEST].produce(3, named(9, "q"));
+    assert_eq!(regions.beds[WEST].said(3), [""; 0]);
+    regions.beds[WEST].pass(Duration::from_secs(5));
+    assert_eq!(regions.beds[WEST].said(3).last().unwrap(), "error 9 ServiceNotReady");
+    regions.beds[WEST].produce(3, named(10, "q"));
+    decide(&mut regions, WEST, HomeAsk::Take { home: region(WEST) });
+    assert_eq!(regions.beds[WEST].said(3), ["producer 10 q"]);
 }
