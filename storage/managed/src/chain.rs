@@ -60,7 +60,8 @@ fn count(entry: EntryId) -> u64 {
 pub(crate) struct Chain {
     links: VecDeque<Link>,
     last: Position,
-    /// Ranks and bytes of everything that was trimmed.
+    /// The last entry, and the ranks and bytes, of everything that was trimmed.
+    trimmed: Position,
     trimmed_ranks: u64,
     trimmed_bytes: u64,
 }
@@ -68,7 +69,8 @@ pub(crate) struct Chain {
 impl Chain {
     /// The log as the metadata knows it, after all its ledgers were closed.
     pub(crate) fn new(record: &ManagedRecord) -> Self {
-        let mut chain = Self { links: VecDeque::new(), last: record.trimmed, trimmed_ranks: 0, trimmed_bytes: 0 };
+        let trimmed = record.trimmed;
+        let mut chain = Self { links: VecDeque::new(), last: trimmed, trimmed, trimmed_ranks: 0, trimmed_bytes: 0 };
         for ledger in record.all_ledgers() {
             chain.push(LedgerInfo {
                 ledger: ledger.id,
@@ -135,8 +137,15 @@ impl Chain {
     pub(crate) fn trim(&mut self, ledger: LedgerId) {
         while let Some(link) = self.links.front().filter(|link| link.info.ledger <= ledger) {
             (self.trimmed_ranks, self.trimmed_bytes) = (link.end_rank(), link.end_bytes());
+            if link.info.entries > 0 {
+                self.trimmed = link.last();
+            }
             self.links.pop_front();
         }
+    }
+
+    pub(crate) fn trimmed(&self) -> Position {
+        self.trimmed
     }
 
     // ---- the whole ----

@@ -94,7 +94,7 @@ impl Topic {
     fn piece(&self, ask: &DigestAsk, env: &TopicEnv<'_>) -> DigestPiece {
         let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
         let numbers: BTreeMap<_, _> = ask.among.iter().filter_map(number).collect();
-        let trimmed = Some(self.ledger.trimmed_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
+        let trimmed = Some(self.ledger.dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
         let end = Some(self.ledger.last_confirmed()).filter(|end| end.entry > EntryId::NONE);
         DigestPiece { numbers, region: env.core.options.region, trimmed, end, ..DigestPiece::default() }
     }

@@ -109,7 +109,7 @@ pub(crate) fn handle_state(topic: &mut Topic, region: &RegionName, link: u64, st
 fn detect_recreation(topic: &mut Topic, region: &RegionName, watermark: Position, env: &mut TopicEnv<'_>) {
     let log = &topic.ledger;
     let precedes_log =
-        log.trimmed_up_to() == Position::EARLIEST && (log.total_entries() == 0 || watermark < log.first_position());
+        log.dropped_up_to() == Position::EARLIEST && (log.total_entries() == 0 || watermark < log.first_position());
     if !precedes_log {
         return;
     }

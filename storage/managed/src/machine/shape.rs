@@ -30,7 +30,12 @@ impl ManagedLedger {
         self.chain.first()
     }
 
-    /// The last entry that was ever trimmed; [`Position::EARLIEST`] while every entry is still there.
+    /// The last entry that is no longer readable. It is ahead of [`Self::trimmed_up_to`] while a trim waits for its commit.
+    pub fn dropped_up_to(&self) -> Position {
+        self.chain.trimmed()
+    }
+
+    /// The last entry whose trim is committed; [`Position::EARLIEST`] while there is none.
     pub fn trimmed_up_to(&self) -> Position {
         self.store.record().trimmed
     }

@@ -23,7 +23,7 @@ impl Topic {
     /// Holds back an `Opened` frame whose watermark is not in the log; false for any other frame.
     pub(super) fn check_watermark(&mut self, region: &RegionName, frame: &RegionFrame, env: &TopicEnv<'_>) -> bool {
         let RegionFrame::Opened { watermark: Some(watermark), .. } = frame else { return false };
-        if *watermark <= self.ledger.trimmed_up_to() || self.ledger.contains(*watermark) {
+        if *watermark <= self.ledger.dropped_up_to() || self.ledger.contains(*watermark) {
             return false;
         }
         let Some(link) = self.links.out.get_mut(region) else { return false };

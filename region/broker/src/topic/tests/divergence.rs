@@ -8,6 +8,7 @@ use base::TopicName;
 use meta_api::Write;
 use parity::{Connection, Survey, Surveyor};
 use serde_json::json;
+use std::time::Duration;
 use tenancy::{PartitionedRecord, keys};
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandProducer, CommandSubscribe};
@@ -218,6 +219,29 @@ fn messages_from_before_a_topic_was_created_again_are_reported_until_they_are_co
     assert_eq!(status(&mut regions, EAST).only_here.lag.messages, 1, "west remembers it across a restart");
     regions.beds[EAST].ack(2, &[0], None);
     assert_converged(&mut regions);
+}
+
+#[test]
+fn a_trim_that_is_not_committed_yet_is_taken_neither_for_a_deletion_nor_for_an_old_disk() {
+    let mut regions = Regions::new();
+    regions.consume(WEST, 2, SubType::Shared, false);
+    regions.consume(EAST, 2, SubType::Shared, false);
+    regions.publish(EAST, &["a", "b"]);
+    regions.beds[EAST].pass(Duration::from_secs(60)); // For a checkpoint, which trimming waits for.
+    regions.beds[EAST].ask(TopicOp::Unload);
+    assert_eq!(regions.consume(EAST, 3, SubType::Shared, false), ["a", "b"]);
+    regions.beds[EAST].ack(3, &[0], None);
+    regions.beds[EAST].pass(Duration::from_secs(60));
+    regions.beds[EAST].hold_meta = true;
+    regions.beds[EAST].ack(3, &[1], None);
+    regions.settle();
+    assert!(!regions.beds[EAST].held_meta.is_empty(), "the trim waits for its commit");
+    regions.cut();
+    regions.connect();
+    regions.settle();
+    regions.beds[EAST].release_meta();
+    assert_converged(&mut regions);
+    assert_eq!(regions.beds[EAST].alarms, [""; 0]);
 }
 
 #[test]
