@@ -6,7 +6,8 @@
 //! **Invariants**
 //! - I1  it holds at most [`INBOX_PIECES_MAX`] pieces and one frame. Beyond, frames are refused whole, and told again later.
 
-use crate::{Acked, NameIndex, Standing};
+use crate::shared::{CursorView, last_of};
+use crate::{Acked, Standing};
 use base::{LedgerId, Position, RegionId};
 use std::collections::BTreeMap;
 
@@ -76,20 +77,14 @@ impl Inbox {
         self.told.is_empty() && self.passed.is_empty()
     }
 
-    /// Takes out what is here by now: the places that count as acknowledged. `last` is the last entry of this copy, `ledgers` are
-    /// those of the copy with their last entries.
-    pub(crate) fn take_ready(
-        &mut self,
-        own: RegionId,
-        index: &NameIndex,
-        last: Position,
-        ledgers: &[(LedgerId, i64)],
-    ) -> Acked {
+    /// Takes out what is here by now: the places that count as acknowledged.
+    pub(crate) fn take_ready(&mut self, own: RegionId, view: &impl CursorView) -> Acked {
         let mut ready = Acked::default();
         if self.is_empty() {
             return ready;
         }
-        for held in index.floors(last) {
+        let index = view.index();
+        for held in index.floors(last_of(view)) {
             let region = held.ledger.region();
             // What this region published is here, or trimmed.
             let up_to = if region == own { Position::LATEST } else { held };
@@ -97,7 +92,7 @@ impl Inbox {
             if let Some((done, up_to)) = self.passed.remove(&region) {
                 let now = held.min(up_to);
                 if done < now {
-                    ready.merge(&index.between(done, now, ledgers));
+                    ready.merge(&index.between(done, now, view.ledgers_from(done.ledger)));
                 }
                 if now < up_to {
                     self.passed.insert(region, (done.max(now), up_to));

@@ -380,8 +380,12 @@ impl NameIndex {
     }
 
     /// The first entry after `after` that this region may have published (I2). `ledgers` are those of this copy with their last entries.
-    pub fn first_own_after(&self, after: Position, ledgers: &[(LedgerId, i64)]) -> Option<Position> {
-        ledgers.iter().filter(|(ledger, _)| *ledger >= after.ledger).find_map(|&(ledger, last)| {
+    pub fn first_own_after(
+        &self,
+        after: Position,
+        ledgers: impl IntoIterator<Item = (LedgerId, i64)>,
+    ) -> Option<Position> {
+        ledgers.into_iter().filter(|(ledger, _)| *ledger >= after.ledger).find_map(|(ledger, last)| {
             let mut first = if ledger == after.ledger { after.entry.0.saturating_add(1) } else { 0 };
             let mut others = Vec::new();
             self.each_within((ledger, first, last), |_, from, to| others.push((from, to)));
@@ -395,7 +399,12 @@ impl NameIndex {
 
     /// Places of the entries of `region` after one name and up to another. Of this region itself: what no other region
     /// published; `ledgers` are those of this copy with their last entries.
-    pub fn between(&self, after: Position, up_to: Position, ledgers: &[(LedgerId, i64)]) -> Acked {
+    pub fn between(
+        &self,
+        after: Position,
+        up_to: Position,
+        ledgers: impl IntoIterator<Item = (LedgerId, i64)>,
+    ) -> Acked {
         let (region, mut places) = (up_to.ledger.region(), Acked::default());
         let clip = |ledger: LedgerId, start: i64, end: i64| {
             let start = if ledger == after.ledger { start.max(after.entry.0 + 1) } else { start };
@@ -412,14 +421,14 @@ impl NameIndex {
             }
             return places;
         }
-        for (ledger, last) in ledgers {
-            let Some((start, end)) = clip(*ledger, 0, *last) else { continue };
+        for (ledger, last) in ledgers.into_iter().take_while(|(ledger, _)| *ledger <= up_to.ledger) {
+            let Some((start, end)) = clip(ledger, 0, last) else { continue };
             let mut from = start;
-            for (first, last) in self.others_within((*ledger, start, end)) {
-                places.insert(*ledger, from, first - 1);
+            for (first, last) in self.others_within((ledger, start, end)) {
+                places.insert(ledger, from, first - 1);
                 from = from.max(last.saturating_add(1));
             }
-            places.insert(*ledger, from, end);
+            places.insert(ledger, from, end);
         }
         places
     }

@@ -99,7 +99,7 @@ proptest! {
         let of_region: Vec<_> = log.iter().filter(|(name, _)| name.ledger.region() == RegionId(region)).collect();
         let (Some(after), Some(up_to)) = (of_region.get(from), of_region.get(to)) else { return Ok(()) };
         let expected = of_region.iter().filter(|(name, _)| *name > after.0 && *name <= up_to.0).map(|(_, place)| *place);
-        prop_assert_eq!(index.between(after.0, up_to.0, &ledgers(&log)), set(expected));
+        prop_assert_eq!(index.between(after.0, up_to.0, ledgers(&log)), set(expected));
     }
 
     #[test]
@@ -129,7 +129,7 @@ proptest! {
             prop_assert!(index.name_of(*place).is_none_or(|found| found == *name));
         }
         let own: BTreeMap<Position, Position> = log.iter().map(|(name, place)| (*place, *name)).collect();
-        let all = index.between(at(1, 0, -1), at(1, 999, 0), &ledgers(&log));
+        let all = index.between(at(1, 0, -1), at(1, 999, 0), ledgers(&log));
         for (ledger, start, end) in all.ranges() {
             let places = (start..=end).map(|entry| Position::new(ledger, entry));
             for place in places.filter(|place| *place >= log[gone].1) {

@@ -7,7 +7,7 @@
 //! - I1  only entries that stand here count: what is not here yet, or not any more, is lacked by nobody.
 
 use crate::inbox::Inbox;
-use crate::shared::{CursorView, SharedCursor, last_of};
+use crate::shared::{CursorView, SharedCursor, last_entry_of};
 use crate::{Acked, Told};
 use base::Position;
 use std::ops::Range;
@@ -47,8 +47,7 @@ impl<R: Ord + Clone> SharedCursor<R> {
         if let Some(up_to) = told.up_to {
             inbox.pass(up_to, &[]);
         }
-        let ledgers = view.ledgers();
-        let told = inbox.take_ready(self.own(), view.index(), last_of(&ledgers), &ledgers);
+        let told = inbox.take_ready(self.own(), view);
         let ends = told.ranges().flat_map(|(ledger, start, end)| [start, end].map(|at| Position::new(ledger, at)));
         let ends = ends.chain(told.parts().map(|(position, _)| position));
         let (low, high) =
@@ -56,9 +55,9 @@ impl<R: Ord + Clone> SharedCursor<R> {
         let (mark_delete, here) = (view.mark_delete(), view.beyond(low..high.next()));
         let (mut count, mut first) = (0, None);
         for (ledger, start, end) in told.ranges() {
-            let Some((_, last)) = ledgers.iter().find(|(id, _)| *id == ledger) else { continue }; // I1
+            let Some(last) = last_entry_of(view, ledger) else { continue }; // I1
             let start = if ledger == mark_delete.ledger { start.max(mark_delete.entry.0 + 1) } else { start };
-            let end = end.min(*last);
+            let end = end.min(last);
             if ledger < mark_delete.ledger || start > end {
                 continue;
             }

@@ -22,8 +22,8 @@ const PAGE_PIECES: usize = 8_000;
 /// The cursor, and the copy of the topic that it stands in.
 pub trait CursorView {
     fn index(&self) -> &NameIndex;
-    /// Ledgers that hold entries, in order, with their last ones.
-    fn ledgers(&self) -> Vec<(LedgerId, i64)>;
+    /// The ledgers from `first` on that hold entries, in order, with their last ones. A topic can have a million.
+    fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)>;
     /// Everything up to here is acknowledged.
     fn mark_delete(&self) -> Position;
     /// What is acknowledged beyond it within `page`; ranges may reach past its end.
@@ -32,7 +32,7 @@ pub trait CursorView {
     fn page_end(&self, from: Position, pieces: usize) -> Position;
     /// Whether an entry stands here.
     fn holds(&self, position: Position) -> bool {
-        self.ledgers().iter().any(|(ledger, last)| *ledger == position.ledger && position.entry.0 <= *last)
+        last_entry_of(self, position.ledger).is_some_and(|last| position.entry.0 <= last)
     }
 }
 
@@ -59,13 +59,18 @@ pub struct SharedCursor<R> {
     inbox: Inbox,
 }
 
-pub(crate) fn last_of(ledgers: &[(LedgerId, i64)]) -> Position {
-    ledgers.last().map_or(Position::EARLIEST, |(ledger, last)| Position::new(*ledger, *last))
+pub(crate) fn last_of(view: &impl CursorView) -> Position {
+    view.ledgers_from(LedgerId(0)).next_back().map_or(Position::EARLIEST, |(ledger, last)| Position::new(ledger, last))
+}
+
+/// `None` if the ledger holds no entries here.
+pub(crate) fn last_entry_of(view: &(impl CursorView + ?Sized), ledger: LedgerId) -> Option<i64> {
+    view.ledgers_from(ledger).next().filter(|(id, _)| *id == ledger).map(|(_, last)| last)
 }
 
 /// Where a copy begins that leaves out what the base passes over; `None`: behind its last entry.
 pub fn first_after(base: &[Position], view: &impl CursorView) -> Option<Position> {
-    view.index().first_above(base, last_of(&view.ledgers()))
+    view.index().first_above(base, last_of(view))
 }
 
 impl<R: Ord + Clone> SharedCursor<R> {
@@ -256,11 +261,7 @@ impl<R: Ord + Clone> SharedCursor<R> {
 
     /// Takes out the places that count as acknowledged from now on.
     pub fn take_ready(&mut self, view: &impl CursorView) -> Acked {
-        if self.inbox.is_empty() {
-            return Acked::default();
-        }
-        let ledgers = view.ledgers();
-        self.inbox.take_ready(self.own, view.index(), last_of(&ledgers), &ledgers)
+        self.inbox.take_ready(self.own, view)
     }
 
     /// What was taken out could not be applied now.

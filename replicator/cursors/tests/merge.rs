@@ -31,10 +31,10 @@ impl CursorView for Copy {
         &self.index
     }
 
-    fn ledgers(&self) -> Vec<(LedgerId, i64)> {
-        let kept = self.log.iter().filter(|(place, _)| place.ledger >= self.first);
+    fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)> {
+        let kept = self.log.iter().filter(|(place, _)| place.ledger >= self.first.max(first));
         let last: BTreeMap<LedgerId, i64> = kept.map(|(place, _)| (place.ledger, place.entry.0)).collect();
-        last.into_iter().collect()
+        last.into_iter()
     }
 
     fn mark_delete(&self) -> Position {

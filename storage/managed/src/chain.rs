@@ -159,6 +159,10 @@ impl Chain {
         self.links.iter().map(|link| link.info)
     }
 
+    pub(crate) fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
+        self.links.range(self.links.partition_point(|link| link.info.ledger < first)..).map(|link| link.info)
+    }
+
     pub(crate) fn info(&self, ledger: LedgerId) -> Option<LedgerInfo> {
         self.link_at_or_before(ledger).map(|link| link.info).filter(|info| info.ledger == ledger)
     }

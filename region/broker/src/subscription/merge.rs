@@ -50,7 +50,7 @@ pub(crate) fn between(after: Position, up_to: Position, ledger: &ManagedLedger) 
     if up_to <= after {
         return all;
     }
-    for info in ledger.ledgers().iter().filter(|info| info.ledger >= after.ledger && info.ledger <= up_to.ledger) {
+    for info in ledger.ledgers_from(after.ledger).take_while(|info| info.ledger <= up_to.ledger) {
         let from = if info.ledger == after.ledger { after.entry.0 + 1 } else { 0 };
         let last = i64::try_from(info.entries).unwrap_or(i64::MAX) - 1;
         let to = if info.ledger == up_to.ledger { up_to.entry.0.min(last) } else { last };

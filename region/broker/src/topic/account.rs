@@ -332,7 +332,7 @@ impl Topic {
     }
 
     fn hand_account_over(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep) {
-        let is_closed = self.ledger.ledgers().iter().all(|ledger| ledger.closed_ms.is_some())
+        let is_closed = self.ledger.ledgers_from(base::LedgerId(0)).all(|ledger| ledger.closed_ms.is_some())
             && self.ledger.sealed_cursor_ledger() == self.ledger.cursor_ledger();
         let is_whole = self.account.is_current() && is_closed && !self.outflow.may_owe;
         if self.account.leaves_mark || (self.account.stage != Stage::Shut && !is_whole) {

@@ -84,8 +84,8 @@ impl Topic {
         let (own, mut floors): (Vec<_>, Vec<_>) =
             self.floors_there(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
         // This region's next entry is not simply the one after its floor: entries of other regions may lie between.
-        let ledgers: Vec<(LedgerId, i64)> = self.ledger.ledgers().iter().map(last_entry).collect();
-        let next_own = names.first_own_after(own.first().copied().unwrap_or(Position::EARLIEST), &ledgers);
+        let after = own.first().copied().unwrap_or(Position::EARLIEST);
+        let next_own = names.first_own_after(after, self.ledger.ledgers_from(after.ledger).map(last_entry));
         floors.push(next_own.map_or(last, Position::previous));
         names.first_above(&floors, last).map_or(StartAt::Latest, StartAt::Position) // I1
     }
@@ -142,7 +142,6 @@ impl Topic {
 
     /// I2
     fn all_up_to(&self, last: &AckedId, place: Position, cursor: CursorId) -> Vec<AckedId> {
-        let ledgers: Vec<(LedgerId, i64)> = self.ledger.ledgers().iter().map(last_entry).collect();
         let cursor = self.ledger.cursor(cursor);
         let mark_delete = cursor.map_or(Position::EARLIEST, managed::Cursor::mark_delete);
         let known = self.log.names.floors(mark_delete);
@@ -151,7 +150,7 @@ impl Topic {
             let region = floor.ledger.region();
             let after = known.iter().find(|known| known.ledger.region() == region).copied();
             let after = after.unwrap_or_else(|| Position::new(LedgerId::compose(region, 0), -1));
-            let places = self.log.names.between(after, floor, &ledgers);
+            let places = self.log.names.between(after, floor, self.ledger.ledgers_from(after.ledger).map(last_entry));
             let entries = places
                 .ranges()
                 .flat_map(|(ledger, start, end)| (start..=end).map(move |entry| Position::new(ledger, entry)));
@@ -165,6 +164,6 @@ impl Topic {
 }
 
 /// A ledger and its last entry.
-fn last_entry(info: &managed::LedgerInfo) -> (LedgerId, i64) {
+pub(super) fn last_entry(info: managed::LedgerInfo) -> (LedgerId, i64) {
     (info.ledger, i64::try_from(info.entries).unwrap_or(i64::MAX) - 1)
 }

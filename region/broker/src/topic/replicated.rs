@@ -95,9 +95,8 @@ impl CursorView for Shown<'_> {
         self.names
     }
 
-    fn ledgers(&self) -> Vec<(LedgerId, i64)> {
-        let ledgers = self.ledger.ledgers().into_iter().filter(|info| info.entries > 0);
-        ledgers.map(|info| (info.ledger, i64::try_from(info.entries).unwrap_or(i64::MAX) - 1)).collect()
+    fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)> {
+        self.ledger.ledgers_from(first).filter(|info| info.entries > 0).map(super::elsewhere::last_entry)
     }
 
     fn mark_delete(&self) -> Position {

@@ -108,6 +108,11 @@ impl ManagedLedger {
         self.chain.ledgers().collect()
     }
 
+    /// The ledgers from `first` on, oldest first. Unlike [`Self::ledgers`], it neither copies nor scans the list.
+    pub fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
+        self.chain.ledgers_from(first)
+    }
+
     /// The cursor ledger, when there is one.
     pub fn cursor_ledger(&self) -> Option<LedgerId> {
         self.store.record().cursor_ledger

@@ -228,6 +228,8 @@ fn positions_can_be_counted_and_searched_across_ledgers() {
     assert_eq!(rig.log.last_confirmed(), Position::EARLIEST);
     assert_eq!(rig.log.previous_position(Position::LATEST), Position::EARLIEST);
     let positions = rig.add(0..10);
+    let ledgers = rig.log.ledgers();
+    assert_eq!(Vec::from_iter(rig.log.ledgers_from(ledgers[1].ledger)), ledgers[1..]);
     for (n, position) in positions.iter().enumerate() {
         let after = 9 - n as u64;
         assert_eq!(rig.log.entries_after(*position), after);
