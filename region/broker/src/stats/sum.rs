@@ -5,6 +5,7 @@ use super::{
     SubscriptionTimes, SubscriptionTraffic, TopicStats, TopicStorage, TopicTraffic,
 };
 use crate::fleeting::Stats as Drops;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 impl TopicStats {
     /// The partitions of one topic together.
@@ -47,20 +48,49 @@ impl TopicStats {
 
 /// A producer that has no name of its own gets another for each partition: it is known by its connection then.
 fn add_publishers(sum: &mut Vec<PublisherStats>, more: &[PublisherStats]) {
-    let has_namesake = |own: &PublisherStats| more.iter().any(|other| other.producer_name == own.producer_name);
-    let mut is_free: Vec<bool> = sum.iter().map(|own| !has_namesake(own)).collect();
-    for publisher in more {
-        if let Some(same) = sum.iter_mut().find(|own| own.producer_name == publisher.producer_name) {
-            same.add(publisher);
-        } else if let Some((same, free)) =
-            sum.iter_mut().zip(&mut is_free).find(|(own, free)| **free && own.address == publisher.address)
-        {
-            same.add(publisher);
-            *free = false;
-        } else {
-            sum.push(publisher.clone());
+    let names: BTreeSet<&str> = more.iter().map(|other| other.producer_name.as_str()).collect();
+    let mut unmatched: BTreeMap<&str, VecDeque<usize>> = BTreeMap::new();
+    for (index, own) in sum.iter().enumerate().filter(|(_, own)| !names.contains(own.producer_name.as_str())) {
+        unmatched.entry(&own.address).or_default().push_back(index);
+    }
+    let by_name = first_indexes(sum.iter().map(|own| own.producer_name.as_str()));
+    let index_of = |other: &PublisherStats| {
+        let namesake = by_name.get(other.producer_name.as_str()).copied();
+        namesake.or_else(|| unmatched.get_mut(other.address.as_str())?.pop_front())
+    };
+    let indexes: Vec<Option<usize>> = more.iter().map(index_of).collect();
+    for (publisher, index) in more.iter().zip(indexes) {
+        match index {
+            Some(index) => sum[index].add(publisher),
+            None => sum.push(publisher.clone()),
         }
     }
+}
+
+fn add_consumers(sum: &mut Vec<ConsumerStats>, more: &[ConsumerStats]) {
+    let mut by_name = first_indexes(sum.iter().map(|own| own.consumer_name.as_str()));
+    let mut count = sum.len();
+    let mut indexes = Vec::with_capacity(more.len());
+    for consumer in more {
+        let index = *by_name.entry(&consumer.consumer_name).or_insert(count);
+        count += usize::from(index == count);
+        indexes.push(index);
+    }
+    for (consumer, index) in more.iter().zip(indexes) {
+        match sum.get_mut(index) {
+            Some(same) => same.add(consumer),
+            None => sum.push(consumer.clone()),
+        }
+    }
+}
+
+/// Where each name first occurs.
+fn first_indexes<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, usize> {
+    let mut first = BTreeMap::new();
+    for (index, name) in names.enumerate() {
+        first.entry(name).or_insert(index);
+    }
+    first
 }
 
 /// The earlier of two points in time where 0 stands for "never".
@@ -141,12 +171,7 @@ impl SubscriptionStats {
         if self.sub_type.is_none() {
             self.sub_type.clone_from(&other.sub_type);
         }
-        for consumer in &other.consumers {
-            match self.consumers.iter_mut().find(|c| c.consumer_name == consumer.consumer_name) {
-                Some(same) => same.add(consumer),
-                None => self.consumers.push(consumer.clone()),
-            }
-        }
+        add_consumers(&mut self.consumers, &other.consumers);
     }
 }
 

@@ -168,3 +168,17 @@ fn times_are_written_as_iso_text() {
     assert_eq!(iso_time(4_107_542_399_999), "2100-02-28T23:59:59.999Z");
     assert_eq!(iso_time(13_574_563_200_000), "2400-02-29T00:00:00.000Z");
 }
+
+#[test]
+fn consumers_of_partitions_are_matched_by_name_in_any_order() {
+    let part = |names: &[&str]| {
+        let consumer =
+            |name: &&str| ConsumerStats { consumer_name: name.to_string(), available_permits: 1, ..Default::default() };
+        let sub = SubscriptionStats { consumers: names.iter().map(consumer).collect(), ..Default::default() };
+        TopicStats { subscriptions: [("s".to_owned(), sub)].into(), ..Default::default() }
+    };
+    let sum = TopicStats::sum(&[part(&["b", "a"]), part(&["c", "a", "c", "d"])]);
+    let consumers = sum.subscriptions["s"].consumers.iter();
+    let permits: Vec<_> = consumers.map(|one| (one.consumer_name.as_str(), one.available_permits)).collect();
+    assert_eq!(permits, [("b", 1), ("a", 2), ("c", 2), ("d", 1)]);
+}
