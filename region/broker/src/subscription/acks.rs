@@ -217,9 +217,7 @@ impl Subscription {
         if cursor.backlog_entries(env.ledger) > 0 {
             return;
         }
-        for consumer in self.consumers.iter_mut().filter(|consumer| !consumer.end_told) {
-            consumer.end_told = true;
-            let ConsumerKey { conn, consumer_id } = consumer.spec.key;
+        for ConsumerKey { conn, consumer_id } in self.consumers.take_unaware_of_end() {
             env.out.tell(conn, Fact::EndOfTopic { consumer_id });
         }
     }

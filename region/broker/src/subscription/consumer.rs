@@ -4,7 +4,7 @@ use super::meters::ConsumerMeters;
 use crate::fact::{Fact, Why};
 use crate::io::ConnId;
 use base::Position;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 /// How the consumers of a subscription share its messages.
@@ -112,8 +112,6 @@ pub(super) struct Consumer {
     /// Messages it may be sent. Negative by less than one batch after a batch took more than was left.
     pub permits: i64,
     pub meters: ConsumerMeters,
-    /// Whether it heard that the topic ended.
-    pub end_told: bool,
     /// Consumers of a subscription are numbered in the order in which they connect.
     pub joined: u64,
     /// Where the subscription read when the consumer connected.
@@ -131,6 +129,8 @@ thread_local! {
 pub(super) struct Consumers {
     members: BTreeMap<ConsumerKey, Box<Consumer>>,
     joined: u64,
+    /// Consumers that have not been told of the end of the topic; `None` stands for all.
+    unaware_of_end: Option<BTreeSet<ConsumerKey>>,
 }
 
 impl Consumers {
@@ -138,11 +138,17 @@ impl Consumers {
         self.joined += 1;
         let (key, joined) = (spec.key, self.joined);
         let meters = ConsumerMeters::default();
-        let consumer = Consumer { spec, permits: 0, meters, end_told: false, joined, read_from };
+        let consumer = Consumer { spec, permits: 0, meters, joined, read_from };
         self.members.insert(key, Box::new(consumer));
+        if let Some(unaware) = &mut self.unaware_of_end {
+            unaware.insert(key);
+        }
     }
 
     pub(super) fn remove(&mut self, key: ConsumerKey) -> Option<Consumer> {
+        if let Some(unaware) = &mut self.unaware_of_end {
+            unaware.remove(&key);
+        }
         self.members.remove(&key).map(|consumer| *consumer)
     }
 
@@ -166,8 +172,10 @@ impl Consumers {
         self.members.values().map(Box::as_ref)
     }
 
-    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Consumer> + '_ {
-        self.members.values_mut().map(Box::as_mut)
+    /// Returns each consumer only once.
+    pub(super) fn take_unaware_of_end(&mut self) -> BTreeSet<ConsumerKey> {
+        let unaware = self.unaware_of_end.replace(BTreeSet::new());
+        unaware.unwrap_or_else(|| self.iter().map(|consumer| consumer.spec.key).collect())
     }
 
     pub(super) fn keys(&self) -> Vec<ConsumerKey> {
