@@ -4,13 +4,16 @@ use crate::answer::{Refusal, no_content};
 use crate::call::Call;
 use crate::namespaces::check_deleted;
 use crate::record::edit_namespace;
-use crate::step::{Context, Next, Step};
+use crate::step::{Context, Next, Step, Then};
 use crate::sweep::{Sweep, Work};
 use crate::topics::command;
 use base::{Domain, SubscriptionName};
 use broker::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use std::sync::Arc;
 use tenancy::BundleRange;
+
+/// Commands between two pauses. The broker may answer each of them in the same step.
+pub(crate) const COMMANDS_PER_STEP: usize = 1024;
 
 /// The topics with a log in the namespace, or in the bundle that the path names.
 fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, Refusal> {
@@ -42,20 +45,32 @@ pub(crate) fn clear_backlog(context: &Context<'_>, call: Call) -> Next {
     }
     let work: Work = Arc::new(|topics, then| {
         let looks = topics.iter().map(|topic| command(topic.clone(), TopicOp::Subscriptions)).collect();
-        Step::commands(looks, move |_, mut replies| {
+        Step::commands(looks, move |_, replies| {
             let mut commands = Vec::new();
             for (topic, reply) in topics.iter().zip(&replies) {
                 let AdminReply::Names(names) = reply else { continue };
                 let names = names.iter().filter_map(|name| SubscriptionName::parse(name).ok());
                 commands.extend(names.map(|name| command(topic.clone(), TopicOp::SkipAll { name })));
             }
-            Step::commands(commands, move |context, skipped| {
-                replies.extend(skipped);
-                then(context, replies)
-            })
+            run_in_steps(commands.into_iter(), replies, then)
         })
     });
     sweep.run(context, work, Box::new(|context, ()| done(context)))
+}
+
+/// Runs commands and appends their replies to `replies`.
+fn run_in_steps(
+    mut commands: std::vec::IntoIter<AdminCommand>,
+    mut replies: Vec<AdminReply>,
+    then: Then<Vec<AdminReply>>,
+) -> Next {
+    Step::commands(commands.by_ref().take(COMMANDS_PER_STEP).collect(), move |context, more| {
+        replies.extend(more);
+        if commands.as_slice().is_empty() {
+            return then(context, replies);
+        }
+        Ok(Step::Queue { then: Box::new(move |_, ()| run_in_steps(commands, replies, then)) })
+    })
 }
 
 pub(crate) fn unsubscribe(context: &Context<'_>, call: Call) -> Next {

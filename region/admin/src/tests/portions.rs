@@ -53,3 +53,17 @@ fn more_readers_than_there_is_memory_for_are_asked_to_come_again() {
     let refused = pages.iter().filter_map(|page| bed.answer_to(*page)).map(|answer| answer.status);
     assert_eq!(refused.collect::<Vec<_>>(), [503, 503]);
 }
+
+#[test]
+fn clearing_the_backlog_of_many_subscriptions_takes_several_steps() {
+    let mut bed = Bed::furnished();
+    let topic = "/admin/v2/persistent/acme/orders/t";
+    bed.ok(Method::Put, topic, "");
+    for index in 0..=crate::namespace_work::COMMANDS_PER_STEP {
+        bed.ok(Method::Put, &format!("{topic}/subscription/s{index}"), "");
+    }
+    let request = bed.start(Method::Post, "/admin/v2/namespaces/acme/orders/clearBacklog", "");
+    assert!(bed.answer_to(request).is_none());
+    bed.pass(Duration::ZERO);
+    assert_eq!(bed.answer_to(request).map(|answer| answer.status), Some(204));
+}
