@@ -190,6 +190,7 @@ impl Broker {
         let clients = earliest(clients, self.sessions.refusals.next_deadline());
         let clients = earliest(clients, self.schema_questions.next_deadline());
         let clients = earliest(clients, self.schemas.next_deadline());
+        let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
         let rest = earliest(rest, earliest(self.upkeep_deadline(), self.accounts_deadline()));
@@ -214,6 +215,8 @@ impl Broker {
         self.end_silent(now);
         self.out.work.begin_step();
         self.tell_watchers(now);
+        self.out.work.begin_step();
+        self.policy_sync.transfers.advance(now.mono, &self.schemas.known, &self.core, &mut self.out);
         self.out.work.begin_step();
         self.continue_listings(now);
         self.with_bundles(now, Bundles::on_deadline);

@@ -124,8 +124,8 @@ impl Broker {
                 self.core.note_region_up(&region, now);
                 self.with_topics(now, |_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 policy_sync::send_all_records(&region, &self.core, &mut self.out);
-                let Self { schemas, core, out, .. } = self;
-                policy_sync::schemas::send_all(|_, to| *to == region, &schemas.known, core, out);
+                let scope = policy_sync::schemas::Scope::Region(region);
+                self.policy_sync.transfers.start(now.mono, scope, &self.schemas.known, &self.core, &mut self.out);
             }
             RegionEvent::Down { region, reason } => {
                 self.core.note_region_down(&region, reason, now);

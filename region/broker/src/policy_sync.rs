@@ -62,11 +62,17 @@ pub(crate) struct PolicySync {
     storing: Waits<Arrived>,
     /// Those that come after them, in their order.
     queued: VecDeque<Arrived>,
+    pub(crate) transfers: schemas::SchemaTransfers,
 }
 
 impl Default for PolicySync {
     fn default() -> Self {
-        Self { waiting: BTreeMap::new(), storing: Waits::new(RECORDS, STORING_MAX), queued: VecDeque::new() }
+        Self {
+            waiting: BTreeMap::new(),
+            storing: Waits::new(RECORDS, STORING_MAX),
+            queued: VecDeque::new(),
+            transfers: Default::default(),
+        }
     }
 }
 

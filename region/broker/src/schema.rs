@@ -156,9 +156,9 @@ impl SchemaRegistry {
         Some(decode(value).is_some_and(|(theirs, _)| same_content(&ours.schema, &theirs)))
     }
 
-    /// Every topic that has schemas, with its versions.
-    pub(crate) fn topics(&self) -> impl Iterator<Item = (TopicName, &BTreeMap<u64, StoredSchema>)> + '_ {
-        self.by_prefix.iter().filter_map(|(prefix, versions)| {
+    /// Every topic that has schemas, with its versions, in the order of their metadata keys from `first_key` on.
+    pub(crate) fn topics_from(&self, first_key: String) -> impl Iterator<Item = (TopicName, &Versions)> + '_ {
+        self.by_prefix.range(first_key..).filter_map(|(prefix, versions)| {
             let version = versions.keys().next()?;
             match keys::Key::parse(&format!("{prefix}/{version:020}")) {
                 Some(keys::Key::Schema(topic, _)) => Some((topic, versions)),

@@ -66,7 +66,7 @@ impl Broker {
                     self.place_namespace(now, &namespace);
                     self.handle_namespace_changed(now, &namespace, gone);
                     if clusters != self.clusters_at(&event.key) {
-                        self.send_schemas_of(&namespace);
+                        self.send_schemas_of(now, &namespace);
                     }
                     if before.is_some() && before != self.bundles_at(&event.key) {
                         divided.insert(namespace.clone());
@@ -151,9 +151,9 @@ impl Broker {
     }
 
     /// The namespace lives in other regions than before.
-    fn send_schemas_of(&mut self, namespace: &NamespaceName) {
-        let Self { schemas, core, out, .. } = self;
-        policy_sync::schemas::send_all(|name, _| name == namespace, &schemas.known, core, out);
+    fn send_schemas_of(&mut self, now: Now, namespace: &NamespaceName) {
+        let scope = policy_sync::schemas::Scope::Namespace(namespace.clone());
+        self.policy_sync.transfers.start(now.mono, scope, &self.schemas.known, &self.core, &mut self.out);
     }
 
     /// The regions of the namespace whose record has this key.

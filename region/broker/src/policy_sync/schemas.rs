@@ -5,6 +5,8 @@
 //! schemas by one number, and a message's version is understood wherever the message is.
 //!
 //! **Not here**  Clients that ask for a version on its way (`schema_questions`).
+//!
+//! **Tests**  `tests/schemas.rs`.
 
 use crate::broker::Broker;
 use crate::core::Core;
@@ -12,10 +14,15 @@ use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
 use crate::policy_sync::merge::is_topic_shared;
 use crate::schema::{SchemaRegistry, StoredSchema, encode, region_of};
-use base::{NamespaceName, RegionName, TopicName};
+use base::{Mono, NamespaceName, RegionName, TopicName};
 use bytes::Bytes;
-use tenancy::keys::Key;
+use std::collections::VecDeque;
+use tenancy::keys::{Key, schema_key, schemas_prefix};
 use wire::region::RegionFrame;
+
+/// Work units for one version, and the bytes of it that cost one more.
+const VERSION_UNITS: u64 = 4;
+const BYTES_PER_UNIT: usize = 1024;
 
 pub(super) fn send(topic: &TopicName, stored: &StoredSchema, to: &RegionName, core: &Core, out: &mut Outbox) {
     let (key, version, writer) =
@@ -44,17 +51,79 @@ pub(crate) fn send_registered(key: &str, known: &SchemaRegistry, core: &Core, ou
     }
 }
 
-/// Regions meet, or a namespace begins to replicate: sends every schema that concerns them.
-pub(crate) fn send_all(
-    only: impl Fn(&NamespaceName, &RegionName) -> bool,
-    known: &SchemaRegistry,
-    core: &Core,
-    out: &mut Outbox,
-) {
-    for (topic, stored) in known.topics() {
-        for region in regions_of(&topic, core).iter().filter(|region| only(topic.namespace(), region)) {
-            stored.values().for_each(|stored| send(&topic, stored, region, core, out));
+/// Which schemas are to be sent.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// All, to a region that has connected.
+    Region(RegionName),
+    /// Those of a namespace whose regions have changed.
+    Namespace(NamespaceName),
+}
+
+#[derive(Debug)]
+struct Transfer {
+    scope: Scope,
+    /// The key of the topic and the version that come next.
+    next: (String, u64),
+}
+
+/// Sends existing schemas to other regions, a step's budget at a time.
+#[derive(Debug, Default)]
+pub(crate) struct SchemaTransfers {
+    /// At most one per scope. They take turns.
+    queue: VecDeque<Transfer>,
+    due: Mono,
+}
+
+impl SchemaTransfers {
+    /// Starts a transfer, or restarts the one with this scope: a lost connection may have dropped what that has sent.
+    pub(crate) fn start(&mut self, now: Mono, scope: Scope, known: &SchemaRegistry, core: &Core, out: &mut Outbox) {
+        self.queue.retain(|transfer| transfer.scope != scope);
+        let first_key = match &scope {
+            Scope::Region(_) => String::new(),
+            Scope::Namespace(namespace) => schemas_prefix(namespace),
+        };
+        self.queue.push_front(Transfer { scope, next: (first_key, 0) });
+        self.advance(now, known, core, out);
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.queue.front().map(|_| self.due)
+    }
+
+    pub(crate) fn advance(&mut self, now: Mono, known: &SchemaRegistry, core: &Core, out: &mut Outbox) {
+        let Some(transfer) = self.queue.pop_front() else { return };
+        if let Some(next) = transfer.send_some(known, core, out) {
+            self.queue.push_back(Transfer { next, ..transfer });
         }
+        self.due = now;
+    }
+}
+
+impl Transfer {
+    /// Returns where to continue if the budget is spent before the end.
+    fn send_some(&self, known: &SchemaRegistry, core: &Core, out: &mut Outbox) -> Option<(String, u64)> {
+        for (topic, versions) in known.topics_from(self.next.0.clone()) {
+            let mut regions = regions_of(&topic, core);
+            match &self.scope {
+                Scope::Region(only) => regions.retain(|region| region == only),
+                Scope::Namespace(only) if only == topic.namespace() => (),
+                Scope::Namespace(_) => return None,
+            }
+            let key = schema_key(&topic);
+            let first = if key == self.next.0 { self.next.1 } else { 0 };
+            for (version, stored) in versions.range(first..) {
+                if out.work.is_spent() {
+                    return Some((key, *version));
+                }
+                regions.iter().for_each(|region| send(&topic, stored, region, core, out));
+                out.work.add(VERSION_UNITS + (regions.len() * stored.schema.schema_data.len() / BYTES_PER_UNIT) as u64);
+                if regions.is_empty() {
+                    break;
+                }
+            }
+        }
+        None
     }
 }
 

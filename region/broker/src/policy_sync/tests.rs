@@ -1,5 +1,7 @@
 //! Two regions that send each other records, each over its own metadata in memory. A test carries the frames.
 
+mod schemas;
+
 use crate::broker::Broker;
 use crate::core::{BrokerOptions, Core};
 use crate::io::{BrokerEffect, BrokerInput, RegionEvent};
