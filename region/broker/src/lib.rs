@@ -67,6 +67,7 @@ mod portion;
 pub mod quotas;
 mod rare;
 mod registrar;
+mod retired;
 mod rights;
 mod runs;
 pub mod schema;

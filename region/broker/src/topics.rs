@@ -22,6 +22,7 @@ use crate::io::BrokerEffect;
 use crate::ledger_ids::LedgerIds;
 use crate::payers::{LargestTopic, Payer, Payers};
 use crate::portion::Pace;
+use crate::retired::Retired;
 use crate::tally::Tally;
 use crate::timers::Timers;
 use crate::topic::open::CreateTopic;
@@ -57,6 +58,7 @@ pub(crate) struct Topics {
     pub(crate) coming: Coming,
     pub(crate) accountant: Accountant,
     pub(crate) sweep: Sweep,
+    pub(crate) retired: Retired,
     timers: Timers,
     cache: CacheUse,
     /// Topics that may hold spare room, in the order in which they began to.
@@ -71,6 +73,7 @@ impl Topics {
         Self {
             by_slot: BTreeMap::new(),
             fleeting: BTreeMap::new(),
+            retired: Retired::default(),
             by_name: BTreeMap::new(),
             touched: BTreeSet::new(),
             largest_touched: LargestTopic::default(),
@@ -168,10 +171,11 @@ impl Topics {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.timers.next()
+        base::earliest(self.timers.next(), self.retired.next_deadline())
     }
 
     pub(crate) fn on_deadline(&mut self, env: &mut TopicEnv<'_>) {
+        self.retired.on_deadline();
         for _ in 0..DUE_AT_ONCE_MAX {
             let Some(slot) = self.timers.pop_due(env.now.mono) else { return };
             self.with(slot, env, |topic, env| topic.on_deadline(env));
@@ -274,8 +278,9 @@ impl Topics {
     }
 
     fn forget(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
-        if let Some(topic) = self.by_slot.remove(&slot) {
-            self.tally.end(slot, &topic.figures(env), env.core);
+        if let Some(mut topic) = self.by_slot.remove(&slot) {
+            self.tally.end(slot, &topic.counters(env), env.core);
+            self.retired.push(env.now.mono, std::mem::take(&mut topic.subs));
             self.by_name.remove(&topic.name);
             self.coming.end(&topic.name);
             self.timers.set(slot, None);

@@ -9,7 +9,9 @@
 pub(crate) const STEP_UNITS_MAX: u64 = 4096;
 /// One call into a subscription. A message that is sent, dropped or taken back costs one unit.
 pub(crate) const SUBSCRIPTION_UNITS: u64 = 4;
-/// Closing one producer or consumer, which may move dozens of hash ranges.
+/// No step has the budget for more subscriptions than this.
+pub(crate) const SUBSCRIPTIONS_PER_STEP: usize = (STEP_UNITS_MAX / SUBSCRIPTION_UNITS) as usize;
+/// Closing one producer or consumer, or adding a Key_Shared consumer, which may move dozens of hash ranges.
 pub(crate) const HANDLE_UNITS: u64 = 64;
 
 /// See the module.

@@ -11,11 +11,14 @@
 //!   [`CHECK_EVERY`] when its slowest subscription moves.
 
 use crate::env::SubId;
-use crate::subscription::MoveReply;
+use crate::subscription::{Durability, MoveReply, Subscription};
+use crate::topic::admin::answer_move;
 use crate::topic::time_search::{Purpose, taken_ms};
 use crate::topic::{Topic, TopicEnv};
-use base::{Mono, Position};
+use crate::work::SUBSCRIPTION_UNITS;
+use base::{Mono, Position, earliest};
 use managed::{Entry, Read};
+use std::collections::VecDeque;
 use std::time::Duration;
 use tenancy::BacklogVerdict;
 
@@ -35,6 +38,16 @@ pub(crate) struct BacklogGuard {
     expiring: bool,
     /// The slowest mark-delete, while `due` counts on its staying there (I2).
     still_at: Option<Position>,
+    expiries: VecDeque<ExpireAll>,
+}
+
+/// An operator's request to expire the messages of all subscriptions, which may take several steps.
+#[derive(Debug)]
+struct ExpireAll {
+    up_to: Position,
+    remaining: std::vec::IntoIter<SubId>,
+    due: Mono,
+    reply: MoveReply,
 }
 
 /// What to do with everything before a position found by time.
@@ -47,7 +60,7 @@ pub(crate) struct ExpireFound {
 
 impl BacklogGuard {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.due
+        earliest(self.due, self.expiries.front().map(|expiry| expiry.due))
     }
 
     /// Age of the oldest unacknowledged message in seconds; 0 when there is none.
@@ -200,13 +213,13 @@ impl Topic {
         }
         if let Some(position) = self.ledger.position_at(first, low) {
             self.meters.evicted_by_quota += 1;
-            self.expire_slowest_up_to(position, EXPIRED_AT_ONCE_MAX, env);
+            self.expire_slowest_up_to(position, env);
         }
     }
 
-    fn expire_slowest_up_to(&mut self, position: Position, count: usize, env: &mut TopicEnv<'_>) {
+    fn expire_slowest_up_to(&mut self, position: Position, env: &mut TopicEnv<'_>) {
         let behind = self.subs.slowest(&self.ledger).take_while(|(mark_delete, _)| *mark_delete < position);
-        let ids: Vec<SubId> = behind.take(count).map(|(_, id)| id).collect();
+        let ids: Vec<SubId> = behind.take(EXPIRED_AT_ONCE_MAX).map(|(_, id)| id).collect();
         for id in ids {
             self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(position, MoveReply::Nobody, sub_env));
         }
@@ -235,19 +248,50 @@ impl Topic {
         let up_to = match outcome {
             Ok(Some(position)) => self.ledger.previous_position(position),
             Ok(None) => self.ledger.last_confirmed(),
-            Err(text) => return crate::topic::admin::answer_move(expire.reply, Err(text), env.out),
+            Err(text) => return answer_move(expire.reply, Err(text), env.out),
         };
         match expire.sub {
             Some(id) => {
                 let begun = self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(up_to, expire.reply, sub_env));
                 self.answer_unless(begun, expire.reply, env);
             }
+            None if expire.reply == MoveReply::Nobody => self.expire_slowest_up_to(up_to, env),
             None => {
-                // An operator's request is not repeated, so it covers all subscriptions at once.
-                let count = if expire.reply == MoveReply::Nobody { EXPIRED_AT_ONCE_MAX } else { usize::MAX };
-                self.expire_slowest_up_to(up_to, count, env);
-                crate::topic::admin::answer_move(expire.reply, Ok(()), env.out);
+                let remaining = self.subs.by_id.keys().copied().collect::<Vec<_>>().into_iter();
+                self.backlog.expiries.push_back(ExpireAll { up_to, remaining, due: env.now.mono, reply: expire.reply });
+                self.continue_expiry(env);
             }
+        }
+    }
+
+    /// Advances the oldest request by at least one subscription, and by more while the step's budget lasts.
+    pub(super) fn continue_expiry(&mut self, env: &mut TopicEnv<'_>) {
+        let Some(mut expiry) = self.backlog.if_used().and_then(|backlog| backlog.expiries.pop_front()) else { return };
+        let up_to = expiry.up_to;
+        for id in expiry.remaining.by_ref() {
+            let is_behind = |sub: &Subscription| {
+                sub.durability() == Durability::Durable
+                    && self.ledger.cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
+            };
+            if self.subs.by_id.get(&id).is_some_and(is_behind) {
+                self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(up_to, MoveReply::Nobody, sub_env));
+            }
+            env.out.work.add(SUBSCRIPTION_UNITS);
+            if env.out.work.is_spent() {
+                break;
+            }
+        }
+        if expiry.remaining.as_slice().is_empty() {
+            answer_move(expiry.reply, Ok(()), env.out);
+        } else {
+            self.backlog.expiries.push_front(ExpireAll { due: env.now.mono, ..expiry });
+        }
+    }
+
+    /// The topic ends before these requests have reached every subscription.
+    pub(super) fn refuse_expiries(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        for expiry in self.backlog.if_used().into_iter().flat_map(|backlog| backlog.expiries.drain(..)) {
+            answer_move(expiry.reply, Err(reason.to_owned()), env.out);
         }
     }
 }

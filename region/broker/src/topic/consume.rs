@@ -88,7 +88,7 @@ impl Topic {
     pub(crate) fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
         self.waiters.retain(|call| call.handle() != Some(Handle::Consumer(key)));
         self.contests.forget(Handle::Consumer(key));
-        self.forget_creating(key);
+        self.forget_creating(name, key);
         self.forget_forwarded(key);
         self.searches.forget(key);
         if let Some(id) = self.subs.by_name.get(name).copied() {

@@ -6,6 +6,7 @@ use crate::stats::{
     WindowCounts,
 };
 use base::{Mono, RegionName};
+use std::borrow::Borrow;
 use std::time::Duration;
 
 /// Counters of one topic since it was loaded.
@@ -131,7 +132,7 @@ impl TopicMeters {
     }
 
     /// What came from producers and other regions, and what went to these subscriptions and to former ones.
-    pub(crate) fn traffic<'a>(&self, now: Mono, subs: impl Iterator<Item = &'a SubscriptionTraffic>) -> TopicTraffic {
+    pub(crate) fn traffic(&self, now: Mono, subs: impl Iterator<Item: Borrow<SubscriptionTraffic>>) -> TopicTraffic {
         let mut traffic = TopicTraffic {
             msg_rate_in: self.messages_in.rate(now),
             msg_throughput_in: self.bytes_in.rate(now),
@@ -150,6 +151,7 @@ impl TopicMeters {
             traffic.bytes_in_counter += received.bytes_total;
         }
         for sub in subs {
+            let sub: &SubscriptionTraffic = sub.borrow();
             traffic.msg_rate_out += sub.msg_rate_out;
             traffic.msg_throughput_out += sub.msg_throughput_out;
             traffic.msg_out_counter += sub.msg_out_counter;

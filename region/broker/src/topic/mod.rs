@@ -21,6 +21,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod compaction;
 pub(crate) mod consume;
 pub(crate) mod contest;
+mod creations;
 mod dating;
 pub(crate) mod dedup;
 mod deduplication;
@@ -78,6 +79,7 @@ use call::TopicCall;
 use checkpoint::Checkpointing;
 use compaction::Compaction;
 use contest::Contests;
+use creations::Creations;
 use dispatch_rates::Published;
 use links::Links;
 use log_state::LogState;
@@ -88,9 +90,7 @@ use producers::Producers;
 use publish::PublishQueue;
 use record::RecordKeeper;
 use settings::{SharedSettings, TopicSettings};
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use subscribe::Creating;
 use subscription_index::SubscriptionIndex;
 use tenancy::PublishRates;
 use time_search::TimeSearches;
@@ -130,7 +130,7 @@ pub(crate) enum Phase {
 pub(crate) struct Subscriptions {
     pub by_id: SmallMap<SubId, Subscription>,
     pub by_name: SmallMap<SubscriptionName, SubId>,
-    pub creating: BTreeMap<SubId, Creating>,
+    pub creating: Rare<Creations>,
     pub index: Rare<SubscriptionIndex>,
     last_id: u32,
 }
@@ -201,6 +201,7 @@ pub(crate) struct Topic {
     pub(crate) links: Links,
     pub(crate) replicated: Rare<replicated::Replicated>,
     pub(crate) requests: Requests,
+    /// Calls that wait for the topic to open; once it is ready, consumers that wait for a later step (`subscribe` I3).
     pub(crate) waiters: Vec<TopicCall>,
     /// When the last consumers leave, while the home is left.
     pub(crate) leaving: Option<Mono>,
@@ -304,7 +305,7 @@ impl Topic {
             self.subs.index = Rare::default();
         }
         if self.subs.creating.is_empty() {
-            self.subs.creating.clear(); // An emptied tree keeps a node.
+            self.subs.creating = Rare::default();
         }
     }
 
@@ -328,12 +329,17 @@ impl Topic {
     }
 
     fn disconnect_consumers(&mut self, env: &mut TopicEnv<'_>) {
+        if self.is_ready() {
+            for call in std::mem::take(&mut self.waiters) {
+                call.refuse(Why::NotReady, "the topic is closing; look it up again", env.out);
+            }
+        }
         let subs: Vec<SubId> = self.subs.index.connected().collect();
         for id in subs {
             self.with_sub(id, env, |sub, sub_env| sub.disconnect_all(sub_env));
         }
         // The log may still finish their cursors: they would join a topic that nobody tells them is closing.
-        for creating in self.subs.creating.values_mut() {
+        for creating in self.subs.creating.if_used().into_iter().flat_map(Creations::iter_mut) {
             creating.refuse_waiting(Why::NotReady, "the topic is closing; look it up again", env.out);
         }
         self.refuse_forwarded("the topic is closing; look it up again", env.out);
@@ -362,9 +368,10 @@ impl Topic {
             call.refuse(why, &reason, env.out);
         }
         self.admin.refuse_all(&reason, env.out);
-        for (_, creating) in std::mem::take(&mut self.subs.creating) {
-            creating.refuse(why, &reason, env.out);
+        for creating in std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(Creations::iter_mut) {
+            creating.refuse_waiting(why, &reason, env.out);
         }
+        self.refuse_expiries(&reason, env);
         self.refuse_collecting(&reason, env);
         self.refuse_forwarded(&reason, env.out);
         self.end_dating(Mono(u64::MAX), env);

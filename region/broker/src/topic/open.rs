@@ -2,7 +2,7 @@
 //!
 //! **States**  Record (read the metadata record, or create it with that of the log) → Log (the managed ledger recovers, unless
 //! it was created just now) → Replay (rebuild what the
-//! topic derives from its log) → the topic is Ready.
+//! topic derives from its log) → Subscriptions (one per cursor, in several steps if there are thousands) → the topic is Ready.
 //!
 //! **Invariants**
 //! - I1  the replay starts right after the checkpoint, or at the first entry, and ends at the last confirmed entry found
@@ -11,7 +11,7 @@
 use crate::env::SubId;
 use crate::fact::Why;
 use crate::outbox::Note;
-use crate::subscription::{Durability, Subscription};
+use crate::subscription::{Durability, Subscription, SubscriptionOptions};
 use crate::topic::call::TopicCall;
 use crate::topic::checkpoint::Checkpointing;
 use crate::topic::contest::Silent;
@@ -22,8 +22,9 @@ use crate::topic::producers::Producers;
 use crate::topic::publish::PublishQueue;
 use crate::topic::record::{RecordEvent, RecordKeeper, TopicRecord};
 use crate::topic::{Phase, Subscriptions, Topic, TopicEnv, WAITERS_MAX, compaction};
-use base::{Effects, OwnerId, Position, RequestId, Rng, SubscriptionName, TopicName};
-use managed::{Checkpoint, CursorId, Entry, ManagedLedger, OpenMode, Read, ReadError, ReadId};
+use crate::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
+use base::{Effects, Mono, OwnerId, Position, RequestId, Rng, SubscriptionName, TopicName};
+use managed::{Checkpoint, Cursor, CursorId, Entry, ManagedLedger, OpenMode, Read, ReadError, ReadId};
 use meta_api::MetaResponse;
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
@@ -42,6 +43,17 @@ pub(crate) enum Opening {
     Record { create: CreateTopic },
     Log,
     Replay(Replay),
+    Subscriptions(Box<Adoption>),
+}
+
+/// The subscriptions made from the log's cursors so far. They are kept apart until the topic is ready, so that no request finds them.
+#[derive(Debug)]
+pub(crate) struct Adoption {
+    subs: Subscriptions,
+    remaining: std::vec::IntoIter<CursorId>,
+    /// Those of the first subscriptions; policies may change before the last.
+    options: SubscriptionOptions,
+    pub(super) due: Mono,
 }
 
 /// What to do when the record does not exist.
@@ -150,7 +162,7 @@ impl Topic {
     fn serve(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
         match call {
             TopicCall::Produce(spec) => self.handle_produce(*spec, &Silent::new(), env),
-            TopicCall::Subscribe(spec) => self.handle_subscribe(*spec, &Silent::new(), env),
+            TopicCall::Subscribe(spec) => self.admit_consumer(spec, env),
             TopicCall::AckFor { conn, request_id, subscription, ids } => {
                 self.handle_ack_for((conn, request_id), &subscription, &ids, env);
             }
@@ -265,7 +277,7 @@ impl Topic {
         loop {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return };
             if replay.next > replay.until || replay.until.entry == base::EntryId::NONE {
-                return self.become_ready(env);
+                return self.begin_adoption(env);
             }
             match self.ledger.read(env.now, replay.next, REPLAY_ENTRIES, REPLAY_BYTES, &mut self.ledger_fx) {
                 Read::Ready(entries) => {
@@ -278,7 +290,7 @@ impl Topic {
                     return;
                 }
                 // The last confirmed entry may be trimmed: then there is nothing left to observe.
-                Read::AtTail => return self.become_ready(env),
+                Read::AtTail => return self.begin_adoption(env),
                 Read::Busy => return self.give_up("the log is not readable after opening".to_owned(), env),
             }
         }
@@ -343,20 +355,51 @@ impl Topic {
         true
     }
 
-    fn become_ready(&mut self, env: &mut TopicEnv<'_>) {
+    fn begin_adoption(&mut self, env: &mut TopicEnv<'_>) {
+        let remaining = self.ledger.cursors().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
+        let options = self.settings.subscription_options();
+        self.adopt_some(Adoption { subs: Subscriptions::default(), remaining, options, due: env.now.mono }, env);
+    }
+
+    pub(super) fn continue_adoption(&mut self, env: &mut TopicEnv<'_>) {
+        match std::mem::replace(&mut self.phase, Phase::Opening(Opening::Log)) {
+            Phase::Opening(Opening::Subscriptions(adoption)) => self.adopt_some(*adoption, env),
+            other => self.phase = other,
+        }
+    }
+
+    fn adopt_some(&mut self, mut adoption: Adoption, env: &mut TopicEnv<'_>) {
+        for cursor in adoption.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
+            let name = self.ledger.cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
+            if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
+                let id = adoption.subs.fresh_id();
+                adoption.subs.insert(self.make_subscription(id, name, cursor, Durability::Durable));
+            }
+        }
+        if adoption.remaining.as_slice().is_empty() {
+            self.become_ready(adoption, env);
+        } else {
+            env.out.work.add(STEP_UNITS_MAX);
+            self.phase = Phase::Opening(Opening::Subscriptions(Box::new(Adoption { due: env.now.mono, ..adoption })));
+        }
+    }
+
+    fn become_ready(&mut self, adoption: Adoption, env: &mut TopicEnv<'_>) {
         self.phase = Phase::Ready;
         self.open_account(env);
         self.publishing = PublishQueue::after(self.log.next_index, self.log.last);
-        let cursors: Vec<(CursorId, String)> =
-            self.ledger.cursors().map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
+        self.subs = adoption.subs;
+        let internal = self.ledger.cursors().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
+        let cursors: Vec<(CursorId, String)> = internal.map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
         for (cursor, name) in cursors {
             if let Some(region) = name.strip_prefix(crate::topic::links::CURSOR_PREFIX) {
                 self.links.recovered(region, cursor);
-            } else if name == compaction::CURSOR {
+            } else {
                 self.adopt_compaction(cursor, env);
-            } else if let Ok(name) = SubscriptionName::parse(&name) {
-                self.adopt_subscription(name, cursor);
             }
+        }
+        if adoption.options != self.settings.subscription_options() {
+            self.apply_subscription_options(env);
         }
         self.apply_durability(env);
         self.begin_deduplication(env);
@@ -368,14 +411,6 @@ impl Topic {
             self.handle_call(call, env);
         }
         env.out.note(Note::TopicChanged { slot: self.slot });
-    }
-
-    /// A durable subscription found in the log becomes a machine without consumers.
-    pub(crate) fn adopt_subscription(&mut self, name: SubscriptionName, cursor: CursorId) -> SubId {
-        let id = self.subs.fresh_id();
-        let sub = self.make_subscription(id, name, cursor, Durability::Durable);
-        self.subs.insert(sub);
-        id
     }
 
     pub(crate) fn make_subscription(
@@ -391,4 +426,9 @@ impl Topic {
         }
         sub
     }
+}
+
+/// Whether the cursor belongs to a replication link or to compaction.
+fn is_internal_cursor(name: &str) -> bool {
+    name.starts_with(crate::topic::links::CURSOR_PREFIX) || name == compaction::CURSOR
 }

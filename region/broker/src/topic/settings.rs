@@ -197,16 +197,20 @@ impl crate::topic::Topic {
         if !self.is_ready() {
             return;
         }
-        let options = self.settings.subscription_options();
-        let subs: Vec<crate::env::SubId> = self.subs.by_id.keys().copied().collect();
-        for id in subs {
-            self.with_sub(id, env, |sub, sub_env| sub.set_options(options, sub_env));
-        }
+        self.apply_subscription_options(env);
         self.refresh_all_replicated(env);
         self.links.unwanted.if_used().into_iter().for_each(|unwanted| unwanted.ask_again());
         self.reconcile_links(env);
         self.arm_backlog(env);
         self.follow_home(env);
         self.wake_all(env);
+    }
+
+    pub(super) fn apply_subscription_options(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
+        let options = self.settings.subscription_options();
+        let subs: Vec<crate::env::SubId> = self.subs.by_id.keys().copied().collect();
+        for id in subs {
+            self.with_sub(id, env, |sub, sub_env| sub.set_options(options, sub_env));
+        }
     }
 }

@@ -11,7 +11,7 @@ use crate::fact::Why;
 use crate::io::BrokerEffect;
 use crate::topic::open::Opening;
 use crate::topic::{Phase, Topic, TopicEnv};
-use crate::work::{STEP_UNITS_MAX, SUBSCRIPTION_UNITS};
+use crate::work::SUBSCRIPTIONS_PER_STEP;
 use base::{LedgerId, Mono, NodeId, RequestId, earliest};
 use managed::{Entry, ManagedEffect, ManagedEvent, ReadError, ReadId};
 use meta_api::MetaResponse;
@@ -19,8 +19,6 @@ use wire::bookie::BookieResponse;
 
 /// Of entries that everybody has acknowledged so much stays in memory. The rest makes room for new ones while it is warm.
 const CONSUMED_BYTES_KEPT: u64 = 1 << 20;
-/// No step has the budget for more subscriptions than this.
-const DUE_MAX: usize = (STEP_UNITS_MAX / SUBSCRIPTION_UNITS) as usize;
 
 /// What settling leaves for the broker to do.
 #[derive(Debug, Default)]
@@ -174,6 +172,9 @@ impl Topic {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         match self.phase {
             Phase::Gone { .. } | Phase::Opening(Opening::Record { .. }) => return None,
+            Phase::Opening(Opening::Subscriptions(ref adoption)) => {
+                return earliest(self.ledger.next_deadline(), Some(adoption.due));
+            }
             // What only a topic that serves does is no reason to wake up: it would not be done.
             Phase::Opening(_) | Phase::Closing => return self.ledger.next_deadline(),
             Phase::Deleting => return earliest(self.ledger.next_deadline(), self.account.next_deadline()),
@@ -197,9 +198,9 @@ impl Topic {
             self.ledger.on_deadline(env.now, &mut self.ledger_fx);
         }
         if !self.is_ready() {
-            return;
+            return self.continue_adoption(env);
         }
-        let due: Vec<SubId> = self.subs.index.due(now).take(DUE_MAX).collect();
+        let due: Vec<SubId> = self.subs.index.due(now).take(SUBSCRIPTIONS_PER_STEP).collect();
         for id in due {
             self.with_sub(id, env, |sub, sub_env| sub.on_deadline(sub_env));
             self.drop_volatile_if_idle(id, env);
@@ -208,6 +209,8 @@ impl Topic {
             }
         }
         self.continue_waking(env);
+        self.continue_joining(env);
+        self.continue_expiry(env);
         self.on_backlog_deadline(env);
         self.on_checkpoint_deadline(env);
         self.continue_collecting(env);

@@ -3,7 +3,7 @@
 use crate::ask::Access;
 use crate::stats::{
     CursorInternals, InternalStats, LedgerInternals, PublisherStats, ReplicatorStats, SubscriptionStats, TopicFigures,
-    TopicStats, TopicStorage, iso_time,
+    TopicStats, TopicStorage, TopicTraffic, iso_time,
 };
 use crate::topic::lags::replicator;
 use crate::topic::producers::Producer;
@@ -61,8 +61,6 @@ impl Topic {
         let mut subscriptions = Vec::with_capacity(self.subs.by_id.len());
         subscriptions.extend(self.subs.by_id.values().map(|sub| sub.figures(&self.ledger, now)));
         let traffic = self.meters.traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
-        let (mut figures, replication) = (TopicFigures::new(self.name.clone(), traffic), self.replication(env.now));
-        figures.counters.link_repairs = replication.iter().map(|(_, link)| link.link_repairs).sum();
         TopicFigures {
             storage: self.storage(),
             entries: self.meters.entries(now),
@@ -71,9 +69,22 @@ impl Topic {
             cache_bytes: self.ledger.cache_bytes(),
             ledger_work: self.ledger.ledger_work(),
             subscriptions,
-            replication,
-            ..figures
+            ..self.figures_with(traffic, env.now)
         }
+    }
+
+    /// Only the figures that the namespace's counters need, which cost little per subscription.
+    pub(crate) fn counters(&self, env: &TopicEnv<'_>) -> TopicFigures {
+        let now = env.now.mono;
+        let traffic = self.meters.traffic(now, self.subs.by_id.values().map(|sub| sub.traffic(now)));
+        self.figures_with(traffic, env.now)
+    }
+
+    fn figures_with(&self, traffic: TopicTraffic, now: Now) -> TopicFigures {
+        let mut figures = TopicFigures::new(self.name.clone(), traffic);
+        figures.replication = self.replication(now);
+        figures.counters.link_repairs = figures.replication.iter().map(|(_, link)| link.link_repairs).sum();
+        figures
     }
 
     fn storage(&self) -> TopicStorage {

@@ -5,6 +5,7 @@
 //! **Invariants**
 //! - I1  a durable subscription answers Success only after its cursor is durable.
 //! - I2  consumers that come while the cursor is being created wait for it and are served in order.
+//! - I3  consumers beyond a step's budget join in later steps, in order: all consumers of a topic reconnect at once when it moves.
 
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind, StartAt};
 use crate::ask::ONLY_EXISTING;
@@ -12,13 +13,14 @@ use crate::env::SubId;
 use crate::fact::{Fact, Refusal, Why};
 use crate::io::{AdminId, BrokerEffect};
 use crate::outbox::{Note, Outbox};
-use crate::subscription::{ConsumerKey, ConsumerSpec, Durability, MoveReply, Subscription};
+use crate::subscription::{ConsumerKey, ConsumerSpec, Durability, MoveReply, SubType, Subscription};
 use crate::topic::call::TopicCall;
 use crate::topic::compaction::CURSOR;
 use crate::topic::contest::{Busy, Silent};
 use crate::topic::replicated::{is_internal_property, mark_replicated};
 use crate::topic::time_search::Purpose;
 use crate::topic::{Topic, TopicEnv};
+use crate::work::{HANDLE_UNITS, SUBSCRIPTION_UNITS};
 use base::{ErrorClass, Position, SubscriptionName};
 use managed::{AckSet, CursorError, CursorId};
 use std::collections::BTreeMap;
@@ -39,7 +41,7 @@ pub(crate) struct SubscribeSpec {
 /// A subscription whose cursor is not durable yet, and who waits for it.
 #[derive(Debug)]
 pub(crate) struct Creating {
-    name: SubscriptionName,
+    pub(super) name: SubscriptionName,
     cursor: Option<CursorId>,
     ctx: u64,
     properties: BTreeMap<String, String>,
@@ -99,6 +101,37 @@ pub(crate) fn refuse_consumer(consumer: &ConsumerSpec, why: Why, text: &str, out
 }
 
 impl Topic {
+    /// Serves a consumer in this step if the budget allows it and no other consumer waits (I3).
+    pub(super) fn admit_consumer(&mut self, spec: Box<SubscribeSpec>, env: &mut TopicEnv<'_>) {
+        if self.waiters.is_empty() && !env.out.work.is_spent() {
+            return self.handle_subscribe(*spec, &Silent::new(), env);
+        }
+        self.waiters.push(TopicCall::Subscribe(spec));
+        self.subs.index.joins_due.get_or_insert(env.now.mono);
+    }
+
+    /// Serves at least one waiting consumer, and more while the step's budget lasts.
+    pub(super) fn continue_joining(&mut self, env: &mut TopicEnv<'_>) {
+        if self.subs.index.if_used().and_then(|index| index.joins_due.take()).is_none() {
+            return;
+        }
+        let mut waiting = std::mem::take(&mut self.waiters).into_iter();
+        for call in waiting.by_ref() {
+            match call {
+                TopicCall::Subscribe(spec) if self.is_ready() && !self.publishing.is_leaving() => {
+                    env.out.work.add(SUBSCRIPTION_UNITS);
+                    self.handle_subscribe(*spec, &Silent::new(), env);
+                }
+                refused => self.handle_call(refused, env),
+            }
+            if env.out.work.is_spent() && self.is_ready() {
+                break;
+            }
+        }
+        self.waiters.extend(waiting);
+        self.subs.index.joins_due = (!self.waiters.is_empty()).then_some(env.now.mono);
+    }
+
     /// A client wants to consume.
     pub(crate) fn handle_subscribe(&mut self, spec: SubscribeSpec, asked: &Silent, env: &mut TopicEnv<'_>) {
         if self.turn_consumer_away(&spec, env) {
@@ -110,7 +143,7 @@ impl Topic {
             }
             return self.add_consumer(id, spec, asked, env);
         }
-        if let Some(creating) = self.subs.creating.values_mut().find(|creating| creating.name == spec.name) {
+        if let Some(creating) = self.subs.creating.if_used().and_then(|all| all.named(&spec.name)) {
             creating.waiting.push(CreationWaiter::Consumer(Box::new(spec))); // I2
             return;
         }
@@ -207,7 +240,7 @@ impl Topic {
 
     fn create_cursor(&mut self, id: SubId, mark_delete: Position, env: &mut TopicEnv<'_>) {
         let ctx = self.requests.context(id);
-        let Some(mut creating) = self.subs.creating.remove(&id) else { return };
+        let Some(mut creating) = self.subs.creating.remove(id) else { return };
         let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
         self.note_start(name, mark_delete, &mut properties);
         let cursor = self.ledger.create_cursor(env.now, name, mark_delete, properties, ctx, &mut self.ledger_fx);
@@ -222,24 +255,32 @@ impl Topic {
         result: &Result<(), CursorError>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        if self.subs.creating.get(&id).is_none_or(|creating| creating.ctx != ctx) {
+        if self.subs.creating.get(id).is_none_or(|creating| creating.ctx != ctx) {
             return false;
         }
-        let Some(creating) = self.subs.creating.remove(&id) else { return false };
+        let Some(creating) = self.subs.creating.remove(id) else { return false };
         match (result, creating.cursor) {
             (Ok(()), Some(cursor)) => {
                 // I1
                 let sub = self.make_subscription(id, creating.name.clone(), cursor, Durability::Durable);
                 self.subs.insert(sub);
                 self.refresh_replicated(id, env);
-                for waiter in creating.waiting {
+                let mut deferred = Vec::new();
+                for (nth, waiter) in creating.waiting.into_iter().enumerate() {
                     match waiter {
+                        CreationWaiter::Consumer(spec) if nth > 0 && env.out.work.is_spent() && self.is_ready() => {
+                            deferred.push(TopicCall::Subscribe(spec));
+                        }
                         CreationWaiter::Consumer(spec) => self.add_consumer(id, *spec, &Silent::new(), env),
                         CreationWaiter::Admin(admin) => {
                             env.out.effect(BrokerEffect::Admin { id: admin, reply: AdminReply::Done });
                         }
                         CreationWaiter::Nobody => (),
                     }
+                }
+                if !deferred.is_empty() {
+                    self.waiters.splice(..0, deferred); // I3
+                    self.subs.index.joins_due.get_or_insert(env.now.mono);
                 }
             }
             (Err(error), _) => {
@@ -252,8 +293,8 @@ impl Topic {
     }
 
     /// A consumer that still waited for its cursor is gone; the subscription is created all the same.
-    pub(crate) fn forget_creating(&mut self, key: ConsumerKey) {
-        for creating in self.subs.creating.values_mut() {
+    pub(crate) fn forget_creating(&mut self, name: &SubscriptionName, key: ConsumerKey) {
+        if let Some(creating) = self.subs.creating.if_used().and_then(|all| all.named(name)) {
             creating.waiting.retain(|waiter| match waiter {
                 CreationWaiter::Consumer(spec) => spec.consumer.key != key,
                 CreationWaiter::Admin(_) | CreationWaiter::Nobody => true,
@@ -279,6 +320,9 @@ impl Topic {
         }
         self.keep_served(id, &spec, env);
         self.claim_ids_for(id, spec.consumer.sub_type, env);
+        if spec.consumer.sub_type == SubType::KeyShared {
+            env.out.work.add(HANDLE_UNITS);
+        }
         let consumer = spec.consumer.clone();
         let added = self.with_sub(id, env, |sub, sub_env| {
             let result = sub.add_consumer(consumer, sub_env);
@@ -352,7 +396,7 @@ impl Topic {
         properties: BTreeMap<String, String>,
         env: &mut TopicEnv<'_>,
     ) {
-        if !self.subs.creating.values().any(|creating| creating.name == name) {
+        if !self.subs.creating.contains(&name) {
             self.create_subscription(name, start, properties, CreationWaiter::Nobody, env);
         }
     }
@@ -366,7 +410,7 @@ impl Topic {
 
     /// Whether there is a subscription of this name, or will be.
     pub(super) fn has_subscription(&self, name: &SubscriptionName) -> bool {
-        self.subs.by_name.contains_key(name) || self.subs.creating.values().any(|creating| creating.name == *name)
+        self.subs.by_name.contains_key(name) || self.subs.creating.contains(name)
     }
 
     /// An operator creates a subscription.
@@ -432,7 +476,7 @@ impl Topic {
         match (start, outcome) {
             (StartFound::Create(id), Ok(position)) => self.create_cursor(id, position, env),
             (StartFound::Create(id), Err(text)) => {
-                if let Some(creating) = self.subs.creating.remove(&id) {
+                if let Some(creating) = self.subs.creating.remove(id) {
                     creating.refuse(Why::Storage, &text, env.out);
                 }
             }

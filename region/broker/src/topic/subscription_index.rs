@@ -12,7 +12,7 @@ use crate::env::SubId;
 use crate::rare::untouched;
 use crate::subscription::{Durability, Subscription};
 use crate::timers::Timers;
-use base::Mono;
+use base::{Mono, earliest};
 use std::collections::BTreeSet;
 
 /// A wake-up round that is under way.
@@ -31,6 +31,8 @@ pub(crate) struct SubscriptionIndex {
     volatile: usize,
     timers: Timers<SubId>,
     round: Option<Round>,
+    /// Set while consumers wait for a later step to join.
+    pub(super) joins_due: Option<Mono>,
     /// Subscriptions that were added or removed, gained their first consumer or lost their last, or changed their replication,
     /// since the topic last settled.
     pub(crate) changed: Vec<SubId>,
@@ -91,7 +93,7 @@ impl SubscriptionIndex {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        base::earliest(self.timers.next(), self.round.map(|round| round.since))
+        earliest(earliest(self.timers.next(), self.round.map(|round| round.since)), self.joins_due)
     }
 
     /// The subscriptions whose deadlines have passed, the most overdue first.

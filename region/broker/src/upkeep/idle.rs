@@ -185,6 +185,7 @@ impl Topic {
             && self.awaiting_epoch.is_empty()
             && self.ledger.pending_adds() == 0
             && self.subs.creating.is_empty()
+            && self.waiters.is_empty()
             && self.searches.is_empty()
             && !self.keeps_latest_values()
             && (self.subs.by_id.is_empty() || are_caught_up())

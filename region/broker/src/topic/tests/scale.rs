@@ -6,12 +6,12 @@ use crate::bed::{Bed, TOPIC, options};
 use crate::subscription::VISITS;
 use crate::topic::Topic;
 use crate::topic::backlog::EXPIRED_AT_ONCE_MAX;
-use crate::work::{HANDLE_UNITS, STEP_UNITS_MAX, SUBSCRIPTION_UNITS};
+use crate::work::{HANDLE_UNITS, STEP_UNITS_MAX, SUBSCRIPTION_UNITS, SUBSCRIPTIONS_PER_STEP};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 use tenancy::Policies;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandFlow, CommandProducer, CommandSubscribe, MessageMetadata};
+use wire::pulsar::{CommandCloseConsumer, CommandFlow, CommandProducer, CommandSubscribe, MessageMetadata};
 
 const NON_PERSISTENT: &str = "non-persistent://acme/orders/t";
 const PRODUCER: u64 = 1;
@@ -212,4 +212,104 @@ fn stats_of_many_subscriptions_take_several_steps_and_are_complete_or_refused() 
     assert!(bed.ask(TopicOp::Stats).is_empty());
     let replies = bed.ask(TopicOp::Unload);
     assert!(matches!(replies[..], [AdminReply::Done, AdminReply::Failed(_)]), "{replies:?}");
+}
+
+const JOINS_PER_STEP: u64 = STEP_UNITS_MAX / HANDLE_UNITS;
+
+fn count_said(bed: &mut Bed, conn: u64, word: &str) -> u64 {
+    bed.said(conn).iter().filter(|line| line.starts_with(word)).count() as u64
+}
+
+/// Key_Shared consumers of [`CROWD`] subscribe while storage does not answer; their request ids are their consumer ids.
+fn join_together(bed: &mut Bed, count: u64) {
+    bed.hold_storage = true;
+    (1..=count)
+        .for_each(|id| bed.subscribe(CROWD, CommandSubscribe { consumer_id: id, ..earliest(id, SubType::KeyShared) }));
+    assert!(bed.said(CROWD).is_empty());
+    bed.release_storage();
+}
+
+#[test]
+fn consumers_that_waited_for_their_subscription_or_topic_join_in_several_steps_and_in_order() {
+    let (mut bed, count) = (start(TOPIC, |_| ()), 3 * JOINS_PER_STEP);
+    let expected: Vec<String> = (1..=count).map(|id| format!("success {id}")).collect();
+    for waits_for in ["the cursor", "the topic"] {
+        join_together(&mut bed, count);
+        let joined = topic(&bed).subs.index.consumers() as u64;
+        assert!((1..=JOINS_PER_STEP).contains(&joined), "{joined} in one step after waiting for {waits_for}");
+        bed.pass(Duration::ZERO);
+        assert_eq!(bed.said(CROWD), expected, "Subscribe I3");
+        bed.ask(TopicOp::Unload);
+        bed.said(CROWD);
+    }
+}
+
+#[test]
+fn a_consumer_that_waits_for_a_later_step_can_close_and_is_refused_by_an_unload() {
+    let (mut bed, count) = (start(TOPIC, |_| ()), 2 * JOINS_PER_STEP);
+    join_together(&mut bed, count);
+    let joined = count_said(&mut bed, CROWD, "success");
+    bed.say(CROWD, CommandCloseConsumer { consumer_id: count, request_id: 999, ..CommandCloseConsumer::default() });
+    assert_eq!(bed.said(CROWD), ["success 999"]);
+    bed.ask(TopicOp::Unload);
+    bed.pass(Duration::ZERO);
+    assert_eq!(count_said(&mut bed, CROWD, "error"), count - joined - 1);
+}
+
+#[test]
+fn consumers_join_a_terminated_topic_with_linear_work_and_each_is_told_once() {
+    let cost = |count: u64| {
+        let mut bed = start(TOPIC, |_| ());
+        bed.ask(TopicOp::Terminate);
+        let cost = visits(|| (1..=count).for_each(|id| join(&mut bed, (CROWD, id), TOPIC, "s", SubType::Shared)));
+        assert_eq!(count_said(&mut bed, CROWD, "end"), count);
+        cost
+    };
+    let (few, many) = (cost(50), cost(150));
+    assert!(many <= 4 * few, "{few} and {many} visits");
+}
+
+#[test]
+fn expiring_all_subscriptions_takes_several_steps_and_is_complete_or_refused() {
+    let (mut bed, count) = (start(TOPIC, |_| ()), SUBSCRIPTIONS_PER_STEP);
+    add_idle_subscriptions(&mut bed, count as u64);
+    let behind = |bed: &Bed| {
+        let Topic { subs, ledger, .. } = topic(bed);
+        subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count()
+    };
+    let begin = |bed: &mut Bed, number: u64| {
+        bed.publish(PRODUCER, number, "x");
+        bed.pass(Duration::from_secs(2));
+        assert!(bed.ask(TopicOp::Expire { name: None, older_than_s: 1 }).is_empty());
+        assert!((1..count).contains(&behind(bed)), "{} remain after one step", behind(bed));
+    };
+    begin(&mut bed, 0);
+    bed.pass(Duration::ZERO);
+    assert!(matches!(bed.replies()[..], [AdminReply::Done]));
+    assert_eq!(behind(&bed), 0);
+    begin(&mut bed, 1);
+    let replies = bed.ask(TopicOp::Unload);
+    assert!(matches!(replies[..], [AdminReply::Done, AdminReply::Failed(_)]), "{replies:?}");
+}
+
+#[test]
+fn many_subscriptions_are_freed_and_loaded_in_several_steps_and_follow_a_policy_set_meanwhile() {
+    let (mut bed, count) = (start(TOPIC, |_| ()), SUBSCRIPTIONS_PER_STEP + 10);
+    add_idle_subscriptions(&mut bed, count as u64);
+    (0..3).for_each(|number| bed.publish(PRODUCER, number, "x"));
+    bed.ask(TopicOp::Unload);
+    assert_eq!(bed.broker.topics.retired.subscriptions(), count);
+    bed.broker.on_deadline(bed.now);
+    assert_eq!(bed.broker.topics.retired.subscriptions(), 10);
+    bed.pass(Duration::ZERO);
+    assert_eq!(bed.broker.topics.retired.next_deadline(), None);
+
+    assert!(bed.ask(TopicOp::Subscriptions).is_empty());
+    assert!(!topic(&bed).is_ready());
+    bed.set_policies(|policies| policies.max_unacked_messages_per_consumer = Some(1));
+    bed.pass(Duration::ZERO);
+    assert!(matches!(&bed.replies()[..], [AdminReply::Names(names)] if names.len() == count));
+    join(&mut bed, (OTHER, 1), TOPIC, "s1", SubType::Shared);
+    bed.flow(OTHER, 10);
+    assert_eq!(count_said(&mut bed, OTHER, "message"), 1);
 }

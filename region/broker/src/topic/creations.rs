@@ -1,0 +1,57 @@
+//! The subscriptions of a topic whose cursors are not durable yet, by id and by name.
+//!
+//! **Not here**  Creating them (`subscribe`).
+//!
+//! **Tests**  `tests/scale.rs`.
+
+use super::subscribe::Creating;
+use crate::env::SubId;
+use crate::rare::untouched;
+use base::SubscriptionName;
+use std::collections::BTreeMap;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Creations {
+    by_id: BTreeMap<SubId, Creating>,
+    by_name: BTreeMap<SubscriptionName, SubId>,
+}
+
+untouched!(Creations);
+
+impl Creations {
+    pub(crate) fn len(&self) -> usize {
+        self.by_id.len()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_id.is_empty()
+    }
+
+    pub(super) fn insert(&mut self, id: SubId, creating: Creating) {
+        self.by_name.insert(creating.name.clone(), id);
+        self.by_id.insert(id, creating);
+    }
+
+    pub(super) fn remove(&mut self, id: SubId) -> Option<Creating> {
+        let creating = self.by_id.remove(&id)?;
+        self.by_name.remove(&creating.name);
+        Some(creating)
+    }
+
+    pub(super) fn get(&self, id: SubId) -> Option<&Creating> {
+        self.by_id.get(&id)
+    }
+
+    pub(super) fn contains(&self, name: &SubscriptionName) -> bool {
+        self.by_name.contains_key(name)
+    }
+
+    pub(super) fn named(&mut self, name: &SubscriptionName) -> Option<&mut Creating> {
+        self.by_id.get_mut(self.by_name.get(name)?)
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Creating> {
+        self.by_id.values_mut()
+    }
+}
