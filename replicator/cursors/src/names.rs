@@ -380,12 +380,8 @@ impl NameIndex {
     }
 
     /// The first entry after `after` that this region may have published (I2). `ledgers` are those of this copy with their last entries.
-    pub fn first_own_after(
-        &self,
-        after: Position,
-        ledgers: impl IntoIterator<Item = (LedgerId, i64)>,
-    ) -> Option<Position> {
-        ledgers.into_iter().filter(|(ledger, _)| *ledger >= after.ledger).find_map(|(ledger, last)| {
+    pub fn first_own_after(&self, after: Position, ledgers: impl Iterator<Item = (LedgerId, i64)>) -> Option<Position> {
+        ledgers.filter(|(ledger, _)| *ledger >= after.ledger).find_map(|(ledger, last)| {
             let mut first = if ledger == after.ledger { after.entry.0.saturating_add(1) } else { 0 };
             let mut others = Vec::new();
             self.each_within((ledger, first, last), |_, from, to| others.push((from, to)));
