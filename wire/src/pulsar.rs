@@ -1326,6 +1326,13 @@ pub struct CommandScalableTopicSubscribeResponse {
     #[prost(message, optional, tag = "4")]
     pub assignment: ::core::option::Option<ScalableConsumerAssignment>,
 }
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CommandScalableTopicUnsubscribe {
+    #[prost(uint64, required, tag = "1")]
+    pub request_id: u64,
+    #[prost(uint64, required, tag = "2")]
+    pub consumer_id: u64,
+}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CommandScalableTopicAssignmentUpdate {
     #[prost(uint64, required, tag = "1")]
@@ -1653,7 +1660,7 @@ pub struct BaseCommand {
     /// The protocol lists these as optional fields; a oneof has the same bytes and says that one of them is set.
     #[prost(
         oneof = "base_command::Command",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 83"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83"
     )]
     pub command: ::core::option::Option<base_command::Command>,
 }
@@ -1742,6 +1749,7 @@ pub mod base_command {
         WatchTcAssignments = 79,
         WatchTcAssignmentsUpdate = 80,
         WatchTcAssignmentsClose = 81,
+        ScalableTopicUnsubscribe = 82,
         NegativeAck = 83,
     }
     impl Type {
@@ -1825,6 +1833,7 @@ pub mod base_command {
                 Self::WatchTcAssignments => "WATCH_TC_ASSIGNMENTS",
                 Self::WatchTcAssignmentsUpdate => "WATCH_TC_ASSIGNMENTS_UPDATE",
                 Self::WatchTcAssignmentsClose => "WATCH_TC_ASSIGNMENTS_CLOSE",
+                Self::ScalableTopicUnsubscribe => "SCALABLE_TOPIC_UNSUBSCRIBE",
                 Self::NegativeAck => "NEGATIVE_ACK",
             }
         }
@@ -1915,6 +1924,7 @@ pub mod base_command {
                 "WATCH_TC_ASSIGNMENTS" => Some(Self::WatchTcAssignments),
                 "WATCH_TC_ASSIGNMENTS_UPDATE" => Some(Self::WatchTcAssignmentsUpdate),
                 "WATCH_TC_ASSIGNMENTS_CLOSE" => Some(Self::WatchTcAssignmentsClose),
+                "SCALABLE_TOPIC_UNSUBSCRIBE" => Some(Self::ScalableTopicUnsubscribe),
                 "NEGATIVE_ACK" => Some(Self::NegativeAck),
                 _ => None,
             }
@@ -2065,6 +2075,8 @@ pub mod base_command {
         WatchTcAssignmentsUpdate(super::CommandWatchTcAssignmentsUpdate),
         #[prost(message, tag = "81")]
         WatchTcAssignmentsClose(super::CommandWatchTcAssignmentsClose),
+        #[prost(message, tag = "82")]
+        ScalableTopicUnsubscribe(super::CommandScalableTopicUnsubscribe),
         #[prost(message, tag = "83")]
         NegativeAck(super::CommandNegativeAck),
     }
@@ -3020,6 +3032,14 @@ impl From<CommandWatchTcAssignmentsClose> for BaseCommand {
         Self {
             r#type: base_command::Type::WatchTcAssignmentsClose as i32,
             command: Some(base_command::Command::WatchTcAssignmentsClose(command)),
+        }
+    }
+}
+impl From<CommandScalableTopicUnsubscribe> for BaseCommand {
+    fn from(command: CommandScalableTopicUnsubscribe) -> Self {
+        Self {
+            r#type: base_command::Type::ScalableTopicUnsubscribe as i32,
+            command: Some(base_command::Command::ScalableTopicUnsubscribe(command)),
         }
     }
 }

@@ -182,8 +182,8 @@ fn send_and_message_frames_pass_the_body_on_without_copying_it() {
 #[test]
 fn an_unknown_command_is_told_from_garbage() {
     use wire::frame::FrameError;
-    let unknown = Bytes::from(from_hex("0852920500"));
-    assert_eq!(decode_command(&unknown), Err(FrameError::UnknownCommand(82)));
+    let unknown = Bytes::from(from_hex("08639a0600"));
+    assert_eq!(decode_command(&unknown), Err(FrameError::UnknownCommand(99)));
     for garbage in ["", "08", "0812ff", "1200", "ffffffffffffffffffffff", "0b"] {
         let error = decode_command(&Bytes::from(from_hex(garbage))).unwrap_err();
         assert!(matches!(error, FrameError::MalformedCommand { .. }), "{garbage}: {error}");
@@ -194,7 +194,7 @@ fn an_unknown_command_is_told_from_garbage() {
         assert!(matches!(error, FrameError::CommandMismatch(_)), "{mismatch}: {error}");
     }
     let mut later_field = BytesMut::from(&from_hex("0812920100")[..]);
-    later_field.put_slice(&from_hex("920500"));
+    later_field.put_slice(&from_hex("9a0600"));
     assert_eq!(decode_command(&later_field.freeze()), Ok(commands::ping()), "fields of later versions are ignored");
 }
 

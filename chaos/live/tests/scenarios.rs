@@ -26,6 +26,11 @@ fn every_case_with_the_official_java_client_holds() -> anyhow::Result<()> {
 }
 
 #[test]
+fn the_v5_java_client_produces_and_consumes_on_ordinary_and_partitioned_topics() -> anyhow::Result<()> {
+    live::run("delivery/v5_client.py")
+}
+
+#[test]
 fn every_route_of_the_java_admin_client_answers_as_the_table_of_routes_says() -> anyhow::Result<()> {
     live::run("admin_routes.py")
 }

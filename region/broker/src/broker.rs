@@ -218,6 +218,8 @@ impl Broker {
         self.out.work.begin_step();
         self.policy_sync.transfers.advance(now.mono, &self.schemas.known, &self.core, &mut self.out);
         self.out.work.begin_step();
+        self.send_due_layouts(now);
+        self.out.work.begin_step();
         self.continue_listings(now);
         self.with_bundles(now, Bundles::on_deadline);
         self.with_health(now, Health::on_deadline);
@@ -332,7 +334,7 @@ impl Broker {
 
     fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
         match id.owner {
-            PARTITIONS => self.handle_partitions_stored(id, &response),
+            PARTITIONS => self.handle_partitions_stored(now, id, &response),
             SCHEMAS => {
                 let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
                 self.go_on(now, registered);

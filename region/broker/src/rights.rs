@@ -83,5 +83,8 @@ impl Broker {
 }
 
 pub(crate) fn parse_topic(text: &str) -> Result<TopicName, Refusal> {
+    if let Some(Ok(name)) = text.strip_prefix("topic://").map(TopicName::parse) {
+        return Err((Why::BadName, format!("{text} is a scalable topic, which Meridian does not support; use {name}")));
+    }
     TopicName::parse(text).map_err(|error| (Why::BadName, error.to_string()))
 }

@@ -11,6 +11,7 @@ use crate::io::ConnId;
 use crate::liveness::Liveness;
 use crate::session::keys::KeyWaiters;
 use crate::session::lanes::Lanes;
+use crate::session::layouts::LayoutSessions;
 use crate::session::listing::ListingJob;
 use crate::session::listing_queue::ListingQueue;
 use crate::session::lookup::{self, Creation};
@@ -51,6 +52,8 @@ pub(crate) struct Sessions {
     pub(crate) listings: ListingQueue<ListingJob>,
     /// Who hears of new topics.
     pub(crate) watchers: Watchers,
+    /// Open scalable-topic lookups.
+    pub(crate) layouts: LayoutSessions,
     /// Partitioned topics that are being created.
     pub(crate) creations: Waits<Creation>,
     /// When all connections are looked at next.
@@ -74,6 +77,7 @@ impl Sessions {
             teardown: Teardown::default(),
             listings: ListingQueue::default(),
             watchers: Watchers::default(),
+            layouts: LayoutSessions::default(),
             creations: lookup::waits(),
             housekeeping: Mono(0),
             boot,
@@ -120,6 +124,7 @@ impl Sessions {
         let housekeeping = if self.by_conn.is_empty() { None } else { Some(self.housekeeping) };
         let looks = earliest(self.suspects.next_deadline(), self.liveness.next_deadline());
         let looks = earliest(looks, earliest(self.teardown.next_deadline(), self.listings.next_deadline()));
+        let looks = earliest(looks, self.layouts.next_deadline());
         earliest(earliest(housekeeping, looks), self.watchers.next_deadline())
     }
 

@@ -80,6 +80,7 @@ impl Broker {
                 Change::Partitioned(topic) => {
                     self.topics.coming.end(&topic);
                     self.sessions.watchers.note_partitioned(now, &topic);
+                    self.sessions.layouts.note_partitioned(now.mono, &topic, self.core.directory.partitions(&topic));
                 }
                 Change::Topic(topic) => self.handle_topic_changed(now, &topic, gone),
                 Change::Home(namespace) => self.handle_home_changed(now, &namespace),

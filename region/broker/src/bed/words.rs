@@ -69,6 +69,10 @@ pub(super) fn line(heard: &Heard) -> String {
         Command::WatchTopicUpdate(c) => {
             format!("topics {}{}{}", c.watcher_id, names(" +", &c.new_topics), names(" -", &c.deleted_topics))
         }
+        Command::ScalableTopicUpdate(c) => match c.error {
+            Some(error) => format!("layout {} {}", c.session_id, code(error)),
+            None => format!("layout {} of {}", c.session_id, c.dag.as_ref().unwrap().segments.len()),
+        },
         other => refused(other).unwrap_or_else(|| format!("{other:?}")),
     }
 }
@@ -77,6 +81,8 @@ pub(super) fn line(heard: &Heard) -> String {
 fn refused(command: &Command) -> Option<String> {
     let (what, id, error) = match command {
         Command::ConsumerStatsResponse(c) => ("stats", c.request_id, c.error_code?),
+        Command::ScalableTopicSubscribeResponse(c) => ("group", c.request_id, c.error?),
+        Command::WatchScalableTopicsUpdate(c) => ("namespace", c.watch_id, c.error?),
         Command::GetSchemaResponse(c) => ("schema", c.request_id, c.error_code?),
         Command::GetOrCreateSchemaResponse(c) => ("registered", c.request_id, c.error_code?),
         _ => return None,
@@ -150,6 +156,9 @@ pub(super) fn words(command: &Command) -> Option<&str> {
         Command::LookupTopicResponse(c) => c.message.as_deref(),
         Command::PartitionMetadataResponse(c) => c.message.as_deref(),
         Command::ConsumerStatsResponse(c) => c.error_message.as_deref(),
+        Command::ScalableTopicUpdate(c) => c.message.as_deref(),
+        Command::ScalableTopicSubscribeResponse(c) => c.message.as_deref(),
+        Command::WatchScalableTopicsUpdate(c) => c.message.as_deref(),
         Command::GetSchemaResponse(c) => c.error_message.as_deref(),
         Command::GetOrCreateSchemaResponse(c) => c.error_message.as_deref(),
         _ => None,

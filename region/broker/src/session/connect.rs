@@ -165,6 +165,7 @@ impl Broker {
             supports_topic_watchers: Some(true),
             supports_topic_watcher_reconcile: Some(true),
             supports_get_partitioned_metadata_without_auto_creation: Some(true),
+            supports_scalable_topics: Some(true),
             // Not even a "no" goes out: no released client knows the field.
             supports_key_ordered_negative_ack: self.core.options.ordered_negative_ack.then_some(true),
             ..FeatureFlags::default()

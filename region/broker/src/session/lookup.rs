@@ -18,9 +18,16 @@ const CREATIONS_MAX: usize = 10_000;
 #[derive(Debug)]
 pub(crate) struct Creation {
     conn: ConnId,
-    request_id: u64,
+    requester: Requester,
     topic: TopicName,
     partitions: u32,
+}
+
+/// The command that caused an automatic creation.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Requester {
+    PartitionMetadata { request_id: u64 },
+    ScalableLookup { session_id: u64 },
 }
 
 pub(crate) fn waits() -> Waits<Creation> {
@@ -28,7 +35,7 @@ pub(crate) fn waits() -> Waits<Creation> {
 }
 
 /// How many partitions a topic has.
-enum Partitions {
+pub(super) enum Partitions {
     Known(u32),
     /// It will have so many.
     ToCreate(TopicName, u32),
@@ -48,7 +55,12 @@ impl Broker {
     }
 
     /// Neither a denied request nor a super user's counts against the tenant's rate.
-    fn take_lookup(&mut self, now: Now, conn: ConnId, name: &Result<TopicName, Refusal>) -> Result<(), Refusal> {
+    pub(super) fn take_lookup(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        name: &Result<TopicName, Refusal>,
+    ) -> Result<(), Refusal> {
         let name = name.as_ref().ok().filter(|_| !self.is_super_user(conn));
         name.map_or(Ok(()), |name| self.limits.take_lookup(now, name, &self.core.directory))
     }
@@ -67,16 +79,16 @@ impl Broker {
         }
         let outcome = match name.and_then(|name| self.partitions_of(&name, create)) {
             Ok(Partitions::Known(partitions)) => Ok(partitions),
-            Ok(Partitions::ToCreate(name, partitions)) => match self.endings.require_open(now.mono, name.namespace()) {
-                Ok(()) => return self.create_partitioned(conn, request_id, &name, partitions),
-                Err(refusal) => Err(refusal),
-            },
+            Ok(Partitions::ToCreate(topic, partitions)) => {
+                let requester = Requester::PartitionMetadata { request_id };
+                return self.create_partitioned(now, conn, requester, &topic, partitions);
+            }
             Err(refusal) => Err(refusal),
         };
         self.out.tell(conn, Fact::Partitions { request_id, outcome });
     }
 
-    fn partitions_of(&self, name: &TopicName, may_create: bool) -> Result<Partitions, Refusal> {
+    pub(super) fn partitions_of(&self, name: &TopicName, may_create: bool) -> Result<Partitions, Refusal> {
         let directory = &self.core.directory;
         match (name.partition(), directory.partitions(name)) {
             (Some(_), _) => return Ok(Partitions::Known(0)),
@@ -104,7 +116,18 @@ impl Broker {
         Ok(Partitions::ToCreate(name.clone(), count))
     }
 
-    fn create_partitioned(&mut self, conn: ConnId, request_id: u64, name: &TopicName, partitions: u32) {
+    pub(super) fn create_partitioned(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        requester: Requester,
+        name: &TopicName,
+        partitions: u32,
+    ) {
+        let creation = Creation { conn, requester, topic: name.clone(), partitions };
+        if let Err(refusal) = self.endings.require_open(now.mono, name.namespace()) {
+            return self.finish_creation(now, &creation, Err(refusal));
+        }
         let record = PartitionedRecord { partitions, properties: BTreeMap::new() };
         let key = keys::partitioned_key(name);
         let value = serde_json::to_vec(&record).unwrap_or_default().into();
@@ -113,16 +136,15 @@ impl Broker {
         let mut writes = vec![Write::Put { key, value }];
         writes.extend(self.core.unmark_topic(name));
         let request = MetaRequest::Txn { compare, writes };
-        let creation = Creation { conn, request_id, topic: name.clone(), partitions };
         self.topics.coming.begin(name);
         if let Err(creation) =
             self.sessions.creations.ask_for(Some(name.tenant().clone()), request, creation, &mut self.out)
         {
-            self.refuse_creation(&creation, "too many topics are being created; try again");
+            self.refuse_creation(now, &creation, "too many topics are being created; try again");
         }
     }
 
-    pub(crate) fn handle_partitions_stored(&mut self, id: RequestId, response: &MetaResponse) {
+    pub(crate) fn handle_partitions_stored(&mut self, now: Now, id: RequestId, response: &MetaResponse) {
         let Some(creation) = self.sessions.creations.take(id) else { return };
         let partitions = match response {
             MetaResponse::Committed { .. } => creation.partitions,
@@ -130,17 +152,26 @@ impl Broker {
                 self.topics.coming.end(&creation.topic);
                 self.core.directory.partitions(&creation.topic).unwrap_or(creation.partitions)
             }
-            other => return self.refuse_creation(&creation, &format!("{other:?}")),
+            other => return self.refuse_creation(now, &creation, &format!("{other:?}")),
         };
-        let Creation { conn, request_id, .. } = creation;
-        self.out.tell(conn, Fact::Partitions { request_id, outcome: Ok(partitions) });
+        self.finish_creation(now, &creation, Ok(partitions));
     }
 
-    fn refuse_creation(&mut self, creation: &Creation, reason: &str) {
+    fn refuse_creation(&mut self, now: Now, creation: &Creation, reason: &str) {
         self.topics.coming.end(&creation.topic);
         let text = format!("topic {} could not be created: {reason}", creation.topic);
-        let outcome = Err((Why::NotReady, text));
-        self.out.tell(creation.conn, Fact::Partitions { request_id: creation.request_id, outcome });
+        self.finish_creation(now, creation, Err((Why::NotReady, text)));
+    }
+
+    fn finish_creation(&mut self, now: Now, creation: &Creation, outcome: Result<u32, Refusal>) {
+        match creation.requester {
+            Requester::PartitionMetadata { request_id } => {
+                self.out.tell(creation.conn, Fact::Partitions { request_id, outcome });
+            }
+            Requester::ScalableLookup { session_id } => {
+                self.on_layout_topic_created(now, (creation.conn, session_id), &creation.topic, outcome);
+            }
+        }
     }
 
     /// Whether a topic may be opened, and what to do when it does not exist.

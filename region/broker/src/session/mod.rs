@@ -16,6 +16,7 @@ mod consume;
 mod held;
 pub(crate) mod keys;
 pub(crate) mod lanes;
+pub(crate) mod layouts;
 pub(crate) mod listing;
 pub(crate) mod listing_queue;
 mod login;
@@ -28,6 +29,7 @@ mod queries;
 pub(crate) mod refusals;
 mod renewal;
 pub(crate) mod revoked;
+mod scalable;
 pub(crate) mod schema;
 pub(crate) mod speech;
 pub(crate) mod teardown;
@@ -170,6 +172,7 @@ impl Broker {
         self.ingress.close(conn, &mut self.out);
         self.close_handles(now, conn, session.producers, session.consumers);
         self.sessions.watchers.close_all_of(conn);
+        self.sessions.layouts.close_all_of(conn);
         self.note_ended(now, conn);
         for tenant in session.tenants {
             self.sessions.usage.release_connection(&tenant);
@@ -227,6 +230,7 @@ impl Broker {
             }
             session.phase = Phase::Closing;
             self.sessions.watchers.close_all_of(conn);
+            self.sessions.layouts.close_all_of(conn);
             self.out.effect(BrokerEffect::Client(ClientEffect::Close { conn, reason: reason.to_owned() }));
         }
     }
@@ -278,6 +282,7 @@ impl Broker {
 
     /// A connection takes bytes again: its consumers' topics go on.
     pub(crate) fn wake_connection(&mut self, now: Now, conn: ConnId) {
+        self.send_blocked_layouts(now, conn); // First, because dispatch may fill the window again.
         let Some(session) = self.sessions.get(&conn) else { return };
         let slots: BTreeSet<OwnerId> = session.consumers.values().map(|handle| handle.slot).collect();
         for slot in slots {

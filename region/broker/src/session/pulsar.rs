@@ -8,7 +8,7 @@ use crate::ask::Ask;
 use crate::broker::Broker;
 use crate::fact::{Fact, Why};
 use crate::io::ConnId;
-use crate::session::{Phase, asks};
+use crate::session::{Phase, asks, scalable};
 use base::Now;
 use bytes::Bytes;
 use wire::commands;
@@ -90,6 +90,13 @@ impl Broker {
             Command::GetTopicsOfNamespace(query) => self.on_topics_of_namespace(now, conn, query),
             Command::WatchTopicList(watch) => self.on_watch_topic_list(now, conn, watch),
             Command::WatchTopicListClose(close) => self.on_watch_topic_list_close(conn, &close),
+            Command::ScalableTopicLookup(lookup) => self.on_scalable_lookup(now, conn, &lookup),
+            Command::ScalableTopicClose(close) => self.sessions.layouts.close((conn, close.session_id)),
+            Command::ScalableTopicSubscribe(subscribe) => self.out.command(conn, &scalable::refuse_group(&subscribe)),
+            Command::WatchScalableTopics(watch) => self.out.command(conn, &scalable::refuse_namespace(&watch)),
+            // The client sends these two even after the request that they undo was refused.
+            Command::ScalableTopicUnsubscribe(leave) => self.out.command(conn, &commands::success(leave.request_id)),
+            Command::WatchScalableTopicsClose(_) => (),
             Command::GetSchema(query) => self.on_get_schema(now, conn, query),
             Command::GetOrCreateSchema(query) => self.on_get_or_create_schema(now, conn, query),
             Command::AuthResponse(response) => self.on_auth_response(now, conn, response),

@@ -13,8 +13,8 @@ use wire::pulsar::base_command::{Command, Type};
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{
     BaseCommand, CommandConnect, CommandGetOrCreateSchema, CommandGetSchema, CommandGetTopicsOfNamespace,
-    CommandLookupTopic, CommandPartitionedTopicMetadata, CommandProducer, CommandSeek, CommandSubscribe,
-    CommandUnsubscribe, CommandWatchTopicList, Schema, ServerError,
+    CommandLookupTopic, CommandPartitionedTopicMetadata, CommandProducer, CommandScalableTopicLookup, CommandSeek,
+    CommandSubscribe, CommandUnsubscribe, CommandWatchTopicList, Schema, ServerError,
 };
 
 const CONN: u64 = 1;
@@ -54,6 +54,7 @@ fn about(kind: Type) -> About {
     match kind {
         Type::Lookup
         | Type::PartitionedMetadata
+        | Type::ScalableTopicLookup
         | Type::Producer
         | Type::Subscribe
         | Type::Unsubscribe
@@ -71,6 +72,7 @@ fn about(kind: Type) -> About {
         | Type::CloseConsumer
         | Type::ConsumerStats
         | Type::WatchTopicListClose
+        | Type::ScalableTopicClose
         | Type::GetLastMessageId => About::Handles,
         Type::Connect | Type::AuthResponse | Type::Ping | Type::Pong => About::Connection,
         Type::NewTxn
@@ -80,13 +82,11 @@ fn about(kind: Type) -> About {
         | Type::EndTxnOnPartition
         | Type::EndTxnOnSubscription
         | Type::TcClientConnectRequest
-        | Type::ScalableTopicLookup
-        | Type::ScalableTopicClose
-        | Type::ScalableTopicSubscribe
         | Type::WatchScalableTopics
         | Type::WatchScalableTopicsClose
         | Type::WatchTcAssignments
         | Type::WatchTcAssignmentsClose => About::Nothing,
+        Type::ScalableTopicSubscribe | Type::ScalableTopicUnsubscribe => About::Nothing,
         Type::Connected
         | Type::SendReceipt
         | Type::SendError
@@ -179,6 +179,7 @@ fn cases() -> Vec<Case> {
             "a topic",
             READS_OR_WRITES,
         ),
+        case(CommandScalableTopicLookup { topic: topic(), ..Default::default() }, "a topic", READS_OR_WRITES),
         case(producer(None), "a topic", WRITES),
         case(producer(Some("free")), "a topic and its first subscription", RULES),
         case(subscribe("free"), "a subscription", READS),
@@ -257,6 +258,7 @@ fn is_refused(bed: &Bed, answers: &[Command]) -> bool {
         Command::Error(error) => Some(error.error),
         Command::LookupTopicResponse(answer) => answer.error,
         Command::PartitionMetadataResponse(answer) => answer.error,
+        Command::ScalableTopicUpdate(answer) => answer.error,
         Command::GetSchemaResponse(answer) => answer.error_code,
         Command::GetOrCreateSchemaResponse(answer) => answer.error_code,
         _ => None,

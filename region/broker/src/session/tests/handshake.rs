@@ -28,6 +28,7 @@ fn connected_names_the_lower_version_and_the_largest_message() {
         let flags = connected.feature_flags.unwrap();
         assert!(flags.supports_get_partitioned_metadata_without_auto_creation());
         assert!(flags.supports_topic_watchers() && flags.supports_topic_watcher_reconcile());
+        assert!(flags.supports_scalable_topics() && !flags.supports_tc_metadata_discovery());
     }
 }
 

@@ -20,6 +20,7 @@ mod quotas;
 mod renewal;
 mod revoked;
 mod runs;
+mod scalable;
 mod schemas;
 mod seek;
 mod send;
