@@ -116,14 +116,16 @@ pub(crate) fn carry_over(topics: Vec<TopicName>, carried: Vec<Carried>, answer: 
         Some(TopicOp::CreateSubscription { name, start: StartAt::Earliest, properties })
     });
     let marks = on_all(&|one| one.replicated.then(|| TopicOp::SetReplicated { name: one.name.clone(), on: true }));
-    Step::commands(creations, move |_, replies| {
+    let step = Step::commands(creations, move |_, replies| {
         // Consumers may have come before.
         check_all(replies, Some(FailureKind::AlreadyExists))?;
         Step::commands(marks, move |_, replies| {
             check_all(replies, None)?;
             Ok(Step::Reply(answer))
         })
-    })
+    })?;
+    // The number of partitions is already stored: a redirected request would find none to add.
+    Ok(Step::Here(Box::new(step)))
 }
 
 pub(crate) fn check_all(replies: Vec<AdminReply>, forgiven: Option<FailureKind>) -> Result<(), Refusal> {

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 from cluster import Cluster
+from members import move
 from region import joined, run, until
 
 CLASSES = Path(os.environ.get("MERIDIAN_CLIENTS", "")) / "java"
@@ -60,7 +61,7 @@ def within_a_region(folder):
     cluster = Cluster(folder, "local")
     client, topic = Client(cluster.url()), "persistent://public/auto/orders"
     creation = {"allowAutoTopicCreation": True, "topicType": "partitioned", "defaultNumPartitions": 3}
-    cluster.http("PUT", "/admin/v2/namespaces/public/auto", {"autoTopicCreationOverride": creation})
+    cluster.http("PUT", "/admin/v2/namespaces/public/auto", {"autoTopicCreationOverride": creation, "bundles": {"numBundles": 4}})
     for node in cluster.nodes:
         until("every node has the namespace", lambda n=node: "public/auto" in n.http("GET", "/admin/v2/namespaces/public"))
     for name in ("short-name", topic):
@@ -74,7 +75,15 @@ def within_a_region(folder):
     owner.stop()
     owner.start()
     client.do(topic, "exchange")
-    cluster.http("POST", admin_path(topic) + "/partitions", 4)
+
+    # The added partition gets the subscription before the client hears of it, even when another node serves that partition.
+    first, added = cluster.owner(topic + "-partition-0"), topic + "-partition-3"
+    if cluster.owner(added) is first:
+        move(cluster, added, next(node for node in cluster.nodes if node is not first))
+    assert cluster.owner(added) is not cluster.owner(topic + "-partition-0")
+    status, answer = first.ask("POST", admin_path(topic) + "/partitions", 4)
+    assert status == 204, (status, answer)
+    assert "queue" in partition_stats(cluster, topic, 3)["subscriptions"]
 
     def uses_added_partition():
         client.do(topic, "exchange")
