@@ -82,11 +82,10 @@ fn about(kind: Type) -> About {
         | Type::EndTxnOnPartition
         | Type::EndTxnOnSubscription
         | Type::TcClientConnectRequest
-        | Type::WatchScalableTopics
         | Type::WatchScalableTopicsClose
         | Type::WatchTcAssignments
         | Type::WatchTcAssignmentsClose => About::Nothing,
-        Type::ScalableTopicSubscribe | Type::ScalableTopicUnsubscribe => About::Nothing,
+        Type::ScalableTopicSubscribe | Type::ScalableTopicUnsubscribe | Type::WatchScalableTopics => About::Nothing,
         Type::Connected
         | Type::SendReceipt
         | Type::SendError
