@@ -36,6 +36,9 @@ use std::ops::Bound;
 #[serde(default)]
 pub struct PartitionedRecord {
     pub partitions: u32,
+    /// Absent in records that older versions wrote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub created_ms: Option<u64>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<String, String>,
 }
@@ -379,6 +382,17 @@ impl Directory {
         let base = topic.partitioned();
         let own = self.topics.get(base.namespace())?.policies.get(&(base.domain(), base.local().into()));
         own.map(AsRef::as_ref)
+    }
+
+    /// The first topic of a namespace after `after` that has a policy record.
+    pub fn next_topic_policies(
+        &self,
+        namespace: &NamespaceName,
+        after: Option<&TopicName>,
+    ) -> Option<(TopicName, &TopicPolicyRecord)> {
+        let from = after.map_or(Bound::Unbounded, |topic| Bound::Excluded((topic.domain(), topic.local().into())));
+        let ((domain, local), record) = self.topics.get(namespace)?.policies.range((from, Bound::Unbounded)).next()?;
+        Some((TopicName::new(*domain, namespace.clone(), local).ok()?, record))
     }
 
     /// The values that hold for a topic; `None` when its namespace does not exist.

@@ -101,7 +101,7 @@ pub struct EffectiveLimits {
 }
 
 /// What is kept, how long, in how many copies; `None` is off.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct EffectiveStorage {
     pub retention: Retention,
     pub persistence: Persistence,
@@ -313,7 +313,11 @@ impl EffectiveStorage {
         );
         Self {
             retention: pick(topic.retention, namespace.retention, defaults.retention),
-            persistence: pick(topic.persistence, namespace.persistence, defaults.persistence),
+            // Each loaded topic would otherwise hold a copy of a name that nothing reads.
+            persistence: Persistence {
+                managed_ledger_storage_class_name: None,
+                ..*pick(topic.persistence.as_ref(), namespace.persistence.as_ref(), &defaults.persistence)
+            },
             message_ttl_s: limit(topic.message_ttl_s, namespace.message_ttl_s, defaults.message_ttl_s),
             compaction_threshold_bytes: u64::try_from(compaction).ok().filter(|bytes| *bytes > 0),
             subscription_expiration_minutes: limit(

@@ -19,6 +19,7 @@ use crate::values::{
 use auth::Grants;
 use base::RegionName;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The policies of a namespace. Field names are ours, JSON keys are Pulsar's.
@@ -127,6 +128,12 @@ pub struct Policies {
     pub entry_filters: Option<EntryFilters>,
     #[serde(rename = "dispatcherPauseOnAckStatePersistentEnabled", deserialize_with = "lenient::maybe_flag")]
     pub dispatcher_pause_on_ack_state_persistent: Option<bool>,
+    #[serde(rename = "allowed_topic_property_keys_for_metrics", skip_serializing_if = "Option::is_none")]
+    pub metric_property_keys: Option<BTreeSet<String>>,
+    #[serde(rename = "scalableTopicAutoScalePolicy", skip_serializing_if = "Option::is_none")]
+    pub scalable_topic_auto_scale: Option<Map<String, Value>>,
+    #[serde(rename = "is_allow_auto_update_schema_with_replicator", skip_serializing_if = "Option::is_none")]
+    pub auto_update_schema_with_replicator: Option<bool>,
     /// What other regions must have before a producer gets its receipt; ours.
     #[serde(rename = "geoDurability", skip_serializing_if = "Option::is_none")]
     pub geo_durability: Option<GeoDurability>,
@@ -187,6 +194,9 @@ impl Default for Policies {
             replicate_subscription_state: None,
             entry_filters: None,
             dispatcher_pause_on_ack_state_persistent: None,
+            metric_property_keys: None,
+            scalable_topic_auto_scale: None,
+            auto_update_schema_with_replicator: None,
             geo_durability: None,
         }
     }

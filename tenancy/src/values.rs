@@ -17,7 +17,7 @@ fn refuse<T>(reason: impl Into<String>) -> Result<T, PolicyError> {
 }
 
 /// Copies per ledger.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Persistence {
     #[serde(deserialize_with = "lenient::number")]
@@ -26,9 +26,11 @@ pub struct Persistence {
     pub bookkeeper_write_quorum: u32,
     #[serde(deserialize_with = "lenient::number")]
     pub bookkeeper_ack_quorum: u32,
-    /// Mark-deletes per second and cursor; 0 is no limit.
+    /// Stored without effect, like the next field.
     #[serde(deserialize_with = "lenient::float")]
     pub managed_ledger_max_mark_delete_rate: f64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub managed_ledger_storage_class_name: Option<Box<str>>,
 }
 
 impl Persistence {
@@ -41,9 +43,6 @@ impl Persistence {
             return refuse(format!(
                 "Bookkeeper Ensemble ({ensemble}) >= WriteQuorum ({write}) >= AckQuorum ({ack}) >= 1 must hold"
             ));
-        }
-        if !self.managed_ledger_max_mark_delete_rate.is_finite() || self.managed_ledger_max_mark_delete_rate < 0.0 {
-            return refuse("managedLedgerMaxMarkDeleteRate must be 0 or more");
         }
         Ok(())
     }
@@ -208,7 +207,7 @@ pub struct EntryFilters {
     pub entry_filter_names: String,
 }
 
-/// Offload settings, as older builds stored them.
+/// Offload settings, stored as they were sent.
 pub type OffloadPolicies = Map<String, Value>;
 
 /// Whether subscriptions must carry the role as a prefix.

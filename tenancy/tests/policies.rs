@@ -219,7 +219,7 @@ fn quorums_and_retention_are_checked() {
         bookkeeper_ensemble: ensemble,
         bookkeeper_write_quorum: write,
         bookkeeper_ack_quorum: ack,
-        managed_ledger_max_mark_delete_rate: 0.0,
+        ..Persistence::default()
     };
     assert_eq!(quorum(3, 3, 2).check(), Ok(()));
     for bad in [quorum(2, 3, 2), quorum(3, 2, 3), quorum(3, 3, 0)] {

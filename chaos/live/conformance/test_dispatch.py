@@ -196,12 +196,6 @@ def test_consumers_get_no_more_messages_per_second_than_the_policy_says(broker, 
 # ── Entry filters
 
 
-def test_an_unknown_entry_filter_is_refused(broker, namespace):
-    status, answer = broker.ask("POST", f"/admin/v2/namespaces/{namespace}/entryFilters", {"entryFilterNames": "nope"})
-    assert status == 400
-    assert "Entry filter 'nope' not found" in answer["reason"]
-
-
 @pytest.fixture
 def filters(broker, namespace):
     """Meridian has a filter built in; Apache Pulsar has none until somebody installs one."""

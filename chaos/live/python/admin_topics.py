@@ -152,7 +152,8 @@ def check_subscriptions(ask, client):
     assert body == b"4"
     ask("GET", f"{base}/subscription/a/position/99", status=404)
     ask("GET", f"{base}/subscription/a/position/0", status=412)
-    ask("GET", f"{base}/subscription/absent/position/1", status=404)
+    assert peek(ask.region, f"{base}/subscription/peeked/position/1")[0] == b"0" and backlog("peeked") == 10
+    ask("DELETE", f"{base}/subscription/peeked")
     ask("POST", f"{base}/subscription/a/skip/4")
     assert backlog("a") == 6
     ask("POST", f"{base}/subscription/absent/skip/4", status=404)

@@ -33,11 +33,6 @@ UNDOES = re.compile(r" (remove|delete|clear|revoke-|unsubscribe|truncate|skip|re
 REFUSALS = {
     "cluster remove-node": "node",
     "clusters get-cluster-migration": "no migration",
-    "namespaces set-dispatcher-pause-on-ack-state-persistent": "no effect",
-    "namespaces set-offload-deletion-lag": "no effect",
-    "namespaces set-offload-policies": "no effect",
-    "topicPolicies set-dispatcher-pause-on-ack-state-persistent": "no effect",
-    "topicPolicies set-offload-policies": "no effect",
     "topicPolicies set-shadow-topics": "412",
 }
 

@@ -36,6 +36,11 @@ fn every_route_of_the_java_admin_client_answers_as_the_table_of_routes_says() ->
 }
 
 #[test]
+fn policies_without_effect_are_reported_and_survive_restart_export_and_backup() -> anyhow::Result<()> {
+    live::run("admin/policies_without_effect.py")
+}
+
+#[test]
 fn the_go_admin_client_and_the_calls_of_terraform_and_keda_work() -> anyhow::Result<()> {
     live::run("go_admin.py")
 }

@@ -109,7 +109,7 @@ impl Region {
                 bookkeeper_ensemble: ensemble,
                 bookkeeper_write_quorum: write_quorum,
                 bookkeeper_ack_quorum: ack_quorum,
-                managed_ledger_max_mark_delete_rate: 0.0,
+                ..Persistence::default()
             }),
             replication_clusters: all,
             retention: options.keeps_all().then_some(KEEP_ALL),

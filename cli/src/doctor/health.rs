@@ -1,7 +1,7 @@
 //! Whether a running region is well. A *problem* refuses clients, or leaves data one more loss from being gone.
 
 use super::certificate;
-use super::region::{Facts, Member, Report};
+use super::region::{Facts, Member, Report, UnusedPolicy};
 use super::start::space;
 use crate::finding::Level::{Note, Problem, Warning};
 use crate::finding::{Finding, Level, some};
@@ -34,6 +34,7 @@ pub(crate) fn judge(facts: &Facts) -> Vec<Finding> {
     found.extend(lag(facts));
     found.extend(clocks(facts));
     found.extend(certificates(facts));
+    found.extend(policies(facts));
     found
 }
 
@@ -237,6 +238,21 @@ fn certificates(facts: &Facts) -> Vec<Finding> {
     found
 }
 
+fn policies(facts: &Facts) -> Vec<Finding> {
+    let finding = |UnusedPolicy { warning, count, examples }: &UnusedPolicy| {
+        let more = count.saturating_sub(examples.len() as u64);
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        Warning
+            .of("policies", format!("{warning}. It is set on {}{more}", examples.join(", ")))
+            .remedy("make sure that nothing relies on it; remove the policy to end this warning")
+    };
+    match &facts.unused_policies {
+        Ok(unused) if unused.is_empty() => vec![Level::Ok.of("policies", "no stored policy is ignored")],
+        Ok(unused) => unused.iter().map(finding).collect(),
+        Err(reason) => vec![Note.of("policies", format!("not checked: {reason}"))],
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::region::Status;
@@ -255,7 +271,12 @@ mod tests {
             asked_ms: (NOW_MS - 5, NOW_MS + 5),
         };
         let reports = (1..=3).map(|id| (id, Ok(report.clone()))).collect();
-        Facts { status: Status { region: "east".to_owned(), nodes }, reports, now_ms: NOW_MS }
+        Facts {
+            status: Status { region: "east".to_owned(), nodes },
+            reports,
+            unused_policies: Ok(Vec::new()),
+            now_ms: NOW_MS,
+        }
     }
 
     fn of(facts: &mut Facts, id: u64) -> &mut Report {
@@ -277,7 +298,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 19] = [
+        let rows: [Row; 21] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "no majority"),
@@ -292,6 +313,8 @@ mod tests {
             (|f| tell(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries lack a copy"),
             (|f| tell(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
             (|f| tell(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS on node 1 ends"),
+            (|f| f.unused_policies = Ok(vec![UnusedPolicy { warning: "x has no effect".into(), count: 3, examples: vec!["a/b".into()] }]), &[(Warning, "policies")], "x has no effect. It is set on a/b and 2 more"),
+            (|f| f.unused_policies = Err("too old".into()), &[(Note, "policies")], "not checked: too old"),
             (|f| alone_with(f, false, 1), &[(Problem, "lag")], "lacks 3 messages"),
             (|f| alone_with(f, true, 300_000), &[(Warning, "lag")], "5 min old"),
             (|f| alone_with(f, true, 300), &[], ""),

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 pub(crate) const STATUS: &str = "/admin/v2/cluster/status";
 pub(crate) const METRICS: &str = "/metrics?nodeOnly=true";
+const POLICIES: &str = "/admin/v2/meridian/policies-without-effect";
 
 #[derive(Clone, Debug, Default, Deserialize)]
 pub(crate) struct Status {
@@ -43,12 +44,23 @@ pub(super) struct Report {
     pub(super) asked_ms: (u64, u64),
 }
 
+/// A stored policy that has no effect.
+#[derive(Clone, Debug, Deserialize)]
+pub(super) struct UnusedPolicy {
+    pub(super) warning: String,
+    /// Namespaces and topics that have it.
+    pub(super) count: u64,
+    pub(super) examples: Vec<String>,
+}
+
 /// Everything that `health` judges.
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
     pub(crate) status: Status,
     /// Of the nodes that count as up; an error where one gave no answer at all.
     pub(super) reports: BTreeMap<u64, Result<Report, String>>,
+    /// An error from a node of an older version, for example.
+    pub(super) unused_policies: Result<Vec<UnusedPolicy>, String>,
     pub(super) now_ms: u64,
 }
 
@@ -76,8 +88,10 @@ pub(crate) async fn gather(first: &Node) -> Result<Facts, Failure> {
         let told = async { report(&status.way(member, first)?).await };
         (member.id, told.await.map_err(|failure| failure.to_string()))
     };
-    let reports = join_all(status.nodes.iter().filter(|member| member.up).map(ask)).await;
-    Ok(Facts { status, reports: reports.into_iter().collect(), now_ms: clock::wall_ms() })
+    let reports = join_all(status.nodes.iter().filter(|member| member.up).map(ask));
+    let (reports, policies) = tokio::join!(reports, first.get(POLICIES));
+    let unused_policies = policies.map_err(|failure| failure.to_string());
+    Ok(Facts { status, reports: reports.into_iter().collect(), unused_policies, now_ms: clock::wall_ms() })
 }
 
 async fn report(node: &Node) -> Result<Report, Failure> {

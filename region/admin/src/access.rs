@@ -6,12 +6,12 @@
 //! - I3  identity is decided before anything else of the request is looked at.
 
 use crate::answer::Refusal;
-use crate::body::UnknownFields;
 use crate::call::{Call, query, segments};
 use crate::path_names::{Doubt, with_spaces};
 use crate::places::Places;
 use crate::routes::{Access, Found, Target, find, nearest};
 use crate::step::{Context, Next, Step};
+use crate::warnings::Warnings;
 use crate::{HttpId, HttpRequest, deed, fleeting};
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
@@ -57,6 +57,7 @@ pub(crate) fn enter(
     metrics_roles: Option<&BTreeSet<String>>,
     keys: Keys,
     place: (&mut Places, HttpId),
+    warnings: Warnings,
     told: &mut Option<Box<AuditEvent>>,
 ) -> Next {
     let path = segments(&request.path);
@@ -93,9 +94,8 @@ pub(crate) fn enter(
     let (scheme, query) = (request.scheme, query(&request.query));
     let (host, pattern) = (request.host, route.pattern);
     let is_strict = context.directory().defaults().fail_on_unknown_properties;
-    let unknown_fields = if is_strict { UnknownFields::Refused } else { UnknownFields::Ignored };
     let (query_text, body) = (request.query, request.body);
-    let mut call = Call { asking, scheme, host, pattern, params, query, query_text, body, unknown_fields };
+    let mut call = Call { asking, scheme, host, pattern, params, query, query_text, body, is_strict, warnings };
     // Who has no right to the name with the plus does not learn whether it exists.
     if let Some(doubt) = doubt.filter(|doubt| doubt.as_plus(&mut call, |call| is_allowed(context, route.access, call)))
     {
@@ -139,7 +139,7 @@ pub(crate) fn is_operator(context: &Context<'_>, call: &Call) -> bool {
     is_allowed(context, Access::On(Operation::WriteBroker, Target::Broker), call)
 }
 
-fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {
+pub(crate) fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {
     let (Some(asking), Access::On(operation, target)) = (&call.asking, access) else { return false };
     matches!(check(context, asking, operation, target, call), Ok((_, Ok(()))))
 }

@@ -22,6 +22,7 @@ use crate::console::snapshot::Snapshot;
 use crate::elsewhere;
 use crate::places::Places;
 use crate::step::{Context, Next, Step, Then, Until};
+use crate::warnings::WarningLog;
 use crate::{HttpId, HttpRequest, HttpResponse, Scheme, deed};
 use auth::{AuditEvent, AuditKind};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
@@ -75,6 +76,10 @@ pub enum AdminEffect {
     },
     /// For the audit log.
     Audit(Box<AuditEvent>),
+    /// For the server log.
+    Warn {
+        text: String,
+    },
 }
 
 /// Settings of the API.
@@ -100,6 +105,7 @@ pub struct AdminApi {
     targets: BTreeMap<HttpId, (Scheme, String)>,
     /// Changes that the audit log is told of once they are answered.
     changes: BTreeMap<HttpId, Box<AuditEvent>>,
+    warnings: WarningLog,
 }
 
 struct Task {
@@ -155,6 +161,7 @@ impl AdminApi {
             snapshot: None,
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
+            warnings: WarningLog::default(),
         }
     }
 
@@ -199,8 +206,8 @@ impl AdminApi {
             let reason = format!("{TASKS_MAX} admin requests are under way: try again in a moment"); // I3
             Err(Refusal::new(503, reason))
         } else {
-            let place = (&mut self.places, id);
-            access::enter(context, request, self.options.metrics_roles.as_ref(), keys, place, &mut told) // I2
+            let (place, warnings) = ((&mut self.places, id), self.warnings.begin(id, &request.path));
+            access::enter(context, request, self.options.metrics_roles.as_ref(), keys, place, warnings, &mut told) // I2
         };
         match told {
             Some(event) if event.kind == AuditKind::Change => {
@@ -339,11 +346,12 @@ impl AdminApi {
     }
 
     /// Answers a request, and has the audit log told of a change.
-    fn reply(&mut self, id: HttpId, response: HttpResponse, fx: &mut Effects<AdminEffect>) {
+    fn reply(&mut self, id: HttpId, mut response: HttpResponse, fx: &mut Effects<AdminEffect>) {
         self.targets.remove(&id);
         self.places.give_back(id);
         let told = self.changes.remove(&id).and_then(|event| deed::answered(event, &response));
         told.into_iter().for_each(|event| fx.push(AdminEffect::Audit(event)));
+        self.warnings.finish(id, &mut response).into_iter().for_each(|text| fx.push(AdminEffect::Warn { text }));
         fx.push(AdminEffect::Reply { id, response });
     }
 

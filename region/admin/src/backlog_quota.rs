@@ -3,11 +3,11 @@
 use crate::answer::{Refusal, json, no_content};
 use crate::applied::Inherited;
 use crate::call::Call;
-use crate::policy_rules::check_numbers;
+use crate::policy_rules::warn_of_negatives;
 use crate::policy_scope::Scope;
 use crate::record::edit_namespace;
 use crate::step::{Context, Next, Step};
-use crate::{namespaces, no_effect, topic_policies};
+use crate::{namespaces, topic_policies};
 use tenancy::{BacklogQuota, BacklogQuotaType, BacklogQuotas, Retention};
 
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
@@ -71,22 +71,23 @@ fn kind(call: &Call) -> Result<BacklogQuotaType, Refusal> {
 /// The one quota that a request sets.
 fn given(call: &Call) -> Result<BacklogQuotas, Refusal> {
     let (kind, quota) = (kind(call)?, call.required("BacklogQuota")?);
-    check_numbers("backlogQuota", &call.json()?, -1)?;
-    check_kind(kind, &quota)?;
+    warn_of_negatives(call, "backlogQuota", &call.json()?);
+    warn_of_wrong_kind(call, kind, &quota);
     Ok([(kind, quota)].into())
 }
 
 /// Each kind looks at its own limit. Tools send both; one that sends only the other has named the wrong kind.
-pub(crate) fn check_kind(kind: BacklogQuotaType, quota: &BacklogQuota) -> Result<(), Refusal> {
-    match (kind, quota.limit_bytes, quota.limit_s) {
+pub(crate) fn warn_of_wrong_kind(call: &Call, kind: BacklogQuotaType, quota: &BacklogQuota) {
+    let text = match (kind, quota.limit_bytes, quota.limit_s) {
         (BacklogQuotaType::DestinationStorage, None, Some(_)) => {
-            Err(no_effect::refusal("limitTime", "this quota is by size; set one of the type message_age"))
+            "limitTime has no effect in a quota by size: set backlogQuotaType=message_age"
         }
         (BacklogQuotaType::MessageAge, Some(_), None) => {
-            Err(no_effect::refusal("limitSize", "this quota is by age; set one of the type destination_storage"))
+            "limitSize has no effect in a quota by age: set backlogQuotaType=destination_storage"
         }
-        _ => Ok(()),
-    }
+        _ => return,
+    };
+    call.warnings.add("backlog quota type", text);
 }
 
 /// That a new retention leaves room for the quotas.

@@ -1,14 +1,15 @@
-//! A request's JSON, read into a type: forgiving where the meaning is plain, refusing where it would be lost.
+//! A request's JSON, read into a type: as leniently as Pulsar does, with a warning for each field that is ignored.
 //!
 //! **What**  [`Reader`] stands between the JSON and any type. The type tells it the names of its fields and variants, so no list of
 //! them is kept here.
 //!
 //! **Invariants**
 //! - I1  fields and variants are found whatever their letter case; keys of maps are users' names and stay as they are.
-//! - I2  an unknown field is refused when it is near a field that is absent, when no field is known, or when the settings say so.
+//! - I2  an unknown field is refused only when the settings say so. Otherwise it causes a warning, unless it is empty and resembles no absent field.
 //!
 //! **Not here**  Stored records, which are read without it; which values are acceptable (`policy_rules`).
 
+use crate::warnings::Warnings;
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeSeed, Error as _, IntoDeserializer, MapAccess, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
@@ -17,7 +18,7 @@ use std::borrow::Cow;
 
 /// Objects and arrays in one body.
 const CONTAINERS_MAX: usize = 50_000;
-/// Unknown fields of one object. Each is compared with all known ones.
+/// Unknown fields of one object that are examined. Each is compared with all known ones.
 const UNKNOWN_MAX: usize = 32;
 /// Letters of a name that are compared.
 const LETTERS_MAX: usize = 64;
@@ -26,10 +27,10 @@ const PREFIX_MIN: usize = 6;
 
 type Names = &'static [&'static str];
 
-/// What becomes of an unknown field that looks harmless.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum UnknownFields {
-    Ignored,
+/// What becomes of an unknown field.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum UnknownFields<'a> {
+    Reported(&'a Warnings),
     Refused,
 }
 
@@ -68,15 +69,8 @@ pub(crate) fn field_mut<'a>(object: &'a mut Value, name: &str) -> Option<&'a mut
     object.as_object_mut()?.iter_mut().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
 }
 
-/// Takes such a field out.
-pub(crate) fn take_field(object: &mut Value, name: &str) -> Option<Value> {
-    let value = field_mut(object, name)?.take();
-    object.as_object_mut()?.retain(|key, _| !key.eq_ignore_ascii_case(name));
-    Some(value).filter(|value| !value.is_null())
-}
-
 /// One JSON value on its way into a type.
-pub(crate) struct Reader(pub Value, pub UnknownFields);
+pub(crate) struct Reader<'a>(pub Value, pub UnknownFields<'a>);
 
 /// Pulsar's tools send numbers and flags as texts, too.
 macro_rules! also_from_text {
@@ -88,7 +82,7 @@ macro_rules! also_from_text {
     )*};
 }
 
-impl<'de> Deserializer<'de> for Reader {
+impl<'de> Deserializer<'de> for Reader<'_> {
     type Error = Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -135,7 +129,7 @@ impl<'de> Deserializer<'de> for Reader {
     }
 }
 
-impl IntoDeserializer<'_, Error> for Reader {
+impl IntoDeserializer<'_, Error> for Reader<'_> {
     type Deserializer = Self;
 
     fn into_deserializer(self) -> Self {
@@ -144,14 +138,14 @@ impl IntoDeserializer<'_, Error> for Reader {
 }
 
 /// The fields of an object. What is wrong with one is said with its name.
-struct Fields {
+struct Fields<'a> {
     rest: serde_json::map::IntoIter,
     next: (String, Value),
     names: Names,
-    unknown: UnknownFields,
+    unknown: UnknownFields<'a>,
 }
 
-impl<'de> MapAccess<'de> for Fields {
+impl<'de> MapAccess<'de> for Fields<'_> {
     type Error = Error;
 
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Error> {
@@ -172,23 +166,38 @@ fn spelled(given: &str, names: Names) -> Option<&'static str> {
 }
 
 /// I2
-fn check_unknown(fields: &Map<String, Value>, names: Names, unknown: UnknownFields) -> Result<(), Error> {
-    if fields.len() > names.len() + UNKNOWN_MAX {
-        return Err(Error::custom(format!("more than {UNKNOWN_MAX} fields are unknown")));
-    }
+fn check_unknown(fields: &Map<String, Value>, names: Names, unknown: UnknownFields<'_>) -> Result<(), Error> {
     let present: Vec<&str> = fields.keys().filter_map(|key| spelled(key, names)).collect();
-    let counts = |value: &Value| unknown == UnknownFields::Refused || !value.is_null();
-    for (key, _) in fields.iter().filter(|(key, value)| spelled(key, names).is_none() && counts(value)) {
-        let hint = match nearest(key, names.iter().copied().filter(|name| !present.contains(name))) {
-            Some(name) => format!("did you mean {name}?"),
-            None if present.is_empty() || unknown == UnknownFields::Refused => {
-                format!("known are {}", names.join(", "))
-            }
-            None => continue,
+    let meant = |key: &str| nearest(key, names.iter().copied().filter(|name| !present.contains(name)));
+    let hint = |meant: Option<&str>| match meant {
+        Some(name) => format!("did you mean {name}?"),
+        None => format!("known are {}", names.join(", ")),
+    };
+    for (key, value) in fields.iter().filter(|(key, _)| spelled(key, names).is_none()).take(UNKNOWN_MAX) {
+        let UnknownFields::Reported(warnings) = unknown else {
+            return Err(Error::custom(format!("Unknown property {key:.64}; {}", hint(meant(key)))));
         };
-        return Err(Error::custom(format!("Unknown property {key:.64}; {hint}")));
+        if value.is_null() || warnings.is_full() {
+            continue;
+        }
+        let meant = meant(key);
+        if meant.is_some() || !is_empty(value) {
+            warnings.add("unknown field", format!("unknown field '{key:.64}' is ignored; {}", hint(meant)));
+        }
     }
     Ok(())
+}
+
+/// Client libraries send such values for fields that the user has not set.
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Bool(flag) => !flag,
+        Value::Number(number) => number.as_f64() == Some(0.0),
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+    }
 }
 
 /// The name that `given` is probably meant to be.

@@ -4,6 +4,7 @@ use crate::access::Asking;
 use crate::answer::Refusal;
 use crate::body::{Reader, UnknownFields, parse_json, text_of};
 use crate::http::Scheme;
+use crate::warnings::Warnings;
 use base::{Domain, NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -29,7 +30,9 @@ pub(crate) struct Call {
     /// The query as it came.
     pub query_text: String,
     pub body: Bytes,
-    pub unknown_fields: UnknownFields,
+    /// Whether unknown fields in the body are refused.
+    pub is_strict: bool,
+    pub warnings: Warnings,
 }
 
 /// Cuts a path into decoded segments. Doubled and trailing slashes are tolerated, as clients make them.
@@ -141,7 +144,8 @@ impl Call {
 
     /// Reads the body, or a part of it, as `T`.
     pub(crate) fn read<T: DeserializeOwned>(&self, value: Value, what: &str) -> Result<T, Refusal> {
-        T::deserialize(Reader(value, self.unknown_fields)).map_err(|error| unreadable(what, &error))
+        let unknown = if self.is_strict { UnknownFields::Refused } else { UnknownFields::Reported(&self.warnings) };
+        T::deserialize(Reader(value, unknown)).map_err(|error| unreadable(what, &error))
     }
 
     /// The body as `T`; `None` for an absent or `null` body.

@@ -1,15 +1,17 @@
 //! One stored entry as an HTTP answer: the payload as the body, the metadata as headers, named as
 //! Pulsar's tools read them.
 
+use crate::access::is_allowed;
 use crate::answer::Refusal;
 use crate::call::Call;
+use crate::routes::{Access, Target};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, single, unexpected};
 use crate::{HttpBody, HttpResponse};
-use base::{LedgerId, Position};
+use base::{LedgerId, Position, SubscriptionName, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use broker::admin_command::{AdminReply, FoundEntry, TopicOp};
+use broker::admin_command::{AdminReply, FailureKind, FoundEntry, StartAt, TopicOp};
 use broker::compression::decompress;
 use broker::log_command::{End, LogOp};
 use broker::stats::iso_time;
@@ -17,6 +19,7 @@ use bytes::Bytes;
 use prost::Message;
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use tenancy::Operation;
 use wire::payload::PayloadView;
 use wire::pulsar::{CompressionType, MessageMetadata};
 
@@ -63,7 +66,38 @@ pub(crate) fn peek(context: &Context<'_>, call: Call) -> Next {
     if nth == 0 {
         return Err(Refusal::bad_value("message positions count from 1"));
     }
-    ask(context, &call, TopicOp::Peek { name: call.subscription()?, nth })
+    let (topic, name) = (single(context, &call)?, call.subscription()?);
+    let op = TopicOp::Peek { name: name.clone(), nth };
+    Step::commands(vec![command(topic.clone(), op.clone())], move |context, mut replies| match replies.pop() {
+        Some(AdminReply::Entry(found)) => Ok(Step::Reply(render(context, &found)?)),
+        Some(AdminReply::Failed(failure))
+            if failure.kind == FailureKind::NotFound && may_create(context, &call, &topic) =>
+        {
+            create_and_peek(call, topic, name, op)
+        }
+        Some(AdminReply::Failed(failure)) => Err(failure.into()),
+        _ => Err(unexpected()),
+    })
+}
+
+/// A peek creates a missing subscription under the same conditions as a consumer would.
+fn may_create(context: &Context<'_>, call: &Call, topic: &TopicName) -> bool {
+    context.directory().effective(topic).is_some_and(|policies| policies.auto_subscription_creation)
+        && is_allowed(context, Access::On(Operation::CreateSubscription, Target::Subscription), call)
+}
+
+/// The topic enforces its limit on subscriptions. If the subscription exists, only the message was missing.
+fn create_and_peek(call: Call, topic: TopicName, name: SubscriptionName, peek: TopicOp) -> Next {
+    let text = format!("this peek created subscription {name}, which retains messages until it is deleted");
+    let create = TopicOp::CreateSubscription { name, start: StartAt::Earliest, properties: BTreeMap::new() };
+    Step::commands(vec![command(topic, create)], move |context, mut replies| {
+        match replies.pop() {
+            Some(AdminReply::Failed(failure)) if failure.kind == FailureKind::AlreadyExists => (),
+            Some(AdminReply::Failed(failure)) => return Err(failure.into()),
+            _ => call.warnings.add("subscription created by a peek", text),
+        }
+        ask(context, &call, peek)
+    })
 }
 
 fn ask(context: &Context<'_>, call: &Call, op: TopicOp) -> Next {

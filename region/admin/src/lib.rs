@@ -76,6 +76,7 @@ mod topic_stats;
 mod topic_unoffered;
 mod topics;
 mod usage;
+mod warnings;
 
 pub use api::{AdminApi, AdminEffect, AdminOptions};
 pub use asks::Asker;

@@ -1,16 +1,17 @@
 //! The policies that a namespace is created with.
 //!
 //! **Invariants**
-//! - I1  what the route of a policy refuses is refused here, in the same words.
+//! - I1  what the route of a policy refuses is refused here, in the same words, except a negative count or time: Pulsar accepts that here.
 
 use crate::answer::Refusal;
-use crate::body::{field_mut, take_field};
-use crate::call::Call;
+use crate::body::field_mut;
+use crate::call::{Call, whole};
 use crate::namespace_policies::TABLE;
-use crate::policy::{Place, Policy};
-use crate::policy_rules::check_numbers;
+use crate::no_effect::PolicySet;
+use crate::policy::{Place, Policy, Shape};
+use crate::policy_rules::warn_of_negatives;
 use crate::step::Context;
-use crate::{backlog_quota, no_effect, permissions, properties};
+use crate::{backlog_quota, permissions, properties};
 use serde_json::{Value, json};
 use tenancy::{Bundles, Policies};
 
@@ -19,32 +20,25 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, Refus
     if body.is_null() || body == "" {
         body = json!({});
     }
-    // The Go client sends Go's zero for what nobody has set.
-    for (key, value) in body.as_object_mut().into_iter().flatten() {
-        if *value == "" || (key.to_ascii_lowercase().starts_with("offload_") && *value == 0) {
-            *value = Value::Null;
-        }
+    // The Go client sends an empty string for a name that the user has not set.
+    for value in body.as_object_mut().into_iter().flat_map(|fields| fields.values_mut()).filter(|value| **value == "") {
+        *value = Value::Null;
     }
     for policy in TABLE {
         accept(context, call, policy, &mut body)?; // I1
     }
-    // Pulsar knows these fields and the record does not; the first two are empty by now.
-    take_field(&mut body, "allowed_topic_property_keys_for_metrics");
-    take_field(&mut body, "scalableTopicAutoScalePolicy");
-    if let Some(flag) = take_field(&mut body, "is_allow_auto_update_schema_with_replicator") {
-        no_effect::sift(no_effect::WITH_REPLICATOR, flag)?;
-    }
     for name in ["backlog_quota_map", "clusterDispatchRate"] {
-        let mut entries = field_mut(&mut body, name).and_then(|map| map.as_object()).into_iter().flatten();
-        entries.try_for_each(|(_, value)| check_numbers(name, value, -1))?;
+        let entries = field_mut(&mut body, name).and_then(|map| map.as_object()).into_iter().flatten();
+        entries.for_each(|(_, value)| warn_of_negatives(call, name, value));
     }
     let has_bundles = field_mut(&mut body, "bundles").is_some_and(|bundles| !bundles.is_null());
     let mut policies: Policies = call.read(body, "Policies")?;
     if !has_bundles {
         policies.bundles = Bundles::even(context.directory().defaults().namespace_bundles);
     }
-    check(&policies)?;
-    permissions::check_grants(&call.namespace()?, &policies.grants)?;
+    check(call, &policies)?;
+    permissions::check_grants(call, &policies.grants)?;
+    policies.warn(&call.warnings);
     Ok(policies)
 }
 
@@ -56,31 +50,28 @@ fn accept(context: &Context<'_>, call: &Call, policy: &Policy, body: &mut Value)
             if let Some(name) =
                 by_cluster.keys().find(|name| !context.directory().clusters().any(|(own, _)| own.as_str() == *name))
             {
-                let key = policy.key;
-                return Err(Refusal::new(
-                    403,
-                    format!("Invalid cluster id: {name:.64}; {key} has a rate for each cluster"),
-                ));
+                let text = format!("{} has no effect for '{name:.64}': there is no such cluster", policy.key);
+                call.warnings.add("unknown cluster", text);
             }
             by_cluster.values_mut().collect()
         }
         _ => Vec::new(),
     };
     for value in values {
+        if let Shape::Number { least, rule } = policy.shape
+            && whole(value).is_some_and(|number| number < least)
+        {
+            call.warnings.add("negative number", format!("{} is ignored: {rule}", policy.key));
+            *value = Value::Null;
+        }
         *value = policy.accepted::<Policies>(context, call, value.take())?.unwrap_or_default();
     }
     Ok(())
 }
 
 /// What has no row among the simple policies.
-fn check(policies: &Policies) -> Result<(), Refusal> {
-    if policies.deleted {
-        return Err(no_effect::refusal("deleted", "a namespace is deleted by DELETE; leave it out"));
-    }
-    if !policies.latency_stats_sample_rate.is_empty() {
-        return Err(no_effect::refusal("latency_stats_sample_rate", "latencies are not sampled; leave it out"));
-    }
-    policies.backlog_quotas.iter().try_for_each(|(kind, quota)| backlog_quota::check_kind(*kind, quota))?;
+fn check(call: &Call, policies: &Policies) -> Result<(), Refusal> {
+    policies.backlog_quotas.iter().for_each(|(kind, quota)| backlog_quota::warn_of_wrong_kind(call, *kind, quota));
     backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas)?;
     properties::check(&policies.properties)
 }

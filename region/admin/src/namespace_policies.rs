@@ -6,7 +6,7 @@ use crate::call::Call;
 use crate::policy::{Place, Policy, Setter, Shape, fields, unknown};
 use crate::record::edit_namespace;
 use crate::step::{Context, Next, Step};
-use crate::{backlog_quota, bundles, namespaces, no_effect, resource_groups};
+use crate::{backlog_quota, bundles, namespaces, resource_groups};
 use serde_json::Value;
 use tenancy::{BundleRange, Policies};
 
@@ -39,8 +39,8 @@ pub(crate) const TABLE: &[Policy] = policies! {
     Post "namespaceDispatchRate" Field "namespaceDispatchRate" Shape::Object;
     Post "namespaceReplicationRate" Field "namespaceReplicationRate" Shape::Object;
     Put "compactionThreshold" Field "compaction_threshold" at_least(0, "compactionThreshold must be 0 or more");
-    Put "offloadThreshold" Field "offload_threshold" at_least(-1, "Invalid value for offloadThreshold");
-    Put "offloadThresholdInSeconds" Field "offload_threshold_in_seconds" at_least(-1, "Invalid value for offloadThresholdInSecond");
+    Put "offloadThreshold" Field "offload_threshold" at_least(i64::MIN, "");
+    Put "offloadThresholdInSeconds" Field "offload_threshold_in_seconds" at_least(i64::MIN, "");
     Put "offloadDeletionLagMs" Field "offload_deletion_lag_ms" at_least(i64::MIN, "");
     Post "offloadPolicies" Field "offload_policies" Shape::Object;
     Post "maxProducersPerTopic" Field "max_producers_per_topic" at_least(0, "maxProducersPerTopic must be 0 or more");
@@ -67,7 +67,13 @@ pub(crate) const TABLE: &[Policy] = policies! {
     Post "dispatcherPauseOnAckStatePersistent" Field "dispatcherPauseOnAckStatePersistentEnabled" Shape::Flag;
     Post "allowedTopicPropertyKeysForMetrics" Field "allowed_topic_property_keys_for_metrics" Shape::List;
     Post "scalableTopicAutoScalePolicy" Field "scalableTopicAutoScalePolicy" Shape::Object;
+    // Pulsar has no route for these two. Export and restore need one.
+    Post "latencyStatsSampleRate" Field "latency_stats_sample_rate" Shape::Object;
+    Post "allowAutoUpdateSchemaWithReplicator" Field "is_allow_auto_update_schema_with_replicator" Shape::Flag;
 };
+
+/// Pulsar sets this policy by a query parameter of `isAllowAutoUpdateSchema`.
+const WITH_REPLICATOR: &str = "allowAutoUpdateSchemaWithReplicator";
 
 fn find(call: &Call) -> Result<&'static Policy, Refusal> {
     let word = call.param("policy");
@@ -87,6 +93,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         let fields = fields(namespaces::policies(context, &namespace)?)?;
         policy.value(&fields, context.directory().cluster_name().as_str()).cloned()
     };
+    policy.warn::<Policies>(&call, value.as_ref());
     Ok(Step::Reply(match (value, policy.path) {
         (Some(value), _) => policy.shown(value),
         (None, "maxTopicsPerNamespace") => policy.shown(0.into()),
@@ -106,39 +113,51 @@ pub(crate) fn put(context: &Context<'_>, call: Call) -> Next {
 
 fn set(context: &Context<'_>, call: &Call, with: Setter) -> Next {
     let policy = find(call)?;
-    if let Some(flag) = call.asked(no_effect::WITH_REPLICATOR) {
-        no_effect::sift(no_effect::WITH_REPLICATOR, flag.into())?;
+    let flag = call.asked(WITH_REPLICATOR).filter(|_| policy.path == "isAllowAutoUpdateSchema");
+    let mut values = vec![(policy, policy.given::<Policies>(context, call, with)?)];
+    if let Some((flag, row)) = flag.zip(TABLE.iter().find(|row| row.path == WITH_REPLICATOR)) {
+        values.push((row, row.accepted::<Policies>(context, call, flag.into())?));
     }
-    change(context, call, policy, policy.given::<Policies>(context, call, with)?)
+    change(context, call, values)
 }
 
 /// Removes a policy, or a bundle: its name stands at the same place of the path.
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     match BundleRange::parse(call.param("policy")) {
         Some(range) => bundles::delete(context, &call, range),
-        None => change(context, &call, find(&call)?, None),
+        None => change(context, &call, vec![(find(&call)?, None)]),
     }
 }
 
-fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Option<Value>) -> Next {
+fn change(context: &Context<'_>, call: &Call, values: Vec<(&'static Policy, Option<Value>)>) -> Next {
     let is_operator = crate::access::is_operator(context, call);
     edit_namespace(call.namespace()?, no_content(), move |context, record| {
-        let cluster = context.directory().cluster_name().as_str();
-        let changed = policy.replaced(&record.policies, cluster, value.as_ref())?;
-        resource_groups::check_change(is_operator, &record.policies.resource_group_name, &changed.resource_group_name)?;
-        record.policies = changed;
-        let policies = &mut record.policies;
-        match policy.path {
-            "retention" => backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas),
-            "geoDurability" => check_durability(context, policies),
-            "dispatchRate" => {
-                // Its older name would hold in its place.
-                policies.cluster_dispatch_rate.remove(cluster);
-                Ok(())
-            }
-            _ => Ok(()),
+        let group = record.policies.resource_group_name.clone();
+        for (policy, value) in &values {
+            replace(context, &mut record.policies, policy, value.as_ref())?;
         }
+        resource_groups::check_change(is_operator, &group, &record.policies.resource_group_name)
     })
+}
+
+fn replace(
+    context: &Context<'_>,
+    policies: &mut Policies,
+    policy: &Policy,
+    value: Option<&Value>,
+) -> Result<(), Refusal> {
+    let cluster = context.directory().cluster_name().as_str();
+    *policies = policy.replaced(policies, cluster, value)?;
+    match policy.path {
+        "retention" => backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas),
+        "geoDurability" => check_durability(context, policies),
+        "dispatchRate" => {
+            // Its older name would hold in its place.
+            policies.cluster_dispatch_rate.remove(cluster);
+            Ok(())
+        }
+        _ => Ok(()),
+    }
 }
 
 /// No more regions may have to have a message than there are.

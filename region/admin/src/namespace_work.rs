@@ -81,10 +81,7 @@ pub(crate) fn unsubscribe(context: &Context<'_>, call: Call) -> Next {
 /// Pulsar fails as well where no offloader is configured.
 pub(crate) fn scan_offloaded(context: &Context<'_>, call: Call) -> Next {
     crate::record::require_namespace(context, &call.namespace()?)?;
-    Err(crate::no_effect::refusal(
-        "scanOffloadedLedgers",
-        "there is no tiered storage; internalStats lists all ledgers",
-    ))
+    Err(Refusal::bad_value("there is no tiered storage to scan: internalStats lists all ledgers"))
 }
 
 // ── Settings of this region

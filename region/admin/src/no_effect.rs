@@ -1,77 +1,177 @@
-//! Policies of Pulsar that nothing here would obey.
+//! Pulsar policies that Meridian stores and returns but does not act on.
+//!
+//! **What**  [`PolicySet::no_effect`] lists them for a namespace or a topic. Requests turn the list into warnings; [`list`] sums it up
+//! over the region for `meridian doctor`.
 //!
 //! **Invariants**
-//! - I1  none of them is stored: a value that means "off" removes the policy, any other is refused with the reason.
+//! - I1  a value that means "off" is not reported.
+//!
+//! **Not here**  Headers and the log (`warnings`); which values are refused (`policy_rules`).
 
-use crate::answer::Refusal;
-use crate::body::{field_mut, take_field};
-use crate::call::whole;
+use crate::answer::json;
+use crate::call::Call;
+use crate::step::{Context, Next, Step};
+use crate::warnings::Warnings;
+use base::{NamespaceName, TopicName};
+use broker::subscription::FILTERS;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use tenancy::{EntryFilters, OffloadPolicies, Persistence, Policies, TopicPolicies};
 
-/// A parameter of `isAllowAutoUpdateSchema`.
-pub(crate) const WITH_REPLICATOR: &str = "allowAutoUpdateSchemaWithReplicator";
-const OFFLOAD: &str = "there is no tiered storage, messages stay on the region's disks; bound them with retention";
+/// Records that [`list`] reads in one step.
+const RECORDS_PER_STEP: usize = 500;
+/// Namespaces and topics that [`list`] names for each policy.
+const EXAMPLES_MAX: usize = 5;
 
-/// `why` has the reason and the remedy.
-pub(crate) fn refusal(what: &str, why: &str) -> Refusal {
-    Refusal::bad_value(format!("{what} has no effect here: {why}"))
+const OFFLOAD: &str = "there is no tiered storage, so messages stay on the region's disks; limit them with retention";
+
+/// A policy or field, and the reason why it has no effect.
+pub(crate) type NoEffect = (&'static str, &'static str);
+
+/// The policies of a namespace or of a topic.
+pub(crate) trait PolicySet: Default + Serialize + DeserializeOwned {
+    fn no_effect(&self) -> Vec<NoEffect>;
+
+    fn warn(&self, warnings: &Warnings) {
+        self.no_effect().into_iter().for_each(|found| warnings.add(found.0, text(found)));
+    }
 }
 
-/// What is left to store of the value of the policy at `path` (I1).
-pub(crate) fn sift(path: &str, mut value: Value) -> Result<Option<Value>, Refusal> {
-    let (is_off, why) = match path {
-        "offloadThreshold" | "offloadThresholdInSeconds" | "offloadDeletionLagMs" => (!is_threshold(&value), OFFLOAD),
-        "offloadPolicies" => (!asks_to_offload(&value), OFFLOAD),
-        "migration" => (value == false, "clients are moved to another region by `meridian geo switchover`"),
-        "dispatcherPauseOnAckStatePersistent" => {
-            (value == false, "every acknowledgement is stored, however many gaps there are; leave it off")
+fn text((policy, reason): NoEffect) -> String {
+    format!("{policy} has no effect: {reason}")
+}
+
+/// I1
+fn active<const N: usize>(rows: [(bool, &'static str, &'static str); N]) -> impl Iterator<Item = NoEffect> {
+    rows.into_iter().filter_map(|(is_on, policy, reason)| is_on.then_some((policy, reason)))
+}
+
+impl PolicySet for Policies {
+    fn no_effect(&self) -> Vec<NoEffect> {
+        let scales = self.scalable_topic_auto_scale.as_ref();
+        let own = active([
+            (self.offload_threshold_bytes >= 0, "offloadThreshold", OFFLOAD),
+            (self.offload_threshold_s >= 0, "offloadThresholdInSeconds", OFFLOAD),
+            (self.offload_deletion_lag_ms.is_some_and(|lag| lag >= 0), "offloadDeletionLagMs", OFFLOAD),
+            (self.migrated, "migration", "clients are not redirected; move them with `meridian geo switchover`"),
+            (self.deleted, "deleted", "the namespace stays usable; delete it with DELETE"),
+            (!self.latency_stats_sample_rate.is_empty(), "latency_stats_sample_rate", "latencies are not sampled"),
+            (
+                self.metric_property_keys.as_ref().is_some_and(|keys| !keys.is_empty()),
+                "allowedTopicPropertyKeysForMetrics",
+                "topic properties do not become labels; relabel by topic in Prometheus",
+            ),
+            (
+                scales.is_some_and(|policy| policy.get("enabled") != Some(&Value::Bool(false))),
+                "scalableTopicAutoScalePolicy",
+                "topics do not split or merge; add partitions instead",
+            ),
+            (
+                self.auto_update_schema_with_replicator == Some(false),
+                "allowAutoUpdateSchemaWithReplicator",
+                "schemas are always replicated with their messages",
+            ),
+        ]);
+        let (persistence, offload) = (self.persistence.as_ref(), self.offload_policies.as_ref());
+        let pauses = self.dispatcher_pause_on_ack_state_persistent;
+        own.chain(of_both_levels(persistence, offload, self.entry_filters.as_ref(), pauses)).collect()
+    }
+}
+
+impl PolicySet for TopicPolicies {
+    fn no_effect(&self) -> Vec<NoEffect> {
+        let (persistence, offload) = (self.persistence.as_ref(), self.offload_policies.as_ref());
+        let pauses = self.dispatcher_pause_on_ack_state_persistent;
+        of_both_levels(persistence, offload, self.entry_filters.as_ref(), pauses).collect()
+    }
+}
+
+fn of_both_levels(
+    persistence: Option<&Persistence>,
+    offload: Option<&OffloadPolicies>,
+    filters: Option<&EntryFilters>,
+    pauses: Option<bool>,
+) -> impl Iterator<Item = NoEffect> {
+    let class = persistence.and_then(|persistence| persistence.managed_ledger_storage_class_name.as_deref());
+    let mut filters = filters.iter().flat_map(|filters| filters.entry_filter_names.split(',')).map(str::trim);
+    active([
+        (
+            persistence.is_some_and(|persistence| persistence.managed_ledger_max_mark_delete_rate > 0.0),
+            "managedLedgerMaxMarkDeleteRate",
+            "every acknowledgement is stored, without a rate limit",
+        ),
+        (
+            class.is_some_and(|class| !matches!(class, "" | "bookkeeper")),
+            "managedLedgerStorageClassName",
+            "there is only one storage class",
+        ),
+        (offload.is_some_and(|offload| !offload.is_empty()), "offloadPolicies", OFFLOAD),
+        (
+            filters.any(|name| !name.is_empty() && !FILTERS.contains(&name)),
+            "entryFilters",
+            "filters other than the built-in jms are not loaded, so their messages are delivered unfiltered",
+        ),
+        (
+            pauses == Some(true),
+            "dispatcherPauseOnAckStatePersistent",
+            "dispatch always pauses before a subscription has more acknowledgement holes than can be stored",
+        ),
+    ])
+}
+
+/// One policy without effect, and where it is set.
+#[derive(Serialize)]
+struct Usage {
+    policy: &'static str,
+    warning: String,
+    /// Namespaces and topics.
+    count: u64,
+    examples: Vec<String>,
+}
+
+/// A scan of all namespaces and topic policies.
+#[derive(Default)]
+struct Scan {
+    /// The namespace that is being read, and its last topic so far.
+    position: Option<(NamespaceName, Option<TopicName>)>,
+    found: BTreeMap<&'static str, Usage>,
+}
+
+/// The stored policies of the region that have no effect.
+pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
+    Scan::default().run(context)
+}
+
+impl Scan {
+    fn run(mut self, context: &Context<'_>) -> Next {
+        let directory = context.directory();
+        for _ in 0..RECORDS_PER_STEP {
+            let position = self.position.take();
+            let next = position.as_ref().and_then(|(name, after)| directory.next_topic_policies(name, after.as_ref()));
+            if let Some((topic, record)) = next {
+                self.count(&topic, record.holding().no_effect());
+                self.position = Some((topic.namespace().clone(), Some(topic)));
+            } else if let Some(name) = directory.namespace_after(position.as_ref().map(|(name, _)| name)) {
+                self.count(name, directory.namespace(name).map(PolicySet::no_effect).unwrap_or_default());
+                self.position = Some((name.clone(), None));
+            } else {
+                return Ok(Step::Reply(json(&self.found.values().collect::<Vec<_>>())));
+            }
         }
-        "allowedTopicPropertyKeysForMetrics" => (
-            value.as_array().is_some_and(Vec::is_empty),
-            "properties of topics do not become labels; relabel by topic in Prometheus",
-        ),
-        "scalableTopicAutoScalePolicy" => (
-            field_mut(&mut value, "enabled").is_some_and(|enabled| *enabled == false),
-            "there are no scalable topics; add partitions to a partitioned one",
-        ),
-        WITH_REPLICATOR => (
-            value == true || value.as_str().is_some_and(|text| text.eq_ignore_ascii_case("true")),
-            "schemas always follow their messages to other regions; leave it true",
-        ),
-        "persistence" => return sift_persistence(&mut value).map(|()| Some(value)),
-        _ => return Ok(Some(value)),
-    };
-    if is_off { Ok(None) } else { Err(refusal(path, why)) }
-}
-
-fn is_threshold(value: &Value) -> bool {
-    whole(value).is_some_and(|number| number >= 0)
-}
-
-/// Clients fill in sizes of buffers and the like by themselves; only where to and when is somebody's wish.
-fn asks_to_offload(policies: &Value) -> bool {
-    policies.as_object().into_iter().flatten().any(|(key, value)| {
-        let key = key.to_ascii_lowercase();
-        let is_place = ["driver", "bucket", "endpoint", "uri"].iter().any(|end| key.ends_with(end));
-        (is_place && value.as_str().is_some_and(|text| !text.is_empty()))
-            || (key.contains("threshold") && is_threshold(value))
-    })
-}
-
-fn sift_persistence(value: &mut Value) -> Result<(), Refusal> {
-    const CLASS: &str = "managedLedgerStorageClassName";
-    const RATE: &str = "managedLedgerMaxMarkDeleteRate";
-    if take_field(value, CLASS).is_some_and(|class| class != "" && class != "bookkeeper") {
-        return Err(refusal(CLASS, "there is one kind of storage; leave it out"));
+        Ok(Step::Queue { then: Box::new(move |context, ()| self.run(context)) })
     }
-    let Some(given) = field_mut(value, RATE) else { return Ok(()) };
-    let rate = given.as_f64().or_else(|| given.as_str()?.trim().parse().ok());
-    if rate.is_some_and(|rate| rate > 0.0) {
-        return Err(refusal(RATE, "acknowledgements are stored in groups and never thinned out; give 0"));
+
+    fn count(&mut self, name: &impl Display, found: Vec<NoEffect>) {
+        for (policy, reason) in found {
+            let first = || Usage { policy, warning: text((policy, reason)), count: 0, examples: Vec::new() };
+            let usage = self.found.entry(policy).or_insert_with(first);
+            usage.count += 1;
+            if usage.examples.len() < EXAMPLES_MAX {
+                usage.examples.push(name.to_string());
+            }
+        }
     }
-    // Pulsar's word for "as the broker does".
-    if rate == Some(-1.0) {
-        *given = Value::Null;
-    }
-    Ok(())
 }

@@ -96,7 +96,8 @@ pub(crate) fn create_partitioned(
             (Compare::Exists { key: keys::namespace_key(topic.namespace()) }, no_namespace(context, topic.namespace())),
             (Compare::Absent { key: keys::topic_key(&topic) }, taken),
         ];
-        let record = PartitionedRecord { partitions, properties: BTreeMap::new() };
+        let record =
+            PartitionedRecord { partitions, created_ms: Some(context.now.wall_ms), properties: BTreeMap::new() };
         let mut writes = vec![put_json(key, &record)?];
         writes.extend(context.broker.core().unmark_topic(&topic));
         Ok(Edit { compare, writes, answer: json(&metadata(&record)) })

@@ -29,16 +29,17 @@ fn check_role(role: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The grants that a namespace is created with name roles, and its own topics.
-pub(crate) fn check_grants(namespace: &NamespaceName, grants: &Grants) -> Result<(), Refusal> {
+/// The grants that a namespace is created with name valid roles. Those on topics of other namespaces are never consulted.
+pub(crate) fn check_grants(call: &Call, grants: &Grants) -> Result<(), Refusal> {
+    let namespace = &call.namespace()?;
     let roles = grants.namespace_grants().keys().chain(grants.subscription_roles().values().flatten());
     roles.map(String::as_str).try_for_each(check_role)?;
     let topics = serde_json::json!(grants)["destination_auth"].take();
     let topics: BTreeMap<TopicName, BTreeMap<String, BTreeSet<Action>>> = crate::call::read(topics, "map of grants")?;
     for (topic, roles) in topics {
         if topic.namespace() != namespace {
-            let why = format!("it is no topic of {namespace}; grant it in its own namespace");
-            return Err(crate::no_effect::refusal(&format!("a grant on {topic}"), &why));
+            let text = format!("the grant on {topic} has no effect in {namespace}: grant it in the topic's namespace");
+            call.warnings.add("grant in another namespace", text);
         }
         roles.keys().try_for_each(|role| check_role(role))?;
     }

@@ -3,12 +3,13 @@
 //! **What**  A [`Policy`] row gives the path's word, the record's key and the shape of the value. Reading the
 //! value is left to the record's own type: it is put into the record as JSON and the record is read again.
 //!
-//! **Not here**  Which values are refused (`policy_rules`, `no_effect`).
+//! **Not here**  Which values are refused (`policy_rules`), and which have no effect (`no_effect`).
 
 use crate::answer::{Refusal, bare, json};
 use crate::call::{Call, whole};
+use crate::no_effect::PolicySet;
 use crate::step::Context;
-use crate::{HttpResponse, no_effect, policy_rules};
+use crate::{HttpResponse, policy_rules};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -81,7 +82,7 @@ pub(crate) fn without_nulls(value: Value) -> Value {
 
 impl Policy {
     /// The value that a request sets in a record of type `T`; `None` removes the policy.
-    pub(crate) fn given<T: Serialize + DeserializeOwned>(
+    pub(crate) fn given<T: PolicySet>(
         &self,
         context: &Context<'_>,
         call: &Call,
@@ -100,14 +101,13 @@ impl Policy {
     }
 
     /// A value as it is stored in a `T`; `None` when it says nothing.
-    pub(crate) fn accepted<T: Serialize + DeserializeOwned>(
+    pub(crate) fn accepted<T: PolicySet>(
         &self,
         context: &Context<'_>,
         call: &Call,
         body: Value,
     ) -> Result<Option<Value>, Refusal> {
         let Some(value) = self.shaped(body)? else { return Ok(None) };
-        let Some(value) = no_effect::sift(self.path, value)? else { return Ok(None) };
         let alone = match self.place {
             Place::Field => serde_json::json!({ self.key: value }),
             Place::PerCluster => serde_json::json!({ self.key: { "": value } }),
@@ -118,7 +118,16 @@ impl Policy {
             _ => refusal,
         })?;
         let value = self.value(&fields(&record)?, "").cloned();
-        value.map(|value| policy_rules::checked(context, self.path, value)).transpose()
+        let value = value.map(|value| policy_rules::checked(context, call, self.path, value)).transpose()?;
+        record.warn(&call.warnings);
+        Ok(value)
+    }
+
+    /// Warns the reader of a value that has no effect.
+    pub(crate) fn warn<T: PolicySet>(&self, call: &Call, value: Option<&Value>) {
+        if let Ok(record) = self.replaced(&T::default(), "", value) {
+            record.warn(&call.warnings);
+        }
     }
 
     /// The answer that shows a value.

@@ -3,40 +3,61 @@
 //! **Not here**  Rules between two policies (`backlog_quota`, the handlers); what has no effect (`no_effect`).
 
 use crate::answer::Refusal;
-use crate::call::{read, whole};
+use crate::call::{Call, read, whole};
+use crate::policy::without_nulls;
 use crate::step::Context;
-use broker::subscription::FILTERS;
 use ledger::ENSEMBLE_MAX;
 use serde_json::Value;
-use tenancy::{AutoTopicCreation, EntryFilters, Persistence, PolicyError, Retention, SchemaCompatibility};
+use tenancy::{AutoTopicCreation, Persistence, PolicyError, Retention, SchemaCompatibility};
+
+/// Limits on a policy that is stored as it was sent. Export files and backups must be able to hold it.
+const FREE_FORM_BYTES_MAX: usize = 64 * 1024;
+const FREE_FORM_DEPTH_MAX: usize = 8;
 
 /// The value of the policy at `path`, which its type has read already, as it is stored.
-pub(crate) fn checked(context: &Context<'_>, path: &str, value: Value) -> Result<Value, Refusal> {
+pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Value) -> Result<Value, Refusal> {
     match path {
         "autoTopicCreation" => return topic_creation(context, read(value, path)?),
         "schemaAutoUpdateCompatibilityStrategy" => return older_strategy(value.as_str().unwrap_or_default()),
-        "persistence" => check_persistence(read(value.clone(), path)?)?,
+        "offloadPolicies" | "scalableTopicAutoScalePolicy" => return free_form(path, without_nulls(value)),
+        "persistence" => check_persistence(&read(value.clone(), path)?)?,
         "retention" => read::<Retention>(value.clone(), path)?.check().map_err(malformed)?,
-        "entryFilters" => check_filters(&read(value.clone(), path)?)?,
         "resourcegroup" | "resourceGroup" => {
             crate::resource_groups::require(context, value.as_str().unwrap_or_default())?
         }
         "maxMessageSize" => check_message_size(context, &value)?,
-        "delayedDelivery" => check_numbers(path, &value, 0)?,
-        "inactiveTopicPolicies" if value["deleteWhileInactive"] == true => check_numbers(path, &value, 0)?,
-        _ => check_numbers(path, &value, -1)?,
+        _ => warn_of_negatives(call, path, &value),
     }
     Ok(value)
 }
 
-/// That no number among the fields of an object is below `least`.
-pub(crate) fn check_numbers(what: &str, object: &Value, least: i64) -> Result<(), Refusal> {
-    let mut fields = object.as_object().into_iter().flatten();
-    match fields.find(|(_, value)| whole(value).is_some_and(|number| number < least)) {
-        Some((key, _)) => {
-            Err(Refusal::bad_value(format!("Invalid value for {what}: {key:.64} must be {least} or more")))
+/// Pulsar accepts any negative number where it documents -1. A lower one may be a mistake, such as an overflow.
+pub(crate) fn warn_of_negatives(call: &Call, what: &str, object: &Value) {
+    for (key, value) in object.as_object().into_iter().flatten() {
+        if let Some(number) = whole(value).filter(|number| *number < -1) {
+            let text = format!("{key:.64} of {what} is {number}, which is treated like -1 (not set)");
+            call.warnings.add("negative number", text);
         }
-        None => Ok(()),
+    }
+}
+
+fn free_form(path: &str, mut value: Value) -> Result<Value, Refusal> {
+    if depth(&value) > FREE_FORM_DEPTH_MAX || value.to_string().len() > FREE_FORM_BYTES_MAX {
+        return Err(Refusal::bad_value(format!(
+            "{path} is limited to {FREE_FORM_BYTES_MAX} bytes and {FREE_FORM_DEPTH_MAX} levels of nesting: shorten it"
+        )));
+    }
+    // An export sorts keys, and a restored policy should read the same as the original.
+    value.sort_all_objects();
+    Ok(value)
+}
+
+/// The JSON parser has bounded the recursion.
+fn depth(value: &Value) -> usize {
+    match value {
+        Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
+        Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => 0,
     }
 }
 
@@ -57,7 +78,7 @@ fn older_strategy(given: &str) -> Result<Value, Refusal> {
     known.ok_or_else(|| Refusal::new(400, format!("there is no strategy '{given:.64}': use {}", names.join(", "))))
 }
 
-fn check_persistence(persistence: Persistence) -> Result<(), Refusal> {
+fn check_persistence(persistence: &Persistence) -> Result<(), Refusal> {
     if !(1..=ENSEMBLE_MAX).contains(&persistence.bookkeeper_ensemble) {
         return Err(Refusal::new(400, format!("Bookkeeper-Ensemble must be <= {ENSEMBLE_MAX} and > 0.")));
     }
@@ -72,19 +93,4 @@ fn check_message_size(context: &Context<'_>, size: &Value) -> Result<(), Refusal
         )));
     }
     Ok(())
-}
-
-/// Only filters that are built in can be named: there are no plug-ins.
-fn check_filters(filters: &EntryFilters) -> Result<(), Refusal> {
-    let mut names = filters.entry_filter_names.split(',').map(str::trim).filter(|name| !name.is_empty()).peekable();
-    let known = FILTERS.join(", ");
-    if names.peek().is_none() {
-        let words =
-            format!("entryFilterNames can't be empty: name filters ({known}), or use DELETE to remove the policy");
-        return Err(Refusal::new(400, words));
-    }
-    match names.find(|name| !FILTERS.contains(name)) {
-        Some(name) => Err(Refusal::new(400, format!("Entry filter '{name}' not found; this broker has: {known}"))),
-        None => Ok(()),
-    }
 }

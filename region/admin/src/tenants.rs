@@ -3,7 +3,7 @@
 use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::policy::fields;
-use crate::policy_rules::check_numbers;
+use crate::policy_rules::warn_of_negatives;
 use crate::record::{Edit, decode, edit_record, purge, put_json, refused};
 use crate::step::{Context, Next, Step};
 use crate::{Scheme, namespaces};
@@ -45,6 +45,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     let inherits = context.directory().tenant(&tenant).is_none() && context.broker.core().usage.of(&tenant).is_some();
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
+    warn_of_rates(&call, &info)?;
     let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.shown() };
     if inherits {
         check(context, &info)?;
@@ -74,6 +75,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     let info: TenantInfo = call.required("TenantInfo")?;
+    warn_of_rates(&call, &info)?;
     let key = keys::tenant_key(&tenant);
     edit_record(key.clone(), move |context, found| {
         let old: TenantInfo = decode(found.ok_or_else(missing)?, &key)?;
@@ -96,6 +98,11 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
+fn warn_of_rates(call: &Call, info: &TenantInfo) -> Result<(), Refusal> {
+    fields(&info.shown())?.iter().for_each(|(name, rate)| warn_of_negatives(call, name, rate));
+    Ok(())
+}
+
 fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), Refusal> {
     if info.allowed_clusters.is_empty() {
         return Err(Refusal::bad_value("Clusters can not be empty: give allowedClusters"));
@@ -106,7 +113,6 @@ fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), Refusal> {
         )));
     }
     info.check()?;
-    fields(&info.shown())?.iter().try_for_each(|(name, rate)| check_numbers(name, rate, -1))?;
     let unknown = info.allowed_clusters.iter().find(|name| context.directory().cluster(name).is_none());
     match unknown {
         Some(name) => Err(Refusal::bad_value(format!("Clusters do not exist: {name}; create it first"))),

@@ -21,14 +21,21 @@ pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
         Some("NON_PERSISTENT" | "NON-PERSISTENT") => &[Domain::NonPersistent],
         Some("ALL") => &[Domain::Persistent, Domain::NonPersistent],
         Some("PERSISTENT" | "") | None => &[Domain::Persistent],
-        Some(_) => return Err(Refusal::bad_value("mode is PERSISTENT, NON_PERSISTENT or ALL")),
+        Some(_) => {
+            call.warnings.add("list mode", "mode is ignored: it must be PERSISTENT, NON_PERSISTENT or ALL");
+            &[Domain::Persistent]
+        }
     };
     list(context, &call, one_by_one(domains), None)
 }
 
 pub(crate) fn of_domain(context: &Context<'_>, call: Call) -> Next {
     let bundle = call.query.get("bundle").filter(|text| !text.is_empty());
-    list(context, &call, one_by_one(&[call.domain()]), bundle.map(|text| bundle_of(text)).transpose()?)
+    let bundle = bundle.map(|text| bundle_of(text)).transpose().unwrap_or_else(|refusal| {
+        call.warnings.add("list bundle", format!("bundle is ignored: {}", refusal.reason));
+        None
+    });
+    list(context, &call, one_by_one(&[call.domain()]), bundle)
 }
 
 /// The non-persistent topics of one bundle.

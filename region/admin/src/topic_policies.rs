@@ -7,7 +7,7 @@ use crate::call::Call;
 use crate::namespace_policies::at_least;
 use crate::namespaces::{self, check_replication};
 use crate::policy::{Place, Policy, Setter, Shape, fields, unknown};
-use crate::policy_rules::check_numbers;
+use crate::policy_rules::warn_of_negatives;
 use crate::policy_scope::Scope;
 use crate::record::{Edit, decode, edit_record, put_json, require_namespace};
 use crate::step::{Context, Next, Step};
@@ -129,6 +129,7 @@ fn show(context: &Context<'_>, call: &Call) -> Next {
         Some(above) => row.applied(&own, &above).map(|(value, _)| value),
         None => row.policy.value(&own, "").cloned(),
     };
+    row.policy.warn::<TopicPolicies>(call, value.as_ref());
     Ok(Step::Reply(match (value, row.policy.path) {
         (Some(value), _) => row.policy.shown(value),
         (None, "schemaValidationEnforced" | "dispatcherPauseOnAckStatePersistent") => json(&false),
@@ -273,7 +274,7 @@ pub(crate) fn subscription_rate(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn set_subscription_rate(context: &Context<'_>, call: Call) -> Next {
     let (subscription, scope) = (call.subscription()?.to_string(), Scope::of(&call)?);
     let rate: DispatchRate = call.required("DispatchRate")?;
-    check_numbers("dispatchRate", &serde_json::json!(rate), -1)?;
+    warn_of_negatives(&call, "dispatchRate", &serde_json::json!(rate));
     edit(context, &call, move |_, record| {
         for part in scope.parts(record) {
             part.dispatch_rate_of_subscription.insert(subscription.clone(), rate);

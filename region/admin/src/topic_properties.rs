@@ -4,7 +4,7 @@ use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::record::{Edit, decode, edit_record, put_json, refused};
 use crate::step::{Context, Next, Step};
-use crate::topic_unoffered::require_no_shadow;
+use crate::topic_unoffered::warn_of_shadow;
 use crate::topics::{command, existing, not_partitioned};
 use broker::admin_command::TopicOp;
 use broker::log_command::{LogOp, PropertyChange};
@@ -39,7 +39,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn add(context: &Context<'_>, call: Call) -> Next {
     let more = call.optional("map of properties")?.unwrap_or_default();
-    require_no_shadow(&more)?;
+    warn_of_shadow(&call, &more);
     change(context, &call, PropertyChange::Add(more))
 }
 

@@ -33,11 +33,15 @@ pub(crate) fn stats(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn partitioned_stats(context: &Context<'_>, call: Call) -> Next {
     let (wishes, (names, metadata)) = (Wishes::of(&call), partitions(context, &call)?);
+    let created_ms = context.directory().partitioned(&call.topic()?).and_then(|record| record.created_ms);
     ask_stats(names.clone(), wishes.dated, move |replies| {
         let parts =
             by_name(&names, replies, |reply| if let AdminReply::Stats(stats) = reply { Some(stats) } else { None })?;
         Report::reply(move |_| {
-            let mut whole = shown::topic(&TopicStats::sum(parts.values().map(|stats| &**stats)), wishes);
+            let mut sum = TopicStats::sum(parts.values().map(|stats| &**stats));
+            // A partition is created at its first use, so the oldest one may be much younger than its topic.
+            sum.topic_creation_time_stamp = created_ms.unwrap_or(sum.topic_creation_time_stamp);
+            let mut whole = shown::topic(&sum, wishes);
             let each = parts.iter().filter(|_| wishes.per_partition);
             whole["metadata"] = metadata.clone();
             whole["partitions"] = each.map(|(name, stats)| (name.clone(), shown::topic(stats, wishes))).collect();

@@ -43,9 +43,11 @@ pub(crate) fn remove_shadows(context: &Context<'_>, call: Call) -> Next {
     existing(context, &call).map(|_| Step::Reply(no_content()))
 }
 
-/// That properties do not ask for a shadow topic, which would stay empty for ever.
-pub(crate) fn require_no_shadow(properties: &BTreeMap<String, String>) -> Result<(), Refusal> {
-    if properties.contains_key(SHADOW_SOURCE) { Err(no_shadows()) } else { Ok(()) }
+/// The property is stored like any other, and the topic is an ordinary one.
+pub(crate) fn warn_of_shadow(call: &Call, properties: &BTreeMap<String, String>) {
+    if properties.contains_key(SHADOW_SOURCE) {
+        call.warnings.add(SHADOW_SOURCE, format!("{SHADOW_SOURCE} has no effect: {}", no_shadows().reason));
+    }
 }
 
 fn no_shadows() -> Refusal {

@@ -71,10 +71,10 @@ pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, 
 
 // ── Creation
 
-fn properties(value: Value) -> Result<BTreeMap<String, String>, Refusal> {
+fn properties(call: &Call, value: Value) -> Result<BTreeMap<String, String>, Refusal> {
     // Clients send nothing, null or any scrap where properties are optional.
     let properties = if value.is_object() { crate::call::read(value, "map of properties")? } else { BTreeMap::new() };
-    crate::topic_unoffered::require_no_shadow(&properties)?;
+    crate::topic_unoffered::warn_of_shadow(call, &properties);
     Ok(properties)
 }
 
@@ -85,7 +85,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         return Err(Refusal::new(409, format!("This topic already exists: {topic} is partitioned")));
     }
     check_limits(context, &topic, 1)?;
-    let op = TopicOp::Create { properties: properties(call.value())? };
+    let op = TopicOp::Create { properties: properties(&call, call.value())? };
     Step::command(command(topic.clone(), op), move |_, _| {
         Step::reply_when(move |broker| broker.core().directory.has_topic(&topic), no_content())
     })
@@ -121,14 +121,15 @@ pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize
 fn partitions_of(call: &Call) -> Result<PartitionedRecord, Refusal> {
     let body = call.value();
     let (count, properties) = match &body {
-        Value::Object(map) => {
-            (map.get("partitions").and_then(whole), properties(map.get("properties").cloned().unwrap_or_default())?)
-        }
+        Value::Object(map) => (
+            map.get("partitions").and_then(whole),
+            properties(call, map.get("properties").cloned().unwrap_or_default())?,
+        ),
         other => (whole(other), BTreeMap::new()),
     };
     let count = count.ok_or_else(|| Refusal::bad_value("the body must be the number of partitions"))?;
     match u32::try_from(count) {
-        Ok(partitions @ 1..=PARTITIONS_MAX) => Ok(PartitionedRecord { partitions, properties }),
+        Ok(partitions @ 1..=PARTITIONS_MAX) => Ok(PartitionedRecord { partitions, created_ms: None, properties }),
         Ok(_) | Err(_) => Err(Refusal::new(
             406,
             format!("Number of partitions should be more than 0 and at most {PARTITIONS_MAX}, not {count}"),
@@ -148,7 +149,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
-    let record = partitions_of(&call)?;
+    let record = PartitionedRecord { created_ms: Some(context.now.wall_ms), ..partitions_of(&call)? };
     crate::settings::check_partitions(context, record.partitions)?;
     check_limits(context, &topic, record.partitions as usize)?;
     let key = keys::partitioned_key(&topic);

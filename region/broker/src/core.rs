@@ -193,7 +193,7 @@ impl Core {
         authorization: Authorization,
     ) -> Self {
         if options.shared {
-            defaults.persistence = defaults.persistence_shared;
+            defaults.persistence = defaults.persistence_shared.clone();
         }
         let (cluster, bookies) = if options.shared {
             (Ownership::Shared(View::new(options.node, options.incarnation)), Vec::new())

@@ -239,7 +239,7 @@ impl Health {
             unsubscribed: KEPT,
             cache_bytes_max: 0,
             local_bookie: Some(node),
-            ..ManagedOptions::new(core.options.region, replication_of(core.directory.defaults().persistence, core))
+            ..ManagedOptions::new(core.options.region, replication_of(&core.directory.defaults().persistence, core))
         };
         let (slot, key, mode) = (env.topics.new_slot(), keys::health_log_key(node), OpenMode::CreateIfAbsent);
         let mut log = ManagedLedger::open(slot, key, mode, options, core.bookies.clone(), env.now, &mut self.fx);

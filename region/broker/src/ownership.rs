@@ -138,7 +138,8 @@ impl Core {
             return Ok(());
         }
         let policies = self.directory.namespace(topic.namespace());
-        let wanted = policies.and_then(|policies| policies.persistence).map_or(0, |copies| copies.bookkeeper_ensemble);
+        let wanted =
+            policies.and_then(|policies| policies.persistence.as_ref()).map_or(0, |copies| copies.bookkeeper_ensemble);
         let nodes = view.nodes().count();
         if usize::try_from(wanted).is_ok_and(|wanted| wanted <= nodes) {
             return Ok(());

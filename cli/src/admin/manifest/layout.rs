@@ -1,7 +1,7 @@
 //! What a file may hold. A policy is named by the last word of its path in the admin API, and has the API's keys.
 
 use super::shape::Absence::{Blank, Fault, Means, Stays};
-use super::shape::Shape::{Checked, Derived, Flag, List, Named, Number, Record, Set, Text, Word};
+use super::shape::Shape::{Any, Checked, Derived, Flag, Fraction, List, Named, Number, Record, Set, Text, Word};
 use super::shape::{Key, Shape, Verdict};
 use super::stored::tenant_keys;
 use crate::admin::field::Kind;
@@ -28,10 +28,12 @@ macro_rules! record {
 const INT: i64 = i32::MAX as i64;
 const COUNT: Shape = Number(Kind::Number, 0, INT);
 const SECONDS: Shape = Number(Kind::Seconds, 0, INT);
-const MILLIS: Shape = Number(Kind::Millis, 0, i64::MAX);
-const MESSAGES: Shape = Number(Kind::Number, -1, INT);
-const BYTES: Shape = Number(Kind::Bytes, -1, i64::MAX);
-const TIME: Shape = Number(Kind::Seconds, -1, INT);
+// The server stores any negative number in these, and treats it like -1.
+const MILLIS: Shape = Number(Kind::Millis, i64::MIN, i64::MAX);
+const MESSAGES: Shape = Number(Kind::Number, -INT - 1, INT);
+const BYTES: Shape = Number(Kind::Bytes, i64::MIN, i64::MAX);
+const TIME: Shape = Number(Kind::Seconds, -INT - 1, INT);
+const FREE_FORM: Shape = Named(|_| Ok(()), &Any);
 const NAME: Shape = Checked(|name| some(name.as_str().unwrap_or_default()), &Text);
 pub(super) const NAMES: Shape = Set(&NAME);
 const PROPERTIES: Shape = Named(|_| Ok(()), &Text);
@@ -43,10 +45,10 @@ pub(super) const FILE: Shape = record! {
     "tenants" Named(|name| told(TenantName::parse(name)), &Derived(tenant_keys, keys! { "namespaces" NAMESPACES; }));
 };
 pub(super) const GROUP: Shape = record! {
-    "publishRateInMsgs" MESSAGES => Means("-1");
-    "publishRateInBytes" BYTES => Means("-1");
-    "dispatchRateInMsgs" MESSAGES => Means("-1");
-    "dispatchRateInBytes" BYTES => Means("-1");
+    "publishRateInMsgs" Number(Kind::Number, -1, INT) => Means("-1");
+    "publishRateInBytes" Number(Kind::Bytes, -1, i64::MAX) => Means("-1");
+    "dispatchRateInMsgs" Number(Kind::Number, -1, INT) => Means("-1");
+    "dispatchRateInBytes" Number(Kind::Bytes, -1, i64::MAX) => Means("-1");
 };
 pub(super) const TENANT: Shape = Derived(tenant_keys, &[]);
 const NAMESPACES: Shape = Named(|name| told(NamespaceName::new("tenant", name)), &NAMESPACE);
@@ -105,6 +107,7 @@ const OF_BOTH: &[Key] = keys! {
     "subscriptionExpirationTime" Number(Kind::Minutes, 0, INT);
     "persistence" Checked(|value| told(typed::<Persistence>(value)?.check()), &record! {
         "bookkeeperEnsemble" COUNT => Fault; "bookkeeperWriteQuorum" COUNT => Fault; "bookkeeperAckQuorum" COUNT => Fault;
+        "managedLedgerMaxMarkDeleteRate" Fraction => Blank("0.0"); "managedLedgerStorageClassName" Text;
     });
     "publishRate" PUBLISH;
     "dispatchRate" DISPATCH;
@@ -122,9 +125,11 @@ const OF_BOTH: &[Key] = keys! {
     "compactionThreshold" Number(Kind::Bytes, 0, i64::MAX);
     "deduplicationSnapshotInterval" SECONDS;
     "schemaCompatibilityStrategy" Word(STRATEGIES) => Blank("\"UNDEFINED\"");
-    "entryFilters" record! { "entryFilterNames" NAME => Fault; };
+    "entryFilters" record! { "entryFilterNames" Text => Fault; };
     "replicateSubscriptionState" Flag;
     "resourceGroup" NAME;
+    "offloadPolicies" FREE_FORM;
+    "dispatcherPauseOnAckStatePersistent" Flag;
 };
 const OF_NAMESPACE: &[Key] = keys! {
     "allowedClusters" NAMES;
@@ -149,6 +154,14 @@ const OF_NAMESPACE: &[Key] = keys! {
     "isAllowAutoUpdateSchema" Flag => Blank("true");
     "antiAffinity" NAME => Blank("\"\"");
     "bookieAffinity" record! { "bookkeeperAffinityGroupPrimary" Text; "bookkeeperAffinityGroupSecondary" Text; };
+    "offloadThreshold" BYTES => Blank("-1");
+    "offloadThresholdInSeconds" Number(Kind::Seconds, i64::MIN, i64::MAX) => Blank("-1");
+    "offloadDeletionLagMs" MILLIS;
+    "migration" Flag => Blank("false");
+    "allowedTopicPropertyKeysForMetrics" Set(&Text);
+    "scalableTopicAutoScalePolicy" FREE_FORM;
+    "latencyStatsSampleRate" Named(|_| Ok(()), &MESSAGES);
+    "allowAutoUpdateSchemaWithReplicator" Flag;
 };
 const OF_TOPIC: &[Key] = keys! {
     "deduplicationEnabled" Flag;

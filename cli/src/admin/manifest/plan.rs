@@ -238,7 +238,11 @@ impl Plan {
                 vec![Request::new("POST", at(&format!("resourcegroup/{}", encode(&scalar(group)))), None)]
             }
             ("bookieAffinity", ..) => setting("POST", at("persistence/bookieAffinity"), &to),
-            ("compactionThreshold", None, _)
+            (
+                "compactionThreshold" | "offloadThreshold" | "offloadThresholdInSeconds" | "offloadDeletionLagMs",
+                None,
+                _,
+            )
             | ("schemaCompatibilityStrategy" | "schemaAutoUpdateCompatibilityStrategy", ..) => {
                 setting("PUT", at(key.name), &to)
             }
@@ -305,10 +309,15 @@ impl Plan {
     }
 }
 
-/// A server shows a limit of 0 as −1: both are none.
+/// A server shows a limit of 0 or less as −1: all mean none.
 fn quota(given: &Value) -> Value {
     let mut quota = QUOTA.written(given);
-    for limit in quota.as_object_mut().into_iter().flat_map(|keys| keys.values_mut()).filter(|limit| **limit == 0) {
+    for limit in quota
+        .as_object_mut()
+        .into_iter()
+        .flat_map(|keys| keys.values_mut())
+        .filter(|limit| limit.as_i64().is_some_and(|limit| limit <= 0))
+    {
         *limit = json!(-1);
     }
     quota

@@ -5,6 +5,7 @@ use crate::admin::api::entries;
 use crate::admin::field::{self, Kind};
 use crate::admin::help::meant;
 use crate::admin::yaml;
+use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value, json};
 use serde_saphyr::Spanned;
@@ -20,6 +21,10 @@ pub(super) enum Shape {
     Word(&'static str),
     /// From, to. A number alone is in the API's unit; `3d` and `10G` are converted to it.
     Number(Kind, i64, i64),
+    /// A number that may have a fraction.
+    Fraction,
+    /// Any JSON value: the server stores it as it was sent.
+    Any,
     List(&'static Shape),
     /// A list in which order and repetition mean nothing.
     Set(&'static Shape),
@@ -79,7 +84,7 @@ impl Shape {
             |inner: &Self| value.as_array().into_iter().flatten().map(|item| inner.written(item)).collect::<Vec<_>>();
         match self {
             _ if value.is_null() => Value::Null,
-            Self::Text | Self::Flag | Self::Word(_) | Self::Number(..) => value.clone(),
+            Self::Text | Self::Flag | Self::Word(_) | Self::Number(..) | Self::Fraction | Self::Any => value.clone(),
             Self::Checked(_, inner) => inner.written(value),
             Self::List(inner) => items(inner).into(),
             Self::Set(inner) => {
@@ -114,6 +119,10 @@ impl Shape {
                 let number = text.parse::<i64>().map(Value::from).or_else(|_| field::read(kind, text, 0))?;
                 let is_within = number.as_i64().is_some_and(|number| (least..=most).contains(&number));
                 if is_within { Ok(number) } else { Err(format!("it must be from {least} to {most}")) }
+            }
+            Self::Fraction => {
+                let number = text.parse().ok().and_then(serde_json::Number::from_f64);
+                number.map(Value::Number).ok_or_else(|| "it must be a number".to_owned())
             }
             _ => Ok(json!(text)),
         }
@@ -184,7 +193,10 @@ impl<'de> Visitor<'de> for Reader<'_> {
 
     fn visit_some<D: Deserializer<'de>>(self, from: D) -> Result<Value, D::Error> {
         match self.shape {
-            Shape::Text | Shape::Flag | Shape::Word(_) | Shape::Number(..) => from.deserialize_string(self),
+            Shape::Text | Shape::Flag | Shape::Word(_) | Shape::Number(..) | Shape::Fraction => {
+                from.deserialize_string(self)
+            }
+            Shape::Any => Value::deserialize(from),
             Shape::List(shape) | Shape::Set(shape) => from.deserialize_seq(Self { shape, ..self }),
             Shape::Named(..) | Shape::Record(_) | Shape::Derived(..) => from.deserialize_map(self),
             Shape::Checked(rule, shape) => {

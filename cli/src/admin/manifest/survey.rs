@@ -15,7 +15,9 @@ use std::collections::BTreeMap;
 
 /// Policies that the record of a namespace has under another name.
 pub(super) const IN_NAMESPACE: &[(&str, &str)] = &[
+    ("allowAutoUpdateSchemaWithReplicator", "is_allow_auto_update_schema_with_replicator"),
     ("allowedClusters", "allowed_clusters"),
+    ("allowedTopicPropertyKeysForMetrics", "allowed_topic_property_keys_for_metrics"),
     ("autoSubscriptionCreation", "autoSubscriptionCreationOverride"),
     ("autoTopicCreation", "autoTopicCreationOverride"),
     ("backlogQuota", "backlog_quota_map"),
@@ -24,9 +26,11 @@ pub(super) const IN_NAMESPACE: &[(&str, &str)] = &[
     ("deduplicationSnapshotInterval", "deduplicationSnapshotIntervalSeconds"),
     ("delayedDelivery", "delayed_delivery_policies"),
     ("dispatchRate", "topicDispatchRate"),
+    ("dispatcherPauseOnAckStatePersistent", "dispatcherPauseOnAckStatePersistentEnabled"),
     ("encryptionRequired", "encryption_required"),
     ("inactiveTopicPolicies", "inactive_topic_policies"),
     ("isAllowAutoUpdateSchema", "is_allow_auto_update_schema"),
+    ("latencyStatsSampleRate", "latency_stats_sample_rate"),
     ("maxConsumersPerSubscription", "max_consumers_per_subscription"),
     ("maxConsumersPerTopic", "max_consumers_per_topic"),
     ("maxProducersPerTopic", "max_producers_per_topic"),
@@ -35,6 +39,11 @@ pub(super) const IN_NAMESPACE: &[(&str, &str)] = &[
     ("maxUnackedMessagesPerConsumer", "max_unacked_messages_per_consumer"),
     ("maxUnackedMessagesPerSubscription", "max_unacked_messages_per_subscription"),
     ("messageTTL", "message_ttl_in_seconds"),
+    ("migration", "migrated"),
+    ("offloadDeletionLagMs", "offload_deletion_lag_ms"),
+    ("offloadPolicies", "offload_policies"),
+    ("offloadThreshold", "offload_threshold"),
+    ("offloadThresholdInSeconds", "offload_threshold_in_seconds"),
     ("publishRate", "publishMaxMessageRate"),
     ("replicateSubscriptionState", "replicate_subscription_state"),
     ("replication", "replication_clusters"),
@@ -56,6 +65,7 @@ const IN_TOPIC: &[(&str, &str)] = &[
     ("autoSubscriptionCreation", "autoSubscriptionCreationOverride"),
     ("backlogQuota", "backLogQuotaMap"),
     ("deduplicationSnapshotInterval", "deduplicationSnapshotIntervalSeconds"),
+    ("dispatcherPauseOnAckStatePersistent", "dispatcherPauseOnAckStatePersistentEnabled"),
     ("maxConsumers", "maxConsumerPerTopic"),
     ("maxProducers", "maxProducerPerTopic"),
     ("messageTTL", "messageTTLInSeconds"),
@@ -132,7 +142,11 @@ async fn namespace(api: &Api, name: &str, scope: &Value) -> Found {
     policies["antiAffinity"] = json!((!group.is_null()).then(|| scalar(&group)));
     policies["bookieAffinity"] = api.find(&format!("{path}/persistence/bookieAffinity")).await?;
     let grants = &record["auth_policies"];
-    let of_topic = |(topic, roles): (&String, &Value)| Some((key_of(&TopicName::parse(topic).ok()?), roles.clone()));
+    let of_topic = |(topic, roles): (&String, &Value)| {
+        // A grant on another namespace's topic has no effect, and must not become one on a topic of this namespace.
+        let topic = TopicName::parse(topic).ok().filter(|topic| topic.namespace().to_string() == name)?;
+        Some((key_of(&topic), roles.clone()))
+    };
     let topics = topics(api, &part, scope).await?;
     let read = async |key: &str| topic(api, &full_name(name, key), topics[key]).await;
     let topics = each(topics.keys().cloned().collect(), read).await?;

@@ -1,7 +1,7 @@
 //! Rows of what the node that is asked tells of itself, and of what the tools for finding faults ask.
 
 use crate::routes::Route;
-use crate::{broker_stats, busiest, insight};
+use crate::{broker_stats, busiest, insight, no_effect};
 
 pub(super) const BROKER_STATS: &[Route] = rows! { "admin/v2/broker-stats";
     Get "/metrics" (Broker ReadBroker) broker_stats::metrics;
@@ -20,4 +20,5 @@ pub(super) const INSIGHT: &[Route] = rows! { "admin/v2/meridian";
     Get "/consumers/:domain/:tenant/:namespace/:topic/:subscription" (Topic ReadTopicPermissions) insight::consumers;
     Get "/message/:domain/:tenant/:namespace/:topic/:ledger/:entry" (Topic ReadMessages) insight::message;
     Get "/ledger/:ledger" (Broker ReadBroker) insight::ledger;
+    Get "/policies-without-effect" (Broker ReadBroker) no_effect::list;
 };

@@ -43,6 +43,8 @@ pub(crate) struct Bed {
     pub storage: Storage,
     /// What the audit log was told.
     pub audited: Vec<AuditEvent>,
+    /// Lines for the server log.
+    pub logged: Vec<String>,
     held: Vec<MetaEvent>,
     /// How the next requests come.
     pub scheme: Scheme,
@@ -67,6 +69,10 @@ pub(crate) struct Answered {
 impl Answered {
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap()
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<&str> {
+        self.headers.iter().filter(|(name, _)| name == "Warning").map(|(_, value)| value.as_str()).collect()
     }
 
     pub(crate) fn reason(&self) -> String {
@@ -200,6 +206,7 @@ impl Bed {
             out: Vec::new(),
             storage: Storage::new(1),
             audited: Vec::new(),
+            logged: Vec::new(),
             held: Vec::new(),
             scheme: Scheme::Http,
             http_ids: 0,
@@ -425,6 +432,7 @@ impl Bed {
             AdminEffect::Broker { id, command } => self.broker.handle(self.now, BrokerInput::Admin { id, command }),
             AdminEffect::Ask { .. } | AdminEffect::Answer { .. } => self.out.push(effect),
             AdminEffect::Audit(event) => self.audited.push(*event),
+            AdminEffect::Warn { text } => self.logged.push(text),
             AdminEffect::Meta { id, request } => {
                 assert_eq!(id.owner, OWNER);
                 let fault = if request.is_write() { self.meta_faults.pop_front() } else { None };

@@ -86,7 +86,7 @@ fn sample(path: &str, shape: Shape) -> Value {
 fn every_policy_is_unset_set_read_and_removed() {
     let mut bed = Bed::furnished();
     bed.ok(Put, "/admin/v2/resourcegroups/text", "{}");
-    for policy in TABLE.iter().filter(|policy| super::policy_input::has_effect(policy.path)) {
+    for policy in TABLE {
         let path = format!("{NS}/{}", policy.path);
         let unset = bed.ok(Get, &path, "");
         let value = sample(policy.path, policy.shape);
@@ -140,7 +140,6 @@ fn the_texts_that_clients_compare_are_literal() {
     }
     for (method, policy, body, text) in [
         (Post, "subscriptionExpirationTime", "-1", "Invalid value for subscription expiration time"),
-        (Put, "offloadThresholdInSeconds", "-2", "Invalid value for offloadThresholdInSecond"),
         (Post, "maxTopicsPerNamespace", "-1", "maxTopicsPerNamespace must be 0 or more"),
     ] {
         assert_eq!(bed.refused(method, &format!("{NS}/{policy}"), body), (412, text.to_owned()));

@@ -11,21 +11,33 @@ const NS: &str = "/admin/v2/namespaces/acme/orders";
 const TP: &str = "/admin/v2/persistent/acme/orders/t";
 const NEW: &str = "/admin/v2/namespaces/acme/new";
 
-/// Path, a value that asks for something, and one that means "off".
-const WITHOUT_EFFECT: [(&str, &str, &str); 8] = [
-    ("offloadThreshold", "5", "-1"),
-    ("offloadThresholdInSeconds", "5", "-1"),
+/// Path, a value that has no effect, and one that means "off".
+const WITHOUT_EFFECT: [(&str, &str, &str); 13] = [
+    ("offloadThreshold", "5", "-7"),
+    ("offloadThresholdInSeconds", "0", "-1"),
     ("offloadDeletionLagMs", "5", "-1"),
-    ("offloadPolicies", r#"{"managedLedgerOffloadDriver":"s3"}"#, r#"{"managedLedgerOffloadMaxThreads":2}"#),
+    ("offloadPolicies", r#"{"managedLedgerOffloadDriver":"s3","managedLedgerExtraConfigurations":{"a":"1"}}"#, "{}"),
     ("scalableTopicAutoScalePolicy", r#"{"maxSegments":8}"#, r#"{"enabled":false}"#),
     ("migration", "true", "false"),
     ("dispatcherPauseOnAckStatePersistent", "true", "false"),
     ("allowedTopicPropertyKeysForMetrics", r#"["team"]"#, "[]"),
+    ("latencyStatsSampleRate", r#"{"a":1}"#, "{}"),
+    ("allowAutoUpdateSchemaWithReplicator", "false", "true"),
+    ("entryFilters", r#"{"entryFilterNames":"jms, mine"}"#, r#"{"entryFilterNames":"jms"}"#),
+    // The first value is what the OpenMessaging Benchmark's Pulsar driver sets.
+    (
+        "persistence",
+        r#"{"bookkeeperEnsemble":3,"bookkeeperWriteQuorum":3,"bookkeeperAckQuorum":2,"managedLedgerMaxMarkDeleteRate":1.0}"#,
+        r#"{"bookkeeperEnsemble":3,"bookkeeperWriteQuorum":3,"bookkeeperAckQuorum":2,"managedLedgerMaxMarkDeleteRate":-1.0}"#,
+    ),
+    (
+        "persistence",
+        r#"{"bookkeeperEnsemble":1,"bookkeeperWriteQuorum":1,"bookkeeperAckQuorum":1,"managedLedgerMaxMarkDeleteRate":0.0,
+            "managedLedgerStorageClassName":"s3"}"#,
+        r#"{"bookkeeperEnsemble":1,"bookkeeperWriteQuorum":1,"bookkeeperAckQuorum":1,"managedLedgerMaxMarkDeleteRate":0.0,
+            "managedLedgerStorageClassName":"bookkeeper"}"#,
+    ),
 ];
-
-pub(super) fn has_effect(path: &str) -> bool {
-    WITHOUT_EFFECT.iter().all(|(own, ..)| *own != path)
-}
 
 /// The requests that set a policy: on a namespace, on a new one, and on a topic where topics have it.
 fn doors(path: &str, body: &str) -> Vec<(crate::Method, String, String)> {
@@ -54,68 +66,140 @@ fn each_door_refuses_a_bad_value_in_the_same_words() {
     let mut bed = Bed::furnished();
     bed.ok(Put, TP, "");
     for (path, body, status, words) in [
-        ("messageTTL", "-1", 412, "Invalid value for message TTL"),
+        ("offloadPolicies", r#"{"a":[[[[[[[[1]]]]]]]]}"#, 412, "8 levels of nesting"),
         ("messageTTL", "99999999999", 400, "99999999999"),
         ("messageTTL", r#""soon""#, 400, "a whole number"),
-        ("maxProducersPerTopic", "-1", 412, "must be 0 or more"),
         ("retention", "[1,2]", 400, "an object"),
         ("retention", r#"{"retentionTimeInMinutes":"x"}"#, 400, "retentionTimeInMinutes: expected a number"),
         ("retention", r#"{"retentionTimeInMinutes":-5}"#, 400, "time limit must be >= -1"),
-        ("retention", r#"{"retentionTimeInMinutes":5,"retentionSizeInGB":1}"#, 400, "did you mean retentionSizeInMB?"),
-        ("retention", r#"{"days":5}"#, 400, "known are retentionTimeInMinutes"),
         ("retention", r#"{"retentionSizeInMB":0,"retentionsizeinmb":1}"#, 400, "duplicate field"),
-        ("dispatchRate", r#"{"dispatchThrottlingRateInMsg":-7}"#, 412, "must be -1 or more"),
-        ("delayedDelivery", r#"{"tickTime":5,"actve":false}"#, 400, "did you mean active?"),
-        ("delayedDelivery", r#"{"tickTime":-1}"#, 412, "tickTime must be 0 or more"),
-        ("inactiveTopicPolicies", r#"{"deleteWhileInactive":true,"maxInactiveDurationSeconds":-1}"#, 412, "0 or more"),
         ("persistence", r#"{"bookkeeperEnsemble":1000}"#, 400, "Bookkeeper-Ensemble must be <= 32"),
-        ("persistence", r#"{"managedLedgerMaxMarkDeleteRate":1}"#, 412, "has no effect here"),
-        ("persistence", r#"{"managedLedgerStorageClassName":"s3"}"#, 412, "has no effect here"),
         ("schemaCompatibilityStrategy", r#""SOME""#, 400, "FULL_TRANSITIVE"),
         ("schemaAutoUpdateCompatibilityStrategy", r#""Some""#, 400, "FullTransitive"),
-        ("entryFilters", r#"{"entryFilterNames":"mine"}"#, 400, "Entry filter 'mine' not found"),
     ] {
         doors(path, body).into_iter().for_each(|door| assert_refused(&mut bed, door, status, words));
     }
 }
 
 #[test]
-fn what_has_no_effect_is_refused_unless_it_is_off() {
+fn a_policy_without_effect_is_stored_and_read_back_with_a_warning() {
     let mut bed = Bed::furnished();
     bed.ok(Put, TP, "");
-    let before = bed.get(NS);
-    for (path, on, off) in WITHOUT_EFFECT {
-        doors(path, on).into_iter().for_each(|door| assert_refused(&mut bed, door, 412, "has no effect here"));
-        for (method, path, body) in doors(path, off) {
-            bed.ok(method, &path, &body);
-            assert_eq!((bed.get(NS), bed.get(&format!("{TP}/policies"))), (before.clone(), json!({})));
-            bed.ok(Get, &path, "");
-            bed.ok(Delete, &path, "");
+    for (policy, on, off) in WITHOUT_EFFECT {
+        for (body, count) in [(on, 1), (off, 0)] {
+            for (method, path, sent) in doors(policy, body) {
+                let set = bed.ok(method, &path, &sent);
+                assert_eq!(set.warnings().len(), count, "{path} {sent}: {:?}", set.warnings());
+                assert!(set.warnings().iter().all(|text| text.starts_with("299 - \"") && text.contains("no effect")));
+                let read = bed.ok(Get, &if path == NEW { format!("{NEW}/{policy}") } else { path.clone() }, "");
+                assert_eq!((read.json(), read.warnings()), (body.parse().unwrap(), set.warnings()), "{path}");
+                bed.ok(Delete, &path, "");
+            }
         }
     }
-    let path = format!("{NS}/isAllowAutoUpdateSchema?allowAutoUpdateSchemaWithReplicator");
-    assert_eq!(bed.refused(Post, &format!("{path}=false"), "false").0, 412);
-    bed.ok(Post, &format!("{path}=true"), "false");
+    assert_eq!(bed.logged.len(), WITHOUT_EFFECT.len(), "each is logged once: {:#?}", bed.logged);
+    let set = bed.ok(Post, &format!("{NS}/isAllowAutoUpdateSchema?allowAutoUpdateSchemaWithReplicator=false"), "false");
+    let read = bed.get(NS);
+    let flags = json!([read["is_allow_auto_update_schema"], read["is_allow_auto_update_schema_with_replicator"]]);
+    assert_eq!((flags, set.warnings().len()), (json!([false, false]), 1));
 }
 
 #[test]
-fn a_namespace_is_not_created_with_less_than_was_asked_for() {
+fn the_region_lists_its_policies_without_effect_over_several_steps() {
+    const LIST: &str = "/admin/v2/meridian/policies-without-effect";
     let mut bed = Bed::furnished();
+    assert_eq!(bed.get(LIST), json!([]));
+    bed.ok(Post, "/admin/v2/namespaces/globex/events/dispatcherPauseOnAckStatePersistent", "");
+    bed.ok(Put, &format!("{NS}/offloadThreshold"), "0");
+    for number in 0..600 {
+        let topic = base::TopicName::parse(&format!("acme/orders/t{number:03}")).unwrap();
+        let record = r#"{"policies":{"dispatcherPauseOnAckStatePersistent":true}}"#;
+        bed.put(tenancy::keys::topic_policies_key(&topic), record.into());
+    }
+    let id = bed.start(Get, LIST, "");
+    assert_eq!(bed.answer_to(id), None);
+    bed.pass(std::time::Duration::ZERO);
+    let list = bed.answer_to(id).unwrap().json();
+    let row = |row: &Value| json!([row["policy"], row["count"], row["examples"].as_array().unwrap().last()]);
+    assert_eq!(row(&list[0]), json!(["dispatcherPauseOnAckStatePersistent", 601, "persistent://acme/orders/t004"]));
+    assert_eq!(row(&list[1]), json!(["offloadThreshold", 1, "acme/orders"]));
+}
+
+fn assert_warned(bed: &mut Bed, (method, path, body): (crate::Method, String, String), words: &str) {
+    let answer = bed.ok(method, &path, &body);
+    assert!(matches!(answer.warnings()[..], [text] if text.contains(words)), "{path} {body}: {:?}", answer.warnings());
+    if path == NEW {
+        bed.ok(Delete, NEW, "");
+    }
+}
+
+#[test]
+fn misspelt_fields_and_numbers_below_minus_one_are_accepted_with_a_warning() {
+    let mut bed = Bed::furnished();
+    bed.ok(Put, TP, "");
+    for (path, body, words) in [
+        ("retention", r#"{"days":5}"#, "'days' is ignored; known are retentionTimeInMinutes"),
+        ("delayedDelivery", r#"{"tickTime":5,"actve":false}"#, "did you mean active?"),
+        ("delayedDelivery", r#"{"tickTime":-2}"#, "tickTime of delayedDelivery is -2"),
+        ("inactiveTopicPolicies", r#"{"deleteWhileInactive":true,"maxInactiveDurationSeconds":-5}"#, "like -1"),
+        ("dispatchRate", r#"{"dispatchThrottlingRateInMsg":-7}"#, "like -1"),
+    ] {
+        doors(path, body).into_iter().for_each(|door| assert_warned(&mut bed, door, words));
+    }
+    assert_eq!(bed.get(&format!("{NS}/dispatchRate"))["dispatchThrottlingRateInMsg"], -7);
+    let tenant = r#"{"allowedClusters":["east"],"publishRate":{"publishThrottlingRateInMsg":-2}}"#;
+    for (method, path, body, words) in [
+        (Post, "/admin/v2/tenants/acme".to_owned(), tenant, "like -1"),
+        (Post, format!("{TP}/s/dispatchRate"), r#"{"dispatchThrottlingRateInByte":-2}"#, "like -1"),
+        (Post, format!("{NS}/backlogQuota"), r#"{"limitTime":9}"#, "message_age"),
+        (Put, format!("{TP}2"), r#"{"PULSAR.SHADOW_SOURCE":"t"}"#, "no shadow topics"),
+        (Put, format!("{TP}/properties"), r#"{"PULSAR.SHADOW_SOURCE":"u"}"#, "no shadow topics"),
+        (Get, format!("{NS}/topics?mode=some"), "", "mode is ignored"),
+        (Get, "/admin/v2/persistent/acme/orders?bundle=some".to_owned(), "", "bundle is ignored"),
+    ] {
+        assert_warned(&mut bed, (method, path, body.to_owned()), words);
+    }
+    // The ignored field is the cause of this refusal.
+    let refused = bed.ask(Post, &format!("{NS}/retention"), r#"{"retentionTimeInMinutes":5,"retentionSizeInGB":1}"#);
+    assert!(refused.status == 400 && refused.warnings()[0].contains("did you mean retentionSizeInMB?"), "{refused:?}");
+}
+
+#[test]
+fn warnings_are_few_and_hold_only_printable_text() {
+    let mut bed = Bed::furnished();
+    let path = format!("{NS}/publishRate");
+    let answer = bed.ok(Post, &path, r#"{"a\"\r\nX: \\é":1}"#);
+    let start = r#"299 - "unknown field 'a\"\\r\\nX: \\\\u{e9}' is ignored; known are "#;
+    assert!(answer.warnings()[0].starts_with(start), "{:?}", answer.warnings());
+    let many: Value = (0..1000).map(|number| (format!("field{number}"), json!(1))).collect();
+    assert_eq!(bed.ok(Post, &path, &many.to_string()).warnings().len(), 16);
+    assert!(matches!(&bed.logged[..], [line] if line.contains(&path) && !line.contains('\n')), "{:?}", bed.logged);
+}
+
+#[test]
+fn a_namespace_is_created_with_a_warning_for_each_part_that_is_ignored() {
+    let mut bed = Bed::furnished();
+    for (body, words) in [
+        (r#"{"bundles":null,"retention":{}}"#, "did you mean retention_policies?"),
+        (r#"{"bundles":null,"messageTtlInSeconds":5}"#, "did you mean message_ttl_in_seconds?"),
+        (r#"{"max_producers_per_topic":-1}"#, "max_producers_per_topic is ignored"),
+        (r#"{"deleted":true}"#, "no effect"),
+        (r#"{"topicDispatchRate":{"mars":{}}}"#, "no such cluster"),
+        (r#"{"backlog_quota_map":{"message_age":{"limitTime":-9}}}"#, "like -1"),
+        (r#"{"backlog_quota_map":{"destination_storage":{"limitTime":9}}}"#, "message_age"),
+        (r#"{"auth_policies":{"destination_auth":{"globex/events/t":{"a":["consume"]}}}}"#, "no effect in acme/new"),
+    ] {
+        assert_warned(&mut bed, (Put, NEW.to_owned(), body.to_owned()), words);
+    }
     for (body, status, words) in [
-        (r#"{"bundles":null,"retention":{}}"#, 400, "did you mean retention_policies?"),
-        (r#"{"bundles":null,"messageTtlInSeconds":5}"#, 400, "did you mean message_ttl_in_seconds?"),
         (r#"{"bundles":{"numBundles":1025}}"#, 400, "give 1 to 1024"),
         (r#"{"bundles":"#, 400, "no JSON"),
-        (r#"{"deleted":true}"#, 412, "no effect"),
-        (r#"{"latency_stats_sample_rate":{"a":1}}"#, 412, "no effect"),
         (r#"{"allowed_clusters":["mars"]}"#, 403, "Invalid cluster id"),
-        (r#"{"topicDispatchRate":{"mars":{}}}"#, 403, "Invalid cluster id"),
-        (r#"{"backlog_quota_map":{"message_age":{"limitTime":-9}}}"#, 412, "-1 or more"),
-        (r#"{"backlog_quota_map":{"destination_storage":{"limitTime":9}}}"#, 412, "message_age"),
-        (r#"{"auth_policies":{"destination_auth":{"globex/events/t":{"a":["consume"]}}}}"#, 412, "no topic of"),
     ] {
         assert_refused(&mut bed, (Put, NEW.to_owned(), body.to_owned()), status, words);
     }
+    assert_refused(&mut bed, (Post, format!("{NS}/messageTTL"), "-1".to_owned()), 412, "Invalid value for message TTL");
+    assert_refused(&mut bed, (Post, format!("{NS}/maxProducersPerTopic"), "-1".to_owned()), 412, "must be 0 or more");
 }
 
 #[test]
@@ -131,6 +215,7 @@ fn the_go_client_creates_a_namespace_with_many_bundles() {
     let (mut made, mut plain) = (bed.get(NEW), bed.get("/admin/v2/namespaces/globex/events"));
     assert_eq!(made["bundles"].take()["numBundles"], 1024);
     plain["bundles"].take();
+    plain["offload_threshold"] = json!(0);
     assert_eq!(made, plain);
 }
 

@@ -63,7 +63,6 @@ fn a_quota_that_is_none_changes_nothing_and_one_below_the_use_deletes_nothing() 
         (r#","publishBurstSeconds":61"#, 412, "from 0 to 60"),
         (r#","lookupRate":-2"#, 400, "-2"),
         (r#","adminRate":99999999999"#, 400, "99999999999"),
-        (r#","producerPublishRate":{"publishThrottlingRateInMsg":-7}"#, 412, "producerPublishRate"),
     ] {
         let (status, reason) = bed.refused(Post, ACME, &record(more));
         assert!(status == expected && reason.contains(part), "{more}: {status} {reason}");

@@ -59,3 +59,23 @@ fn a_node_tells_of_a_topic_until_that_ends() {
         assert!(!bed.ok(Get, path, "").body.contains("acme"), "{path}");
     }
 }
+
+#[test]
+fn a_cursor_has_its_ledger_switch_time_also_after_its_topic_is_loaded_again() {
+    let mut bed = bed();
+    bed.ok(Put, &format!("{TP}/unload"), "");
+    let time = bed.get(&format!("{TP}/internalStats"))["cursors"]["s"]["lastLedgerSwitchTimestamp"].take();
+    assert_eq!(time, broker::stats::iso_time(bed.now.wall_ms));
+}
+
+#[test]
+fn a_partitioned_topic_has_its_creation_time_before_and_after_its_first_use() {
+    let mut bed = Bed::furnished();
+    let (created_ms, stats) = (bed.now.wall_ms, format!("{TP}/partitioned-stats"));
+    bed.ok(Put, &format!("{TP}/partitions"), "2");
+    assert_eq!(bed.get(&stats)["topicCreationTimeStamp"], created_ms);
+    bed.pass(std::time::Duration::from_secs(1));
+    bed.ok(crate::Method::Post, &format!("{TP}/partitions"), "3");
+    bed.ok(Put, &format!("{TP}/subscription/s"), "");
+    assert_eq!(bed.get(&stats)["topicCreationTimeStamp"], created_ms);
+}

@@ -27,7 +27,6 @@ fn long_listings_come_in_portions_sorted_and_to_all_who_ask_at_once() {
     for id in asked {
         assert_eq!(bed.answer_to(id).unwrap().json(), json!(names));
     }
-    assert_eq!(bed.refused(Get, &format!("{ORDERS}?bundle=x"), "").0, 412);
 }
 
 #[test]
@@ -68,8 +67,7 @@ fn offloading_and_shadows_are_refused_and_read_as_unset() {
     let mut bed = Bed::furnished();
     assert_eq!(bed.refused(Get, &format!("{ORDERS}/t/offload"), "").0, 404);
     bed.ok(Put, &format!("{ORDERS}/t"), "");
-    let source = r#"{"PULSAR.SHADOW_SOURCE":"persistent://acme/orders/t"}"#;
-    for (rest, body) in [("t/offload", ""), ("t/shadowTopics", r#"["u"]"#), ("u", source), ("t/properties", source)] {
+    for (rest, body) in [("t/offload", ""), ("t/shadowTopics", r#"["u"]"#)] {
         let (status, reason) = bed.refused(Put, &format!("{ORDERS}/{rest}"), body);
         assert!(status == 412 && reason.contains("Meridian has no"), "{rest}: {status} {reason}");
     }

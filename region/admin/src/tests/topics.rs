@@ -197,13 +197,36 @@ fn all_partitions_are_terminated_by_one_request() {
 }
 
 #[test]
+fn a_peek_creates_a_missing_subscription_where_a_consumer_could() {
+    let mut bed = bed_with_topic();
+    let peek = |bed: &mut Bed, role: &str, name: &str| {
+        bed.become_role(Some(role));
+        let answer = bed.ask(Get, &format!("{TP}/subscription/{name}/position/1"), "");
+        bed.become_role(Some("super"));
+        (answer.status, answer.warnings().len())
+    };
+    // The topic is empty, so there is no message to show.
+    assert_eq!([peek(&mut bed, "consumer", "new"), peek(&mut bed, "consumer", "new")], [(404, 1), (404, 0)]);
+    assert_eq!(peek(&mut bed, "producer", "denied"), (403, 0));
+    bed.ok(Post, &format!("{TP}/maxSubscriptionsPerTopic"), "1");
+    assert_eq!([peek(&mut bed, "consumer", "excess"), peek(&mut bed, "consumer", "new")], [(412, 0), (404, 0)]);
+    bed.ok(Delete, &format!("{TP}/maxSubscriptionsPerTopic"), "");
+    assert_eq!(bed.refused(Get, &format!("{TP}2/subscription/s/position/1"), "").0, 404);
+    assert_eq!(bed.refused(Get, &format!("{TP}2/stats"), "").0, 404);
+    bed.ok(Post, &format!("{TP}/autoSubscriptionCreation"), r#"{"allowAutoSubscriptionCreation":false}"#);
+    assert_eq!(peek(&mut bed, "consumer", "disabled"), (404, 0));
+    assert_eq!(bed.get(&format!("{TP}/subscriptions")), json!(["new"]));
+}
+
+#[test]
 fn every_topic_policy_is_unset_set_read_and_removed() {
     let mut bed = bed_with_topic();
     bed.ok(Put, "/admin/v2/resourcegroups/text", "{}");
-    for own in TABLE.iter().filter(|own| super::policy_input::has_effect(own.policy.path)) {
+    for own in TABLE {
         let path = format!("{TP}/{}", own.policy.path);
         let unset = bed.ok(Get, &path, "");
-        assert_eq!(unset.body, if own.policy.path == "schemaValidationEnforced" { "false" } else { "" }, "{path}");
+        let is_false = matches!(own.policy.path, "schemaValidationEnforced" | "dispatcherPauseOnAckStatePersistent");
+        assert_eq!(unset.body, if is_false { "false" } else { "" }, "{path}");
         let value: Value = match (own.policy.path, own.policy.shape) {
             ("persistence", _) => {
                 json!({"bookkeeperEnsemble": 1, "bookkeeperWriteQuorum": 1, "bookkeeperAckQuorum": 1})
@@ -334,27 +357,6 @@ fn schemas_are_registered_read_and_deleted() {
     bed.ok(Post, "/admin/v2/schemas/acme/orders/kv/schema", pair);
     let data = bed.get("/admin/v2/schemas/acme/orders/kv/schema")["data"].as_str().unwrap().to_owned();
     assert_eq!(data, r#"{"key":{"type":"string"},"value":""}"#);
-}
-
-#[test]
-fn only_filters_that_are_built_in_can_be_named() {
-    let mut bed = bed_with_topic();
-    let namespace = TP.rsplit_once('/').unwrap().0.replace("/persistent/", "/namespaces/");
-    for path in [format!("{namespace}/entryFilters"), format!("{TP}/entryFilters")] {
-        let (status, reason) = bed.refused(Post, &path, r#"{"entryFilterNames":"jms,nope"}"#);
-        assert_eq!((status, reason.as_str()), (400, "Entry filter 'nope' not found; this broker has: jms"), "{path}");
-        for nothing in [r#"{"entryFilterNames":""}"#, r#"{"entryFilterNames":" , "}"#, "{}"] {
-            let (status, reason) = bed.refused(Post, &path, nothing);
-            assert_eq!(
-                (status, reason.starts_with("entryFilterNames can't be empty")),
-                (400, true),
-                "{path} {nothing}"
-            );
-        }
-        bed.ok(Post, &path, r#"{"entryFilterNames":"jms"}"#);
-        assert_eq!(bed.get(&path)["entryFilterNames"], "jms", "{path}");
-        bed.ok(Delete, &path, "");
-    }
 }
 
 #[test]

@@ -64,7 +64,6 @@ pub(crate) fn topic(stats: &TopicStats, wishes: Wishes) -> Value {
 
 pub(super) fn inside(stats: &InternalStats) -> Value {
     let mut shown = json!(stats);
-    stats.cursors.keys().for_each(|name| drop_empty_texts(&mut shown["cursors"][name]));
     drop_empty_texts(&mut shown);
     drop_nulls(&mut shown);
     shown

@@ -110,6 +110,7 @@ fn merge_partitions(from: &RegionName, topic: &TopicName, value: &[u8], core: &C
         return Ok(None);
     }
     let properties = ours.map(|ours| ours.properties.clone()).unwrap_or_default(); // I3
-    let merged = PartitionedRecord { partitions: theirs.partitions, properties };
+    let created_ms = ours.unwrap_or(&theirs).created_ms;
+    let merged = PartitionedRecord { partitions: theirs.partitions, created_ms, properties };
     serde_json::to_vec(&merged).map(Some).map_err(text_of)
 }

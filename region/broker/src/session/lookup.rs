@@ -128,7 +128,7 @@ impl Broker {
         if let Err(refusal) = self.endings.require_open(now.mono, name.namespace()) {
             return self.finish_creation(now, &creation, Err(refusal));
         }
-        let record = PartitionedRecord { partitions, properties: BTreeMap::new() };
+        let record = PartitionedRecord { partitions, created_ms: Some(now.wall_ms), properties: BTreeMap::new() };
         let key = keys::partitioned_key(name);
         let value = serde_json::to_vec(&record).unwrap_or_default().into();
         let namespace = keys::namespace_key(name.namespace());

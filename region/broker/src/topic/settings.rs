@@ -142,7 +142,7 @@ impl TopicSettings {
     /// As many copies as the policies ask for and the region has nodes, whether they are up or down: a ledger that begins while
     /// one is down has its seat vacant.
     pub(crate) fn replication(&self, core: &Core) -> ReplicationConfig {
-        replication_of(self.policies.storage.persistence, core)
+        replication_of(&self.policies.storage.persistence, core)
     }
 }
 
@@ -158,7 +158,7 @@ fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
 }
 
 /// These copies, as far as the region has nodes for them.
-pub(crate) fn replication_of(copies: tenancy::Persistence, core: &Core) -> ReplicationConfig {
+pub(crate) fn replication_of(copies: &tenancy::Persistence, core: &Core) -> ReplicationConfig {
     let nodes = u32::try_from(core.nodes.max(core.bookies.len())).unwrap_or(u32::MAX).max(1);
     let write_quorum = copies.bookkeeper_write_quorum.clamp(1, nodes);
     let ensemble = copies.bookkeeper_ensemble.clamp(write_quorum, nodes);

@@ -161,7 +161,7 @@ impl Topic {
                 .saturating_sub(cursor.backlog_entries(&self.ledger)),
             cursor_ledger: self.ledger.cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
             cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
-            last_ledger_switch_timestamp: written.map(|(created_ms, _)| iso_time(created_ms)).unwrap_or_default(),
+            last_ledger_switch_timestamp: iso_time(written.map_or(self.record.value.created_ms, |(at_ms, _)| at_ms)),
             state: "Open".to_owned(),
             active: true,
             number_of_entries_since_first_not_acked_message: self.ledger.entries_after(cursor.mark_delete()),

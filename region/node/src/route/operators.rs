@@ -19,6 +19,7 @@ impl Node {
         match effect {
             AdminEffect::Reply { id, response } => out.push(Output::Http { id, response }),
             AdminEffect::Audit(event) => out.push(Output::Audit(event)),
+            AdminEffect::Warn { text } => out.push(Output::Alarm { text }),
             AdminEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
             AdminEffect::Broker { id, command } => self.tell(now, BrokerInput::Admin { id, command }),
             AdminEffect::Ask { to, id, content } => {

@@ -139,7 +139,7 @@ fn copies_are_set_in_the_own_file_only_and_must_fit_together() {
     read.broker_conf(&path).unwrap();
     read.set("topics", "ensemble_size", "5", "test").unwrap();
     let (config, ignored) = read.finish().unwrap();
-    let copies = config.topics.persistence_shared;
+    let copies = &config.topics.persistence_shared;
     assert_eq!((copies.bookkeeper_ensemble, copies.bookkeeper_ack_quorum), (5, 2));
     assert_eq!(ignored, ["managedLedgerDefaultAckQuorum"]);
     assert_eq!(config.topics.inactive_topics.max_inactive_duration_seconds, 900);

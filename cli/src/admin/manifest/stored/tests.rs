@@ -19,21 +19,6 @@ const NOT_A_KEY: &[(&str, &[&str])] = &[
     ("beside the policies in a file", &["auth_policies", "bundles", "properties"]),
     ("exported as dispatchRate", &["clusterDispatchRate"]),
     ("by bundle, and a restored namespace has other bundles", &["resourceQuotas"]),
-    (
-        "the server accepts only the value that means off",
-        &[
-            "latency_stats_sample_rate",
-            "offload_threshold",
-            "offload_threshold_in_seconds",
-            "offload_deletion_lag_ms",
-            "offload_policies",
-            "offloadPolicies",
-            "migrated",
-            "dispatcherPauseOnAckStatePersistentEnabled",
-            "dispatcherPauseOnAckStatePersistent",
-            "managedLedgerMaxMarkDeleteRate",
-        ],
-    ),
 ];
 
 /// Key in a file, and in the stored record of a topic.

@@ -17,7 +17,7 @@ fn bed() -> Bed {
         bed.produce(1, CommandProducer { producer_id, topic, ..CommandProducer::default() });
     }
     let parts = base::TopicName::parse("persistent://acme/orders/parts").unwrap();
-    bed.put(keys::partitioned_key(&parts), &PartitionedRecord { partitions: 2, properties: Default::default() });
+    bed.put(keys::partitioned_key(&parts), &PartitionedRecord { partitions: 2, ..Default::default() });
     bed.taken(1);
     bed
 }
@@ -97,7 +97,7 @@ fn a_bad_namespace_and_a_bad_pattern_are_refused_by_name() {
 
 fn divide(bed: &mut Bed, local: &str, partitions: u32) {
     let topic = base::TopicName::parse(&format!("persistent://acme/orders/{local}")).unwrap();
-    bed.put(keys::partitioned_key(&topic), &PartitionedRecord { partitions, properties: Default::default() });
+    bed.put(keys::partitioned_key(&topic), &PartitionedRecord { partitions, ..Default::default() });
 }
 
 #[test]

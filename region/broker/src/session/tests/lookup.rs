@@ -161,7 +161,7 @@ fn a_new_partition_is_served_before_this_node_hears_of_it() {
     let mut bed = bed(partitioned);
     bed.say(1, partitions(TOPIC));
     bed.taken(1);
-    let record = PartitionedRecord { partitions: 10, properties: Default::default() };
+    let record = PartitionedRecord { partitions: 10, ..Default::default() };
     let key = partitioned_key(&TopicName::parse(TOPIC).unwrap());
     let raised = bed.write_unheard(Write::Put { key, value: serde_json::to_vec(&record).unwrap().into() });
     bed.no_meta = true;

@@ -43,7 +43,7 @@ fn record_key(topic: &str) -> String {
 }
 
 fn set_partitions(bed: &mut Bed, topic: &str, partitions: u32) {
-    bed.put(record_key(topic), &PartitionedRecord { partitions, properties: BTreeMap::new() });
+    bed.put(record_key(topic), &PartitionedRecord { partitions, ..Default::default() });
 }
 
 fn stored_partitions(bed: &Bed) -> Option<u32> {
@@ -163,7 +163,7 @@ fn added_partitions_are_pushed_to_open_sessions_after_the_delay() {
     }
     bed.close(2);
     let properties = BTreeMap::from([("owner".to_owned(), "billing".to_owned())]);
-    bed.put(record_key(TOPIC), &PartitionedRecord { partitions: 5, properties });
+    bed.put(record_key(TOPIC), &PartitionedRecord { partitions: 5, created_ms: None, properties });
     bed.pass(SECOND);
     assert_eq!((bed.said(1), bed.said(2)), (vec!["layout 7 of 5".to_owned()], vec![]));
 

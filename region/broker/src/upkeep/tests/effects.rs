@@ -107,11 +107,12 @@ const ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("bundles", "namespace.bundles", include_str!("../../ownership/tests.rs"), "a_division_goes_on_over_a_change_of_policies_and_not_over_a_loss_of_the_bundle"),
 ];
 
-/// The admin API takes these only with values that say what holds anyway.
-const REFUSED: &str = "namespace.offload_threshold namespace.offload_threshold_in_seconds namespace.offload_deletion_lag_ms \
+/// The admin API stores these and warns that they have no effect.
+const NO_EFFECT: &str = "namespace.offload_threshold namespace.offload_threshold_in_seconds namespace.offload_deletion_lag_ms \
     namespace.offload_policies topic.offloadPolicies namespace.migrated namespace.latency_stats_sample_rate \
     namespace.dispatcherPauseOnAckStatePersistentEnabled topic.dispatcherPauseOnAckStatePersistent \
-    namespace.entryFilters topic.entryFilters";
+    namespace.entryFilters topic.entryFilters namespace.allowed_topic_property_keys_for_metrics \
+    namespace.scalableTopicAutoScalePolicy namespace.is_allow_auto_update_schema_with_replicator";
 const NO_POLICIES: &str = "namespace.properties namespace.deleted tenant.fields";
 
 fn store(bed: &mut Bed, place: &str, value: &Value) {
@@ -228,11 +229,11 @@ fn every_accepted_policy_has_a_test_and_a_row_in_the_docs() {
             "docs/policy-effects.md has no row for {name}"
         );
     }
-    let places = shown.map(|(_, places)| places).chain([REFUSED, NO_POLICIES]).flat_map(str::split_whitespace);
+    let places = shown.map(|(_, places)| places).chain([NO_EFFECT, NO_POLICIES]).flat_map(str::split_whitespace);
     let known: Vec<&str> = places.map(|place| place.trim_end_matches("[]")).collect();
     let mut fields =
         [fields_of::<TenantInfo>("tenant"), fields_of::<Policies>("namespace"), fields_of::<TopicPolicies>("topic")]
             .concat();
     fields.retain(|field| !known.contains(&field.as_str()));
-    assert!(fields.is_empty(), "no test shows the effect of {fields:?}: add a case, or refuse them");
+    assert!(fields.is_empty(), "no test shows the effect of {fields:?}: add a case, or warn that they have none");
 }
