@@ -12,6 +12,7 @@ use crate::text::{bare, base64, base64_key, looks_random};
 use crate::{ConfigError, SECRET_BYTES_MIN};
 use ::base64::Engine;
 use ::base64::engine::general_purpose::STANDARD;
+use percent_encoding::percent_decode_str;
 use std::fmt;
 
 /// Where a configuration says that something is.
@@ -65,7 +66,7 @@ impl KeySource {
     fn data(data: &str) -> Result<Self, ConfigError> {
         let bad = |rule| ConfigError::BadKeySource { rule };
         let (kind, body) = data.split_once(',').ok_or_else(|| bad("the data URL has no comma"))?;
-        let body = percent_decoded(body);
+        let body: Vec<u8> = percent_decode_str(body).collect();
         if !kind.to_ascii_lowercase().ends_with(";base64") {
             return Ok(Self::Inline(body));
         }
@@ -95,24 +96,8 @@ fn file_path(rest: &str) -> Result<String, ConfigError> {
         Some(with_host) => with_host.strip_prefix("localhost/").map_or(with_host, |_| &with_host["localhost".len()..]),
         None => rest,
     };
-    String::from_utf8(percent_decoded(path))
+    String::from_utf8(percent_decode_str(path).collect())
         .map_err(|_| ConfigError::BadKeySource { rule: "the path of the file URL is not UTF-8" })
-}
-
-/// Replaces `%20` and its like. A percent sign that begins no such thing stands for itself.
-fn percent_decoded(text: &str) -> Vec<u8> {
-    let mut decoded = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, behind)) = rest.split_first() {
-        let digits = behind.first_chunk::<2>().filter(|_| *first == b'%');
-        let value = digits.and_then(|digits| {
-            let digit = |byte: u8| char::from(byte).to_digit(16);
-            u8::try_from(digit(digits[0])? * 16 + digit(digits[1])?).ok()
-        });
-        decoded.push(value.unwrap_or(*first));
-        rest = if value.is_some() { behind.get(2..).unwrap_or_default() } else { behind };
-    }
-    decoded
 }
 
 /// Writes key bytes as a `data:` URL, which every place that takes a key accepts.

@@ -4,6 +4,7 @@
 //! needs no escapes.
 
 use base::Rng;
+pub(crate) use broker::stats::iso_time as rfc3339;
 use std::fmt::Write;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,21 +86,6 @@ fn placeholder(inside: &str) -> Result<Part, String> {
         "text" => Ok(Part::Letters(number()?.min(LETTERS_MAX))),
         _ => Err(bad()),
     }
-}
-
-/// UTC with milliseconds. Days to civil date by counting 400-year eras that begin in March.
-pub(crate) fn rfc3339(wall_ms: u64) -> String {
-    let (days, ms) = (wall_ms / 86_400_000, wall_ms % 86_400_000);
-    let shifted = days + 719_468;
-    let (era, day_of_era) = (shifted / 146_097, shifted % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted_month = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted_month + 2) / 5 + 1;
-    let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
-    let year = era * 400 + year_of_era + u64::from(month <= 2);
-    let (hour, minute, second) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{:03}Z", ms % 1000)
 }
 
 #[cfg(test)]

@@ -27,7 +27,7 @@
 use crate::BundleRange;
 use crate::revocation::Revoked;
 use base::{Domain, LedgerId, NamespaceName, NodeId, RegionName, TenantName, TopicName};
-use std::fmt::Write;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 pub const TENANTS: &str = "/tenants/";
 pub const CLUSTERS: &str = "/clusters/";
@@ -403,37 +403,17 @@ fn read_topic(rest: &str) -> Option<TopicName> {
     TopicName::new(Domain::parse(domain)?, NamespaceName::new(tenant, namespace).ok()?, &decode(local)?).ok()
 }
 
+/// What [`encode`] escapes. Stored keys depend on this set: it must never change.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
 /// Percent-encodes every byte but letters, digits and `- . _ ~`, with capital hexadecimal digits.
 pub fn encode(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~') {
-            encoded.push(char::from(byte));
-        } else {
-            // Writing to a String cannot fail.
-            let _ = write!(encoded, "%{byte:02X}");
-        }
-    }
-    encoded
+    utf8_percent_encode(text, ESCAPED).to_string()
 }
 
 /// Undoes [`encode`]; `None` for a broken escape or a text that is not UTF-8.
 pub fn decode(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        if *first != b'%' {
-            bytes.push(*first);
-            rest = after;
-            continue;
-        }
-        let (high, low) = (hex_digit(*after.first()?)?, hex_digit(*after.get(1)?)?);
-        bytes.push(high << 4 | low);
-        rest = after.get(2..)?;
-    }
-    String::from_utf8(bytes).ok()
-}
-
-fn hex_digit(byte: u8) -> Option<u8> {
-    char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok())
+    let decoded = percent_decode_str(text).decode_utf8().ok()?;
+    // The library leaves a broken escape as it is. Each valid one makes the text two bytes shorter.
+    (decoded.len() + 2 * text.matches('%').count() == text.len()).then(|| decoded.into_owned())
 }

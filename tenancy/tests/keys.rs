@@ -148,3 +148,19 @@ proptest! {
         prop_assert_eq!(keys::decode(&keys::encode(&text)), Some(text));
     }
 }
+
+/// Stored keys contain these encodings.
+#[test]
+fn the_encoding_of_every_ascii_character_is_fixed_and_broken_escapes_are_refused() {
+    let printable: String = (' '..='~').collect();
+    let encoded = "%20%21%22%23%24%25%26%27%28%29%2A%2B%2C-.%2F0123456789%3A%3B%3C%3D%3E%3F%40ABCDEFGHIJKLMNOPQRSTUVWXYZ\
+                   %5B%5C%5D%5E_%60abcdefghijklmnopqrstuvwxyz%7B%7C%7D~";
+    assert_eq!(keys::encode(&printable), encoded);
+    for control in (0..b' ').chain([0x7f]) {
+        assert_eq!(keys::encode(&char::from(control).to_string()), format!("%{control:02X}"));
+    }
+    assert_eq!(keys::decode("%c4%8d+%2541").as_deref(), Some("č+%41"));
+    for broken in ["%", "a%4", "%zz", "%%41", "%41%", "%ff"] {
+        assert_eq!(keys::decode(broken), None, "{broken}");
+    }
+}

@@ -50,15 +50,7 @@ pub(crate) fn segments(path: &str) -> Result<Vec<String>, Refusal> {
 
 /// Reads a query. A broken escape counts as plain text.
 pub(crate) fn query(text: &str) -> BTreeMap<String, String> {
-    let decode = |part: &str| {
-        let spaced = part.replace('+', " ");
-        keys::decode(&spaced).unwrap_or(spaced)
-    };
-    let pairs = text.split('&').filter(|pair| !pair.is_empty());
-    pairs
-        .map(|pair| pair.split_once('=').unwrap_or((pair, "")))
-        .map(|(key, value)| (decode(key), decode(value)))
-        .collect()
+    form_urlencoded::parse(text.as_bytes()).into_owned().collect()
 }
 
 impl Call {

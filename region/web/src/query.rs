@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
-use tenancy::keys;
 
 /// Names and values, decoded. An empty value counts as none.
 #[derive(Clone, Debug, Default)]
@@ -13,15 +12,11 @@ pub(crate) struct Query(BTreeMap<String, String>);
 
 impl Query {
     pub(crate) fn parse(text: &str) -> Self {
-        let decode = |part: &str| {
-            let spaced = part.replace('+', " ");
-            keys::decode(&spaced).unwrap_or(spaced)
-        };
-        let pairs = text.split('&').filter_map(|pair| pair.split_once('='));
         let mut values = BTreeMap::new();
-        for (name, value) in pairs.filter(|(_, value)| !value.is_empty()) {
+        for (name, value) in form_urlencoded::parse(text.as_bytes()).into_owned().filter(|(_, value)| !value.is_empty())
+        {
             // The first one counts, as in Pulsar.
-            values.entry(decode(name)).or_insert_with(|| decode(value));
+            values.entry(name).or_insert(value);
         }
         Self(values)
     }

@@ -1,6 +1,9 @@
 //! Points in time as people and Pulsar's clients write them.
 
-const DAY_MS: i64 = 86_400_000;
+use chrono::{DateTime, Datelike};
+
+/// With or without seconds. `%#z` takes `Z`, `+02:00` and `+0200`.
+const FORMATS: [&str; 2] = ["%Y-%m-%dT%H:%M:%S%.f%#z", "%Y-%m-%dT%H:%M%#z"];
 
 /// Unix milliseconds out of `2026-01-02T03:04:05.678Z`, with any offset, or out of digits alone.
 pub(crate) fn parse(text: &str) -> Option<u64> {
@@ -8,45 +11,9 @@ pub(crate) fn parse(text: &str) -> Option<u64> {
     if text.bytes().all(|byte| byte.is_ascii_digit()) {
         return text.parse().ok();
     }
-    let (date, time) = text.split_once(['T', ' '])?;
-    let mut date = date.splitn(3, '-').map(number);
-    let (year, month, day) = (date.next()??, date.next()??, date.next()??);
-    let at = time.find(['Z', 'z', '+', '-'])?;
-    let (clock, zone) = time.split_at(at);
-    let ms = clock_ms(clock)? - zone_ms(zone)?;
-    let is_date = (1..=12).contains(&month) && (1..=31).contains(&day) && (1970..=9999).contains(&year);
-    is_date.then(|| days_since_1970(year, month, day) * DAY_MS + ms).and_then(|ms| u64::try_from(ms).ok())
-}
-
-fn number(text: &str) -> Option<i64> {
-    text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok()).flatten()
-}
-
-/// `03:04:05.678`, the seconds and their fraction optional.
-fn clock_ms(text: &str) -> Option<i64> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let mut parts = whole.splitn(3, ':').map(number);
-    let (hours, minutes, seconds) = (parts.next()??, parts.next()??, parts.next().unwrap_or(Some(0))?);
-    let ms = number(&format!("{fraction:0<3}").chars().take(3).collect::<String>())?;
-    let is_time = hours < 24 && minutes < 60 && seconds < 61;
-    is_time.then_some(((hours * 60 + minutes) * 60 + seconds) * 1000 + ms)
-}
-
-/// `Z`, `+02:00` or `+0200`.
-fn zone_ms(text: &str) -> Option<i64> {
-    if text.eq_ignore_ascii_case("z") {
-        return Some(0);
-    }
-    let digits = text.get(1..)?.replace(':', "");
-    let offset = number(&digits).filter(|_| digits.len() == 4)?;
-    let ms = (offset / 100 * 60 + offset % 100) * 60_000;
-    Some(if text.starts_with('-') { -ms } else { ms })
-}
-
-/// Of the Gregorian calendar, counted in years that begin in March.
-fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day - 719_469
+    let text = text.replacen(' ', "T", usize::from(!text.contains('T')));
+    let time = FORMATS.iter().find_map(|format| DateTime::parse_from_str(&text, format).ok())?;
+    u64::try_from(time.timestamp_millis()).ok().filter(|_| time.year() <= 9999)
 }
 
 #[cfg(test)]
@@ -62,6 +29,19 @@ mod tests {
         }
         let same = ["2026-03-01T12:30:00+02:00", "2026-03-01T12:30+0200", "2026-03-01 05:30:00.0-05:00"];
         assert!(same.iter().all(|text| parse(text) == parse("2026-03-01T10:30:00Z")));
+    }
+
+    #[test]
+    fn a_day_that_its_month_does_not_have_is_refused() {
+        for day in ["2026-02-31", "2026-02-29", "2100-02-29", "2026-04-31"] {
+            assert_eq!(parse(&format!("{day}T00:00:00Z")), None, "{day}");
+        }
+        assert_eq!(parse("2028-02-29T00:00:00.123456789z"), Some(1_835_395_200_123));
+    }
+
+    #[test]
+    fn any_event_time_can_be_written() {
+        assert_eq!(iso_time(u64::MAX), "+262142-12-31T23:59:59.999Z");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Rates over a sliding window, and points in time as text.
 
 use base::Mono;
+use chrono::{DateTime, SecondsFormat, Utc};
 use std::time::Duration;
 
 /// The window of every rate.
@@ -62,45 +63,8 @@ impl RateMeter {
     }
 }
 
-/// Unix milliseconds as `2026-01-02T03:04:05.678Z`.
+/// Unix milliseconds as `2026-01-02T03:04:05.678Z`. A time after the year 262142 is shown as the end of that year.
 pub fn iso_time(wall_ms: u64) -> String {
-    let (days, ms_of_day) = (wall_ms / 86_400_000, wall_ms % 86_400_000);
-    let (year, month, day) = civil_date(days);
-    let (hours, minutes) = (ms_of_day / 3_600_000, ms_of_day / 60_000 % 60);
-    let (seconds, ms) = (ms_of_day / 1000 % 60, ms_of_day % 1000);
-    format!("{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{ms:03}Z")
-}
-
-/// Year, month (1–12) and day (1–31) of a day counted from 1970-01-01.
-fn civil_date(days_since_1970: u64) -> (u64, u64, u64) {
-    const DAYS_PER_400_YEARS: u64 = 146_097;
-    let mut year = 1970 + days_since_1970 / DAYS_PER_400_YEARS * 400;
-    let mut rest = days_since_1970 % DAYS_PER_400_YEARS;
-    while rest >= days_of_year(year) {
-        rest -= days_of_year(year);
-        year += 1;
-    }
-    let mut month = 1;
-    while rest >= days_of_month(year, month) {
-        rest -= days_of_month(year, month);
-        month += 1;
-    }
-    (year, month, rest + 1)
-}
-
-fn is_leap(year: u64) -> bool {
-    year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))
-}
-
-fn days_of_year(year: u64) -> u64 {
-    if is_leap(year) { 366 } else { 365 }
-}
-
-fn days_of_month(year: u64, month: u64) -> u64 {
-    match month {
-        2 if is_leap(year) => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
+    let time = i64::try_from(wall_ms).ok().and_then(DateTime::from_timestamp_millis);
+    time.unwrap_or(DateTime::<Utc>::MAX_UTC).to_rfc3339_opts(SecondsFormat::Millis, true)
 }
