@@ -4,7 +4,10 @@
 //! - I1  nothing becomes larger than [`OPENED_BYTES_MAX`] or the caller's lower limit, whatever it declares.
 
 use bytes::Bytes;
-use miniz_oxide::inflate::decompress_to_vec_zlib_with_limit;
+use miniz_oxide::inflate::core::inflate_flags::{
+    TINFL_FLAG_PARSE_ZLIB_HEADER, TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF,
+};
+use miniz_oxide::inflate::{self, TINFLStatus, decompress_to_vec_zlib_with_limit};
 use ruzstd::decoding::StreamingDecoder;
 use std::io::Read;
 use wire::pulsar::CompressionType;
@@ -40,10 +43,7 @@ pub(crate) fn decompress_within(
     let opened = match kind {
         CompressionType::None => unreachable!("handled above"),
         CompressionType::Lz4 => lz4_flex::block::decompress(payload, size).map_err(|error| error.to_string()),
-        CompressionType::Zlib => {
-            let opened = decompress_to_vec_zlib_with_limit(payload, limit);
-            opened.map_err(|error| format!("{:?}", error.status))
-        }
+        CompressionType::Zlib => inflate(payload, size, limit).map_err(|status| format!("{status:?}")),
         CompressionType::Zstd => unzstd(payload, limit),
         CompressionType::Snappy => match snap::raw::decompress_len(payload) {
             Ok(size) if size > limit => return Err(too_large(size)),
@@ -54,6 +54,22 @@ pub(crate) fn decompress_within(
     let opened = opened.map_err(damaged)?;
     assert!(opened.len() <= limit, "compression I1: {} bytes", opened.len());
     Ok(opened.into())
+}
+
+/// The Java client flushes its zlib stream and never finishes it, so a stream may also end after the declared size.
+fn inflate(payload: &[u8], size: usize, limit: usize) -> Result<Vec<u8>, TINFLStatus> {
+    // The extra byte shows when there is more than was declared.
+    let mut opened = vec![0; size + 1];
+    let flags = TINFL_FLAG_PARSE_ZLIB_HEADER | TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF;
+    match inflate::core::decompress(&mut Box::default(), payload, &mut opened, 0, flags) {
+        (_, _, written) if written > size => {
+            return decompress_to_vec_zlib_with_limit(payload, limit).map_err(|error| error.status);
+        }
+        (TINFLStatus::Done, _, written) => opened.truncate(written),
+        (TINFLStatus::FailedCannotMakeProgress, _, written) if written == size => opened.truncate(size),
+        (status, ..) => return Err(status),
+    }
+    Ok(opened)
 }
 
 fn unzstd(payload: &[u8], limit: usize) -> Result<Vec<u8>, String> {
@@ -89,6 +105,33 @@ mod tests {
         for kind in KINDS {
             let opened = decompress(kind, &packed(kind, &data), data.len() as u32);
             assert_eq!(opened.unwrap(), data, "{kind:?}");
+        }
+    }
+
+    /// `fixtures/README.md` says how these were made.
+    #[test]
+    fn payloads_of_the_java_client_are_opened() {
+        let data: String = (0..500).map(|number| format!("message {number}, ")).collect();
+        let payloads: [&[u8]; 4] = [
+            include_bytes!("../fixtures/java.lz4"),
+            include_bytes!("../fixtures/java.zlib"),
+            include_bytes!("../fixtures/java.zstd"),
+            include_bytes!("../fixtures/java.snappy"),
+        ];
+        for (kind, payload) in KINDS.into_iter().zip(payloads.map(Bytes::from_static)) {
+            assert_eq!(decompress(kind, &payload, data.len() as u32), Ok(data.clone().into()), "{kind:?}");
+        }
+        let cut = Bytes::from_static(&payloads[1][..payloads[1].len() - 20]);
+        assert!(decompress(CompressionType::Zlib, &cut, data.len() as u32).is_err(), "shorter than declared");
+    }
+
+    #[test]
+    fn a_finished_zlib_stream_needs_no_correct_size() {
+        for size in [0, 4, 5, 100] {
+            assert_eq!(
+                decompress(CompressionType::Zlib, &packed(CompressionType::Zlib, b"hello"), size).unwrap(),
+                "hello"
+            );
         }
     }
 
