@@ -230,5 +230,5 @@ def test_a_subscription_gets_only_what_its_rule_lets_through(filters, broker, cl
 def test_a_rule_that_cannot_be_read_is_refused_with_its_place(filters, broker, topic):
     broker.of(topic, "", "PUT")
     path = f"/admin/v2/{topic.replace('://', '/')}/subscription/s"
-    status, answer = broker.ask("PUT", path, {"properties": {"jms.selector": "color = red"}})
+    status, answer = broker.ask("PUT", path, {"properties": {"jms.selector": "color = = 1"}})
     assert (status, "at character 9" in answer["reason"]) == (400, True)

@@ -15,7 +15,7 @@ use crate::finding::{Finding, Level, quoted, some};
 use base::TopicName;
 use broker::insight::Dispatching;
 use broker::stats::{SubscriptionStats, TopicStats};
-use broker::subscription::RULE_PROPERTY;
+use broker::subscription::{RULE_PROPERTY, active_selector};
 use parity::{count, size, span};
 use serde::Deserialize;
 use std::cmp::Reverse;
@@ -201,7 +201,7 @@ fn standing(case: &Case<'_>, own: &SubscriptionStats) -> Option<Finding> {
 /// What goes without being delivered.
 fn taken_away(case: &Case<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     let mut found = Vec::new();
-    if let Some(rule) = own.subscription_properties.get(RULE_PROPERTY).filter(|rule| !rule.trim().is_empty()) {
+    if let Some(rule) = active_selector(&own.subscription_properties) {
         let (passed, rejected) = (own.filters.filter_accepted_msg_count, own.filters.filter_rejected_msg_count);
         let level = if rejected > 0 && passed == 0 { Problem } else { Note };
         let cause = format!("its filter `{rule}` has rejected {} and let {passed} pass", count(rejected, "message"));

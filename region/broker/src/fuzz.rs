@@ -15,7 +15,7 @@ fn two_parts(data: &[u8]) -> Option<(&str, &str)> {
 /// When a property does not hold.
 pub fn selector(data: &[u8]) {
     let Some((text, value)) = two_parts(data) else { return };
-    let labels = Labels { properties: vec![("a", value)], key: Some(value.as_bytes().into()) };
+    let labels = Labels { properties: vec![("a", value)], key: Some(value.as_bytes().into()), event_time_ms: None };
     let passes = |text: &str| filter_text::parse(text).ok().map(|rule| rule.passes(&labels, None));
     if let Some(result) = passes(text) {
         // The longer forms may exceed the limits on length and depth.

@@ -1,4 +1,4 @@
-//! What messages say about themselves to those who choose among them: properties and key.
+//! What messages say about themselves to those who choose among them: properties, key and event time.
 //!
 //! **What**  [`Labels`] of an entry, or of each message of a batch ([`BatchLabels`]), read in place. Nothing of the payload is
 //! decoded or copied.
@@ -9,13 +9,15 @@ use crate::protobuf::{FieldError, FieldReader, FieldValue, int32};
 use bytes::Buf;
 use std::borrow::Cow;
 
-/// The properties and the key of one message.
+/// The properties, the key and the event time of one message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Labels<'a> {
     /// Names and values as they stand; of a name that stands twice the last counts. What is no UTF-8 is left out.
     pub properties: Vec<(&'a str, &'a str)>,
     /// Out of its Base64, if it is in one.
     pub key: Option<Cow<'a, [u8]>>,
+    /// Unix milliseconds, given by the application.
+    pub event_time_ms: Option<u64>,
 }
 
 /// Field numbers of one kind of metadata.
@@ -23,13 +25,14 @@ struct Fields {
     properties: u32,
     key: u32,
     key_b64: u32,
+    event_time: u32,
     payload_bytes: u32,
 }
 
 /// Of MessageMetadata, which knows no size of the payload.
-const ENTRY: Fields = Fields { properties: 4, key: 6, key_b64: 17, payload_bytes: u32::MAX };
+const ENTRY: Fields = Fields { properties: 4, key: 6, key_b64: 17, event_time: 12, payload_bytes: u32::MAX };
 /// Of SingleMessageMetadata.
-const SINGLE: Fields = Fields { properties: 1, key: 2, key_b64: 6, payload_bytes: 3 };
+const SINGLE: Fields = Fields { properties: 1, key: 2, key_b64: 6, event_time: 5, payload_bytes: 3 };
 
 impl<'a> Labels<'a> {
     /// Those of an entry's own metadata. Of a batch they stand for all of its messages, and are mostly absent.
@@ -52,6 +55,7 @@ fn read<'a>(metadata: &'a [u8], numbers: &Fields) -> Result<(Labels<'a>, usize),
             FieldValue::Bytes(pair) if number == numbers.properties => labels.properties.extend(property(pair)?),
             FieldValue::Bytes(text) if number == numbers.key => key = Some(text),
             FieldValue::Varint(flag) if number == numbers.key_b64 => key_b64 = flag != 0,
+            FieldValue::Varint(ms) if number == numbers.event_time => labels.event_time_ms = Some(ms),
             FieldValue::Varint(bytes) if number == numbers.payload_bytes => {
                 payload_bytes = usize::try_from(int32(bytes)).map_err(|_| FieldError::Truncated)?;
             }

@@ -29,7 +29,7 @@ fn labels_are_read_in_place_from_entries_and_from_messages_of_a_batch() {
     let pair = |key: &str, value: &str| KeyValue { key: key.into(), value: value.into() };
     let mut batch = BatchBuilder::default();
     let properties = vec![pair("a", "1"), pair("b", "")];
-    batch.push(SingleMessageMetadata { properties, ..SingleMessageMetadata::default() }, b"one");
+    batch.push(SingleMessageMetadata { properties, event_time: Some(7), ..SingleMessageMetadata::default() }, b"one");
     let partition_key = Some("aw==".to_owned());
     let keyed = SingleMessageMetadata { partition_key, partition_key_b64_encoded: Some(true), ..Default::default() };
     batch.push(keyed, b"");
@@ -39,7 +39,7 @@ fn labels_are_read_in_place_from_entries_and_from_messages_of_a_batch() {
     let entry = Labels::of_entry(&body).unwrap();
     assert_eq!((entry.properties, entry.key.as_deref()), (vec![("c", "ü")], Some(&b"K"[..])));
     let singles: Vec<_> = BatchLabels::new(&body).unwrap().map(Result::unwrap).collect();
-    assert_eq!(singles[0], Labels { properties: vec![("a", "1"), ("b", "")], key: None });
+    assert_eq!(singles[0], Labels { properties: vec![("a", "1"), ("b", "")], key: None, event_time_ms: Some(7) });
     assert_eq!(singles[1].key.as_deref(), Some(&b"k"[..]));
     assert_eq!(singles.len(), 2);
     let cut = body.slice(..body.len() - 1);

@@ -28,10 +28,12 @@ use wire::payload::{BatchLabels, Labels, PayloadHints, key_hash, sticky_key_slot
 pub const FILTERS: [&str; 1] = ["jms"];
 /// The property of a subscription that holds its rule.
 pub const RULE_PROPERTY: &str = "jms.selector";
+/// The property that turns the selector off when it is set to anything but `true`.
+const ENABLED_PROPERTY: &str = "jms.filtering";
 
 /// The work of one call. One unit is about a nanosecond.
 const WORK_MAX: u64 = 256 << 10;
-/// The work for one entry. The longest rule needs about a fifth of it for the 64 KiB of properties that a message may have.
+/// The work for one entry. The longest rule needs about a fifth of it per reading for the 64 KiB of properties that a message may have.
 const ENTRY_WORK_MAX: u64 = 24 << 20;
 /// What looking at one message costs besides its bytes.
 const MESSAGE_WORK: u64 = 64;
@@ -61,12 +63,18 @@ struct OwnRule {
     rule: Option<Rule>,
 }
 
+/// The selector in a subscription's properties, unless it is blank or turned off.
+pub fn active_selector(properties: &BTreeMap<String, String>) -> Option<&String> {
+    let is_enabled = properties.get(ENABLED_PROPERTY).is_none_or(|value| value.trim().eq_ignore_ascii_case("true"));
+    properties.get(RULE_PROPERTY).filter(|text| is_enabled && !text.trim().is_empty())
+}
+
 /// Whether the properties of a subscription hold a rule that can be followed, or none.
 ///
 /// # Errors
 /// Why not, in words for whoever wrote it.
 pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
-    let Some(text) = properties.get(RULE_PROPERTY).filter(|text| !text.trim().is_empty()) else { return Ok(()) };
+    let Some(text) = active_selector(properties) else { return Ok(()) };
     let words =
         |error: RuleError| format!("the subscription property {RULE_PROPERTY} holds no rule that can be read: {error}");
     filter_text::parse(text).map(|_| ()).map_err(words)
@@ -75,7 +83,7 @@ pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
 impl Filter {
     /// Takes the rule from a subscription's properties.
     pub(super) fn follow(&mut self, properties: Option<&BTreeMap<String, String>>) {
-        let text = properties.and_then(|all| all.get(RULE_PROPERTY)).filter(|text| !text.trim().is_empty());
+        let text = properties.and_then(active_selector);
         if self.rule.as_ref().map(|own| &own.text) != text {
             self.rule = text.map(|text| Box::new(OwnRule { text: text.clone(), rule: filter_text::parse(text).ok() }));
         }

@@ -15,6 +15,24 @@ const KEPT: [usize; 2] = [1, 2];
 /// The bits that such a byte advances to when no pattern contains it.
 const OTHER: [usize; 2] = [3, 4];
 
+/// `%` and `_` in a pattern, as bytes that UTF-8 does not use.
+const ANY_TEXT: u8 = 0xff;
+const ANY_CHARACTER: u8 = 0xfe;
+
+/// A pattern as [`LikeSet::new`] takes it. The escape character stands for itself unless a wildcard or another one follows.
+pub(super) fn pattern(text: &str, escape: Option<char>) -> Vec<u8> {
+    let (mut pattern, mut characters) = (Vec::new(), text.chars().peekable());
+    while let Some(first) = characters.next() {
+        let escaped = characters.next_if(|next| Some(first) == escape && ['%', '_', first].contains(next));
+        match (first, escaped) {
+            ('%', None) => pattern.push(ANY_TEXT),
+            ('_', None) => pattern.push(ANY_CHARACTER),
+            _ => pattern.extend(escaped.unwrap_or(first).encode_utf8(&mut [0; 4]).bytes()),
+        }
+    }
+    pattern
+}
+
 /// The patterns on one property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LikeSet {
@@ -35,8 +53,9 @@ fn set(row: &mut [u64], bit: usize) {
 }
 
 impl LikeSet {
-    pub(super) fn new(patterns: &[String]) -> Self {
-        let bits: usize = patterns.iter().map(|pattern| 1 + pattern.bytes().filter(|byte| *byte != b'%').count()).sum();
+    pub(super) fn new(patterns: &[Vec<u8>]) -> Self {
+        let bits: usize =
+            patterns.iter().map(|pattern| 1 + pattern.iter().filter(|byte| **byte != ANY_TEXT).count()).sum();
         let words = bits.div_ceil(64);
         let mut rows = vec![vec![0; words]; 5];
         let mut row_of = Box::new(std::array::from_fn(|byte| OTHER[usize::from(is_continuation(byte as u8))] as u8));
@@ -44,11 +63,11 @@ impl LikeSet {
         for pattern in patterns {
             let mut bit = ends.last().map_or(0, |end| end + 1);
             set(&mut rows[START], bit);
-            for byte in pattern.bytes() {
-                bit += usize::from(byte != b'%');
+            for &byte in pattern {
+                bit += usize::from(byte != ANY_TEXT);
                 match byte {
-                    b'%' => KEPT.into_iter().for_each(|row| set(&mut rows[row], bit)),
-                    b'_' => [OTHER[0], KEPT[1]].into_iter().for_each(|row| set(&mut rows[row], bit)),
+                    ANY_TEXT => KEPT.into_iter().for_each(|row| set(&mut rows[row], bit)),
+                    ANY_CHARACTER => [OTHER[0], KEPT[1]].into_iter().for_each(|row| set(&mut rows[row], bit)),
                     _ => {
                         let row: &mut u8 = &mut row_of[usize::from(byte)];
                         if OTHER.contains(&usize::from(*row)) {

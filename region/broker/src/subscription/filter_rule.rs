@@ -1,58 +1,99 @@
-//! What a rule about messages means: which of them it lets through.
+//! Evaluates a selector for one message.
 //!
-//! **What**  Conditions on properties and keys, joined by AND, OR and NOT, with the three truth values of SQL: a condition on a
-//! property that a message lacks is neither true nor false, and a message passes only when the whole rule is true.
+//! **What**  Conditions have SQL's three truth values: one on a missing property is unknown, and a message passes only when the
+//! whole selector is true. Pulsar properties are untyped text and JMS properties are typed, so some selectors can be read in two
+//! ways ([`Reading`]). A rejected message is acknowledged, so a message passes if either reading that applies to it matches.
 //!
 //! **Invariants**
-//! - I1  a value is parsed as a number once and scanned for patterns once, however many conditions name it. So the work for one
-//!   message is at most [`Rule::work`].
+//! - I1  for each reading, a value is parsed as a number once and scanned for patterns once, however many conditions name it. So
+//!   the work for one message is at most [`Rule::work`].
 //!
-//! **Not here**  How a rule is written (`filter_text`).
+//! **Not here**  The syntax (`filter_text`), the JMS headers (`filter_jms`).
 
+use super::filter_jms::{HEADERS, Header, Message, TYPE_SUFFIX};
 use super::filter_like::LikeSet;
+use super::filter_number::{Number, Operator};
+use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use wire::payload::Labels;
 
 /// The name by which a rule asks for a message's key; no key is an empty one.
-pub(super) const KEY_NAME: &str = "JMSXGroupID";
+const KEY_NAME: &str = "JMSXGroupID";
+/// A header that is not stored in the message. A selector that names it rejects only messages that have such a property.
+const DESTINATION_NAME: &str = "JMSDestination";
 
 /// The work for each byte of a message's labels, apart from LIKE patterns. One unit is about a nanosecond.
 const BYTE_WORK: usize = 4;
 /// A property costs as much as this many bytes besides its own.
 const PROPERTY_BYTES: usize = 8;
+/// The work for one term of an arithmetic expression.
+const TERM_WORK: usize = 32;
+/// Bytes of two properties that are compared for one unit of work.
+const COMPARED_BYTES_PER_UNIT: usize = 16;
 
 /// A whole rule.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub(crate) struct Rule {
-    pub(super) root: Node,
-    /// What the rule asks for, ascending; conditions name them by index.
-    pub(super) names: Vec<String>,
+    root: Node,
+    /// The index by which nodes refer to each name.
+    names: BTreeMap<String, usize>,
     /// The LIKE patterns on each name.
-    pub(super) patterns: Vec<Option<LikeSet>>,
+    patterns: Vec<Option<LikeSet>>,
+    /// The JMS headers among the names.
+    headers: Vec<(usize, Header)>,
+    summary: Summary,
     /// The length of the rule as text.
-    pub(super) bytes: usize,
+    bytes: usize,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+/// Counts of the nodes that affect the work.
+#[derive(Clone, Debug, Default)]
+struct Summary {
+    terms: usize,
+    /// Comparisons of one property with another.
+    property_pairs: usize,
+    has_octal: bool,
+}
+
+#[derive(Clone, Debug)]
 pub(super) enum Node {
     All(Vec<Node>),
     Any(Vec<Node>),
     Not(Box<Node>),
     /// A condition on one name.
     Has(usize, Test),
+    Compare(Compare, Box<[Node; 2]>),
+    Arithmetic(Vec<Term>),
+    Property(usize),
+    /// `a-b`: the property of this name if the message has it, otherwise these terms.
+    Hyphenated(usize, Vec<Term>),
+    Text(String),
+    Number(Number),
+    Octal {
+        octal: Number,
+        decimal: Number,
+    },
+    Boolean(bool),
+}
+
+/// An operand and the operator before it, which is `Add` for the first one.
+#[derive(Clone, Debug)]
+pub(super) struct Term {
+    pub operator: Operator,
+    pub is_negated: bool,
+    pub node: Node,
+    /// For a name with hyphens: the terms that replace it if the message has no such property.
+    pub parts: Vec<Term>,
 }
 
 /// What one value is asked.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub(super) enum Test {
     IsThere,
     /// It is one of these texts.
     OneOf(BTreeSet<String>),
-    /// It is a number that stands so to this one.
-    Number(Compare, Number),
-    Flag(bool),
     /// It matches the pattern with this index among those on its name.
     Like(usize),
 }
@@ -66,75 +107,218 @@ pub(super) enum Compare {
     GreaterOrEqual,
 }
 
-/// A number as it was written: whole ones compare exactly.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Number {
-    whole: Option<i64>,
-    real: f64,
-}
-
-impl Number {
-    pub(super) fn parse(text: &str) -> Option<Self> {
-        let real: f64 = text.trim().parse().ok().filter(|real: &f64| real.is_finite())?;
-        Some(Self { whole: text.trim().parse().ok(), real })
-    }
-
-    fn compare(self, other: Self) -> Option<Ordering> {
-        match (self.whole, other.whole) {
-            (Some(one), Some(other)) => Some(one.cmp(&other)),
-            _ => self.real.partial_cmp(&other.real),
-        }
-    }
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reading {
+    /// For every message: a property is converted to the type that the selector needs, and the result is unknown if that fails.
+    Converted,
+    /// For messages of JMS producers, as in DataStax's filter: a property has its declared type, and comparing unlike types is false.
+    Typed,
+    /// For other messages: like `Converted`, but a header name is an ordinary property and `010` is ten.
+    Plain,
 }
 
 /// The value of a name in one message, and what was derived from it so far (I1).
-struct Value<'a> {
-    text: &'a str,
-    patterns: Option<&'a LikeSet>,
+struct Field<'a> {
+    text: Cow<'a, str>,
+    java_type: &'a str,
     number: OnceCell<Option<Number>>,
     matches: OnceCell<Vec<bool>>,
 }
 
-impl Test {
-    fn holds(&self, value: &Value<'_>) -> Option<bool> {
-        let text = value.text;
+#[derive(Clone, Copy)]
+enum Value<'a> {
+    Boolean(bool),
+    Number(Number),
+    Text(&'a str),
+    Untyped(&'a Field<'a>),
+}
+
+impl<'a> Field<'a> {
+    fn new(text: Cow<'a, str>, java_type: &'a str) -> Self {
+        Self { text, java_type, number: OnceCell::new(), matches: OnceCell::new() }
+    }
+
+    fn typed(&'a self) -> Option<Value<'a>> {
+        let untyped = Value::Untyped(self);
+        match self.java_type {
+            "boolean" => Some(Value::Boolean(untyped.boolean() == Some(true))),
+            "byte" | "short" | "int" | "long" | "double" => untyped.number().map(Value::Number),
+            "float" => untyped.number().map(Number::to_float).map(Value::Number),
+            _ => Some(Value::Text(&self.text)),
+        }
+    }
+}
+
+impl<'a> Value<'a> {
+    fn boolean(self) -> Option<bool> {
         match self {
-            Self::IsThere => Some(true),
-            Self::OneOf(texts) => Some(texts.contains(text)),
-            Self::Number(compare, number) => {
-                let order = (*value.number.get_or_init(|| Number::parse(text)))?.compare(*number)?;
-                Some(match compare {
-                    Compare::Equal => order.is_eq(),
-                    Compare::Less => order.is_lt(),
-                    Compare::LessOrEqual => order.is_le(),
-                    Compare::Greater => order.is_gt(),
-                    Compare::GreaterOrEqual => order.is_ge(),
-                })
-            }
-            Self::Flag(wanted) if text.eq_ignore_ascii_case("true") => Some(*wanted),
-            Self::Flag(wanted) if text.eq_ignore_ascii_case("false") => Some(!*wanted),
-            Self::Flag(_) => None,
-            Self::Like(index) => {
-                let patterns = value.patterns?;
-                value.matches.get_or_init(|| patterns.matches(text)).get(*index).copied()
-            }
+            Self::Boolean(value) => Some(value),
+            Self::Untyped(field) if field.text.eq_ignore_ascii_case("true") => Some(true),
+            Self::Untyped(field) if field.text.eq_ignore_ascii_case("false") => Some(false),
+            _ => None,
+        }
+    }
+
+    fn number(self) -> Option<Number> {
+        match self {
+            Self::Number(number) => Some(number),
+            Self::Untyped(field) => *field.number.get_or_init(|| Number::parse(&field.text)),
+            _ => None,
+        }
+    }
+
+    fn text(self) -> Option<&'a str> {
+        match self {
+            Self::Text(text) => Some(text),
+            Self::Untyped(field) => Some(&field.text),
+            _ => None,
+        }
+    }
+
+    /// `None` if the two have no type in common. Two untyped properties are compared as numbers if both are numbers.
+    fn compare(self, other: Self) -> Option<Ordering> {
+        let texts = || Some(self.text()?.cmp(other.text()?));
+        match (self, other) {
+            (Self::Text(_), _) | (_, Self::Text(_)) => texts(),
+            (Self::Boolean(_), _) | (_, Self::Boolean(_)) => Some(self.boolean()?.cmp(&other.boolean()?)),
+            _ => self.number().zip(other.number()).map(|(one, other)| one.compare(other)).or_else(texts),
         }
     }
 }
 
 impl Node {
-    /// `None`: neither true nor false.
-    fn holds(&self, values: &[Option<Value<'_>>]) -> Option<bool> {
+    /// The name that this node is, if it is nothing more.
+    pub(super) fn property(&self) -> Option<usize> {
         match self {
-            Self::All(nodes) => all(nodes.iter().map(|node| node.holds(values))),
+            Self::Property(name) | Self::Hyphenated(name, _) => Some(*name),
+            _ => None,
+        }
+    }
+}
+
+impl Summary {
+    fn add(&mut self, node: &Node) {
+        match node {
+            Node::All(nodes) | Node::Any(nodes) => nodes.iter().for_each(|node| self.add(node)),
+            Node::Not(node) => self.add(node),
+            Node::Compare(_, sides) => {
+                self.property_pairs += usize::from(sides.iter().all(|side| side.property().is_some()));
+                sides.iter().for_each(|side| self.add(side));
+            }
+            Node::Arithmetic(terms) | Node::Hyphenated(_, terms) => {
+                for term in terms.iter().chain(terms.iter().flat_map(|term| &term.parts)) {
+                    self.terms += 1;
+                    self.add(&term.node);
+                }
+            }
+            Node::Octal { .. } => self.has_octal = true,
+            Node::Has(..) | Node::Property(_) | Node::Text(_) | Node::Number(_) | Node::Boolean(_) => (),
+        }
+    }
+}
+
+/// One reading of a rule for one message. `None` is SQL's NULL, or unknown.
+struct Evaluation<'a> {
+    reading: Reading,
+    fields: &'a [Option<Field<'a>>],
+    patterns: &'a [Option<LikeSet>],
+}
+
+impl<'a> Evaluation<'a> {
+    /// The result of a condition on a value of the wrong type.
+    fn mismatch(&self) -> Option<bool> {
+        (self.reading == Reading::Typed).then_some(false)
+    }
+
+    fn holds(&self, node: &'a Node) -> Option<bool> {
+        match node {
+            Node::All(nodes) => all(nodes.iter().map(|node| self.holds(node))),
             // De Morgan: some is true unless all are false.
-            Self::Any(nodes) => all(nodes.iter().map(|node| node.holds(values).map(|held| !held))).map(|none| !none),
-            Self::Not(node) => node.holds(values).map(|held| !held),
-            Self::Has(name, test) => match values.get(*name).and_then(Option::as_ref) {
-                Some(value) => test.holds(value),
-                None => (*test == Test::IsThere).then_some(false),
+            Node::Any(nodes) => all(nodes.iter().map(|node| self.holds(node).map(|held| !held))).map(|none| !none),
+            Node::Not(node) => self.holds(node).map(|held| !held),
+            Node::Has(name, test) => self.test(*name, test),
+            Node::Compare(compare, sides) => self.compare(*compare, sides),
+            _ => self.value(node)?.boolean().or_else(|| self.mismatch()),
+        }
+    }
+
+    fn test(&self, name: usize, test: &Test) -> Option<bool> {
+        let field = self.fields[name].as_ref();
+        match test {
+            Test::IsThere => Some(field.is_some()),
+            Test::OneOf(texts) => Some(texts.contains(self.property(name)?.text()?)),
+            Test::Like(index) => match self.property(name)?.text() {
+                Some(text) => {
+                    let patterns = self.patterns[name].as_ref()?;
+                    field?.matches.get_or_init(|| patterns.matches(text)).get(*index).copied()
+                }
+                None => self.mismatch(),
             },
         }
+    }
+
+    fn compare(&self, compare: Compare, [left, right]: &'a [Node; 2]) -> Option<bool> {
+        let order = match (self.value(left), self.value(right)) {
+            (Some(left), Some(right)) => left.compare(right),
+            // DataStax's filter takes NULL on the right of `=` for a value that equals only NULL.
+            (left, None) if compare == Compare::Equal && self.reading == Reading::Typed => return Some(left.is_none()),
+            _ => return None,
+        };
+        let holds = order.map(|order| match compare {
+            Compare::Equal => order.is_eq(),
+            Compare::Less => order.is_lt(),
+            Compare::LessOrEqual => order.is_le(),
+            Compare::Greater => order.is_gt(),
+            Compare::GreaterOrEqual => order.is_ge(),
+        });
+        holds.or_else(|| self.mismatch())
+    }
+
+    fn property(&self, name: usize) -> Option<Value<'a>> {
+        let field = self.fields[name].as_ref()?;
+        if self.reading == Reading::Typed { field.typed() } else { Some(Value::Untyped(field)) }
+    }
+
+    fn value(&self, node: &'a Node) -> Option<Value<'a>> {
+        match node {
+            Node::Property(name) => self.property(*name),
+            Node::Hyphenated(name, _) if self.fields[*name].is_some() => self.property(*name),
+            Node::Hyphenated(_, terms) | Node::Arithmetic(terms) => self.calculate(terms).map(Value::Number),
+            Node::Text(text) => Some(Value::Text(text)),
+            Node::Octal { decimal, .. } if self.reading == Reading::Plain => Some(Value::Number(*decimal)),
+            Node::Number(number) | Node::Octal { octal: number, .. } => Some(Value::Number(*number)),
+            Node::Boolean(value) => Some(Value::Boolean(*value)),
+            Node::All(_) | Node::Any(_) | Node::Not(_) | Node::Has(..) | Node::Compare(..) => {
+                self.holds(node).map(Value::Boolean)
+            }
+        }
+    }
+
+    /// Adds up the products from left to right.
+    fn calculate(&self, terms: &'a [Term]) -> Option<Number> {
+        let (mut sum, mut product) = (Number::ZERO, Number::ZERO);
+        let negate = |number| Number::ZERO.apply(Operator::Subtract, number);
+        let mut take = |term: &Term, node: &'a Node| {
+            let number = self.value(node)?.number()?;
+            let number = if term.is_negated { negate(number) } else { number };
+            match term.operator {
+                Operator::Add => (sum, product) = (sum.apply(Operator::Add, product), number),
+                Operator::Subtract => (sum, product) = (sum.apply(Operator::Add, product), negate(number)),
+                operator => product = product.apply(operator, number),
+            }
+            Some(())
+        };
+        for term in terms {
+            let is_missing = term.node.property().is_some_and(|name| self.fields[name].is_none());
+            match term.parts.split_first().filter(|_| is_missing) {
+                Some((first, rest)) => {
+                    take(term, &first.node)?;
+                    rest.iter().try_for_each(|part| take(part, &part.node))?;
+                }
+                None => take(term, &term.node)?,
+            }
+        }
+        Some(sum.apply(Operator::Add, product))
     }
 }
 
@@ -152,26 +336,58 @@ fn all(held: impl Iterator<Item = Option<bool>>) -> Option<bool> {
 }
 
 impl Rule {
+    pub(super) fn new(
+        root: Node,
+        names: BTreeMap<String, usize>,
+        patterns: Vec<Option<LikeSet>>,
+        bytes: usize,
+    ) -> Self {
+        let headers = HEADERS.into_iter().filter_map(|header| Some((*names.get(header.name)?, header))).collect();
+        let mut summary = Summary::default();
+        summary.add(&root);
+        Self { root, names, patterns, headers, summary, bytes }
+    }
+
     /// Whether a message with these labels passes. A message of a batch has the labels of its `batch`, too, where it says nothing
     /// itself.
     pub(crate) fn passes(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> bool {
-        let mut values: Vec<Option<&str>> = vec![None; self.names.len()];
-        let labels = batch.into_iter().chain([message]);
-        for labels in labels {
-            for (name, value) in &labels.properties {
-                if let Some(value_of_name) = self.index(name).and_then(|index| values.get_mut(index)) {
-                    *value_of_name = Some(value);
-                }
+        let message = Message { own: message, batch };
+        let passes = |reading| {
+            let fields = self.fields(message, reading);
+            Evaluation { reading, fields: &fields, patterns: &self.patterns }.holds(&self.root) == Some(true)
+        };
+        let cannot_decide = self.names.contains_key(DESTINATION_NAME) && message.property(DESTINATION_NAME).is_none();
+        cannot_decide || passes(Reading::Converted) || self.second_reading(message).is_some_and(passes)
+    }
+
+    /// The other reading that applies to a message, unless it cannot differ from the first.
+    fn second_reading(&self, message: Message<'_>) -> Option<Reading> {
+        if message.is_from_jms_producer() {
+            return Some(Reading::Typed);
+        }
+        (self.summary.has_octal || !self.headers.is_empty()).then_some(Reading::Plain)
+    }
+
+    /// The value of each name.
+    fn fields<'a>(&self, message: Message<'a>, reading: Reading) -> Vec<Option<Field<'a>>> {
+        let mut stored: Vec<(Option<&str>, &str)> = vec![(None, ""); self.names.len()];
+        for (name, value) in message.properties() {
+            if let Some(index) = self.names.get(name) {
+                stored[*index].0 = Some(value);
+            }
+            if let Some(index) = name.strip_suffix(TYPE_SUFFIX).and_then(|name| self.names.get(name)) {
+                stored[*index].1 = value;
             }
         }
-        if let Some(key_value) = self.index(KEY_NAME).and_then(|index| values.get_mut(index)) {
-            let key = message.key.as_ref().or_else(|| batch?.key.as_ref());
-            *key_value = Some(key.and_then(|key| std::str::from_utf8(key).ok()).unwrap_or(""));
+        if let Some(index) = self.names.get(KEY_NAME) {
+            stored[*index] = (Some(message.key()), "");
         }
-        let values = values.into_iter().zip(&self.patterns).map(|(text, patterns)| {
-            Some(Value { text: text?, patterns: patterns.as_ref(), number: OnceCell::new(), matches: OnceCell::new() })
-        });
-        self.root.holds(&values.collect::<Vec<_>>()) == Some(true)
+        let mut fields: Vec<_> =
+            stored.iter().map(|(text, java_type)| text.map(|text| Field::new(text.into(), java_type))).collect();
+        for (index, header) in self.headers.iter().filter(|_| reading != Reading::Plain) {
+            fields[*index] = (header.value)(message, stored[*index].0).map(|text| Field::new(text, header.java_type));
+        }
+        fields
     }
 
     /// An upper bound on the work of [`Self::passes`].
@@ -180,11 +396,11 @@ impl Rule {
             let properties = labels.properties.iter().map(|(name, value)| PROPERTY_BYTES + name.len() + value.len());
             properties.sum::<usize>() + labels.key.as_ref().map_or(0, |key| key.len())
         };
+        let size = size(message) + batch.map_or(0, size);
         let like_work = self.patterns.iter().flatten().map(LikeSet::work_per_byte).max().unwrap_or(0);
-        (self.bytes + (BYTE_WORK + like_work) * (size(message) + batch.map_or(0, size))) as u64
-    }
-
-    fn index(&self, name: &str) -> Option<usize> {
-        self.names.binary_search_by(|own| own.as_str().cmp(name)).ok()
+        let pair_work = self.summary.property_pairs * size / COMPARED_BYTES_PER_UNIT;
+        let work = self.bytes + TERM_WORK * self.summary.terms + (BYTE_WORK + like_work) * size + pair_work;
+        let readings = 1 + usize::from(self.second_reading(Message { own: message, batch }).is_some());
+        (readings * work) as u64
     }
 }

@@ -1,25 +1,46 @@
-//! Rules about messages as people write them: the selectors of JMS, as far as they speak of texts, numbers and flags.
+//! The parser for JMS message selectors.
 //!
 //! ```text
-//! rule      = all { OR all }          all  = one { AND one }          one = NOT one | ( rule ) | condition
-//! condition = name ( = | <> ) value | name ( < | <= | > | >= ) number | name IS [NOT] NULL
-//!           | name [NOT] IN ( text, … ) | name [NOT] LIKE text | name [NOT] BETWEEN number AND number
-//! value     = text | number | TRUE | FALSE
+//! rule       = all { OR all }          all = one { AND one }          one = NOT one | condition
+//! condition  = arithmetic [ ( = | <> | < | <= | > | >= ) arithmetic | [NOT] BETWEEN arithmetic AND arithmetic ]
+//!            | name IS [NOT] NULL | name [NOT] IN ( text, … ) | name [NOT] LIKE text [ ESCAPE text ]
+//! arithmetic = term { ( + | - | * | / | % ) term }
+//! term       = { + | - } ( name | text | number | TRUE | FALSE | ( rule ) )
 //! ```
 //!
 //! **Invariants**
 //! - I1  a rule is at most [`RULE_BYTES_MAX`] long and [`DEPTH_MAX`] deep, so reading it is bounded.
 //!
-//! **Not here**  What a rule means (`filter_rule`).
+//! **Not here**  Tokens (`filter_tokens`), what a rule means (`filter_rule`).
 
-use super::filter_like::LikeSet;
-use super::filter_rule::{Compare, Node, Number, Rule, Test};
-use std::collections::BTreeSet;
+use super::filter_like::{self, LikeSet};
+use super::filter_number::Operator;
+use super::filter_rule::{Compare, Node, Rule, Term, Test};
+use super::filter_tokens::{Placed, Token, is_reserved, subtraction, tokens};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Bytes of one rule.
 pub(super) const RULE_BYTES_MAX: usize = 4096;
 /// Parentheses and NOTs inside each other.
 pub(super) const DEPTH_MAX: usize = 32;
+
+const OPERATORS: [(&str, Operator); 5] = [
+    ("+", Operator::Add),
+    ("-", Operator::Subtract),
+    ("*", Operator::Multiply),
+    ("/", Operator::Divide),
+    ("%", Operator::Remainder),
+];
+/// Each sign, its comparison, and whether the result is negated.
+const COMPARISONS: [(&str, (Compare, bool)); 7] = [
+    ("=", (Compare::Equal, false)),
+    ("<>", (Compare::Equal, true)),
+    ("!=", (Compare::Equal, true)),
+    ("<", (Compare::Less, false)),
+    ("<=", (Compare::LessOrEqual, false)),
+    (">", (Compare::Greater, false)),
+    (">=", (Compare::GreaterOrEqual, false)),
+];
 
 /// Why a text is no rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,88 +51,8 @@ pub(crate) enum RuleError {
     At { at: usize, what: String },
 }
 
-#[derive(Clone, Debug, PartialEq)]
-enum Token {
-    /// A name, or a word of the language: those are told apart where they stand.
-    Word(String),
-    /// In double quotes: a name in any case.
-    Name(String),
-    Text(String),
-    Number(Number),
-    Sign(&'static str),
-    End,
-}
-
-/// A token and the character where it begins, from 1.
-type Placed = (usize, Token);
-
-const WORDS: [&str; 10] = ["AND", "OR", "NOT", "IN", "LIKE", "BETWEEN", "IS", "NULL", "TRUE", "FALSE"];
-/// Longer ones first.
-const SIGNS: [&str; 10] = ["<>", "!=", "<=", ">=", "=", "<", ">", "(", ")", ","];
-
-fn wrong<T>(at: usize, what: impl Into<String>) -> Result<T, RuleError> {
+pub(super) fn wrong<T>(at: usize, what: impl Into<String>) -> Result<T, RuleError> {
     Err(RuleError::At { at, what: what.into() })
-}
-
-fn is_name_start(c: char) -> bool {
-    c.is_alphabetic() || c == '_' || c == '$'
-}
-
-fn is_in_name(c: char) -> bool {
-    c.is_alphanumeric() || matches!(c, '_' | '$' | '.' | '-')
-}
-
-/// Cuts a text into tokens.
-fn tokens(text: &str) -> Result<Vec<Placed>, RuleError> {
-    let mut found = Vec::new();
-    let (mut rest, mut at) = (text, 1);
-    while let Some(first) = rest.chars().next() {
-        let (token, behind) = match first {
-            _ if first.is_whitespace() => (None, &rest[first.len_utf8()..]),
-            '\'' | '"' => {
-                let (quoted, behind) = quoted(rest, first, at)?;
-                (Some(if first == '"' { Token::Name(quoted) } else { Token::Text(quoted) }), behind)
-            }
-            _ if is_name_start(first) => {
-                let (word, behind) = rest.split_at(rest.find(|c| !is_in_name(c)).unwrap_or(rest.len()));
-                (Some(Token::Word(word.to_owned())), behind)
-            }
-            _ if first.is_ascii_digit() || matches!(first, '-' | '+' | '.') => {
-                let is_part = |c: char| is_in_name(c) || c == '+';
-                let (digits, behind) = rest.split_at(rest.find(|c| !is_part(c)).unwrap_or(rest.len()));
-                match Number::parse(digits) {
-                    Some(number) => (Some(Token::Number(number)), behind),
-                    None => return wrong(at, format!("'{digits}' is no number; texts stand in single quotes")),
-                }
-            }
-            _ => match SIGNS.into_iter().find_map(|sign| Some((sign, rest.strip_prefix(sign)?))) {
-                Some((sign, behind)) => (Some(Token::Sign(sign)), behind),
-                None => return wrong(at, format!("'{first}' has no meaning here")),
-            },
-        };
-        found.extend(token.map(|token| (at, token)));
-        at += rest[..rest.len() - behind.len()].chars().count();
-        rest = behind;
-    }
-    found.push((at, Token::End));
-    Ok(found)
-}
-
-/// What stands between quotes, of which a doubled one is one of the text; and what follows.
-fn quoted(text: &str, quote: char, at: usize) -> Result<(String, &str), RuleError> {
-    let mut inside = String::new();
-    let mut rest = &text[1..];
-    loop {
-        let Some((part, behind)) = rest.split_once(quote) else {
-            return wrong(at, format!("the text that begins here has no closing {quote}"));
-        };
-        inside.push_str(part);
-        match behind.strip_prefix(quote) {
-            Some(more) => rest = more,
-            None => return Ok((inside, behind)),
-        }
-        inside.push(quote);
-    }
 }
 
 /// Reads a rule.
@@ -119,48 +60,72 @@ pub(crate) fn parse(text: &str) -> Result<Rule, RuleError> {
     if text.len() > RULE_BYTES_MAX {
         return Err(RuleError::TooLong { bytes: text.len() }); // I1
     }
-    let tokens = tokens(text)?;
-    let names = tokens.iter().filter_map(|(_, token)| match token {
-        Token::Name(name) => Some(name.clone()),
-        Token::Word(word) if !is_reserved(word) => Some(word.clone()),
-        _ => None,
-    });
-    let names: BTreeSet<String> = names.collect();
-    let mut reader =
-        Reader { tokens, next: 0, patterns: vec![Vec::new(); names.len()], names: names.into_iter().collect() };
+    let mut reader = Reader { tokens: tokens(text)?, ..Reader::default() };
     let root = reader.any(0)?;
-    match reader.peek() {
-        (_, Token::End) => {
-            let patterns =
-                reader.patterns.iter().map(|patterns| (!patterns.is_empty()).then(|| LikeSet::new(patterns)));
-            Ok(Rule { root, patterns: patterns.collect(), names: reader.names, bytes: text.len() })
-        }
-        (at, token) => {
-            wrong(at, format!("the rule is complete before {}; join conditions with AND or OR", show(&token)))
-        }
+    let (at, token) = reader.peek();
+    if token != Token::End {
+        return wrong(at, format!("the rule is complete before {}; join conditions with AND or OR", show(&token)));
     }
-}
-
-fn is_reserved(word: &str) -> bool {
-    WORDS.iter().any(|own| own.eq_ignore_ascii_case(word))
+    let patterns = reader.patterns.iter().map(|patterns| (!patterns.is_empty()).then(|| LikeSet::new(patterns)));
+    Ok(Rule::new(typed((1, root), Type::Boolean)?, reader.names, patterns.collect(), text.len()))
 }
 
 fn show(token: &Token) -> String {
     match token {
         Token::Word(name) | Token::Name(name) => format!("'{name}'"),
         Token::Text(_) => "a text".to_owned(),
-        Token::Number(_) => "a number".to_owned(),
+        Token::Number(_) | Token::Octal { .. } => "a number".to_owned(),
         Token::Sign(sign) => format!("'{sign}'"),
         Token::End => "the end".to_owned(),
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Type {
+    Boolean,
+    Number,
+    Text,
+}
+
+impl Type {
+    /// `None` for a property, which may have any type.
+    fn of(node: &Node) -> Option<Self> {
+        match node {
+            _ if node.property().is_some() => None,
+            Node::Text(_) => Some(Self::Text),
+            Node::Number(_) | Node::Octal { .. } | Node::Arithmetic(_) => Some(Self::Number),
+            _ => Some(Self::Boolean),
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Boolean => "a condition",
+            Self::Number => "a number",
+            Self::Text => "a text",
+        }
+    }
+}
+
+/// A node and the character where it begins.
+type Located = (usize, Node);
+
+/// The node, if it can have the wanted type.
+fn typed((at, node): Located, wanted: Type) -> Result<Node, RuleError> {
+    match Type::of(&node).filter(|found| *found != wanted) {
+        Some(found) => wrong(at, format!("{} is expected, not {}", wanted.name(), found.name())),
+        None => Ok(node),
+    }
+}
+
+#[derive(Default)]
 struct Reader {
     tokens: Vec<Placed>,
     next: usize,
-    names: Vec<String>,
+    /// The index of each name.
+    names: BTreeMap<String, usize>,
     /// The LIKE patterns on each name.
-    patterns: Vec<Vec<String>>,
+    patterns: Vec<Vec<Vec<u8>>>,
 }
 
 impl Reader {
@@ -175,15 +140,21 @@ impl Reader {
     }
 
     fn takes_word(&mut self, word: &str) -> bool {
-        let found = matches!(self.peek().1, Token::Word(found) if found.eq_ignore_ascii_case(word));
+        let found =
+            matches!(self.tokens.get(self.next), Some((_, Token::Word(found))) if found.eq_ignore_ascii_case(word));
         self.next += usize::from(found);
         found
     }
 
     fn takes_sign(&mut self, sign: &str) -> bool {
-        let found = matches!(self.peek().1, Token::Sign(found) if found == sign);
+        let found = matches!(self.tokens.get(self.next), Some((_, Token::Sign(found))) if *found == sign);
         self.next += usize::from(found);
         found
+    }
+
+    /// The meaning of the next token, if it is one of these signs.
+    fn take_one_of<T: Copy>(&mut self, signs: &[(&str, T)]) -> Option<T> {
+        signs.iter().find(|(sign, _)| self.takes_sign(sign)).map(|(_, meaning)| *meaning)
     }
 
     fn expect_sign(&mut self, sign: &str) -> Result<(), RuleError> {
@@ -195,19 +166,24 @@ impl Reader {
     }
 
     fn any(&mut self, depth: usize) -> Result<Node, RuleError> {
-        let mut nodes = vec![self.all(depth)?];
-        while self.takes_word("OR") {
-            nodes.push(self.all(depth)?);
-        }
-        Ok(if nodes.len() > 1 { Node::Any(nodes) } else { nodes.remove(0) })
+        self.joined("OR", Node::Any, |reader| reader.joined("AND", Node::All, |reader| reader.one(depth)))
     }
 
-    fn all(&mut self, depth: usize) -> Result<Node, RuleError> {
-        let mut nodes = vec![self.one(depth)?];
-        while self.takes_word("AND") {
-            nodes.push(self.one(depth)?);
+    /// One part, or several conditions with `word` between them.
+    fn joined(
+        &mut self,
+        word: &str,
+        join: fn(Vec<Node>) -> Node,
+        part: impl Fn(&mut Self) -> Result<Node, RuleError>,
+    ) -> Result<Node, RuleError> {
+        let mut parts = vec![(self.peek().0, part(self)?)];
+        while self.takes_word(word) {
+            parts.push((self.peek().0, part(self)?));
         }
-        Ok(if nodes.len() > 1 { Node::All(nodes) } else { nodes.remove(0) })
+        if parts.len() == 1 {
+            return Ok(parts.remove(0).1);
+        }
+        parts.into_iter().map(|part| typed(part, Type::Boolean)).collect::<Result<_, _>>().map(join)
     }
 
     fn one(&mut self, depth: usize) -> Result<Node, RuleError> {
@@ -215,83 +191,125 @@ impl Reader {
             return wrong(self.peek().0, format!("more than {DEPTH_MAX} parentheses or NOTs stand inside each other")); // I1
         }
         if self.takes_word("NOT") {
-            return Ok(Node::Not(Box::new(self.one(depth + 1)?)));
+            return Ok(negated(typed((self.peek().0, self.one(depth + 1)?), Type::Boolean)?, true));
         }
-        if self.takes_sign("(") {
-            let inside = self.any(depth + 1)?;
-            self.expect_sign(")")?;
-            return Ok(inside);
+        let left = self.arithmetic(depth)?;
+        match self.take_one_of(&COMPARISONS) {
+            Some((compare, is_negated)) => Ok(negated(comparison(compare, left, self.arithmetic(depth)?)?, is_negated)),
+            None => self.condition(left, depth),
         }
-        self.condition()
     }
 
-    fn condition(&mut self) -> Result<Node, RuleError> {
-        let name = match self.take() {
-            (_, Token::Name(name)) => name,
-            (_, Token::Word(word)) if !is_reserved(&word) => word,
-            (at, token) => return wrong(at, format!("the name of a property is expected, not {}", show(&token))),
-        };
-        let index = self.names.binary_search(&name).unwrap_or(usize::MAX);
+    /// A condition with keywords, or `left` alone if none follows.
+    fn condition(&mut self, left: Located, depth: usize) -> Result<Node, RuleError> {
+        let (at, property) = (left.0, left.1.property());
+        let name = |word: &str| property.map_or_else(|| wrong(at, format!("{word} needs the name of a property")), Ok);
         if self.takes_word("IS") {
             let is_there = self.takes_word("NOT");
             if !self.takes_word("NULL") {
                 return wrong(self.peek().0, "IS is followed by NULL or NOT NULL");
             }
-            return Ok(negated(Node::Has(index, Test::IsThere), !is_there));
+            return Ok(negated(Node::Has(name("IS")?, Test::IsThere), !is_there));
         }
         let is_negated = self.takes_word("NOT");
-        let (at, operator) = self.take();
-        let node = match operator {
-            Token::Word(word) if word.eq_ignore_ascii_case("IN") => Node::Has(index, Test::OneOf(self.list()?)),
-            Token::Word(word) if word.eq_ignore_ascii_case("LIKE") => {
-                let text_at = self.peek().0;
-                let pattern = self.text()?;
-                check_pattern(&pattern, text_at)?;
-                self.patterns[index].push(pattern);
-                Node::Has(index, Test::Like(self.patterns[index].len() - 1))
-            }
-            Token::Word(word) if word.eq_ignore_ascii_case("BETWEEN") => {
-                let low = Node::Has(index, Test::Number(Compare::GreaterOrEqual, self.number()?));
-                if !self.takes_word("AND") {
-                    return wrong(self.peek().0, "BETWEEN takes two numbers with AND between them");
-                }
-                Node::All(vec![low, Node::Has(index, Test::Number(Compare::LessOrEqual, self.number()?))])
-            }
-            Token::Sign(sign) if !is_negated => return self.comparison(index, sign, at),
-            token => return wrong(at, format!("'{name}' is followed by {}, which compares nothing", show(&token))),
-        };
-        Ok(negated(node, is_negated))
-    }
-
-    fn comparison(&mut self, index: usize, sign: &'static str, at: usize) -> Result<Node, RuleError> {
-        let compare = match sign {
-            "=" | "<>" | "!=" => return Ok(negated(Node::Has(index, self.value()?), sign != "=")),
-            "<" => Compare::Less,
-            "<=" => Compare::LessOrEqual,
-            ">" => Compare::Greater,
-            ">=" => Compare::GreaterOrEqual,
-            _ => return wrong(at, format!("'{sign}' compares nothing")),
-        };
-        Ok(Node::Has(index, Test::Number(compare, self.number()?)))
-    }
-
-    fn value(&mut self) -> Result<Test, RuleError> {
-        match self.take() {
-            (_, Token::Text(text)) => Ok(Test::OneOf(BTreeSet::from([text]))),
-            (_, Token::Number(number)) => Ok(Test::Number(Compare::Equal, number)),
-            (_, Token::Word(word)) if word.eq_ignore_ascii_case("TRUE") => Ok(Test::Flag(true)),
-            (_, Token::Word(word)) if word.eq_ignore_ascii_case("FALSE") => Ok(Test::Flag(false)),
-            (at, token) => {
-                wrong(at, format!("a text in single quotes, a number, TRUE or FALSE is expected, not {}", show(&token)))
-            }
+        if self.takes_word("IN") {
+            return Ok(negated(Node::Has(name("IN")?, Test::OneOf(self.list()?)), is_negated));
         }
+        if self.takes_word("LIKE") {
+            return Ok(negated(self.like(name("LIKE")?)?, is_negated));
+        }
+        if self.takes_word("BETWEEN") {
+            return self.between(left, is_negated, depth);
+        }
+        if is_negated { wrong(self.peek().0, "IN, LIKE or BETWEEN is expected after NOT") } else { Ok(left.1) }
     }
 
-    fn number(&mut self) -> Result<Number, RuleError> {
-        match self.take() {
-            (_, Token::Number(number)) => Ok(number),
-            (at, token) => wrong(at, format!("a number is expected, not {}", show(&token))),
+    fn between(&mut self, value: Located, is_negated: bool, depth: usize) -> Result<Node, RuleError> {
+        let low = self.arithmetic(depth)?;
+        if !self.takes_word("AND") {
+            return wrong(self.peek().0, "BETWEEN takes two numbers with AND between them");
         }
+        let high = self.arithmetic(depth)?;
+        let (first, second) = if is_negated {
+            (Compare::Less, Compare::Greater)
+        } else {
+            (Compare::GreaterOrEqual, Compare::LessOrEqual)
+        };
+        let bounds = vec![comparison(first, value.clone(), low)?, comparison(second, value, high)?];
+        Ok(if is_negated { Node::Any(bounds) } else { Node::All(bounds) })
+    }
+
+    fn like(&mut self, index: usize) -> Result<Node, RuleError> {
+        let (pattern, mut escape) = (self.text()?, None);
+        if self.takes_word("ESCAPE") {
+            let at = self.peek().0;
+            escape = Some(self.text()?.parse::<char>().or_else(|_| wrong(at, "ESCAPE takes exactly one character"))?);
+        }
+        self.patterns[index].push(filter_like::pattern(&pattern, escape));
+        Ok(Node::Has(index, Test::Like(self.patterns[index].len() - 1)))
+    }
+
+    /// The terms stay a flat list: precedence depends on the message (`a-b * c`), and a long sum adds no depth.
+    fn arithmetic(&mut self, depth: usize) -> Result<Located, RuleError> {
+        let (start, mut terms, mut next) = (self.peek().0, Vec::new(), Some(Operator::Add));
+        while let Some(operator) = next {
+            let (mut is_negated, mut is_signed) = (false, false);
+            while let Some(is_minus) = self.take_one_of(&[("-", true), ("+", false)]) {
+                (is_negated, is_signed) = (is_negated != is_minus, true);
+            }
+            let (at, token) = self.take();
+            let parts = self.subtraction(at, &token)?;
+            let node = self.operand(at, token, depth)?;
+            next = self.take_one_of(&OPERATORS);
+            if terms.is_empty() && next.is_none() && !is_signed {
+                let node = match node {
+                    Node::Property(name) if !parts.is_empty() => Node::Hyphenated(name, parts),
+                    node => node,
+                };
+                return Ok((start, node));
+            }
+            let node = typed((at, node), Type::Number)?;
+            terms.push(Term { operator, is_negated, node, parts });
+        }
+        Ok((start, Node::Arithmetic(terms)))
+    }
+
+    /// The terms that a word with hyphens stands for in a message without such a property.
+    fn subtraction(&mut self, at: usize, token: &Token) -> Result<Vec<Term>, RuleError> {
+        let operands = match token {
+            Token::Word(word) if word.contains('-') => subtraction(word),
+            _ => Vec::new(),
+        };
+        let terms = operands.into_iter().enumerate().map(|(place, (is_negated, token))| {
+            let operator = if place == 0 { Operator::Add } else { Operator::Subtract };
+            Ok(Term { operator, is_negated, node: self.operand(at, token, 0)?, parts: Vec::new() })
+        });
+        terms.collect()
+    }
+
+    fn operand(&mut self, at: usize, token: Token, depth: usize) -> Result<Node, RuleError> {
+        Ok(match token {
+            Token::Text(text) => Node::Text(text),
+            Token::Number(number) => Node::Number(number),
+            Token::Octal { octal, decimal } => Node::Octal { octal, decimal },
+            Token::Word(word) if word.eq_ignore_ascii_case("TRUE") => Node::Boolean(true),
+            Token::Word(word) if word.eq_ignore_ascii_case("FALSE") => Node::Boolean(false),
+            Token::Word(name) if !is_reserved(&name) => self.property(name),
+            Token::Name(name) => self.property(name),
+            Token::Sign("(") => {
+                let inside = self.any(depth + 1)?;
+                self.expect_sign(")")?;
+                inside
+            }
+            token => return wrong(at, format!("a property or a value is expected, not {}", show(&token))),
+        })
+    }
+
+    fn property(&mut self, name: String) -> Node {
+        let unused = self.names.len();
+        let index = *self.names.entry(name).or_insert(unused);
+        self.patterns.resize(self.names.len(), Vec::new());
+        Node::Property(index)
     }
 
     fn text(&mut self) -> Result<String, RuleError> {
@@ -312,15 +330,16 @@ impl Reader {
     }
 }
 
-fn negated(node: Node, is_negated: bool) -> Node {
-    if is_negated { Node::Not(Box::new(node)) } else { node }
+/// Only numbers and properties have an order, and the two sides of `=` need the same type.
+fn comparison(compare: Compare, left: Located, right: Located) -> Result<Node, RuleError> {
+    let wanted = if compare == Compare::Equal { Type::of(&left.1) } else { Some(Type::Number) };
+    let sides = match wanted {
+        Some(wanted) => [typed(left, wanted)?, typed(right, wanted)?],
+        None => [left.1, right.1],
+    };
+    Ok(Node::Compare(compare, Box::new(sides)))
 }
 
-/// Older versions cannot match `_` between two `%`, and would let every message pass after a rollback.
-fn check_pattern(text: &str, at: usize) -> Result<(), RuleError> {
-    let middle = text.split_once('%').and_then(|(_, rest)| rest.rsplit_once('%'));
-    if middle.is_some_and(|(middle, _)| middle.contains('_')) {
-        return wrong(at, "'_' may stand before the first '%' or behind the last one, not between two");
-    }
-    Ok(())
+fn negated(node: Node, is_negated: bool) -> Node {
+    if is_negated { Node::Not(Box::new(node)) } else { node }
 }

@@ -32,9 +32,12 @@ mod deliver;
 mod draining;
 mod elect;
 mod filter;
+mod filter_jms;
 mod filter_like;
+mod filter_number;
 mod filter_rule;
 pub(crate) mod filter_text;
+mod filter_tokens;
 mod fleeting;
 mod holes;
 mod home;
@@ -68,6 +71,8 @@ mod tests_draft;
 #[cfg(test)]
 mod tests_filter;
 #[cfg(test)]
+mod tests_filter_jms;
+#[cfg(test)]
 mod tests_holes;
 #[cfg(test)]
 mod tests_key_shared;
@@ -96,7 +101,7 @@ pub(crate) use analysis::analyze;
 pub(crate) use consumer::VISITS;
 pub use consumer::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 pub(crate) use elect::distance;
-pub use filter::{FILTERS, RULE_PROPERTY, check_rule};
+pub use filter::{FILTERS, RULE_PROPERTY, active_selector, check_rule};
 pub(crate) use fleeting::{FleetingMessage, FleetingSubscription};
 pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
 pub use moves::MoveReply;

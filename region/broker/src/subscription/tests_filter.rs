@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use wire::payload::{BatchBuilder, Labels, build_body};
 use wire::pulsar::{CompressionType, MessageMetadata, SingleMessageMetadata};
 
-fn passes(rule: &str, properties: &[(&str, &str)]) -> bool {
-    let labels = Labels { properties: properties.to_vec(), key: Some(b"k1"[..].into()) };
+pub(super) fn passes(rule: &str, properties: &[(&str, &str)]) -> bool {
+    let labels = Labels { properties: properties.to_vec(), key: Some(b"k1"[..].into()), event_time_ms: None };
     parse(rule).unwrap_or_else(|error| panic!("{rule}: {error}")).passes(&labels, None)
 }
 
@@ -59,21 +59,23 @@ fn whole_numbers_compare_exactly() {
 #[test]
 fn an_error_names_the_place_and_the_remedy() {
     for (rule, words) in [
-        ("color = red", "at character 9: a text in single quotes, a number, TRUE or FALSE is expected, not 'red'"),
+        ("color = NULL", "at character 9: a property or a value is expected, not 'NULL'"),
         ("farbe = 'grün' &", "at character 16: '&' has no meaning here"),
-        ("color 'red'", "at character 7: 'color' is followed by a text, which compares nothing"),
-        ("color", "at character 6: 'color' is followed by the end, which compares nothing"),
+        ("color 'red'", "at character 7: the rule is complete before a text; join conditions with AND or OR"),
+        ("a + 1", "at character 1: a condition is expected, not a number"),
+        ("a = 1 OR 'b'", "at character 10: a condition is expected, not a text"),
+        ("a + b = 'xy'", "at character 9: a number is expected, not a text"),
+        ("a + TRUE > 1", "at character 5: a number is expected, not a condition"),
+        ("a + 1 LIKE '2'", "at character 1: LIKE needs the name of a property"),
+        ("a NOT = 1", "at character 7: IN, LIKE or BETWEEN is expected after NOT"),
         ("color = 'red", "at character 9: the text that begins here has no closing '"),
         ("a = 1 b = 2", "at character 7: the rule is complete before 'b'; join conditions with AND or OR"),
         ("(a = 1", "at character 7: ')' is expected, not the end"),
         ("a > 'x'", "at character 5: a number is expected, not a text"),
         ("a IN ()", "at character 7: a text in single quotes is expected, not ')'"),
         ("a = 12x", "at character 5: '12x' is no number; texts stand in single quotes"),
-        ("AND a = 1", "at character 1: the name of a property is expected, not 'AND'"),
-        (
-            "a LIKE '%x_y%'",
-            "at character 8: '_' may stand before the first '%' or behind the last one, not between two",
-        ),
+        ("AND a = 1", "at character 1: a property or a value is expected, not 'AND'"),
+        ("a LIKE 'x' ESCAPE '!!'", "at character 19: ESCAPE takes exactly one character"),
     ] {
         assert_eq!(parse(rule).unwrap_err().to_string(), words, "{rule}");
     }
@@ -106,7 +108,7 @@ fn patterns_on_one_property_do_not_disturb_each_other() {
 #[test]
 fn the_work_for_a_message_is_far_below_conditions_times_bytes() {
     let value = "1".repeat(64_000);
-    let labels = Labels { properties: vec![("a", &value)], key: None };
+    let labels = Labels { properties: vec![("a", &value)], ..Labels::default() };
     for condition in ["a LIKE '%12%'", "a < 1.5"] {
         let rule = parse(&vec![condition; 200].join(" OR ")).unwrap();
         assert!(!rule.passes(&labels, None));
@@ -118,6 +120,7 @@ fn selectors() -> impl Strategy<Value = String> {
     let condition = prop_oneof![
         "(a|b|JMSXGroupID) (NOT )?LIKE '[ab%_ü]{0,40}'",
         "[ab] (=|<>|<|>=) -?[0-9]{1,2}",
+        "-?(a|b|a-1|a-b|010)( ?[-+*/%] ?(a|0|1e38|9223372036854775807)){0,6} (=|<) (a|JMSPriority|0x10)",
         "[ab] (IS NULL|= TRUE|IN \\('a', '1'\\)|BETWEEN 1 AND 9)",
     ];
     condition.prop_recursive(4, 16, 2, |inner| {
@@ -130,7 +133,7 @@ proptest! {
 
     #[test]
     fn fuzz_properties_hold_for_selectors_and_for_any_text(
-        text in prop_oneof![selectors(), "[a-z'\"%_()=<> .0-9,ANDORTILKEü-]{0,60}"],
+        text in prop_oneof![selectors(), "[a-z'\"%_()=<> .0-9,ANDORTILKEü+*/-]{0,60}"],
         value in prop_oneof!["[ab1ü]{0,4}", "\\PC{0,20}"],
     ) {
         crate::fuzz::selector(format!("{text}\n{value}").as_bytes());
