@@ -4,6 +4,7 @@ mod client;
 mod desk;
 mod ending;
 pub(crate) mod inbox;
+mod keep_alive;
 mod lines;
 pub(crate) mod pages;
 mod relay;
@@ -17,20 +18,22 @@ use crate::conn::ConnContext;
 use crate::door::{Door, Visitor};
 use crate::entrance::{Entrance, EntranceLimits, Guest};
 use crate::limits::Places;
-use crate::numbers::ShellNumbers;
+use crate::numbers::{Encoding, ShellNumbers};
 use crate::shard::{NodeHandle, ShardInput};
 use crate::task;
-use admin::{HttpRequest, HttpResponse, Method, Scheme};
+use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme};
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::map_response;
 use axum::response::Response;
 use desk::Desk;
 use ending::Ending;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
+use keep_alive::HeadTimer;
 use pages::{Pages, Visit};
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
@@ -45,7 +48,7 @@ use transport::Stream;
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Largest request head, in bytes: a token of 32 KiB and the usual 16 KiB.
 const HEAD_BYTES_MAX: usize = 48 * 1024;
-/// Longest that the head of a request may take, also that of the next one on a connection that is kept.
+/// Longest that the head of a connection's first request may take. Later ones have more time (`keep_alive`).
 const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
 /// Longest that the body of a request may take.
 const BODY_TIME_MAX: Duration = Duration::from_secs(10);
@@ -127,9 +130,10 @@ async fn serve_connection(stream: TcpStream, from: SocketAddr, door: &Door, web:
     let (node, numbers, guest) = (web.node, web.numbers, Arc::new(Mutex::new(Some(guest))));
     let peer =
         Peer { node, numbers, here, address: from, guest, scheme, tls_common_name, desk: web.desk, pages: web.pages };
-    let app = Router::new().fallback(handle).with_state(peer);
+    let app = Router::new().fallback(handle).layer(map_response(keep_alive::announce)).with_state(peer);
     let mut builder = Builder::new(TokioExecutor::new()).http1_only();
-    builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
+    let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, web.room);
+    builder.http1().timer(timer).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
     let service = TowerToHyperService::new(app);
     if let Err(error) =
         builder.serve_connection_with_upgrades(TokioIo::new(Ending::new(Stream::new(reader))), service).await
@@ -175,18 +179,18 @@ async fn handle(State(peer): State<Peer>, request: Request) -> Response {
     };
     match pages.filter(|_| pages::is_theirs(&request.path)) {
         Some(pages) => pages.answer(Visit::new(request, parts.headers, node, numbers)).await,
-        None => ask(&node, &numbers, request).await,
+        None => ask(&node, &numbers, request, Encoding::accepted_by(&parts.headers)).await,
     }
 }
 
 /// Has the admin API answer.
-async fn ask(node: &NodeHandle, numbers: &ShellNumbers, request: HttpRequest) -> Response {
+async fn ask(node: &NodeHandle, numbers: &ShellNumbers, request: HttpRequest, encoding: Encoding) -> Response {
     let (reply, answer) = oneshot::channel();
     if node.send(ShardInput::Http { request, reply }).await.is_err() {
         return plain(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping");
     }
     match tokio::time::timeout(ANSWER_MAX, answer).await {
-        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), numbers).await).await,
+        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), numbers, encoding).await).await,
         Ok(Err(_)) => plain(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
         Err(_) => plain(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),
     }
@@ -214,12 +218,18 @@ fn plain(status: StatusCode, reason: &str) -> Response {
     response
 }
 
-async fn render(answer: HttpResponse, numbers: &ShellNumbers) -> Response {
+async fn render(answer: HttpResponse, numbers: &ShellNumbers, encoding: Encoding) -> Response {
     let mut response = Response::builder().status(answer.status).header(header::CONTENT_TYPE, answer.content_type);
     for (name, value) in &answer.headers {
         response = response.header(name, value);
     }
-    let Some(body) = numbers.body(answer.body).await else {
+    if matches!(answer.body, HttpBody::Metrics(_)) {
+        response = response.header(header::VARY, "Accept-Encoding");
+        if encoding == Encoding::Gzip {
+            response = response.header(header::CONTENT_ENCODING, "gzip");
+        }
+    }
+    let Some(body) = numbers.body(answer.body, encoding).await else {
         return plain(StatusCode::SERVICE_UNAVAILABLE, "too many are reading the metrics: try again in a moment");
     };
     response.body(body).unwrap_or_else(|_| {

@@ -8,6 +8,7 @@
 //!
 //! **Not here**  The numbers of the node (`admin::metrics`). No name may be in both: Prometheus refuses a family that comes twice.
 
+mod encoding;
 pub(crate) mod metadata;
 mod page;
 mod process;
@@ -18,6 +19,7 @@ use crate::task;
 use admin::HttpBody;
 use axum::body::Body;
 use base::RegionName;
+pub(crate) use encoding::Encoding;
 use page::Places;
 use process::Process;
 use std::collections::BTreeMap;
@@ -106,12 +108,12 @@ impl ShellNumbers {
         text
     }
 
-    /// The body of an answer; the page of metrics gets the numbers of the shell. `None`: too many are reading that.
-    pub(crate) async fn body(&self, answer: HttpBody) -> Option<Body> {
+    /// The body of an answer; the page of metrics gets the numbers of the shell, and `encoding`. `None`: too many are reading that.
+    pub(crate) async fn body(&self, answer: HttpBody, encoding: Encoding) -> Option<Body> {
         match answer {
             HttpBody::Packed(_) => unreachable!("an answer is unpacked before it is rendered"),
             HttpBody::Whole(bytes) => Some(Body::from(bytes)),
-            HttpBody::Metrics(page) => self.places.body(page, self.process.clone(), self.text()),
+            HttpBody::Metrics(page) => self.places.body(page, self.process.clone(), self.text(), encoding),
             HttpBody::Report(report) => {
                 let (turn, process) = (Arc::clone(&self.writers).acquire_owned().await.ok()?, self.process.clone());
                 let write = move || {

@@ -1,6 +1,6 @@
 //! What lies under `/ui` is answered by the program that runs the server: its console.
 
-use crate::numbers::ShellNumbers;
+use crate::numbers::{Encoding, ShellNumbers};
 use crate::shard::NodeHandle;
 use admin::{HttpRequest, Method};
 use axum::http::HeaderMap;
@@ -57,6 +57,6 @@ impl Visit {
     pub async fn get(&self, path: &str) -> Response {
         let (path, query, body) = (path.to_owned(), String::new(), Bytes::new());
         let request = HttpRequest { method: Method::Get, path, query, body, ..self.request.clone() };
-        super::ask(&self.node, &self.numbers, request).await
+        super::ask(&self.node, &self.numbers, request, Encoding::Identity).await
     }
 }

@@ -1,12 +1,13 @@
 //! The page of metrics on its way to whoever reads it.
 //!
-//! **What**  Series are chosen on a thread aside. Text is made on the socket pool, piece by piece, as fast as the reader takes it:
+//! **What**  Series are chosen on a thread aside. Text is made and compressed on the socket pool, piece by piece, as fast as the reader takes it:
 //! the whole is never in memory.
 //!
 //! **Invariants**
 //! - I1  at most [`PAGES_MAX`] pages are read at once, and one that nobody takes a piece of for [`PIECE_TIME_MAX`] is given up.
 //! - I2  a page that was given up ends in an error, never as if it were complete.
 
+use super::Encoding;
 use super::process::Process;
 use crate::task;
 use admin::MetricsPage;
@@ -56,10 +57,16 @@ impl hyper::body::Body for Pieces {
 
 impl Places {
     /// The page with `rest` behind it; `None` when too many are being read (I1).
-    pub(super) fn body(&self, page: Box<MetricsPage>, process: Process, rest: String) -> Option<Body> {
+    pub(super) fn body(
+        &self,
+        page: Box<MetricsPage>,
+        process: Process,
+        rest: String,
+        encoding: Encoding,
+    ) -> Option<Body> {
         let place = Arc::clone(&self.0).try_acquire_owned().ok()?;
         let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
-        task::spawn(&Handle::current(), "metrics", send(page, process, rest, sender, place));
+        task::spawn(&Handle::current(), "metrics", send(page, process, rest, encoding, sender, place));
         Some(Body::new(Pieces(receiver)))
     }
 }
@@ -68,6 +75,7 @@ async fn send(
     mut page: Box<MetricsPage>,
     process: Process,
     rest: String,
+    encoding: Encoding,
     to: mpsc::Sender<Option<Bytes>>,
     _place: OwnedSemaphorePermit,
 ) {
@@ -76,7 +84,7 @@ async fn send(
         page.into_pieces()
     };
     let Some(pieces) = task::aside(prepare).await else { return };
-    let pieces = pieces.chain([rest]).map(|piece| Some(Bytes::from(piece)));
+    let pieces = encoding.encode(pieces.chain([rest])).map(Some);
     for piece in pieces.chain([None]) {
         // The reader has gone, or takes nothing.
         let Ok(Ok(())) = timeout(PIECE_TIME_MAX, to.send(piece)).await else { return };
@@ -92,7 +100,7 @@ mod tests {
     #[tokio::test]
     async fn a_page_is_whole_and_its_readers_are_bounded() {
         let places = Places::default();
-        let body = |rest: &str| places.body(Box::default(), Process::default(), rest.to_owned());
+        let body = |rest: &str| places.body(Box::default(), Process::default(), rest.to_owned(), Encoding::Identity);
         let bytes = to_bytes(body("end\n").unwrap(), usize::MAX).await.unwrap();
         assert_eq!(bytes, "end\n");
         let reading: Vec<Body> = (1..PAGES_MAX).map(|_| body("").unwrap()).collect();
