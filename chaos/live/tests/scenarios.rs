@@ -246,6 +246,16 @@ fn over_http_any_node_serves_any_topic() -> anyhow::Result<()> {
 }
 
 #[test]
+fn one_websocket_reads_topics_of_three_nodes_under_permissions_and_quotas() -> anyhow::Result<()> {
+    live::run("web/several_topics.py")
+}
+
+#[test]
+fn metrics_are_compressed_and_connections_announce_their_idle_time() -> anyhow::Result<()> {
+    live::run("web/http_headers.py")
+}
+
+#[test]
 fn the_playground_heals_after_a_cut_of_20_s_four_kills_and_a_freeze_of_15_s() -> anyhow::Result<()> {
     live::run("playground_healed.py")
 }

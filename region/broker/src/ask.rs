@@ -9,7 +9,7 @@
 
 use crate::admin_command::{Force, StartAt};
 use crate::subscription::{Durability, KeySharedSpec, SubType};
-use base::Position;
+use base::{Domain, NamespaceName, Position};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -33,6 +33,7 @@ pub enum Ask {
         request_id: u64,
         topic: String,
     },
+    Topics(Box<TopicsAsk>),
     Produce(Box<ProduceAsk>),
     Publish(PublishAsk),
     CloseProducer {
@@ -81,6 +82,15 @@ impl fmt::Debug for Credentials {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Credentials").field("method", &self.method).finish_non_exhaustive()
     }
+}
+
+/// Lists the topics of a namespace that match a pattern.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TopicsAsk {
+    pub namespace: NamespaceName,
+    pub domain: Domain,
+    /// A regular expression for `tenant/namespace/topic`, without a partition suffix.
+    pub pattern: String,
 }
 
 /// Who may produce beside a producer.

@@ -91,6 +91,8 @@ pub enum Fact {
         request_id: u64,
         outcome: Result<Home, Refusal>,
     },
+    /// The full names of the topics that match a pattern, each partition separately.
+    Topics(Result<Vec<String>, Refusal>),
 
     ProducerReady(Box<ProducerReady>),
     /// It waits to become the only producer; `ProducerReady` follows.

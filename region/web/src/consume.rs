@@ -1,4 +1,4 @@
-//! The consumers of one client: one for a topic, or one for each of its partitions.
+//! The consumers of one client: one for each topic or partition.
 //!
 //! **What**  Entries wait here as they came, and are opened one at a time, when the client takes their messages.
 //!
@@ -8,13 +8,14 @@
 //!   are taken.
 
 use crate::answer::Refusal;
+use crate::find::PARTITIONS_MAX;
 use crate::id::MessageId;
 use crate::open::{Message, Opened, messages_of};
 use crate::session::Want;
 use base::{Effects, Position, TopicName};
 use broker::admin_command::{Force, StartAt};
 use broker::ask::{AckAsk, Acked, AckedId, Ask, GiveBackAsk, SubscribeAsk};
-use broker::fact::{Delivered, Fact};
+use broker::fact::{Delivered, Fact, Why};
 use broker::subscription::{Durability, SubType};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -36,6 +37,8 @@ pub(crate) struct ConsumerSpec {
     pub queue: u32,
     /// Whatever the client has taken counts as acknowledged.
     pub acks_itself: bool,
+    /// Its topics match a pattern: it creates none, and goes on when one is deleted.
+    pub is_by_pattern: bool,
 }
 
 impl ConsumerSpec {
@@ -56,6 +59,7 @@ impl ConsumerSpec {
             behind,
             queue,
             acks_itself: true,
+            is_by_pattern: false,
         }
     }
 
@@ -78,6 +82,10 @@ impl ConsumerSpec {
 #[derive(Debug)]
 struct Lane {
     partition: i32,
+    /// Where a new subscription begins.
+    start: StartAt,
+    /// The topic matched the pattern, and no longer exists.
+    is_deleted: bool,
     /// Messages of this entry up to this one are passed over.
     behind: Option<MessageId>,
     /// The last one that the client was given.
@@ -91,6 +99,23 @@ struct Lane {
     waiting: u32,
     /// What the client has acknowledged while the consumer was lost.
     acks: Vec<AckedId>,
+}
+
+impl Lane {
+    fn new(topic: &TopicName, start: StartAt, behind: Option<MessageId>) -> Self {
+        Self {
+            partition: topic.partition().and_then(|index| i32::try_from(index).ok()).unwrap_or(-1),
+            start,
+            is_deleted: false,
+            behind,
+            last: None,
+            joined: false,
+            ended: false,
+            permits: 0,
+            waiting: 0,
+            acks: Vec::new(),
+        }
+    }
 }
 
 /// An entry whose messages are being taken.
@@ -114,11 +139,12 @@ pub(crate) enum Heard {
     Closed(u64),
 }
 
-/// Consumers, numbered from 0 by partition.
+/// Consumers, numbered from 0.
 #[derive(Debug)]
 pub(crate) struct Subscriber {
     lanes: Vec<Lane>,
     topics: Vec<TopicName>,
+    numbers: BTreeMap<TopicName, u64>,
     spec: ConsumerSpec,
     entries: VecDeque<Box<Delivered>>,
     current: Option<Current>,
@@ -148,22 +174,10 @@ impl Subscriber {
         fx: &mut Effects<Want>,
     ) -> Result<Self, Refusal> {
         spec.check(topics)?;
-        let lane = |topic: &TopicName| {
-            let partition = topic.partition().and_then(|index| i32::try_from(index).ok()).unwrap_or(-1);
-            Lane {
-                partition,
-                behind: spec.behind,
-                last: None,
-                joined: false,
-                ended: false,
-                permits: 0,
-                waiting: 0,
-                acks: Vec::new(),
-            }
-        };
-        let (lanes, topics, spec) = (topics.iter().map(lane).collect(), topics.to_vec(), spec.clone());
+        let lanes = topics.iter().map(|topic| Lane::new(topic, spec.start, spec.behind)).collect();
+        let (numbers, topics, spec) = (topics.iter().cloned().zip(0..).collect(), topics.to_vec(), spec.clone());
         let subscriber =
-            Self { lanes, topics, spec, entries: VecDeque::new(), current: None, allowed, has_left: false };
+            Self { lanes, topics, numbers, spec, entries: VecDeque::new(), current: None, allowed, has_left: false };
         (0..subscriber.lanes.len() as u64).for_each(|lane| subscriber.subscribe(lane, fx));
         Ok(subscriber)
     }
@@ -185,12 +199,12 @@ impl Subscriber {
             key_shared: None,
             epoch: None,
             metadata: BTreeMap::new(),
-            start: last.map_or(spec.start, |last| after(last).0),
+            start: last.map_or(self.lanes[index].start, |last| after(last).0),
             properties: BTreeMap::new(),
             schema: None,
             read_compacted: false,
             replicated: false,
-            create_topic: true,
+            create_topic: !spec.is_by_pattern,
         }))));
     }
 
@@ -214,7 +228,44 @@ impl Subscriber {
 
     /// Asks for a lost consumer again.
     pub(crate) fn reopen(&mut self, consumer_id: u64, fx: &mut Effects<Want>) {
+        if let Some(lane) = self.lane(consumer_id) {
+            lane.is_deleted = false;
+        }
         self.subscribe(consumer_id, fx);
+    }
+
+    /// Adds the topics that are not read yet, and returns them with their numbers for [`Self::reopen`]. They are read from their
+    /// beginning, so that nothing is missed that was published before they were noticed.
+    ///
+    /// # Errors
+    /// All numbers are taken, also by deleted topics.
+    pub(crate) fn add_new(&mut self, topics: Vec<TopicName>) -> Result<Vec<(u64, TopicName)>, Refusal> {
+        let mut added = Vec::new();
+        for topic in topics {
+            let lane = Lane::new(&topic, StartAt::Earliest, None);
+            let number = self.numbers.get(&topic).copied().unwrap_or(self.lanes.len() as u64);
+            match self.lane(number) {
+                Some(known) if known.is_deleted => *known = lane,
+                Some(_) => continue,
+                None if number >= u64::from(PARTITIONS_MAX) => {
+                    return Err(Refusal::new(
+                        503,
+                        format!("more than {PARTITIONS_MAX} topics have matched: connect again"),
+                    ));
+                }
+                None => {
+                    self.lanes.push(lane);
+                    self.topics.push(topic.clone());
+                    self.numbers.insert(topic.clone(), number);
+                }
+            }
+            added.push((number, topic));
+        }
+        Ok(added)
+    }
+
+    fn progress(&self) -> Heard {
+        if self.lanes.iter().all(|lane| lane.joined || lane.is_deleted) { Heard::Joined } else { Heard::Nothing }
     }
 
     /// # Errors
@@ -230,9 +281,16 @@ impl Subscriber {
                         acknowledge(request_id, acks, fx);
                     }
                 }
-                if self.lanes.iter().all(|lane| lane.joined) {
-                    return Ok(Heard::Joined);
+                return Ok(self.progress());
+            }
+            Fact::ConsumerRefused { request_id, why: Why::NoTopic, .. }
+            | Fact::Refused { request_id, why: Why::NoTopic, .. }
+                if self.spec.is_by_pattern =>
+            {
+                if let Some(lane) = self.lane(request_id) {
+                    (lane.is_deleted, lane.acks) = (true, Vec::new());
                 }
+                return Ok(self.progress());
             }
             Fact::Entry(delivered) => {
                 let messages = messages_of(&delivered);
@@ -283,7 +341,7 @@ impl Subscriber {
 
     /// Gives the broker permits for what the client may have beyond what waits here.
     pub(crate) fn refill(&mut self, fx: &mut Effects<Want>) {
-        let share = (self.spec.queue.max(1) / u32::try_from(self.lanes.len()).unwrap_or(u32::MAX)).max(1);
+        let share = (self.spec.queue.max(1) / u32::try_from(self.lanes.len().max(1)).unwrap_or(u32::MAX)).max(1);
         let wanted = u32::try_from(self.allowed).unwrap_or(u32::MAX).min(share);
         for (lane, consumer_id) in self.lanes.iter_mut().zip(0..).filter(|(lane, _)| lane.joined) {
             let missing = i64::from(wanted) - lane.permits - i64::from(lane.waiting);
@@ -300,7 +358,7 @@ impl Subscriber {
     pub(crate) fn acknowledge(&mut self, consumer_id: u64, id: MessageId, fx: &mut Effects<Want>) {
         match self.lane(consumer_id) {
             Some(lane) if !lane.joined => {
-                if lane.acks.len() < KEPT_ACKS_MAX {
+                if lane.acks.len() < KEPT_ACKS_MAX && !lane.is_deleted {
                     lane.acks.push(id.acked());
                 }
             }
@@ -373,19 +431,26 @@ impl Subscriber {
         u64::try_from(place).ok()
     }
 
-    pub(crate) fn has_ended(&self) -> bool {
-        self.lanes.iter().all(|lane| lane.ended)
+    pub(crate) fn consumer_of_topic(&self, topic: &TopicName) -> Option<u64> {
+        self.numbers.get(topic).copied()
     }
 
-    /// Ends the subscription everywhere.
-    pub(crate) fn unsubscribe(&self, fx: &mut Effects<Want>) {
-        for consumer_id in 0..self.lanes.len() as u64 {
+    /// The consumer and the topic of the message that [`Self::next`] has just returned.
+    pub(crate) fn source(&self) -> Option<(u64, &TopicName)> {
+        self.current.as_ref().map(|current| (current.lane as u64, &self.topics[current.lane]))
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.lanes.iter().any(|lane| lane.ended) && self.lanes.iter().all(|lane| lane.ended || lane.is_deleted)
+    }
+
+    /// Ends the subscription everywhere, and returns how many responses will come.
+    pub(crate) fn unsubscribe(&self, fx: &mut Effects<Want>) -> usize {
+        let existing = || self.lanes.iter().zip(0..).filter(|(lane, _)| !lane.is_deleted);
+        for (_, consumer_id) in existing() {
             fx.push(Want::Ask(Ask::Unsubscribe { request_id: consumer_id, consumer_id, force: Force::No }));
         }
-    }
-
-    pub(crate) fn len(&self) -> usize {
-        self.lanes.len()
+        existing().count()
     }
 
     fn lane(&mut self, id: u64) -> Option<&mut Lane> {

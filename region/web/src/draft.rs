@@ -1,6 +1,7 @@
 //! A message that a client wants to publish: out of its JSON, into Pulsar's format.
 
 use crate::answer::Refusal;
+use crate::lenient;
 use crate::query::shorten;
 use crate::text::{Json, unbase64};
 use crate::time;
@@ -21,18 +22,29 @@ pub(crate) struct ProducerMessage {
     pub payload: Json,
     /// Over HTTP, for what is no text.
     pub payload_base64: Option<String>,
-    pub properties: Option<BTreeMap<String, String>>,
+    #[serde(deserialize_with = "lenient::properties")]
+    pub properties: BTreeMap<String, String>,
+    #[serde(deserialize_with = "lenient::text")]
     pub context: Option<String>,
+    #[serde(deserialize_with = "lenient::text")]
     pub key: Option<String>,
-    pub replication_clusters: Option<Vec<String>>,
+    #[serde(deserialize_with = "lenient::texts")]
+    pub replication_clusters: Vec<String>,
     pub event_time: Json,
-    pub sequence_id: Option<u64>,
+    #[serde(deserialize_with = "lenient::integer")]
+    pub sequence_id: Option<i128>,
+    #[serde(deserialize_with = "lenient::boolean")]
     pub disable_replication: bool,
-    pub deliver_at: i64,
-    pub deliver_after_ms: i64,
+    #[serde(deserialize_with = "lenient::integer")]
+    pub deliver_at: Option<i64>,
+    #[serde(deserialize_with = "lenient::integer")]
+    pub deliver_after_ms: Option<i64>,
+    #[serde(deserialize_with = "lenient::integer")]
     pub schema_version: Option<i64>,
     pub encryption_param: Option<String>,
+    #[serde(deserialize_with = "lenient::text")]
     pub compression_type: Option<String>,
+    #[serde(deserialize_with = "lenient::integer")]
     pub uncompressed_message_size: Option<u32>,
 }
 
@@ -70,24 +82,22 @@ impl ProducerMessage {
     /// A time that is none.
     pub(crate) fn draft(self, now: Now, payload: Bytes) -> Result<Draft, Refusal> {
         let event_ms = event_ms(&self.event_time)?;
-        let after = i64::try_from(now.wall_ms).unwrap_or(i64::MAX).saturating_add(self.deliver_after_ms);
-        let deliver_at_ms = match (self.deliver_at, self.deliver_after_ms) {
-            (at, _) if at > 0 => Some(at),
-            (_, wait) if wait > 0 => Some(after),
-            _ => None,
-        };
+        let now_ms = i64::try_from(now.wall_ms).unwrap_or(i64::MAX);
+        let after = self.deliver_after_ms.filter(|wait| *wait > 0).map(|wait| now_ms.saturating_add(wait));
+        let deliver_at_ms = self.deliver_at.filter(|at| *at > 0).or(after);
         let replicate_to = match self.disable_replication {
             true => vec![LOCAL_ONLY.to_owned()],
-            false => self.replication_clusters.unwrap_or_default(),
+            false => self.replication_clusters,
         };
         Ok(Draft {
             payload,
             key: self.key,
-            properties: self.properties.unwrap_or_default(),
+            properties: self.properties,
             replicate_to,
             event_ms,
             deliver_at_ms,
-            sequence_id: self.sequence_id,
+            // Pulsar's clients write -1 for none.
+            sequence_id: self.sequence_id.and_then(|id| u64::try_from(id).ok()),
             schema_version: self.schema_version.and_then(|version| u64::try_from(version).ok()),
             sealed: None,
         })
@@ -101,7 +111,8 @@ impl ProducerMessage {
         let param = self.encryption_param.as_deref().unwrap_or_default();
         let param = unbase64(param).map_err(|_| Refusal::bad("encryptionParam is no Base64"))?;
         let word = self.compression_type.as_deref().unwrap_or("NONE");
-        let compression = CompressionType::from_str_name(&word.to_ascii_uppercase());
+        let by_number = word.parse::<i32>().ok().and_then(|number| CompressionType::try_from(number).ok());
+        let compression = by_number.or_else(|| CompressionType::from_str_name(&word.to_ascii_uppercase()));
         let compression = compression.ok_or_else(|| {
             Refusal::bad(format!("compressionType is {}: it is one of NONE, LZ4, ZLIB, ZSTD, SNAPPY", shorten(word)))
         })?;

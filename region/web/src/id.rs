@@ -3,9 +3,11 @@
 //! **What**  Pulsar's form is Base64 of a MessageIdData. People may also write `ledger:entry` or `ledger:entry:partition`, as the
 //! answer to a POST shows ids; that names an entry with all its messages. Java's clients log `ledger:entry:partition:index` of a
 //! message in a batch: one can begin behind that, but not acknowledge it.
+//!
+//! Positions in different topics can be equal, so a client of several topics gets ids that also hold the topic.
 
 use crate::text::unbase64;
-use base::Position;
+use base::{Position, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use broker::ask::AckedId;
@@ -15,13 +17,25 @@ use wire::payload::BATCH_MESSAGES_MAX;
 use wire::pulsar::MessageIdData;
 
 /// Longest text that is looked at.
-const TEXT_BYTES_MAX: usize = 1024;
+const TEXT_BYTES_MAX: usize = 2048;
 
 /// Instead of the size of a batch that its id does not say.
 const UNKNOWN_SIZE: u32 = u32::MAX;
 /// What is wrong with acknowledging such a message.
 pub(crate) const OF_UNKNOWN_BATCH: &str =
     "is one message of a batch, and does not say how many that has: send the id as it was read";
+
+/// A field appended to a MessageIdData. Other readers of the id skip it.
+#[derive(Message)]
+struct TopicField {
+    #[prost(string, tag = "1000")]
+    topic: String,
+}
+
+/// The topic in an id that was encoded with one.
+pub(crate) fn topic_in(text: &str) -> Option<TopicName> {
+    TopicName::parse(&TopicField::decode(unbase64(text).ok()?.as_slice()).ok()?.topic).ok()
+}
 
 /// Which message of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,12 +99,17 @@ impl MessageId {
 
     /// As Pulsar's clients have it.
     pub(crate) fn encode(self) -> String {
+        self.encode_with(None)
+    }
+
+    pub(crate) fn encode_with(self, topic: Option<&str>) -> String {
         let mut id = message_id_in(self.position, u32::try_from(self.partition).ok());
         if let Some(batch) = self.batch {
             id.batch_index = i32::try_from(batch.index).ok();
             id.batch_size = i32::try_from(batch.size).ok();
         }
-        STANDARD.encode(id.encode_to_vec())
+        let topic = TopicField { topic: topic.unwrap_or_default().to_owned() };
+        STANDARD.encode([id.encode_to_vec(), topic.encode_to_vec()].concat())
     }
 
     /// As Pulsar's REST producer answers it.
@@ -144,7 +163,7 @@ mod tests {
     #[test]
     fn what_is_no_id_is_refused() {
         let outside = id(-1, Some((10, 10))).encode();
-        for text in ["", "x", "7", "7:", "7:3:1:2:3", "7:3:1:x", "::", "!!!!", "AAAA", &outside, &"A".repeat(2000)] {
+        for text in ["", "x", "7", "7:", "7:3:1:2:3", "7:3:1:x", "::", "!!!!", "AAAA", &outside, &"A".repeat(3000)] {
             assert_eq!(MessageId::parse(text), None, "{text}");
         }
     }

@@ -66,6 +66,8 @@ pub(crate) enum Form {
 struct ConsumerMessage<'a> {
     message_id: String,
     #[serde(skip_serializing_if = "Option::is_none")]
+    topic: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     payload: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     payload_base64: Option<String>,
@@ -118,8 +120,8 @@ fn context_of(sealed: &Sealed) -> EncryptionContext<'_> {
     }
 }
 
-/// A message as one line of JSON.
-pub(crate) fn line_of(message: &Message, form: Form) -> String {
+/// A message as one line of JSON; `topic` is for a client of several.
+pub(crate) fn line_of(message: &Message, form: Form, topic: Option<&str>) -> String {
     let text =
         std::str::from_utf8(&message.payload).ok().filter(|_| form == Form::Readable && message.sealed.is_none());
     let encoded = text.is_none().then(|| STANDARD.encode(&message.payload));
@@ -128,7 +130,8 @@ pub(crate) fn line_of(message: &Message, form: Form) -> String {
         Form::Base64 => (encoded.as_deref(), None),
     };
     let line = ConsumerMessage {
-        message_id: message.id.encode(),
+        message_id: message.id.encode_with(topic),
+        topic,
         payload,
         payload_base64,
         properties: &message.properties,

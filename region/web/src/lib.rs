@@ -11,6 +11,7 @@ mod draft;
 mod find;
 mod id;
 mod json;
+mod lenient;
 mod moves;
 mod open;
 mod post;
@@ -23,6 +24,7 @@ mod session;
 mod settle;
 mod socket;
 mod stream;
+mod target;
 #[cfg(test)]
 mod tests;
 mod text;

@@ -62,7 +62,10 @@ impl ProducerSpec {
         let hashes = [("JavaStringHash", Hashing::Java), ("Murmur3_32Hash", Hashing::Murmur3)];
         Ok(Self {
             name: query.text("producerName").map(str::to_owned),
-            initial_sequence_id: query.number("initialSequenceId", 0..=u64::MAX >> 1)?,
+            // -1 is the default of Pulsar's clients, and means none.
+            initial_sequence_id: query
+                .number("initialSequenceId", -1..=i64::MAX)?
+                .and_then(|id| u64::try_from(id).ok()),
             routing: query.choice("messageRoutingMode", &modes)?.unwrap_or(routing),
             hashing: query.choice("hashingScheme", &hashes)?.unwrap_or_default(),
             schema: None,

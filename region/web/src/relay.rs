@@ -91,7 +91,7 @@ impl Relay {
                 say(CommandUnsubscribe { consumer_id, request_id, force: Some(force == Force::Yes) }.into());
             }
             // Found out before anybody is sent elsewhere, or nothing that this side wants.
-            Ask::Partitions { .. } | Ask::Owner { .. } | Ask::Seek(_) | Ask::Fail(_) => (),
+            Ask::Partitions { .. } | Ask::Owner { .. } | Ask::Topics(_) | Ask::Seek(_) | Ask::Fail(_) => (),
         }
     }
 

@@ -8,7 +8,8 @@ use crate::session::{Next, Role, Want};
 use crate::settle::{Settle, SettleWish};
 use crate::socket::{ConsumeSocket, ProduceSocket, SocketWish};
 use crate::stream::{Stream, StreamWish};
-use base::{Domain, Effects, NamespaceName, Now, SubscriptionName, TopicName};
+use crate::target::Target;
+use base::{Domain, Effects, NamespaceName, Now, SubscriptionName, TenantName, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use broker::ask::Credentials;
@@ -104,9 +105,7 @@ impl Request {
 /// What a client wants.
 #[derive(Debug)]
 pub struct Wish {
-    topic: TopicName,
-    /// Only this one of its partitions.
-    partition: Option<u32>,
+    target: Target,
     kind: Kind,
 }
 
@@ -149,25 +148,23 @@ fn topic_of(domain: &str, tenant: &str, namespace: &str, local: &str) -> Result<
     Ok(TopicName::new(domain, NamespaceName::new(tenant, namespace)?, local)?)
 }
 
-const SOCKETS: &str = "WebSockets are /ws/v2/producer|reader/persistent/TENANT/NAMESPACE/TOPIC and \
-                       /ws/v2/consumer/persistent/TENANT/NAMESPACE/TOPIC/SUBSCRIPTION";
+const SOCKETS: &str = "WebSockets are /ws/v2/producer|reader/persistent/TENANT/NAMESPACE/TOPIC, \
+                       /ws/v2/consumer/persistent/TENANT/NAMESPACE/TOPIC/SUBSCRIPTION and /ws/v3/consumer/SUBSCRIPTION";
 
 fn socket<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<Wish, Refusal> {
     let path = decoded(raw)?;
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     let query = Query::parse(&request.query);
-    let (topic, kind) = match path[..] {
+    let wish = match path[..] {
         ["v2", "producer", domain, tenant, namespace, topic] => {
             let spec = ProducerSpec::of(&query, Routing::Single)?;
-            (topic_of(domain, tenant, namespace, topic)?, Kind::Produce(spec.with_keys(&query)?))
+            Wish::new(topic_of(domain, tenant, namespace, topic)?, Kind::Produce(spec.with_keys(&query)?))
         }
         ["v2", "consumer", domain, tenant, namespace, topic, subscription] => {
-            let subscription = SubscriptionName::parse(subscription)?;
-            let topic = topic_of(domain, tenant, namespace, topic)?;
-            let wish = SocketWish::consumer(&query, &topic, subscription.as_str())?;
-            (topic, Kind::Consume(Box::new(wish)))
+            consumer(&query, Target::Topic(topic_of(domain, tenant, namespace, topic)?, None), subscription)?
         }
-        ["v2", "reader", domain, tenant, namespace, topic] => (
+        ["v3", "consumer", subscription] => consumer(&query, Target::of(&query)?, subscription)?,
+        ["v2", "reader", domain, tenant, namespace, topic] => Wish::new(
             topic_of(domain, tenant, namespace, topic)?,
             Kind::Consume(Box::new(SocketWish::reader(&query, &request.client)?)),
         ),
@@ -177,7 +174,15 @@ fn socket<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<W
         let text = "this path is for WebSockets: connect with ws:// or wss://, or use /topics with plain HTTP";
         return Err(Refusal::new(426, text));
     }
-    Ok(Wish::new(topic, kind))
+    Ok(wish)
+}
+
+fn consumer(query: &Query, mut target: Target, subscription: &str) -> Result<Wish, Refusal> {
+    let wish = SocketWish::consumer(query, &target, SubscriptionName::parse(subscription)?.as_str())?;
+    if let Target::Pattern(pattern) = &mut target {
+        pattern.excluded = wish.dead.as_ref().map(|dead| dead.topic.clone());
+    }
+    Ok(Wish { target, kind: Kind::Consume(Box::new(wish)) })
 }
 
 const TOPICS: &str = "POST /topics/persistent/TENANT/NAMESPACE/TOPIC publishes, \
@@ -198,7 +203,10 @@ fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<W
             let partition = partition.parse().map_err(|_| {
                 Refusal::bad(format!("'{}' is no number of a partition: they count from 0", shorten(partition)))
             })?;
-            Ok(Wish { partition: Some(partition), ..Wish::new(topic, Kind::Post(Box::new(PostWish::of(&query)?))) })
+            Ok(Wish {
+                target: Target::Topic(topic, Some(partition)),
+                kind: Kind::Post(Box::new(PostWish::of(&query)?)),
+            })
         }
         (Verb::Get, []) => Ok(Wish::new(topic, Kind::Stream(Box::new(StreamWish::reader(&query, &request.client)?)))),
         (Verb::Get, ["subscription", name]) => {
@@ -218,16 +226,16 @@ fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<W
 
 impl Wish {
     fn new(topic: TopicName, kind: Kind) -> Self {
-        Self { topic, partition: None, kind }
+        Self { target: Target::Topic(topic, None), kind }
     }
 
-    /// The topic that the request names.
-    pub fn topic(&self) -> &TopicName {
-        &self.topic
+    /// The tenant whose share of HTTP clients the request counts against.
+    pub fn tenant(&self) -> &TenantName {
+        self.target.tenant()
     }
 
-    pub(crate) fn partition(&self) -> Option<u32> {
-        self.partition
+    pub(crate) fn target(&self) -> &Target {
+        &self.target
     }
 
     /// Whether it is served over a WebSocket.
@@ -263,11 +271,12 @@ impl Wish {
     ) -> Result<(Box<dyn Role>, Next), Refusal> {
         let role: Box<dyn Role> = match self.kind {
             Kind::Produce(spec) => Box::new(ProduceSocket::open(now, topics, spec, fx)),
-            Kind::Consume(wish) => Box::new(ConsumeSocket::open(topics, *wish, fx)?),
+            Kind::Consume(wish) => Box::new(ConsumeSocket::open(now, self.target, topics, *wish, fx)?),
             Kind::Post(wish) => Box::new(Post::open(now, topics, *wish, fx)?),
             Kind::Stream(wish) => Box::new(Stream::open(now, topics, *wish, fx)?),
             Kind::Settle(wish) => Box::new(Settle::open(topics, wish, fx)?),
         };
-        Ok((role, Next::Wait))
+        // A pattern may match no topic yet.
+        Ok((role, if topics.is_empty() { Next::Begin } else { Next::Wait }))
     }
 }

@@ -86,7 +86,7 @@ fn lane_of(ask: &Ask) -> Option<u64> {
         Ask::GiveBack(ask) => Some(ask.consumer_id),
         Ask::Fail(ask) => Some(ask.consumer_id),
         Ask::Seek(ask) => Some(ask.consumer_id),
-        Ask::Login(_) | Ask::Here | Ask::Partitions { .. } | Ask::Owner { .. } => None,
+        Ask::Login(_) | Ask::Here | Ask::Partitions { .. } | Ask::Owner { .. } | Ask::Topics(_) => None,
     }
 }
 
@@ -97,8 +97,8 @@ pub(crate) enum Next {
     Begin,
     /// This partition is lost, and is to be opened again where it is now.
     Lost(u64),
-    /// These topics are wanted too, and are to be opened where they are.
-    Opens(Vec<TopicName>),
+    /// These topics are wanted too, and are to be opened where they are, under these numbers.
+    Opens(Vec<(u64, TopicName)>),
     Answer(Answer),
     Done(&'static str),
 }
@@ -233,7 +233,7 @@ impl Session {
             _ if is_of_a_move => self.follow(now, fact, fx),
             Phase::Fetching(_) | Phase::Over => Ok(Next::Wait),
             Phase::Serving(role) => role.hear(now, fact, &mut wants),
-            Phase::Finding(finding) => match finding.hear(fact, &mut wants) {
+            Phase::Finding(finding) => match finding.hear(now.mono, fact, &mut wants) {
                 Ok(Found::NotYet) => Ok(Next::Wait),
                 Ok(Found::Elsewhere(location)) => Ok(Next::Answer(Answer::redirect(location))),
                 Ok(Found::Known(places)) => self.go_there(now, places, fx),
@@ -244,9 +244,8 @@ impl Session {
         match &outcome {
             Ok(Next::Lost(lane)) => self.moves.lose(now.mono, *lane),
             Ok(Next::Opens(topics)) => {
-                let first = self.places.topics.len() as u64;
-                (first..).zip(topics).for_each(|(lane, _)| self.moves.lose(now.mono, lane));
-                self.places.topics.extend_from_slice(topics);
+                topics.iter().for_each(|(lane, _)| self.moves.lose(now.mono, *lane));
+                self.places.topics.extend(topics.iter().cloned());
             }
             _ => (),
         }
@@ -260,7 +259,7 @@ impl Session {
     /// It is known who serves the topics.
     fn go_there(&mut self, now: Now, places: Places, fx: &mut Effects<Effect>) -> Outcome {
         self.places = places;
-        let topics = self.places.topics.clone();
+        let topics: Vec<TopicName> = self.places.topics.values().cloned().collect();
         if self.wish.as_ref().is_some_and(Wish::has_body) {
             self.phase = Phase::Fetching(topics);
             fx.push(Effect::Fetch);
@@ -306,8 +305,7 @@ impl Session {
 
     /// The node of a producer or consumer.
     fn home(&self, lane: Option<u64>) -> usize {
-        let lane = lane.and_then(|lane| usize::try_from(lane).ok());
-        lane.and_then(|lane| self.places.homes.get(lane).copied()).unwrap_or(HERE)
+        lane.and_then(|lane| self.places.homes.get(&lane).copied()).unwrap_or(HERE)
     }
 
     /// The client says something over its WebSocket.
@@ -358,7 +356,7 @@ impl Session {
         let give_up_at = Some(self.give_up_at).filter(|_| !self.begun);
         match &self.phase {
             Phase::Serving(role) => earliest(give_up_at, earliest(role.next_deadline(), self.moves.next_deadline())),
-            Phase::Finding(_) => give_up_at,
+            Phase::Finding(finding) => earliest(give_up_at, finding.next_deadline()),
             // The listener waits for the body as long as it likes.
             Phase::Fetching(_) | Phase::Over => None,
         }
@@ -369,12 +367,17 @@ impl Session {
             return self.break_off(&format!("no answer within {} s", ANSWER_MAX.as_secs()), fx); // I2
         }
         self.look_for_lost(now, fx);
-        if let Phase::Serving(role) = &mut self.phase {
-            let mut wants = Effects::new();
-            let outcome = role.on_deadline(now, &mut wants);
-            self.pass_on(wants, fx);
-            self.conclude(outcome, fx);
-        }
+        let mut wants = Effects::new();
+        let outcome = match &mut self.phase {
+            Phase::Serving(role) => role.on_deadline(now, &mut wants),
+            Phase::Finding(finding) => {
+                finding.on_deadline(now.mono, &mut wants);
+                Ok(Next::Wait)
+            }
+            Phase::Fetching(_) | Phase::Over => return,
+        };
+        self.pass_on(wants, fx);
+        self.conclude(outcome, fx);
     }
 
     /// The broker ended the connection, or cannot go on with it.

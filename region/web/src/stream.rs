@@ -50,6 +50,7 @@ impl StreamWish {
             behind,
             queue: QUEUE,
             acks_itself: query.choice("ack", &[("auto", true), ("manual", false)])?.unwrap_or(false),
+            is_by_pattern: false,
         };
         Self::new(query, spec)
     }
@@ -149,7 +150,7 @@ impl Role for Stream {
         };
         self.wanted = self.wanted.map(|wanted| wanted - 1);
         (self.last_message, self.is_settled) = (now.mono, false);
-        Some(line_of(&message, Form::Readable))
+        Some(line_of(&message, Form::Readable, None))
     }
 
     fn next_deadline(&self) -> Option<Mono> {

@@ -8,3 +8,4 @@ mod finding;
 mod http;
 mod producers;
 mod relays;
+mod several_topics;

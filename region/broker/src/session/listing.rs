@@ -3,8 +3,9 @@
 use super::name_scan::NameScan;
 use super::pattern::{PatternError, TopicPattern};
 use super::topic_list::TopicList;
+use crate::ask::TopicsAsk;
 use crate::broker::Broker;
-use crate::fact::{Refusal, Why};
+use crate::fact::{Fact, Refusal, Why};
 use crate::io::ConnId;
 use crate::work::WorkMeter;
 use base::{Domain, NamespaceName, Now};
@@ -17,6 +18,8 @@ use wire::pulsar::{BaseCommand, CommandGetTopicsOfNamespace, CommandWatchTopicLi
 
 /// What a name takes in a command besides its bytes.
 const NAME_START_BYTES: usize = 4;
+/// The names in the response to a [`TopicsAsk`]: more than a thousand of the longest.
+const MATCHED_BYTES_MAX: usize = 2 << 20;
 /// Work units for compiling a pattern.
 pub(super) const PATTERN_UNITS: u64 = 2048;
 
@@ -31,6 +34,7 @@ pub(crate) struct ListingJob {
 #[derive(Debug)]
 pub(super) enum JobKind {
     List(CommandGetTopicsOfNamespace, Option<Box<Gathering>>),
+    Match(TopicsAsk, Option<Box<Gathering>>),
     Watch { command: CommandWatchTopicList, is_closed: bool },
 }
 
@@ -58,7 +62,11 @@ impl Gathering {
             // The client chooses itself.
             Some((_, Err(PatternError::Beyond(_)))) | None => None,
         };
-        Ok(Self { scan: NameScan::new(namespace, domains), pattern, names: BTreeSet::new(), bytes: 0 })
+        Ok(Self::new(namespace, domains, pattern))
+    }
+
+    fn new(namespace: &NamespaceName, domains: &[Domain], pattern: Option<TopicPattern>) -> Self {
+        Self { scan: NameScan::new(namespace, domains), pattern, names: BTreeSet::new(), bytes: 0 }
     }
 
     /// Gathers until the budget is spent; true when there is nothing left, or more than `bytes_max`.
@@ -77,7 +85,55 @@ impl Gathering {
     }
 }
 
+/// Continues a [`TopicsAsk`]; `None` when it needs another step. Its client cannot evaluate the pattern itself.
+fn match_topics(
+    ask: &TopicsAsk,
+    found: &mut Option<Box<Gathering>>,
+    directory: &Directory,
+    work: &mut WorkMeter,
+) -> Result<Option<Vec<String>>, Refusal> {
+    let TopicsAsk { namespace, domain, pattern } = ask;
+    if directory.namespace(namespace).is_none() {
+        return Err((Why::NoTopic, format!("namespace {namespace} does not exist; create it first")));
+    }
+    let found = match found {
+        Some(found) => found,
+        None => {
+            work.add(PATTERN_UNITS);
+            let pattern = TopicPattern::parse(pattern).map_err(|error| match error {
+                PatternError::Wrong(why) => {
+                    (Why::BadName, format!("the topic pattern is not a regular expression: {why}"))
+                }
+                PatternError::Beyond(why) => (
+                    Why::NotAllowed,
+                    format!("the topic pattern is not supported: {why}; simplify it, or list the topics"),
+                ),
+            })?;
+            found.insert(Box::new(Gathering::new(namespace, &[*domain], Some(pattern))))
+        }
+    };
+    if !found.advance(directory, work, MATCHED_BYTES_MAX) {
+        return Ok(None);
+    }
+    if found.bytes > MATCHED_BYTES_MAX {
+        return Err((
+            Why::NotAllowed,
+            format!("too many topics of namespace {namespace} match; use a narrower pattern"),
+        ));
+    }
+    work.add(found.names.len() as u64);
+    Ok(Some(found.names.iter().map(ToString::to_string).collect()))
+}
+
 impl Broker {
+    pub(crate) fn find_topics(&mut self, now: Now, conn: ConnId, ask: TopicsAsk) {
+        let bytes = ask.pattern.len();
+        let job = ListingJob { conn, namespace: ask.namespace.clone(), kind: JobKind::Match(ask, None) };
+        if let Err(refusal) = self.queue_listing(now, job, bytes) {
+            self.out.tell(conn, Fact::Topics(Err(refusal)));
+        }
+    }
+
     pub(crate) fn on_topics_of_namespace(&mut self, now: Now, conn: ConnId, command: CommandGetTopicsOfNamespace) {
         let bytes = command.topics_pattern().len() + command.topics_hash().len();
         let (request_id, namespace) = (command.request_id, name_of(&command.namespace));
@@ -106,7 +162,14 @@ impl Broker {
         {
             let ListingJob { conn, namespace, kind } = &mut turn.job;
             let (request_id, outcome) = match kind {
-                JobKind::List(..) if !self.out.is_open(*conn) => continue,
+                JobKind::List(..) | JobKind::Match(..) if !self.out.is_open(*conn) => continue,
+                JobKind::Match(ask, found) => {
+                    match match_topics(ask, found, &self.core.directory, &mut self.out.work).transpose() {
+                        Some(outcome) => self.out.tell(*conn, Fact::Topics(outcome)),
+                        None => self.sessions.listings.put_back(now.mono, turn),
+                    }
+                    continue;
+                }
                 JobKind::List(command, found) => (command.request_id, self.list_topics(namespace, command, found)),
                 JobKind::Watch { command, is_closed } => {
                     (command.request_id, self.watch_topics(*conn, namespace, command, *is_closed))

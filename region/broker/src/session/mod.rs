@@ -267,6 +267,7 @@ impl Broker {
             Ask::Partitions { request_id, topic, create } => {
                 self.find_partitions(now, conn, request_id, &topic, create)
             }
+            Ask::Topics(ask) => self.find_topics(now, conn, *ask),
             Ask::Produce(ask) => self.produce(now, conn, *ask, Proof::Missing),
             Ask::CloseProducer { request_id, producer_id } => self.close_producer(now, conn, request_id, producer_id),
             Ask::Subscribe(ask) => self.subscribe(now, conn, *ask, Proof::Missing),

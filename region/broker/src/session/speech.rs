@@ -121,6 +121,8 @@ pub(crate) fn say(fact: Fact, version: i32, tls: bool, mut send: impl FnMut(&Bas
         Fact::Owner { request_id, outcome: Err((why, text)) } => {
             send(&commands::lookup_failed(request_id, code_in_lookup(why), &text));
         }
+        // Pulsar's clients list topics with commands of their own (`listing`).
+        Fact::Topics(_) => (),
         // Entries go out by `message`, receipts in runs (`outbox`), and CONNECTED says more than a fact does.
         Fact::Entry(_) | Fact::Stored { .. } | Fact::Welcome => (),
     }

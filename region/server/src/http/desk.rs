@@ -157,7 +157,7 @@ impl Desk {
 
     async fn serve(&self, visit: Visit, known: impl FnOnce()) -> Result<(), NodeGone> {
         let Visit { conn, info, ends, request, wish, body, upgrade, mut reply } = visit;
-        let (brings, tenant) = (wish.has_body(), wish.topic().tenant().clone());
+        let (brings, tenant) = (wish.has_body(), wish.tenant().clone());
         let mut client =
             Client::open((conn, info), self.node.clone(), self.clock, self.limits(), &request, wish).await?;
         let event = tokio::select! {

@@ -2,6 +2,7 @@
 
 use crate::answer::Refusal;
 use crate::draft::{Draft, ProducerMessage};
+use crate::lenient;
 use crate::publish::{ProducerSpec, Routing};
 use crate::query::{Query, shorten};
 use crate::text::{Json, unbase64, unmarked};
@@ -39,9 +40,11 @@ enum Content {
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct ProducerMessages {
+    #[serde(deserialize_with = "lenient::integer")]
     schema_version: Option<i64>,
     key_schema: Json,
     value_schema: Json,
+    #[serde(deserialize_with = "lenient::text")]
     producer_name: Option<String>,
     #[serde(deserialize_with = "first_messages")]
     messages: Vec<ProducerMessage>,
@@ -77,6 +80,7 @@ struct SchemaInfo {
     name: Option<String>,
     r#type: String,
     schema: Json,
+    #[serde(deserialize_with = "lenient::properties")]
     properties: BTreeMap<String, String>,
 }
 

@@ -44,9 +44,7 @@ impl Session {
             return Ok(Next::Wait);
         };
         let node = self.node_of(&home)?;
-        let Ok(index) = usize::try_from(lane) else { return Ok(Next::Wait) };
-        self.places.homes.resize(self.places.topics.len(), HERE);
-        self.places.homes[index] = node;
+        self.places.homes.insert(lane, node);
         let mut wants = Effects::new();
         if let Phase::Serving(role) = &mut self.phase {
             role.reopen(lane, &mut wants);
@@ -79,8 +77,7 @@ impl Session {
             return self.conclude(Err(Refusal::new(503, text)), fx);
         };
         for request_id in due {
-            let topic = usize::try_from(request_id).ok().and_then(|index| self.places.topics.get(index));
-            let topic = topic.map(ToString::to_string).unwrap_or_default();
+            let topic = self.places.topics.get(&request_id).map(ToString::to_string).unwrap_or_default();
             fx.push(Effect::Ask { node: HERE, ask: Ask::Owner { request_id, topic } });
         }
     }
@@ -92,7 +89,7 @@ impl Session {
             return self.break_off(reason, fx);
         }
         let mut wants = Effects::new();
-        for (_, lane) in self.places.homes.iter().zip(0..).filter(|(home, _)| **home == node) {
+        for (&lane, _) in self.places.homes.iter().filter(|(_, home)| **home == node) {
             role.lose(lane, &mut wants);
             self.moves.lose(now.mono, lane);
         }

@@ -4,15 +4,18 @@ use super::dead::{DeadLetters, News, Original};
 use super::wish::{Encrypted, Mode, SocketWish};
 use crate::answer::Refusal;
 use crate::consume::{Heard, Subscriber, give_back};
-use crate::id::{MessageId, OF_UNKNOWN_BATCH};
+use crate::find::PARTITIONS_MAX;
+use crate::id::{MessageId, OF_UNKNOWN_BATCH, topic_in};
 use crate::json::{Form, line_of};
+use crate::lenient;
 use crate::open::Message;
 use crate::query::shorten;
 use crate::returns::Returns;
 use crate::session::{Next, Outcome, Role, Want};
+use crate::target::Target;
 use crate::text::unmarked;
-use base::{Effects, Mono, Now, TopicName};
-use broker::fact::Fact;
+use base::{Effects, Mono, Now, TopicName, earliest};
+use broker::fact::{Fact, Why};
 use serde::Deserialize;
 use std::time::Duration;
 
@@ -20,6 +23,8 @@ use std::time::Duration;
 const DEAD_DELAY_MIN: Duration = Duration::from_secs(1);
 /// Answers to questions that the client has not taken: then nothing more is read.
 const ANSWERS_MAX: u32 = 100;
+/// How often the topics that match a pattern are listed again.
+const LIST_EVERY: Duration = Duration::from_secs(5);
 
 /// What a client says.
 #[derive(Debug, Default, Deserialize)]
@@ -28,6 +33,7 @@ struct Command {
     /// Absent for an acknowledgement.
     r#type: Option<String>,
     message_id: Option<String>,
+    #[serde(deserialize_with = "lenient::integer")]
     permit_messages: Option<u32>,
 }
 
@@ -35,6 +41,9 @@ struct Command {
 pub(crate) struct ConsumeSocket {
     subscriber: Subscriber,
     wish: SocketWish,
+    target: Target,
+    /// When a pattern is listed next; `None` while the response is awaited.
+    list_at: Option<Mono>,
     /// Sent to the client and not answered.
     pending: u32,
     returns: Returns,
@@ -50,12 +59,37 @@ pub(crate) struct ConsumeSocket {
 impl ConsumeSocket {
     /// # Errors
     /// The client names a message to begin with, and several partitions.
-    pub(crate) fn open(topics: &[TopicName], wish: SocketWish, fx: &mut Effects<Want>) -> Result<Self, Refusal> {
+    pub(crate) fn open(
+        now: Now,
+        target: Target,
+        topics: &[TopicName],
+        wish: SocketWish,
+        fx: &mut Effects<Want>,
+    ) -> Result<Self, Refusal> {
         let allowed = if wish.mode == Mode::Push { u64::from(wish.spec.queue) } else { 0 };
         let subscriber = Subscriber::open(topics, &wish.spec, allowed, fx)?;
-        let (returns, dead) = (Returns::default(), wish.dead.clone().map(|wish| DeadLetters::new(wish, topics)));
-        let (pending, asked, unsubscribing, begun, fault) = (0, 0, 0, false, None);
-        Ok(Self { subscriber, wish, pending, returns, dead, asked, unsubscribing, begun, fault })
+        let consumers_max = if wish.spec.is_by_pattern { u64::from(PARTITIONS_MAX) } else { topics.len() as u64 };
+        let (returns, dead) = (Returns::default(), wish.dead.clone().map(|wish| DeadLetters::new(wish, consumers_max)));
+        let list_at = wish.spec.is_by_pattern.then(|| now.mono + LIST_EVERY);
+        let (pending, asked, unsubscribing, begun, fault) = (0, 0, 0, topics.is_empty(), None);
+        Ok(Self { subscriber, wish, target, list_at, pending, returns, dead, asked, unsubscribing, begun, fault })
+    }
+
+    /// Whether messages and their ids name their topic.
+    fn reads_several(&self) -> bool {
+        !matches!(self.target, Target::Topic(..))
+    }
+
+    /// Subscribes to the topics that have begun to match the pattern.
+    fn on_listed(&mut self, now: Now, outcome: Result<Vec<String>, (Why, String)>) -> Outcome {
+        self.list_at = Some(now.mono + LIST_EVERY);
+        match (&self.target, outcome) {
+            (_, Err((Why::TooMany, _))) => Ok(Next::Wait),
+            (Target::Pattern(pattern), outcome) if self.unsubscribing == 0 => {
+                self.subscriber.add_new(pattern.topics(&outcome?)?).map(Next::Opens)
+            }
+            _ => Ok(Next::Wait),
+        }
     }
 
     fn answered(&mut self, fx: &mut Effects<Want>) {
@@ -72,6 +106,11 @@ impl ConsumeSocket {
             .ok_or_else(|| Refusal::bad(format!("messageId '{}' is none that was sent", shorten(text))))?;
         if id.is_of_unknown_batch() {
             return Err(Refusal::bad(format!("messageId '{}' {OF_UNKNOWN_BATCH}", shorten(text))));
+        }
+        if self.reads_several() {
+            let consumer = topic_in(text).and_then(|topic| self.subscriber.consumer_of_topic(&topic));
+            let unknown = || Refusal::bad("messageId names no topic that is read here: send the id as it was received");
+            return Ok((consumer.ok_or_else(unknown)?, id));
         }
         let consumer = self.subscriber.consumer_of(id);
         let consumer = consumer.ok_or_else(|| {
@@ -152,13 +191,12 @@ impl ConsumeSocket {
     }
 
     /// Whether an encrypted message goes to the client.
-    fn passes(&mut self, message: &Message, fx: &mut Effects<Want>) -> bool {
+    fn passes(&mut self, consumer: u64, message: &Message, fx: &mut Effects<Want>) -> bool {
         let is_encrypted = message.sealed.as_ref().is_some_and(|sealed| !sealed.keys.is_empty());
         match self.wish.encrypted {
             _ if !is_encrypted => true,
             Encrypted::Consume => true,
             Encrypted::Discard => {
-                let consumer = self.subscriber.consumer_of(message.id).unwrap_or(0);
                 self.subscriber.acknowledge(consumer, message.id, fx);
                 self.subscriber.allow(1, fx);
                 false
@@ -180,6 +218,9 @@ impl Role for ConsumeSocket {
         if self.unsubscribing > 0 && matches!(fact, Fact::Done { .. }) {
             self.unsubscribing -= 1;
             return Ok(if self.unsubscribing == 0 { Next::Done("unsubscribed") } else { Next::Wait });
+        }
+        if let Fact::Topics(outcome) = fact {
+            return self.on_listed(now, outcome);
         }
         match self.subscriber.hear(fact, fx)? {
             Heard::Joined => {
@@ -225,8 +266,10 @@ impl Role for ConsumeSocket {
             Some("negativeAcknowledge") => self.refuse(now, &command, fx)?,
             Some("isEndOfTopic") => self.asked += 1,
             Some("unsubscribe") => {
-                self.unsubscribing = self.subscriber.len();
-                self.subscriber.unsubscribe(fx);
+                self.unsubscribing = self.subscriber.unsubscribe(fx);
+                if self.unsubscribing == 0 {
+                    return Ok(Next::Done("unsubscribed"));
+                }
             }
             _ => self.acknowledge(&command, fx)?,
         }
@@ -257,27 +300,29 @@ impl Role for ConsumeSocket {
         }
         while self.takes_more() {
             let message = self.subscriber.next(fx)?;
-            if !self.passes(&message, fx) {
+            let (consumer, _) = self.subscriber.source()?;
+            if !self.passes(consumer, &message, fx) {
                 continue;
             }
+            let (_, topic) = self.subscriber.source()?;
             if let Some(dead) = self.dead.as_mut().filter(|dead| dead.takes(&message)) {
-                let consumer = self.subscriber.consumer_of(message.id).unwrap_or(0);
-                dead.publish(now, consumer, message, fx);
+                dead.publish(now, (consumer, topic), message, fx);
                 continue;
             }
+            let topic = self.reads_several().then(|| topic.to_string());
             if self.wish.mode == Mode::Push {
                 self.pending += 1;
             }
-            if let (Some(time), Some(consumer)) = (self.wish.ack_time, self.subscriber.consumer_of(message.id)) {
+            if let Some(time) = self.wish.ack_time {
                 self.give_back_at(now.mono + time, (consumer, message.id), fx);
             }
-            return Some(line_of(&message, Form::Base64));
+            return Some(line_of(&message, Form::Base64, topic.as_deref()));
         }
         None
     }
 
     fn next_deadline(&self) -> Option<Mono> {
-        if self.fault.is_some() { Some(Mono(0)) } else { self.returns.next_deadline() }
+        if self.fault.is_some() { Some(Mono(0)) } else { earliest(self.returns.next_deadline(), self.list_at) }
     }
 
     fn on_deadline(&mut self, now: Now, fx: &mut Effects<Want>) -> Outcome {
@@ -286,6 +331,9 @@ impl Role for ConsumeSocket {
         }
         for (consumer, positions) in self.returns.take_due(now.mono) {
             give_back(consumer, positions, fx);
+        }
+        if let (Target::Pattern(pattern), Some(_)) = (&self.target, self.list_at.take_if(|at| *at <= now.mono)) {
+            fx.push(pattern.request());
         }
         Ok(Next::Wait)
     }

@@ -50,8 +50,8 @@ pub(crate) struct Original {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum News {
     Nothing,
-    /// These topics are to be opened, with the numbers that come next.
-    Opens(Vec<TopicName>),
+    /// These topics are to be opened, under these numbers.
+    Opens(Vec<(u64, TopicName)>),
     /// The copy is stored.
     Stored(Original),
     NotStored(Original),
@@ -63,8 +63,6 @@ pub(crate) enum News {
 #[derive(Debug)]
 pub(crate) struct DeadLetters {
     wish: DeadLetterWish,
-    /// The topic that is read.
-    source: String,
     /// The number of the first producer: those before belong to consumers.
     first: u64,
     is_asked_for: bool,
@@ -76,11 +74,9 @@ pub(crate) struct DeadLetters {
 }
 
 impl DeadLetters {
-    /// For a client that reads these topics.
-    pub(crate) fn new(wish: DeadLetterWish, topics: &[TopicName]) -> Self {
-        let source = topics.first().map(|topic| topic.partitioned().to_string()).unwrap_or_default();
-        let (first, waiting) = (topics.len() as u64, Vec::new());
-        Self { wish, source, first, is_asked_for: false, publisher: None, waiting, open: 0, open_bytes: 0 }
+    /// For a client whose consumers have numbers below `first`.
+    pub(crate) fn new(wish: DeadLetterWish, first: u64) -> Self {
+        Self { wish, first, is_asked_for: false, publisher: None, waiting: Vec::new(), open: 0, open_bytes: 0 }
     }
 
     /// Whether a message is not for its reader any more. Pieces of a larger one make no sense alone, and stay.
@@ -98,11 +94,17 @@ impl DeadLetters {
         self.open == 0
     }
 
-    pub(crate) fn publish(&mut self, now: Now, consumer: u64, message: Message, fx: &mut Effects<Want>) {
+    pub(crate) fn publish(
+        &mut self,
+        now: Now,
+        (consumer, source): (u64, &TopicName),
+        message: Message,
+        fx: &mut Effects<Want>,
+    ) {
         let original = Original { consumer, id: message.id, bytes: message.payload.len() };
         self.open += 1;
         self.open_bytes += original.bytes;
-        self.waiting.push((original, self.copy_of(message)));
+        self.waiting.push((original, Self::copy_of(source, message)));
         if !std::mem::replace(&mut self.is_asked_for, true) {
             let topic = self.wish.topic.to_string();
             fx.push(Want::Ask(Ask::Partitions { request_id: self.first, topic, create: true }));
@@ -110,9 +112,9 @@ impl DeadLetters {
         self.go_on(now, fx);
     }
 
-    fn copy_of(&self, message: Message) -> Draft {
+    fn copy_of(source: &TopicName, message: Message) -> Draft {
         let mut properties = message.properties;
-        properties.entry(REAL_TOPIC.to_owned()).or_insert_with(|| self.source.clone());
+        properties.entry(REAL_TOPIC.to_owned()).or_insert_with(|| source.partitioned().to_string());
         properties.entry(ORIGIN_MESSAGE_ID.to_owned()).or_insert_with(|| message.id.plain());
         let sealed = message.sealed.map(|sealed| SealedDraft {
             keys: sealed.keys,
@@ -143,7 +145,7 @@ impl DeadLetters {
         Ok(Some(match fact {
             Fact::Partitions { outcome, .. } => {
                 let partitions = outcome.clone().map_err(|(why, text)| self.explain((why, text).into()))?;
-                News::Opens(self.open(now, partitions)?)
+                News::Opens((self.first..).zip(self.open(now, partitions)?).collect())
             }
             Fact::ProducerReady(ready) => {
                 if self.publisher.as_mut().is_some_and(|publisher| publisher.handle_ready(ready)) {

@@ -5,6 +5,7 @@ use crate::answer::Refusal;
 use crate::consume::{ConsumerSpec, after};
 use crate::id::MessageId;
 use crate::query::{Query, shorten};
+use crate::target::Target;
 use base::TopicName;
 use broker::admin_command::StartAt;
 use broker::subscription::{Durability, SubType};
@@ -76,7 +77,7 @@ pub(crate) fn start_of(query: &Query, name: &str) -> Result<Option<(StartAt, Opt
 }
 
 impl SocketWish {
-    pub(crate) fn consumer(query: &Query, topic: &TopicName, subscription: &str) -> Result<Self, Refusal> {
+    pub(crate) fn consumer(query: &Query, target: &Target, subscription: &str) -> Result<Self, Refusal> {
         let modes = [("Durable", Durability::Durable), ("NonDurable", Durability::Volatile)];
         let actions = [("CONSUME", Encrypted::Consume), ("DISCARD", Encrypted::Discard), ("FAIL", Encrypted::Fail)];
         let positions = [("Earliest", StartAt::Earliest), ("Latest", StartAt::Latest)];
@@ -90,6 +91,7 @@ impl SocketWish {
             behind: None,
             queue: queue_of(query)?,
             acks_itself: false,
+            is_by_pattern: matches!(target, Target::Pattern(_)),
         };
         let delay = query.number("negativeAckRedeliveryDelay", 0..=DELAY_MS_MAX)?.map(Duration::from_millis);
         Ok(Self {
@@ -97,7 +99,7 @@ impl SocketWish {
             mode: if query.is_set("pullMode") { Mode::Pull } else { Mode::Push },
             is_reader: false,
             encrypted: query.choice("cryptoFailureAction", &actions)?.unwrap_or(Encrypted::Consume),
-            dead: dead_letters(query, topic, subscription)?,
+            dead: dead_letters(query, target, subscription)?,
             refused_delay: delay.unwrap_or(REFUSED_DELAY),
             ack_time: query
                 .number("ackTimeoutMillis", 0..=DELAY_MS_MAX)?
@@ -114,7 +116,7 @@ impl SocketWish {
     }
 }
 
-fn dead_letters(query: &Query, topic: &TopicName, subscription: &str) -> Result<Option<DeadLetterWish>, Refusal> {
+fn dead_letters(query: &Query, target: &Target, subscription: &str) -> Result<Option<DeadLetterWish>, Refusal> {
     let count = query.number("maxRedeliverCount", 1..=u32::MAX)?;
     let Some(redeliveries_max) = count else {
         let name = query.text("deadLetterTopic");
@@ -126,10 +128,7 @@ fn dead_letters(query: &Query, topic: &TopicName, subscription: &str) -> Result<
     };
     let topic = match query.text("deadLetterTopic") {
         Some(name) => TopicName::parse(name)?,
-        None => {
-            let local = format!("{}-{subscription}-DLQ", topic.local());
-            TopicName::new(topic.domain(), topic.namespace().clone(), &local)?
-        }
+        None => target.default_dead_letter_topic(subscription)?,
     };
     Ok(Some(DeadLetterWish { topic, redeliveries_max }))
 }

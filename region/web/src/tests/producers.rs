@@ -43,6 +43,34 @@ fn a_message_is_stored_as_pulsars_clients_store_it_and_answered_when_it_is_durab
     );
 }
 
+/// Pulsar reads these with Jackson, and the Python example in its documentation sends a number as `context`.
+#[test]
+fn scalars_are_converted_to_the_type_of_their_field_and_null_is_absent() {
+    let mut client = client("?initialSequenceId=-1", 0);
+    client.says(
+        r#"{"payload":"aGk=","context":5,"key":7,"properties":{"a":1,"b":true,"c":1.5,"d":null},"deliverAt":null,
+            "deliverAfterMs":"100","sequenceId":-1,"disableReplication":null,"replicationClusters":null}"#,
+    );
+    let ask = client.published();
+    let metadata = PayloadView::parse(&ask.body).unwrap().metadata;
+    let properties: Vec<_> = metadata.properties.iter().map(|pair| (pair.key.as_str(), pair.value.as_str())).collect();
+    assert_eq!(properties, [("a", "1"), ("b", "true"), ("c", "1.5")]);
+    assert_eq!((metadata.partition_key(), metadata.sequence_id, metadata.replicate_to.len()), ("7", 0, 0));
+    assert_eq!(metadata.deliver_at_time, Some(i64::try_from(client.now.wall_ms).unwrap() + 100));
+    client.hear(stored(&ask, 3));
+    assert_eq!(client.json()["context"], "5");
+
+    client
+        .says(r#"{"payload":"","deliverAt":1800000000000.7,"disableReplication":"true","properties":null,"key":null}"#);
+    let metadata = PayloadView::parse(&client.published().body).unwrap().metadata;
+    assert_eq!((metadata.deliver_at_time, metadata.partition_key), (Some(1_800_000_000_000), None));
+    assert_eq!(metadata.replicate_to, ["__local__"]);
+    for field in [r#""key":[1]"#, r#""properties":{"a":{}}"#, r#""deliverAt":"soon""#, r#""disableReplication":"x""#] {
+        client.says(&format!(r#"{{"payload":"",{field}}}"#));
+        assert_eq!(client.json()["result"], "send-error:3", "{field}");
+    }
+}
+
 #[test]
 fn what_is_no_message_is_answered_and_hurts_no_other() {
     let mut client = client("", 0);

@@ -1,7 +1,9 @@
 //! Clients of other protocols than Pulsar's: they bring asks and hear facts.
 
 use crate::BrokerOptions;
-use crate::ask::{AckAsk, AckForAsk, Acked, AckedId, Ask, ONLY_EXISTING, ProduceAsk, PublishAsk, SubscribeAsk};
+use crate::ask::{
+    AckAsk, AckForAsk, Acked, AckedId, Ask, ONLY_EXISTING, ProduceAsk, PublishAsk, SubscribeAsk, TopicsAsk,
+};
 use crate::bed::{Bed, TOPIC, options};
 use crate::fact::{Delivered, Fact, Why};
 use crate::io::{BrokerInput, ClientInput, ConnId, ConnInfo};
@@ -179,4 +181,25 @@ fn whoever_wants_only_an_existing_subscription_makes_none() {
     open(&mut bed, 3);
     assert_eq!(ask(&mut bed, 3, subscribe(TOPIC)), [Fact::Done { request_id: 2 }]);
     assert_eq!(ask(&mut bed, 2, Ask::Subscribe(wanted)), [Fact::Done { request_id: 2 }]);
+}
+
+#[test]
+fn topics_are_listed_by_a_pattern_that_the_broker_can_evaluate() {
+    let mut bed = opened(1);
+    let parts = base::TopicName::parse("persistent://acme/orders/parts").unwrap();
+    let record = tenancy::PartitionedRecord { partitions: 2, properties: BTreeMap::new() };
+    bed.put(tenancy::keys::partitioned_key(&parts), &record);
+    let mut list = |namespace: &str, pattern: &str| {
+        let (namespace, domain) = (base::NamespaceName::parse(namespace).unwrap(), base::Domain::Persistent);
+        let topics = TopicsAsk { pattern: format!("{namespace}/{pattern}"), namespace, domain };
+        match ask(&mut bed, 1, Ask::Topics(Box::new(topics))).remove(0) {
+            Fact::Topics(outcome) => outcome.map_err(|(why, _)| why),
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(list("acme/orders", "pa.*s"), Ok([0, 1].map(|index| parts.with_partition(index).to_string()).to_vec()));
+    assert_eq!(list("acme/orders", "x.*"), Ok(Vec::new()));
+    assert_eq!(list("acme/orders", "("), Err(Why::BadName));
+    assert_eq!(list("acme/orders", "(?!x).*"), Err(Why::NotAllowed));
+    assert_eq!(list("acme/missing", ".*"), Err(Why::NoTopic));
 }
