@@ -20,6 +20,6 @@ def get(path, encoding):
 for accepted, expected, decode in (("gzip", "gzip", gzip.decompress), ("identity", None, bytes)):
     encoding, body = get("/metrics", accepted)
     assert encoding == expected, encoding
-    assert b"\n# TYPE process_cpu_seconds_total counter\n" in decode(body)
+    assert b"\npulsar_version_info{" in decode(body)
 assert get("/admin/v2/clusters", "gzip") == (None, b'["standalone"]')
 region.stop()

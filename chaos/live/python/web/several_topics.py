@@ -108,8 +108,8 @@ def permissions_and_quotas_apply():
     cluster.http("POST", "/admin/v2/tenants/acme", {**TENANT, "lookupRate": PARTITIONS - 2})
     assert status("app", topicsPattern=PATTERN) == 101, "lookups over the rate are repeated"
     cluster.http("POST", "/admin/v2/tenants/acme", {**TENANT, "maxConsumers": 0})
-    until("the quota on consumers refuses", lambda: status("app", topicsPattern=PATTERN) not in (101, 503))
-    assert status("app", topics=LIST) == 429
+    until("the quota on consumers refuses", lambda: status("app", topicsPattern=PATTERN) == 409)
+    assert status("app", topics=LIST) == 409
 
 
 a_list_and_a_pattern_read_every_topic(create_topics())
