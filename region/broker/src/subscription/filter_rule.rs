@@ -8,9 +8,11 @@
 //! - I1  for each reading, a value is parsed as a number once and scanned for patterns once, however many conditions name it. So
 //!   the work for one message is at most [`Rule::work`].
 //!
-//! **Not here**  The syntax (`filter_text`), the JMS headers (`filter_jms`).
+//! **Not here**  The syntax (`filter_text`), the JMS headers (`jms`).
 
-use super::filter_jms::{HEADERS, Header, Message, TYPE_SUFFIX};
+mod jms;
+
+use self::jms::{HEADERS, Header, Message, TYPE_SUFFIX};
 use super::filter_like::LikeSet;
 use super::filter_number::{Number, Operator};
 use std::borrow::Cow;

@@ -11,12 +11,14 @@
 //! **Invariants**
 //! - I1  a rule is at most [`RULE_BYTES_MAX`] long and [`DEPTH_MAX`] deep, so reading it is bounded.
 //!
-//! **Not here**  Tokens (`filter_tokens`), what a rule means (`filter_rule`).
+//! **Not here**  Tokens (`lexer`), what a rule means (`filter_rule`).
 
+mod lexer;
+
+use self::lexer::{Placed, Token, is_reserved, subtraction, tokens};
 use super::filter_like::{self, LikeSet};
 use super::filter_number::Operator;
 use super::filter_rule::{Compare, Node, Rule, Term, Test};
-use super::filter_tokens::{Placed, Token, is_reserved, subtraction, tokens};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Bytes of one rule.
@@ -51,7 +53,7 @@ pub(crate) enum RuleError {
     At { at: usize, what: String },
 }
 
-pub(super) fn wrong<T>(at: usize, what: impl Into<String>) -> Result<T, RuleError> {
+fn wrong<T>(at: usize, what: impl Into<String>) -> Result<T, RuleError> {
     Err(RuleError::At { at, what: what.into() })
 }
 

@@ -32,12 +32,10 @@ mod deliver;
 mod draining;
 mod elect;
 mod filter;
-mod filter_jms;
 mod filter_like;
 mod filter_number;
 mod filter_rule;
 pub(crate) mod filter_text;
-mod filter_tokens;
 mod fleeting;
 mod holes;
 mod home;
@@ -70,8 +68,6 @@ mod tests_deliver;
 mod tests_draft;
 #[cfg(test)]
 mod tests_filter;
-#[cfg(test)]
-mod tests_filter_jms;
 #[cfg(test)]
 mod tests_holes;
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Entry filters: what rules mean, and what becomes of entries that a subscription does not want.
 
+mod jms;
+
 use super::filter_text::{DEPTH_MAX, RULE_BYTES_MAX, parse};
 use super::tests_bed::{Bed, Cache, Draft, OPTIONS, pair};
 use super::{SubType, check_rule};
@@ -10,7 +12,7 @@ use std::collections::BTreeMap;
 use wire::payload::{BatchBuilder, Labels, build_body};
 use wire::pulsar::{CompressionType, MessageMetadata, SingleMessageMetadata};
 
-pub(super) fn passes(rule: &str, properties: &[(&str, &str)]) -> bool {
+fn passes(rule: &str, properties: &[(&str, &str)]) -> bool {
     let labels = Labels { properties: properties.to_vec(), key: Some(b"k1"[..].into()), event_time_ms: None };
     parse(rule).unwrap_or_else(|error| panic!("{rule}: {error}")).passes(&labels, None)
 }

@@ -1,8 +1,8 @@
 //! Selectors against the verdicts of DataStax's JMS filter, and the selectors that JMS would read differently.
 
-use super::filter_text::{DEPTH_MAX, parse};
-use super::tests_filter::passes;
-use super::{active_selector, check_rule};
+use super::passes;
+use crate::subscription::filter_text::{DEPTH_MAX, parse};
+use crate::subscription::{active_selector, check_rule};
 use prost::Message;
 use std::collections::BTreeMap;
 use wire::payload::{Labels, build_body};
@@ -16,9 +16,9 @@ fn verdicts_are_those_of_the_datastax_filter() {
             (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect();
         build_body(&MessageMetadata::decode(bytes.as_slice()).unwrap(), b"")
     };
-    let bodies: Vec<_> = include_str!("../../fixtures/jms-messages.txt").lines().map(body).collect();
+    let bodies: Vec<_> = include_str!("../../../fixtures/jms-messages.txt").lines().map(body).collect();
     let mut differences = Vec::new();
-    for line in include_str!("../../fixtures/jms-selectors.txt").lines() {
+    for line in include_str!("../../../fixtures/jms-selectors.txt").lines() {
         let (verdicts, selector) = line.split_once(' ').unwrap();
         assert_eq!(verdicts.len(), bodies.len(), "{line}");
         let rule = parse(selector).unwrap_or_else(|error| panic!("{selector}: {error}"));

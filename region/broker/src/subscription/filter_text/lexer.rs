@@ -5,8 +5,8 @@
 //!
 //! **Not here**  The grammar (`filter_text`).
 
-use super::filter_number::Number;
-use super::filter_text::{RuleError, wrong};
+use super::{RuleError, wrong};
+use crate::subscription::filter_number::Number;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Token {
