@@ -83,6 +83,13 @@ impl Comparison {
         comparison
     }
 
+    /// Lets pass what only Java Avro trips over: defaults that do not fit their type, and aliases that it cannot apply.
+    #[must_use]
+    pub fn lenient(mut self) -> Self {
+        self.resolutions.iter_mut().for_each(|(_, resolution)| resolution.is_lenient = true);
+        self
+    }
+
     /// Continues until there is a result or the budget is spent.
     pub fn advance(&mut self, budget: &mut Budget) -> Poll<Result<(), Incompatible>> {
         while let Some((context, resolution)) = self.resolutions.front_mut() {
@@ -104,6 +111,10 @@ impl Comparison {
             return Ok(());
         }
         let wanted = wanted(strategy).ok_or("the strategy ALWAYS_INCOMPATIBLE takes no other schema")?;
+        // Protocol Buffers identify fields by number and have their own conversions, so Avro's rules do not apply.
+        if new.kind == Type::Protobuf {
+            return Ok(());
+        }
         match (&old.json_schema_id, &new.json_schema_id) {
             (Some(before), Some(after)) if before != after => {
                 return Err(format!("its id is '{after:.200}', that of the schema before '{before:.200}'"));

@@ -1,18 +1,19 @@
 //! Which schemas a topic takes.
 //!
 //! **What**  [`validate`] says whether a schema is one at all, [`check`] whether it goes with those that the topic has, under the
-//! strategy of its policies, and [`same`] whether two texts are one schema. AVRO, JSON and PROTOBUF schemas are Avro definitions and are
-//! held against Avro's rules of schema resolution; of PROTOBUF_NATIVE the root message must stay; of KEY_VALUE each half is judged by
-//! itself; the other types have nothing to compare.
+//! strategy of its policies, and [`same`] whether two texts are one schema. AVRO, JSON and PROTOBUF schemas are Avro definitions; the
+//! first two are compared by Avro's rules of schema resolution. Of PROTOBUF_NATIVE the root message must stay; of KEY_VALUE each half
+//! is judged by itself; the other types are not compared.
 //!
 //! A server parses each schema once ([`Parsed`]) and runs a [`Comparison`] in slices of a [`Budget`].
 //!
-//! **Why not a library**  Clients send definitions that strict readers refuse: defaults that fit another branch of a union, names of
-//! nested Java classes with a dollar. And a named type must be the same type wherever it is defined first.
+//! **Why not a library**  The verdicts must be those of Java Avro, which departs from the specification, and the work must be
+//! bounded and resumable.
 //!
 //! **Not here**  Where schemas are kept, and who may register them (`broker`).
 //!
-//! **Tests**  `tests/`: the verdicts of Apache Pulsar, random evolutions, and bounds on hostile input.
+//! **Tests**  `tests/`: the verdicts of Apache Pulsar, random evolutions, and bounds on hostile input. `oracle/` records
+//! Pulsar's verdicts.
 
 mod avro;
 #[doc(hidden)]
@@ -32,9 +33,6 @@ pub use parsed::Parsed;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use wire::pulsar::Schema;
 use wire::pulsar::schema::Type;
-
-/// Nesting of definitions; beyond it a schema is refused.
-pub const DEPTH_MAX: usize = 64;
 
 /// Why a schema is none.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

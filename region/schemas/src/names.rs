@@ -2,40 +2,41 @@
 
 use wire::pulsar::schema::Type;
 
-/// Each type's own name stands before its other ones.
-const TYPES: [(&str, Type); 23] = [
-    ("NONE", Type::None),
-    ("BYTES", Type::None),
-    ("STRING", Type::String),
-    ("JSON", Type::Json),
-    ("PROTOBUF", Type::Protobuf),
-    ("AVRO", Type::Avro),
-    ("BOOLEAN", Type::Bool),
-    ("INT8", Type::Int8),
-    ("INT16", Type::Int16),
-    ("INT32", Type::Int32),
-    ("INT64", Type::Int64),
-    ("FLOAT", Type::Float),
-    ("DOUBLE", Type::Double),
-    ("DATE", Type::Date),
-    ("TIME", Type::Time),
-    ("TIMESTAMP", Type::Timestamp),
-    ("KEY_VALUE", Type::KeyValue),
-    ("INSTANT", Type::Instant),
-    ("LOCAL_DATE", Type::LocalDate),
-    ("LOCAL_TIME", Type::LocalTime),
-    ("LOCAL_DATE_TIME", Type::LocalDateTime),
-    ("PROTOBUF_NATIVE", Type::ProtobufNative),
-    ("AUTO_CONSUME", Type::AutoConsume),
-];
-
-/// The type of this name, in any letter case.
+/// The type of this name, in any letter case. BYTES is another name of NONE.
 pub fn type_named(text: &str) -> Option<Type> {
-    TYPES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, kind)| *kind)
+    // The protocol numbers its types without gaps.
+    let mut types = (0..).map_while(|number: i32| Type::try_from(number).ok());
+    types
+        .find(|kind| name_of(*kind).eq_ignore_ascii_case(text))
+        .or_else(|| text.eq_ignore_ascii_case("BYTES").then_some(Type::None))
 }
 
 pub fn name_of(kind: Type) -> &'static str {
-    TYPES.iter().find(|(_, named)| *named == kind).map_or("NONE", |(name, _)| name)
+    match kind {
+        Type::None => "NONE",
+        Type::String => "STRING",
+        Type::Json => "JSON",
+        Type::Protobuf => "PROTOBUF",
+        Type::Avro => "AVRO",
+        Type::Bool => "BOOLEAN",
+        Type::Int8 => "INT8",
+        Type::Int16 => "INT16",
+        Type::Int32 => "INT32",
+        Type::Int64 => "INT64",
+        Type::Float => "FLOAT",
+        Type::Double => "DOUBLE",
+        Type::Date => "DATE",
+        Type::Time => "TIME",
+        Type::Timestamp => "TIMESTAMP",
+        Type::KeyValue => "KEY_VALUE",
+        Type::Instant => "INSTANT",
+        Type::LocalDate => "LOCAL_DATE",
+        Type::LocalTime => "LOCAL_TIME",
+        Type::LocalDateTime => "LOCAL_DATE_TIME",
+        Type::ProtobufNative => "PROTOBUF_NATIVE",
+        Type::AutoConsume => "AUTO_CONSUME",
+        Type::External => "EXTERNAL",
+    }
 }
 
 #[cfg(test)]
@@ -47,5 +48,13 @@ mod tests {
         assert_eq!((type_named("bytes"), type_named("None")), (Some(Type::None), Some(Type::None)));
         assert_eq!((name_of(Type::None), name_of(Type::Bool)), ("NONE", "BOOLEAN"));
         assert_eq!(type_named("BOOL"), None);
+    }
+
+    #[test]
+    fn every_type_of_the_protocol_has_a_name_of_its_own() {
+        for kind in (0..1_000).filter_map(|number| Type::try_from(number).ok()) {
+            assert_eq!(type_named(name_of(kind)), Some(kind));
+        }
+        assert_eq!(name_of(Type::External), "EXTERNAL");
     }
 }

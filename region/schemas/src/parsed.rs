@@ -1,7 +1,7 @@
 //! A schema that was parsed once, for validation and for any number of comparisons.
 
 use crate::avro::{self, Definition};
-use crate::json::Json;
+use crate::json::{BYTE_ORDER_MARK, Json};
 use crate::key_value::KeyValueSchema;
 use crate::{Invalid, hash, is_avro, native};
 use bytes::Bytes;
@@ -67,6 +67,17 @@ impl Parsed {
             // Old Java clients describe JSON by JSON Schema.
             Err(_) if self.kind == Type::Json && self.json_schema_id.is_some() => Ok(()),
             Err(reason) => Err(Invalid::new(self.kind, reason)),
+        }
+    }
+
+    /// Why Apache Pulsar refuses this schema, although it is [valid](Self::validate) here. Java clients may fail to parse it.
+    pub fn warning(&self) -> Option<&str> {
+        match &self.body {
+            Ok(Body::Avro(_)) if self.data.starts_with(BYTE_ORDER_MARK) => Some("it begins with a byte order mark"),
+            Ok(Body::Avro(definition)) => definition.warning(),
+            Ok(Body::Pair(halves)) => halves.iter().find_map(Self::warning),
+            Ok(_) => None,
+            Err(_) => self.json_schema_id.as_ref().map(|_| "it is a JSON Schema, not an Avro definition"),
         }
     }
 

@@ -25,7 +25,8 @@ fn field(name: &str, kind: impl Into<Value>) -> Value {
 /// A flat list of records, each of which refers to the one before. Only the last one is compared directly.
 fn chain(version: u32, length: usize, innermost: &str) -> Schema {
     let previous = |n: usize| n.checked_sub(1).map_or_else(|| innermost.to_owned(), |n| format!("L{n}"));
-    let links: Vec<Value> = (0..length).map(|n| record(&format!("L{n}"), [field("next", previous(n))])).collect();
+    let links = (0..length).map(|n| record(&format!("L{n}"), [field("next", json!(["null", previous(n)]))]));
+    let links: Vec<Value> = std::iter::once(json!("null")).chain(links).collect();
     let definitions = json!({ "name": format!("v{version}"), "type": links, "default": null });
     avro(record("Root", [definitions, field("head", previous(length))]))
 }
@@ -53,7 +54,7 @@ fn a_long_chain_of_records_is_compared_to_its_end() {
     let old = chain(1, 7_000, "int");
     assert_eq!(check(Full, [&old].into_iter(), &chain(2, 7_000, "int")), Ok(()));
     let error = compare(&old, &chain(2, 7_000, "string")).0.unwrap_err();
-    assert!(error.contains("head.next.next") && error.ends_with("…: string does not read int"), "{error}");
+    assert!(error.contains("head.next.next") && error.ends_with("…: no branch of the union reads int"), "{error}");
     assert!(error.len() < 400, "{error}");
 }
 
@@ -61,7 +62,8 @@ fn a_long_chain_of_records_is_compared_to_its_end() {
 fn work_grows_linearly_with_chains_and_unions() {
     let chains = |size| compare(&chain(1, size, "int"), &chain(2, size, "long"));
     let unions = |size| compare(&wide_union("E", size, "int"), &wide_union("E", size, "long"));
-    for (small, large) in [(chains(500), chains(5_000)), (unions(500), unions(5_000))] {
+    let moved = |size| compare(&wide_union("a.E", size, "int"), &wide_union("b.E", size, "long"));
+    for (small, large) in [(chains(500), chains(5_000)), (unions(500), unions(5_000)), (moved(500), moved(5_000))] {
         assert_eq!((small.0, large.0), (Ok(()), Ok(())));
         assert!(small.1 > 1 && large.1 <= 11 * small.1, "{} and {}", small.1, large.1);
     }
@@ -70,7 +72,7 @@ fn work_grows_linearly_with_chains_and_unions() {
 #[test]
 fn quadratic_comparisons_succeed_up_to_a_limit_and_are_refused_beyond_it() {
     let renamed = |size| compare(&wide_union("Old", size, "int"), &wide_union("New", size, "int"));
-    assert_eq!(renamed(500).0, Ok(()));
+    assert_eq!(renamed(1_000).0, Ok(()));
     let (result, work) = renamed(5_000);
     assert!(result.unwrap_err().contains("too large to be compared"));
     assert!(work <= 50_001, "Resolution I2: {work}");
@@ -93,10 +95,55 @@ fn parsing_takes_memory_in_proportion_to_the_text() {
 #[test]
 fn deep_json_is_refused_and_errors_do_not_repeat_long_names() {
     for text in ["[".repeat(200_000), r#"{"type":"#.repeat(50_000)] {
-        assert!(validate(&avro(text)).unwrap_err().to_string().contains("recursion limit"));
+        assert!(validate(&avro(text)).unwrap_err().to_string().contains("more than 1000 levels"));
     }
     let long = "x".repeat(100_000);
     assert!(validate(&avro(record("R", [field(&long, long.as_str())]))).unwrap_err().to_string().len() < 400);
+}
+
+#[test]
+fn the_deepest_definitions_fit_into_half_of_a_threads_stack() {
+    let nest = |open: &str, close: &str, depth: usize, innermost: &str| {
+        let open: String = (0..depth).map(|n| open.replace('#', &n.to_string())).collect();
+        avro(format!("{open}\"{innermost}\"{}", close.repeat(depth)))
+    };
+    let run = move || {
+        for (open, close, depth) in [
+            (r#"{"type":"array","items":"#, "}", 1_000),
+            (r#"{"type":"record","name":"R#","fields":[{"name":"f","default":null,"type":["null","#, "]}]}", 250),
+        ] {
+            let (old, new) = (nest(open, close, depth, "int"), nest(open, close, depth, "long"));
+            assert_eq!((compare(&old, &new).0, compare(&new, &old).0.is_ok()), (Ok(()), false));
+            let spaced = Parsed::new(&nest(open, &format!(" {close}"), depth, "int"));
+            assert!(spaced.is_same(&Parsed::new(&old)) && spaced.fingerprint().is_some());
+            assert!(validate(&nest(open, close, depth + 1, "int")).is_err());
+        }
+    };
+    std::thread::Builder::new().stack_size(1 << 20).spawn(run).unwrap().join().unwrap();
+}
+
+#[test]
+fn a_long_chain_of_forward_references_is_compared_to_its_end() {
+    let chain = |innermost: &str| {
+        let next = |n: usize| if n == 7_000 { innermost.to_owned() } else { format!("L{}", n + 1) };
+        let links = (0..=7_000).map(|n| record(&format!("L{n}"), [field("next", next(n))]));
+        avro(record("Root", [field("head", "L0"), field("definitions", links.collect::<Vec<_>>())]))
+    };
+    assert_eq!(compare(&chain("int"), &chain("long")).0, Ok(()));
+    assert!(compare(&chain("long"), &chain("int")).0.unwrap_err().ends_with("…: int does not read long"));
+}
+
+#[test]
+fn defaults_that_expand_without_end_are_checked_within_bounds() {
+    let optional = |name: &str, kind: Value| json!({ "name": name, "type": kind, "default": {} });
+    let old = avro(record("Root", []));
+    // The default of each level contains that of the next one twice: 2^60 values.
+    let doubling = (0..60).fold(record("L0", []), |inner, n| {
+        record(&format!("L{}", n + 1), [optional("a", inner), optional("b", json!(format!("L{n}")))])
+    });
+    assert_eq!(compare(&old, &avro(record("Root", [optional("f", doubling)]))).0, Ok(()));
+    let endless = avro(record("Root", [optional("f", json!("Root"))]));
+    assert!(compare(&old, &endless).0.unwrap_err().contains("its default does not fit"));
 }
 
 #[test]
@@ -112,11 +159,12 @@ fn a_full_name_is_the_same_however_it_is_written() {
         json!({ "name": "E", "namespace": "a.b" }),
         json!({ "name": "F", "aliases": ["E"] }),
         json!({ "name": "c.F", "namespace": "c", "aliases": ["a.b.E"] }),
+        json!({ "name": "E", "namespace": "" }),
     ] {
         assert_eq!(compare(&old, &with(same)).0, Ok(()));
     }
-    let error = compare(&old, &with(json!({ "name": "E", "namespace": "" }))).0.unwrap_err();
-    assert!(error.ends_with("its name is 'E', what was written has 'a.b.E'"), "{error}");
+    let error = compare(&old, &with(json!({ "name": "F", "namespace": "" }))).0.unwrap_err();
+    assert!(error.ends_with("its name is 'F', what was written has 'a.b.E'"), "{error}");
 }
 
 /// Each record's fields; each field is a union of types. 0 is int, 1 is long, and `n + 2` is record `n`.
@@ -141,15 +189,17 @@ fn render(graph: &Graph, kind: usize, defined: &mut Vec<usize>) -> Value {
 }
 
 /// The reference: assume that every record reads every other, and withdraw assumptions until the rest are consistent.
+/// A written record is read by the branch of its name, or else by the first record. No writer lacks a field of a reader.
 fn reads(reader: &Graph, writer: &Graph) -> bool {
     let mut fits = [[true; 4]; 4];
     for _ in 0..16 {
         let before = fits;
-        let one = |r: usize, w: usize| if r >= 2 && w >= 2 { before[r - 2][w - 2] } else { r < 2 && w <= r };
+        let one = |read: &[usize], w: usize| {
+            let branch = read.iter().find(|r| **r == w).or_else(|| read.iter().find(|r| **r >= 2));
+            if w >= 2 { branch.is_some_and(|r| before[r - 2][w - 2]) } else { read.iter().any(|r| (w..2).contains(r)) }
+        };
         for (r, w) in (0..4).flat_map(|r| (0..4).map(move |w| (r, w))) {
-            fits[r][w] = reader[r].iter().enumerate().all(|(n, read)| {
-                writer[w].get(n).is_some_and(|written| written.iter().all(|w| read.iter().any(|r| one(*r, *w))))
-            });
+            fits[r][w] = reader[r].iter().zip(&writer[w]).all(|(read, written)| written.iter().all(|w| one(read, *w)));
         }
     }
     fits[0][0]
@@ -159,7 +209,8 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1_000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn recursive_records_get_the_verdict_of_the_reference(old in graphs(), new in graphs()) {
+    fn recursive_records_get_the_verdict_of_the_reference(mut old in graphs(), new in graphs()) {
+        old.iter_mut().for_each(|fields| fields.resize(2, vec![0]));
         let [before, after] = [&old, &new].map(|graph| avro(render(graph, 2, &mut Vec::new())));
         prop_assert_eq!(compare(&before, &after).0.is_ok(), reads(&new, &old), "Resolution I1");
     }
@@ -168,7 +219,7 @@ proptest! {
     fn fuzz_properties_hold_for_damaged_definitions(
         kind in 0..4u8,
         pair in [graphs(), graphs()],
-        damage in prop::collection::vec((any::<prop::sample::Index>(), prop::sample::select(&b"[]{}\",:.0R\\\0"[..])), 0..3),
+        damage in prop::collection::vec((any::<prop::sample::Index>(), prop::sample::select(&b"[]{}\",:.0R/*\\\0"[..])), 0..3),
     ) {
         let definitions = pair.map(|graph| {
             let text = render(&graph, 2, &mut Vec::new()).to_string().into_bytes();

@@ -1,9 +1,12 @@
 //! Which schema may follow which: the verdicts of Apache Pulsar 4.2.4, and what must hold of any.
 
+#[path = "../oracle/compare.rs"]
+mod compare;
+
 use bytes::{BufMut, Bytes, BytesMut};
 use proptest::prelude::*;
 use proptest::strategy::Strategy as _;
-use schemas::{check, same, validate};
+use schemas::{Parsed, check, same, validate};
 use serde_json::{Value, json};
 use tenancy::SchemaCompatibility as Strategy;
 use wire::pulsar::schema::Type;
@@ -38,6 +41,56 @@ fn verdicts_are_those_of_pulsar() {
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+/// The rows of `java_verdicts.jsonl`; `oracle/README.md` says how they are recorded.
+fn java_verdicts() -> Vec<Value> {
+    include_str!("java_verdicts.jsonl").lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
+}
+
+#[test]
+fn hard_cases_get_the_verdicts_of_java_avro() {
+    let compared: Vec<Option<String>> = java_verdicts().iter().flat_map(compare::differences).collect();
+    assert!(compared.len() > 250);
+    assert_eq!(compared.into_iter().flatten().collect::<Vec<_>>(), [""; 0]);
+}
+
+#[test]
+fn what_only_javas_parser_refuses_is_accepted_with_a_warning_and_can_evolve() {
+    let is_error = |what: &str| {
+        let is_json_error = ["comment", "documents", "comma", "escape", "line break", "zero", "NaN", "no text"];
+        let is_avro_error = ["defined", "a later type", "negative", "at the top"];
+        is_json_error.iter().chain(&is_avro_error).any(|word| what.contains(word))
+    };
+    for row in java_verdicts().iter().filter(|row| row["old_valid"] == false) {
+        let parsed = Parsed::new(&compare::schema(&row["old"]));
+        let is_tolerated = parsed.validate().is_ok() && parsed.warning().is_some();
+        assert_eq!(is_tolerated, !is_error(row["what"].as_str().unwrap()), "{row}");
+    }
+    let with = |kind: &str| {
+        let nested = json!({ "type": ["null", [{ "type": ["boolean", kind] }], "null"] });
+        schema(Type::Avro, &record(json!([{ "name": "b-c", "type": nested }])))
+    };
+    assert_eq!(check(Strategy::Backward, [&with("int")].into_iter(), &with("long")), Ok(()));
+    assert!(check(Strategy::Forward, [&with("int")].into_iter(), &with("long")).is_err());
+}
+
+#[test]
+fn text_that_is_not_utf8_is_read_as_java_does() {
+    let with = |text: &'static [u8]| Schema { schema_data: Bytes::from_static(text), ..schema(Type::Avro, &json!(1)) };
+    let latin1 = with(b"{\"type\":\"int\",\"unit\":\"\xb0C\"}");
+    assert_eq!(validate(&latin1), Ok(()));
+    assert!(same(&latin1, &with(br#"{"type":"int","unit":"\ufffdC"}"#)), "the REST API and backups hold this form");
+}
+
+#[test]
+fn protobuf_and_external_schemas_are_not_compared() {
+    for kind in [Type::Protobuf, Type::External] {
+        let [old, new] = ["int", "long"].map(|number| schema(kind, &record(json!([{ "name": "a", "type": number }]))));
+        assert_eq!(check(Strategy::Full, [&old].into_iter(), &new), Ok(()));
+        assert!(check(Strategy::AlwaysIncompatible, [&old].into_iter(), &new).is_err());
+        assert!(check(Strategy::Full, [&old].into_iter(), &Schema { r#type: Type::Avro as i32, ..new }).is_err());
+    }
 }
 
 #[test]
@@ -121,13 +174,11 @@ fn definitions_of_another_form_are_the_same_schema() {
 
 #[test]
 fn broken_definitions_are_named() {
-    let deep = (0..100).fold(json!("int"), |inner, _| json!({ "type": "array", "items": inner }));
     for (definition, reason) in [
         (json!({ "type": "record", "name": "R" }), "a record without \"fields\""),
         (json!({ "type": "Unknown" }), "type 'Unknown' is not defined"),
         (record(json!([{ "name": "a", "type": "int" }, { "name": "a", "type": "int" }])), "field 'a' is there twice"),
         (json!(["null", "int"]), "a union cannot be the whole schema"),
-        (deep, "nested deeper"),
     ] {
         let refused = validate(&schema(Type::Avro, &definition)).unwrap_err().to_string();
         assert!(refused.contains(reason), "{refused}");
@@ -180,7 +231,7 @@ proptest! {
     fn fields_with_defaults_come_and_go(kinds in prop::collection::vec((kinds(), any::<bool>(), any::<bool>()), 1..8)) {
         let fields = |wanted: &dyn Fn(&(Value, bool, bool)) -> bool| -> Value {
             let fields = kinds.iter().enumerate().filter(|(_, kind)| wanted(kind));
-            fields.map(|(n, (kind, ..))| json!({ "name": format!("f{n}"), "type": kind, "default": null })).collect()
+            fields.map(|(n, (kind, ..))| json!({ "name": format!("f{n}"), "type": ["null", kind], "default": null })).collect()
         };
         let old = schema(Type::Avro, &record(fields(&|kind| kind.1)));
         let new = schema(Type::Avro, &record(fields(&|kind| kind.2)));

@@ -1,7 +1,8 @@
 //! Avro definitions as a table of types.
 //!
 //! **What**  [`Definition::read`] reads the JSON of a definition; named types are resolved, so that a type is the same wherever it is
-//! defined first. What does not matter for resolution (documentation, logical types, order) is left out.
+//! defined. What does not matter for resolution (documentation, logical types, order) is left out. The reference for this module and
+//! its children is Java Avro 1.12.0 as Pulsar 4.2.4 calls it, also where that departs from Avro's specification.
 //!
 //! **Invariants**
 //! - I1  every number in the table names one of its types.
@@ -10,20 +11,27 @@
 //!
 //! **Not here**  Which definitions go together (`resolution`).
 
+mod aliases;
+mod defaults;
+mod dependencies;
+mod equivalence;
+mod names;
+mod parser;
 mod resolution;
 
 pub(crate) use resolution::Resolution;
 
 use crate::json::Json;
-use crate::{DEPTH_MAX, hash};
-use std::collections::BTreeMap;
+use aliases::Aliases;
 
 /// Place of a type in the table.
 type At = usize;
-/// The hash of a field's name or of a type's full name.
+/// A type of the reader and a type of the writer.
+type Pair = (At, At);
+/// The hash of a name.
 type NameId = u64;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Shape {
     Null,
     Boolean,
@@ -37,91 +45,174 @@ enum Shape {
     Map(At),
     Union(Box<Union>),
     Fixed { name: Box<Name>, size: u64 },
-    Enum { name: Box<Name> },
+    Enum(Box<Enum>),
     Record(Box<Record>),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug, Default)]
 struct Union {
+    /// None of them is a union.
     branches: Vec<At>,
-    /// The branches that are named types.
-    by_name: Index,
+    /// Positions in `branches` by [`Shape::branch_key`].
+    by_key: Index,
+    /// Positions of the records by their names without namespace.
+    records: Index,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
+struct Enum {
+    name: Name,
+    symbols: Index,
+    /// The hash of the symbols in their order.
+    sequence: u64,
+}
+
+#[derive(Clone, Debug)]
 struct Record {
     name: Name,
     fields: Vec<Field>,
-    /// The types of the fields.
+    /// Positions in `fields`.
     by_name: Index,
 }
 
-/// A name with its namespace, and the aliases under which a reader knows it.
-#[derive(Debug)]
+/// The name of a record, enum or fixed type.
+#[derive(Clone, Debug)]
 struct Name {
-    id: NameId,
-    /// Sorted.
-    aliases: Vec<NameId>,
+    /// With the namespace.
+    full: NameId,
+    simple: NameId,
     /// For messages; shortened.
     shown: String,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Field {
+    name: NameId,
     /// For messages; shortened.
     shown: String,
-    /// Its name, then its aliases.
-    names: Vec<NameId>,
-    has_default: bool,
+    default: FieldDefault,
     at: At,
 }
 
-/// Types by name.
-#[derive(Debug, Default)]
-struct Index(Vec<(NameId, At)>);
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FieldDefault {
+    Absent,
+    Usable,
+    /// It cannot be encoded as the field's type.
+    Unusable,
+}
+
+/// The positions of the items of a list, by name.
+#[derive(Clone, Debug, Default)]
+struct Index(Box<[(NameId, usize)]>);
 
 impl Index {
-    fn new(mut entries: Vec<(NameId, At)>) -> Self {
+    fn new(entries: impl Iterator<Item = (NameId, usize)>) -> Self {
+        let mut entries: Box<[_]> = entries.collect();
         entries.sort_unstable();
         Self(entries)
     }
 
-    fn get(&self, name: NameId) -> Option<At> {
-        self.0.binary_search_by_key(&name, |(id, _)| *id).ok().map(|index| self.0[index].1)
+    /// The entries of a name, by position.
+    fn all(&self, name: NameId) -> &[(NameId, usize)] {
+        let from = &self.0[self.0.partition_point(|(id, _)| *id < name)..];
+        &from[..from.partition_point(|(id, _)| *id == name)]
     }
 
-    fn duplicate(&self) -> Option<NameId> {
-        self.0.array_windows().find(|[a, b]| a.0 == b.0).map(|[a, _]| a.0)
+    fn get(&self, name: NameId) -> Option<usize> {
+        self.all(name).first().map(|(_, position)| *position)
+    }
+
+    /// The positions whose name an earlier item has too.
+    fn duplicates(&self) -> impl Iterator<Item = usize> {
+        self.0.array_windows().filter(|[a, b]| a.0 == b.0).map(|[_, b]| b.1)
+    }
+}
+
+impl Union {
+    fn new(branches: Vec<At>, types: &[Shape]) -> Self {
+        let shapes = branches.iter().map(|at| &types[*at]).zip(0..);
+        let by_key = Index::new(shapes.clone().map(|(shape, position)| (shape.branch_key(), position)));
+        let records = Index::new(shapes.filter_map(|(shape, position)| Some((shape.record()?.name.simple, position))));
+        Self { branches, by_key, records }
+    }
+}
+
+impl Record {
+    /// Builds the index of the fields. The error is a field whose name is taken.
+    fn index_fields(&mut self) -> Result<(), &Field> {
+        self.by_name = Index::new(self.fields.iter().map(|field| field.name).zip(0..));
+        self.by_name.duplicates().next().map_or(Ok(()), |position| Err(&self.fields[position]))
     }
 }
 
 impl Shape {
     fn name(&self) -> Option<&Name> {
         match self {
-            Self::Fixed { name, .. } | Self::Enum { name } => Some(name),
+            Self::Fixed { name, .. } => Some(name),
+            Self::Enum(symbols) => Some(&symbols.name),
             Self::Record(record) => Some(&record.name),
             _ => None,
+        }
+    }
+
+    fn record(&self) -> Option<&Record> {
+        if let Self::Record(record) = self { Some(record) } else { None }
+    }
+
+    /// What must differ between the branches of a union: the full name, or else the kind.
+    fn branch_key(&self) -> NameId {
+        self.name().map_or_else(|| crate::hash(&std::mem::discriminant(self)), |name| name.full)
+    }
+
+    fn describe(&self) -> String {
+        match self {
+            Self::Null => "null".to_owned(),
+            Self::Boolean => "boolean".to_owned(),
+            Self::Int => "int".to_owned(),
+            Self::Long => "long".to_owned(),
+            Self::Float => "float".to_owned(),
+            Self::Double => "double".to_owned(),
+            Self::Bytes => "bytes".to_owned(),
+            Self::String => "string".to_owned(),
+            Self::Array(_) => "an array".to_owned(),
+            Self::Map(_) => "a map".to_owned(),
+            Self::Union(_) => "a union".to_owned(),
+            Self::Fixed { name, .. } => format!("fixed '{}'", name.shown),
+            Self::Enum(symbols) => format!("enum '{}'", symbols.name.shown),
+            Self::Record(record) => format!("record '{}'", record.name.shown),
         }
     }
 }
 
 /// One definition.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Definition {
     types: Vec<Shape>,
     root: At,
+    aliases: Aliases,
+    /// Equal for definitions that differ only in documentation and aliases.
+    structure: u64,
+    has_unusable_default: bool,
+    /// Why Java cannot apply a reader's aliases to this definition.
+    alias_obstacle: Option<String>,
+    /// The first reason why Java's parser refuses the definition.
+    warning: Option<String>,
 }
 
 impl Definition {
     /// Reads a definition.
     pub(crate) fn read(json: &Json) -> Result<Self, String> {
-        let mut reader = Reader { types: Vec::new(), named: BTreeMap::new() };
-        let root = reader.read(json, Namespace::NONE, 0)?;
-        Ok(Self { types: reader.types, root })
+        parser::parse(json)
     }
 
     pub(crate) fn is_union(&self) -> bool {
         matches!(self.types[self.root], Shape::Union(_))
+    }
+
+    /// Why Java's parser refuses this definition, although its meaning is clear.
+    pub(crate) fn warning(&self) -> Option<&str> {
+        self.warning.as_deref()
     }
 }
 
@@ -160,146 +251,4 @@ fn primitive(name: &str) -> Option<Shape> {
         "string" => Shape::String,
         _ => return None,
     })
-}
-
-/// A namespace, hashed once where it is written (I2).
-#[derive(Clone, Copy)]
-struct Namespace<'a> {
-    text: &'a str,
-    /// `None`: there is no namespace.
-    id: Option<u64>,
-}
-
-impl<'a> Namespace<'a> {
-    const NONE: Self = Self { text: "", id: None };
-
-    fn new(text: &'a str) -> Self {
-        Self { text, id: (!text.is_empty()).then(|| hash(&text)) }
-    }
-
-    /// The namespace and the simple name that `name` has when it is written in this namespace.
-    fn split(self, name: &'a str) -> (Self, &'a str) {
-        name.rsplit_once('.').map_or((self, name), |(text, simple)| (Self { text, id: Some(hash(&text)) }, simple))
-    }
-
-    fn resolve(self, name: &'a str) -> NameId {
-        let (space, simple) = self.split(name);
-        hash(&(space.id, simple))
-    }
-}
-
-/// Reads JSON into the table.
-struct Reader {
-    types: Vec<Shape>,
-    named: BTreeMap<NameId, At>,
-}
-
-impl Reader {
-    fn add(&mut self, shape: Shape) -> At {
-        self.types.push(shape);
-        self.types.len() - 1 // I1
-    }
-
-    /// Reads a type; `space` is the namespace around it.
-    fn read(&mut self, json: &Json, space: Namespace<'_>, depth: usize) -> Result<At, String> {
-        if depth > DEPTH_MAX {
-            return Err(format!("it is nested deeper than {DEPTH_MAX} types"));
-        }
-        match json {
-            Json::Text(name) => self.named(name, space),
-            Json::List(branches) => {
-                let branches = branches.iter().map(|branch| self.read(branch, space, depth + 1));
-                let branches: Vec<At> = branches.collect::<Result<_, _>>()?;
-                let named = branches.iter().filter_map(|at| Some((self.types[*at].name()?.id, *at)));
-                let by_name = Index::new(named.collect());
-                Ok(self.add(Shape::Union(Box::new(Union { branches, by_name }))))
-            }
-            Json::Object(_) => self.object(json, space, depth),
-            Json::Null => Err("null is no type".to_owned()),
-            Json::Bool(value) => Err(format!("{value} is no type")),
-            Json::Number(value) => Err(format!("{value} is no type")),
-        }
-    }
-
-    fn named(&mut self, name: &str, space: Namespace<'_>) -> Result<At, String> {
-        if let Some(shape) = primitive(name) {
-            return Ok(self.add(shape));
-        }
-        let found = self.named.get(&space.resolve(name)).or_else(|| self.named.get(&Namespace::NONE.resolve(name)));
-        found.copied().ok_or_else(|| format!("type '{name:.100}' is not defined before it is used"))
-    }
-
-    fn object(&mut self, json: &Json, space: Namespace<'_>, depth: usize) -> Result<At, String> {
-        let kind = json.get("type").ok_or("a type without \"type\"")?;
-        let Json::Text(kind) = kind else {
-            return self.read(kind, space, depth + 1); // {"type": {"type": …}}
-        };
-        match &**kind {
-            "array" => {
-                let items = self.read(json.get("items").ok_or("an array without \"items\"")?, space, depth + 1)?;
-                Ok(self.add(Shape::Array(items)))
-            }
-            "map" => {
-                let values = self.read(json.get("values").ok_or("a map without \"values\"")?, space, depth + 1)?;
-                Ok(self.add(Shape::Map(values)))
-            }
-            "fixed" => {
-                let size = if let Some(Json::Number(size)) = json.get("size") { size.as_u64() } else { None };
-                let size = size.ok_or("a fixed type without \"size\"")?;
-                self.define(name_of(json, space)?.0, |name| Shape::Fixed { name: Box::new(name), size })
-            }
-            "enum" => {
-                json.texts("symbols").ok_or("an enum without \"symbols\"")?;
-                self.define(name_of(json, space)?.0, |name| Shape::Enum { name: Box::new(name) })
-            }
-            "record" | "error" => self.record(json, space, depth),
-            name => self.named(name, space),
-        }
-    }
-
-    /// Gives a named type its place.
-    fn define(&mut self, name: Name, shape: impl FnOnce(Name) -> Shape) -> Result<At, String> {
-        if self.named.insert(name.id, self.types.len()).is_some() {
-            return Err(format!("type '{}' is defined twice", name.shown));
-        }
-        Ok(self.add(shape(name)))
-    }
-
-    fn record(&mut self, json: &Json, space: Namespace<'_>, depth: usize) -> Result<At, String> {
-        let (name, inner) = name_of(json, space)?;
-        // It has its place before its fields, which may name it.
-        let empty = |name| Shape::Record(Box::new(Record { name, fields: Vec::new(), by_name: Index::default() }));
-        let at = self.define(name, empty)?;
-        let mut fields = Vec::new();
-        for field in json.list("fields").ok_or("a record without \"fields\"")? {
-            let name = field.text("name").ok_or("a field without \"name\"")?;
-            let shown = format!("{name:.100}");
-            let kind = field.get("type").ok_or_else(|| format!("field '{shown}' has no \"type\""))?;
-            let at = self.read(kind, inner, depth + 1).map_err(|reason| format!("field '{shown}': {reason}"))?;
-            let names = std::iter::once(name).chain(field.texts("aliases").unwrap_or_default());
-            let names = names.map(|name| hash(&name)).collect();
-            fields.push(Field { shown, names, has_default: field.get("default").is_some(), at });
-        }
-        let by_name = Index::new(fields.iter().map(|field| (field.names[0], field.at)).collect());
-        if let Some(twice) = by_name.duplicate().and_then(|id| fields.iter().find(|field| field.names[0] == id)) {
-            return Err(format!("field '{}' is there twice", twice.shown));
-        }
-        if let Shape::Record(record) = &mut self.types[at] {
-            (record.fields, record.by_name) = (fields, by_name);
-        }
-        Ok(at)
-    }
-}
-
-/// The name of a named type, and the namespace of the types inside it.
-fn name_of<'a>(json: &'a Json, around: Namespace<'a>) -> Result<(Name, Namespace<'a>), String> {
-    let name = json.text("name").filter(|name| !name.is_empty()).ok_or("a named type without \"name\"")?;
-    let space = json.text("namespace").map_or(around, Namespace::new);
-    let mut aliases: Vec<NameId> = json.texts("aliases").iter().flatten().map(|alias| space.resolve(alias)).collect();
-    aliases.sort_unstable();
-    let (own, simple) = space.split(name);
-    let dot = if own.id.is_some() { "." } else { "" };
-    let shown = format!("{:.100}{dot}{simple:.100}", own.text);
-    let inner = if own.text.is_empty() { Namespace::NONE } else { own };
-    Ok((Name { id: space.resolve(name), aliases, shown }, inner))
 }

@@ -1,60 +1,80 @@
 //! Whether what one definition has written, another can read.
 //!
-//! **What**  Avro's rules of schema resolution, as Pulsar applies them: numbers widen, text and bytes are one, a reader may know names by
-//! aliases, a field that the writer lacks needs a default, and of a union every branch must find a reader.
+//! **What**  Schema resolution as in Java Avro's `Resolver`: numbers widen, text and bytes are one, a field that the writer lacks needs a
+//! usable default, and of a union every branch must find a reader. In the reader's union one branch is chosen, and it alone decides.
 //!
 //! Records can refer to each other in chains of any length, so the depth-first search keeps its stack on the heap. That also lets it
 //! pause when its budget is spent.
 //!
 //! **Invariants**
-//! - I1  a pair of records that is reached again is assumed to match. If any pair of records fails, the search is repeated, so no
-//!   result rests on a wrong assumption.
+//! - I1  each pair of records is resolved once. It fails if a pair that it contains does, whichever of them finishes first.
 //! - I2  total work, and with it memory, is bounded in proportion to the size of the two definitions.
 
-use super::{At, Definition, Name, Record, Shape};
+use super::dependencies::Dependencies;
+use super::equivalence::Equivalence;
+use super::{At, Definition, FieldDefault, Pair, Shape, Union, aliases};
 use crate::Budget;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::mem::discriminant;
 use std::sync::Arc;
 use std::task::Poll;
 
 /// The work of one step of the search.
 const STEP_WORK: usize = 4;
-/// The additional work of remembering a pair of records.
-const RECORD_WORK: usize = 32;
+/// The additional work of remembering a pair of records, or that one pair contains another.
+const RECORD_WORK: usize = 48;
 /// Work allowed per byte of the definitions. Real ones need less than 2.
 const WORK_PER_BYTE: usize = 1024;
 /// Work allowed for definitions of any size; it keeps at most about a million pairs in memory.
 const WORK_MAX: usize = 50_000_000;
 /// Fields named in the path to a difference.
 const PATH_MAX: usize = 32;
+/// The number of the check of the two definitions as a whole. Pairs of records have the others.
+const ROOT: usize = 0;
 
-/// A type of the reader and a type of the writer.
-type Pair = (At, At);
-/// The error is the pair that explains the difference.
-type Verdict = Result<(), Pair>;
-
-/// Why two records differ.
+/// Where a pair of types is found.
 #[derive(Clone, Copy, Debug)]
-struct Failure {
+struct Site {
+    /// The enclosing pair of records.
+    check: usize,
     /// Index among the reader's fields.
     field: usize,
-    /// `None`: the writer lacks the field.
-    cause: Option<Pair>,
+    /// Whether the pair is the field's own type, and not an element or branch of it.
+    is_direct: bool,
 }
 
-/// A pair that is being compared, and how many of its branches or fields were started.
+/// Why a field of the reader cannot be read.
 #[derive(Clone, Copy, Debug)]
-struct Frame {
-    pair: Pair,
-    started: usize,
+enum Cause {
+    Missing,
+    Types(Pair),
+    /// The check of a pair of records in it failed.
+    Record(usize),
 }
 
-enum Step {
-    /// Compare the next branch or field.
-    Descend(Pair),
-    /// The next branch or field needs no comparison.
-    Skip,
-    Finish(Verdict),
+/// What is known of a pair of records.
+#[derive(Debug)]
+struct RecordPair {
+    reader: At,
+    lacks_field: bool,
+    /// Whether the type of a field differs outright. Java looks no deeper when it chooses a branch by structure.
+    has_mismatch: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Task {
+    ApplyAliases,
+    Resolve(Site, Pair),
+    /// Continue a pair of records at this field of the writer.
+    Fields(usize, Pair, usize),
+    /// Record that the site contains this pair of records.
+    Link(Site, usize),
+    /// Continue with this branch of the writer's union.
+    WriterBranches(Site, Pair, usize),
+    /// Resolve the written record against the reader's branches from this one on, only to find unusable defaults.
+    Probe(Pair, usize),
+    /// Continue to choose the reader's branch for a written record, at this candidate.
+    Choose(Site, Pair, usize),
 }
 
 /// A resumable check that one definition reads whatever another has written.
@@ -62,48 +82,54 @@ enum Step {
 pub(crate) struct Resolution {
     reader: Arc<Definition>,
     writer: Arc<Definition>,
-    stack: Vec<Frame>,
-    /// The verdict of the pair that finished last, until its parent takes it.
-    returned: Option<Verdict>,
-    /// Pairs of records that match, or are assumed to.
-    assumed: BTreeSet<Pair>,
-    /// Pairs of records that differ, whatever is assumed of others.
-    failed: BTreeMap<Pair, Failure>,
-    /// The size of `failed` when this round began; `None` before the first.
-    failed_before: Option<usize>,
+    search: Search,
     work_left: usize,
+    /// See [`crate::Comparison::lenient`].
+    pub(crate) is_lenient: bool,
+}
+
+#[derive(Debug)]
+struct Search {
+    stack: Vec<Task>,
+    /// A cause comes with the index of the reader's field.
+    checks: Dependencies<(usize, Cause)>,
+    /// By the number of their check.
+    records: Vec<RecordPair>,
+    known: BTreeMap<Pair, usize>,
+    equivalence: Equivalence,
+    /// The work of the current step.
+    work: usize,
 }
 
 impl Resolution {
     /// `bytes` is the size of both definitions as text.
     pub(crate) fn new(reader: Arc<Definition>, writer: Arc<Definition>, bytes: usize) -> Self {
-        Self {
-            reader,
-            writer,
-            stack: Vec::new(),
-            returned: None,
-            assumed: BTreeSet::new(),
-            failed: BTreeMap::new(),
-            failed_before: None,
-            work_left: bytes.saturating_mul(WORK_PER_BYTE).min(WORK_MAX),
-        }
+        let root = Task::Resolve(Site { check: ROOT, field: 0, is_direct: false }, (reader.root, writer.root));
+        let mut search = Search {
+            stack: vec![root, Task::ApplyAliases],
+            checks: Dependencies::new(),
+            records: Vec::new(),
+            known: BTreeMap::new(),
+            equivalence: Equivalence::new(),
+            work: 0,
+        };
+        search.add_check(reader.root);
+        Self { reader, writer, search, work_left: bytes.saturating_mul(WORK_PER_BYTE).min(WORK_MAX), is_lenient: false }
     }
 
     /// Continues until there is a result or the budget is spent. The error is the first thing that cannot be read, and where.
     pub(crate) fn advance(&mut self, budget: &mut Budget) -> Poll<Result<(), String>> {
         while !budget.is_spent() {
-            let work = match (self.stack.pop(), self.returned.take()) {
-                (Some(frame), returned) => self.step(frame, returned),
-                (None, Some(Err(pair))) => return Poll::Ready(Err(self.explain(pair))),
-                (None, _) if self.failed_before == Some(self.failed.len()) => return Poll::Ready(Ok(())), // I1
-                (None, _) => {
-                    self.failed_before = Some(self.failed.len());
-                    self.assumed.clear();
-                    self.enter((self.reader.root, self.writer.root))
-                }
-            };
-            budget.spend(STEP_WORK + work);
-            let Some(left) = self.work_left.checked_sub(STEP_WORK + work) else {
+            self.search.work = STEP_WORK;
+            if self.search.checks.failure(ROOT).is_some() {
+                return Poll::Ready(Err(self.explain()));
+            }
+            if !self.search.checks.propagate() {
+                let Some(task) = self.search.stack.pop() else { return Poll::Ready(Ok(())) };
+                self.run(task)?;
+            }
+            budget.spend(self.search.work);
+            let Some(left) = self.work_left.checked_sub(self.search.work) else {
                 let remedy = "keep the names of the types in large unions, or use the strategy ALWAYS_COMPATIBLE";
                 return Poll::Ready(Err(format!("the definitions are too large to be compared: {remedy}"))); // I2
             };
@@ -112,156 +138,259 @@ impl Resolution {
         Poll::Pending
     }
 
-    fn shapes(&self, (reader, writer): Pair) -> (&Shape, &Shape) {
-        (&self.reader.types[reader], &self.writer.types[writer])
-    }
-
-    /// Starts on a pair, unless its verdict is known. Returns the work done.
-    fn enter(&mut self, pair: Pair) -> usize {
-        let are_records = matches!(self.shapes(pair), (Shape::Record(_), Shape::Record(_)));
-        if are_records && self.failed.contains_key(&pair) {
-            self.returned = Some(Err(pair));
-        } else if are_records && !self.assumed.insert(pair) {
-            self.returned = Some(Ok(()));
-        } else {
-            self.stack.push(Frame { pair, started: 0 });
-        }
-        if are_records { RECORD_WORK } else { 0 }
-    }
-
-    /// Continues with a frame that was taken off the stack. Returns the work done.
-    fn step(&mut self, frame: Frame, returned: Option<Verdict>) -> usize {
-        let (step, work) = match self.shapes(frame.pair) {
-            (Shape::Record(read), Shape::Record(written)) => {
-                match record_step(read, written, frame.started, returned) {
-                    Ok(step) => (step, read.fields.get(frame.started).map_or(0, |field| field.names.len() * STEP_WORK)),
-                    Err(failure) => {
-                        self.failed.insert(frame.pair, failure);
-                        (Step::Finish(Err(frame.pair)), RECORD_WORK)
-                    }
+    /// An error ends the resolution even if the task belongs to a branch that is not chosen, as an exception does in Java.
+    fn run(&mut self, task: Task) -> Result<(), String> {
+        let (search, both) = (&mut self.search, Both { reader: &self.reader, writer: &self.writer });
+        let is_lenient = self.is_lenient;
+        match task {
+            Task::ApplyAliases => {
+                if let Some(renamed) = aliases::apply(&self.reader, &self.writer, is_lenient)? {
+                    let fields: usize = renamed.types.iter().filter_map(Shape::record).map(|r| r.fields.len()).sum();
+                    search.work += (renamed.types.len() + fields) * STEP_WORK * 2;
+                    self.writer = Arc::new(renamed);
                 }
             }
-            (read, written) => (other_step(read, written, frame, returned), 0),
-        };
-        if let Step::Finish(verdict) = step {
-            self.returned = Some(verdict);
-            return work;
+            Task::Resolve(site, pair) => search.resolve(both, site, pair),
+            Task::Fields(check, pair, next) => search.next_field(both, check, pair, next, is_lenient)?,
+            Task::Link(site, check) => search.link(site, check),
+            Task::WriterBranches(site, pair, next) => search.next_writer_branch(both, site, pair, next),
+            Task::Probe(pair, next) => search.probe(both, pair, next),
+            Task::Choose(site, pair, next) => search.choose(both, site, pair, next),
         }
-        self.stack.push(Frame { started: frame.started + 1, ..frame });
-        if let Step::Descend(pair) = step { work + self.enter(pair) } else { work }
+        Ok(())
     }
 
     /// The path of fields to a difference, and the difference.
-    fn explain(&self, mut pair: Pair) -> String {
-        let mut path = Vec::new();
+    fn explain(&self) -> String {
+        let (mut path, mut check) = (Vec::new(), ROOT);
         let why = loop {
-            let (read, written) = self.shapes(pair);
-            let (Shape::Record(record), Some(failure)) = (read, self.failed.get(&pair)) else {
-                break difference(read, written);
-            };
-            if path.len() == PATH_MAX {
-                path.push("…");
-            } else if path.len() < PATH_MAX {
-                path.push(record.fields[failure.field].shown.as_str());
+            let Some(&(field, cause)) = self.search.checks.failure(check) else { break String::new() };
+            if let Some(record) =
+                self.reader.types[self.search.records[check].reader].record().filter(|_| check != ROOT)
+                && path.len() <= PATH_MAX
+            {
+                path.push(if path.len() < PATH_MAX { record.fields[field].shown.as_str() } else { "…" });
             }
-            match failure.cause {
-                Some(cause) => pair = cause,
-                None => break "it is missing in what was written and has no default".to_owned(),
+            match cause {
+                Cause::Record(inner) => check = inner,
+                Cause::Types((read, written)) => {
+                    break difference(&self.reader.types[read], &self.writer.types[written]);
+                }
+                Cause::Missing => break "it is missing in what was written and has no default".to_owned(),
             }
         };
         if path.is_empty() { why } else { format!("{}: {why}", path.join(".")) }
     }
 }
 
-/// A record may be called anything: only its fields count.
-fn record_step(read: &Record, written: &Record, started: usize, returned: Option<Verdict>) -> Result<Step, Failure> {
-    if let Some(Err(cause)) = returned {
-        return Err(Failure { field: started - 1, cause: Some(cause) });
+#[derive(Clone, Copy)]
+struct Both<'a> {
+    reader: &'a Definition,
+    writer: &'a Definition,
+}
+
+impl<'a> Both<'a> {
+    fn shapes(self, (reader, writer): Pair) -> (&'a Shape, &'a Shape) {
+        (&self.reader.types[reader], &self.writer.types[writer])
     }
-    let Some(field) = read.fields.get(started) else { return Ok(Step::Finish(Ok(()))) };
-    match field.names.iter().find_map(|name| written.by_name.get(*name)) {
-        Some(at) => Ok(Step::Descend((field.at, at))),
-        None if field.has_default => Ok(Step::Skip),
-        None => Err(Failure { field: started, cause: None }),
+
+    /// The position of the reader's branch that has the kind and full name of the written type.
+    fn exact_branch(self, union: &Union, written: &Shape) -> Option<usize> {
+        let has_kind = |at: At| discriminant(&self.reader.types[at]) == discriminant(written);
+        union.by_key.get(written.branch_key()).filter(|position| has_kind(union.branches[*position]))
     }
 }
 
-fn other_step(read: &Shape, written: &Shape, Frame { pair, started }: Frame, returned: Option<Verdict>) -> Step {
-    let (reader, writer) = pair;
-    match (read, written, returned) {
-        (_, Shape::Union(_), Some(Err(cause))) => Step::Finish(Err(cause)),
-        (_, Shape::Union(union), _) => {
-            union.branches.get(started).map_or(Step::Finish(Ok(())), |branch| Step::Descend((reader, *branch)))
+impl Search {
+    fn add_check(&mut self, reader: At) -> usize {
+        self.records.push(RecordPair { reader, lacks_field: false, has_mismatch: false });
+        self.checks.add()
+    }
+
+    /// Returns the check of a pair of records, which starts now unless it did before (I1).
+    fn start(&mut self, pair: Pair) -> usize {
+        if let Some(check) = self.known.get(&pair) {
+            return *check;
         }
-        (Shape::Union(_), _, Some(Ok(()))) => Step::Finish(Ok(())),
-        // Trying the branch of the same name first keeps large unions linear.
-        (Shape::Union(union), _, _) if started == 0 => {
-            let same_name = written.name().and_then(|name| union.by_name.get(name.id));
-            same_name.map_or(Step::Skip, |branch| Step::Descend((branch, writer)))
+        let check = self.add_check(pair.0);
+        self.known.insert(pair, check);
+        self.stack.push(Task::Fields(check, pair, 0));
+        self.work += RECORD_WORK;
+        check
+    }
+
+    fn mismatch(&mut self, site: Site, pair: Pair) {
+        self.records[site.check].has_mismatch |= site.is_direct;
+        self.checks.fail(site.check, (site.field, Cause::Types(pair)));
+    }
+
+    fn link(&mut self, site: Site, check: usize) {
+        let lacks_field = self.records[check].lacks_field;
+        self.records[site.check].has_mismatch |= site.is_direct && lacks_field;
+        self.checks.depend(site.check, check, (site.field, Cause::Record(check)));
+        self.work += RECORD_WORK;
+    }
+
+    fn descend(&mut self, site: Site, pair: Pair) {
+        self.stack.push(Task::Resolve(Site { is_direct: false, ..site }, pair));
+    }
+
+    fn resolve(&mut self, both: Both<'_>, site: Site, pair: Pair) {
+        match both.shapes(pair) {
+            (_, Shape::Union(_)) => {
+                let (is_equivalent, work) = self.equivalence.step(both.reader, both.writer, pair);
+                self.work += work;
+                match is_equivalent {
+                    None => self.stack.push(Task::Resolve(site, pair)),
+                    Some(false) => self.stack.push(Task::WriterBranches(site, pair, 0)),
+                    Some(true) => (),
+                }
+            }
+            (Shape::Union(_), Shape::Record(_)) => {
+                self.stack.push(Task::Choose(site, pair, 0));
+                if both.reader.has_unusable_default {
+                    self.stack.push(Task::Probe(pair, 0));
+                }
+            }
+            (Shape::Union(union), written) => {
+                let promotes = |to: &Shape| union.by_key.get(to.branch_key()).is_some() && is_promotion(to, written);
+                if let Some(position) = both.exact_branch(union, written) {
+                    self.descend(site, (union.branches[position], pair.1));
+                } else if ![Shape::Long, Shape::Float, Shape::Double, Shape::Bytes, Shape::String].iter().any(promotes)
+                {
+                    self.mismatch(site, pair);
+                }
+            }
+            // A record may be called anything: only its fields count.
+            (Shape::Record(_), Shape::Record(_)) => {
+                let below = self.stack.len();
+                let check = self.start(pair);
+                self.stack.insert(below, Task::Link(site, check));
+            }
+            (Shape::Array(read), Shape::Array(written)) | (Shape::Map(read), Shape::Map(written)) => {
+                self.descend(site, (*read, *written));
+            }
+            (read, written) if reads(read, written) => (),
+            _ => self.mismatch(site, pair),
         }
-        (Shape::Union(union), _, _) => {
-            union.branches.get(started - 1).map_or(Step::Finish(Err(pair)), |branch| Step::Descend((*branch, writer)))
+    }
+
+    fn next_writer_branch(&mut self, both: Both<'_>, site: Site, pair: Pair, next: usize) {
+        if let (_, Shape::Union(union)) = both.shapes(pair)
+            && let Some(branch) = union.branches.get(next)
+        {
+            self.stack.push(Task::WriterBranches(site, pair, next + 1));
+            self.descend(site, (pair.0, *branch));
         }
-        (Shape::Array(read), Shape::Array(written), _) | (Shape::Map(read), Shape::Map(written), _) => {
-            returned.map_or(Step::Descend((*read, *written)), Step::Finish)
+    }
+
+    /// Resolves the writer's fields in their order, then looks for the defaults of the reader's other fields.
+    fn next_field(
+        &mut self,
+        both: Both<'_>,
+        check: usize,
+        pair: Pair,
+        next: usize,
+        is_lenient: bool,
+    ) -> Result<(), String> {
+        let (Shape::Record(read), Shape::Record(written)) = both.shapes(pair) else { return Ok(()) };
+        if let Some(theirs) = written.fields.get(next) {
+            self.stack.push(Task::Fields(check, pair, next + 1));
+            if let Some(field) = read.by_name.get(theirs.name) {
+                let site = Site { check, field, is_direct: true };
+                self.stack.push(Task::Resolve(site, (read.fields[field].at, theirs.at)));
+            }
+            return Ok(());
         }
-        _ => Step::Finish(if reads(read, written) { Ok(()) } else { Err(pair) }),
+        for (position, field) in read.fields.iter().enumerate() {
+            self.work += STEP_WORK;
+            let has_default =
+                field.default == FieldDefault::Usable || (is_lenient && field.default == FieldDefault::Unusable);
+            if has_default || written.by_name.get(field.name).is_some() {
+                continue;
+            }
+            if field.default == FieldDefault::Unusable {
+                let (record, field, kind) = (&read.name.shown, &field.shown, both.reader.types[field.at].describe());
+                return Err(format!(
+                    "field '{field}' of record '{record}' is missing in what was written, and its default does not fit \
+                     its type, {kind}: correct the default; in a union, put the default's branch first"
+                ));
+            }
+            self.records[check].lacks_field = true;
+            self.checks.fail(check, (position, Cause::Missing));
+            break;
+        }
+        Ok(())
+    }
+
+    /// Java resolves a written record against every record branch up to the one of its name. That takes quadratic time, and
+    /// matters only if one of them needs an unusable default.
+    fn probe(&mut self, both: Both<'_>, pair: Pair, next: usize) {
+        if let (Shape::Union(union), written) = both.shapes(pair)
+            && let Some(branch) = union.branches.get(next)
+            && both.exact_branch(union, written) != Some(next)
+        {
+            self.stack.push(Task::Probe(pair, next + 1));
+            if both.reader.types[*branch].record().is_some() {
+                self.start((*branch, pair.1));
+            }
+        }
+    }
+
+    /// The branch of the same full name is chosen. Without one, the first candidate whose own fields fit: the records of the
+    /// same simple name from last to first, then all records in their order.
+    fn choose(&mut self, both: Both<'_>, site: Site, pair: Pair, next: usize) {
+        let (Shape::Union(union), written @ Shape::Record(record)) = both.shapes(pair) else { return };
+        if let Some(position) = both.exact_branch(union, written) {
+            return self.descend(site, (union.branches[position], pair.1));
+        }
+        let namesakes = union.records.all(record.name.simple);
+        let position = next.checked_sub(namesakes.len()).unwrap_or_else(|| namesakes[namesakes.len() - 1 - next].1);
+        let Some(branch) = union.branches.get(position) else { return self.mismatch(site, pair) };
+        let candidate = (*branch, pair.1);
+        match self.known.get(&candidate).map(|check| &self.records[*check]) {
+            Some(RecordPair { lacks_field: false, has_mismatch: false, .. }) => self.descend(site, candidate),
+            None if both.reader.types[*branch].record().is_some() => {
+                self.stack.push(Task::Choose(site, pair, next));
+                self.start(candidate);
+            }
+            _ => self.stack.push(Task::Choose(site, pair, next + 1)),
+        }
     }
 }
 
-/// Whether a type reads another one, neither being a union nor made of parts.
+fn is_promotion(reader: &Shape, writer: &Shape) -> bool {
+    matches!(
+        (reader, writer),
+        (Shape::Long, Shape::Int)
+            | (Shape::Float, Shape::Int | Shape::Long)
+            | (Shape::Double, Shape::Int | Shape::Long | Shape::Float)
+            | (Shape::Bytes, Shape::String)
+            | (Shape::String, Shape::Bytes)
+    )
+}
+
+/// Whether a type reads another one, neither being a union and not both made of parts.
 fn reads(reader: &Shape, writer: &Shape) -> bool {
     match (reader, writer) {
-        (Shape::Null, Shape::Null)
-        | (Shape::Boolean, Shape::Boolean)
-        | (Shape::Int, Shape::Int)
-        | (Shape::Long, Shape::Int | Shape::Long)
-        | (Shape::Float, Shape::Int | Shape::Long | Shape::Float)
-        | (Shape::Double, Shape::Int | Shape::Long | Shape::Float | Shape::Double)
-        | (Shape::Bytes | Shape::String, Shape::Bytes | Shape::String) => true,
         (Shape::Fixed { name, size }, Shape::Fixed { name: theirs, size: written }) => {
-            same_name(name, theirs) && size == written
+            name.simple == theirs.simple && size == written
         }
         // A symbol that the reader lacks is found only when it comes: Pulsar lets it pass, and so do we.
-        (Shape::Enum { name }, Shape::Enum { name: theirs }) => same_name(name, theirs),
-        _ => false,
+        (Shape::Enum(read), Shape::Enum(written)) => read.name.simple == written.name.simple,
+        _ => discriminant(reader) == discriminant(writer) || is_promotion(reader, writer),
     }
-}
-
-/// Whether a reader knows a named type under this name: aliases help.
-fn same_name(reader: &Name, writer: &Name) -> bool {
-    reader.id == writer.id || reader.aliases.binary_search(&writer.id).is_ok()
 }
 
 fn difference(reader: &Shape, writer: &Shape) -> String {
-    match (reader, writer) {
-        (Shape::Union(_), _) => format!("no branch of the union reads {}", describe(writer)),
-        (Shape::Fixed { name, size }, Shape::Fixed { name: theirs, size: written }) if same_name(name, theirs) => {
+    match (reader, writer, reader.name().zip(writer.name())) {
+        (Shape::Union(_), ..) => format!("no branch of the union reads {}", writer.describe()),
+        (Shape::Fixed { size, .. }, Shape::Fixed { size: written, .. }, _) if size != written => {
             format!("it has {size} bytes, written were {written}")
         }
-        (Shape::Fixed { name, .. }, Shape::Fixed { name: theirs, .. })
-        | (Shape::Enum { name }, Shape::Enum { name: theirs }) => {
+        (.., Some((name, theirs))) if discriminant(reader) == discriminant(writer) => {
             format!("its name is '{}', what was written has '{}'", name.shown, theirs.shown)
         }
-        _ => format!("{} does not read {}", describe(reader), describe(writer)),
-    }
-}
-
-fn describe(shape: &Shape) -> String {
-    match shape {
-        Shape::Null => "null".to_owned(),
-        Shape::Boolean => "boolean".to_owned(),
-        Shape::Int => "int".to_owned(),
-        Shape::Long => "long".to_owned(),
-        Shape::Float => "float".to_owned(),
-        Shape::Double => "double".to_owned(),
-        Shape::Bytes => "bytes".to_owned(),
-        Shape::String => "string".to_owned(),
-        Shape::Array(_) => "an array".to_owned(),
-        Shape::Map(_) => "a map".to_owned(),
-        Shape::Union(_) => "a union".to_owned(),
-        Shape::Fixed { name, .. } => format!("fixed '{}'", name.shown),
-        Shape::Enum { name } => format!("enum '{}'", name.shown),
-        Shape::Record(record) => format!("record '{}'", record.name.shown),
+        _ => format!("{} does not read {}", reader.describe(), writer.describe()),
     }
 }
