@@ -17,6 +17,11 @@ from region import Region, run, until
 from tokens import Keys
 
 NS = "/admin/v2/namespaces/acme/orders"
+# A schema that lives in another registry, and one with a comment and a name that Java's parser refuses.
+OTHER_SCHEMAS = {
+    "external": {"type": "EXTERNAL", "schema": ""},
+    "irregular": {"type": "AVRO", "schema": '/* c */ {"type": "fixed", "name": "b-c", "size": 1}'},
+}
 ODD = ["..", "a b+c%2F", "<script>ü\\.."]
 HOLES = 2400  # Every other one is acknowledged: more ranges than the admin API shows unasked.
 
@@ -88,6 +93,10 @@ def fill(region, client):
         producer.send(value)
         producer.close()
 
+    for name, schema in OTHER_SCHEMAS.items():
+        region.http("PUT", path(f"acme/orders/{name}"))
+        region.http("POST", f"/admin/v2/schemas/acme/orders/{name}/schema", schema)
+
     publish(client, "acme/orders/table", numbered(0, 21))
     region.http("PUT", path("acme/orders/table/compaction"))
     until("compacted", lambda: region.http("GET", path("acme/orders/table/compaction"))["status"] == "SUCCESS")
@@ -122,6 +131,9 @@ def is_the_same(source, old, target, new, tenant):
     versions = [message._message.int_schema_version() for message in read(new, f"{tenant}/orders/typed")]
     named = [target.http("GET", f"/admin/v2/schemas/{tenant}/orders/typed/schema/{version}")["data"] for version in versions]
     assert versions == [0, 2] and [json.loads(text)["name"] for text in named] == ["Old", "New"], (versions, named)
+    for name, schema in OTHER_SCHEMAS.items():
+        shown = target.http("GET", f"/admin/v2/schemas/{tenant}/orders/{name}/schema")
+        assert {"type": shown["type"], "schema": shown["data"]} == schema, shown
     assert [message.data() for message in read(new, f"{tenant}/orders/table", is_read_compacted=True)] == numbered(14, 21)
     assert "terminatedPosition" in target.http("GET", path(f"{tenant}/orders/table/internal-info"))
 

@@ -54,7 +54,11 @@ fn text_of(schema: &Schema) -> String {
     };
     let part = |bytes: &[u8]| {
         let text = lossy(bytes);
-        parse_json(&text).unwrap_or(Value::String(text))
+        // A part stays text unless posting the whole gives it back: one level deeper, and with its quotes.
+        match parse_json(&format!("[{text}]")).as_mut().map(|list| list.as_array_mut().map(Vec::as_mut_slice)) {
+            Ok(Some([value])) if !value.is_string() => value.take(),
+            _ => Value::String(text),
+        }
     };
     object!({ "key": part(key), "value": part(value) }).to_string()
 }
@@ -186,10 +190,20 @@ fn submit(
     let policies = context.directory().effective(&topic).ok_or_else(|| no_namespace(context, topic.namespace()))?;
     let strategy = policies.schema_compatibility;
     Step::command(AdminCommand::RegisterSchema { topic, schema, is_dry_run }, move |_, reply| match reply {
-        AdminReply::Schema(Verdict::Invalid(reason)) => Err(Refusal::new(422, reason)),
-        AdminReply::Schema(verdict) => respond(strategy, verdict).map(Step::Reply),
+        AdminReply::Schema { verdict: Verdict::Invalid(reason), .. } => Err(Refusal::new(422, reason)),
+        AdminReply::Schema { verdict, warning } => {
+            let mut response = respond(strategy, verdict)?;
+            response.headers.extend(warning.as_deref().map(warning_header));
+            Ok(Step::Reply(response))
+        }
         _ => Err(Refusal::new(500, "the broker gave no verdict on the schema")),
     })
+}
+
+/// The text quotes the client's names, so everything but printable ASCII is replaced.
+fn warning_header(text: &str) -> (String, String) {
+    let printable = text.replace(|c: char| !matches!(c, ' '..='~') || c == '\\', "?").replace('"', "'");
+    ("Warning".to_owned(), format!("299 - \"{printable}\""))
 }
 
 pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {

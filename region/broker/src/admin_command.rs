@@ -260,7 +260,10 @@ pub enum AdminReply {
         last: Option<OwnerId>,
     },
     #[serde(skip)]
-    Schema(crate::schema::Verdict),
+    Schema {
+        verdict: crate::schema::Verdict,
+        warning: Option<String>,
+    },
     Digest(Box<DigestPiece>),
     Acked(Box<AckedAnswer>),
     Drain(Box<TopicDrain>),

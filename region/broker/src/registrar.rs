@@ -17,7 +17,7 @@ mod queue;
 use crate::broker::SCHEMAS;
 use crate::core::Core;
 use crate::fact::{Refusal, Why};
-use crate::io::{AdminId, ConnId};
+use crate::io::{AdminId, BrokerEffect, ConnId};
 use crate::outbox::Outbox;
 use crate::schema::{self, SchemaCheck, SchemaRegistry, Verdict};
 use crate::topic::call::{Handle, TopicCall};
@@ -25,7 +25,7 @@ use crate::topic::open::CreateTopic;
 use crate::waits::Waits;
 use base::{Mono, Now, RequestId, TopicName};
 use bytes::Bytes;
-use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use meta_api::{Compare, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
 use prost::Message;
 use queue::FairQueue;
 use schemas::Budget;
@@ -84,6 +84,8 @@ pub(crate) struct Registered {
     pub then: SchemaWait,
     /// [`Verdict::Compatible`]: nothing was written, and no version is needed.
     pub outcome: Result<Verdict, Refusal>,
+    /// Set when a version was added that Apache Pulsar would refuse.
+    pub warning: Option<String>,
 }
 
 /// A schema that a client brings.
@@ -98,7 +100,7 @@ pub(crate) struct Brought {
 
 impl Brought {
     fn ends(self, outcome: Result<Verdict, Refusal>) -> Registered {
-        Registered { topic: self.topic, then: self.then, outcome } // I1
+        Registered { topic: self.topic, then: self.then, outcome, warning: None } // I1
     }
 
     fn check_size(&self) -> Result<(), Refusal> {
@@ -127,6 +129,7 @@ struct Registering {
     version: u64,
     key: String,
     value: Bytes,
+    warning: Option<String>,
 }
 
 /// All schemas, and those that are being registered.
@@ -237,6 +240,10 @@ impl Registrar {
     }
 
     fn write(&mut self, now: Now, mut request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
+        let warning = request.check.warning().map(|reason| {
+            let topic = &request.new.topic;
+            format!("topic {topic} accepted a schema that Apache Pulsar refuses and Java clients may fail to parse: {reason}")
+        });
         // Frees the parsed definition. After a conflict the check starts over.
         request.check = SchemaCheck::new(request.new.then.is_consumer());
         let new = &request.new;
@@ -244,7 +251,8 @@ impl Registrar {
         let (key, value) = (keys::schema_version_key(&new.topic, version), schema::encode(&new.schema, now.wall_ms));
         self.budget.spend(value.len() / 16);
         let bytes = schema::stored_bytes(&key, &value);
-        if let Err(refusal) = self.check_new(new, core).and_then(|()| self.check_quotas(new, &key, bytes, core)) {
+        let allowed = self.check_new(new, core).and_then(|()| check_record(value.len()));
+        if let Err(refusal) = allowed.and_then(|()| self.check_quotas(new, &key, bytes, core)) {
             // A consumer that may not register reads with what is there.
             let outcome = if new.then.is_consumer() { Ok(Verdict::Compatible) } else { Err(refusal) };
             return self.finish(request, outcome);
@@ -252,7 +260,7 @@ impl Registrar {
         let (tenant, namespace) = (new.topic.tenant().clone(), keys::namespace_key(new.topic.namespace()));
         let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }]; // I2
         let txn = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
-        let write = Registering { request, version, key: key.clone(), value };
+        let write = Registering { request, version, key: key.clone(), value, warning };
         if let Err(Registering { request, .. }) = self.writes.ask_for(Some(tenant.clone()), txn, write, out) {
             let refusal = too_many(&request.new.topic);
             return self.finish(request, Err(refusal));
@@ -270,13 +278,17 @@ impl Registrar {
         core: &Core,
         out: &mut Outbox,
     ) -> Option<Registered> {
-        let Registering { request, version, key, value } = self.writes.take(id)?;
+        let Registering { request, version, key, value, warning } = self.writes.take(id)?;
         let topic = &request.new.topic;
         self.queue.unreserve(topic.tenant(), &key);
         let outcome = match response {
             MetaResponse::Committed { .. } => {
                 self.known.apply(&key, Some(&value));
-                Ok(Verdict::Registered(version))
+                if let Some(text) = warning.clone() {
+                    out.effect(BrokerEffect::Alarm { text });
+                }
+                let registered = self.finish(request, Ok(Verdict::Registered(version)));
+                return registered.map(|registered| Registered { warning, ..registered });
             }
             // Somebody registered at the same time (I2).
             MetaResponse::Conflict { index: 1, actual } => {
@@ -344,6 +356,15 @@ impl Registrar {
             }
         }
     }
+}
+
+/// Whether a version fits into a metadata record. The store's own refusal would look like a fault that a retry can cure.
+fn check_record(bytes: usize) -> Result<(), Refusal> {
+    if bytes > VALUE_BYTES_MAX {
+        let limit = format!("a schema with its name and properties has at most {VALUE_BYTES_MAX} bytes");
+        return Err((Why::Schema, format!("{limit}, this one {bytes}: shorten the name or the properties")));
+    }
+    Ok(())
 }
 
 fn too_many(topic: &TopicName) -> Refusal {

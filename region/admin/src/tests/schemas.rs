@@ -82,3 +82,31 @@ fn a_body_with_too_many_objects_is_refused_but_brackets_in_strings_do_not_count(
     assert_eq!(bed.refused(Post, &path("t"), &"[".repeat(10_000)).0, 400);
     bed.ok(Post, &path("t"), &json!({ "type": "STRING", "properties": { "\"\\": many } }).to_string());
 }
+
+#[test]
+fn what_is_read_can_be_posted_again_as_the_same_schema() {
+    let mut bed = Bed::furnished();
+    let nested = |depth| format!("{}\"int\"{}", r#"{"items":"#.repeat(depth), r#","type":"array"}"#.repeat(depth));
+    let pair = |value: &str| ("KEY_VALUE", json!({ "key": "", "value": value }).to_string());
+    let schemas = [("EXTERNAL", String::new()), pair("/* c */ \"int\""), pair("\"int\""), pair(&nested(127))];
+    for (number, (kind, text)) in schemas.into_iter().enumerate() {
+        let path = path(&format!("t{number}"));
+        bed.ok(Post, &path, &json!({ "type": kind, "schema": text }).to_string());
+        let shown = bed.get(&path);
+        assert_eq!(shown["type"], kind);
+        let again = bed.ok(Post, &path, &json!({ "type": kind, "schema": shown["data"] }).to_string());
+        assert_eq!(again.json()["version"]["version"], shown["version"]);
+    }
+}
+
+#[test]
+fn a_schema_that_java_cannot_parse_gets_a_warning_header() {
+    let mut bed = Bed::furnished();
+    let mut warning = |field: &str| {
+        let headers = bed.ok(Post, &path("t"), &upload(field, 0)).headers;
+        headers.into_iter().find(|(name, _)| name == "Warning").map(|(_, value)| value)
+    };
+    assert_eq!(warning("plain"), None);
+    let text = warning("b\r\n\"é").unwrap();
+    assert!(text.starts_with("299 - \"topic persistent://acme/orders/t") && text.contains("field 'b??'?'"), "{text}");
+}

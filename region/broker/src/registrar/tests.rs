@@ -106,6 +106,60 @@ fn put(registrar: &mut Registrar, version: u64, schema: &Schema) {
     registrar.known.apply(&keys::schema_version_key(&topic(), version), Some(&schema::encode(schema, 0)));
 }
 
+fn commit(registrar: &mut Registrar, id: RequestId, out: &mut Outbox) -> Registered {
+    registrar.handle_meta(NOW, id, MetaResponse::Committed { revision: 9 }, &core(), out).unwrap()
+}
+
+#[test]
+fn a_schema_that_java_cannot_parse_is_registered_with_one_warning() {
+    let (mut registrar, mut out) = (Registrar::new(), Outbox::new());
+    let id = bring(&mut registrar, json("b-c")).unwrap();
+    let registered = commit(&mut registrar, id, &mut out);
+    assert_eq!(registered.outcome, Ok(Verdict::Registered(0)));
+    let effects = out.take_effects();
+    let [BrokerEffect::Alarm { text }] = &effects[..] else { panic!("{effects:?}") };
+    assert!(text.contains("acme/orders/t") && text.contains("field 'b-c'"), "{text}");
+    assert_eq!(registered.warning.as_ref(), Some(text));
+
+    let again = registrar.register(NOW, brought(topic(), json("b-c")), &core(), &mut out).unwrap();
+    assert_eq!(again.outcome, Ok(Verdict::Registered(0)));
+    let id = bring(&mut registrar, json("b")).unwrap();
+    assert_eq!(commit(&mut registrar, id, &mut out).warning, None);
+    assert!(out.take_effects().is_empty());
+}
+
+#[test]
+fn a_name_or_properties_beyond_the_size_of_a_metadata_record_are_refused_for_good() {
+    let long = "x".repeat(VALUE_BYTES_MAX);
+    let properties = vec![wire::pulsar::KeyValue { key: "k".to_owned(), value: long.clone() }];
+    for schema in [Schema { name: long, ..json("a") }, Schema { properties, ..json("a") }] {
+        let (why, text) = bring(&mut Registrar::new(), schema).unwrap_err().unwrap_err();
+        assert!(why == Why::Schema && text.contains("shorten the name or the properties"), "{text}");
+    }
+    assert!(bring(&mut Registrar::new(), Schema { name: "x".repeat(VALUE_BYTES_MAX - 200), ..json("a") }).is_ok());
+}
+
+#[test]
+fn a_consumer_with_a_stored_version_is_not_refused_for_a_default_that_does_not_fit() {
+    let with_bad_default = |name: &str| {
+        let text = String::from_utf8_lossy(&json(name).schema_data).replace(":0", ":null");
+        Schema { schema_data: text.into(), ..json(name) }
+    };
+    let mut registrar = Registrar::new();
+    put(&mut registrar, 0, &json("a"));
+    put(&mut registrar, 1, &with_bad_default("b"));
+    let read = |schema: &Schema| {
+        let (versions, strategy) = (registrar.known.versions(&topic()).unwrap(), SchemaCompatibility::FullTransitive);
+        SchemaCheck::new(true).advance(schema, versions, strategy, &mut Budget::new(STEP_WORK))
+    };
+    assert_eq!(
+        [json("a"), with_bad_default("b")].map(|stored| read(&stored)),
+        [const { Poll::Ready(Verdict::Compatible) }; 2]
+    );
+    assert!(matches!(read(&with_bad_default("c")), Poll::Ready(Verdict::Incompatible(_))));
+    assert_eq!(bring(&mut registrar, with_bad_default("b")), Err(Ok(Verdict::Registered(1))));
+}
+
 #[test]
 fn after_a_deletion_any_schema_is_taken_and_old_versions_are_still_read() {
     let (mut registrar, topic) = (Registrar::new(), topic());

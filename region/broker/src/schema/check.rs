@@ -1,8 +1,8 @@
 //! Checks one schema against the versions of a topic, in slices.
 //!
 //! **What**  Three passes over the versions in force, newest first: for an identical text, for an equivalent definition, and for
-//! compatibility. A consumer's schema needs only the last. Each stored version remembers its fingerprint, so the second pass parses
-//! it once per node.
+//! compatibility. A consumer's schema skips the second. Each stored version remembers its fingerprint, so the second pass parses it
+//! once per node.
 //!
 //! **Invariants**
 //! - I1  a slice exceeds its budget by at most the parsing of one definition.
@@ -52,6 +52,9 @@ pub(crate) struct SchemaCheck {
     is_consumer: bool,
     /// Whether it only has to read what the topic has.
     only_reads: bool,
+    /// Whether such a consumer brings a version in force. It is compared leniently, so that it keeps working with versions that
+    /// were registered without Java's tests of defaults and aliases.
+    is_stored_reader: bool,
     /// The schema and its fingerprint, once they are needed.
     parsed: Option<(Parsed, Option<u64>)>,
     basis: Option<Basis>,
@@ -67,6 +70,7 @@ impl SchemaCheck {
         Self {
             is_consumer,
             only_reads: false,
+            is_stored_reader: false,
             parsed: None,
             basis: None,
             pass: Pass::Identical,
@@ -78,6 +82,11 @@ impl SchemaCheck {
     /// Whether the verdict is about a consumer of a topic that has a schema. Such a schema is not registered.
     pub(crate) fn only_reads(&self) -> bool {
         self.only_reads
+    }
+
+    /// Why Apache Pulsar would refuse the schema. Known once the check has parsed it.
+    pub(crate) fn warning(&self) -> Option<&str> {
+        self.parsed.as_ref()?.0.warning()
     }
 
     /// Continues until there is a verdict or the budget is spent. Every call brings the same schema.
@@ -97,14 +106,14 @@ impl SchemaCheck {
         };
         if self.basis != basis {
             self.basis = basis; // I2
-            self.begin(if self.only_reads { compatibility(strategy) } else { Pass::Identical });
+            self.begin(Pass::Identical);
         }
         while !budget.is_spent() {
             budget.spend(VERSION_WORK); // I1
             let older = self.last.map_or(newest, |last| versions.range(..last).next_back().map(|(_, stored)| stored));
             let next = older.filter(|stored| !stored.is_deletion());
             let verdict = match self.pass {
-                Pass::Identical => self.find_identical(schema, next, budget),
+                Pass::Identical => self.find_identical(schema, next, strategy, budget),
                 Pass::Equivalent => self.find_equivalent(schema, next, strategy, budget),
                 Pass::Compatible { .. } => ready!(self.compare(schema, next, strategy, budget)),
             };
@@ -119,11 +128,18 @@ impl SchemaCheck {
         (self.pass, self.last, self.found) = (pass, None, None);
     }
 
-    fn find_identical(&mut self, schema: &Schema, next: Option<&StoredSchema>, budget: &mut Budget) -> Option<Verdict> {
+    fn find_identical(
+        &mut self,
+        schema: &Schema,
+        next: Option<&StoredSchema>,
+        strategy: Strategy,
+        budget: &mut Budget,
+    ) -> Option<Verdict> {
         let Some(stored) = next else {
             let found = self.found;
-            self.begin(Pass::Equivalent);
-            return found.map(Verdict::Registered);
+            self.is_stored_reader = self.only_reads && found.is_some();
+            self.begin(if self.only_reads { compatibility(strategy) } else { Pass::Equivalent });
+            return found.filter(|_| !self.only_reads).map(Verdict::Registered);
         };
         self.last = Some(stored.version);
         if is_identical(&stored.schema, schema, budget) {
@@ -179,7 +195,8 @@ impl SchemaCheck {
                 self.parse_own(schema, budget);
                 return Poll::Ready(None);
             };
-            *current = Some(Comparison::new(strategy, &parse(&stored.schema, budget), parsed));
+            let comparison = Comparison::new(strategy, &parse(&stored.schema, budget), parsed);
+            *current = Some(if self.is_stored_reader { comparison.lenient() } else { comparison });
         }
         *versions_left -= 1;
         self.last = Some(stored.version);

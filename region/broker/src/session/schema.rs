@@ -42,7 +42,7 @@ impl Broker {
 
     /// What waited for a schema goes on, if it need not wait for longer.
     pub(crate) fn go_on(&mut self, now: Now, registered: Option<Registered>) {
-        let Some(Registered { topic, then, outcome }) = registered else { return };
+        let Some(Registered { topic, then, outcome, warning }) = registered else { return };
         let version = outcome.clone().and_then(|verdict| match verdict {
             Verdict::Registered(version) => Ok(Some(version)),
             Verdict::Compatible => Ok(None),
@@ -52,8 +52,10 @@ impl Broker {
         match (then, version) {
             (SchemaWait::Cancelled, _) => (),
             (SchemaWait::Admin { id, .. }, _) => match outcome {
-                Ok(verdict) => admin::reply(&mut self.out, id, AdminReply::Schema(verdict)),
-                Err((Why::Schema, text)) => admin::reply(&mut self.out, id, AdminReply::Schema(Verdict::Invalid(text))),
+                Ok(verdict) => admin::reply(&mut self.out, id, AdminReply::Schema { verdict, warning }),
+                Err((Why::Schema, text)) => {
+                    admin::reply(&mut self.out, id, AdminReply::Schema { verdict: Verdict::Invalid(text), warning })
+                }
                 Err((Why::BacklogRefuses, text)) => admin::fail(&mut self.out, id, FailureKind::TooMany, text),
                 Err((why, text)) => admin::fail(&mut self.out, id, failure_kind(why), text),
             },
