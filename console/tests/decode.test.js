@@ -36,6 +36,16 @@ test("Avro is read as fastavro wrote it", () => {
   assert.equal(text, `${start}"t":"2023-11-14T22:13:20.123456Z","x":"0x00ff","next":null}`);
 });
 
+test("Avro definitions may have comments and forward references", () => {
+  const data = `/* "licence" */ {"type": "record", "name": "R", "fields": [ // first
+    {"name": "a//b", "type": "E"}, {"name": "c", "type": {"type": "enum", "name": "E", "symbols": ["X", "Y"]}}]}`;
+  const message = { payload: Buffer.from("0200", "hex").toString("base64"), size: 2 };
+  const text = '{"a//b":"Y","c":"X"}';
+  assert.equal(decode(message, { type: "AVRO", data }).text, text);
+  const properties = { "kv.encoding.type": "SEPARATED", "value.schema.type": "AVRO" };
+  assert.equal(shown("KEY_VALUE", "0200", { key: "", value: data }, properties).text, text);
+});
+
 test("what does not fit its schema ends soon, and is shown as it is", () => {
   const endless = { type: "record", name: "R", fields: [{ name: "r", type: "R" }] };
   for (const [schema, hex, why] of [

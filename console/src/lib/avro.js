@@ -144,6 +144,12 @@ class Reader {
   }
 }
 
+/** Parses a definition, which may have comments as in Java. @param {string} text @returns {unknown} */
+export const parseAvro = (text) =>
+  JSON.parse(
+    text.replace(/("(?:[^"\\]|\\[^])*"?)|\/\/[^\n\r]*|\/\*[^]*?(?:\*\/|$)|^\ufeff|\0/g, (_, string) => string ?? " "),
+  );
+
 /** @param {unknown} schema as JSON has it @param {Uint8Array} bytes @throws when they do not fit */
 export function readAvro(schema, bytes) {
   const named = new Map();

@@ -1,6 +1,6 @@
 // A payload as text, by its schema.
 /** @import { Message, Schema } from "./types.js" */
-import { float32, hex, readAvro } from "./avro.js";
+import { float32, hex, parseAvro, readAvro } from "./avro.js";
 import { iso, size } from "./format.js";
 
 const DAY_MS = 86_400_000;
@@ -46,8 +46,12 @@ function plain(bytes, isCut) {
 /** @param {Schema} schema @param {Uint8Array} bytes */
 function keyValue({ data, properties = {} }, bytes) {
   /** @param {"key" | "value"} side @param {Uint8Array} part */
-  const read = (side, part) =>
-    bySchema({ type: properties[`${side}.schema.type`] ?? "NONE", data: JSON.stringify(JSON.parse(data)[side]) }, part);
+  const read = (side, part) => {
+    // A definition that is not plain JSON comes as a string.
+    const definition = JSON.parse(data)[side];
+    const text = typeof definition === "string" ? definition : JSON.stringify(definition);
+    return bySchema({ type: properties[`${side}.schema.type`] ?? "NONE", data: text }, part);
+  };
   if (properties["kv.encoding.type"] === "SEPARATED") return read("value", bytes);
   const keyEnd = 4 + Math.max(0, new DataView(bytes.buffer).getInt32(0));
   return `${read("key", bytes.slice(4, keyEnd))} → ${read("value", bytes.slice(keyEnd + 4))}`;
@@ -58,7 +62,7 @@ function bySchema(schema, bytes) {
   if (schema.type === "NONE" || schema.type === "BYTES") return plain(bytes);
   if (schema.type === "JSON") return UTF8.decode(bytes);
   if (schema.type === "STRING") return new TextDecoder(schema.properties?.__charset, { fatal: true }).decode(bytes);
-  if (schema.type === "AVRO") return JSON.stringify(readAvro(JSON.parse(schema.data), bytes));
+  if (schema.type === "AVRO") return JSON.stringify(readAvro(parseAvro(schema.data), bytes));
   if (schema.type === "KEY_VALUE") return keyValue(schema, bytes);
   if (!Object.hasOwn(PRIMITIVES, schema.type)) throw new Error("the console does not read this type");
   const [length, read] = PRIMITIVES[schema.type];
