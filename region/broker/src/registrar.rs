@@ -241,7 +241,7 @@ impl Registrar {
 
     fn write(&mut self, now: Now, mut request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
         let warning = request.check.warning().map(|reason| {
-            let topic = &request.new.topic;
+            let (topic, reason) = (&request.new.topic, reason.replace(char::is_control, "?"));
             format!("topic {topic} accepted a schema that Apache Pulsar refuses and Java clients may fail to parse: {reason}")
         });
         // Frees the parsed definition. After a conflict the check starts over.

@@ -462,6 +462,8 @@ impl Bed {
                 }
             }
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
+            // The response repeats this warning in a header.
+            BrokerEffect::Alarm { text } if text.contains("accepted a schema that Apache Pulsar refuses") => (),
             BrokerEffect::Alarm { text } => panic!("alarm: {text}"),
             BrokerEffect::Spans(spans) => panic!("nothing is traced here: {spans:?}"),
             BrokerEffect::Audit(event) => panic!("the broker has no clients here: {event:?}"),

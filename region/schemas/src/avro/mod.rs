@@ -29,7 +29,7 @@ type At = usize;
 /// A type of the reader and a type of the writer.
 type Pair = (At, At);
 /// The hash of a name.
-type NameId = u64;
+type NameId = u64; // I2
 
 #[derive(Clone, Debug)]
 enum Shape {
@@ -188,7 +188,7 @@ impl Shape {
 /// One definition.
 #[derive(Debug, Default)]
 pub(crate) struct Definition {
-    types: Vec<Shape>,
+    types: Vec<Shape>, // I1
     root: At,
     aliases: Aliases,
     /// Equal for definitions that differ only in documentation and aliases.
