@@ -1,6 +1,7 @@
 //! What a certificate says.
 
 use rustls::pki_types::CertificateDer;
+use x509_parser::asn1_rs::Tag;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 /// The common name of a certificate's subject: what logging in by certificate takes for the role. Of several it is the last,
@@ -8,8 +9,18 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 /// [`ServerTls::client_name`](crate::ServerTls::client_name).
 pub fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
-    let name = parsed.subject().iter_common_name().last()?.as_str().ok()?;
-    (!name.is_empty()).then(|| name.to_owned())
+    let attribute = parsed.subject().iter_common_name().last()?;
+    let bytes = attribute.as_slice();
+    let name = match attribute.attr_value().tag() {
+        // OpenSSL and Java both read this type as ISO 8859-1.
+        Tag::T61String => bytes.iter().copied().map(char::from).collect(),
+        Tag::BmpString => {
+            let (units, []) = bytes.as_chunks() else { return None };
+            char::decode_utf16(units.iter().copied().map(u16::from_be_bytes)).collect::<Result<_, _>>().ok()?
+        }
+        _ => attribute.as_str().ok()?.to_owned(),
+    };
+    (!name.is_empty()).then_some(name)
 }
 
 /// From when until when a certificate is valid, Unix seconds.

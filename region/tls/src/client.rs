@@ -49,6 +49,7 @@ pub fn client_config(
         Some(path) => Trust::read(path, &provider)?,
         None => system_trust(&provider)?,
     };
+    warnings.extend(trust.damaged_crl.iter().cloned());
     let algorithms = provider.signature_verification_algorithms;
     let servers = Servers { trust, algorithms, any: options.allow_insecure, any_host: options.any_host };
     let builder = rustls::ClientConfig::builder_with_provider(Arc::clone(&provider))
@@ -83,11 +84,10 @@ struct Servers {
 
 impl Servers {
     fn vouch(&self, leaf: &CertificateDer<'_>, others: &[CertificateDer<'_>], now: UnixTime) -> Result<(), Error> {
-        let judged = ParsedCertificate::try_from(leaf).and_then(|parsed| {
-            let authorities = &self.trust.authorities;
+        self.trust.judge(leaf, others, now, |others| {
+            let (parsed, authorities) = (ParsedCertificate::try_from(leaf)?, &self.trust.authorities);
             verify_server_cert_signed_by_trust_anchor(&parsed, authorities, others, now, self.algorithms.all)
-        });
-        self.trust.judge(judged, leaf, now)
+        })
     }
 }
 

@@ -41,11 +41,10 @@ impl Clients {
     }
 
     fn vouch(&self, leaf: &CertificateDer<'_>, others: &[CertificateDer<'_>], now: UnixTime) -> Result<(), Error> {
-        let judged = match &self.authorities {
+        self.trust.judge(leaf, others, now, |others| match &self.authorities {
             Some(authorities) => authorities.verify_client_cert(leaf, others, now).map(|_| ()),
             None => Err(rustls::CertificateError::UnknownIssuer.into()),
-        };
-        self.trust.judge(judged, leaf, now)
+        })
     }
 
     /// The name of a client that has finished its handshake.

@@ -3,6 +3,24 @@
 use crate::certificate::date;
 use rustls::{AlertDescription, CertificateError, Error};
 
+/// The signatures of certificates that `ring` verifies.
+pub(crate) const SUPPORTED_SIGNATURES: &str = "RSA, Ed25519, or ECDSA on P-256 or P-384, with SHA-256 or SHA-384";
+
+/// Why a certificate that OpenSSL accepts is refused here. The text follows the certificate's name.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(crate) enum Unusable {
+    #[error(
+        "is marked as a CA (CA:TRUE), which `openssl req -x509` does by default: issue it again with \
+         `-addext basicConstraints=critical,CA:FALSE`"
+    )]
+    MarkedAsCa,
+    #[error(
+        "or an intermediate has an unsupported signature, such as P-521 or ECDSA with SHA-512: have the CA sign with \
+         {SUPPORTED_SIGNATURES}"
+    )]
+    Signature,
+}
+
 /// Why this process refused a server, or the server this process. The names of settings are the caller's to add.
 pub fn explain_server(error: &Error) -> String {
     match error {
@@ -33,6 +51,9 @@ pub fn explain_server(error: &Error) -> String {
         Error::AlertReceived(
             AlertDescription::UnknownCA | AlertDescription::BadCertificate | AlertDescription::CertificateUnknown,
         ) => "the server does not trust the authority of this client's certificate".to_owned(),
+        Error::AlertReceived(AlertDescription::CertificateRevoked) => {
+            "the server says that this client's certificate is revoked: ask for a new one".to_owned()
+        }
         Error::AlertReceived(AlertDescription::CertificateExpired) => {
             "the server says that this client's certificate has ended".to_owned()
         }
@@ -80,6 +101,16 @@ fn certificate_or(error: &Error, whose: &str) -> String {
         }
         Error::InvalidCertificate(CertificateError::BadEncoding) => {
             format!("{whose} is of an old or unusual form: it has to be made anew as X.509 version 3")
+        }
+        Error::InvalidCertificate(CertificateError::Revoked) => {
+            format!("{whose} or an intermediate is in a revocation list of the trust file: issue a new certificate")
+        }
+        Error::InvalidCertificate(
+            CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+            | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
+        ) => format!("{whose} {}", Unusable::Signature),
+        Error::InvalidCertificate(CertificateError::Other(cause)) if cause.0.is::<Unusable>() => {
+            format!("{whose} {}", cause.0)
         }
         other => other.to_string(),
     }

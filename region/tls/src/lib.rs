@@ -11,9 +11,11 @@ mod authority;
 mod certificate;
 mod client;
 mod clients;
+mod ec_key;
 mod explain;
 mod material;
 mod pair;
+mod revoked;
 mod rules;
 mod server;
 #[cfg(test)]

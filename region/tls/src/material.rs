@@ -6,6 +6,7 @@
 //!
 //! **Not here**  Whether certificates and keys fit each other (`pair`), whom to trust (`clients`, `servers`).
 
+use crate::revoked::Revoked;
 use crate::text::plain_text;
 use base64::Engine;
 use base64::alphabet::STANDARD;
@@ -59,6 +60,9 @@ pub(crate) struct Material {
     /// In their order in the file, none twice.
     pub(crate) certificates: Vec<CertificateDer<'static>>,
     pub(crate) keys: Vec<PrivateKeyDer<'static>>,
+    pub(crate) revoked: Revoked,
+    /// Whether a revocation list could not be parsed.
+    pub(crate) has_damaged_crl: bool,
     others: Vec<Other>,
 }
 
@@ -174,7 +178,10 @@ impl Material {
             let der = decode(body).ok_or(DAMAGED)?;
             self.keys.push(PrivateKeyDer::try_from(der).map_err(|_| "is no key of a kind that is known here")?);
         }
-        Ok(()) // Parameters of keys, revocation lists, …
+        if label == "X509 CRL" {
+            self.has_damaged_crl |= !decode(body).is_some_and(|der| self.revoked.add(&der));
+        }
+        Ok(()) // Parameters of keys, …
     }
 
     fn take_certificate(&mut self, der: &[u8]) -> bool {

@@ -4,6 +4,7 @@
 //! - I1  the first certificate is the one that the key belongs to, whatever order the file has.
 
 use crate::certificate::{Validity, date};
+use crate::ec_key::{bare_scalar, with_point_of};
 use crate::material::{FileError, Material};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -30,11 +31,18 @@ impl Pair {
         held.expect_certificates(certificate)?;
         let key_material = if key == certificate { None } else { Some(Material::read(key)?) };
         let secret = key_material.as_ref().unwrap_or(&held).expect_key(key)?;
-        let signer = provider.key_provider.load_private_key(secret.clone_key()).map_err(|_| {
-            let cause = "the private key is of a kind that TLS here cannot use: make an RSA key of 2048 to 4096 bits, \
-                         or an elliptic one on P-256, P-384 or Ed25519";
-            FileError::new(key, cause)
-        })?;
+        let load = |secret| provider.key_provider.load_private_key(secret).ok();
+        let signer = match bare_scalar(secret) {
+            Some(scalar) => {
+                let mut candidates = held.certificates.iter().filter_map(|own| with_point_of(scalar, own));
+                candidates.find_map(load).ok_or_else(|| misfit(certificate, key))?
+            }
+            None => load(secret.clone_key()).ok_or_else(|| {
+                let cause = "the private key is of a kind that TLS here cannot use: make an RSA key of 2048 to 4096 bits, \
+                             or an elliptic one on P-256, P-384 or Ed25519";
+                FileError::new(key, cause)
+            })?,
+        };
         let chain = chain(held.certificates, &*signer).ok_or_else(|| misfit(certificate, key))?;
         let validity = chain.first().and_then(Validity::of).unwrap_or(Validity { begins_s: 0, ends_s: 0 });
         let mut warnings = Vec::new();

@@ -69,6 +69,8 @@ struct Current {
     web: Arc<rustls::ServerConfig>,
     clients: Option<Arc<Clients>>,
     pair: Pair,
+    /// About the pair and the trust file, one line each.
+    warnings: Vec<String>,
 }
 
 /// What new connections get since the files changed.
@@ -87,7 +89,7 @@ impl ServerTls {
     pub fn load(options: ServerTlsOptions, warnings: &mut Vec<String>) -> Result<Self, FileError> {
         let watched = Mutex::new(Watched::new(options.files()));
         let current = Current::read(&options)?;
-        warnings.extend(current.pair.warnings.iter().cloned());
+        warnings.extend(current.warnings.iter().cloned());
         let shared = Arc::new(Shared { options, current: RwLock::new(current), watched });
         Ok(Self { shared, listener: Listener::Pulsar })
     }
@@ -139,7 +141,7 @@ impl ServerTls {
         let mut watched = self.shared.watched.lock().unwrap_or_else(PoisonError::into_inner);
         watched.look(|| {
             let fresh = self.prefer(Current::read(options)?)?;
-            let renewed = Renewed { ends_s: fresh.pair.validity.ends_s, warnings: fresh.pair.warnings.clone() };
+            let renewed = Renewed { ends_s: fresh.pair.validity.ends_s, warnings: fresh.warnings.clone() };
             *self.shared.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
             Ok(renewed)
         })
@@ -174,13 +176,15 @@ impl Current {
             None if options.demand.certificate => Some(Trust::of(Vec::new(), &provider)),
             None => None,
         };
+        let mut warnings = pair.warnings.clone();
+        warnings.extend(trust.iter().zip(&options.client_trust).flat_map(|(trust, path)| trust.warnings(path)));
         let clients = trust.map(|trust| Arc::new(Clients::new(trust, options.demand, &provider)));
         let make = |rules: &Rules| {
             config(rules, &pair, clients.as_ref())
                 .map_err(|error| FileError::new(&options.certificate, error.to_string()))
         };
         let (pulsar, web) = (make(&options.pulsar)?, make(&options.web)?);
-        Ok(Self { pulsar, web, clients, pair })
+        Ok(Self { pulsar, web, clients, pair, warnings })
     }
 }
 

@@ -40,14 +40,14 @@ fn shake(client: &mut ClientConnection, server: &mut ServerConnection) -> (Resul
     }
 }
 
-struct Meeting {
-    client: Result<(), String>,
-    server: Result<(), String>,
-    name: Option<String>,
+pub(super) struct Meeting {
+    pub(super) client: Result<(), String>,
+    pub(super) server: Result<(), String>,
+    pub(super) name: Option<String>,
     version: Option<ProtocolVersion>,
 }
 
-fn meet(server: &ServerTls, client: &ClientTlsOptions, host: &str) -> Meeting {
+pub(super) fn meet(server: &ServerTls, client: &ClientTlsOptions, host: &str) -> Meeting {
     let config = client_config(client, &mut Vec::new()).unwrap_or_else(|error| panic!("{error}"));
     let mut dialler = ClientConnection::new(config, ServerName::try_from(host.to_owned()).unwrap()).unwrap();
     let mut listener = ServerConnection::new(server.config()).unwrap();
@@ -60,11 +60,11 @@ fn meet(server: &ServerTls, client: &ClientTlsOptions, host: &str) -> Meeting {
     }
 }
 
-fn broker(demand: Demand, trust: Option<PathBuf>) -> ServerTlsOptions {
+pub(super) fn broker(demand: Demand, trust: Option<PathBuf>) -> ServerTlsOptions {
     ServerTlsOptions { client_trust: trust, demand, ..options(&fixture("broker.pem"), &fixture("broker.key")) }
 }
 
-fn trusting() -> ClientTlsOptions {
+pub(super) fn trusting() -> ClientTlsOptions {
     ClientTlsOptions { trust: Some(fixture("ca.pem")), ..ClientTlsOptions::default() }
 }
 

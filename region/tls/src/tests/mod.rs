@@ -3,6 +3,7 @@
 mod files;
 mod handshakes;
 mod renewal;
+mod stock_tools;
 
 use crate::{ServerTls, ServerTlsOptions};
 use rcgen::{CertificateParams, DnType, KeyPair};
