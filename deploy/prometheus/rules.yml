@@ -9,6 +9,13 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} gives no metrics'
+      - alert: MeridianMemberMissing
+        expr: max by (cluster) (meridian_members - meridian_members_up) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} of the nodes of {{ $labels.cluster }} cannot be reached'
       - alert: MeridianNotScraped
         expr: absent(up{job="broker"})
         for: 5m

@@ -19,6 +19,24 @@ tests:
             exp_annotations: {summary: a gives no metrics}
       - {alertname: MeridianNotScraped, eval_time: 10m}
 
+  - name: a pod that is no longer a target
+    interval: 1m
+    input_series:
+      - {series: 'up{job="broker", instance="a"}', values: 1x20}
+      - {series: 'up{job="broker", instance="gone"}', values: 1 1 stale}
+      - {series: 'meridian_members{cluster="east", instance="a"}', values: 3x20}
+      - {series: 'meridian_members_up{cluster="east", instance="a"}', values: 3 3 2x18}
+      - {series: 'meridian_members{cluster="west", instance="b"}', values: 3x20}
+      - {series: 'meridian_members_up{cluster="west", instance="b"}', values: 3 3 2 2 3x16}
+    alert_rule_test:
+      - {alertname: MeridianNodeDown, eval_time: 7m}
+      - {alertname: MeridianMemberMissing, eval_time: 6m}
+      - alertname: MeridianMemberMissing
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east}
+            exp_annotations: {summary: 1 of the nodes of east cannot be reached}
+
   - name: a job of another name
     interval: 1m
     input_series:

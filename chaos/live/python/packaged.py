@@ -123,6 +123,7 @@ def main(folder):
     text = re.sub("(/usr/bin|/etc)/meridian", rf"{root}\g<0>", (root / "lib/systemd/system/meridian.service").read_text())
     unit = dict(re.findall(r"^(\w+)=(.*)$", text, re.MULTILINE))
     assert unit["Type"] == "notify"
+    assert "\nStartLimitIntervalSec=0\n" in text.split("[Service]")[0], "systemd must keep restarting the server"
     start, reload = (shlex.split(unit[key].replace("$$", "$")) for key in ("ExecStart", "ExecReload"))
     check_life(folder / "unit", Manager(str(folder / "notify")), start, reload)
     check_unit(folder, text)

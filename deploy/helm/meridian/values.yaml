@@ -41,6 +41,7 @@ volumes:
 bookkeeper:
   volumes:
     ledgers:
+      # To enlarge running volumes, see "Larger volumes" in docs/installing.md.
       size: 50Gi
       storageClassName:
 

@@ -2,7 +2,9 @@
 
 {{/* Helm holds numbers of a values file as floats, and would print 5242880 as 5.24288e+06. */}}
 {{- define "meridian.text" -}}
-{{- if kindIs "slice" . }}{{ join "," . }}{{ else if kindIs "string" . }}{{ trim . | replace "\n" " " }}{{ else }}{{ toJson . }}{{ end -}}
+{{- if kindIs "slice" . }}
+{{- range $index, $item := without . nil }}{{ if $index }},{{ end }}{{ include "meridian.text" $item }}{{ end }}
+{{- else if kindIs "string" . }}{{ trim . | replace "\n" " " }}{{ else }}{{ toJson . }}{{ end -}}
 {{- end }}
 
 {{- define "meridian.toml" -}}
@@ -28,7 +30,12 @@
 {{- range $section, $settings := mergeOverwrite $all .Values.meridian.config }}
 [{{ $section }}]
 {{- range $key, $value := $settings }}
+{{- /* TOML has no null. */}}
+{{- if kindIs "slice" $value }}
+{{ $key }} = {{ without $value nil | toJson }}
+{{- else if not (kindIs "invalid" $value) }}
 {{ $key }} = {{ toJson $value }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

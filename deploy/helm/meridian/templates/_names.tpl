@@ -54,3 +54,11 @@ component: {{ .Values.broker.component | quote }}
 {{- if include "meridian.tls" . }}{{ $names = concat $names (list "pulsarssl" "https") }}{{ end -}}
 {{ join " " $names }}
 {{- end }}
+
+{{/* A Kubernetes quantity in bytes, since the API server rewrites 1024Gi as 1Ti. Empty for a form that is not handled. */}}
+{{- define "meridian.bytes" -}}
+{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $text := include "meridian.text" . }}
+{{- $number := regexFind "^[0-9.]+" $text }}
+{{- with get $units (trimPrefix $number $text) }}{{ mulf $number . | int64 }}{{ end }}
+{{- end }}

@@ -9,7 +9,26 @@
 {{- if and .Values.auth.authorization.enabled (not .Values.auth.authentication.enabled) }}
 {{- fail "auth.authorization.enabled needs auth.authentication.enabled" }}
 {{- end }}
-{{- if eq (int .Values.broker.replicaCount) 2 }}
+{{- /* Empty at the first install, and where the chart is rendered without a cluster. */}}
+{{- $running := lookup "apps/v1" "StatefulSet" (include "meridian.namespace" .) (include "meridian.broker" .) }}
+{{- /* Without a ready pod the region may never have formed, as with three pods on one machine. */}}
+{{- $before := ternary (dig "spec" "replicas" 0 $running) 0 (gt (dig "status" "readyReplicas" 0 $running | int) 0) | int }}
+{{- $after := int .Values.broker.replicaCount }}
+{{- if and (gt $before 2) (has $after (list 1 2)) }}
+{{- fail (printf "broker.replicaCount: a running region of %d nodes cannot shrink below 3; for a single node, install a new release and restore a backup into it" $before) }}
+{{- end }}
+{{- if and (gt $after 0) (le (mul $after 2) $before) }}
+{{- fail (printf "broker.replicaCount: going from %d nodes to %d can stop most metadata voters; lower it by one at a time, and run `meridian admin cluster remove-node` after each step" $before $after) }}
+{{- end }}
+{{- range dig "spec" "volumeClaimTemplates" list $running }}
+{{- $size := .spec.resources.requests.storage }}
+{{- $old := include "meridian.bytes" $size }}
+{{- $new := include "meridian.bytes" $.Values.bookkeeper.volumes.ledgers.size }}
+{{- if and $old $new (ne $old $new) }}
+{{- fail (printf "bookkeeper.volumes.ledgers.size: the StatefulSet has %s, which Kubernetes does not let an upgrade change; enlarge each PersistentVolumeClaim, run `kubectl -n %s delete statefulset %s --cascade=orphan` (the pods keep running), then upgrade again" $size (include "meridian.namespace" $) (include "meridian.broker" $)) }}
+{{- end }}
+{{- end }}
+{{- if eq $after 2 }}
 {{- fail "broker.replicaCount: two nodes bear the loss of neither; take 1, or 3 and more" }}
 {{- end }}
 {{- if dig "autoscaling" "enabled" false .Values.broker }}

@@ -15,8 +15,25 @@ pub(crate) struct Census {
     pub options: BrokerOptions,
     pub broker: BrokerStats,
     pub tenants: TenantsUsage,
+    pub members: Members,
     /// As they came: one list would be copied whenever it grows.
     pub portions: Vec<Vec<TopicFigures>>,
+}
+
+/// The nodes of the region, as this node sees them.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Members {
+    pub registered: usize,
+    pub up: usize,
+}
+
+impl Members {
+    fn of(view: Option<&cluster::View>) -> Self {
+        let Some(view) = view else { return Self { registered: 1, up: 1 } };
+        // Without a majority no node can be marked as down, so the liveness records are stale.
+        let up = if view.is_apart() { 1 } else { view.live_nodes().count() };
+        Self { registered: view.nodes().count(), up }
+    }
 }
 
 impl Census {
@@ -27,6 +44,7 @@ impl Census {
             options,
             broker: context.broker.stats(context.now),
             tenants: TenantsUsage::of(context.broker.core()),
+            members: Members::of(context.broker.core().cluster.view()),
             portions: Vec::new(),
         }
     }

@@ -38,8 +38,13 @@ fn topic(name: &str) -> TopicFigures {
 
 fn pieces(topics: Vec<TopicFigures>, metrics: MetricsOptions) -> Vec<String> {
     let options = BrokerOptions { metrics, ..BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1)) };
-    let census =
-        Some(Census { options, broker: Default::default(), tenants: Default::default(), portions: vec![topics] });
+    let census = Some(Census {
+        options,
+        broker: Default::default(),
+        tenants: Default::default(),
+        members: Default::default(),
+        portions: vec![topics],
+    });
     MetricsPage { census, ..MetricsPage::default() }.into_pieces().collect()
 }
 

@@ -1,6 +1,6 @@
 //! The families of a node as a whole.
 
-use super::census::Census;
+use super::census::{Census, Members};
 use super::columns::{Column, sum};
 use super::text::{Families, Labels};
 use super::{latency, number};
@@ -42,6 +42,12 @@ const AUDIT: &[Column<cluster::AuditStats>] = &[
 ];
 
 #[rustfmt::skip]
+const MEMBERS: &[Column<Members>] = &[
+    sum("meridian_members", "Nodes that are members of the region.", |own| own.registered as f64),
+    sum("meridian_members_up", "Members that are up; 1 on a node that has lost the majority.", |own| own.up as f64),
+];
+
+#[rustfmt::skip]
 const ALL_TOPICS: &[Column<TopicFigures>] = &[
     sum("pulsar_broker_producers_count", "Connected producers.", |own| number(own.producers)),
     sum("pulsar_broker_consumers_count", "Connected consumers.", |own| number(own.consumers())),
@@ -71,6 +77,7 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, census: &Census, us
     let help = "There is no JVM: dashboards make their list of brokers from this name.";
     families.add("jvm_info", help, &cluster.and("runtime", "none"), 1.0);
     families.add_row(BROKER, cluster, broker);
+    families.add_row(MEMBERS, cluster, &census.members);
     families.add_row(AUDIT, cluster, &broker.audit);
     for column in ALL_TOPICS {
         families.add(column.name, column.help, cluster, census.topics().map(column.value).sum());

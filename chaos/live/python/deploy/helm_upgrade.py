@@ -1,0 +1,99 @@
+"""The Helm chart refuses upgrades that would fail or stop the region, and renders nulls and large numbers as valid settings.
+
+The running StatefulSet comes from a stand-in for the Kubernetes API on loopback, which Helm's `lookup` reads."""
+
+import json
+import sys
+import threading
+import tomllib
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any, ClassVar
+
+import yaml
+from helm_chart import CHART, HELM, OPEN, helm
+from pods import one
+
+STATEFUL_SET = "/apis/apps/v1/namespaces/default/statefulsets/east-meridian-broker"
+KINDS = {"v1": ["Secret", "ConfigMap", "Service"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"]}
+
+
+def discovery() -> dict[str, Any]:
+    groups = [{"name": name, "versions": [{"groupVersion": f"{name}/v1", "version": "v1"}]} for name in ("apps", "policy")]
+    documents = {"/version": {"gitVersion": "v1.34.3"}, "/api": {"versions": ["v1"]}, "/apis": {"groups": groups}}
+    for version, kinds in KINDS.items():
+        resources = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True} for kind in kinds]
+        documents[f"/apis/{version}" if "/" in version else "/api/v1"] = {"groupVersion": version, "resources": resources}
+    return documents
+
+
+class Api(BaseHTTPRequestHandler):
+    documents: ClassVar[dict[str, Any]] = discovery()
+
+    def do_GET(self) -> None:
+        document = self.documents.get(self.path.split("?")[0])
+        self.send_response(200 if document else 404)
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+        self.wfile.write(json.dumps(document or {}).encode())
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+def values(replicas: int, size: str) -> dict[str, Any]:
+    return OPEN | {"broker": {"replicaCount": replicas}, "bookkeeper": {"volumes": {"ledgers": {"size": size}}}}
+
+
+def rendered(chosen: dict[str, Any], kind: str) -> Any:
+    done = helm(chosen, "template", "east", CHART, "--namespace", "default")
+    assert done.returncode == 0, done.stderr
+    return one([it for it in yaml.safe_load_all(done.stdout) if it], kind)
+
+
+def check_upgrades(kubeconfig: Path) -> None:
+    running = Api.documents[STATEFUL_SET] = rendered(values(3, "1Ti"), "StatefulSet")
+    words = ("template", "east", CHART, "--kubeconfig", kubeconfig, "--dry-run=server", "--disable-openapi-validation")
+    running["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "Helm"
+    running["metadata"]["annotations"] = {"meta.helm.sh/release-name": "east", "meta.helm.sh/release-namespace": "default"}
+    for before, ready, after, size, refusal in [
+        (3, 3, 1, "1Ti", "cannot shrink below 3"),
+        (3, 3, 2, "1Ti", "cannot shrink below 3"),
+        (6, 6, 3, "1Ti", "lower it by one"),
+        (3, 3, 3, "2Ti", "delete statefulset east-meridian-broker --cascade=orphan"),
+        (4, 4, 3, "1024Gi", None),
+        (3, 3, 0, "1Ti", None),
+        (1, 1, 3, "1Ti", None),
+        (3, 0, 1, "1Ti", None),
+    ]:
+        running["spec"]["replicas"], running["status"] = before, {"readyReplicas": ready}
+        done = helm(values(after, size), *words)
+        assert refusal in done.stderr if refusal else done.returncode == 0, (before, after, size, done.stderr)
+
+
+def check_settings() -> None:
+    config = {"node": {"watchdog_ms": None}, "auth": {"metrics_roles": ["a", None]}, "tls": None}
+    chosen = OPEN | {"meridian": {"insecure": True, "config": config}, "broker": {"configData": {"sizes": [10485760, None, 0]}}}
+    files = rendered(chosen, "ConfigMap")["data"]
+    settings = tomllib.loads(files["meridian.toml"])
+    assert "watchdog_ms" not in settings["node"] and settings["auth"] == {"metrics_roles": ["a"]}, settings
+    assert "sizes=10485760,0" in files["broker.conf"].splitlines(), files
+
+
+def main(folder: Path) -> None:
+    if not HELM:
+        print("NOT RUN: there is no helm; .ci/helm fetches it")
+        return
+    check_settings()
+    with ThreadingHTTPServer(("127.0.0.1", 0), Api) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        clusters = [{"name": "test", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}]
+        contexts = [{"name": "test", "context": {"cluster": "test", "namespace": "default"}}]
+        kubeconfig = folder / "kubeconfig"
+        kubeconfig.write_text(json.dumps({"clusters": clusters, "contexts": contexts, "current-context": "test"}))
+        check_upgrades(kubeconfig)
+        server.shutdown()
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))
