@@ -8,11 +8,13 @@ use crate::text::{base64, read_value};
 use ::base64::Engine;
 use ::base64::engine::general_purpose::STANDARD;
 
-/// The algorithm of PKCS #8 keys on the curves P-256 and P-384: id-ecPublicKey and the curve.
+/// The algorithm of PKCS #8 keys on the curves P-256, P-384 and P-521: id-ecPublicKey and the curve.
 const P256_ALGORITHM: &[u8] = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07";
 const P384_ALGORITHM: &[u8] = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x05\x2b\x81\x04\x00\x22";
-/// Bytes of a private key on P-384; those of P-256 have 32.
+const P521_ALGORITHM: &[u8] = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x05\x2b\x81\x04\x00\x23";
+/// Bytes of a private key on P-384 and P-521; those of P-256 have 32.
 const P384_SCALAR_BYTES: usize = 48;
+const P521_SCALAR_BYTES: usize = 66;
 
 /// Which half of a pair somebody wants to read.
 #[derive(Clone, Copy)]
@@ -54,9 +56,12 @@ fn pem_body(pem: &str, label: &str) -> Option<Vec<u8>> {
 /// Wraps a SEC1 key: SEQUENCE { INTEGER 0, algorithm, OCTET STRING key }.
 fn pkcs8_of_sec1(sec1: &[u8]) -> Vec<u8> {
     let scalar = der_element(sec1, 0x30).and_then(|(key, _)| der_element(der_element(key, 0x02)?.1, 0x04));
-    let is_p384 = scalar.is_some_and(|(scalar, _)| scalar.len() == P384_SCALAR_BYTES);
-    let algorithm = der(0x30, if is_p384 { P384_ALGORITHM } else { P256_ALGORITHM });
-    der(0x30, &[der(0x02, &[0]), algorithm, der(0x04, sec1)].concat())
+    let algorithm = match scalar.map(|(scalar, _)| scalar.len()) {
+        Some(P384_SCALAR_BYTES) => P384_ALGORITHM,
+        Some(P521_SCALAR_BYTES) => P521_ALGORITHM,
+        _ => P256_ALGORITHM,
+    };
+    der(0x30, &[der(0x02, &[0]), der(0x30, algorithm), der(0x04, sec1)].concat())
 }
 
 /// A DER element of at most 64 KiB.

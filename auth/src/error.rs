@@ -111,13 +111,13 @@ pub enum ConfigError {
          where anybody on the way can forge tokens"
     )]
     BadIssuer { issuer: String },
-    #[error("unknown key algorithm '{0}': use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or EdDSA")]
+    #[error("unknown key algorithm '{0}': use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512 or EdDSA")]
     UnknownAlgorithm(String),
     #[error("the key is neither data:;base64,… nor file://… nor a path: {rule}")]
     BadKeySource { rule: &'static str },
     #[error("tokenAudienceClaim and tokenAudience belong together: give both or neither")]
     HalfAudience,
-    #[error("the subject of the token is no role ({rule}): name a role")]
+    #[error("the subject or another role of the token is invalid ({rule}): name a role")]
     BadSubject { rule: &'static str },
     #[error("line {line} of the password file: {rule}")]
     BadPasswordLine { line: usize, rule: &'static str },

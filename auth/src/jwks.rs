@@ -7,8 +7,9 @@
 //!
 //! **Not here**  Fetching; which key a token asks for (`openid`).
 
+use crate::algorithm::Algorithm;
 use crate::text::base64;
-use jsonwebtoken::{Algorithm, DecodingKey};
+use jsonwebtoken::DecodingKey;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -37,7 +38,9 @@ pub enum IssuerError {
     BadKeys,
     #[error("it publishes {count} keys, the limit is {limit}")]
     TooManyKeys { count: usize, limit: usize },
-    #[error("none of its {skipped} keys can be used: RSA of 2048 to 4096 bits, P-256, P-384 or Ed25519 are needed")]
+    #[error(
+        "none of its {skipped} keys can be used: RSA of 2048 to 4096 bits, P-256, P-384, P-521 or Ed25519 are needed"
+    )]
     NoUsableKey { skipped: usize },
 }
 
@@ -189,10 +192,11 @@ impl Jwk {
             ("RSA", _) => {
                 let (n, e) = (without_zeros(bytes(&self.n)?), without_zeros(bytes(&self.e)?));
                 let fits = RSA_MODULUS_BYTES.contains(&n.len()) && (1..=RSA_EXPONENT_BYTES_MAX).contains(&e.len());
-                fits.then(|| (DecodingKey::from_rsa_raw_components(&n, &e), RSA))
+                fits.then(|| (DecodingKey::from_rsa_raw_components(&n, &e), Algorithm::RSA))
             }
             ("EC", Some("P-256")) => Some((point(32, &bytes(&self.x)?, &bytes(&self.y)?)?, &[Algorithm::ES256])),
             ("EC", Some("P-384")) => Some((point(48, &bytes(&self.x)?, &bytes(&self.y)?)?, &[Algorithm::ES384])),
+            ("EC", Some("P-521")) => Some((point(66, &bytes(&self.x)?, &bytes(&self.y)?)?, &[Algorithm::ES512])),
             ("OKP", Some("Ed25519")) => {
                 let key = bytes(&self.x).filter(|key| key.len() == ED25519_KEY_BYTES)?;
                 Some((DecodingKey::from_ed_der(&key), &[Algorithm::EdDSA]))
@@ -203,8 +207,6 @@ impl Jwk {
 }
 
 const PSS: &[Algorithm] = &[Algorithm::PS256, Algorithm::PS384, Algorithm::PS512];
-const RSA: &[Algorithm] =
-    &[Algorithm::RS256, Algorithm::RS384, Algorithm::RS512, Algorithm::PS256, Algorithm::PS384, Algorithm::PS512];
 
 fn without_zeros(number: Vec<u8>) -> Vec<u8> {
     number.into_iter().skip_while(|byte| *byte == 0).collect()

@@ -1,18 +1,20 @@
 //! A signed token taken apart, and what its claims say: the part that is the same whoever signed it.
 //!
 //! **Invariants** (numbers of lib.rs)
-//! - I1  an algorithm that the library does not know, `none` above all, is `None` here, and no key is made for it.
+//! - I1  an unknown algorithm, `none` above all, is `None` here, and no key is made for it.
 //! - I4  nothing of the token appears in an error.
 //!
 //! **Not here**  Which key is asked; which claims are demanded.
 
+use crate::algorithm::Algorithm;
 use crate::text::bare_token;
-use crate::{AuthError, AuthMethod, Principal};
+use crate::{AuthError, AuthMethod, Principal, ROLES_MAX};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use jsonwebtoken::{Algorithm, DecodingKey};
+use jsonwebtoken::DecodingKey;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use std::collections::BTreeSet;
 
 /// Longest accepted token, in bytes: those of large directories name hundreds of groups.
 pub const TOKEN_BYTES_MAX: usize = 32 * 1024;
@@ -25,7 +27,7 @@ pub(crate) struct SignedToken<'a> {
     message: &'a str,
     claims: &'a str,
     signature: &'a str,
-    /// `None`: `none`, or a name that the library does not know.
+    /// `None`: `none`, or an unknown name.
     pub(crate) algorithm: Option<Algorithm>,
     /// `kid`: which of the issuer's keys signed.
     pub(crate) key_id: Option<String>,
@@ -61,10 +63,10 @@ impl<'a> SignedToken<'a> {
             return Err(malformed("its header demands extensions, which are not supported"));
         }
         let key_id = header.kid.as_ref().and_then(Value::as_str).map(str::to_owned);
-        Ok(Self { message, claims, signature, algorithm: header.alg.parse().ok(), key_id }) // I1
+        Ok(Self { message, claims, signature, algorithm: Algorithm::parse(&header.alg), key_id }) // I1
     }
 
-    /// The refusal of the token's algorithm. Only a name from the library's own list is repeated, never free text.
+    /// The refusal of the token's algorithm. Only the name of a known algorithm is repeated, never free text.
     pub(crate) fn refuse_algorithm(&self, accepted: String) -> AuthError {
         let algorithm = self.algorithm.map_or_else(|| "(none or unknown)".to_owned(), |known| format!("{known:?}"));
         AuthError::AlgorithmRefused { algorithm, accepted }
@@ -72,8 +74,8 @@ impl<'a> SignedToken<'a> {
 
     /// Whether `key` made the signature. The caller has made sure that the key is for `algorithm`.
     pub(crate) fn is_signed_by(&self, key: &DecodingKey, algorithm: Algorithm) -> Result<bool, AuthError> {
-        let checked = jsonwebtoken::crypto::verify(self.signature, self.message.as_bytes(), key, algorithm);
-        checked.map_err(|_| malformed("its signature is not base64url"))
+        let checked = algorithm.verify(key, self.message.as_bytes(), self.signature);
+        checked.ok_or_else(|| malformed("its signature is not base64url"))
     }
 
     /// The claims. The library's own reading is not used: it would ask its own clock, and it stumbles over a `sub` that is
@@ -131,15 +133,32 @@ impl Claims {
 
     /// Whether `claim`, a text or a list of texts, names one of the audiences.
     pub(crate) fn names(&self, claim: &str, is_own: impl Fn(&str) -> bool) -> bool {
-        match self.0.get(claim) {
-            Some(Value::String(one)) => is_own(one),
-            Some(Value::Array(many)) => many.iter().filter_map(Value::as_str).any(is_own),
-            Some(_) | None => false,
-        }
+        self.texts(claim).any(is_own)
     }
 
-    /// Who the token speaks of. The role is a text, or the first text of a list, as Pulsar reads it.
-    pub(crate) fn principal(&self, role_claim: &str, expires_at_ms: Option<u64>) -> Result<Principal, AuthError> {
+    /// The strings of a claim that is a string or a list.
+    fn texts(&self, claim: &str) -> impl Iterator<Item = &str> {
+        let values = match self.0.get(claim) {
+            Some(Value::Array(many)) => many.as_slice(),
+            one => one.map(std::slice::from_ref).unwrap_or_default(),
+        };
+        values.iter().filter_map(Value::as_str)
+    }
+
+    /// The valid role names in `claim`, without `primary`.
+    fn other_roles(&self, claim: &str, primary: &str) -> BTreeSet<String> {
+        let roles = self.texts(claim).filter(|role| *role != primary && check_role(role).is_ok());
+        roles.take(ROLES_MAX).map(str::to_owned).collect()
+    }
+
+    /// Who the token speaks of. The role is a text, or the first text of a list, as Pulsar reads it. Further roles come from
+    /// `roles_claim`.
+    pub(crate) fn principal(
+        &self,
+        role_claim: &str,
+        roles_claim: Option<&str>,
+        expires_at_ms: Option<u64>,
+    ) -> Result<Principal, AuthError> {
         let refuse = |rule| AuthError::NoRole { claim: role_claim.to_owned(), rule };
         let role = match self.0.get(role_claim) {
             None | Some(Value::Null) => return Err(refuse("it is missing")),
@@ -154,7 +173,8 @@ impl Claims {
         let token_id = self.text("jti").filter(|id| id.len() <= TOKEN_ID_BYTES_MAX).map(str::to_owned);
         // Like Pulsar's, this server asks nothing of `iat`; who needs it finds it where it can be read.
         let issued_at_ms = self.time_ms("iat").ok().flatten();
-        Ok(Principal { expires_at_ms, token_id, issued_at_ms, ..Principal::new(role, AuthMethod::Token) })
+        let other_roles = roles_claim.map(|claim| self.other_roles(claim, role)).unwrap_or_default();
+        Ok(Principal { other_roles, expires_at_ms, token_id, issued_at_ms, ..Principal::new(role, AuthMethod::Token) })
     }
 
     /// A claim in seconds, which may have a fraction, as milliseconds. What lies before 1970 counts as 1970.

@@ -5,16 +5,18 @@
 //! secret as random bytes, their base64 text, or a long text of one's own.
 //!
 //! **Invariants**
-//! - I1  the algorithm belongs to the key: a shared secret verifies HMAC only, a public key exactly one algorithm.
+//! - I1  the algorithm belongs to the key: a shared secret verifies HMAC only, an RSA key RSA signatures only, and any other
+//!   public key exactly one algorithm.
 //! - I2  weak keys are refused where they are read: secrets below 32 bytes, RSA below 2048 bits.
 //! - K1  whatever worked as a secret goes on working: a text is also tried as it is, byte for byte, as Pulsar takes it.
 //!
 //! **Not here**  Where a key is (`source`), reading files, making RSA and EC keys.
 
 use crate::ConfigError;
+use crate::algorithm::Algorithm;
 use crate::armour::{Half, as_pem, contains, is_pem, is_public_der, rsa_modulus_bytes};
 use crate::text::{bare, base64_key, read_value};
-use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey};
+use jsonwebtoken::{DecodingKey, EncodingKey};
 use std::fmt;
 
 /// Shortest shared secret, in bytes: the output of SHA-256 (RFC 7518 §3.2).
@@ -24,6 +26,7 @@ const RSA_MODULUS_BYTES_MIN: usize = 256;
 /// An uncompressed point: one byte of form, two coordinates.
 const P256_POINT_BYTES: usize = 65;
 const P384_POINT_BYTES: usize = 97;
+const P521_POINT_BYTES: usize = 133;
 const ED25519_KEY_BYTES: usize = 32;
 
 /// The algorithm of a public key.
@@ -37,11 +40,12 @@ pub enum PublicAlg {
     Ps512,
     Es256,
     Es384,
+    Es512,
     EdDsa,
 }
 
 impl PublicAlg {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Rs256,
         Self::Rs384,
         Self::Rs512,
@@ -50,13 +54,14 @@ impl PublicAlg {
         Self::Ps512,
         Self::Es256,
         Self::Es384,
+        Self::Es512,
         Self::EdDsa,
     ];
 
     /// Reads the value of `tokenPublicAlg`, in whichever letter case.
     ///
     /// # Errors
-    /// [`ConfigError::UnknownAlgorithm`]; ES512 is unknown as well.
+    /// [`ConfigError::UnknownAlgorithm`].
     pub fn parse(text: &str) -> Result<Self, ConfigError> {
         let name = bare(text);
         let named = Self::ALL.into_iter().find(|alg| format!("{:?}", alg.algorithm()).eq_ignore_ascii_case(name));
@@ -73,6 +78,7 @@ impl PublicAlg {
             Self::Ps512 => Algorithm::PS512,
             Self::Es256 => Algorithm::ES256,
             Self::Es384 => Algorithm::ES384,
+            Self::Es512 => Algorithm::ES512,
             Self::EdDsa => Algorithm::EdDSA,
         }
     }
@@ -80,7 +86,7 @@ impl PublicAlg {
     fn family(self) -> Family {
         match self {
             Self::Rs256 | Self::Rs384 | Self::Rs512 | Self::Ps256 | Self::Ps384 | Self::Ps512 => Family::Rsa,
-            Self::Es256 | Self::Es384 => Family::Ec,
+            Self::Es256 | Self::Es384 | Self::Es512 => Family::Ec,
             Self::EdDsa => Family::Ed,
         }
     }
@@ -98,7 +104,7 @@ enum Family {
 pub enum TokenKey {
     /// A shared secret: HS256, and HS384 or HS512 when it is at least as long as their hash.
     Hmac(Vec<u8>),
-    /// A public key for exactly one algorithm.
+    /// A public key for `alg`. An RSA key verifies every RSA algorithm, as in Pulsar, whose tools choose one by the key's length.
     Public { alg: PublicAlg, pem_or_der: Vec<u8> },
 }
 
@@ -123,7 +129,13 @@ impl TokenKey {
                 });
                 Ok(opened.collect())
             }
-            Self::Public { alg, pem_or_der } => Ok(vec![(vec![alg.algorithm()], open_public(*alg, pem_or_der)?)]), // I1
+            Self::Public { alg, pem_or_der } => {
+                let algorithms = match alg.family() {
+                    Family::Rsa => Algorithm::RSA.to_vec(),
+                    Family::Ec | Family::Ed => vec![alg.algorithm()],
+                };
+                Ok(vec![(algorithms, open_public(*alg, pem_or_der)?)]) // I1
+            }
         }
     }
 }
@@ -204,6 +216,7 @@ fn open_public(alg: PublicAlg, pem_or_der: &[u8]) -> Result<DecodingKey, ConfigE
     let rule = match alg {
         PublicAlg::Es256 if raw.len() != P256_POINT_BYTES => Some("ES256 needs a key on the curve P-256"),
         PublicAlg::Es384 if raw.len() != P384_POINT_BYTES => Some("ES384 needs a key on the curve P-384"),
+        PublicAlg::Es512 if raw.len() != P521_POINT_BYTES => Some("ES512 needs a key on the curve P-521"),
         PublicAlg::EdDsa if raw.len() != ED25519_KEY_BYTES => Some("EdDSA needs an Ed25519 key"),
         _ => None,
     };

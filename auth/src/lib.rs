@@ -5,7 +5,7 @@
 //!
 //! **Invariants**
 //! - I1  a token is believed only by a key whose own algorithm it names: `none` and the other family are refused.
-//! - I2  a refresh never changes the role of a session.
+//! - I2  a refresh never changes the primary role of a session.
 //! - I3  nothing is granted that is not written down: an empty [`Grants`] allows nothing.
 //! - I4  no error text and no `Debug` output holds a token, a password or a secret key.
 //!
@@ -15,6 +15,7 @@
 //! keys as people save them, `tests/grants.rs` the properties.
 
 mod action;
+mod algorithm;
 mod armour;
 mod audit;
 mod authenticator;
@@ -45,7 +46,7 @@ pub use jwks::{ISSUER_KEYS_MAX, IssuerError, IssuerKeys, discovery_url, keys_url
 pub use jwt::{TOKEN_BYTES_MAX, token_parts};
 pub use key::{PublicAlg, SECRET_BYTES_MIN, SigningKey, TokenKey, secret_from_entropy};
 pub use openid::{FetchedKeys, ISSUERS_MAX, OpenIdConfig, OpenIdVerifier};
-pub use principal::{AuthMethod, Principal};
+pub use principal::{AuthMethod, Principal, ROLES_CLAIM, ROLES_MAX};
 pub use session::{AuthSession, RefreshSupport, SessionVerdict};
 pub use sign::{TokenClaims, create_token};
 pub use source::{KeySource, key_to_data_url};

@@ -13,10 +13,11 @@
 //!
 //! **Tests**  `tests/openid.rs`: a negative token for each rule.
 
+use crate::algorithm::Algorithm;
 use crate::jwks::{Found, IssuerError, IssuerKeys, is_https, issuer_name};
 use crate::jwt::{Claims, SignedToken};
 use crate::{AuthError, ConfigError, Principal};
-use jsonwebtoken::{Algorithm, DecodingKey};
+use jsonwebtoken::DecodingKey;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most issuers of one server.
@@ -24,7 +25,7 @@ pub const ISSUERS_MAX: usize = 32;
 /// An issuer is left alone for a second at least: one that was just asked is not asked again for the same token.
 const MISS_REFRESH_S_MIN: u64 = 1;
 /// What issuers may sign with: never a shared secret.
-const ACCEPTED: &str = "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or EdDSA";
+const ACCEPTED: &str = "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512 or EdDSA";
 
 /// What came of asking an issuer for its keys.
 pub type FetchedKeys = Result<IssuerKeys, IssuerError>;
@@ -38,6 +39,8 @@ pub struct OpenIdConfig {
     pub audiences: BTreeSet<String>,
     /// The claim that holds the role.
     pub role_claim: String,
+    /// The claim that lists further roles; `None` when only the primary role counts.
+    pub roles_claim: Option<String>,
     /// How much clocks may differ, in seconds.
     pub leeway_s: u64,
     pub require_https: bool,
@@ -54,6 +57,7 @@ impl OpenIdConfig {
             issuers,
             audiences,
             role_claim: "sub".to_owned(),
+            roles_claim: None,
             leeway_s: 0,
             require_https: true,
             keys_good_s: 24 * 3600,
@@ -148,9 +152,7 @@ impl OpenIdVerifier {
         token: &SignedToken<'_>,
         wall_ms: u64,
     ) -> Result<(&'a DecodingKey, Algorithm), AuthError> {
-        let is_shared =
-            |algorithm: &Algorithm| matches!(algorithm, Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512);
-        let algorithm = token.algorithm.filter(|algorithm| !is_shared(algorithm));
+        let algorithm = token.algorithm.filter(|algorithm| !Algorithm::HMAC.contains(algorithm));
         let algorithm = algorithm.ok_or_else(|| token.refuse_algorithm(ACCEPTED.to_owned()))?;
         let has_keys = issuer.good_until_ms > wall_ms;
         let found = if has_keys { issuer.keys.find(token.key_id.as_deref(), algorithm) } else { Found::Nothing };
@@ -184,6 +186,6 @@ impl OpenIdVerifier {
             let audience = self.config.audiences.iter().map(String::as_str).collect::<Vec<_>>().join("' or '");
             return Err(AuthError::WrongAudience { claim: "aud".to_owned(), audience });
         }
-        claims.principal(&self.config.role_claim, expires_at_ms)
+        claims.principal(&self.config.role_claim, self.config.roles_claim.as_deref(), expires_at_ms)
     }
 }

@@ -1,6 +1,12 @@
 //! Who is asking.
 
+use std::collections::BTreeSet;
 use std::fmt;
+
+/// The claim that lists a token's roles under Pulsar's multi-role provider, unless `tokenAuthClaim` names another.
+pub const ROLES_CLAIM: &str = "roles";
+/// Most roles that count besides a token's primary one; later ones are ignored. Each is checked for every permission.
+pub const ROLES_MAX: usize = 256;
 
 /// How a principal proved who it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -27,7 +33,10 @@ impl AuthMethod {
 /// A proven identity: the role that grants speak of.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Principal {
+    /// The primary role, which logs and statistics show and which decides whether this is a proxy.
     pub role: String,
+    /// Further roles of a token under the multi-role provider, at most [`ROLES_MAX`].
+    pub other_roles: BTreeSet<String>,
     /// Unix milliseconds from which the proof is no longer good; `None`: it does not expire.
     pub expires_at_ms: Option<u64>,
     pub method: AuthMethod,
@@ -40,7 +49,13 @@ pub struct Principal {
 impl Principal {
     /// Somebody whose proof does not expire and says nothing of itself.
     pub fn new(role: &str, method: AuthMethod) -> Self {
-        Self { role: role.to_owned(), expires_at_ms: None, method, token_id: None, issued_at_ms: None }
+        let (role, other_roles) = (role.to_owned(), BTreeSet::new());
+        Self { role, other_roles, expires_at_ms: None, method, token_id: None, issued_at_ms: None }
+    }
+
+    /// Every role whose permissions count, the primary one first.
+    pub fn roles(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(&self.role).chain(&self.other_roles).map(String::as_str)
     }
 }
 

@@ -3,7 +3,7 @@
 //! **States**  Valid → Challenged → Valid (refreshed in time) or closed.
 //!
 //! **Invariants** (numbers of lib.rs)
-//! - I2  a refresh keeps the role; one that would change it ends the session.
+//! - I2  a refresh keeps the primary role; one that would change it ends the session. Further roles are replaced.
 //! - S1  at most one challenge is outstanding: a check that still finds it unanswered ends the session.
 //!
 //! **Not here**  The interval of checks, sending the challenge, closing the connection.

@@ -1,11 +1,12 @@
 //! Makes tokens, for the command line and for tests.
 //!
-//! **What**  Claims in Pulsar's form, signed with HS256 or the algorithm of a private key. RSA signing draws its blinding
-//! from the system's entropy inside the library; nothing that a server does while it runs calls this.
+//! **What**  Claims in Pulsar's form, signed with HS256 or the algorithm of a private key. RSA and ES512 signing draw
+//! from the system's entropy inside their libraries; nothing that a server does while it runs calls this.
 
 use crate::jwt::check_role;
-use crate::{ConfigError, SigningKey};
-use jsonwebtoken::Header;
+use crate::{ConfigError, ROLES_CLAIM, SigningKey};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Map, Value};
 
 /// What a token says.
@@ -13,6 +14,8 @@ use serde_json::{Map, Value};
 pub struct TokenClaims {
     /// The role, in the claim `sub`.
     pub subject: String,
+    /// Further roles, in the claim `roles`.
+    pub roles: Vec<String>,
     /// Unix seconds.
     pub expires_at_s: Option<u64>,
     /// Unix seconds.
@@ -39,6 +42,9 @@ impl TokenClaims {
         json.extend(
             texts.into_iter().filter_map(|(claim, text)| Some((claim.to_owned(), Value::from(text.as_deref()?)))),
         );
+        if !self.roles.is_empty() {
+            json.insert(ROLES_CLAIM.to_owned(), Value::from(self.roles.clone()));
+        }
         json
     }
 }
@@ -46,10 +52,14 @@ impl TokenClaims {
 /// Signs a token.
 ///
 /// # Errors
-/// [`ConfigError`] when the key is unusable or the subject is no role.
+/// [`ConfigError`] when the key is unusable or a role name is invalid.
 pub fn create_token(key: &SigningKey, claims: &TokenClaims) -> Result<String, ConfigError> {
-    check_role(&claims.subject).map_err(|rule| ConfigError::BadSubject { rule })?;
+    let mut roles = std::iter::once(&claims.subject).chain(&claims.roles);
+    roles.try_for_each(|role| check_role(role)).map_err(|rule| ConfigError::BadSubject { rule })?;
     let (algorithm, key) = key.open()?;
-    let signed = jsonwebtoken::encode(&Header::new(algorithm), &claims.json(), &key);
-    signed.map_err(|_| ConfigError::BadKey { rule: "it does not sign with the named algorithm" })
+    let header = URL_SAFE_NO_PAD.encode(format!(r#"{{"typ":"JWT","alg":"{algorithm:?}"}}"#));
+    let message = format!("{header}.{}", URL_SAFE_NO_PAD.encode(Value::Object(claims.json()).to_string()));
+    let signature = algorithm.sign(&key, message.as_bytes());
+    let signature = signature.ok_or(ConfigError::BadKey { rule: "it does not sign with the named algorithm" })?;
+    Ok(format!("{message}.{signature}"))
 }

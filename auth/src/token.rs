@@ -12,9 +12,10 @@
 //!
 //! **Tests**  `tests/token.rs`: a negative token for each rule.
 
+use crate::algorithm::Algorithm;
 use crate::jwt::{Claims, SignedToken};
 use crate::{AuthError, ConfigError, Principal, TokenKey};
-use jsonwebtoken::{Algorithm, DecodingKey};
+use jsonwebtoken::DecodingKey;
 
 /// Most keys of one verifier: enough for any rotation.
 pub const TOKEN_KEYS_MAX: usize = 16;
@@ -26,6 +27,8 @@ pub struct TokenVerifierConfig {
     pub keys: Vec<TokenKey>,
     /// The claim that holds the role, `sub` in Pulsar's default.
     pub claim: String,
+    /// The claim that lists further roles; `None` when only the primary role counts.
+    pub roles_claim: Option<String>,
     /// The claim to look for `audience` in.
     pub audience_claim: Option<String>,
     pub audience: Option<String>,
@@ -36,7 +39,7 @@ pub struct TokenVerifierConfig {
 impl TokenVerifierConfig {
     /// Pulsar's defaults: role in `sub`, no audience, no skew.
     pub fn new(keys: Vec<TokenKey>) -> Self {
-        Self { keys, claim: "sub".to_owned(), audience_claim: None, audience: None, clock_skew_s: 0 }
+        Self { keys, claim: "sub".to_owned(), roles_claim: None, audience_claim: None, audience: None, clock_skew_s: 0 }
     }
 }
 
@@ -44,6 +47,7 @@ impl TokenVerifierConfig {
 pub struct TokenVerifier {
     keys: Vec<(Vec<Algorithm>, DecodingKey)>,
     claim: String,
+    roles_claim: Option<String>,
     /// Claim and the value that it must hold.
     audience: Option<(String, String)>,
     clock_skew_s: u64,
@@ -80,7 +84,13 @@ impl TokenVerifier {
         for key in &config.keys {
             keys.extend(key.open()?);
         }
-        Ok(Self { keys, claim: config.claim, audience, clock_skew_s: config.clock_skew_s })
+        Ok(Self {
+            keys,
+            claim: config.claim,
+            roles_claim: config.roles_claim,
+            audience,
+            clock_skew_s: config.clock_skew_s,
+        })
     }
 
     /// Verifies one token at `wall_ms` (Unix milliseconds).
@@ -95,7 +105,7 @@ impl TokenVerifier {
         {
             return Err(AuthError::WrongAudience { claim: claim.clone(), audience: audience.clone() });
         }
-        claims.principal(&self.claim, expires_at_ms)
+        claims.principal(&self.claim, self.roles_claim.as_deref(), expires_at_ms)
     }
 
     /// The claims, once a key made for the token's algorithm has verified the signature.

@@ -308,7 +308,7 @@ fn keys_that_cannot_be_used_are_skipped_and_the_others_stay() {
     let odd = [
         json!({"kty": "oct", "kid": "o", "k": "AAAA"}),
         json!({"kty": "quantum", "kid": "q"}),
-        json!({"kty": "EC", "crv": "P-521", "x": "AA", "y": "AA"}),
+        json!({"kty": "EC", "crv": "secp256k1", "x": "AA", "y": "AA"}),
         json!({"kty": "EC", "crv": "P-256", "x": "AA"}),
         json!({"kty": "OKP", "crv": "Ed25519", "x": "AAAA"}),
         json!({"kty": "RSA", "kid": "short", "n": "AQAB", "e": "AQAB"}),

@@ -139,8 +139,8 @@ fn a_public_key_is_never_used_as_a_shared_secret() {
 }
 
 #[test]
-fn the_other_algorithm_of_the_same_key_is_refused() {
-    let key = SigningKey::Private { alg: PublicAlg::Rs512, pem_or_der: RSA_PRIVATE.to_vec() };
+fn an_rsa_key_refuses_the_algorithms_of_other_key_types() {
+    let key = SigningKey::Private { alg: PublicAlg::Es256, pem_or_der: EC_PRIVATE.to_vec() };
     let token = create_token(&key, &TokenClaims::of_role("a")).unwrap();
     assert!(matches!(rsa().verify(&token, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
 }
@@ -318,16 +318,17 @@ fn weak_and_misplaced_keys_are_refused_at_start() {
         (PublicAlg::Es256, RSA_PUBLIC),
         (PublicAlg::Es256, EC_384_PUBLIC),
         (PublicAlg::Es384, EC_PUBLIC),
+        (PublicAlg::Es512, EC_384_PUBLIC),
         (PublicAlg::EdDsa, EC_PUBLIC),
         (PublicAlg::Es256, b"garbage"),
         (PublicAlg::Rs256, b""),
     ] {
         assert!(matches!(refuse(vec![public(alg, key)]), ConfigError::BadKey { .. }), "{alg:?}");
     }
-    for known in ["RS256", "rs256", " Es384 ", "\"EDDSA\""] {
+    for known in ["RS256", "rs256", " Es384 ", "ES512", "\"EDDSA\""] {
         assert!(PublicAlg::parse(known).is_ok(), "{known}");
     }
-    for unknown in ["none", "HS256", "ES512", "RS-256", ""] {
+    for unknown in ["none", "HS256", "ES521", "RS-256", ""] {
         assert!(PublicAlg::parse(unknown).is_err(), "{unknown}");
     }
 }

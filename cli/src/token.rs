@@ -45,6 +45,9 @@ pub(crate) struct CreateArgs {
     /// The role
     #[arg(long, value_name = "ROLE")]
     pub(crate) subject: String,
+    /// Further roles, in the claim `roles`; they count where the server's authorization_provider is multi_roles
+    #[arg(long, value_name = "ROLE,…", value_delimiter = ',')]
+    pub(crate) roles: Vec<String>,
     /// Valid for so long: 30s, 15m, 1h, 7d, 1y [default: for ever]
     #[arg(long, value_name = "TIME")]
     pub(crate) expiry: Option<String>,
@@ -109,6 +112,7 @@ pub(crate) fn create(args: &CreateArgs) -> Result<String, Failure> {
         issued_at_s: Some(now_s),
         audience: args.audience.clone(),
         token_id: args.id.clone(),
+        roles: args.roles.clone(),
         ..TokenClaims::of_role(&args.subject)
     };
     create_token(&key, &claims).map_err(Failure::config)

@@ -3,7 +3,8 @@
 //! **What**  Every wire command and every admin endpoint maps to an [`Operation`] on an [`Object`]; [`authorize`] says yes,
 //! or [`Denied`] with who, what, which grant is missing and how to give it. The rules are Pulsar's: super users may do all;
 //! a tenant's admin roles may do all inside the tenant; produce and consume come from grants on the namespace or the
-//! topic; a subscription's own list narrows consume. A proxy and the one behind it must both be allowed.
+//! topic; a subscription's own list narrows consume. A proxy and the one behind it must both be allowed. A token with several
+//! roles may do what any single one of them may do.
 //!
 //! **Invariants**
 //! - I1  default deny: what no rule allows is refused, also an operation asked of the wrong kind of object.
@@ -22,7 +23,7 @@ use crate::directory::Directory;
 use crate::operation::{Needs, Object, Operation};
 use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
-use auth::{Access, Action, Principal};
+use auth::{Access, Action, Principal, ROLES_MAX};
 use base::{ErrorClass, NamespaceName, TenantName, TopicName};
 use std::collections::BTreeSet;
 
@@ -84,7 +85,7 @@ impl Authorization {
         let (Self::Enforced { super_users }, Some(Caller { principal, original })) = (self, caller) else {
             return false;
         };
-        original.into_iter().chain([principal]).all(|one| super_users.contains(&one.role))
+        original.into_iter().chain([principal]).all(|one| one.roles().any(|role| super_users.contains(role)))
     }
 }
 
@@ -97,8 +98,8 @@ fn check_rights(
 ) -> Result<(), Denied> {
     let Authorization::Enforced { super_users } = rules else { return Ok(()) };
     let Some(Caller { principal, original }) = caller else { return Err(deny(None, what, on)) };
-    let allowed = |role: &Principal| {
-        what.fits(on) && (super_users.contains(&role.role) || allows(directory, &role.role, what, on))
+    let allowed = |one: &Principal| {
+        what.fits(on) && one.roles().any(|role| super_users.contains(role) || allows(directory, role, what, on))
     };
     if let Some(original) = original.filter(|original| !allowed(original)) {
         return Err(deny(Some(original), what, on));
@@ -154,7 +155,7 @@ fn is_granted(directory: &Directory, role: &str, actions: &[Action], on: Object<
 
 /// Words a refusal from the question alone (I2).
 fn deny(principal: Option<&Principal>, what: Operation, on: Object<'_>) -> Denied {
-    let who = principal.map_or_else(|| "an unknown caller".to_owned(), |own| format!("role '{}'", own.role));
+    let who = principal.map_or_else(|| "an unknown caller".to_owned(), describe);
     let role = principal.map_or("ROLE", |own| own.role.as_str());
     let (missing, remedy) = match (what.needs(), on.tenant(), on.namespace()) {
         _ if principal.is_none() => ("it has no proven identity".to_owned(), "authenticate first".to_owned()),
@@ -167,6 +168,15 @@ fn deny(principal: Option<&Principal>, what: Operation, on: Object<'_>) -> Denie
         _ => ("it needs to be a super user".to_owned(), "add the role to superUserRoles of the server".to_owned()),
     };
     Denied { who, verb: what.verb(), object: on.to_string(), missing, remedy }
+}
+
+fn describe(principal: &Principal) -> String {
+    let role = &principal.role;
+    match principal.other_roles.len() {
+        0 => format!("role '{role}'"),
+        ROLES_MAX => format!("role '{role}' (and {ROLES_MAX} more in its token; roles beyond this limit are ignored)"),
+        count => format!("role '{role}' (and {count} more in its token)"),
+    }
 }
 
 fn words_of_grant(actions: &[Action], namespace: &NamespaceName, role: &str, on: Object<'_>) -> (String, String) {

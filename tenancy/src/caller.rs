@@ -48,6 +48,11 @@ impl<'a> Caller<'a> {
     pub fn role(self) -> &'a str {
         &self.original.unwrap_or(self.principal).role
     }
+
+    /// All roles of the client that [`Self::role`] names.
+    pub fn roles(self) -> impl Iterator<Item = &'a str> {
+        self.original.unwrap_or(self.principal).roles()
+    }
 }
 
 /// Through which door somebody comes in.

@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 pub enum Revoked {
     /// The one with this id, in its claim `jti`.
     Id(String),
-    /// Those of this role.
+    /// Those that have this role, as the primary one or as a further one.
     Subject(String),
 }
 
@@ -55,7 +55,7 @@ impl Revocation {
     pub fn covers(&self, tokens: &Revoked, principal: &Principal, wall_ms: u64) -> bool {
         let named = match tokens {
             Revoked::Id(id) => principal.token_id.as_ref() == Some(id),
-            Revoked::Subject(subject) => principal.role == *subject,
+            Revoked::Subject(subject) => principal.roles().any(|role| role == subject),
         };
         named && principal.method == AuthMethod::Token && self.holds(principal, wall_ms)
     }
@@ -148,11 +148,13 @@ impl Revocations {
         {
             return Err(RevokedToken::Id { id: id.clone() });
         }
-        let subject = &principal.role;
-        match self.by_subject.get(subject).filter(|record| record.holds(principal, wall_ms)) {
+        let mut records = principal.roles().filter_map(|role| self.by_subject.get_key_value(role));
+        match records.find(|(_, record)| record.holds(principal, wall_ms)) {
             None => Ok(()),
-            Some(Revocation { issued_before: Some(_), .. }) => Err(RevokedToken::Older { subject: subject.clone() }),
-            Some(_) => Err(RevokedToken::Subject { subject: subject.clone() }),
+            Some((subject, Revocation { issued_before: Some(_), .. })) => {
+                Err(RevokedToken::Older { subject: subject.clone() })
+            }
+            Some((subject, _)) => Err(RevokedToken::Subject { subject: subject.clone() }),
         }
     }
 }

@@ -361,3 +361,37 @@ proptest! {
         prop_assert_eq!(&direct, &ask(&directory, role, what, Object::Topic(&built)));
     }
 }
+
+fn with_roles(others: &[&str]) -> Principal {
+    Principal { other_roles: others.iter().map(|role| (*role).to_owned()).collect(), ..principal("nobody") }
+}
+
+#[test]
+fn a_token_with_several_roles_may_do_what_any_one_of_them_may() {
+    let (directory, orders) = (world(), topic("acme/orders/t"));
+    let (tenant, open) = (TenantName::parse("acme").unwrap(), subscription("open"));
+    let requests = [
+        (Operation::Produce, Object::Topic(&orders)),
+        (Operation::Consume, Object::Subscription(&orders, &open)),
+        (Operation::ListNamespaces, Object::Tenant(&tenant)),
+        (Operation::WriteBroker, Object::Broker),
+    ];
+    for pair in ROLES.into_iter().flat_map(|one| ROLES.map(|other| [one, other])) {
+        let token = with_roles(&pair);
+        assert_eq!(rules().is_super_user(Some((&token).into())), pair.contains(&"super"));
+        for (what, on) in requests {
+            let expected = pair.iter().any(|role| ask(&directory, role, what, on).is_ok());
+            let allowed = authorize(&directory, Some((&token).into()), &rules(), what, on).is_ok();
+            assert_eq!(allowed, expected, "{pair:?} {what:?}");
+        }
+    }
+}
+
+#[test]
+fn one_role_must_have_both_the_grant_and_the_place_on_the_subscriptions_list() {
+    let (orders, closed, token) =
+        (topic("acme/orders/t"), subscription("closed"), with_roles(&["consumer", "somebody"]));
+    let on = Object::Subscription(&orders, &closed);
+    let denied = authorize(&world(), Some((&token).into()), &rules(), Operation::Consume, on).unwrap_err();
+    assert_eq!(denied.who(), "role 'nobody' (and 2 more in its token)");
+}

@@ -276,6 +276,11 @@ fn a_revoked_right_or_token_ends_what_rests_on_it_and_a_proxy_has_two_roles() ->
 }
 
 #[test]
+fn every_role_of_a_token_counts_on_every_node_and_protocol() -> anyhow::Result<()> {
+    live::run("security/multi_roles.py")
+}
+
+#[test]
 fn tokens_of_an_issuer_are_believed_while_its_keys_are_rotated_and_after_it_is_gone() -> anyhow::Result<()> {
     live::run("openid.py")
 }
@@ -323,6 +328,11 @@ fn the_unit_of_the_debian_package_starts_reloads_and_stops_a_server_that_tells_h
 #[test]
 fn pods_of_the_helm_chart_form_a_region_and_find_each_other_when_they_move() -> anyhow::Result<()> {
     live::run("helm_chart.py")
+}
+
+#[test]
+fn the_helm_chart_refuses_upgrades_that_would_fail_or_stop_the_region() -> anyhow::Result<()> {
+    live::run("deploy/helm_upgrade.py")
 }
 
 #[test]

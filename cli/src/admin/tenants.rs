@@ -80,7 +80,16 @@ fn team(request: &Request, given: &mut Value) -> Result<Option<Value>, Failure> 
         given["adminRoles"] = json!([format!("{tenant}-admin")]);
     }
     let (subject, alg) = (scalar(&given["adminRoles"][0]), request.text("alg").to_owned());
-    let args = CreateArgs { secret_key, private_key, alg, subject, expiry: word("expiry"), audience: None, id: None };
+    let args = CreateArgs {
+        secret_key,
+        private_key,
+        alg,
+        subject,
+        roles: Vec::new(),
+        expiry: word("expiry"),
+        audience: None,
+        id: None,
+    };
     Ok(Some(json!({ "namespace": format!("{tenant}/default"), "role": args.subject, "token": token::create(&args)? })))
 }
 

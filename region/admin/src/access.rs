@@ -156,7 +156,10 @@ fn identify(context: &Context<'_>, request: &HttpRequest, keys: Keys) -> Result<
     })?;
     let original = request.original_principal.as_deref().map(str::trim).filter(|role| !role.is_empty());
     let original = original.filter(|_| core.authenticator.is_enabled());
-    let asking = Asking { proven, original: original.map(|role| Principal::new(role, AuthMethod::Anonymous)) };
+    // Pulsar's proxy forwards the client's own token and repeats its primary role: the token's other roles still count.
+    let named =
+        |role: &str| if role == proven.role { proven.clone() } else { Principal::new(role, AuthMethod::Anonymous) };
+    let asking = Asking { original: original.map(named), proven };
     let admitted = core.admit(asking.caller(), Door::Http, now_ms);
     admitted.map_err(|error| Unproven::Refused(Refusal::new(401, error.to_string())))?;
     Ok(asking)

@@ -28,7 +28,7 @@ const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// The whole page names every tenant's topics, so only super users and the roles in `metrics_roles` may read it.
 pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<String>) -> Result<(), Refusal> {
-    let is_listed = |asking: &Asking| roles.contains(&asking.original.as_ref().unwrap_or(&asking.proven).role);
+    let is_listed = |asking: &Asking| asking.caller().roles().any(|role| roles.contains(role));
     if call.flag("nodeOnly") || call.asking.as_ref().is_some_and(is_listed) || is_operator(context, call) {
         return Ok(());
     }

@@ -15,12 +15,15 @@ pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
     let caller = call.asking.as_ref().map(|asking| asking.caller());
     let may = |operation, object| authorize(directory, caller, &core.authorization, operation, object).is_ok();
     let (role, is_operator) = (caller.map_or("", |caller| caller.role()), may(Operation::ReadBroker, Object::Broker));
+    let roles = || caller.into_iter().flat_map(|caller| caller.roles());
     // The role is looked for first: `authorize` words each refusal.
     let tenants = directory.tenants().filter(|(name, info)| {
-        !is_operator && info.admin_roles.contains(role) && may(Operation::ReadTenant, Object::Tenant(name))
+        !is_operator
+            && roles().any(|role| info.admin_roles.contains(role))
+            && may(Operation::ReadTenant, Object::Tenant(name))
     });
     let namespaces = directory.namespaces().filter(|(name, record)| {
-        let is_granted = |action| record.policies.grants.allows_namespace(role, action);
+        let is_granted = |action| roles().any(|role| record.policies.grants.allows_namespace(role, action));
         let has_grant = is_granted(Action::Produce) || is_granted(Action::Consume);
         !is_operator && has_grant && may(Operation::ListTopics, Object::Namespace(name))
     });

@@ -31,7 +31,9 @@ const ISSUER_KEY: &[u8] = include_bytes!("../../../../auth/tests/keys/ec-private
 
 /// Tokens, passwords and certificates are ways to log in.
 fn providers(anonymous_role: Option<&str>) -> Providers {
-    let verifier = TokenVerifier::new(TokenVerifierConfig::new(vec![TokenKey::Hmac(SECRET.to_vec())]));
+    let config = TokenVerifierConfig::new(vec![TokenKey::Hmac(SECRET.to_vec())]);
+    let verifier =
+        TokenVerifier::new(TokenVerifierConfig { roles_claim: Some(auth::ROLES_CLAIM.to_owned()), ..config });
     let issuers = OpenIdConfig::new(BTreeSet::from([ISSUER.to_owned()]), BTreeSet::from(["meridian".to_owned()]));
     Providers {
         token: Some(verifier.unwrap()),

@@ -69,7 +69,9 @@ impl Broker {
         if let Err((why, text)) = outcome {
             let caller = audited(Some(login.caller()));
             self.audit_login(conn, caller, &text);
-            self.refuse_connection(conn, why, &text);
+            return self.refuse_connection(conn, why, &text);
         }
+        // The new token may lack a role that open producers and consumers depend on.
+        self.suspect(now, conn);
     }
 }

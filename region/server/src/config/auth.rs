@@ -7,8 +7,8 @@
 
 use super::{ConfigError, ServerConfig};
 use ::auth::{
-    Authenticator, BasicUsers, ConfigError as AuthConfigError, OpenIdConfig, OpenIdVerifier, Providers, TlsLogin,
-    TokenKey, TokenVerifier, TokenVerifierConfig,
+    Authenticator, BasicUsers, ConfigError as AuthConfigError, OpenIdConfig, OpenIdVerifier, Providers, ROLES_CLAIM,
+    TlsLogin, TokenKey, TokenVerifier, TokenVerifierConfig,
 };
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -28,6 +28,8 @@ pub enum LoginWay {
 pub struct AuthConfig {
     pub authentication_enabled: bool,
     pub authorization_enabled: bool,
+    /// Whether all roles of a token count, as under Pulsar's `MultiRolesTokenAuthorizationProvider`.
+    pub multi_roles: bool,
     /// Whether `/metrics` asks who is reading.
     pub authenticate_metrics: bool,
     /// The roles that may then read all of it, besides super users.
@@ -93,6 +95,11 @@ impl AuthConfig {
         !self.token_keys.is_empty() || self.basic_users.is_some() || self.anonymous_user_role.is_some()
     }
 
+    /// Pulsar's provider reads `tokenAuthClaim` for every kind of token, including those of OpenID Connect.
+    fn roles_claim(&self) -> Option<String> {
+        self.multi_roles.then(|| self.token_auth_claim.as_deref().unwrap_or(ROLES_CLAIM).to_owned())
+    }
+
     fn token_verifier(&self) -> Result<Option<TokenVerifier>, ConfigError> {
         let missing = "tokens are to be accepted, but no key verifies them: set tokenSecretKey or tokenPublicKey";
         if !self.offers(LoginWay::Token, !self.token_keys.is_empty(), missing)? {
@@ -101,6 +108,7 @@ impl AuthConfig {
         let defaults = TokenVerifierConfig::new(self.token_keys.clone());
         let verifier = TokenVerifier::new(TokenVerifierConfig {
             claim: self.token_auth_claim.clone().unwrap_or(defaults.claim),
+            roles_claim: self.roles_claim(),
             audience_claim: self.token_audience_claim.clone(),
             audience: self.token_audience.clone(),
             clock_skew_s: self.token_clock_skew_s,
@@ -126,7 +134,8 @@ impl AuthConfig {
             AuthConfigError::NoAudience => "openIDAllowedAudiences",
             _ => "openIDAllowedTokenIssuers",
         };
-        let verifier = OpenIdVerifier::new(self.issuers.rules.clone());
+        let verifier =
+            OpenIdVerifier::new(OpenIdConfig { roles_claim: self.roles_claim(), ..self.issuers.rules.clone() });
         verifier.map(Some).map_err(|error| ConfigError::new(name(&error), error.to_string()))
     }
 

@@ -25,7 +25,8 @@ const SYNONYMS: [(&str, &str); 6] = [
 /// Pulsar's names of the settings for authentication, authorization and encryption.
 fn security_keys() -> impl Iterator<Item = &'static str> {
     let rows = settings::all().filter(|row| matches!(row.section, "auth" | "tls") || row.key == "encryption_required");
-    rows.map(|row| row.pulsar).filter(|name| !name.is_empty())
+    // A misspelled `authorizationProvider` only withholds permissions.
+    rows.map(|row| row.pulsar).filter(|name| !matches!(*name, "" | "authorizationProvider"))
 }
 
 fn normalize(key: &str) -> String {

@@ -115,7 +115,8 @@ impl Settings {
                     format!("a backslash at the end of a line makes {key} part of this value; remove or double it");
                 return Err(ConfigError::new(&place, rule));
             }
-            let Some(setting) = all().find(|setting| !setting.pulsar.is_empty() && setting.pulsar == entry.key) else {
+            let setting = all().find(|setting| !setting.pulsar.is_empty() && setting.pulsar == entry.key);
+            let Some(setting) = setting.filter(|_| !auth::is_custom_provider(&entry)) else {
                 if let Some(key) = security_keys::near_miss(&entry) {
                     let rule = format!(
                         "unknown key that resembles a security setting; did you mean {key}? Correct or remove it"
@@ -209,7 +210,8 @@ impl Settings {
         if let Some(source) = &keys.public {
             let name = keys.public_alg.as_deref().unwrap_or("RS256");
             let alg = PublicAlg::parse(name).map_err(|_| {
-                let rule = "unknown key algorithm: use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or EdDSA";
+                let rule =
+                    "unknown key algorithm: use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512 or EdDSA";
                 ConfigError::new("tokenPublicAlg", rule)
             })?;
             let pem_or_der = read_key("tokenPublicKey", source)?;

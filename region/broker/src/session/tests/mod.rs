@@ -12,6 +12,7 @@ mod keys;
 mod listing;
 mod login;
 mod lookup;
+mod multi_roles;
 mod produce;
 mod proxies;
 mod pulsar_5_0_1;

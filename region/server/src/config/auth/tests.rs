@@ -146,3 +146,25 @@ fn a_key_or_a_file_of_users_is_found_however_it_is_named() {
     std::fs::write(&path, "# people\n\nalice:plain\n").unwrap();
     assert!(offered(&format!("basicAuthConf={plain}")).contains("line 3 of the password file"));
 }
+
+#[test]
+fn the_authorization_provider_decides_which_roles_of_a_token_count() {
+    use ::auth::{SigningKey, TokenClaims, create_token};
+    let claims = TokenClaims { roles: vec!["b".to_owned(), "c".to_owned()], ..TokenClaims::of_role("a") };
+    let token = create_token(&SigningKey::Hmac(read_key("key", SECRET).unwrap()), &claims).unwrap();
+    let multi = "authorizationProvider=org.apache.pulsar.broker.authorization.MultiRolesTokenAuthorizationProvider";
+    for (lines, expected) in [
+        (String::new(), "a"),
+        ("tokenAuthClaim=roles".to_owned(), "b"),
+        ("authorizationProvider=org.apache.pulsar.broker.authorization.PulsarAuthorizationProvider".to_owned(), "a"),
+        ("authorizationProvider=com.example.Custom".to_owned(), "a"),
+        ("authorizationProviders=multi_roles".to_owned(), "a"),
+        (format!("{multi}\ntokenAuthClaim="), "abc"),
+        (format!("{multi}\ntokenAuthClaim=roles"), "bc"),
+        (format!("{multi}\ntokenAuthClaim=sub"), "a"),
+    ] {
+        let authenticator = read(&format!("tokenSecretKey={SECRET}\n{lines}")).unwrap().authenticator().unwrap();
+        let principal = authenticator.authenticate("token", token.as_bytes(), None, "127.0.0.1:9", 0).unwrap();
+        assert_eq!(principal.roles().collect::<String>(), expected, "{lines}");
+    }
+}

@@ -3,6 +3,7 @@
 use super::value::{flag, list, number, text};
 use super::{Setting, settings};
 use crate::config::auth::LoginWay;
+use crate::config::broker_conf::Entry;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -10,6 +11,7 @@ use std::path::PathBuf;
 pub(super) const ROWS: &[Setting] = settings! {
     "auth" "authentication_enabled" "authenticationEnabled" |s, v| flag(&mut s.config.auth.authentication_enabled, v);
     "auth" "authorization_enabled" "authorizationEnabled" |s, v| flag(&mut s.config.auth.authorization_enabled, v);
+    "auth" "authorization_provider" "authorizationProvider" |s, v| { s.config.auth.multi_roles = is_multi_roles(v)?; Ok(()) };
     "auth" "authenticate_metrics_endpoint" "authenticateMetricsEndpoint" |s, v| flag(&mut s.config.auth.authenticate_metrics, v);
     "auth" "metrics_roles" "metricsRoles" |s, v| { s.config.auth.metrics_roles = list(v).collect(); Ok(()) };
     "auth" "authentication_providers" "authenticationProviders" |s, v| { s.config.auth.providers = list(v).map(|name| login_way(&name)).collect::<Result<_, _>>()?; Ok(()) };
@@ -50,6 +52,20 @@ fn login_way(name: &str) -> Result<LoginWay, String> {
         "tls" => Ok(LoginWay::Tls),
         _ => Err(format!("'{name}' is unknown: use token, openid, basic or tls, or Pulsar's class names of these")),
     }
+}
+
+/// Pulsar's class names, with or without their package, and the short words.
+fn is_multi_roles(provider: &str) -> Result<bool, String> {
+    match provider.trim().rsplit('.').next().unwrap_or(provider).to_lowercase().as_str() {
+        "" | "default" | "pulsarauthorizationprovider" => Ok(false),
+        "multi_roles" | "multirolestokenauthorizationprovider" => Ok(true),
+        _ => Err(format!("'{provider}' is unknown: use default or multi_roles, or Pulsar's class names of these")),
+    }
+}
+
+/// Whether a line of `broker.conf` names a third-party authorization provider. Such a line is reported as ignored.
+pub(super) fn is_custom_provider(entry: &Entry) -> bool {
+    entry.key == "authorizationProvider" && is_multi_roles(&entry.value).is_err()
 }
 
 fn unquoted(value: &str) -> BTreeSet<String> {
