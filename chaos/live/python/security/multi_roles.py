@@ -23,16 +23,15 @@ TOPIC = "persistent/public/default/orders"
 def ask(node: Node, path: str, token: str, body: Any = None, original: str = "") -> tuple[int, str]:
     headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json", "X-Original-Principal": original}
     data = json.dumps(body).encode() if body else None
-    request = urllib.request.Request(f"http://{node.host}:{node.ports['http']}{path}", data, headers)
-    try:
-        with urllib.request.urlopen(request, timeout=30) as response:
-            return response.status, response.read().decode()
-    except urllib.error.HTTPError as error:
-        if error.code == 307:
-            request.full_url = error.headers["Location"]
-            with urllib.request.urlopen(request, timeout=30) as response:
+    url = f"http://{node.host}:{node.ports['http']}{path}"
+    while True:
+        try:
+            with urllib.request.urlopen(urllib.request.Request(url, data, headers), timeout=30) as response:
                 return response.status, response.read().decode()
-        return error.code, error.read().decode()
+        except urllib.error.HTTPError as error:
+            if error.code != 307:
+                return error.code, error.read().decode()
+            url = error.headers["Location"]  # urllib does not follow the redirect of a POST.
 
 
 def check_admin(node: Node, keys: Keys, member: str) -> None:
@@ -52,7 +51,7 @@ def check_admin(node: Node, keys: Keys, member: str) -> None:
 
 
 def check_messages(cluster: Cluster, member: str, reader: str) -> None:
-    """One role may produce and another may consume. Two of the nodes do not own the topic."""
+    """One role may produce and another may consume. Two of the nodes do not own the topic, and relay their WebSockets."""
     with closing(cluster.client(authentication=pulsar.AuthenticationToken(member))) as client:
         consumer = client.subscribe("orders", "s")
         client.create_producer("orders").send(b"binary")
@@ -63,7 +62,7 @@ def check_messages(cluster: Cluster, member: str, reader: str) -> None:
             assert ask(node, f"/topics/{TOPIC}", member, body)[0] == 200
             assert consumer.receive(30_000).data() == b"http"
             url = f"ws://{node.host}:{node.ports['http']}/ws/v2/producer/{TOPIC}?token={member}"
-            with closing(websocket.create_connection(url, timeout=30)) as socket:
+            with closing(websocket.create_connection(url, timeout=30, redirect_limit=0)) as socket:
                 socket.send(json.dumps({"payload": "d3M="}))
                 assert json.loads(socket.recv())["result"] == "ok"
             assert consumer.receive(30_000).data() == b"ws"
