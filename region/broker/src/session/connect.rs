@@ -26,6 +26,7 @@ const HOUSEKEEPING: Duration = Duration::from_secs(1);
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 
 /// What credentials prove.
+#[expect(clippy::large_enum_variant, reason = "a return value that is never stored")]
 enum Proven {
     Login(Login),
     /// Nothing yet: the keys of their issuer are not here.
