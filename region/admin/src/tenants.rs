@@ -45,7 +45,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     let inherits = context.directory().tenant(&tenant).is_none() && context.broker.core().usage.of(&tenant).is_some();
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
-    warn_of_rates(&call, &info)?;
+    add_warnings(&call, &info)?;
     let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.shown() };
     if inherits {
         check(context, &info)?;
@@ -75,7 +75,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     let info: TenantInfo = call.required("TenantInfo")?;
-    warn_of_rates(&call, &info)?;
+    add_warnings(&call, &info)?;
     let key = keys::tenant_key(&tenant);
     edit_record(key.clone(), move |context, found| {
         let old: TenantInfo = decode(found.ok_or_else(missing)?, &key)?;
@@ -98,7 +98,12 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-fn warn_of_rates(call: &Call, info: &TenantInfo) -> Result<(), Refusal> {
+fn add_warnings(call: &Call, info: &TenantInfo) -> Result<(), Refusal> {
+    if let Some(role) = info.admin_roles.iter().find(|role| role.trim() != *role) {
+        let text =
+            format!("admin role '{role:.64}' begins or ends with whitespace, and matches only a role spelt that way");
+        call.warnings.add("role with whitespace", text);
+    }
     fields(&info.shown())?.iter().for_each(|(name, rate)| warn_of_negatives(call, name, rate));
     Ok(())
 }
@@ -106,11 +111,6 @@ fn warn_of_rates(call: &Call, info: &TenantInfo) -> Result<(), Refusal> {
 fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), Refusal> {
     if info.allowed_clusters.is_empty() {
         return Err(Refusal::bad_value("Clusters can not be empty: give allowedClusters"));
-    }
-    if let Some(role) = info.admin_roles.iter().find(|role| role.trim() != *role) {
-        return Err(Refusal::bad_value(format!(
-            "AdminRoles contains whitespace in the beginning or end: '{role:.64}'"
-        )));
     }
     info.check()?;
     let unknown = info.allowed_clusters.iter().find(|name| context.directory().cluster(name).is_none());

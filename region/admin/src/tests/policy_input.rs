@@ -165,6 +165,15 @@ fn misspelt_fields_and_numbers_below_minus_one_are_accepted_with_a_warning() {
 }
 
 #[test]
+fn an_admin_role_with_surrounding_whitespace_is_stored_with_a_warning() {
+    let mut bed = Bed::furnished();
+    let mut tenant = bed.ok(Get, "/admin/v2/tenants/acme", "").json();
+    tenant["adminRoles"] = json!([" ops"]);
+    assert!(bed.ok(Post, "/admin/v2/tenants/acme", &tenant.to_string()).warnings()[0].contains("' ops'"));
+    assert_eq!(bed.ok(Get, "/admin/v2/tenants/acme", "").json()["adminRoles"], json!([" ops"]));
+}
+
+#[test]
 fn warnings_are_few_and_hold_only_printable_text() {
     let mut bed = Bed::furnished();
     let path = format!("{NS}/publishRate");

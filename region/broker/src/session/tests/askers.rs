@@ -187,7 +187,7 @@ fn whoever_wants_only_an_existing_subscription_makes_none() {
 fn topics_are_listed_by_a_pattern_that_the_broker_can_evaluate() {
     let mut bed = opened(1);
     let parts = base::TopicName::parse("persistent://acme/orders/parts").unwrap();
-    let record = tenancy::PartitionedRecord { partitions: 2, properties: BTreeMap::new() };
+    let record = tenancy::PartitionedRecord { partitions: 2, properties: BTreeMap::new(), created_ms: None };
     bed.put(tenancy::keys::partitioned_key(&parts), &record);
     let mut list = |namespace: &str, pattern: &str| {
         let (namespace, domain) = (base::NamespaceName::parse(namespace).unwrap(), base::Domain::Persistent);
