@@ -250,7 +250,9 @@ impl Subscriber {
                 None if number >= u64::from(PARTITIONS_MAX) => {
                     return Err(Refusal::new(
                         503,
-                        format!("more than {PARTITIONS_MAX} topics have matched: connect again"),
+                        format!(
+                            "there are now more than {PARTITIONS_MAX} topics and partitions to read: connect again"
+                        ),
                     ));
                 }
                 None => {

@@ -14,6 +14,7 @@ mod json;
 mod lenient;
 mod moves;
 mod open;
+mod partition_watch;
 mod post;
 mod publish;
 mod query;

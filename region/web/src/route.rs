@@ -273,7 +273,7 @@ impl Wish {
             Kind::Produce(spec) => Box::new(ProduceSocket::open(now, topics, spec, fx)),
             Kind::Consume(wish) => Box::new(ConsumeSocket::open(now, self.target, topics, *wish, fx)?),
             Kind::Post(wish) => Box::new(Post::open(now, topics, *wish, fx)?),
-            Kind::Stream(wish) => Box::new(Stream::open(now, topics, *wish, fx)?),
+            Kind::Stream(wish) => Box::new(Stream::open(now, &self.target, topics, *wish, fx)?),
             Kind::Settle(wish) => Box::new(Settle::open(topics, wish, fx)?),
         };
         // A pattern may match no topic yet.

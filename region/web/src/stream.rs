@@ -9,10 +9,12 @@
 use crate::answer::Refusal;
 use crate::consume::{ConsumerSpec, Heard, Subscriber};
 use crate::json::{Form, line_of};
+use crate::partition_watch::PartitionWatch;
 use crate::query::Query;
 use crate::session::{Next, Outcome, Role, Want};
 use crate::socket::{TYPES, start_of};
-use base::{Effects, Mono, Now, TopicName};
+use crate::target::Target;
+use base::{Effects, Mono, Now, TopicName, earliest};
 use broker::admin_command::StartAt;
 use broker::fact::Fact;
 use broker::subscription::{Durability, SubType};
@@ -65,6 +67,7 @@ impl StreamWish {
 #[derive(Debug)]
 pub(crate) struct Stream {
     subscriber: Subscriber,
+    watch: PartitionWatch,
     /// Messages that it still wants.
     wanted: Option<u64>,
     wait: Option<Duration>,
@@ -79,18 +82,20 @@ impl Stream {
     /// As [`Subscriber::open`].
     pub(crate) fn open(
         now: Now,
+        target: &Target,
         topics: &[TopicName],
         wish: StreamWish,
         fx: &mut Effects<Want>,
     ) -> Result<Self, Refusal> {
         let subscriber = Subscriber::open(topics, &wish.spec, wish.max.unwrap_or(u64::MAX), fx)?;
         let (wanted, wait, last_message) = (wish.max, wish.wait, now.mono);
-        Ok(Self { subscriber, wanted, wait, begun: false, is_settled: true, last_message })
+        let watch = PartitionWatch::new(now.mono, target, topics);
+        Ok(Self { subscriber, watch, wanted, wait, begun: false, is_settled: true, last_message })
     }
 
     /// When it ends for want of messages.
     fn end_at(&self) -> Option<Mono> {
-        if !self.is_settled {
+        if !self.is_settled || !self.begun || self.subscriber.has_next() {
             return None;
         }
         if self.wanted == Some(0) || self.subscriber.has_ended() {
@@ -102,6 +107,9 @@ impl Stream {
 
 impl Role for Stream {
     fn hear(&mut self, now: Now, fact: Fact, fx: &mut Effects<Want>) -> Outcome {
+        if let Some(partitions) = self.watch.partitions_in(&fact) {
+            return self.subscriber.add_new(partitions).map(Next::Opens);
+        }
         match self.subscriber.hear(fact, fx)? {
             Heard::Joined => {
                 self.subscriber.refill(fx);
@@ -154,11 +162,12 @@ impl Role for Stream {
     }
 
     fn next_deadline(&self) -> Option<Mono> {
-        self.end_at().filter(|_| self.begun && !self.subscriber.has_next())
+        earliest(self.end_at(), self.watch.next_deadline())
     }
 
-    fn on_deadline(&mut self, now: Now, _fx: &mut Effects<Want>) -> Outcome {
-        let is_over = self.next_deadline().is_some_and(|at| at <= now.mono);
+    fn on_deadline(&mut self, now: Now, fx: &mut Effects<Want>) -> Outcome {
+        self.watch.on_deadline(now.mono, fx);
+        let is_over = self.end_at().is_some_and(|at| at <= now.mono);
         Ok(if is_over { Next::Done("nothing more is wanted, or comes") } else { Next::Wait })
     }
 }

@@ -9,6 +9,7 @@ use crate::id::{MessageId, OF_UNKNOWN_BATCH, topic_in};
 use crate::json::{Form, line_of};
 use crate::lenient;
 use crate::open::Message;
+use crate::partition_watch::PartitionWatch;
 use crate::query::shorten;
 use crate::returns::Returns;
 use crate::session::{Next, Outcome, Role, Want};
@@ -42,6 +43,7 @@ pub(crate) struct ConsumeSocket {
     subscriber: Subscriber,
     wish: SocketWish,
     target: Target,
+    watch: PartitionWatch,
     /// When a pattern is listed next; `None` while the response is awaited.
     list_at: Option<Mono>,
     /// Sent to the client and not answered.
@@ -68,11 +70,26 @@ impl ConsumeSocket {
     ) -> Result<Self, Refusal> {
         let allowed = if wish.mode == Mode::Push { u64::from(wish.spec.queue) } else { 0 };
         let subscriber = Subscriber::open(topics, &wish.spec, allowed, fx)?;
-        let consumers_max = if wish.spec.is_by_pattern { u64::from(PARTITIONS_MAX) } else { topics.len() as u64 };
+        let watch = PartitionWatch::new(now.mono, &target, topics);
+        let may_grow = wish.spec.is_by_pattern || watch.next_deadline().is_some();
+        let consumers_max = if may_grow { u64::from(PARTITIONS_MAX) } else { topics.len() as u64 };
         let (returns, dead) = (Returns::default(), wish.dead.clone().map(|wish| DeadLetters::new(wish, consumers_max)));
         let list_at = wish.spec.is_by_pattern.then(|| now.mono + LIST_EVERY);
         let (pending, asked, unsubscribing, begun, fault) = (0, 0, 0, topics.is_empty(), None);
-        Ok(Self { subscriber, wish, target, list_at, pending, returns, dead, asked, unsubscribing, begun, fault })
+        Ok(Self {
+            subscriber,
+            wish,
+            target,
+            watch,
+            list_at,
+            pending,
+            returns,
+            dead,
+            asked,
+            unsubscribing,
+            begun,
+            fault,
+        })
     }
 
     /// Whether messages and their ids name their topic.
@@ -212,6 +229,13 @@ impl ConsumeSocket {
 
 impl Role for ConsumeSocket {
     fn hear(&mut self, now: Now, fact: Fact, fx: &mut Effects<Want>) -> Outcome {
+        if let Some(partitions) = self.watch.partitions_in(&fact) {
+            return if self.unsubscribing == 0 {
+                self.subscriber.add_new(partitions).map(Next::Opens)
+            } else {
+                Ok(Next::Wait)
+            };
+        }
         if let Some(next) = self.hear_of_dead(now, &fact, fx)? {
             return Ok(next);
         }
@@ -322,7 +346,8 @@ impl Role for ConsumeSocket {
     }
 
     fn next_deadline(&self) -> Option<Mono> {
-        if self.fault.is_some() { Some(Mono(0)) } else { earliest(self.returns.next_deadline(), self.list_at) }
+        let lookup = earliest(self.list_at, self.watch.next_deadline());
+        if self.fault.is_some() { Some(Mono(0)) } else { earliest(self.returns.next_deadline(), lookup) }
     }
 
     fn on_deadline(&mut self, now: Now, fx: &mut Effects<Want>) -> Outcome {
@@ -332,6 +357,7 @@ impl Role for ConsumeSocket {
         for (consumer, positions) in self.returns.take_due(now.mono) {
             give_back(consumer, positions, fx);
         }
+        self.watch.on_deadline(now.mono, fx);
         if let (Target::Pattern(pattern), Some(_)) = (&self.target, self.list_at.take_if(|at| *at <= now.mono)) {
             fx.push(pattern.request());
         }

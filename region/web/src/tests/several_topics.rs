@@ -75,6 +75,27 @@ fn each_topic_of_a_list_is_read_once_and_an_acknowledgement_goes_to_its_own_topi
 }
 
 #[test]
+fn partitions_that_are_added_later_are_read_from_their_beginning() {
+    for path in [
+        "/ws/v3/consumer/s?topics=parts",
+        "/ws/v2/consumer/persistent/public/default/parts/s",
+        "/topics/persistent/public/default/parts/subscription/s",
+    ] {
+        let mut client = Client::new(&request(Verb::Get, path), "");
+        client.asks.clear();
+        client.hear(Fact::Welcome);
+        assert_eq!(serve(&mut client).len(), 2, "{path}");
+        for outcome in [Err((Why::TooMany, "later".to_owned())), Ok(3)] {
+            client.pass(30 * SECOND);
+            let Ask::Partitions { request_id, create: false, .. } = client.asks.remove(0) else { panic!("{path}") };
+            client.hear(Fact::Partitions { request_id, outcome });
+        }
+        client.pass(SECOND);
+        assert_eq!((serve(&mut client), close_code(&client)), (vec!["2 parts-partition-2 Earliest".to_owned()], None));
+    }
+}
+
+#[test]
 fn a_topic_of_another_node_is_read_there() {
     let mut client = logged_in("topics=a,b");
     (0..2).for_each(|request_id| client.hear(Fact::Partitions { request_id, outcome: Ok(0) }));
