@@ -21,6 +21,8 @@ pub enum Divergence<'a> {
     Deleted { deleted: &'a RegionName, kept: &'a RegionName },
     /// One region deleted the topic and created it again, and the other still has messages published before that.
     Recreated { recreated: &'a RegionName, kept: &'a RegionName },
+    /// A standby region deleted a replicated subscription that the primary region has.
+    SubscriptionDeleted { subscription: &'a str, deleted: &'a RegionName, kept: &'a RegionName },
     /// The topic's own replication policy leaves out a region of its namespace.
     Excluded { excluded: &'a RegionName, kept: &'a RegionName },
 }
@@ -48,6 +50,11 @@ impl Divergence<'_> {
             Self::Recreated { kept, .. } => format!(
                 "consume them in region {kept} or save them with `meridian backup`; if retention keeps them, delete the topic in \
                  region {kept} afterwards and create it again"
+            ),
+            Self::SubscriptionDeleted { deleted, kept, .. } => format!(
+                "create it in region {deleted} again with `meridian admin topics create-subscription {topic} --subscription NAME \
+                 --replicated`, and consume its present backlog in region {kept} before a move; if it is not needed, delete it in \
+                 region {kept} too"
             ),
             Self::Excluded { excluded, .. } => format!(
                 "add {excluded} with `meridian admin topics set-replication-clusters {topic}`, or consume the messages first"
@@ -81,6 +88,12 @@ impl fmt::Display for Divergence<'_> {
                 "it was deleted and created again in region {recreated}, and region {kept} still has messages that {recreated} \
                  published before"
             ),
+            Self::SubscriptionDeleted { subscription, deleted, kept } => {
+                write!(
+                    f,
+                    "subscription {subscription} was deleted in region {deleted} and exists in the primary region {kept}"
+                )
+            }
             Self::Excluded { excluded, kept } => {
                 write!(
                     f,

@@ -5,7 +5,7 @@
 //! **Tests**  `topic/tests/divergence.rs`.
 
 use crate::core::Core;
-use crate::subscription::Durability;
+use crate::subscription::{Durability, Subscription};
 use crate::topic::Topic;
 use crate::topic::replicas::{CONFLICT, Replica};
 use base::{Now, Position, RegionName};
@@ -66,11 +66,23 @@ fn find(topic: &Topic, link: &TopicLink, core: &Core) -> Option<(String, Lag)> {
             return found(Divergence::Recreated { recreated: remote, kept: own }, needed);
         }
     }
+    if core.home_record(topic.name.namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
+        && let Some(sub) = subscription_deleted_in(topic, remote)
+    {
+        let subscription = sub.name().as_str();
+        return found(Divergence::SubscriptionDeleted { subscription, deleted: remote, kept: own }, Lag::default());
+    }
     match (topic.is_terminated_durably(), state.terminated) {
         (true, false) => found(Divergence::Termination { terminated: own, open: remote }, Lag::default()),
         (false, true) => found(Divergence::Termination { terminated: remote, open: own }, Lag::default()),
         (true, true) | (false, false) => None,
     }
+}
+
+/// A subscription that is replicated here, and that `region` has deleted.
+fn subscription_deleted_in<'a>(topic: &'a Topic, region: &RegionName) -> Option<&'a Subscription> {
+    let deleted = topic.replicated.deleted_in.iter().filter(|(_, regions)| regions.contains(region));
+    deleted.filter_map(|(id, _)| topic.subs.by_id.get(id)).find(|sub| sub.is_replicated())
 }
 
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.

@@ -70,6 +70,8 @@ pub(crate) struct Replicated {
     moving: BTreeSet<SubId>,
     /// Answers to what is not durable yet.
     answers: BTreeMap<SubId, Vec<(RegionName, u64, Heard)>>,
+    /// The regions that have deleted a subscription which exists here. They report it again on every new link.
+    pub(super) deleted_in: BTreeMap<SubId, BTreeSet<RegionName>>,
     barriers: AckBarriers,
     forwarder: Forwarder<SubscribeSpec>,
     pub(crate) sequence_queries: sequence_query::SequenceQueries,

@@ -8,7 +8,8 @@
 //! - I1  a deleted subscription stays deleted, and one that an operator took out of replication stays local, whatever other regions
 //!   send about the same or an older generation.
 //! - I2  acknowledgements of one generation never count in another.
-//! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription.
+//! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription. The primary
+//!   region has the others return to its backlog, since one of them may take over.
 //!
 //! **Tests**  `topic/tests/generations.rs`.
 
@@ -72,7 +73,15 @@ impl Topic {
         if was_replicated && has_peers {
             let generation = self.standing_of(id).epoch.generation();
             self.log.ended.insert(sub.name().as_str(), generation);
+            // Otherwise a region learns of it only when it has new acknowledgements to send.
+            let declined = Control::Declined { subscription: sub.name().to_string(), deleted: Some(generation) };
+            for ((region, _), receiver) in self.links.incoming.iter() {
+                send_heard(env.out, region, receiver.link(), declined.encode());
+            }
             self.checkpoint_now(env);
+        }
+        if let Some(replicated) = self.replicated.if_used() {
+            replicated.deleted_in.remove(&id);
         }
     }
 
@@ -124,7 +133,11 @@ impl Topic {
         let is_recreation = standing.epoch == Epoch::first_of(standing.epoch.generation());
         if is_recreation && (is_primary || sub.is_active()) {
             let shown = self.shown(Some(sub.cursor()));
+            let base = standing.base.clone();
             standing.limit_base(&self.log.names.floors(shown.mark_delete())); // I3
+            if is_primary && standing.base != base {
+                standing.epoch = standing.epoch.after(core.options.region);
+            }
             first = first_after(&standing.base, &shown);
         }
         let to = self.mark_for(first);
@@ -167,11 +180,16 @@ impl Topic {
     pub(super) fn handle_deleted_there(&mut self, id: SubId, from: &RegionName, deleted: u32, env: &mut TopicEnv<'_>) {
         let standing = self.standing_of(id);
         let is_settled = self.is_shared(id) && self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
-        if is_settled && self.is_unconfirmed(id, from) && standing.epoch.generation() <= deleted {
+        if !is_settled || standing.epoch.generation() > deleted {
+            return;
+        }
+        if self.is_unconfirmed(id, from) {
             let text = Standing { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
             self.edit_cursor_properties(id, MoveReply::Nobody, env, |all| drop(all.insert(STANDING.to_owned(), text)));
             self.replicated.moving.insert(id);
             self.replicated.active.insert(id);
+        } else {
+            self.replicated.deleted_in.entry(id).or_default().insert(from.clone());
         }
     }
 }

@@ -48,6 +48,9 @@ impl Topic {
         let Some((epoch, is_synced)) = handled else { return };
         if heard.epoch.generation() >= epoch.generation() {
             self.note_confirmed(id, from, env);
+            if let Some(regions) = self.replicated.deleted_in.get_mut(&id) {
+                regions.remove(from);
+            }
         }
         if is_synced || heard.epoch > epoch {
             self.lower_barrier(from, id, env);

@@ -1,7 +1,8 @@
 //! Every state of a topic converges between two regions, or is reported until its remedy is applied.
 
 use super::everywhere::{EAST, Regions, WEST, region};
-use crate::admin_command::{AdminCommand, AdminReply, Force, LagScope, TopicOp};
+use super::homes;
+use crate::admin_command::{AdminCommand, AdminReply, Force, LagScope, StartAt, TopicOp};
 use crate::bed::clients::{earliest, named};
 use crate::bed::{Bed, TOPIC};
 use base::TopicName;
@@ -242,6 +243,35 @@ fn a_trim_that_is_not_committed_yet_is_taken_neither_for_a_deletion_nor_for_an_o
     regions.beds[EAST].release_meta();
     assert_converged(&mut regions);
     assert_eq!(regions.beds[EAST].alarms, [""; 0]);
+}
+
+#[test]
+fn a_subscription_deleted_only_in_the_standby_is_reported_and_keeps_its_backlog_when_created_again() {
+    let mut regions = homes::regions();
+    homes::settle_in(&mut regions, EAST, EAST);
+    regions.consume(EAST, 2, SubType::Shared, true);
+    regions.publish(EAST, &["a", "b", "c"]);
+    regions.beds[EAST].ack(2, &[0], None);
+    regions.beds[EAST].close(2);
+    regions.settle();
+    regions.delete(WEST);
+    regions.settle();
+    assert_reported(&mut regions, EAST, "t", "subscription s was deleted in region west");
+    regions.cut();
+    regions.beds[EAST].restart();
+    regions.connect();
+    regions.beds[EAST].ask(TopicOp::Stats);
+    retry(&mut regions);
+    assert_reported(&mut regions, EAST, "t", "subscription s was deleted in region west");
+
+    regions.create(WEST, StartAt::Latest);
+    retry(&mut regions);
+    assert_converged(&mut regions);
+    assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (2, 2), "lifecycle I3");
+    regions.delete(WEST);
+    regions.settle();
+    regions.delete(EAST);
+    assert_converged(&mut regions);
 }
 
 #[test]

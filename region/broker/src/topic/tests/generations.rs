@@ -18,7 +18,7 @@ impl Regions {
         assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
     }
 
-    fn create(&mut self, at: usize, start: StartAt) {
+    pub(super) fn create(&mut self, at: usize, start: StartAt) {
         let mut properties = BTreeMap::new();
         mark_replicated(&mut properties);
         self.must(at, TopicOp::CreateSubscription { name: name(), start, properties });
