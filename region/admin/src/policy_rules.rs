@@ -19,7 +19,8 @@ pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Val
     match path {
         "autoTopicCreation" => return topic_creation(context, read(value, path)?),
         "schemaAutoUpdateCompatibilityStrategy" => return older_strategy(value.as_str().unwrap_or_default()),
-        "offloadPolicies" | "scalableTopicAutoScalePolicy" => return free_form(path, without_nulls(value)),
+        "offloadPolicies" => return free_form(path, without_malformed_numbers(call, without_nulls(value))),
+        "scalableTopicAutoScalePolicy" => return free_form(path, without_nulls(value)),
         "persistence" => check_persistence(&read(value.clone(), path)?)?,
         "retention" => read::<Retention>(value.clone(), path)?.check().map_err(malformed)?,
         "resourcegroup" | "resourceGroup" => {
@@ -50,6 +51,22 @@ fn free_form(path: &str, mut value: Value) -> Result<Value, Refusal> {
     // An export sorts keys, and a restored policy should read the same as the original.
     value.sort_all_objects();
     Ok(value)
+}
+
+/// Pulsar's admin client cannot read any policy of a namespace whose offload policies hold something else in a numeric field.
+fn without_malformed_numbers(call: &Call, mut value: Value) -> Value {
+    const NUMERIC_SUFFIXES: [&str; 5] = ["InBytes", "InSeconds", "InMillis", "Threads", "Rounds"];
+    let is_integer = |field: &Value| field.is_i64() || field.as_str().is_some_and(|text| text.parse::<i64>().is_ok());
+    if let Some(fields) = value.as_object_mut() {
+        fields.retain(|name, field| {
+            let is_valid = is_integer(field) || !NUMERIC_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
+            if !is_valid {
+                call.warnings.add("malformed number", format!("field '{name:.64}' is ignored: it takes an integer"));
+            }
+            is_valid
+        });
+    }
+    value
 }
 
 /// The JSON parser has bounded the recursion.

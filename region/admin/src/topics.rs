@@ -85,6 +85,13 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         return Err(Refusal::new(409, format!("This topic already exists: {topic} is partitioned")));
     }
     check_limits(context, &topic, 1)?;
+    if topic.partition().is_none() && context.directory().has_topic(&topic.with_partition(0)) {
+        let text = format!(
+            "{topic}-partition-0 is a separate topic: restart clients that used {topic} as a partitioned topic, and read what \
+             they published there"
+        );
+        call.warnings.add("leftover partition", text);
+    }
     let op = TopicOp::Create { properties: properties(&call, call.value())? };
     Step::command(command(topic.clone(), op), move |_, _| {
         Step::reply_when(move |broker| broker.core().directory.has_topic(&topic), no_content())

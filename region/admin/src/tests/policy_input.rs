@@ -174,6 +174,21 @@ fn an_admin_role_with_surrounding_whitespace_is_stored_with_a_warning() {
 }
 
 #[test]
+fn a_malformed_number_in_offload_policies_is_dropped_with_a_warning() {
+    let (mut bed, path) = (Bed::furnished(), format!("{NS}/offloadPolicies"));
+    let body = r#"{"managedLedgerOffloadThresholdInBytes":"lots","managedLedgerOffloadMaxThreads":2}"#;
+    assert!(bed.ok(Post, &path, body).warnings().iter().any(|text| text.contains("ThresholdInBytes")));
+    assert_eq!(bed.ok(Get, &path, "").json(), json!({ "managedLedgerOffloadMaxThreads": 2 }));
+}
+
+#[test]
+fn creating_a_topic_beside_leftover_partitions_of_its_name_warns() {
+    let (mut bed, path) = (Bed::furnished(), "/admin/v2/persistent/acme/orders/left");
+    assert!(bed.ok(Put, &format!("{path}-partition-0"), "").warnings().is_empty());
+    assert!(bed.ok(Put, path, "").warnings()[0].contains("left-partition-0 is a separate topic"));
+}
+
+#[test]
 fn warnings_are_few_and_hold_only_printable_text() {
     let mut bed = Bed::furnished();
     let path = format!("{NS}/publishRate");
