@@ -95,13 +95,14 @@ impl Topic {
 
     /// Sends a producer that is served elsewhere there; false when it is served here.
     pub(crate) fn turn_producer_away(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) -> bool {
-        if !self.settings.policies.deduplication_enabled {
+        // The Go client retries only after its first success, which raises its epoch and fixes its sequence ids. Each further
+        // success resets its backoff, which errors would raise to a minute.
+        let is_go = env.out.library(spec.key.conn) == ClientLibrary::Go;
+        if !self.settings.policies.deduplication_enabled || (is_go && spec.epoch > 0) {
             return turn_producer_away(&self.name, LastSequenceId::Known(None), spec, env);
         }
-        // The Go client retries only after its first success, which raises its epoch.
         if let Stand::By(primary) = env.core.producers_stand(self.name.namespace())
-            && env.out.library(spec.key.conn) == ClientLibrary::Go
-            && spec.epoch == 0
+            && is_go
             && self.settings.remote_regions.contains(primary)
             && self.replicated.sequence_queries.add(env.now.mono, spec)
         {

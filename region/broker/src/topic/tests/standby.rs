@@ -10,7 +10,7 @@ use std::time::Duration;
 use tenancy::{HomeAsk, TenantInfo};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandConnect, CommandSubscribe, KeyValue};
+use wire::pulsar::{CommandConnect, CommandProducer, CommandSubscribe, KeyValue};
 use wire::region::RegionFrame;
 
 /// East is the primary region and has one old message.
@@ -183,6 +183,14 @@ fn a_go_producer_gets_its_last_sequence_id_from_the_primary_region() {
         panic!("{said:?}")
     };
     assert_eq!(success.last_sequence_id, Some(7), "sequence_query I1");
+}
+
+#[test]
+fn a_go_producer_that_reconnects_is_redirected_without_an_error() {
+    let mut regions = deduplicating();
+    regions.beds[WEST].produce(3, CommandProducer { epoch: Some(1), ..named(9, "p") });
+    let expected = ["producer 9 p".to_owned(), format!("moved producer 1 {TO_EAST}"), "close producer 1".to_owned()];
+    assert_eq!(regions.beds[WEST].said(3), expected);
 }
 
 #[test]
