@@ -24,6 +24,7 @@ use crate::env::SubId;
 use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
 use crate::subscription::{Durability, MoveReply};
+use crate::timers::Timers;
 use crate::topic::links::send;
 use crate::topic::subscribe::SubscribeSpec;
 use crate::topic::{Topic, TopicEnv};
@@ -62,6 +63,8 @@ pub(crate) struct Replicated {
     by_sub: BTreeMap<SubId, SharedCursor<RegionName>>,
     /// Those of them that may have something to do. The others cost nothing per input.
     pub(super) active: BTreeSet<SubId>,
+    /// When those that wait for a response, or for their turn to send, become active again.
+    timers: Timers<SubId>,
     /// Links to other regions that are open, by the number in their frames.
     links: BTreeMap<RegionName, u64>,
     placing: BTreeMap<RegionName, Placing>,
@@ -81,7 +84,8 @@ impl Replicated {
     pub(crate) fn next_deadline(&self, names: &NameIndex) -> Option<Mono> {
         let placing = self.placing.values().filter_map(|placing| placing.next_deadline(names)).min();
         let own = earliest(placing, earliest(self.forwarder.next_deadline(), self.sequence_queries.next_deadline()));
-        earliest(own, self.active.iter().filter_map(|id| self.by_sub.get(id)?.next_deadline()).min())
+        let active = self.active.iter().filter_map(|id| self.by_sub.get(id)?.next_deadline()).min();
+        earliest(own, earliest(active, self.timers.next()))
     }
 }
 
@@ -330,7 +334,11 @@ impl Topic {
     /// Takes over what was told, tells what is new. True when the log has something to do because of that.
     pub(crate) fn settle_replicated(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let alone = self.links.out.is_empty() && self.replicated.links.is_empty();
-        if alone && self.replicated.by_sub.is_empty() && self.replicated.waiting.is_empty() {
+        if alone
+            && self.replicated.by_sub.is_empty()
+            && self.replicated.timers.next().is_none()
+            && self.replicated.waiting.is_empty()
+        {
             self.settle_forwarded(env);
             return !self.ledger_fx.is_empty();
         }
@@ -417,10 +425,15 @@ impl Topic {
     }
 
     fn settle_each(&mut self, env: &mut TopicEnv<'_>) {
+        while let Some(id) = self.replicated.timers.pop_due(env.now.mono) {
+            self.replicated.active.insert(id);
+        }
         for id in self.replicated.active.iter().copied().collect::<Vec<_>>() {
             self.settle_one(id, env);
-            let is_busy = |shared: &SharedCursor<_>| shared.has_mail() || shared.next_deadline().is_some();
-            if !self.replicated.by_sub.get(&id).is_some_and(is_busy) {
+            let Replicated { by_sub, timers, .. } = &mut *self.replicated;
+            let is_resetting = self.subs.by_id.get(&id).is_some_and(|sub| sub.is_resetting());
+            timers.set(id, by_sub.get(&id).filter(|_| !is_resetting).and_then(SharedCursor::next_deadline));
+            if !by_sub.get(&id).is_some_and(SharedCursor::has_mail) {
                 self.replicated.active.remove(&id); // `with_sub` and `with_shared` bring it back.
             }
         }

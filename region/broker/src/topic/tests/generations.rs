@@ -161,6 +161,17 @@ fn an_idle_replicated_subscription_is_not_visited_for_new_messages() {
 }
 
 #[test]
+fn subscriptions_that_wait_for_a_response_are_not_visited_for_every_input() {
+    let mut regions = Regions::with_everything_acked();
+    regions.publish(EAST, &["a3"]);
+    regions.must(EAST, TopicOp::Reset { name: name(), to: StartAt::Latest });
+    regions.beds[EAST].sent.clear();
+    assert!(regions.beds[EAST].broker.topics.by_slot.values().all(|topic| topic.replicated.active.is_empty()));
+    (0..6).for_each(|_| regions.settle());
+    assert_eq!(regions.backlog(WEST), 0, "the lost frame is sent again");
+}
+
+#[test]
 fn a_deletion_on_an_empty_topic_survives_a_restart() {
     let mut regions = Regions::new();
     regions.create(EAST, StartAt::Latest);
