@@ -18,23 +18,25 @@ mod forward;
 mod lifecycle;
 mod responses;
 mod sequence_query;
+mod suspended;
 pub(crate) mod tombstones;
+mod view;
 
 use crate::env::SubId;
 use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
 use crate::subscription::{Durability, MoveReply};
-use crate::timers::Timers;
 use crate::topic::links::send;
 use crate::topic::subscribe::SubscribeSpec;
 use crate::topic::{Topic, TopicEnv};
 use ack_barrier::AckBarriers;
-use base::{LedgerId, Mono, Position, RegionName, SubscriptionName, earliest};
+use base::{Mono, Position, RegionName, SubscriptionName, earliest};
 use bytes::Bytes;
-use cursors::{Acked, CursorView, Heard, NameIndex, Placing, SharedCursor, Standing, Told};
+use cursors::{Acked, Heard, NameIndex, Placing, SharedCursor, Standing, Told};
 use cursors::{Control, Forwarder, is_about_places};
-use managed::{Cursor, CursorId, ManagedLedger};
+use managed::{Cursor, CursorId};
 use std::collections::{BTreeMap, BTreeSet};
+use view::Shown;
 use wire::region::RegionFrame;
 
 /// The properties of a cursor that say whether its subscription is replicated, as in Pulsar …
@@ -63,8 +65,7 @@ pub(crate) struct Replicated {
     by_sub: BTreeMap<SubId, SharedCursor<RegionName>>,
     /// Those of them that may have something to do. The others cost nothing per input.
     pub(super) active: BTreeSet<SubId>,
-    /// When those that wait for a response, or for their turn to send, become active again.
-    timers: Timers<SubId>,
+    suspended: suspended::Suspended,
     /// Links to other regions that are open, by the number in their frames.
     links: BTreeMap<RegionName, u64>,
     placing: BTreeMap<RegionName, Placing>,
@@ -85,40 +86,7 @@ impl Replicated {
         let placing = self.placing.values().filter_map(|placing| placing.next_deadline(names)).min();
         let own = earliest(placing, earliest(self.forwarder.next_deadline(), self.sequence_queries.next_deadline()));
         let active = self.active.iter().filter_map(|id| self.by_sub.get(id)?.next_deadline()).min();
-        earliest(own, earliest(active, self.timers.next()))
-    }
-}
-
-/// A cursor as the machines see it; without one, the copy alone.
-pub(super) struct Shown<'a> {
-    ledger: &'a ManagedLedger,
-    names: &'a NameIndex,
-    cursor: Option<&'a Cursor>,
-}
-
-impl CursorView for Shown<'_> {
-    fn index(&self) -> &NameIndex {
-        self.names
-    }
-
-    fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)> {
-        self.ledger.ledgers_from(first).filter(|info| info.entries > 0).map(super::elsewhere::last_entry)
-    }
-
-    fn mark_delete(&self) -> Position {
-        self.cursor.map_or(Position::EARLIEST, Cursor::mark_delete)
-    }
-
-    fn page_end(&self, from: Position, pieces: usize) -> Position {
-        self.cursor.map_or(Position::LATEST, |cursor| cursor.page_end(from, pieces))
-    }
-
-    fn beyond(&self, page: std::ops::Range<Position>) -> Acked {
-        let mut acked = Acked::default();
-        let Some(cursor) = self.cursor else { return acked };
-        cursor.acked_within(page.clone()).for_each(|(ledger, start, end)| acked.insert(ledger, start, end));
-        cursor.batch_acks_within(page).for_each(|(position, left)| acked.insert_part(position, left.to_wire()));
-        acked
+        earliest(own, earliest(active, self.suspended.next_deadline()))
     }
 }
 
@@ -334,11 +302,8 @@ impl Topic {
     /// Takes over what was told, tells what is new. True when the log has something to do because of that.
     pub(crate) fn settle_replicated(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let alone = self.links.out.is_empty() && self.replicated.links.is_empty();
-        if alone
-            && self.replicated.by_sub.is_empty()
-            && self.replicated.timers.next().is_none()
-            && self.replicated.waiting.is_empty()
-        {
+        let is_idle = self.replicated.waiting.is_empty() && self.replicated.suspended.next_deadline().is_none();
+        if alone && self.replicated.by_sub.is_empty() && is_idle {
             self.settle_forwarded(env);
             return !self.ledger_fx.is_empty();
         }
@@ -425,28 +390,29 @@ impl Topic {
     }
 
     fn settle_each(&mut self, env: &mut TopicEnv<'_>) {
-        while let Some(id) = self.replicated.timers.pop_due(env.now.mono) {
-            self.replicated.active.insert(id);
-        }
-        for id in self.replicated.active.iter().copied().collect::<Vec<_>>() {
-            self.settle_one(id, env);
-            let Replicated { by_sub, timers, .. } = &mut *self.replicated;
-            let is_resetting = self.subs.by_id.get(&id).is_some_and(|sub| sub.is_resetting());
-            timers.set(id, by_sub.get(&id).filter(|_| !is_resetting).and_then(SharedCursor::next_deadline));
-            if !by_sub.get(&id).is_some_and(SharedCursor::has_mail) {
+        let Replicated { suspended, active, .. } = &mut *self.replicated;
+        suspended.resume(env.now.mono, self.ledger.last_confirmed(), active);
+        for id in active.iter().copied().collect::<Vec<_>>() {
+            let is_caught_up = self.settle_one(id, env);
+            let Replicated { by_sub, suspended, .. } = &mut *self.replicated;
+            let shared = by_sub.get(&id).filter(|_| self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting()));
+            let has_mail = shared.is_some_and(SharedCursor::has_mail);
+            suspended.set(id, shared.and_then(SharedCursor::next_deadline), has_mail);
+            if is_caught_up || !has_mail {
                 self.replicated.active.remove(&id); // `with_sub` and `with_shared` bring it back.
             }
         }
     }
 
-    fn settle_one(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+    /// True when everything that was told about entries in the log is applied.
+    fn settle_one(&mut self, id: SubId, env: &mut TopicEnv<'_>) -> bool {
         let Some(sub) = self.subs.by_id.get_mut(&id) else {
             self.replicated.by_sub.remove(&id);
             self.replicated.answers.remove(&id);
-            return;
+            return true;
         };
         if sub.is_resetting() {
-            return;
+            return false;
         }
         let now = env.now.mono;
         let (news, can_merge) = (sub.take_news(&self.ledger), sub.can_merge(now));
@@ -478,6 +444,7 @@ impl Topic {
         }
         self.answer_told(id, env);
         self.speak(id, env);
+        !is_behind
     }
 
     /// Tells other regions what is new, if it is time.

@@ -203,6 +203,8 @@ fn what_is_acknowledged_before_it_arrives_is_never_delivered() {
     regions.publish(EAST, &["a0", "a1", "a2"]);
     regions.beds[EAST].ack(2, &[0, 2], None);
     regions.settle();
+    let is_idle = |bed: &Bed| bed.broker.topics.by_slot.values().all(|topic| topic.replicated.active.is_empty());
+    assert!(regions.beds.iter().all(is_idle), "waiting for an entry costs nothing per input");
     regions.release();
     assert_eq!(regions.texts(WEST, 2), ["a1"]);
     assert_eq!(regions.backlog(WEST), 1);
