@@ -129,9 +129,13 @@ thread_local! {
 pub(super) struct Consumers {
     members: BTreeMap<ConsumerKey, Box<Consumer>>,
     joined: u64,
-    /// Consumers that have not been told of the end of the topic; `None` stands for all.
-    unaware_of_end: Option<BTreeSet<ConsumerKey>>,
+    /// `None` stands for all. Boxed, because few topics end.
+    unaware_of_end: Option<Box<UnawareOfEnd>>,
 }
+
+/// Consumers that have not been told of the end of the topic.
+#[derive(Debug, Default)]
+struct UnawareOfEnd(BTreeSet<ConsumerKey>);
 
 impl Consumers {
     pub(super) fn insert(&mut self, spec: ConsumerSpec, read_from: Position) {
@@ -141,13 +145,13 @@ impl Consumers {
         let consumer = Consumer { spec, permits: 0, meters, joined, read_from };
         self.members.insert(key, Box::new(consumer));
         if let Some(unaware) = &mut self.unaware_of_end {
-            unaware.insert(key);
+            unaware.0.insert(key);
         }
     }
 
     pub(super) fn remove(&mut self, key: ConsumerKey) -> Option<Consumer> {
         if let Some(unaware) = &mut self.unaware_of_end {
-            unaware.remove(&key);
+            unaware.0.remove(&key);
         }
         self.members.remove(&key).map(|consumer| *consumer)
     }
@@ -174,7 +178,7 @@ impl Consumers {
 
     /// Returns each consumer only once.
     pub(super) fn take_unaware_of_end(&mut self) -> BTreeSet<ConsumerKey> {
-        let unaware = self.unaware_of_end.replace(BTreeSet::new());
+        let unaware = self.unaware_of_end.replace(Box::default()).map(|unaware| unaware.0);
         unaware.unwrap_or_else(|| self.iter().map(|consumer| consumer.spec.key).collect())
     }
 

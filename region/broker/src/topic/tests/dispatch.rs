@@ -212,6 +212,6 @@ fn a_subscription_gets_what_its_rule_lets_through_until_the_rule_is_changed() {
 fn a_rule_that_cannot_be_read_is_refused_with_its_place() {
     let mut bed = bed(SubType::Shared, |_| ());
     bed.connect(3);
-    bed.subscribe(3, wanting(3, "color = red"));
+    bed.subscribe(3, wanting(3, "color = NULL"));
     assert_eq!(bed.refusal(3, &["jms.selector", "at character 9"]), "error 3 NotAllowedError");
 }
