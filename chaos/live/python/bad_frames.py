@@ -84,7 +84,7 @@ def check_cut_short(region):
 def check_unknown_commands(region):
     with region.raw() as connection:
         connection.log_in()
-        for kind in (1, 44, 49, 82, 999, 1 << 31):
+        for kind in (1, 44, 49, 99, 999, 1 << 31):
             connection.raw(frame(varint(1 << 3) + varint(kind)))
             name, answer = connection.receive()
             assert (name, answer["error"]) == ("error", NOT_ALLOWED), (kind, name, answer)

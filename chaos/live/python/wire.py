@@ -77,6 +77,16 @@ COMMANDS = {
     "watch_topics_success": (65, {**REQUEST, "watcher_id": (2, NUMBER), "topics": (3, LIST), "hash": (4, BYTES)}),
     "watch_topics_update": (66, {"watcher_id": (1, NUMBER), "new": (2, LIST), "deleted": (3, LIST), "hash": (4, BYTES)}),
     "watch_topics_close": (67, {**REQUEST, "watcher_id": (2, NUMBER)}),
+    "scalable_lookup": (70, {**REQUEST, "topic": (2, BYTES)}),
+    "scalable_update": (71, {**REQUEST, "error": (3, NUMBER), "message": (4, BYTES)}),
+    "scalable_close": (72, {"session_id": (1, NUMBER)}),
+    "scalable_subscribe": (73, {**REQUEST, "topic": (2, BYTES), "subscription": (3, BYTES), "consumer_name": (4, BYTES),
+                                "consumer_id": (5, NUMBER), "type": (6, NUMBER)}),
+    "scalable_subscribe_response": (74, {**REQUEST, **FAILED}),
+    "watch_scalable": (76, {**REQUEST, "namespace": (2, BYTES)}),
+    "watch_scalable_update": (77, {**REQUEST, "error": (4, NUMBER), "message": (5, BYTES)}),
+    "watch_scalable_close": (78, {"watch_id": (1, NUMBER)}),
+    "scalable_unsubscribe": (82, {**REQUEST, "consumer_id": (2, NUMBER)}),
 }
 NAMES = {kind: name for name, (kind, _) in COMMANDS.items()}
 UNSOLICITED = (1 << 64) - 1

@@ -22,6 +22,7 @@ SCHEMA = {"name": "s", "data": '{"type":"record","name":"r","fields":[]}', "type
 NAMED = {
     "partitions": (lambda t: ("partitions", {"topic": t}), NO, OK, OK),
     "lookup": (lambda t: ("lookup", {"topic": t}), NO, OK, OK),
+    "scalable lookup": (lambda t: ("scalable_lookup", {"topic": t}), NO, OK, OK),
     "producer": (lambda t: ("producer", {"topic": t, "producer_id": 7}), NO, OK, NO),
     "producer with a subscription": (
         lambda t: ("producer", {"topic": t, "producer_id": 8, "initial_subscription": "s"}), NO, NO, NO),
@@ -44,6 +45,8 @@ UNBUILT = {
     "add_partition_to_txn": {"least": 1, "most": 1, "partitions": TOPIC},
     "add_subscription_to_txn": {"least": 1, "most": 1, "subscription": {"topic": TOPIC, "subscription": "s"}},
     "end_txn": {"least": 1, "most": 1, "action": 0},
+    "scalable_subscribe": {"topic": TOPIC, "subscription": "s", "consumer_name": "c", "consumer_id": 1, "type": 0},
+    "watch_scalable": {"namespace": "acme/orders"},
 }
 # Requests about handles of the connection, and the answer where it has none such.
 HANDLES = {
@@ -54,6 +57,7 @@ HANDLES = {
     "close_producer": ({"producer_id": 1}, OK),
     "close_consumer": ({"consumer_id": 1}, OK),
     "watch_topics_close": ({"watcher_id": 1}, OK),
+    "scalable_unsubscribe": ({"consumer_id": 1}, OK),
 }
 # Commands about handles that get no answer where the connection has none such.
 SILENT = {
@@ -61,6 +65,8 @@ SILENT = {
     "ack": {"consumer_id": 1, "type": 1, "message_id": {"ledger": 0, "entry": 0}},
     "redeliver": {"consumer_id": 1},
     "negative_ack": {"consumer_id": 1, "failed": {"ledger": 0, "entry": 0}},
+    "scalable_close": {"session_id": 1},
+    "watch_scalable_close": {"watch_id": 1},
 }
 # The arms of the broker's one `match` over commands, and the rows above (or the scenario) that cover each.
 COVERED = {
@@ -73,6 +79,9 @@ COVERED = {
     "ConsumerStats": "consumer_stats", "CloseProducer": "close_producer", "CloseConsumer": "close_consumer",
     "Flow": "flow", "Ack": "ack", "RedeliverUnacknowledgedMessages": "redeliver",
     "NegativeAck": "negative_ack",
+    "ScalableTopicLookup": "scalable lookup", "ScalableTopicClose": "scalable_close",
+    "ScalableTopicSubscribe": "scalable_subscribe", "ScalableTopicUnsubscribe": "scalable_unsubscribe",
+    "WatchScalableTopics": "watch_scalable", "WatchScalableTopicsClose": "watch_scalable_close",
 }
 
 
