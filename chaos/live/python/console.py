@@ -237,14 +237,20 @@ def check_admin_of_a_tenant(page, world):
     press(page, "Log out admin")
     token = world.keys.token("acme-admin")
     answers = []
-    page.on("response", lambda response: answers.append((response.status, response.url)))
+
+    def record(response):
+        # Requests that the page made without a token, to find out that it needs one, may still be under way.
+        if token in response.request.headers.get("authorization", ""):
+            answers.append((response.status, response.url))
+
+    page.on("response", record)
     log_in(page, token)
     expect(page.get_by_label("Views").get_by_role("link")).to_have_text(["Overview", "Topics", "Regions", "Tenants"])
     for view, text in (("overview", "spread"), ("topics", "placed"), ("regions", "acme/shared"), ("tenants", "acme")):
         go(page, view)
         expect(page.locator("tbody").filter(has_text=text)).to_have_count(1)
         assert "globex" not in page.content(), view
-    assert not [answer for answer in answers if answer[0] in (401, 403)], answers
+    assert answers and not [answer for answer in answers if answer[0] in (401, 403)], answers
     go(page, "topic", name="globex/events/clicks")
     expect(page.get_by_role("alert")).to_contain_text("role 'acme-admin' may not")
 
