@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_action_has_one_word_for_text_and_json() {
+    fn every_action_has_the_same_name_in_text_and_json() {
         for action in Action::ALL {
             assert_eq!(Action::parse(action.as_str()), Ok(action));
             assert_eq!(serde_json::to_string(&action).unwrap(), format!("\"{action}\""));

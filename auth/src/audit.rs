@@ -127,7 +127,7 @@ struct Line<'a> {
 
 impl AuditEvent {
     /// Credentials were refused, by the rule that `why` names.
-    pub fn login(peer: &str, caller: AuditCaller, why: &str) -> Self {
+    pub fn login_failed(peer: &str, caller: AuditCaller, reason: &str) -> Self {
         Self {
             kind: AuditKind::Login,
             result: AuditResult::Refused,
@@ -137,12 +137,18 @@ impl AuditEvent {
             object: String::new(),
             request: String::new(),
             code: "AuthenticationError".to_owned(),
-            reason: why.to_owned(),
+            reason: reason.to_owned(),
         }
     }
 
     /// A right was missing; `code` is what the asker was answered.
-    pub fn right(peer: &str, caller: AuditCaller, (operation, object): (String, &str), code: &str, why: &str) -> Self {
+    pub fn denied(
+        peer: &str,
+        caller: AuditCaller,
+        (operation, object): (String, &str),
+        code: &str,
+        reason: &str,
+    ) -> Self {
         Self {
             kind: AuditKind::Right,
             result: AuditResult::Refused,
@@ -152,18 +158,18 @@ impl AuditEvent {
             object: object.to_owned(),
             request: String::new(),
             code: code.to_owned(),
-            reason: why.to_owned(),
+            reason: reason.to_owned(),
         }
     }
 
     /// The event as one line of JSON with its end (A1). `repeated`: so many like it are told by this line alone.
     pub fn line(&self, time: &str, repeated: Option<u64>) -> String {
-        let event = &self.cut();
+        let event = &self.truncated();
         let json = serde_json::to_string(&Line { time, event, repeated }).unwrap_or_default();
         let mut line = String::with_capacity(json.len() + 1);
         for c in json.chars() {
             // Outside of texts JSON is plain ASCII, so whatever is escaped here stands in a text.
-            if is_hazardous(c) {
+            if needs_escape(c) {
                 // Writing to a String cannot fail; every hazard is below U+10000.
                 let _ = write!(line, "\\u{:04x}", u32::from(c));
             } else {
@@ -175,31 +181,31 @@ impl AuditEvent {
     }
 
     /// The same with every text cut (A2).
-    fn cut(&self) -> Self {
-        let cut = |text: &str| text.chars().take(TEXT_CHARS_MAX).collect::<String>();
-        let cut_own = |text: &Option<String>| text.as_deref().map(cut);
+    fn truncated(&self) -> Self {
+        let truncate = |text: &str| text.chars().take(TEXT_CHARS_MAX).collect::<String>();
+        let truncate_opt = |text: &Option<String>| text.as_deref().map(truncate);
         let caller = AuditCaller {
-            role: cut_own(&self.caller.role),
-            claimed: cut_own(&self.caller.claimed),
+            role: truncate_opt(&self.caller.role),
+            claimed: truncate_opt(&self.caller.claimed),
             method: self.caller.method,
-            original: cut_own(&self.caller.original),
+            original: truncate_opt(&self.caller.original),
         };
         Self {
             kind: self.kind,
             result: self.result,
             caller,
-            peer: cut(&self.peer),
-            operation: cut(&self.operation),
-            object: cut(&self.object),
-            request: cut(&self.request),
-            code: cut(&self.code),
-            reason: cut(&self.reason),
+            peer: truncate(&self.peer),
+            operation: truncate(&self.operation),
+            object: truncate(&self.object),
+            request: truncate(&self.request),
+            code: truncate(&self.code),
+            reason: truncate(&self.reason),
         }
     }
 }
 
 /// Whether a character does something to a viewer beside being shown (A1). C0 controls are escaped by JSON itself.
-fn is_hazardous(c: char) -> bool {
+fn needs_escape(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{061c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}')
 }

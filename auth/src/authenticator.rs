@@ -13,13 +13,13 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 /// The role of everybody while authentication is off.
-const NOBODY: &str = "anonymous";
+const ANONYMOUS_ROLE: &str = "anonymous";
 
 /// Whether verified client certificates are a way to log in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TlsLogin {
-    Offered,
-    NotOffered,
+pub enum TlsAuth {
+    Enabled,
+    Disabled,
 }
 
 /// The offered ways to log in.
@@ -29,7 +29,7 @@ pub struct Providers {
     /// Also tokens, but of issuers that publish their keys.
     pub open_id: Option<OpenIdVerifier>,
     pub basic: Option<BasicUsers>,
-    pub tls: TlsLogin,
+    pub tls: TlsAuth,
     /// The role of those who use none of the offered ways.
     pub anonymous_role: Option<String>,
 }
@@ -70,14 +70,14 @@ impl Authenticator {
         peer: &str,
         wall_ms: u64,
     ) -> Result<Principal, AuthError> {
-        let Self::On(providers) = self else { return Ok(Principal::new(NOBODY, AuthMethod::Anonymous)) };
+        let Self::On(providers) = self else { return Ok(Principal::new(ANONYMOUS_ROLE, AuthMethod::Anonymous)) };
         match (method, &providers.basic, providers.tls) {
-            ("token", _, _) if providers.takes_tokens() => {
+            ("token", _, _) if providers.accepts_tokens() => {
                 let not_text = AuthError::TokenMalformed { rule: "it is not text" };
                 providers.verify_token(std::str::from_utf8(data).map_err(|_| not_text)?, wall_ms)
             }
             ("basic", Some(users), _) => users.verify(data, peer, wall_ms),
-            ("tls", _, TlsLogin::Offered) => match tls_cn.filter(|name| crate::jwt::check_role(name).is_ok()) {
+            ("tls", _, TlsAuth::Enabled) => match tls_cn.filter(|name| crate::jwt::check_role(name).is_ok()) {
                 Some(name) => Ok(Principal::new(name, AuthMethod::Tls)),
                 None => Err(AuthError::NoCertificate),
             },
@@ -116,11 +116,11 @@ impl Authenticator {
 
 impl Providers {
     /// Whether anybody can log in at all.
-    pub fn offers_any(&self) -> bool {
-        self.takes_tokens() || self.basic.is_some() || self.tls == TlsLogin::Offered || self.anonymous_role.is_some()
+    pub fn has_any_method(&self) -> bool {
+        self.accepts_tokens() || self.basic.is_some() || self.tls == TlsAuth::Enabled || self.anonymous_role.is_some()
     }
 
-    fn takes_tokens(&self) -> bool {
+    fn accepts_tokens(&self) -> bool {
         self.token.is_some() || self.open_id.is_some()
     }
 
@@ -133,7 +133,7 @@ impl Providers {
             (by_keys, Some(issuers)) => match (issuers.verify(token, wall_ms), by_keys) {
                 // A token of nobody's is one for the configured keys: what they say helps more.
                 (Err(AuthError::IssuerRefused { .. }), Some(refused)) => refused,
-                (judged, _) => judged,
+                (result, _) => result,
             },
         }
     }
@@ -144,14 +144,14 @@ impl Providers {
             (None, "" | "none") => Err(AuthError::NoCredentials),
             (None, _) => {
                 let method: String = method.chars().filter(|c| !c.is_control()).take(32).collect();
-                Err(AuthError::UnknownMethod { method, offered: self.offered() })
+                Err(AuthError::UnknownMethod { method, offered: self.enabled_methods() })
             }
         }
     }
 
-    fn offered(&self) -> String {
-        let tls = (self.tls == TlsLogin::Offered).then_some("tls");
-        let offered = [self.takes_tokens().then_some("token"), self.basic.as_ref().map(|_| "basic"), tls];
+    fn enabled_methods(&self) -> String {
+        let tls = (self.tls == TlsAuth::Enabled).then_some("tls");
+        let offered = [self.accepts_tokens().then_some("token"), self.basic.as_ref().map(|_| "basic"), tls];
         let names: Vec<&str> = offered.into_iter().flatten().collect();
         if names.is_empty() { "(none is configured)".to_owned() } else { names.join(", ") }
     }

@@ -16,9 +16,9 @@
 //! **Not here**  Reading the file; classic DES hashes, plain SHA-1 and plain text, which are refused by name.
 
 use crate::crypt::{MD5_ROUNDS, md5_crypt, sha256_crypt, sha512_crypt};
+use crate::hash_budget::HashBudget;
 use crate::jwt::check_role;
-use crate::passwords::{PasswordDigest, RightPasswords};
-use crate::work::WorkBudget;
+use crate::password_cache::{PasswordCache, PasswordDigest};
 use crate::{AuthError, AuthMethod, ConfigError, Principal};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -52,8 +52,8 @@ struct PasswordHash {
 #[derive(Clone, Default)]
 pub struct BasicUsers {
     users: BTreeMap<String, PasswordHash>,
-    right: RefCell<RightPasswords>,
-    work: RefCell<WorkBudget>,
+    cache: RefCell<PasswordCache>,
+    work: RefCell<HashBudget>,
 }
 
 impl std::fmt::Debug for BasicUsers {
@@ -87,14 +87,14 @@ impl BasicUsers {
     /// Checks `user:password`, which came from `peer` (`ip:port`).
     ///
     /// # Errors
-    /// [`AuthError::BasicMalformed`], [`AuthError::PasswordsBusy`], or [`AuthError::WrongPassword`], the latter two also for
+    /// [`AuthError::BasicMalformed`], [`AuthError::PasswordThrottled`], or [`AuthError::WrongPassword`], the latter two also for
     /// unknown users (B1).
     pub fn verify(&self, data: &[u8], peer: &str, wall_ms: u64) -> Result<Principal, AuthError> {
-        self.judge(data, peer, wall_ms, PasswordHash::matches)
+        self.verify_with(data, peer, wall_ms, PasswordHash::matches)
     }
 
     /// The same, where `matches` does the slow work.
-    fn judge(
+    fn verify_with(
         &self,
         data: &[u8],
         peer: &str,
@@ -110,13 +110,13 @@ impl BasicUsers {
         // B1: for an unknown user somebody's hash is worked through all the same.
         let Some(line) = known.or_else(|| self.users.values().next()) else { return Err(AuthError::WrongPassword) };
         let digest = PasswordDigest::new(&line.salt, &line.hash, password.as_bytes());
-        if !self.right.borrow().contains(user, &digest) {
+        if !self.cache.borrow().contains(user, &digest) {
             self.work.borrow_mut().take(peer, line.rounds(password), wall_ms)?; // B3
-            let is_right = matches(line, password.as_bytes());
-            if known.is_none() || !is_right {
+            let is_correct = matches(line, password.as_bytes());
+            if known.is_none() || !is_correct {
                 return Err(AuthError::WrongPassword);
             }
-            self.right.borrow_mut().insert(user, digest);
+            self.cache.borrow_mut().insert(user, digest);
         }
         Ok(Principal::new(user, AuthMethod::Basic))
     }
@@ -221,14 +221,14 @@ mod tests {
     /// Logs in, and counts the rounds that were worked through for it.
     fn log_in(users: &BasicUsers, data: &str, wall_ms: u64, rounds: &mut u64) -> Result<Principal, AuthError> {
         let (_, password) = data.split_once(':').unwrap();
-        users.judge(data.as_bytes(), PEER, wall_ms, |line, given| {
+        users.verify_with(data.as_bytes(), PEER, wall_ms, |line, given| {
             *rounds += line.rounds(password);
             line.matches(given)
         })
     }
 
     #[test]
-    fn a_password_that_was_right_costs_no_rounds_again_and_a_wrong_one_always_does() {
+    fn a_cached_password_costs_no_rounds_and_a_wrong_one_always_does() {
         let users = two_users(VECTORS[4].1);
         let mut rounds = 0;
         for _ in 0..1000 {
@@ -243,17 +243,22 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_wrong_passwords_is_bounded_looks_alike_for_all_names_and_spares_the_known() {
+    fn a_password_flood_is_throttled_alike_for_all_users_and_spares_cached_ones() {
         let users = two_users(VECTORS[4].1);
         let mut rounds = 0;
         log_in(&users, "alice:a", NOW_MS, &mut rounds).unwrap();
         // A thousand attempts in a tenth of a second; their work is left out.
-        let flood = (0..1000).map(|n| users.judge(b"bob:wrong", PEER, NOW_MS + n / 10, |_, _| false).unwrap_err());
+        let flood =
+            (0..1000).map(|n| users.verify_with(b"bob:wrong", PEER, NOW_MS + n / 10, |_, _| false).unwrap_err());
         let (checked, others): (Vec<_>, Vec<_>) = flood.partition(|error| *error == AuthError::WrongPassword);
-        assert!(others.iter().all(|error| *error == AuthError::PasswordsBusy));
+        assert!(others.iter().all(|error| *error == AuthError::PasswordThrottled));
         assert!((5..20).contains(&checked.len()), "{}", checked.len());
         for data in ["bob:wrong", "bob:a", "carol:a", "alice:b"] {
-            assert_eq!(log_in(&users, data, NOW_MS + 100, &mut rounds), Err(AuthError::PasswordsBusy), "B1: {data}");
+            assert_eq!(
+                log_in(&users, data, NOW_MS + 100, &mut rounds),
+                Err(AuthError::PasswordThrottled),
+                "B1: {data}"
+            );
         }
         assert_eq!(rounds, 5000, "who is not heard costs nothing");
         assert!(log_in(&users, "alice:a", NOW_MS + 100, &mut rounds).is_ok());
@@ -261,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_password_is_not_accepted_from_memory() {
+    fn a_changed_password_is_not_accepted_from_the_cache() {
         let before = two_users(VECTORS[4].1);
         assert!(before.verify(b"bob:a", PEER, NOW_MS).is_ok());
         let after = two_users(VECTORS[5].1);

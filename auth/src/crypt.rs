@@ -20,8 +20,8 @@ fn push_base64(out: &mut String, mut value: u32, count: usize) {
 }
 
 /// Appends bytes of `hash` at the given places, three to four characters, the first place highest.
-fn push_triples(out: &mut String, hash: &[u8], places: &[[usize; 3]]) {
-    for [high, middle, low] in places {
+fn push_triples(out: &mut String, hash: &[u8], indices: &[[usize; 3]]) {
+    for [high, middle, low] in indices {
         let value = u32::from(hash[*high]) << 16 | u32::from(hash[*middle]) << 8 | u32::from(hash[*low]);
         push_base64(out, value, 4);
     }
@@ -93,7 +93,7 @@ fn sha_rounds<D: Digest>(password: &[u8], salt: &[u8], rounds: u32) -> Vec<u8> {
 
 /// The hash part of SHA-256-crypt; the salt has at most 16 bytes.
 pub(crate) fn sha256_crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
-    const PLACES: [[usize; 3]; 10] = [
+    const INDICES: [[usize; 3]; 10] = [
         [0, 10, 20],
         [21, 1, 11],
         [12, 22, 2],
@@ -107,7 +107,7 @@ pub(crate) fn sha256_crypt(password: &[u8], salt: &[u8], rounds: u32) -> String 
     ];
     let hash = sha_rounds::<Sha256>(password, salt, rounds);
     let mut out = String::with_capacity(43);
-    push_triples(&mut out, &hash, &PLACES);
+    push_triples(&mut out, &hash, &INDICES);
     push_base64(&mut out, u32::from(hash[31]) << 8 | u32::from(hash[30]), 3);
     out
 }

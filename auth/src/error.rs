@@ -45,7 +45,7 @@ pub enum AuthError {
     IssuerRefused { allowed: String },
     /// No refusal yet: fetch the issuer's keys, give them to `Authenticator::set_keys`, and ask again.
     #[error("the keys of the issuer {issuer} are being fetched: try again in a moment")]
-    KeysWanted { issuer: String },
+    KeysNeeded { issuer: String },
     #[error("the token's key is not among those that its issuer {issuer} publishes: ask for a new token")]
     UnknownKey { issuer: String },
     #[error("the keys of the issuer {issuer} cannot be fetched: try again later, the server's log says why")]
@@ -57,7 +57,7 @@ pub enum AuthError {
         "too many passwords are being tried: the server spends at most a tenth of its time on checking them; try again in a \
          second, or log in with a token, which has no such limit"
     )]
-    PasswordsBusy,
+    PasswordThrottled,
     #[error("the user and password are malformed: send user:password")]
     BasicMalformed,
     #[error("the connection carries no client certificate with a common name: connect over TLS with one")]
@@ -70,8 +70,8 @@ impl AuthError {
     /// Wrong credentials stay wrong; keys of issuers may come, and so does time to check a password.
     pub fn class(&self) -> ErrorClass {
         match self {
-            Self::KeysWanted { .. } | Self::NoIssuerKeys { .. } => ErrorClass::Retry { after: ISSUER_RETRY },
-            Self::PasswordsBusy => ErrorClass::Retry { after: PASSWORD_RETRY },
+            Self::KeysNeeded { .. } | Self::NoIssuerKeys { .. } => ErrorClass::Retry { after: ISSUER_RETRY },
+            Self::PasswordThrottled => ErrorClass::Retry { after: PASSWORD_RETRY },
             _ => ErrorClass::Reject,
         }
     }
@@ -116,7 +116,7 @@ pub enum ConfigError {
     #[error("the key is neither data:;base64,… nor file://… nor a path: {rule}")]
     BadKeySource { rule: &'static str },
     #[error("tokenAudienceClaim and tokenAudience belong together: give both or neither")]
-    HalfAudience,
+    IncompleteAudience,
     #[error("the subject or another role of the token is invalid ({rule}): name a role")]
     BadSubject { rule: &'static str },
     #[error("line {line} of the password file: {rule}")]

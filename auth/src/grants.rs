@@ -44,22 +44,22 @@ fn null_is_empty<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(from:
     Ok(Option::deserialize(from)?.unwrap_or_default())
 }
 
-fn holds(roles: &RoleActions, role: &str, action: Action) -> bool {
+fn has_action(roles: &RoleActions, role: &str, action: Action) -> bool {
     roles.get(role).is_some_and(|actions| actions.contains(&action))
 }
 
 impl Grants {
     /// Whether the whole namespace is open to `role` for `action`.
     pub fn allows_namespace(&self, role: &str, action: Action) -> bool {
-        holds(&self.namespace, role, action)
+        has_action(&self.namespace, role, action)
     }
 
     /// Whether `role` may do `action` on `topic`, by a grant on the namespace, on the topic, or on its partitioned topic.
     pub fn allows_topic(&self, role: &str, action: Action, topic: &TopicName) -> bool {
         self.allows_namespace(role, action)
-            || self.topics.get(topic).is_some_and(|roles| holds(roles, role, action))
+            || self.topics.get(topic).is_some_and(|roles| has_action(roles, role, action))
             || (topic.partition().is_some()
-                && self.topics.get(&topic.partitioned()).is_some_and(|roles| holds(roles, role, action)))
+                && self.topics.get(&topic.partitioned()).is_some_and(|roles| has_action(roles, role, action)))
     }
 
     /// What the list of `subscription` says about `role` (I2). Open is no grant: consume must be granted as well.
@@ -83,13 +83,13 @@ impl Grants {
     /// Replaces what `role` may do on `topic`; no actions removes the role.
     pub fn grant_topic(&mut self, topic: &TopicName, role: &str, actions: BTreeSet<Action>) {
         set_actions(self.topics.entry(topic.clone()).or_default(), role, actions);
-        self.forget_empty_topic(topic);
+        self.remove_topic_if_empty(topic);
     }
 
     /// Removes `role` from the grants of `topic` itself; answers whether it had any there.
     pub fn revoke_topic(&mut self, topic: &TopicName, role: &str) -> bool {
         let had = self.topics.get_mut(topic).is_some_and(|roles| roles.remove(role).is_some());
-        self.forget_empty_topic(topic);
+        self.remove_topic_if_empty(topic);
         had
     }
 
@@ -133,7 +133,7 @@ impl Grants {
         &self.subscriptions
     }
 
-    fn forget_empty_topic(&mut self, topic: &TopicName) {
+    fn remove_topic_if_empty(&mut self, topic: &TopicName) {
         if self.topics.get(topic).is_some_and(BTreeMap::is_empty) {
             self.topics.remove(topic);
         }

@@ -72,15 +72,15 @@ pub(crate) fn is_https(url: &str) -> bool {
 pub fn keys_url(issuer: &str, document: &[u8]) -> Result<String, IssuerError> {
     let discovery: Discovery = serde_json::from_slice(document).map_err(|_| IssuerError::BadDiscovery)?;
     if issuer_name(&discovery.issuer) != issuer_name(issuer) {
-        return Err(IssuerError::OtherIssuer { found: shown(&discovery.issuer) });
+        return Err(IssuerError::OtherIssuer { found: sanitize(&discovery.issuer) });
     }
     if is_https(issuer) && !is_https(&discovery.jwks_uri) {
-        return Err(IssuerError::InsecureKeys { url: shown(&discovery.jwks_uri) }); // J2
+        return Err(IssuerError::InsecureKeys { url: sanitize(&discovery.jwks_uri) }); // J2
     }
     Ok(discovery.jwks_uri)
 }
 
-fn shown(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(200).collect()
 }
 
@@ -104,11 +104,11 @@ struct IssuerKey {
 }
 
 /// What a search for a token's key found.
-pub(crate) enum Found<'a> {
+pub(crate) enum KeyLookup<'a> {
     Key(&'a DecodingKey),
     /// The key is there, but made for other algorithms.
     OtherAlgorithm(String),
-    Nothing,
+    NotFound,
 }
 
 #[derive(Deserialize)]
@@ -153,18 +153,18 @@ impl IssuerKeys {
     }
 
     /// The key that a token names. A token that names none finds the issuer's only key for its algorithm.
-    pub(crate) fn find(&self, key_id: Option<&str>, algorithm: Algorithm) -> Found<'_> {
+    pub(crate) fn find(&self, key_id: Option<&str>, algorithm: Algorithm) -> KeyLookup<'_> {
         let named: Vec<&IssuerKey> =
             self.keys.iter().filter(|key| key_id.is_none() || key.id.as_deref() == key_id).collect();
         let mut fitting = named.iter().filter(|key| key.algorithms.contains(&algorithm)); // I1
         match (fitting.next(), fitting.next()) {
-            (Some(key), None) => Found::Key(&key.key),
-            (Some(key), Some(_)) if key_id.is_some() => Found::Key(&key.key),
+            (Some(key), None) => KeyLookup::Key(&key.key),
+            (Some(key), Some(_)) if key_id.is_some() => KeyLookup::Key(&key.key),
             (None, _) if key_id.is_some() && !named.is_empty() => {
                 let names = named.iter().flat_map(|key| &key.algorithms).map(|algorithm| format!("{algorithm:?}"));
-                Found::OtherAlgorithm(names.collect::<Vec<_>>().join(" or "))
+                KeyLookup::OtherAlgorithm(names.collect::<Vec<_>>().join(" or "))
             }
-            _ => Found::Nothing,
+            _ => KeyLookup::NotFound,
         }
     }
 }
@@ -190,7 +190,7 @@ impl Jwk {
         let bytes = |member: &Option<String>| base64(member.as_deref()?);
         match (self.kty.as_str(), self.crv.as_deref()) {
             ("RSA", _) => {
-                let (n, e) = (without_zeros(bytes(&self.n)?), without_zeros(bytes(&self.e)?));
+                let (n, e) = (strip_leading_zeros(bytes(&self.n)?), strip_leading_zeros(bytes(&self.e)?));
                 let fits = RSA_MODULUS_BYTES.contains(&n.len()) && (1..=RSA_EXPONENT_BYTES_MAX).contains(&e.len());
                 fits.then(|| (DecodingKey::from_rsa_raw_components(&n, &e), Algorithm::RSA))
             }
@@ -208,7 +208,7 @@ impl Jwk {
 
 const PSS: &[Algorithm] = &[Algorithm::PS256, Algorithm::PS384, Algorithm::PS512];
 
-fn without_zeros(number: Vec<u8>) -> Vec<u8> {
+fn strip_leading_zeros(number: Vec<u8>) -> Vec<u8> {
     number.into_iter().skip_while(|byte| *byte == 0).collect()
 }
 

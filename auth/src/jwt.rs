@@ -7,7 +7,7 @@
 //! **Not here**  Which key is asked; which claims are demanded.
 
 use crate::algorithm::Algorithm;
-use crate::text::bare_token;
+use crate::text::trim_token;
 use crate::{AuthError, AuthMethod, Principal, ROLES_MAX};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -49,7 +49,7 @@ fn malformed(rule: &'static str) -> AuthError {
 impl<'a> SignedToken<'a> {
     /// Takes a token apart, as it was sent or saved.
     pub(crate) fn parse(text: &'a str) -> Result<Self, AuthError> {
-        let token = bare_token(text);
+        let token = trim_token(text);
         if token.len() > TOKEN_BYTES_MAX {
             return Err(AuthError::TokenTooLarge { bytes: token.len(), limit: TOKEN_BYTES_MAX });
         }
@@ -67,7 +67,7 @@ impl<'a> SignedToken<'a> {
     }
 
     /// The refusal of the token's algorithm. Only the name of a known algorithm is repeated, never free text.
-    pub(crate) fn refuse_algorithm(&self, accepted: String) -> AuthError {
+    pub(crate) fn algorithm_error(&self, accepted: String) -> AuthError {
         let algorithm = self.algorithm.map_or_else(|| "(none or unknown)".to_owned(), |known| format!("{known:?}"));
         AuthError::AlgorithmRefused { algorithm, accepted }
     }
@@ -91,7 +91,7 @@ impl<'a> SignedToken<'a> {
 /// # Errors
 /// [`AuthError::TokenMalformed`].
 pub fn token_parts(text: &str) -> Result<(String, String), AuthError> {
-    let mut parts = bare_token(text).split('.').map(|part| URL_SAFE_NO_PAD.decode(part).ok());
+    let mut parts = trim_token(text).split('.').map(|part| URL_SAFE_NO_PAD.decode(part).ok());
     let (Some(Some(header)), Some(Some(claims))) = (parts.next(), parts.next()) else {
         return Err(malformed("its header and claims are not base64url with a dot between them"));
     };
@@ -118,12 +118,12 @@ impl Claims {
         if let Some(at_ms) = expires_at_ms.filter(|at_ms| *at_ms <= wall_ms) {
             return Err(AuthError::TokenExpired { at_ms, now_ms: wall_ms });
         }
-        self.check_begun("nbf", skew_s, wall_ms)?;
+        self.check_not_before("nbf", skew_s, wall_ms)?;
         Ok(expires_at_ms)
     }
 
     /// Checks that the time in `claim`, if it is there, has come.
-    pub(crate) fn check_begun(&self, claim: &'static str, skew_s: u64, wall_ms: u64) -> Result<(), AuthError> {
+    pub(crate) fn check_not_before(&self, claim: &'static str, skew_s: u64, wall_ms: u64) -> Result<(), AuthError> {
         let latest = wall_ms.saturating_add(skew_s.saturating_mul(1000));
         match self.time_ms(claim)? {
             Some(from_ms) if from_ms > latest => Err(AuthError::TokenNotYetValid { from_ms, now_ms: wall_ms }),
@@ -132,12 +132,12 @@ impl Claims {
     }
 
     /// Whether `claim`, a text or a list of texts, names one of the audiences.
-    pub(crate) fn names(&self, claim: &str, is_own: impl Fn(&str) -> bool) -> bool {
-        self.texts(claim).any(is_own)
+    pub(crate) fn has_audience(&self, claim: &str, is_accepted: impl Fn(&str) -> bool) -> bool {
+        self.strings(claim).any(is_accepted)
     }
 
     /// The strings of a claim that is a string or a list.
-    fn texts(&self, claim: &str) -> impl Iterator<Item = &str> {
+    fn strings(&self, claim: &str) -> impl Iterator<Item = &str> {
         let values = match self.0.get(claim) {
             Some(Value::Array(many)) => many.as_slice(),
             one => one.map(std::slice::from_ref).unwrap_or_default(),
@@ -147,7 +147,7 @@ impl Claims {
 
     /// The valid role names in `claim`, without `primary`.
     fn other_roles(&self, claim: &str, primary: &str) -> BTreeSet<String> {
-        let roles = self.texts(claim).filter(|role| *role != primary && check_role(role).is_ok());
+        let roles = self.strings(claim).filter(|role| *role != primary && check_role(role).is_ok());
         roles.take(ROLES_MAX).map(str::to_owned).collect()
     }
 

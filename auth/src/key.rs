@@ -14,8 +14,8 @@
 
 use crate::ConfigError;
 use crate::algorithm::Algorithm;
-use crate::armour::{Half, as_pem, contains, is_pem, is_public_der, rsa_modulus_bytes};
-use crate::text::{bare, base64_key, read_value};
+use crate::pem::{KeyKind, as_pem, contains, is_pem, is_public_der, rsa_modulus_bytes};
+use crate::text::{base64_key, read_value, trim_value};
 use jsonwebtoken::{DecodingKey, EncodingKey};
 use std::fmt;
 
@@ -63,7 +63,7 @@ impl PublicAlg {
     /// # Errors
     /// [`ConfigError::UnknownAlgorithm`].
     pub fn parse(text: &str) -> Result<Self, ConfigError> {
-        let name = bare(text);
+        let name = trim_value(text);
         let named = Self::ALL.into_iter().find(|alg| format!("{:?}", alg.algorithm()).eq_ignore_ascii_case(name));
         named.ok_or_else(|| ConfigError::UnknownAlgorithm(name.chars().take(32).collect()))
     }
@@ -123,7 +123,7 @@ impl TokenKey {
         match self {
             Self::Hmac(content) => {
                 let hashes = [(32, Algorithm::HS256), (48, Algorithm::HS384), (64, Algorithm::HS512)];
-                let opened = secret_readings(content)?.into_iter().map(|secret| {
+                let opened = secret_candidates(content)?.into_iter().map(|secret| {
                     let fits = hashes.into_iter().filter(|(bytes, _)| secret.len() >= *bytes).map(|(_, alg)| alg);
                     (fits.collect(), DecodingKey::from_secret(&secret))
                 });
@@ -162,12 +162,12 @@ impl SigningKey {
     pub(crate) fn open(&self) -> Result<(Algorithm, EncodingKey), ConfigError> {
         match self {
             Self::Hmac(content) => {
-                let readings = secret_readings(content)?;
-                let secret = readings.first().ok_or(ConfigError::NoKey)?;
+                let candidates = secret_candidates(content)?;
+                let secret = candidates.first().ok_or(ConfigError::NoKey)?;
                 Ok((Algorithm::HS256, EncodingKey::from_secret(secret)))
             }
             Self::Private { alg, pem_or_der } => {
-                let pem = as_pem(pem_or_der, Half::Private);
+                let pem = as_pem(pem_or_der, KeyKind::Private);
                 let opened = match alg.family() {
                     Family::Rsa => EncodingKey::from_rsa_pem(&pem),
                     Family::Ec => EncodingKey::from_ec_pem(&pem),
@@ -181,28 +181,28 @@ impl SigningKey {
 }
 
 /// What a secret may mean, the likeliest first: the key that a text stands for, the text, and the bytes as they are (K1).
-fn secret_readings(content: &[u8]) -> Result<Vec<Vec<u8>>, ConfigError> {
-    let mut readings = Vec::new();
+fn secret_candidates(content: &[u8]) -> Result<Vec<Vec<u8>>, ConfigError> {
+    let mut candidates = Vec::new();
     if let Some(text) = read_value(content) {
-        readings.extend(base64_key(&text));
-        readings.push(text.into_bytes());
+        candidates.extend(base64_key(&text));
+        candidates.push(text.into_bytes());
     }
-    readings.push(content.to_vec());
-    readings.dedup();
+    candidates.push(content.to_vec());
+    candidates.dedup();
     // A public key in this place: everybody who has it could then sign.
-    if readings.iter().any(|secret| is_pem(secret) || is_public_der(secret)) {
+    if candidates.iter().any(|secret| is_pem(secret) || is_public_der(secret)) {
         return Err(ConfigError::SecretIsKey);
     }
-    readings.retain(|secret| secret.len() >= SECRET_BYTES_MIN); // I2
-    if readings.is_empty() {
+    candidates.retain(|secret| secret.len() >= SECRET_BYTES_MIN); // I2
+    if candidates.is_empty() {
         return Err(ConfigError::SecretTooShort { bytes: content.len(), least: SECRET_BYTES_MIN });
     }
-    Ok(readings)
+    Ok(candidates)
 }
 
 fn open_public(alg: PublicAlg, pem_or_der: &[u8]) -> Result<DecodingKey, ConfigError> {
     let bad = |rule| ConfigError::BadKey { rule };
-    let pem = as_pem(pem_or_der, Half::Public);
+    let pem = as_pem(pem_or_der, KeyKind::Public);
     if !contains(&pem, b"PUBLIC KEY") {
         return Err(bad("it is a PEM document, but no public key"));
     }

@@ -5,16 +5,16 @@
 //! **Invariants**
 //! - O1  only issuers of the configuration are believed, and each only by its own keys.
 //! - O2  an answer of the issuer, good or bad, is not asked for again within `miss_refresh_s`, whatever tokens come.
-//! - O3  an issuer that does not answer keeps the keys that it had, until `keys_good_s` after they came.
+//! - O3  an issuer that does not answer keeps the keys that it had, until `keys_ttl_s` after they came.
 //! - O4  `iss`, `aud`, `exp`, `iat` and `sub` are demanded, as the standard does.
 //!
-//! **Not here**  Fetching keys: [`AuthError::KeysWanted`] asks for it, [`OpenIdVerifier::set_keys`] takes what came. `jku`,
+//! **Not here**  Fetching keys: [`AuthError::KeysNeeded`] asks for it, [`OpenIdVerifier::set_keys`] takes what came. `jku`,
 //! `x5u` and `jwk` of a token's header are not read.
 //!
 //! **Tests**  `tests/openid.rs`: a negative token for each rule.
 
 use crate::algorithm::Algorithm;
-use crate::jwks::{Found, IssuerError, IssuerKeys, is_https, issuer_name};
+use crate::jwks::{IssuerError, IssuerKeys, KeyLookup, is_https, issuer_name};
 use crate::jwt::{Claims, SignedToken};
 use crate::{AuthError, ConfigError, Principal};
 use jsonwebtoken::DecodingKey;
@@ -45,7 +45,7 @@ pub struct OpenIdConfig {
     pub leeway_s: u64,
     pub require_https: bool,
     /// How long keys are good after they came, in seconds.
-    pub keys_good_s: u64,
+    pub keys_ttl_s: u64,
     /// How long an issuer is left alone after it answered, in seconds, although a token names an unknown key.
     pub miss_refresh_s: u64,
 }
@@ -60,7 +60,7 @@ impl OpenIdConfig {
             roles_claim: None,
             leeway_s: 0,
             require_https: true,
-            keys_good_s: 24 * 3600,
+            keys_ttl_s: 24 * 3600,
             miss_refresh_s: 5 * 60,
         }
     }
@@ -92,9 +92,9 @@ struct Issuer {
     url: String,
     keys: IssuerKeys,
     /// Unix milliseconds until which `keys` are good.
-    good_until_ms: u64,
+    valid_until_ms: u64,
     /// When it last answered or failed to, Unix milliseconds.
-    heard_ms: Option<u64>,
+    fetched_ms: Option<u64>,
 }
 
 /// Verifies tokens of the configured issuers.
@@ -118,17 +118,17 @@ impl OpenIdVerifier {
     /// Takes what came of asking an issuer at `wall_ms` (Unix milliseconds). An issuer that is not configured is ignored.
     pub fn set_keys(&mut self, issuer: &str, fetched: FetchedKeys, wall_ms: u64) {
         let Some(own) = self.issuers.get_mut(issuer_name(issuer)) else { return };
-        own.heard_ms = Some(wall_ms); // O2
+        own.fetched_ms = Some(wall_ms); // O2
         if let Ok(keys) = fetched {
             own.keys = keys;
-            own.good_until_ms = wall_ms.saturating_add(self.config.keys_good_s.saturating_mul(1000)); // O3
+            own.valid_until_ms = wall_ms.saturating_add(self.config.keys_ttl_s.saturating_mul(1000)); // O3
         }
     }
 
     /// Verifies one token at `wall_ms` (Unix milliseconds).
     ///
     /// # Errors
-    /// [`AuthError::KeysWanted`] when the issuer must be asked first; else the first broken rule, never the token.
+    /// [`AuthError::KeysNeeded`] when the issuer must be asked first; else the first broken rule, never the token.
     pub fn verify(&self, token: &str, wall_ms: u64) -> Result<Principal, AuthError> {
         let token = SignedToken::parse(token)?;
         let claims = token.claims()?;
@@ -138,7 +138,7 @@ impl OpenIdVerifier {
         if !token.is_signed_by(key, algorithm)? {
             return Err(AuthError::BadSignature);
         }
-        self.judge(&claims, wall_ms)
+        self.check_claims(&claims, wall_ms)
     }
 
     fn allowed(&self) -> String {
@@ -153,36 +153,36 @@ impl OpenIdVerifier {
         wall_ms: u64,
     ) -> Result<(&'a DecodingKey, Algorithm), AuthError> {
         let algorithm = token.algorithm.filter(|algorithm| !Algorithm::HMAC.contains(algorithm));
-        let algorithm = algorithm.ok_or_else(|| token.refuse_algorithm(ACCEPTED.to_owned()))?;
-        let has_keys = issuer.good_until_ms > wall_ms;
-        let found = if has_keys { issuer.keys.find(token.key_id.as_deref(), algorithm) } else { Found::Nothing };
+        let algorithm = algorithm.ok_or_else(|| token.algorithm_error(ACCEPTED.to_owned()))?;
+        let has_keys = issuer.valid_until_ms > wall_ms;
+        let found = if has_keys { issuer.keys.find(token.key_id.as_deref(), algorithm) } else { KeyLookup::NotFound };
         let name = || issuer.url.clone();
         match found {
-            Found::Key(key) => Ok((key, algorithm)),
-            Found::OtherAlgorithm(accepted) => Err(token.refuse_algorithm(accepted)),
-            Found::Nothing if self.may_ask(issuer, wall_ms) => Err(AuthError::KeysWanted { issuer: name() }),
-            Found::Nothing if has_keys => Err(AuthError::UnknownKey { issuer: name() }),
-            Found::Nothing => Err(AuthError::NoIssuerKeys { issuer: name() }),
+            KeyLookup::Key(key) => Ok((key, algorithm)),
+            KeyLookup::OtherAlgorithm(accepted) => Err(token.algorithm_error(accepted)),
+            KeyLookup::NotFound if self.may_fetch(issuer, wall_ms) => Err(AuthError::KeysNeeded { issuer: name() }),
+            KeyLookup::NotFound if has_keys => Err(AuthError::UnknownKey { issuer: name() }),
+            KeyLookup::NotFound => Err(AuthError::NoIssuerKeys { issuer: name() }),
         }
     }
 
     /// O2. A clock that was set back does not silence an issuer.
-    fn may_ask(&self, issuer: &Issuer, wall_ms: u64) -> bool {
-        let since_ms = issuer.heard_ms.and_then(|heard_ms| wall_ms.checked_sub(heard_ms));
+    fn may_fetch(&self, issuer: &Issuer, wall_ms: u64) -> bool {
+        let since_ms = issuer.fetched_ms.and_then(|fetched_ms| wall_ms.checked_sub(fetched_ms));
         let pause_ms = self.config.miss_refresh_s.max(MISS_REFRESH_S_MIN).saturating_mul(1000);
         since_ms.is_none_or(|since_ms| since_ms >= pause_ms)
     }
 
     /// What a token says, once its signature is known to be good (O4).
-    fn judge(&self, claims: &Claims, wall_ms: u64) -> Result<Principal, AuthError> {
+    fn check_claims(&self, claims: &Claims, wall_ms: u64) -> Result<Principal, AuthError> {
         for claim in ["exp", "iat", "sub"] {
             if !claims.has(claim) {
                 return Err(AuthError::ClaimMissing { claim });
             }
         }
         let expires_at_ms = claims.check_times(self.config.leeway_s, wall_ms)?;
-        claims.check_begun("iat", self.config.leeway_s, wall_ms)?;
-        if !claims.names("aud", |named| self.config.audiences.contains(named)) {
+        claims.check_not_before("iat", self.config.leeway_s, wall_ms)?;
+        if !claims.has_audience("aud", |named| self.config.audiences.contains(named)) {
             let audience = self.config.audiences.iter().map(String::as_str).collect::<Vec<_>>().join("' or '");
             return Err(AuthError::WrongAudience { claim: "aud".to_owned(), audience });
         }

@@ -19,7 +19,7 @@ pub enum RefreshSupport {
 
 /// What a check of the session found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SessionVerdict {
+pub enum SessionCheck {
     StillValid,
     /// Ask the client for new credentials.
     SendChallenge,
@@ -51,14 +51,14 @@ impl AuthSession {
 
     /// The regular check, every `authenticationRefreshCheckSeconds` and at the moment of expiry. A challenge that this
     /// answers must be sent.
-    pub fn check(&mut self, wall_ms: u64) -> SessionVerdict {
+    pub fn check(&mut self, wall_ms: u64) -> SessionCheck {
         let expired = self.principal.expires_at_ms.is_some_and(|at_ms| at_ms <= wall_ms);
         match (expired, self.refresh, self.is_challenged) {
-            (false, _, false) => SessionVerdict::StillValid,
-            (_, _, true) | (true, RefreshSupport::Unsupported, _) => SessionVerdict::Disconnect, // S1
+            (false, _, false) => SessionCheck::StillValid,
+            (_, _, true) | (true, RefreshSupport::Unsupported, _) => SessionCheck::Disconnect, // S1
             (true, RefreshSupport::Supported, false) => {
                 self.is_challenged = true;
-                SessionVerdict::SendChallenge
+                SessionCheck::SendChallenge
             }
         }
     }
@@ -67,11 +67,11 @@ impl AuthSession {
     ///
     /// # Errors
     /// [`AuthError::RoleChanged`] when it is another role (I2): close the connection.
-    pub fn refresh(&mut self, proven: Principal) -> Result<(), AuthError> {
-        if proven.role != self.principal.role || proven.method != self.principal.method {
+    pub fn refresh(&mut self, principal: Principal) -> Result<(), AuthError> {
+        if principal.role != self.principal.role || principal.method != self.principal.method {
             return Err(AuthError::RoleChanged);
         }
-        self.principal = proven;
+        self.principal = principal;
         self.is_challenged = false;
         Ok(())
     }
@@ -89,29 +89,29 @@ mod tests {
     #[test]
     fn a_session_without_expiry_stays_valid() {
         let mut session = AuthSession::new(principal("a", None), RefreshSupport::Unsupported);
-        assert_eq!(session.check(u64::MAX), SessionVerdict::StillValid);
+        assert_eq!(session.check(u64::MAX), SessionCheck::StillValid);
     }
 
     #[test]
     fn an_expired_session_is_challenged_once_and_then_closed() {
         let mut session = AuthSession::new(principal("a", Some(1000)), RefreshSupport::Supported);
-        assert_eq!(session.check(999), SessionVerdict::StillValid);
-        assert_eq!(session.check(1000), SessionVerdict::SendChallenge);
-        assert_eq!(session.check(1060), SessionVerdict::Disconnect);
+        assert_eq!(session.check(999), SessionCheck::StillValid);
+        assert_eq!(session.check(1000), SessionCheck::SendChallenge);
+        assert_eq!(session.check(1060), SessionCheck::Disconnect);
     }
 
     #[test]
     fn a_client_that_cannot_refresh_is_closed_at_expiry() {
         let mut session = AuthSession::new(principal("a", Some(1000)), RefreshSupport::Unsupported);
-        assert_eq!(session.check(1000), SessionVerdict::Disconnect);
+        assert_eq!(session.check(1000), SessionCheck::Disconnect);
     }
 
     #[test]
     fn a_refresh_with_the_same_role_prolongs_the_session() {
         let mut session = AuthSession::new(principal("a", Some(1000)), RefreshSupport::Supported);
-        assert_eq!(session.check(1000), SessionVerdict::SendChallenge);
+        assert_eq!(session.check(1000), SessionCheck::SendChallenge);
         assert_eq!(session.refresh(principal("a", Some(5000))), Ok(()));
-        assert_eq!(session.check(1060), SessionVerdict::StillValid);
+        assert_eq!(session.check(1060), SessionCheck::StillValid);
         assert_eq!(session.expires_at_ms(), Some(5000));
     }
 

@@ -8,7 +8,7 @@
 //!
 //! **Not here**  Reading files.
 
-use crate::text::{bare, base64, base64_key, looks_random};
+use crate::text::{base64, base64_key, looks_random, trim_value};
 use crate::{ConfigError, SECRET_BYTES_MIN};
 use ::base64::Engine;
 use ::base64::engine::general_purpose::STANDARD;
@@ -29,7 +29,7 @@ pub enum KeySource {
 impl fmt::Debug for KeySource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::File(path) => write!(f, "File({})", Self::shown(path)),
+            Self::File(path) => write!(f, "File({})", Self::display_path(path)),
             Self::Inline(_) => f.write_str("Inline([redacted])"),
             Self::FileOrInline { .. } => f.write_str("FileOrInline([redacted])"),
         }
@@ -44,7 +44,7 @@ impl KeySource {
     /// [`ConfigError::BadKeySource`] for an empty text, an unreadable base64 or another kind of URL.
     pub fn parse(text: &str) -> Result<Self, ConfigError> {
         let bad = |rule| Err(ConfigError::BadKeySource { rule });
-        let text = bare(text);
+        let text = trim_value(text);
         if let Some(data) = after_scheme(text, "data:") {
             return Self::data(data);
         }
@@ -75,7 +75,7 @@ impl KeySource {
     }
 
     /// A path for an error text; what may be a key or a password that was meant to be one is not repeated (S1).
-    pub fn shown(path: &str) -> String {
+    pub fn display_path(path: &str) -> String {
         let is_named = path.trim_end_matches('.').contains('.') || (path.contains('/') && !looks_random(path));
         if is_named || path.len() < SECRET_BYTES_MIN {
             return path.to_owned();

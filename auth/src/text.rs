@@ -23,7 +23,7 @@ const KEY_CHARS_MIN: usize = 43;
 const CAPITALS_SHARE: usize = 8;
 
 /// The text of a file in UTF-8, or in UTF-16 with a byte-order mark, which is taken off.
-fn plain_text(content: &[u8]) -> Option<String> {
+fn decode_text(content: &[u8]) -> Option<String> {
     match content {
         [0xef, 0xbb, 0xbf, rest @ ..] => std::str::from_utf8(rest).ok().map(str::to_owned),
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
@@ -34,8 +34,8 @@ fn plain_text(content: &[u8]) -> Option<String> {
 
 /// The one value that a file holds, without what surrounds it. `None` when the bytes are no printable text (T1).
 pub fn read_value(content: &[u8]) -> Option<String> {
-    let text = plain_text(content)?;
-    let value = bare(&text);
+    let text = decode_text(content)?;
+    let value = trim_value(&text);
     let printable = value.chars().all(|c| !c.is_control() || matches!(c, '\n' | '\r' | '\t'));
     printable.then(|| value.to_owned())
 }
@@ -47,7 +47,7 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
 }
 
 /// A value without a byte-order mark, blank space and one pair of quotes around it.
-pub fn bare(text: &str) -> &str {
+pub fn trim_value(text: &str) -> &str {
     let outside = |c: char| c.is_whitespace() || c == '\u{feff}';
     let text = text.trim_matches(outside);
     let unquoted = ['"', '\''].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote));
@@ -55,10 +55,10 @@ pub fn bare(text: &str) -> &str {
 }
 
 /// A token without what was saved or pasted with it, `token:` as in the parameters of Pulsar's clients included.
-pub fn bare_token(text: &str) -> &str {
-    let text = bare(text);
+pub fn trim_token(text: &str) -> &str {
+    let text = trim_value(text);
     match text.split_at_checked("token:".len()) {
-        Some((word, token)) if word.eq_ignore_ascii_case("token:") => bare(token),
+        Some((word, token)) if word.eq_ignore_ascii_case("token:") => trim_value(token),
         Some(_) | None => text,
     }
 }
@@ -96,22 +96,22 @@ mod tests {
     const KEY: &str = "+/sdhjEfYV6Q0cKw3mPzJtXo8LrN5vBgUeHiA7T2ky4=";
 
     #[test]
-    fn what_surrounds_a_value_is_taken_off() {
+    fn values_are_trimmed() {
         for saved in ["abc", "\u{feff}abc\r\n", "\"abc\"\n", " 'abc' ", "\u{feff}\" abc\"\r\n\r\n"] {
-            assert_eq!(bare(saved), "abc", "{saved:?}");
+            assert_eq!(trim_value(saved), "abc", "{saved:?}");
             assert_eq!(read_value(saved.as_bytes()).as_deref(), Some("abc"), "{saved:?}");
         }
-        assert_eq!((bare("\""), bare("'a\""), bare("")), ("\"", "'a\"", ""));
+        assert_eq!((trim_value("\""), trim_value("'a\""), trim_value("")), ("\"", "'a\"", ""));
         let wide: Vec<u8> = "\u{feff}abc\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
         assert_eq!(read_value(&wide).as_deref(), Some("abc"), "as Windows PowerShell redirects output");
     }
 
     #[test]
-    fn the_word_token_before_a_token_is_taken_off() {
+    fn the_token_prefix_is_stripped() {
         for saved in ["a.b.c", "token:a.b.c\n", "Token: a.b.c", "\"token:a.b.c\"", "token:'a.b.c'"] {
-            assert_eq!(bare_token(saved), "a.b.c", "{saved:?}");
+            assert_eq!(trim_token(saved), "a.b.c", "{saved:?}");
         }
-        assert_eq!((bare_token("token"), bare_token("tökenn:a")), ("token", "tökenn:a"));
+        assert_eq!((trim_token("token"), trim_token("tökenn:a")), ("token", "tökenn:a"));
     }
 
     #[test]
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_stay_alone() {
+    fn binary_data_is_not_read_as_text() {
         assert_eq!(read_value(&[7, 200, 13, 10]), None);
         assert_eq!(read_value(b"a\0b"), None);
     }

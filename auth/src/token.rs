@@ -78,7 +78,7 @@ impl TokenVerifier {
         let audience = match (config.audience_claim, config.audience) {
             (Some(claim), Some(audience)) => Some((claim, audience)),
             (None, None) => None,
-            (Some(_), None) | (None, Some(_)) => return Err(ConfigError::HalfAudience),
+            (Some(_), None) | (None, Some(_)) => return Err(ConfigError::IncompleteAudience),
         };
         let mut keys = Vec::with_capacity(count);
         for key in &config.keys {
@@ -101,7 +101,7 @@ impl TokenVerifier {
         let claims = self.verified_claims(&SignedToken::parse(token)?)?;
         let expires_at_ms = claims.check_times(self.clock_skew_s, wall_ms)?;
         if let Some((claim, audience)) = &self.audience
-            && !claims.names(claim, |named| named == audience)
+            && !claims.has_audience(claim, |named| named == audience)
         {
             return Err(AuthError::WrongAudience { claim: claim.clone(), audience: audience.clone() });
         }
@@ -111,7 +111,7 @@ impl TokenVerifier {
     /// The claims, once a key made for the token's algorithm has verified the signature.
     fn verified_claims(&self, token: &SignedToken<'_>) -> Result<Claims, AuthError> {
         let usable = token.algorithm.filter(|algorithm| self.keys.iter().any(|(own, _)| own.contains(algorithm)));
-        let algorithm = usable.ok_or_else(|| token.refuse_algorithm(self.accepted()))?;
+        let algorithm = usable.ok_or_else(|| token.algorithm_error(self.accepted()))?;
         let mut verified = false;
         for (_, key) in self.keys.iter().filter(|(own, _)| own.contains(&algorithm)) {
             verified |= token.is_signed_by(key, algorithm)?; // I1

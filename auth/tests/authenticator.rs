@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
 use auth::{
-    AuthError, AuthMethod, Authenticator, BasicUsers, Providers, SigningKey, TlsLogin, TokenClaims, TokenKey,
+    AuthError, AuthMethod, Authenticator, BasicUsers, Providers, SigningKey, TlsAuth, TokenClaims, TokenKey,
     TokenVerifier, TokenVerifierConfig, create_token,
 };
 
@@ -26,18 +26,18 @@ fn authenticator(anonymous_role: Option<&str>) -> Authenticator {
         token: Some(TokenVerifier::new(TokenVerifierConfig::new(keys)).unwrap()),
         open_id: None,
         basic: Some(BasicUsers::parse(ALICE).unwrap()),
-        tls: TlsLogin::Offered,
+        tls: TlsAuth::Enabled,
         anonymous_role: anonymous_role.map(str::to_owned),
     })
 }
 
 fn tokens_only(anonymous_role: Option<&str>) -> Authenticator {
     let Authenticator::On(providers) = authenticator(anonymous_role) else { unreachable!() };
-    Authenticator::On(Providers { basic: None, tls: TlsLogin::NotOffered, ..providers })
+    Authenticator::On(Providers { basic: None, tls: TlsAuth::Disabled, ..providers })
 }
 
 #[test]
-fn everybody_is_let_in_while_authentication_is_off() {
+fn all_clients_are_accepted_while_authentication_is_off() {
     for (method, data) in [("", &b""[..]), ("token", b"garbage"), ("odd", b"x")] {
         let principal = Authenticator::Off.authenticate(method, data, None, PEER, NOW_MS).unwrap();
         assert_eq!(principal.method, AuthMethod::Anonymous);
@@ -46,7 +46,7 @@ fn everybody_is_let_in_while_authentication_is_off() {
 }
 
 #[test]
-fn each_method_proves_its_role() {
+fn each_method_authenticates_its_role() {
     let on = authenticator(None);
     let role =
         |method, data: &[u8], cn| on.authenticate(method, data, cn, PEER, NOW_MS).map(|own| (own.role, own.method));

@@ -152,7 +152,7 @@ fn name() -> impl Strategy<Value = TopicName> {
 
 proptest! {
     #[test]
-    fn every_spelling_of_a_name_gets_the_same_answer(granted in name(), asked in name(), role in "[ab]") {
+    fn every_spelling_of_a_name_gets_the_same_decision(granted in name(), asked in name(), role in "[ab]") {
         let mut grants = Grants::default();
         grants.grant_topic(&granted, "a", produce());
         let direct = grants.allows_topic(&role, Action::Produce, &asked);

@@ -81,11 +81,11 @@ fn a_bare_base64_text_is_a_key_unless_there_is_a_file_of_that_name() {
 fn what_may_be_a_key_is_not_shown_when_there_is_no_such_file() {
     let key = STANDARD.encode(secret());
     for text in [format!("{key}*"), format!("{key}."), "correct horse battery staple and more".to_owned()] {
-        assert!(!KeySource::shown(&text).contains(&text[..8]), "{text}");
+        assert!(!KeySource::display_path(&text).contains(&text[..8]), "{text}");
         assert!(!format!("{:?}", KeySource::parse(&text).unwrap()).contains(&text[..8]), "{text}");
     }
     for path in ["secret", "/etc/pulsar/secret.key", "/run/secrets/a-rather-long-name-for-a-secret-key"] {
-        assert_eq!(KeySource::shown(path), path);
+        assert_eq!(KeySource::display_path(path), path);
     }
 }
 
@@ -204,7 +204,7 @@ fn a_public_key_is_refused_as_a_secret_in_each_form() {
 
 proptest! {
     #[test]
-    fn no_bytes_panic_whoever_reads_them_as_a_key(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+    fn arbitrary_key_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         let text = String::from_utf8_lossy(&bytes).into_owned();
         drop(KeySource::parse(&text));
         drop(KeySource::parse(&format!("file:{text}")));

@@ -4,7 +4,7 @@
 
 use auth::{
     AuthError, AuthMethod, Authenticator, ConfigError, IssuerError, IssuerKeys, OpenIdConfig, OpenIdVerifier,
-    Principal, Providers, TlsLogin, TokenKey, TokenVerifier, TokenVerifierConfig, discovery_url, keys_url,
+    Principal, Providers, TlsAuth, TokenKey, TokenVerifier, TokenVerifierConfig, discovery_url, keys_url,
 };
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
@@ -55,11 +55,11 @@ fn config() -> OpenIdConfig {
 }
 
 /// A verifier that has heard the issuer's keys, each named after its algorithm.
-fn heard() -> OpenIdVerifier {
-    heard_by(config())
+fn loaded() -> OpenIdVerifier {
+    loaded_with(config())
 }
 
-fn heard_by(config: OpenIdConfig) -> OpenIdVerifier {
+fn loaded_with(config: OpenIdConfig) -> OpenIdVerifier {
     let algorithms = [Algorithm::RS256, Algorithm::ES256, Algorithm::ES384, Algorithm::EdDSA];
     let keys = algorithms.map(|algorithm| published(&format!("{algorithm:?}"), algorithm));
     let mut verifier = OpenIdVerifier::new(config).unwrap();
@@ -93,11 +93,11 @@ fn signed(claims: &Value) -> String {
 }
 
 fn refused(claims: &Value) -> AuthError {
-    heard().verify(&signed(claims), NOW_MS).unwrap_err()
+    loaded().verify(&signed(claims), NOW_MS).unwrap_err()
 }
 
 #[test]
-fn a_token_of_each_key_type_proves_its_role() {
+fn a_token_of_each_key_type_authenticates() {
     for algorithm in [Algorithm::RS256, Algorithm::ES256, Algorithm::ES384, Algorithm::EdDSA] {
         let token = signed_by(Some(&format!("{algorithm:?}")), algorithm, &with("jti", json!("t-1")));
         let expected = Principal {
@@ -106,33 +106,33 @@ fn a_token_of_each_key_type_proves_its_role() {
             issued_at_ms: Some(NOW_MS),
             ..Principal::new("app", AuthMethod::Token)
         };
-        assert_eq!(heard().verify(&token, NOW_MS), Ok(expected), "{algorithm:?}");
+        assert_eq!(loaded().verify(&token, NOW_MS), Ok(expected), "{algorithm:?}");
     }
 }
 
 #[test]
 fn the_role_is_taken_from_the_configured_claim() {
-    let own = heard_by(OpenIdConfig { role_claim: "roles".to_owned(), ..config() });
+    let own = loaded_with(OpenIdConfig { role_claim: "roles".to_owned(), ..config() });
     assert_eq!(own.verify(&signed(&with("roles", json!(["ops", "dev"]))), NOW_MS).unwrap().role, "ops");
     assert!(matches!(own.verify(&signed(&claims()), NOW_MS), Err(AuthError::NoRole { .. })));
 }
 
 #[test]
-fn only_configured_issuers_are_believed_each_by_its_own_keys() {
+fn only_configured_issuers_are_trusted_each_with_its_own_keys() {
     for issuer in [json!("https://evil.example"), json!("https://login.example.evil.example"), json!(5), json!(null)] {
         assert!(matches!(refused(&with("iss", issuer)), AuthError::IssuerRefused { .. }));
     }
     assert!(matches!(refused(&without("iss")), AuthError::IssuerRefused { .. }));
     let other = refused(&with("iss", json!("https://other.example/")));
-    assert_eq!(other, AuthError::KeysWanted { issuer: "https://other.example/".to_owned() });
-    let slash = heard().verify(&signed(&with("iss", json!("https://login.example/"))), NOW_MS);
+    assert_eq!(other, AuthError::KeysNeeded { issuer: "https://other.example/".to_owned() });
+    let slash = loaded().verify(&signed(&with("iss", json!("https://login.example/"))), NOW_MS);
     assert!(slash.is_ok(), "a slash at the end makes no other issuer");
 }
 
 #[test]
 fn a_token_must_be_made_for_one_of_the_audiences() {
     for audience in [json!("pulsar"), json!(["x", "meridian"])] {
-        assert!(heard().verify(&signed(&with("aud", audience)), NOW_MS).is_ok());
+        assert!(loaded().verify(&signed(&with("aud", audience)), NOW_MS).is_ok());
     }
     for audience in [json!("other"), json!([]), json!(["x"]), json!(null), json!({"meridian": 1})] {
         assert!(matches!(refused(&with("aud", audience)), AuthError::WrongAudience { .. }));
@@ -141,7 +141,7 @@ fn a_token_must_be_made_for_one_of_the_audiences() {
 }
 
 #[test]
-fn demanded_claims_that_are_missing_are_named() {
+fn missing_required_claims_are_named() {
     for claim in ["exp", "iat", "sub"] {
         assert_eq!(refused(&without(claim)), AuthError::ClaimMissing { claim });
         assert_eq!(refused(&with(claim, json!(null))), AuthError::ClaimMissing { claim });
@@ -149,12 +149,12 @@ fn demanded_claims_that_are_missing_are_named() {
 }
 
 #[test]
-fn times_are_judged_with_the_leeway() {
+fn times_are_checked_with_the_leeway() {
     assert!(matches!(refused(&with("exp", json!(NOW_S))), AuthError::TokenExpired { .. }));
     assert!(matches!(refused(&with("nbf", json!(NOW_S + 1))), AuthError::TokenNotYetValid { .. }));
     assert!(matches!(refused(&with("iat", json!(NOW_S + 1))), AuthError::TokenNotYetValid { .. }));
     assert!(matches!(refused(&with("exp", json!("soon"))), AuthError::BadTime { claim: "exp" }));
-    let patient = heard_by(OpenIdConfig { leeway_s: 2, ..config() });
+    let patient = loaded_with(OpenIdConfig { leeway_s: 2, ..config() });
     for (claim, at_s) in [("exp", NOW_S - 1), ("nbf", NOW_S + 1), ("iat", NOW_S + 1)] {
         assert!(patient.verify(&signed(&with(claim, json!(at_s))), NOW_MS).is_ok(), "{claim}");
     }
@@ -163,25 +163,25 @@ fn times_are_judged_with_the_leeway() {
 #[test]
 fn a_key_verifies_its_own_algorithm_only() {
     let other_hash = signed_by(Some("RS256"), Algorithm::RS512, &claims());
-    assert!(matches!(heard().verify(&other_hash, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
+    assert!(matches!(loaded().verify(&other_hash, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
     let other_type = signed_by(Some("RS256"), Algorithm::ES256, &claims());
-    assert!(matches!(heard().verify(&other_type, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
+    assert!(matches!(loaded().verify(&other_type, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
     let other_key = signed_by(Some("ES256"), Algorithm::ES256, &claims());
     let (message, _) = other_key.rsplit_once('.').unwrap();
     let (_, signature) = signed(&claims()).rsplit_once('.').map(|(a, b)| (a.to_owned(), b.to_owned())).unwrap();
-    assert_eq!(heard().verify(&format!("{message}.{signature}"), NOW_MS), Err(AuthError::BadSignature));
+    assert_eq!(loaded().verify(&format!("{message}.{signature}"), NOW_MS), Err(AuthError::BadSignature));
 }
 
 #[test]
-fn neither_none_nor_a_shared_secret_ever_asks_an_issuer() {
-    let unheard = OpenIdVerifier::new(config()).unwrap();
+fn neither_none_nor_hmac_triggers_a_key_fetch() {
+    let unloaded = OpenIdVerifier::new(config()).unwrap();
     let modulus = published("RS256", Algorithm::RS256)["n"].as_str().unwrap().to_owned();
     let header = Header { kid: Some("RS256".to_owned()), ..Header::new(Algorithm::HS256) };
     let forged = jsonwebtoken::encode(&header, &claims(), &EncodingKey::from_secret(modulus.as_bytes())).unwrap();
     let (_, behind) = forged.split_once('.').unwrap();
     let none = format!("eyJhbGciOiJub25lIn0.{behind}");
     for token in [&forged, &none] {
-        for own in [&unheard, &heard()] {
+        for own in [&unloaded, &loaded()] {
             assert!(matches!(own.verify(token, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
         }
     }
@@ -197,21 +197,21 @@ fn a_key_that_the_token_brings_along_is_ignored() {
         ..Header::new(Algorithm::ES256)
     };
     let forged = jsonwebtoken::encode(&header, &claims(), &signer(Algorithm::ES256)).unwrap();
-    assert!(matches!(heard().verify(&forged, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
+    assert!(matches!(loaded().verify(&forged, NOW_MS), Err(AuthError::AlgorithmRefused { .. })));
 }
 
 #[test]
 fn a_token_without_a_key_id_is_verified_when_only_one_key_fits() {
     let token = signed_by(None, Algorithm::RS256, &claims());
-    assert!(heard().verify(&token, NOW_MS).is_ok());
+    assert!(loaded().verify(&token, NOW_MS).is_ok());
     let mut two = OpenIdVerifier::new(config()).unwrap();
     two.set_keys(ISSUER, key_set(&["a", "b"].map(|id| published(id, Algorithm::RS256))), NOW_MS);
     assert!(matches!(two.verify(&token, NOW_MS), Err(AuthError::UnknownKey { .. })));
 }
 
 #[test]
-fn the_issuer_is_asked_at_first_and_again_for_a_rotated_key_but_not_for_each_token() {
-    let wanted = Err(AuthError::KeysWanted { issuer: ISSUER.to_owned() });
+fn keys_are_fetched_initially_and_on_rotation_but_not_per_token() {
+    let wanted = Err(AuthError::KeysNeeded { issuer: ISSUER.to_owned() });
     let mut own = OpenIdVerifier::new(config()).unwrap();
     let token = |id| signed_by(Some(id), Algorithm::RS256, &with("exp", json!(NOW_S + 1_000_000)));
     assert_eq!(own.verify(&token("old"), NOW_MS), wanted);
@@ -228,8 +228,8 @@ fn the_issuer_is_asked_at_first_and_again_for_a_rotated_key_but_not_for_each_tok
 }
 
 #[test]
-fn an_issuer_that_is_gone_keeps_its_keys_until_they_end() {
-    let mut own = heard();
+fn keys_of_an_unreachable_issuer_are_used_until_they_expire() {
+    let mut own = loaded();
     let gone = || Err(IssuerError::Unreachable("connection refused".to_owned()));
     let token = signed(&with("exp", json!(NOW_S + 1_000_000)));
     own.set_keys(ISSUER, gone(), NOW_MS + 18 * HOUR_MS);
@@ -237,22 +237,22 @@ fn an_issuer_that_is_gone_keeps_its_keys_until_they_end() {
     own.set_keys(ISSUER, gone(), NOW_MS + 24 * HOUR_MS - 1);
     let silent = Err(AuthError::NoIssuerKeys { issuer: ISSUER.to_owned() });
     assert_eq!(own.verify(&token, NOW_MS + 24 * HOUR_MS), silent);
-    assert!(matches!(own.verify(&token, NOW_MS + 25 * HOUR_MS), Err(AuthError::KeysWanted { .. })));
+    assert!(matches!(own.verify(&token, NOW_MS + 25 * HOUR_MS), Err(AuthError::KeysNeeded { .. })));
 }
 
 #[test]
-fn a_clock_that_was_set_back_does_not_silence_an_issuer() {
+fn a_clock_set_back_does_not_block_key_fetches() {
     let token = signed_by(Some("new"), Algorithm::RS256, &claims());
-    assert!(matches!(heard().verify(&token, NOW_MS), Err(AuthError::UnknownKey { .. })));
-    assert!(matches!(heard().verify(&token, NOW_MS - HOUR_MS), Err(AuthError::KeysWanted { .. })));
+    assert!(matches!(loaded().verify(&token, NOW_MS), Err(AuthError::UnknownKey { .. })));
+    assert!(matches!(loaded().verify(&token, NOW_MS - HOUR_MS), Err(AuthError::KeysNeeded { .. })));
 }
 
 #[test]
-fn even_without_a_pause_an_issuer_that_just_answered_is_not_asked_again() {
+fn fetches_have_a_minimum_interval() {
     let mut own = OpenIdVerifier::new(OpenIdConfig { miss_refresh_s: 0, ..config() }).unwrap();
     own.set_keys(ISSUER, key_set(&[published("old", Algorithm::RS256)]), NOW_MS);
     assert!(matches!(own.verify(&signed(&claims()), NOW_MS), Err(AuthError::UnknownKey { .. })));
-    assert!(matches!(own.verify(&signed(&claims()), NOW_MS + 1000), Err(AuthError::KeysWanted { .. })));
+    assert!(matches!(own.verify(&signed(&claims()), NOW_MS + 1000), Err(AuthError::KeysNeeded { .. })));
 }
 
 #[test]
@@ -261,18 +261,22 @@ fn configured_keys_and_issuers_are_offered_together() {
     let by_keys = TokenVerifier::new(TokenVerifierConfig::new(vec![TokenKey::Hmac(secret.clone())])).unwrap();
     let open_id = Some(OpenIdVerifier::new(config()).unwrap());
     let providers =
-        Providers { token: Some(by_keys), open_id, basic: None, tls: TlsLogin::NotOffered, anonymous_role: None };
+        Providers { token: Some(by_keys), open_id, basic: None, tls: TlsAuth::Disabled, anonymous_role: None };
     let mut on = Authenticator::On(providers);
     let key = EncodingKey::from_secret(&secret);
     let own = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &json!({"sub": "own"}), &key).unwrap();
-    let ask = |on: &Authenticator, token: &str| on.authenticate("token", token.as_bytes(), None, PEER, NOW_MS);
-    assert_eq!(ask(&on, &own).unwrap().role, "own");
-    assert!(matches!(ask(&on, &signed(&claims())), Err(AuthError::KeysWanted { .. })));
+    let authenticate = |on: &Authenticator, token: &str| on.authenticate("token", token.as_bytes(), None, PEER, NOW_MS);
+    assert_eq!(authenticate(&on, &own).unwrap().role, "own");
+    assert!(matches!(authenticate(&on, &signed(&claims())), Err(AuthError::KeysNeeded { .. })));
     on.set_keys(ISSUER, key_set(&[published("RS256", Algorithm::RS256)]), NOW_MS);
-    assert_eq!(ask(&on, &signed(&claims())).unwrap().role, "app");
+    assert_eq!(authenticate(&on, &signed(&claims())).unwrap().role, "app");
     let foreign =
         jsonwebtoken::encode(&Header::new(Algorithm::HS256), &json!({"sub": "x"}), &EncodingKey::from_secret(&[9; 32]));
-    assert_eq!(ask(&on, &foreign.unwrap()), Err(AuthError::BadSignature), "what the configured keys say helps more");
+    assert_eq!(
+        authenticate(&on, &foreign.unwrap()),
+        Err(AuthError::BadSignature),
+        "what the configured keys say helps more"
+    );
 }
 
 #[test]
@@ -345,9 +349,9 @@ fn a_key_without_an_algorithm_verifies_those_of_its_type() {
 #[test]
 fn no_error_and_no_debug_output_repeats_a_token_or_its_claims() {
     let token = signed(&with("iss", json!("https://canary.example")));
-    let mut texts = vec![format!("{0} {0:?}", heard().verify(&token, NOW_MS).unwrap_err())];
+    let mut texts = vec![format!("{0} {0:?}", loaded().verify(&token, NOW_MS).unwrap_err())];
     texts.push(format!("{0} {0:?}", refused(&with("aud", json!("canary")))));
-    texts.push(format!("{:?}", heard()));
+    texts.push(format!("{:?}", loaded()));
     assert!(texts.iter().all(|text| !text.contains("canary") && text.len() < 4000), "{texts:?}");
 }
 

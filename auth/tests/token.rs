@@ -204,7 +204,7 @@ fn tokens_from_the_future_are_refused() {
 }
 
 #[test]
-fn the_time_of_issue_is_told_and_not_judged_as_in_pulsar() {
+fn iat_is_reported_but_not_validated_as_in_pulsar() {
     let issued = |iat| hmac().verify(&signed(&json!({"sub": "a", "iat": iat, "jti": "t-1"})), NOW_MS).unwrap();
     let ahead = issued(json!(NOW_S + 3600));
     assert_eq!((ahead.issued_at_ms, ahead.token_id.as_deref()), (Some(NOW_MS + 3_600_000), Some("t-1")));
@@ -266,7 +266,7 @@ fn the_audience_is_checked_only_when_configured() {
     for half in
         [TokenVerifierConfig { audience_claim: None, ..config() }, TokenVerifierConfig { audience: None, ..config() }]
     {
-        assert_eq!(TokenVerifier::new(half).unwrap_err(), ConfigError::HalfAudience);
+        assert_eq!(TokenVerifier::new(half).unwrap_err(), ConfigError::IncompleteAudience);
     }
 }
 
@@ -373,12 +373,12 @@ fn subjects_that_no_server_would_accept_are_not_signed() {
 
 proptest! {
     #[test]
-    fn no_text_panics_the_verifier_and_none_is_believed(text in "[A-Za-z0-9_.-]{0,80}|.{0,40}") {
+    fn arbitrary_text_is_rejected_without_panic(text in "[A-Za-z0-9_.-]{0,80}|.{0,40}") {
         prop_assert!(hmac().verify(&text, NOW_MS).is_err());
     }
 
     #[test]
-    fn no_changed_byte_of_a_token_is_believed(at in any::<prop::sample::Index>(), byte in any::<u8>()) {
+    fn a_token_with_any_changed_byte_is_rejected(at in any::<prop::sample::Index>(), byte in any::<u8>()) {
         let token = signed(&json!({"sub": "a"})).into_bytes();
         let mut changed = token.clone();
         let at = at.index(token.len());

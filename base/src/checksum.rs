@@ -13,13 +13,13 @@ const FACTORS: [u32; usize::BITS as usize] = {
     let mut factors = [ONE >> 8; usize::BITS as usize];
     let mut k = 1;
     while k < factors.len() {
-        factors[k] = product(factors[k - 1], factors[k - 1]);
+        factors[k] = multiply(factors[k - 1], factors[k - 1]);
         k += 1;
     }
     factors
 };
 
-const fn product(left: u32, right: u32) -> u32 {
+const fn multiply(left: u32, right: u32) -> u32 {
     let (mut sum, mut bit) = (0, 0);
     while bit < u32::BITS {
         sum = (sum >> 1) ^ (OVERFLOW * (sum & 1)) ^ (right * ((left >> bit) & 1));
@@ -29,26 +29,26 @@ const fn product(left: u32, right: u32) -> u32 {
 }
 
 /// The checksum of a piece with the checksum `front`, followed by `back_bytes` bytes with the checksum `back`.
-pub(crate) fn joined(front: u32, back: u32, back_bytes: usize) -> u32 {
+pub(crate) fn combine(front: u32, back: u32, back_bytes: usize) -> u32 {
     let factors = FACTORS.iter().enumerate().filter(|(k, _)| (back_bytes >> k) & 1 == 1);
-    factors.fold(front, |moved, (_, factor)| product(moved, *factor)) ^ back
+    factors.fold(front, |moved, (_, factor)| multiply(moved, *factor)) ^ back
 }
 
 #[cfg(test)]
 mod tests {
-    use super::joined;
+    use super::combine;
     use crate::Rng;
     use crc32c::crc32c;
 
     #[test]
-    fn two_checksums_give_that_of_the_whole_wherever_it_was_cut() {
+    fn combine_matches_the_whole_checksum_at_any_split() {
         let mut rng = Rng::new(1);
         let whole: Vec<u8> = (0..40_000).flat_map(|_| rng.next_u64().to_le_bytes()).collect();
         for at in [0, 1, 7, 46, 4096, 57_857, 319_999, 320_000] {
             let (front, back) = whole.split_at(at);
-            assert_eq!(joined(crc32c(front), crc32c(back), back.len()), crc32c(&whole), "cut at {at}");
+            assert_eq!(combine(crc32c(front), crc32c(back), back.len()), crc32c(&whole), "cut at {at}");
         }
         let longest = u32::MAX as usize;
-        assert_eq!(joined(7, 9, longest), crc32c::crc32c_combine(7, 9, longest));
+        assert_eq!(combine(7, 9, longest), crc32c::crc32c_combine(7, 9, longest));
     }
 }

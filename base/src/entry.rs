@@ -1,10 +1,10 @@
 //! The two opaque parts of a stored entry, and the checksum that goes with them.
 
-use crate::checksum::joined;
+use crate::checksum::combine;
 use bytes::Bytes;
 
 /// Fewer bytes than these are read again sooner than two checksums are joined.
-const JOINED_BYTES_MIN: usize = 4096;
+const COMBINE_BYTES_MIN: usize = 4096;
 
 /// One entry as storage sees it: opaque bytes in two parts, so that a broker can put its own header (`head`) before a
 /// payload that stays a slice of the socket buffer (`body`) without copying it. Storage keeps the border between them.
@@ -28,13 +28,14 @@ impl EntryData {
     }
 
     /// The same, where the CRC32C of the last `end_bytes` bytes of the body is known to be `end`.
-    pub fn ending_in(head: Bytes, body: Bytes, end_bytes: usize, end: u32) -> Self {
-        let Some(front_bytes) = body.len().checked_sub(end_bytes).filter(|_| end_bytes >= JOINED_BYTES_MIN) else {
+    pub fn with_suffix_crc(head: Bytes, body: Bytes, suffix_bytes: usize, suffix_crc: u32) -> Self {
+        let Some(front_bytes) = body.len().checked_sub(suffix_bytes).filter(|_| suffix_bytes >= COMBINE_BYTES_MIN)
+        else {
             return Self::new(head, body);
         };
-        let checksum = joined(checksum(&head, &body[..front_bytes]), end, end_bytes);
+        let checksum = combine(checksum(&head, &body[..front_bytes]), suffix_crc, suffix_bytes);
         let entry = Self::with_checksum(head, body, checksum);
-        debug_assert!(entry.holds(), "EntryData: the checksum of the end was compared with its bytes");
+        debug_assert!(entry.is_intact(), "EntryData: the checksum of the end was compared with its bytes");
         entry
     }
 
@@ -51,7 +52,7 @@ impl EntryData {
     }
 
     /// Whether these are the bytes that the entry was made of.
-    pub fn holds(&self) -> bool {
+    pub fn is_intact(&self) -> bool {
         checksum(&self.head, &self.body) == self.checksum
     }
 
@@ -76,21 +77,24 @@ mod tests {
     use bytes::Bytes;
 
     #[test]
-    fn an_entry_is_the_same_whether_or_not_the_checksum_of_its_end_was_known() {
+    fn a_known_suffix_checksum_gives_the_same_entry() {
         for bytes in [6, 100, 5_000, 131_072] {
             let (head, body) = (Bytes::from_static(b"head"), Bytes::from(vec![7; bytes]));
-            let end = crc32c::crc32c(&body[6..]);
-            assert_eq!(EntryData::ending_in(head.clone(), body.clone(), bytes - 6, end), EntryData::new(head, body));
+            let suffix_crc = crc32c::crc32c(&body[6..]);
+            assert_eq!(
+                EntryData::with_suffix_crc(head.clone(), body.clone(), bytes - 6, suffix_crc),
+                EntryData::new(head, body)
+            );
         }
     }
 
     #[test]
-    fn an_entry_whose_bytes_changed_on_the_way_does_not_hold() {
+    fn a_corrupted_entry_fails_verification() {
         let made = EntryData::new(Bytes::from_static(b"head"), Bytes::from_static(b"body"));
-        assert!(made.holds() && EntryData::default().holds());
+        assert!(made.is_intact() && EntryData::default().is_intact());
         let moved = EntryData::new(Bytes::from_static(b"hea"), Bytes::from_static(b"dbody"));
         assert_eq!(moved.checksum(), made.checksum(), "it covers the bytes, not the border between the parts");
         let changed = EntryData::with_checksum(made.head.clone(), Bytes::from_static(b"bodY"), made.checksum());
-        assert!(!changed.holds());
+        assert!(!changed.is_intact());
     }
 }

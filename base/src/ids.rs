@@ -25,11 +25,11 @@ pub struct LedgerId(pub u64);
 
 impl LedgerId {
     /// What the keys of all ledgers begin with.
-    pub const KEYS: &str = "/ledgers/";
+    pub const KEY_PREFIX: &str = "/ledgers/";
 
     /// Where a region's metadata holds what is known of the ledger.
     pub fn key(self) -> String {
-        format!("{}{self}", Self::KEYS)
+        format!("{}{self}", Self::KEY_PREFIX)
     }
 
     /// Puts the region number above the counter.

@@ -23,23 +23,23 @@ pub struct NameError {
     pub rule: &'static str,
 }
 
-fn refuse(kind: &'static str, text: &str, rule: &'static str) -> NameError {
+fn invalid(kind: &'static str, text: &str, rule: &'static str) -> NameError {
     NameError { kind, text: text.chars().take(200).collect(), rule }
 }
 
 /// Tenants, clusters and namespaces: `[-=:.\w]+`.
 fn check_part(kind: &'static str, text: &str) -> Result<(), NameError> {
     if text.is_empty() {
-        return Err(refuse(kind, text, "it is empty"));
+        return Err(invalid(kind, text, "it is empty"));
     }
     if text.len() > PART_BYTES_MAX {
-        return Err(refuse(kind, text, "it is longer than 256 bytes"));
+        return Err(invalid(kind, text, "it is longer than 256 bytes"));
     }
     if !text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '=' | ':' | '.' | '_')) {
-        return Err(refuse(kind, text, "only letters, digits and - = : . _ are allowed"));
+        return Err(invalid(kind, text, "only letters, digits and - = : . _ are allowed"));
     }
     if text == "." || text == ".." {
-        return Err(refuse(kind, text, "'.' and '..' are reserved"));
+        return Err(invalid(kind, text, "'.' and '..' are reserved"));
     }
     Ok(())
 }
@@ -116,16 +116,16 @@ impl SubscriptionName {
     pub fn parse(text: &str) -> Result<Self, NameError> {
         const KIND: &str = "subscription name";
         if text.is_empty() {
-            return Err(refuse(KIND, text, "it is empty"));
+            return Err(invalid(KIND, text, "it is empty"));
         }
         if text.len() > PART_BYTES_MAX {
-            return Err(refuse(KIND, text, "it is longer than 256 bytes"));
+            return Err(invalid(KIND, text, "it is longer than 256 bytes"));
         }
         if text.chars().any(char::is_control) {
-            return Err(refuse(KIND, text, "control characters are not allowed"));
+            return Err(invalid(KIND, text, "control characters are not allowed"));
         }
         if text.starts_with("pulsar.repl") || text.starts_with("pulsar.dedup") {
-            return Err(refuse(KIND, text, "the prefixes pulsar.repl and pulsar.dedup are reserved"));
+            return Err(invalid(KIND, text, "the prefixes pulsar.repl and pulsar.dedup are reserved"));
         }
         Ok(Self(text.into()))
     }
@@ -145,7 +145,7 @@ impl NamespaceName {
     pub fn parse(text: &str) -> Result<Self, NameError> {
         match text.split_once('/') {
             Some((tenant, local)) => Self::new(tenant, local),
-            None => Err(refuse("namespace name", text, "it must be tenant/namespace")),
+            None => Err(invalid("namespace name", text, "it must be tenant/namespace")),
         }
     }
 
@@ -228,12 +228,12 @@ impl TopicName {
     pub fn parse(text: &str) -> Result<Self, NameError> {
         const KIND: &str = "topic name";
         if text.len() > TOPIC_BYTES_MAX {
-            return Err(refuse(KIND, text, "it is longer than 1024 bytes"));
+            return Err(invalid(KIND, text, "it is longer than 1024 bytes"));
         }
         let (domain, rest) = match text.split_once("://") {
             Some((domain, rest)) => {
                 let domain = Domain::parse(domain)
-                    .ok_or_else(|| refuse(KIND, text, "the domain must be persistent or non-persistent"))?;
+                    .ok_or_else(|| invalid(KIND, text, "the domain must be persistent or non-persistent"))?;
                 (domain, rest)
             }
             None => (Domain::Persistent, text),
@@ -242,7 +242,9 @@ impl TopicName {
         match (parts.as_slice(), text.contains("://")) {
             ([tenant, namespace, local], _) => Self::new(domain, NamespaceName::new(tenant, namespace)?, local),
             ([local], false) => Self::new(domain, NamespaceName::new("public", "default")?, local),
-            _ => Err(refuse(KIND, text, "it must be domain://tenant/namespace/topic, tenant/namespace/topic or topic")),
+            _ => {
+                Err(invalid(KIND, text, "it must be domain://tenant/namespace/topic, tenant/namespace/topic or topic"))
+            }
         }
     }
 
@@ -253,19 +255,19 @@ impl TopicName {
     pub fn new(domain: Domain, namespace: NamespaceName, local: &str) -> Result<Self, NameError> {
         const KIND: &str = "topic name";
         if local.is_empty() {
-            return Err(refuse(KIND, local, "the part after the namespace is empty"));
+            return Err(invalid(KIND, local, "the part after the namespace is empty"));
         }
         if local.len() > TOPIC_BYTES_MAX {
-            return Err(refuse(KIND, local, "it is longer than 1024 bytes"));
+            return Err(invalid(KIND, local, "it is longer than 1024 bytes"));
         }
         if local.chars().any(|c| c == '/' || c.is_control()) {
-            return Err(refuse(KIND, local, "slashes and control characters are not allowed"));
+            return Err(invalid(KIND, local, "slashes and control characters are not allowed"));
         }
         Ok(Self { domain, namespace, local: local.into() })
     }
 
     /// The name that no other of this domain and namespace comes before.
-    pub fn least(domain: Domain, namespace: NamespaceName) -> Self {
+    pub fn min_in(domain: Domain, namespace: NamespaceName) -> Self {
         Self { domain, namespace, local: " ".into() }
     }
 
@@ -358,9 +360,9 @@ mod tests {
     }
 
     #[test]
-    fn no_name_comes_before_the_least() {
+    fn no_name_sorts_before_the_minimum() {
         let namespace = NamespaceName::parse("a/b").unwrap();
-        let least = TopicName::least(Domain::Persistent, namespace.clone());
+        let least = TopicName::min_in(Domain::Persistent, namespace.clone());
         let names =
             ('\0'..='!').filter_map(|c| TopicName::new(Domain::Persistent, namespace.clone(), &c.to_string()).ok());
         assert_eq!(names.min(), Some(least));

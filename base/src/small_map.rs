@@ -101,7 +101,7 @@ mod tests {
     use crate::Rng;
 
     #[test]
-    fn it_holds_what_a_tree_holds_in_the_same_order() {
+    fn it_behaves_like_a_btree_map() {
         let (mut small, mut tree, mut rng) = (SmallMap::default(), BTreeMap::new(), Rng::new(1));
         for value in 0..2_000 {
             let key = rng.next_u64() % 4;

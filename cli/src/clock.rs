@@ -25,6 +25,6 @@ fn wall() -> Duration {
 
 /// Lets the thread rest, as a paced baseline does between its writes.
 #[expect(clippy::disallowed_methods, reason = "a measurement of a thread that wakes up has to sleep")]
-pub(crate) fn rest(wait: Duration) {
+pub(crate) fn sleep(wait: Duration) {
     std::thread::sleep(wait);
 }

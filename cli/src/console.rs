@@ -14,7 +14,7 @@
 
 mod files;
 
-use crate::access::{Access, Caller, Login};
+use crate::access::{Caller, ClientConfig, Credentials};
 use crate::exit::Failure;
 use crate::geo;
 use crate::http::HttpClient;
@@ -23,21 +23,21 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use base::{NamespaceName, RegionName};
 use futures_util::future::BoxFuture;
-use parity::{Kind, Plan};
+use parity::{MoveKind, MovePlan};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use server::{Pages, ServerConfig, Visit};
+use server::{PageRequest, Pages, ServerConfig};
 use std::path::PathBuf;
 use std::time::Duration;
 use tls::ClientTlsOptions;
 
 const API: &str = "/admin/v2/meridian/console";
 /// What is passed on to other nodes begins so.
-const PASSED_ON: [&str; 3] = ["admin/v2/", "topics/", "ui/api/health"];
+const FORWARDED_PREFIXES: [&str; 3] = ["admin/v2/", "topics/", "ui/api/health"];
 /// How long a switchover may keep clients waiting, as on the command line.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Of what this node's admin API says of its nodes or its health.
-const ANSWER_BYTES_MAX: usize = 1 << 20;
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
@@ -46,11 +46,11 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 pub(crate) struct Console {
     data: PathBuf,
     /// Whom to trust; it has no login.
-    nobody: Caller,
+    anonymous: Caller,
 }
 
 /// The answer, or the one that ends a request early.
-type Answered<T = Response> = Result<T, Box<Response>>;
+type HandlerResult<T = Response> = Result<T, Box<Response>>;
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -63,9 +63,9 @@ struct Switchover {
 }
 
 impl Pages for Console {
-    fn answer(&self, visit: Visit) -> BoxFuture<'_, Response> {
+    fn handle(&self, request: PageRequest) -> BoxFuture<'_, Response> {
         Box::pin(async move {
-            let mut response = self.route(&visit).await.unwrap_or_else(|refusal| *refusal);
+            let mut response = self.route(&request).await.unwrap_or_else(|error| *error);
             let headers = response.headers_mut();
             headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
             headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -78,35 +78,35 @@ impl Pages for Console {
 
 impl Console {
     pub(crate) fn of(config: &ServerConfig) -> Self {
-        let own = || config.own_certificates().map(|folder| folder.join("ca.pem"));
+        let own = || config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
         let options = ClientTlsOptions { trust: config.tls.server_trust.clone().or_else(own), ..Default::default() };
-        Self { data: config.data.clone(), nobody: Caller::new(Login::Nobody, options) }
+        Self { data: config.data.clone(), anonymous: Caller::new(Credentials::Anonymous, options) }
     }
 
-    async fn route(&self, visit: &Visit) -> Answered {
-        let Some(path) = visit.path().strip_prefix("/ui/") else {
+    async fn route(&self, request: &PageRequest) -> HandlerResult {
+        let Some(path) = request.path().strip_prefix("/ui/") else {
             return Ok(Redirect::temporary("ui/").into_response());
         };
         let of_node = path.strip_prefix("api/nodes/").and_then(|rest| rest.split_once('/'));
         // I3: browsers ask first before they send this type to another site, and nobody here says yes.
-        let is_json = text_of(visit, "content-type").is_some_and(|kind| kind.starts_with("application/json"));
-        if !is_json && (visit.method() != "GET" || of_node.is_some()) {
-            return Err(refuse(StatusCode::UNSUPPORTED_MEDIA_TYPE, "send Content-Type: application/json"));
+        let is_json = header_value(request, "content-type").is_some_and(|kind| kind.starts_with("application/json"));
+        if !is_json && (request.method() != "GET" || of_node.is_some()) {
+            return Err(reject(StatusCode::UNSUPPORTED_MEDIA_TYPE, "send Content-Type: application/json"));
         }
-        match (visit.method(), path, of_node) {
-            (_, _, Some((node, rest))) => self.pass_on(visit, node, rest).await,
+        match (request.method(), path, of_node) {
+            (_, _, Some((node, rest))) => self.forward(request, node, rest).await,
             ("GET", "api/build", _) => Ok(reply(StatusCode::OK, &json!(files::build()))),
-            ("GET", "api/health", _) => self.health(visit).await,
-            ("POST", "api/switchover", _) => self.switch_over(visit).await,
-            ("GET", name, _) => files::serve(name, text_of(visit, "if-none-match"))
-                .ok_or_else(|| refuse(StatusCode::NOT_FOUND, "the console has no such file: it begins at /ui/")),
-            _ => Err(refuse(StatusCode::METHOD_NOT_ALLOWED, "the console's files are read with GET")),
+            ("GET", "api/health", _) => self.health(request).await,
+            ("POST", "api/switchover", _) => self.switch_over(request).await,
+            ("GET", name, _) => files::serve(name, header_value(request, "if-none-match"))
+                .ok_or_else(|| reject(StatusCode::NOT_FOUND, "the console has no such file: it begins at /ui/")),
+            _ => Err(reject(StatusCode::METHOD_NOT_ALLOWED, "the console's files are read with GET")),
         }
     }
 
     /// What the admin API says of this node, and the room on its disk.
-    async fn health(&self, visit: &Visit) -> Answered {
-        let (mut health, data) = (read(visit, "health").await?, self.data.clone());
+    async fn health(&self, request: &PageRequest) -> HandlerResult {
+        let (mut health, data) = (read(request, "health").await?, self.data.clone());
         if let Ok(Ok(disk)) = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&data)).await {
             // As `df` counts: what is kept for root is neither used nor free.
             let used = disk.f_blocks.saturating_sub(disk.f_bfree).saturating_mul(disk.f_frsize);
@@ -117,70 +117,78 @@ impl Console {
     }
 
     /// Asks another node, and whichever that sends the request on to.
-    async fn pass_on(&self, visit: &Visit, node: &str, path: &str) -> Answered {
-        if !PASSED_ON.iter().any(|start| path.starts_with(start)) {
-            return Err(refuse(StatusCode::NOT_FOUND, "only /admin/v2 and /topics are passed on to other nodes"));
+    async fn forward(&self, request: &PageRequest, node: &str, path: &str) -> HandlerResult {
+        if !FORWARDED_PREFIXES.iter().any(|start| path.starts_with(start)) {
+            return Err(reject(StatusCode::NOT_FOUND, "only /admin/v2 and /topics are passed on to other nodes"));
         }
-        let node = node.parse().map_err(|_| refuse(StatusCode::NOT_FOUND, "a node is named by its number"))?;
-        let access = self.access(visit, Some(node)).await?;
-        let body: Option<Value> = if visit.body().is_empty() { None } else { Some(body_of(visit)?) };
-        let target = format!("/{path}?{}", visit.query());
+        let node = node.parse().map_err(|_| reject(StatusCode::NOT_FOUND, "a node is named by its number"))?;
+        let access = self.access(request, Some(node)).await?;
+        let body: Option<Value> = if request.body().is_empty() { None } else { Some(body_of(request)?) };
+        let target = format!("/{path}?{}", request.query());
         let http = HttpClient::new(access.web, access.caller);
-        let answer = http.send(visit.method(), &target, body.as_ref()).await.map_err(|failure| failed(&failure))?;
-        let status = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::BAD_GATEWAY);
-        Ok((status, [(header::CONTENT_TYPE, "application/json")], answer.body).into_response())
+        let response = http.send(request.method(), &target, body.as_ref()).await.map_err(|failure| failed(&failure))?;
+        let status = StatusCode::from_u16(response.status).unwrap_or(StatusCode::BAD_GATEWAY);
+        Ok((status, [(header::CONTENT_TYPE, "application/json")], response.body).into_response())
     }
 
-    async fn switch_over(&self, visit: &Visit) -> Answered {
-        let access = self.access(visit, None).await?;
-        let Switchover { namespace, to, dry_run: is_dry, redeliver: redelivers } = body_of(visit)?;
-        let plan = Plan { kind: Kind::Switchover, to, is_dry, accepts_loss: false, redelivers, pause_max: PAUSE_MAX };
+    async fn switch_over(&self, request: &PageRequest) -> HandlerResult {
+        let access = self.access(request, None).await?;
+        let Switchover { namespace, to, dry_run: is_dry_run, redeliver: redelivers } = body_of(request)?;
+        let plan = MovePlan {
+            kind: MoveKind::Switchover,
+            to,
+            is_dry_run,
+            accepts_loss: false,
+            redelivers,
+            pause_max: PAUSE_MAX,
+        };
         // A task of its own: a page that is closed leaves no namespace half way.
         let moving = tokio::runtime::Handle::current().spawn(geo::move_one(access, namespace, plan));
-        let outcome = moving.await.map_err(|_| refuse(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping"))?;
+        let outcome = moving.await.map_err(|_| reject(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping"))?;
         Ok(reply(StatusCode::OK, &outcome.map_err(|failure| failed(&failure))?))
     }
 
     /// How a node of this region, or else this one, is asked in the visitor's name (I1, I2).
-    async fn access(&self, visit: &Visit, node: Option<u64>) -> Answered<Access> {
+    async fn access(&self, request: &PageRequest, node: Option<u64>) -> HandlerResult<ClientConfig> {
         // Without this header the request would have all the rights of the proxy.
-        if visit.headers.contains_key("x-original-principal") {
-            return Err(refuse(StatusCode::FORBIDDEN, "what a proxy asks for somebody else is not passed on"));
+        if request.headers.contains_key("x-original-principal") {
+            return Err(reject(StatusCode::FORBIDDEN, "what a proxy asks for somebody else is not passed on"));
         }
-        let told = read(visit, "nodes").await?;
-        let id = node.or_else(|| told["here"].as_u64()).unwrap_or_default();
-        let found = told["nodes"].as_array().into_iter().flatten().find(|node| node["id"] == id);
-        let found = found.ok_or_else(|| refuse(StatusCode::NOT_FOUND, &format!("the region has no node {id}")))?;
+        let listing = read(request, "nodes").await?;
+        let id = node.or_else(|| listing["here"].as_u64()).unwrap_or_default();
+        let found = listing["nodes"].as_array().into_iter().flatten().find(|node| node["id"] == id);
+        let found = found.ok_or_else(|| reject(StatusCode::NOT_FOUND, &format!("the region has no node {id}")))?;
         let url = found["url"].as_str().ok_or_else(|| {
-            refuse(
+            reject(
                 StatusCode::BAD_GATEWAY,
                 &format!("node {id} has no port of the kind, HTTP or HTTPS, that you use here"),
             )
         })?;
-        let mut caller = self.nobody.clone();
-        caller.login = text_of(visit, "authorization").map_or(Login::Nobody, |header| Login::Passed(header.to_owned()));
-        Access::of_admin(url, caller).map_err(|failure| failed(&failure))
+        let mut caller = self.anonymous.clone();
+        caller.auth = header_value(request, "authorization")
+            .map_or(Credentials::Anonymous, |header| Credentials::Forwarded(header.to_owned()));
+        ClientConfig::of_admin(url, caller).map_err(|failure| failed(&failure))
     }
 }
 
 /// What this node's admin API tells the visitor; its refusal is passed on.
-async fn read(visit: &Visit, what: &str) -> Answered<Value> {
-    let response = visit.get(&format!("{API}/{what}")).await;
+async fn read(request: &PageRequest, what: &str) -> HandlerResult<Value> {
+    let response = request.get(&format!("{API}/{what}")).await;
     if !response.status().is_success() {
         return Err(Box::new(response));
     }
-    let body = to_bytes(response.into_body(), ANSWER_BYTES_MAX).await.unwrap_or_default();
+    let body = to_bytes(response.into_body(), RESPONSE_BYTES_MAX).await.unwrap_or_default();
     serde_json::from_slice(&body)
-        .map_err(|_| refuse(StatusCode::INTERNAL_SERVER_ERROR, "this node's answer is no JSON"))
+        .map_err(|_| reject(StatusCode::INTERNAL_SERVER_ERROR, "this node's answer is no JSON"))
 }
 
-fn text_of<'a>(visit: &'a Visit, name: &str) -> Option<&'a str> {
-    visit.headers.get(name).and_then(|value| value.to_str().ok())
+fn header_value<'a>(request: &'a PageRequest, name: &str) -> Option<&'a str> {
+    request.headers.get(name).and_then(|value| value.to_str().ok())
 }
 
-fn body_of<T: serde::de::DeserializeOwned>(visit: &Visit) -> Answered<T> {
-    serde_json::from_slice(visit.body()).map_err(|error| {
-        refuse(StatusCode::BAD_REQUEST, &format!("the body cannot be read: {:.500}", error.to_string()))
+fn body_of<T: serde::de::DeserializeOwned>(request: &PageRequest) -> HandlerResult<T> {
+    serde_json::from_slice(request.body()).map_err(|error| {
+        reject(StatusCode::BAD_REQUEST, &format!("the body cannot be read: {:.500}", error.to_string()))
     })
 }
 
@@ -188,12 +196,12 @@ fn reply(status: StatusCode, body: &Value) -> Response {
     (status, [(header::CONTENT_TYPE, "application/json")], body.to_string()).into_response()
 }
 
-fn refuse(status: StatusCode, reason: &str) -> Box<Response> {
+fn reject(status: StatusCode, reason: &str) -> Box<Response> {
     Box::new(reply(status, &json!({ "reason": reason })))
 }
 
 fn failed(failure: &Failure) -> Box<Response> {
     // Here the remedy is a setting of the server, and no flag of a client.
     let reason = failure.reason().replace("--tls-trust-certs", "[tls] server_trust_certs_file");
-    refuse(if failure.is_unreachable() { StatusCode::BAD_GATEWAY } else { StatusCode::PRECONDITION_FAILED }, &reason)
+    reject(if failure.is_unreachable() { StatusCode::BAD_GATEWAY } else { StatusCode::PRECONDITION_FAILED }, &reason)
 }

@@ -1,6 +1,6 @@
 //! `meridian context`: names for regions, so that nobody types addresses and files again.
 
-use crate::access::{Access, Contexts, DoorWords, Words};
+use crate::access::{AuthSettings, ClientConfig, ClientSettings, Contexts};
 use crate::exit::Failure;
 use crate::term;
 use std::path::Path;
@@ -39,45 +39,46 @@ pub(crate) struct AddArgs {
     #[arg(long, value_name = "URL")]
     admin_url: Option<String>,
     #[command(flatten)]
-    door: DoorWords,
+    auth: AuthSettings,
 }
 
 /// Runs one command.
 pub(crate) fn run(command: ContextCommand) -> Result<(), Failure> {
     let mut contexts = Contexts::open()?;
-    let book = &mut contexts.book;
+    let stored = &mut contexts.stored;
     match command {
         ContextCommand::List => {
-            for (name, words) in &book.contexts {
-                let star = if book.current.as_ref() == Some(name) { '*' } else { ' ' };
+            for (name, settings) in &stored.contexts {
+                let star = if stored.current.as_ref() == Some(name) { '*' } else { ' ' };
                 let addresses: Vec<&str> =
-                    [&words.service_url, &words.admin_url].into_iter().flatten().map(String::as_str).collect();
-                term::say(&format!("{star} {name}  {}", addresses.join("  ")));
+                    [&settings.service_url, &settings.admin_url].into_iter().flatten().map(String::as_str).collect();
+                term::print_lossy(&format!("{star} {name}  {}", addresses.join("  ")));
             }
             return Ok(());
         }
         ContextCommand::Add(args) => {
-            let words = Words { service_url: args.service_url, admin_url: args.admin_url, door: absolute(args.door)? };
-            Access::check(&words)?;
-            book.current.get_or_insert_with(|| args.name.clone());
-            book.contexts.insert(args.name, words);
+            let settings =
+                ClientSettings { service_url: args.service_url, admin_url: args.admin_url, auth: absolute(args.auth)? };
+            ClientConfig::check(&settings)?;
+            stored.current.get_or_insert_with(|| args.name.clone());
+            stored.contexts.insert(args.name, settings);
         }
         ContextCommand::Use { name } => {
             contexts.get(&name)?;
-            contexts.book.current = Some(name);
+            contexts.stored.current = Some(name);
         }
         ContextCommand::Remove { name } => {
             contexts.get(&name)?;
-            contexts.book.contexts.remove(&name);
-            contexts.book.current = contexts.book.current.filter(|current| *current != name);
+            contexts.stored.contexts.remove(&name);
+            contexts.stored.current = contexts.stored.current.filter(|current| *current != name);
         }
     }
     contexts.save()
 }
 
 /// Files are found from every folder.
-fn absolute(words: DoorWords) -> Result<DoorWords, Failure> {
-    let whole = |file: Option<String>| match file {
+fn absolute(settings: AuthSettings) -> Result<AuthSettings, Failure> {
+    let to_absolute = |file: Option<String>| match file {
         Some(file) if !file.starts_with("token:") => {
             let path = std::path::absolute(Path::new(file.strip_prefix("file://").unwrap_or(&file)));
             path.map(|path| Some(path.display().to_string()))
@@ -85,11 +86,11 @@ fn absolute(words: DoorWords) -> Result<DoorWords, Failure> {
         }
         other => Ok(other),
     };
-    Ok(DoorWords {
-        auth_token: whole(words.auth_token)?,
-        tls_trust_certs: whole(words.tls_trust_certs)?,
-        tls_cert: whole(words.tls_cert)?,
-        tls_key: whole(words.tls_key)?,
-        ..words
+    Ok(AuthSettings {
+        auth_token: to_absolute(settings.auth_token)?,
+        tls_trust_certs: to_absolute(settings.tls_trust_certs)?,
+        tls_cert: to_absolute(settings.tls_cert)?,
+        tls_key: to_absolute(settings.tls_key)?,
+        ..settings
     })
 }

@@ -7,16 +7,16 @@ mod machine;
 pub(crate) mod region;
 mod start;
 
-pub(crate) use health::judge as judge_region;
+pub(crate) use health::evaluate as judge_region;
 
-use crate::access::{DoorArgs, DoorWords};
+use crate::access::{AuthSettings, ConnectionArgs};
 use crate::exit::Failure;
 use crate::finding::{Finding, Level, print_json};
-use crate::questions::{PATIENCE_S, RegionArgs};
+use crate::node_client::{RegionArgs, TIMEOUT_S};
 use crate::runtime::block_on;
 use crate::server_cmd::ServerArgs;
 use crate::{clock, term};
-use parity::count;
+use parity::pluralize;
 use serde_json::{Value, json};
 
 /// A day in seconds.
@@ -76,19 +76,19 @@ impl DoctorArgs {
     fn region(&self) -> Option<RegionArgs> {
         let RunningArgs { running, admin_url, context, auth_token, auth_plugin, auth_params, tls_trust_certs, timeout } =
             &self.running;
-        let said = [admin_url, context, auth_token, auth_plugin, auth_params, tls_trust_certs];
-        (*running || timeout.is_some() || said.iter().any(|word| word.is_some())).then(|| {
-            let words = DoorWords {
+        let given = [admin_url, context, auth_token, auth_plugin, auth_params, tls_trust_certs];
+        (*running || timeout.is_some() || given.iter().any(|word| word.is_some())).then(|| {
+            let settings = AuthSettings {
                 auth_token: auth_token.clone(),
                 auth_plugin: auth_plugin.clone(),
                 auth_params: auth_params.clone(),
                 tls_trust_certs: tls_trust_certs.clone(),
                 tls_cert: self.server.tls_cert.clone(),
                 tls_key: self.server.tls_key.clone(),
-                ..DoorWords::default()
+                ..AuthSettings::default()
             };
-            let door = DoorArgs::new(context.clone(), words);
-            RegionArgs { admin_url: admin_url.clone(), door, timeout: timeout.unwrap_or(PATIENCE_S) }
+            let connection = ConnectionArgs::new(context.clone(), settings);
+            RegionArgs { admin_url: admin_url.clone(), connection, timeout: timeout.unwrap_or(TIMEOUT_S) }
         })
     }
 }
@@ -96,22 +96,22 @@ impl DoctorArgs {
 /// Runs the command.
 pub(crate) fn run(args: &DoctorArgs) -> Result<(), Failure> {
     let (checked, findings) = match args.region() {
-        Some(asked) => {
-            let node = asked.node()?;
+        Some(region_args) => {
+            let node = region_args.node()?;
             let facts = block_on(region::gather(&node))?;
-            (format!("region {}", facts.status.region), health::judge(&facts))
+            (format!("region {}", facts.status.region), health::evaluate(&facts))
         }
         None => ("a start on this machine".to_owned(), before_start(&args.server)),
     };
     let of_level = |level| findings.iter().filter(|finding| finding.level == level).count() as u64;
     let (problems, warnings) = (of_level(Level::Problem), of_level(Level::Warning));
-    let summary = format!("{checked}: {}, {}", count(problems, "problem"), count(warnings, "warning"));
+    let summary = format!("{checked}: {}, {}", pluralize(problems, "problem"), pluralize(warnings, "warning"));
     let fails = problems > 0 || (args.strict && warnings > 0);
     if args.json {
         print_json(&report(&checked, &findings))?;
     } else {
         let lines = findings.iter().flat_map(Finding::lines).chain((!fails).then(|| summary.clone()));
-        term::answer(&lines.collect::<Vec<_>>().join("\n"))?;
+        term::output(&lines.collect::<Vec<_>>().join("\n"))?;
     }
     if fails { Err(Failure::refused(summary)) } else { Ok(()) }
 }
@@ -123,7 +123,7 @@ pub(crate) fn report(checked: &str, findings: &[Finding]) -> Value {
 
 fn before_start(server: &ServerArgs) -> Vec<Finding> {
     match server.settings() {
-        Ok((config, ignored)) => start::judge(&machine::look(&config, ignored, clock::wall_ms())),
+        Ok((config, ignored)) => start::evaluate(&machine::inspect(&config, ignored, clock::wall_ms())),
         Err(error) => vec![
             Level::Problem.of("config", error.to_string()).remedy("mend it, and ask again: the other checks need it"),
         ],
@@ -131,7 +131,7 @@ fn before_start(server: &ServerArgs) -> Vec<Finding> {
 }
 
 /// `name` is its label in the metrics; `whose` says where it is.
-fn certificate(name: &str, whose: &str, ends_s: u64, now_s: u64) -> Finding {
+fn certificate(name: &str, location: &str, ends_s: u64, now_s: u64) -> Finding {
     let (what, remedy) = match name {
         "region" => {
             ("the region's certificate", "`meridian identity renew --region NAME --out DIR`, and copy it to every node")
@@ -140,10 +140,10 @@ fn certificate(name: &str, whose: &str, ends_s: u64, now_s: u64) -> Finding {
     };
     let date = tls::date(ends_s);
     match ends_s.checked_sub(now_s).map(|left_s| left_s / DAY_S) {
-        None => Level::Problem.of("certificate", format!("{what}{whose} ended on {date}")).remedy(remedy),
+        None => Level::Problem.of("certificate", format!("{what}{location} ended on {date}")).remedy(remedy),
         Some(days) if days < WARN_BEFORE_DAYS => Level::Warning
-            .of("certificate", format!("{what}{whose} ends on {date}, in {}", count(days, "day")))
+            .of("certificate", format!("{what}{location} ends on {date}, in {}", pluralize(days, "day")))
             .remedy(remedy),
-        Some(_) => Level::Ok.of("certificate", format!("{what}{whose} holds until {date}")),
+        Some(_) => Level::Ok.of("certificate", format!("{what}{location} holds until {date}")),
     }
 }

@@ -22,7 +22,7 @@ impl Failure {
     }
 
     /// The interface has it, this version has not.
-    pub(crate) fn unbuilt(what: &str) -> Self {
+    pub(crate) fn unsupported(what: &str) -> Self {
         Self { code: 64, reason: format!("{what}: not built yet") }
     }
 
@@ -57,8 +57,8 @@ impl Failure {
     }
 
     /// The same code with other words.
-    pub(crate) fn reworded(self, words: impl FnOnce(&str) -> String) -> Self {
-        Self { reason: words(&self.reason), ..self }
+    pub(crate) fn map_reason(self, rewrite: impl FnOnce(&str) -> String) -> Self {
+        Self { reason: rewrite(&self.reason), ..self }
     }
 
     pub(crate) fn reason(&self) -> &str {
@@ -73,7 +73,7 @@ impl Display for Failure {
 }
 
 /// Says why on standard error and gives the code.
-pub(crate) fn end(done: Result<(), Failure>) -> ExitCode {
+pub(crate) fn report(done: Result<(), Failure>) -> ExitCode {
     let code = match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {

@@ -3,8 +3,8 @@
 mod causes;
 mod subscription;
 
-use crate::access::{DoorArgs, WebUrl, Words};
-use crate::admin::harmless;
+use crate::access::{ClientSettings, ConnectionArgs, WebUrl};
+use crate::admin::escape_controls;
 use crate::exit::Failure;
 use crate::http::{HttpClient, encode};
 use crate::runtime::block_on;
@@ -27,7 +27,7 @@ pub(crate) struct ThrottleArgs {
     #[arg(long, value_name = "URL")]
     admin_url: Option<String>,
     #[command(flatten)]
-    door: DoorArgs,
+    connection: ConnectionArgs,
     /// Print JSON for programs
     #[arg(long)]
     json: bool,
@@ -39,29 +39,30 @@ pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
         ExplainCommand::Throttle(args) => args,
         ExplainCommand::Subscription(args) => return subscription::run(&args),
     };
-    let nodes = block_on(ask_all(&args)).map_err(|failure| failure.reworded(harmless))?;
-    let text = if args.json { format!("{:#}", json!(nodes)) } else { in_words(&args.tenant, &nodes).join("\n") };
-    term::answer(&harmless(&text))
+    let nodes = block_on(query_nodes(&args)).map_err(|failure| failure.map_reason(escape_controls))?;
+    let text = if args.json { format!("{:#}", json!(nodes)) } else { render(&args.tenant, &nodes).join("\n") };
+    term::output(&escape_controls(&text))
 }
 
 /// The answer of each node; of one that gives none, why.
-async fn ask_all(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
-    let access = args.door.access(Words { admin_url: args.admin_url.clone(), ..Words::default() })?;
+async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
+    let access =
+        args.connection.access(ClientSettings { admin_url: args.admin_url.clone(), ..ClientSettings::default() })?;
     let path = format!("/admin/v2/tenants/{}/throttling", encode(&args.tenant));
-    let ask = async |url: WebUrl| {
-        let answer = Box::pin(HttpClient::new(url, access.caller.clone()).send("GET", &path, None)).await?;
-        if answer.is_success() { Ok(answer.json()) } else { Err(Failure::refused(answer.reason())) }
+    let query = async |url: WebUrl| {
+        let response = Box::pin(HttpClient::new(url, access.caller.clone()).send("GET", &path, None)).await?;
+        if response.is_success() { Ok(response.json()) } else { Err(Failure::refused(response.reason())) }
     };
-    let first = ask(access.web.clone()).await?;
+    let first = query(access.web.clone()).await?;
     let mut nodes = vec![first.clone()];
     for url in list(&first["otherNodes"]).filter_map(Value::as_str) {
         let other = WebUrl::parse(url)?;
-        let answer = match other.wire == access.web.wire {
-            true => ask(other).await,
+        let response = match other.security == access.web.security {
+            true => query(other).await,
             // A login that came over TLS is never sent in clear.
             false => Err(Failure::refused("it is reached in another way than the first: ask it with --admin-url")),
         };
-        nodes.push(answer.unwrap_or_else(|failure| json!({ "url": url, "error": failure.reason() })));
+        nodes.push(response.unwrap_or_else(|failure| json!({ "url": url, "error": failure.reason() })));
     }
     Ok(nodes)
 }
@@ -74,9 +75,10 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-fn in_words(tenant: &str, nodes: &[Value]) -> Vec<String> {
-    let bites = nodes.iter().flat_map(|node| list(&node["throttles"])).any(|throttle| throttle["active"] == true);
-    let mut lines = vec![match (nodes.iter().any(|node| node["suspended"] == true), bites) {
+fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
+    let is_throttled =
+        nodes.iter().flat_map(|node| list(&node["throttles"])).any(|throttle| throttle["active"] == true);
+    let mut lines = vec![match (nodes.iter().any(|node| node["suspended"] == true), is_throttled) {
         (true, _) => format!(
             "tenant {tenant} is suspended: a super user ends that with `meridian admin tenants resume {tenant}`"
         ),

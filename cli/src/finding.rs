@@ -1,6 +1,6 @@
 //! What the commands that look for faults have found: how grave it is, its cause, its remedy, and how that is shown.
 
-use crate::admin::harmless;
+use crate::admin::escape_controls;
 use crate::exit::Failure;
 use crate::term;
 use serde::Serialize;
@@ -43,13 +43,13 @@ impl Finding {
     }
 
     pub(crate) fn lines(&self) -> Vec<String> {
-        let (colour, word) = match self.level {
+        let (colour, label) = match self.level {
             Level::Ok => ("32", "ok     "),
             Level::Note => ("36", "note   "),
             Level::Warning => ("33", "warning"),
             Level::Problem => ("31", "problem"),
         };
-        let mut lines = vec![format!("{}  {}: {}", term::paint(colour, word), self.code, one_line(&self.cause))];
+        let mut lines = vec![format!("{}  {}: {}", term::paint(colour, label), self.code, one_line(&self.cause))];
         lines.extend(self.remedy.iter().map(|remedy| format!("         what to do: {}", one_line(remedy))));
         lines
     }
@@ -57,7 +57,7 @@ impl Finding {
 
 /// What clients have named can neither steer a terminal nor begin a line of its own.
 pub(crate) fn one_line(text: &str) -> String {
-    harmless(text).replace('\n', "\\n")
+    escape_controls(text).replace('\n', "\\n")
 }
 
 /// A name as one word of a command that somebody may copy into a shell.
@@ -68,7 +68,7 @@ pub(crate) fn quoted(name: &impl ToString) -> String {
 }
 
 /// A list for a sentence, however long it is.
-pub(crate) fn some(names: impl IntoIterator<Item = impl ToString>) -> String {
+pub(crate) fn short_list(names: impl IntoIterator<Item = impl ToString>) -> String {
     const NAMED: usize = 5;
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     match names.split_at_checked(NAMED) {
@@ -82,7 +82,7 @@ pub(crate) fn some(names: impl IntoIterator<Item = impl ToString>) -> String {
 /// # Errors
 /// When it cannot be written.
 pub(crate) fn print_json(value: &Value) -> Result<(), Failure> {
-    term::answer(&harmless(&format!("{value:#}")))
+    term::output(&escape_controls(&format!("{value:#}")))
 }
 
 #[cfg(test)]
@@ -96,6 +96,6 @@ mod tests {
         assert_eq!(lines[1], "         what to do: wait");
         assert_eq!(quoted(&"persistent://a/b/c-1"), "persistent://a/b/c-1");
         assert_eq!(quoted(&"it's $(x)"), r"'it'\''s $(x)'");
-        assert_eq!([some(1..=5), some(1..=7)], ["1, 2, 3, 4, 5", "1, 2, 3, 4, 5 and 2 more"]);
+        assert_eq!([short_list(1..=5), short_list(1..=7)], ["1, 2, 3, 4, 5", "1, 2, 3, 4, 5 and 2 more"]);
     }
 }

@@ -4,7 +4,7 @@
 
 mod warning;
 
-use crate::access::{Caller, WebUrl, Wire};
+use crate::access::{Caller, Security, WebUrl};
 use crate::exit::Failure;
 use crate::stream::explain_tls;
 use bytes::Bytes;
@@ -18,9 +18,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Largest answer that is read, in bytes.
-const ANSWER_BYTES_MAX: usize = 64 << 20;
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// Longest wait for an answer, unless the caller has a patience of their own.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(35);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(35);
 /// Most redirects that a request follows.
 const REDIRECTS_MAX: usize = 5;
 /// Well below the time after which servers and load balancers close an idle connection.
@@ -30,13 +30,13 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b
 
 /// What came back.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct HttpResponse {
     pub(crate) status: u16,
     pub(crate) body: Vec<u8>,
     pub(crate) headers: Vec<(String, String)>,
 }
 
-impl Answer {
+impl HttpResponse {
     pub(crate) fn header(&self, wanted: &str) -> Option<&str> {
         self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.as_str())
     }
@@ -65,7 +65,7 @@ impl Answer {
     }
 }
 
-impl From<Response<Bytes>> for Answer {
+impl From<Response<Bytes>> for HttpResponse {
     fn from(response: Response<Bytes>) -> Self {
         let (head, body) = response.into_parts();
         let headers = head.headers.iter();
@@ -84,27 +84,27 @@ pub(crate) struct HttpClient {
 
 /// One request, wherever it goes.
 #[derive(Clone, Copy)]
-struct Question<'a> {
+struct RequestParts<'a> {
     method: &'a str,
     body: &'a str,
 }
 
 impl HttpClient {
     pub(crate) fn new(url: WebUrl, caller: Caller) -> Self {
-        let (timeout, owner) = (caller.patience.unwrap_or(ANSWER_TIME_MAX), caller.clone());
+        let (timeout, owner) = (caller.timeout.unwrap_or(REQUEST_TIMEOUT), caller.clone());
         let client = Client::new(Config {
             tls: Tls { config: Arc::new(move || owner.tls()), explain: explain_tls },
             proxies: Proxies::default(),
             connect_timeout: timeout,
             response_timeout: timeout,
             idle_timeout: None,
-            response_bytes_max: ANSWER_BYTES_MAX,
+            response_bytes_max: RESPONSE_BYTES_MAX,
         });
         Self { url, caller, client }
     }
 
     /// Keeps connections for further requests.
-    pub(crate) fn keeping(self) -> Self {
+    pub(crate) fn with_keep_alive(self) -> Self {
         Self {
             client: Client::new(Config { idle_timeout: Some(IDLE_TIMEOUT), ..self.client.config().clone() }),
             ..self
@@ -115,8 +115,8 @@ impl HttpClient {
     ///
     /// # Errors
     /// When `url` is no address.
-    pub(crate) fn in_clear(url: &str) -> Result<Self, Failure> {
-        Ok(Self::new(WebUrl::parse(url)?, Caller::nobody()))
+    pub(crate) fn anonymous(url: &str) -> Result<Self, Failure> {
+        Ok(Self::new(WebUrl::parse(url)?, Caller::anonymous()))
     }
 
     /// Sends one request to the first server that can be reached, and follows redirects. `path` begins with `/` and is encoded
@@ -124,25 +124,28 @@ impl HttpClient {
     ///
     /// # Errors
     /// 69 when no server can be reached or its answer cannot be read.
-    pub(crate) async fn send(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Answer, Failure> {
+    pub(crate) async fn send(&self, method: &str, path: &str, body: Option<&Value>) -> Result<HttpResponse, Failure> {
         let body = body.map(Value::to_string).unwrap_or_default();
-        let question = Question { method, body: &body };
+        let parts = RequestParts { method, body: &body };
         let (mut url, mut path) = (self.url.clone(), path.to_owned());
         for _ in 0..REDIRECTS_MAX {
-            let answer = self.ask(&url, &path, question).await?;
-            let Some(place) = answer.header("location").filter(|_| matches!(answer.status, 301 | 302 | 307 | 308))
+            let response = self.send_once(&url, &path, parts).await?;
+            let Some(location) =
+                response.header("location").filter(|_| matches!(response.status, 301 | 302 | 307 | 308))
             else {
-                return Ok(answer);
+                return Ok(response);
             };
-            if place.starts_with('/') {
-                place.clone_into(&mut path);
+            if location.starts_with('/') {
+                location.clone_into(&mut path);
                 continue;
             }
-            let (server, rest) = split(place).ok_or_else(|| Failure::refused(format!("a redirect to '{place}'")))?;
+            let (server, rest) =
+                split(location).ok_or_else(|| Failure::refused(format!("a redirect to '{location}'")))?;
             let next = WebUrl::parse(server)?;
-            if url.wire == Wire::Tls && next.wire == Wire::Clear {
-                let reason =
-                    format!("the server sends this request on to {place}, in clear: ask that address if that is meant");
+            if url.security == Security::Tls && next.security == Security::Plaintext {
+                let reason = format!(
+                    "the server sends this request on to {location}, in clear: ask that address if that is meant"
+                );
                 return Err(Failure::refused(reason));
             }
             (url, path) = (next, rest.to_owned());
@@ -150,17 +153,23 @@ impl HttpClient {
         Err(Failure::refused(format!("{method} {path}: more than {REDIRECTS_MAX} redirects")))
     }
 
-    async fn ask(&self, url: &WebUrl, path: &str, Question { method, body }: Question<'_>) -> Result<Answer, Failure> {
+    async fn send_once(
+        &self,
+        url: &WebUrl,
+        path: &str,
+        RequestParts { method, body }: RequestParts<'_>,
+    ) -> Result<HttpResponse, Failure> {
         if let Err(error) = path.parse::<PathAndQuery>() {
             return Err(Failure::refused(format!("{method} {path}: {error}")));
         }
         let mut last = Failure::unreachable("no server is named");
         for server in &url.servers {
             let target = format!("{}://{server}{path}", url.scheme());
-            let lost = |error: &dyn std::fmt::Display| Failure::unreachable(format!("{method} {target}: {error}"));
+            let unreachable =
+                |error: &dyn std::fmt::Display| Failure::unreachable(format!("{method} {target}: {error}"));
             let mut request = Request::builder().method(method).uri(&target);
-            if let Some(login) = self.caller.login.header().map_err(Failure::config)? {
-                request = request.header(AUTHORIZATION, login);
+            if let Some(header) = self.caller.auth.header().map_err(Failure::config)? {
+                request = request.header(AUTHORIZATION, header);
             }
             if !body.is_empty() || matches!(method, "PUT" | "POST") {
                 request = request.header(CONTENT_TYPE, "application/json");
@@ -168,7 +177,7 @@ impl HttpClient {
             let sent = match request.body(Bytes::copy_from_slice(body.as_bytes())) {
                 Ok(request) => self.client.send(request).await,
                 Err(error) => {
-                    last = lost(&error);
+                    last = unreachable(&error);
                     continue;
                 }
             };
@@ -177,10 +186,12 @@ impl HttpClient {
                 Err(error) => match error.kind() {
                     // This machine's files would fail for every server.
                     ErrorKind::Config => return Err(Failure::config(error)),
-                    ErrorKind::Connect => lost(&format!("{error}; is the server running there?")),
-                    ErrorKind::Handshake => lost(&error),
+                    ErrorKind::Connect => unreachable(&format!("{error}; is the server running there?")),
+                    ErrorKind::Handshake => unreachable(&error),
                     // The request may have been executed, so no other server gets it.
-                    ErrorKind::Timeout | ErrorKind::Interrupted | ErrorKind::TooLarge => return Err(lost(&error)),
+                    ErrorKind::Timeout | ErrorKind::Interrupted | ErrorKind::TooLarge => {
+                        return Err(unreachable(&error));
+                    }
                 },
             };
         }

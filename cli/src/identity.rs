@@ -51,13 +51,16 @@ pub(crate) fn run(command: IdentityCommand) -> Result<(), Failure> {
 fn renew(args: &RenewArgs) -> Result<(), Failure> {
     let region = RegionName::parse(&args.region).map_err(|error| Failure::usage(format!("--region: {error}")))?;
     server::renew_identity(&args.out, &region).map_err(Failure::config)?;
-    term::say(&format!("new certificate of region {region} in {}: copy it to its other nodes", args.out.display()));
+    term::print_lossy(&format!(
+        "new certificate of region {region} in {}: copy it to its other nodes",
+        args.out.display()
+    ));
     Ok(())
 }
 
 fn create(args: &CreateArgs) -> Result<(), Failure> {
     let region = RegionName::parse(&args.region).map_err(|error| Failure::usage(format!("--region: {error}")))?;
-    let folder = args.out.display();
-    server::create_identity(&args.out, &region).map_err(|error| Failure::config(format!("{folder}: {error}")))?;
-    term::answer(&format!("identity of region {region} in {folder}: copy it to every node of the region"))
+    let dir = args.out.display();
+    server::create_identity(&args.out, &region).map_err(|error| Failure::config(format!("{dir}: {error}")))?;
+    term::output(&format!("identity of region {region} in {dir}: copy it to every node of the region"))
 }

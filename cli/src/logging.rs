@@ -6,7 +6,7 @@
 mod lines;
 
 use crate::exit::Failure;
-use lines::Lines;
+use lines::LogWriter;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
@@ -17,11 +17,11 @@ use std::time::Duration;
 use tracing_subscriber::EnvFilter;
 
 /// openraft complains ten times per second and node of those that do not answer; `peer` says once that they are gone.
-const QUIET: &str = "info,openraft=off";
+const DEFAULT_FILTER: &str = "info,openraft=off";
 /// How long the end of the process waits for its last lines.
-const LAST_LINES_TIME_MAX: Duration = Duration::from_millis(500);
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
-static LINES: OnceLock<Lines> = OnceLock::new();
+static LINES: OnceLock<LogWriter> = OnceLock::new();
 
 /// Starts logging. A second call changes nothing.
 ///
@@ -37,17 +37,17 @@ fn begin() -> io::Result<()> {
     }
     // Not `std::io::stderr`: its lock would be held as long as the pipe is full.
     let out = File::from(io::stderr().as_fd().try_clone_to_owned()?);
-    let lines = Lines::start(out, |lost| {
+    let lines = LogWriter::start(out, |lost| {
         tracing::warn!(
             lost,
             "lines of this log were lost since the start: standard error was read too slowly, or not at all"
         );
     })?;
     let lines = LINES.get_or_init(|| lines);
-    std::panic::set_hook(Box::new(tell_panic));
+    std::panic::set_hook(Box::new(log_panic));
 
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(QUIET));
-    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| Line(lines));
+    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(DEFAULT_FILTER));
+    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| EventWriter(lines));
     // An error means that somebody else set it up before, which is as good.
     let _ = if io::stderr().is_terminal() {
         let colour = std::env::var_os("NO_COLOR").is_none();
@@ -67,14 +67,14 @@ pub(crate) fn line(text: &str) -> bool {
 /// Before the end of the process: waits a moment for the last lines.
 pub(crate) fn flush() {
     if let Some(lines) = LINES.get() {
-        lines.flush(LAST_LINES_TIME_MAX);
+        lines.flush(FLUSH_TIMEOUT);
     }
 }
 
 /// One event: the subscriber writes each in one piece.
-struct Line(&'static Lines);
+struct EventWriter(&'static LogWriter);
 
-impl Write for Line {
+impl Write for EventWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         self.0.push(line);
         Ok(line.len())
@@ -86,7 +86,7 @@ impl Write for Line {
 }
 
 /// What the standard library says by itself, but without waiting for a reader: the process is about to end.
-fn tell_panic(panic: &PanicHookInfo<'_>) {
+fn log_panic(panic: &PanicHookInfo<'_>) {
     let thread = std::thread::current();
     let thread = thread.name().unwrap_or("?");
     let place = panic.location().map(ToString::to_string).unwrap_or_default();
@@ -106,21 +106,22 @@ mod tests {
     use std::process::Command;
 
     /// Set in the process that is to panic.
-    const VICTIM: &str = "MERIDIAN_TEST_OF_A_PANIC";
+    const CHILD_VARIABLE: &str = "MERIDIAN_TEST_OF_A_PANIC";
 
     #[test]
     fn a_panic_is_in_the_log_before_the_process_ends_whatever_is_filtered() {
-        if std::env::var_os(VICTIM).is_some() {
+        if std::env::var_os(CHILD_VARIABLE).is_some() {
             super::start().unwrap();
             panic!("no way on");
         }
         let test = std::thread::current().name().unwrap().to_owned();
         for filter in ["info", "off"] {
-            let mut victim = Command::new(std::env::current_exe().unwrap());
-            let ended = victim.args([&test, "--exact"]).env(VICTIM, "").env("RUST_LOG", filter).output().unwrap();
-            let said = String::from_utf8(ended.stderr).unwrap();
+            let mut child = Command::new(std::env::current_exe().unwrap());
+            let ended =
+                child.args([&test, "--exact"]).env(CHILD_VARIABLE, "").env("RUST_LOG", filter).output().unwrap();
+            let stderr = String::from_utf8(ended.stderr).unwrap();
             let wanted = ["panicked", "no way on", "logging.rs:"];
-            assert!(wanted.iter().all(|words| said.contains(words)), "{filter}: {said}");
+            assert!(wanted.iter().all(|words| stderr.contains(words)), "{filter}: {stderr}");
         }
     }
 }

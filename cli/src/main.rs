@@ -9,7 +9,6 @@ mod access;
 mod admin;
 mod backup;
 mod bench;
-mod bundle;
 mod client;
 mod clock;
 mod console;
@@ -24,12 +23,13 @@ mod http;
 mod identity;
 mod logging;
 mod master_key;
+mod node_client;
 mod playground;
 mod produce;
-mod questions;
 mod runtime;
 mod server_cmd;
 mod stream;
+mod support_bundle;
 mod template;
 mod term;
 mod token;
@@ -85,7 +85,7 @@ enum Command {
     /// Watch the nodes of a region and its busiest topics
     Top(top::TopArgs),
     /// Write one archive with what support needs, without secrets
-    Bundle(bundle::BundleArgs),
+    Bundle(support_bundle::BundleArgs),
     /// Name the regions that you work with: addresses, login, trust
     #[command(subcommand)]
     Context(context::ContextCommand),
@@ -138,7 +138,7 @@ fn main() -> ExitCode {
         Command::Trace(args) => trace::run(&args),
         Command::Doctor(args) => doctor::run(&args),
         Command::Top(args) => top::run(&args),
-        Command::Bundle(args) => bundle::run(&args),
+        Command::Bundle(args) => support_bundle::run(&args),
     };
-    exit::end(done)
+    exit::report(done)
 }

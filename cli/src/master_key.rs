@@ -29,5 +29,5 @@ pub(crate) fn run(MasterKeyCommand::Create { out }: MasterKeyCommand) -> Result<
         }
         _ => Failure::io(format!("cannot write {file}"), error),
     })?;
-    term::answer(&format!("master key {id} in {file}: copy it to every node of the region, and keep a copy elsewhere"))
+    term::output(&format!("master key {id} in {file}: copy it to every node of the region, and keep a copy elsewhere"))
 }

@@ -159,8 +159,10 @@ async fn collect(producer: &mut Producer, until: std::time::Instant) -> Result<u
 fn report(args: &ProduceArgs, topic: &str, producer: &str, confirmed: u64, took: Duration) {
     if args.output == "json" {
         let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
-        term::say(&json!({ "topic": topic, "producer": producer, "confirmed": confirmed, "ms": ms }).to_string());
+        term::print_lossy(
+            &json!({ "topic": topic, "producer": producer, "confirmed": confirmed, "ms": ms }).to_string(),
+        );
     } else {
-        term::say(&format!("{confirmed} messages are durable on {topic} ({:.1} ms)", took.as_secs_f64() * 1e3));
+        term::print_lossy(&format!("{confirmed} messages are durable on {topic} ({:.1} ms)", took.as_secs_f64() * 1e3));
     }
 }

@@ -76,10 +76,10 @@ pub(crate) struct ServerArgs {
 
 /// Runs a server until it is asked to stop (`server::signals`).
 pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
-    init::step_aside().map_err(|error| Failure::io("cannot start the server as a child of process 1", error))?;
+    init::supervise_if_pid1().map_err(|error| Failure::io("cannot start the server as a child of process 1", error))?;
     logging::start()?;
-    stop::before_end(logging::flush);
-    let signals = Signals::catch().map_err(|error| Failure::io("cannot catch signals", error))?;
+    stop::set_exit_hook(logging::flush);
+    let signals = Signals::install().map_err(|error| Failure::io("cannot catch signals", error))?;
     if args.stop_with_stdin {
         stop_with_stdin();
     }
@@ -92,16 +92,16 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
             ignored.len()
         );
     }
-    let guarded = server::watchdog::guard(&config);
+    let guarded = server::watchdog::start(&config);
     guarded
         .map_err(|error| Failure::io("cannot start the watchdog: set [node] watchdog_ms = 0 to do without", error))?;
-    let own = config.own_certificates().map(|folder| (folder.join("ca.pem"), client_host(&config)));
+    let own = config.generated_certificate_dir().map(|dir| (dir.join("ca.pem"), client_host(&config)));
     let console = Arc::new(Console::of(&config));
     let server =
         Server::start_with(config, Some(console)).map_err(|error| Failure::with_code(error.exit_code(), error))?;
-    let mut lines = own.map_or_else(Vec::new, |(trust, host)| introduction(&trust, &host, &server.ports));
+    let mut lines = own.map_or_else(Vec::new, |(trust, host)| tls_instructions(&trust, &host, &server.ports));
     lines.push(server.ready_line());
-    signals.serving();
+    signals.set_serving();
     announce(lines);
     notify::ready(&server.ready_line());
     signals.wait_for_stop();
@@ -128,7 +128,7 @@ fn client_host(config: &ServerConfig) -> String {
 }
 
 /// How clients come to trust certificates that were made here.
-fn introduction(trust: &Path, host: &str, ports: &Ports) -> Vec<String> {
+fn tls_instructions(trust: &Path, host: &str, ports: &Ports) -> Vec<String> {
     let trust = std::path::absolute(trust).unwrap_or_else(|_| trust.to_owned());
     let trust = trust.display();
     let mut lines = vec![format!("TLS is on. Clients trust this server by the file {trust}")];
@@ -220,10 +220,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_are_told_the_file_to_trust_and_the_ports_that_are_open() {
+    fn tls_instructions_name_the_ca_file_and_the_open_ports() {
         let port = |port: u16| Some(SocketAddr::from(([127, 0, 0, 1], port)));
         let ports = Ports { pulsar: port(1), pulsar_tls: port(6651), http: None, https: port(8443) };
-        let lines = introduction(Path::new("/d/tls/ca.pem"), "localhost", &ports);
+        let lines = tls_instructions(Path::new("/d/tls/ca.pem"), "localhost", &ports);
         let shell = "  Shell   meridian context add tls --service-url pulsar+ssl://localhost:6651 --admin-url \
                      https://localhost:8443 --tls-trust-certs /d/tls/ca.pem";
         assert_eq!(lines.last().map(String::as_str), Some(shell));

@@ -1,6 +1,6 @@
 //! One TCP connection to a server, in clear or under TLS.
 
-use crate::access::{Caller, Wire};
+use crate::access::{Caller, Security};
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, CertificateError};
 use std::io::{self, IoSlice};
@@ -14,7 +14,7 @@ use tokio_rustls::client::TlsStream;
 /// A connection that is read and written by one task.
 #[derive(Debug)]
 pub(crate) enum Stream {
-    Clear(TcpStream),
+    Plaintext(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
 }
 
@@ -23,19 +23,19 @@ impl Stream {
     ///
     /// # Errors
     /// In words that name the remedy, for what TLS finds.
-    pub(crate) async fn connect(authority: &str, wire: Wire, caller: &Caller) -> io::Result<Self> {
+    pub(crate) async fn connect(authority: &str, security: Security, caller: &Caller) -> io::Result<Self> {
         // Before anything is sent: files that cannot be used are no fault of the server.
-        let tls = match wire {
-            Wire::Clear => None,
-            Wire::Tls => Some(caller.tls().map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?),
+        let tls = match security {
+            Security::Plaintext => None,
+            Security::Tls => Some(caller.tls().map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?),
         };
         let stream = TcpStream::connect(authority).await?;
         stream.set_nodelay(true)?;
-        let Some(tls) = tls else { return Ok(Self::Clear(stream)) };
+        let Some(tls) = tls else { return Ok(Self::Plaintext(stream)) };
         let name = ServerName::try_from(host(authority).to_owned()).map_err(|_| {
             io::Error::other(format!("'{}' is no host name that a certificate can have", host(authority)))
         })?;
-        let stream = TlsConnector::from(tls).connect(name, stream).await.map_err(unmet)?;
+        let stream = TlsConnector::from(tls).connect(name, stream).await.map_err(handshake_error)?;
         Ok(Self::Tls(Box::new(stream)))
     }
 }
@@ -47,7 +47,7 @@ fn host(authority: &str) -> &str {
 }
 
 /// What ended a handshake.
-fn unmet(error: io::Error) -> io::Error {
+fn handshake_error(error: io::Error) -> io::Error {
     if error.get_ref().is_none() && error.kind() == io::ErrorKind::UnexpectedEof {
         return io::Error::new(error.kind(), "the server hung up during the handshake: is this its port for TLS?");
     }
@@ -73,7 +73,7 @@ pub(crate) fn explain_tls(error: &rustls::Error) -> String {
 impl AsyncRead for Stream {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Self::Clear(stream) => Pin::new(stream).poll_read(cx, buffer),
+            Self::Plaintext(stream) => Pin::new(stream).poll_read(cx, buffer),
             Self::Tls(stream) => Pin::new(stream).poll_read(cx, buffer).map_err(explain),
         }
     }
@@ -82,7 +82,7 @@ impl AsyncRead for Stream {
 impl AsyncWrite for Stream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match self.get_mut() {
-            Self::Clear(stream) => Pin::new(stream).poll_write(cx, bytes),
+            Self::Plaintext(stream) => Pin::new(stream).poll_write(cx, bytes),
             Self::Tls(stream) => Pin::new(stream).poll_write(cx, bytes),
         }
     }
@@ -93,28 +93,28 @@ impl AsyncWrite for Stream {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         match self.get_mut() {
-            Self::Clear(stream) => Pin::new(stream).poll_write_vectored(cx, slices),
+            Self::Plaintext(stream) => Pin::new(stream).poll_write_vectored(cx, slices),
             Self::Tls(stream) => Pin::new(stream).poll_write_vectored(cx, slices),
         }
     }
 
     fn is_write_vectored(&self) -> bool {
         match self {
-            Self::Clear(stream) => stream.is_write_vectored(),
+            Self::Plaintext(stream) => stream.is_write_vectored(),
             Self::Tls(stream) => stream.is_write_vectored(),
         }
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Self::Clear(stream) => Pin::new(stream).poll_flush(cx),
+            Self::Plaintext(stream) => Pin::new(stream).poll_flush(cx),
             Self::Tls(stream) => Pin::new(stream).poll_flush(cx),
         }
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Self::Clear(stream) => Pin::new(stream).poll_shutdown(cx),
+            Self::Plaintext(stream) => Pin::new(stream).poll_shutdown(cx),
             Self::Tls(stream) => Pin::new(stream).poll_shutdown(cx),
         }
     }

@@ -37,8 +37,8 @@ impl Template {
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let mut parts = Vec::new();
         let mut rest = text;
-        while let Some((before, behind)) = rest.split_once("{{") {
-            let Some((inside, after)) = behind.split_once("}}") else { break };
+        while let Some((before, tail)) = rest.split_once("{{") {
+            let Some((inside, after)) = tail.split_once("}}") else { break };
             parts.push(Part::Text(before.to_owned()));
             parts.push(placeholder(inside.trim())?);
             rest = after;

@@ -16,7 +16,7 @@ pub(crate) fn line(text: &str) -> io::Result<()> {
 }
 
 /// Writes lines where a closed pipe is no reason to fail.
-pub(crate) fn say(text: &str) {
+pub(crate) fn print_lossy(text: &str) {
     // Whoever closed the pipe does not want to read on.
     let _ = line(text);
 }
@@ -25,7 +25,7 @@ pub(crate) fn say(text: &str) {
 ///
 /// # Errors
 /// When it cannot be written, to a full disk for instance.
-pub(crate) fn answer(text: &str) -> Result<(), Failure> {
+pub(crate) fn output(text: &str) -> Result<(), Failure> {
     match line(text) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
             Err(Failure::io("cannot write to standard output", error))
@@ -66,14 +66,14 @@ pub(crate) fn paint(code: &str, text: &str) -> String {
 ///
 /// # Errors
 /// Unless the answer is yes.
-pub(crate) fn confirm(question: &str, instead: &str) -> Result<(), Failure> {
+pub(crate) fn confirm(prompt: &str, yes_flag: &str) -> Result<(), Failure> {
     if !io::stdin().is_terminal() {
-        return Err(Failure::usage(format!("{question} Nobody can be asked here: add {instead}. Nothing was changed")));
+        return Err(Failure::usage(format!("{prompt} Nobody can be asked here: add {yes_flag}. Nothing was changed")));
     }
-    error_line(&format!("{question} [y/N]"));
-    let mut answer = String::new();
-    io::stdin().read_line(&mut answer).map_err(|error| Failure::io("cannot read the answer", error))?;
-    match answer.trim().to_ascii_lowercase().as_str() {
+    error_line(&format!("{prompt} [y/N]"));
+    let mut reply = String::new();
+    io::stdin().read_line(&mut reply).map_err(|error| Failure::io("cannot read the answer", error))?;
+    match reply.trim().to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
         _ => Err(Failure::refused("not confirmed: nothing was changed")),
     }

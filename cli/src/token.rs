@@ -3,7 +3,7 @@
 //! **What**  A secret key is raw bytes (or a `data:` URL on standard output); a private key is PKCS #8 DER and a public key is
 //! SubjectPublicKeyInfo DER, as `pulsar tokens` writes them. What is read may have any form that a server reads.
 
-mod look;
+mod inspect;
 
 use crate::exit::Failure;
 use crate::{clock, term};
@@ -25,9 +25,9 @@ pub(crate) enum TokenCommand {
     /// Make a key: a shared secret, or a pair of a private and a public key
     Keygen(KeygenArgs),
     /// Print what a token says
-    Show(look::ShowArgs),
+    Show(inspect::ShowArgs),
     /// Say whether a key vouches for a token, and print what it says
-    Validate(look::ValidateArgs),
+    Validate(inspect::ValidateArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -83,10 +83,10 @@ pub(crate) struct KeygenArgs {
 /// Runs one of the commands.
 pub(crate) fn run(command: TokenCommand) -> Result<(), Failure> {
     match command {
-        TokenCommand::Create(args) => term::answer(&create(&args)?),
+        TokenCommand::Create(args) => term::output(&create(&args)?),
         TokenCommand::Keygen(args) => keygen(&args),
-        TokenCommand::Show(args) => look::show(&args),
-        TokenCommand::Validate(args) => look::validate(&args),
+        TokenCommand::Show(args) => inspect::show(&args),
+        TokenCommand::Validate(args) => inspect::validate(&args),
     }
 }
 
@@ -127,7 +127,7 @@ fn keygen(args: &KeygenArgs) -> Result<(), Failure> {
             .map_err(|error| Failure::io(format!("cannot write {}", public.display()), error))?;
         let alg = if args.rsa { "RS256" } else { "ES256" };
         let server = format!("tokenPublicKey=file://{}  tokenPublicAlg={alg}", absolute(public));
-        term::say(&format!(
+        term::print_lossy(&format!(
             "private key {}\npublic key  {}\nfor a server: {server}",
             private.display(),
             public.display()
@@ -141,14 +141,14 @@ fn keygen(args: &KeygenArgs) -> Result<(), Failure> {
     match &args.out {
         Some(path) => {
             write_secret(path, &secret)?;
-            term::say(&format!(
+            term::print_lossy(&format!(
                 "secret key {}\nfor a server: tokenSecretKey=file://{}",
                 path.display(),
                 absolute(path)
             ));
             Ok(())
         }
-        None => term::answer(&key_to_data_url(&secret)),
+        None => term::output(&key_to_data_url(&secret)),
     }
 }
 
@@ -216,7 +216,7 @@ mod tests {
     use auth::{TokenKey, TokenVerifier, TokenVerifierConfig};
 
     #[test]
-    fn durations_have_units_and_nothing_else_is_one() {
+    fn durations_parse_with_units_and_malformed_ones_are_rejected() {
         assert_eq!(duration("90"), Ok(Duration::from_secs(90)));
         assert_eq!(duration("2h"), Ok(Duration::from_secs(7200)));
         assert_eq!(duration("1y"), Ok(Duration::from_secs(31_536_000)));

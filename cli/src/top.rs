@@ -3,13 +3,13 @@
 use crate::exit::Failure;
 use crate::finding::{one_line, print_json};
 use crate::http::encode;
-use crate::questions::{Node, RegionArgs};
+use crate::node_client::{NodeClient, RegionArgs};
 use crate::runtime::block_on;
 use crate::template::rfc3339;
 use crate::{clock, term};
-use ::admin::{Activity, Busiest, Busy};
+use ::admin::{Activity, RankBy, TopTopics};
 use futures_util::future::join_all;
-use parity::size;
+use parity::format_bytes;
 use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ meridian top --tenant acme --json"
 )]
 pub(crate) struct TopArgs {
     /// What makes a topic busy
-    #[arg(long, default_value = "traffic", ignore_case = true, value_parser = Busy::NAMES.map(|(name, _)| name))]
+    #[arg(long, default_value = "traffic", ignore_case = true, value_parser = RankBy::NAMES.map(|(name, _)| name))]
     sort: String,
     /// Only topics of this tenant
     #[arg(long, value_name = "TENANT")]
@@ -55,7 +55,7 @@ pub(crate) struct TopArgs {
 /// One look at a region.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Look {
+struct Snapshot {
     region: String,
     taken_at: u64,
     total: Activity,
@@ -69,21 +69,23 @@ struct Look {
 pub(crate) fn run(args: &TopArgs) -> Result<(), Failure> {
     let node = args.region.node()?;
     let redraws = term::is_terminal() && !args.json && !args.once && args.count != Some(1);
-    let looks = args.count.unwrap_or(if redraws { u64::MAX } else { 1 });
+    let refreshes = args.count.unwrap_or(if redraws { u64::MAX } else { 1 });
     block_on(async {
-        for number in 1..=looks {
+        for number in 1..=refreshes {
             let clear = if redraws { CLEAR } else { "" };
-            match look(&node, args).await {
-                Ok(look) if args.json => print_json(&json!(look)).and_then(|()| whole(&look, number == looks))?,
-                Ok(look) => term::answer(&format!("{clear}{}", lines(&look).join("\n")))
-                    .and_then(|()| whole(&look, number == looks))?,
+            match take_snapshot(&node, args).await {
+                Ok(snapshot) if args.json => {
+                    print_json(&json!(snapshot)).and_then(|()| check_complete(&snapshot, number == refreshes))?
+                }
+                Ok(snapshot) => term::output(&format!("{clear}{}", lines(&snapshot).join("\n")))
+                    .and_then(|()| check_complete(&snapshot, number == refreshes))?,
                 // A restart is no reason to end what somebody watches.
                 Err(failure) if redraws && number > 1 => {
-                    term::answer(&format!("{clear}{}", one_line(failure.reason())))?
+                    term::output(&format!("{clear}{}", one_line(failure.reason())))?
                 }
-                Err(failure) => return Err(failure.reworded(one_line)),
+                Err(failure) => return Err(failure.map_reason(one_line)),
             }
-            if number < looks {
+            if number < refreshes {
                 tokio::time::sleep(Duration::from_secs(args.interval)).await;
             }
         }
@@ -92,52 +94,64 @@ pub(crate) fn run(args: &TopArgs) -> Result<(), Failure> {
 }
 
 /// The last look decides the exit code.
-fn whole(look: &Look, is_last: bool) -> Result<(), Failure> {
-    match look.silent.first().filter(|_| is_last) {
-        Some(why) => Err(Failure::refused(one_line(&format!("topics of a node are not counted: {why}")))),
+fn check_complete(snapshot: &Snapshot, is_last: bool) -> Result<(), Failure> {
+    match snapshot.silent.first().filter(|_| is_last) {
+        Some(reason) => Err(Failure::refused(one_line(&format!("topics of a node are not counted: {reason}")))),
         None => Ok(()),
     }
 }
 
-async fn look(node: &Node, args: &TopArgs) -> Result<Look, Failure> {
-    let by = Busy::parse(&args.sort).ok_or_else(|| Failure::usage(format!("nothing is sorted by {}", args.sort)))?;
+async fn take_snapshot(node: &NodeClient, args: &TopArgs) -> Result<Snapshot, Failure> {
+    let by = RankBy::parse(&args.sort).ok_or_else(|| Failure::usage(format!("nothing is sorted by {}", args.sort)))?;
     let tenant = args.tenant.as_ref().map(|tenant| format!("/{}", encode(tenant))).unwrap_or_default();
     let path = &format!("/admin/v2/meridian/top{tenant}?by={}&limit={}", args.sort, args.limit);
-    let first: Busiest = node.get(path).await?;
-    let ask = async |url: &String| node.other(url)?.get::<Busiest>(path).await;
-    let others = join_all(first.other_nodes.iter().map(ask)).await;
+    let first: TopTopics = node.get(path).await?;
+    let query = async |url: &String| node.other(url)?.get::<TopTopics>(path).await;
+    let others = join_all(first.other_nodes.iter().map(query)).await;
     Ok(add_up([Ok(first)].into_iter().chain(others), by, args.limit.into(), clock::wall_ms()))
 }
 
-fn add_up(answers: impl Iterator<Item = Result<Busiest, Failure>>, by: Busy, limit: usize, now_ms: u64) -> Look {
-    let mut look = Look { taken_at: now_ms, ..Look::default() };
-    for answer in answers {
-        match answer {
-            Ok(Busiest { region, node, total, topics, .. }) => {
-                look.region = region;
-                look.total.add(&total);
-                look.nodes.insert(node, total);
-                look.topics.extend(topics);
+fn add_up(
+    responses: impl Iterator<Item = Result<TopTopics, Failure>>,
+    by: RankBy,
+    limit: usize,
+    now_ms: u64,
+) -> Snapshot {
+    let mut snapshot = Snapshot { taken_at: now_ms, ..Snapshot::default() };
+    for response in responses {
+        match response {
+            Ok(TopTopics { region, node, total, topics, .. }) => {
+                snapshot.region = region;
+                snapshot.total.add(&total);
+                snapshot.nodes.insert(node, total);
+                snapshot.topics.extend(topics);
             }
-            Err(failure) => look.silent.push(failure.to_string()),
+            Err(failure) => snapshot.silent.push(failure.to_string()),
         }
     }
-    by.keep(&mut look.topics, limit);
-    look
+    by.keep_top(&mut snapshot.topics, limit);
+    snapshot
 }
 
-fn lines(look: &Look) -> Vec<String> {
-    let loaded =
-        |name: String, sum: &Activity| (cells(sum), format!("{name}, {}", parity::count(sum.topics, "loaded topic")));
+fn lines(snapshot: &Snapshot) -> Vec<String> {
+    let loaded = |name: String, sum: &Activity| {
+        (cells(sum), format!("{name}, {}", parity::pluralize(sum.topics, "loaded topic")))
+    };
     let mut rows = vec![
-        (TITLES.map(str::to_owned), rfc3339(look.taken_at)),
-        loaded(format!("region {}", look.region), &look.total),
+        (TITLES.map(str::to_owned), rfc3339(snapshot.taken_at)),
+        loaded(format!("region {}", snapshot.region), &snapshot.total),
     ];
     rows.extend(
-        look.nodes.iter().filter(|_| look.nodes.len() > 1).map(|(node, sum)| loaded(format!("node {node}"), sum)),
+        snapshot
+            .nodes
+            .iter()
+            .filter(|_| snapshot.nodes.len() > 1)
+            .map(|(node, sum)| loaded(format!("node {node}"), sum)),
     );
     let sums = rows.len();
-    rows.extend(look.topics.iter().map(|row| (cells(row), row.topic.trim_start_matches("persistent://").to_owned())));
+    rows.extend(
+        snapshot.topics.iter().map(|row| (cells(row), row.topic.trim_start_matches("persistent://").to_owned())),
+    );
     let width = |column: usize| rows.iter().map(|(cells, _)| cells[column].len()).max().unwrap_or(0);
     let widths: [usize; TITLES.len()] = std::array::from_fn(width);
     let line = |(cells, name): &([String; TITLES.len()], String)| {
@@ -146,7 +160,7 @@ fn lines(look: &Look) -> Vec<String> {
     };
     let mut lines: Vec<String> = rows.iter().map(line).collect();
     lines.insert(sums, String::new());
-    lines.extend(look.silent.iter().map(|why| format!("not counted: {}", one_line(why))));
+    lines.extend(snapshot.silent.iter().map(|reason| format!("not counted: {}", one_line(reason))));
     lines
 }
 
@@ -154,10 +168,10 @@ fn cells(row: &Activity) -> [String; TITLES.len()] {
     [
         format!("{:.1}", row.msg_rate_in),
         format!("{:.1}", row.msg_rate_out),
-        size(row.msg_throughput_in as u64),
-        size(row.msg_throughput_out as u64),
+        format_bytes(row.msg_throughput_in as u64),
+        format_bytes(row.msg_throughput_out as u64),
         row.backlog.to_string(),
-        size(row.storage_size),
+        format_bytes(row.storage_size),
         row.producers.to_string(),
         row.consumers.to_string(),
         row.replication_backlog.to_string(),
@@ -179,14 +193,14 @@ mod tests {
         let node = |node, topics: Vec<Activity>| {
             let mut total = Activity::default();
             topics.iter().for_each(|row| total.add(row));
-            Ok(Busiest { region: "east".to_owned(), node, total, topics, other_nodes: Vec::new() })
+            Ok(TopTopics { region: "east".to_owned(), node, total, topics, other_nodes: Vec::new() })
         };
-        let answers = [
+        let responses = [
             node(1, vec![row("a", 5), row("b", 1)]),
             Err(Failure::unreachable("h:3 hangs")),
             node(2, vec![row("c", 70)]),
         ];
-        let look = add_up(answers.into_iter(), Busy::Backlog, 2, 0);
+        let snapshot = add_up(responses.into_iter(), RankBy::Backlog, 2, 0);
         let expected = "\
 in/s  out/s  bytes in/s  bytes out/s  backlog  stored  producers  consumers  lag  1970-01-01T00:00:00.000Z
  0.0    0.0         0 B          0 B       76     0 B          0          0    0  region east, 3 loaded topics
@@ -196,7 +210,7 @@ in/s  out/s  bytes in/s  bytes out/s  backlog  stored  producers  consumers  lag
  0.0    0.0         0 B          0 B       70     0 B          0          0    0  c
  0.0    0.0         0 B          0 B        5     0 B          0          0    0  a
 not counted: h:3 hangs";
-        assert_eq!(lines(&look).join("\n"), expected);
-        assert!(whole(&look, true).is_err() && whole(&look, false).is_ok());
+        assert_eq!(lines(&snapshot).join("\n"), expected);
+        assert!(check_complete(&snapshot, true).is_err() && check_complete(&snapshot, false).is_ok());
     }
 }

@@ -5,22 +5,22 @@
 //! **Not here**  Spellings of ids (`id`), words (`story`), spans for OpenTelemetry (`server`).
 
 mod id;
-mod story;
+mod render;
 
-use crate::access::Wire;
+use crate::access::Security;
 use crate::exit::Failure;
 use crate::finding::{one_line, print_json};
 use crate::http::encode;
-use crate::questions::{Node, RegionArgs, read, topic_named, topic_path};
+use crate::node_client::{NodeClient, RegionArgs, parse_topic, read, topic_path};
 use crate::runtime::block_on;
 use crate::term;
 use base::{Position, TopicName};
-use broker::insight::Abroad;
+use broker::insight::ReplicationStatus;
 use futures_util::future::join_all;
 use id::MessageId;
+use render::RegionTrace;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use story::Account;
 
 #[derive(Debug, clap::Args)]
 #[command(
@@ -49,49 +49,52 @@ pub(crate) struct TraceArgs {
 }
 
 /// What other regions said, or why they did not.
-type Others = BTreeMap<String, Result<Account, String>>;
+type RemoteTraces = BTreeMap<String, Result<RegionTrace, String>>;
 
 /// Runs the command.
 pub(crate) fn run(args: &TraceArgs) -> Result<(), Failure> {
-    let (here, others) = block_on(follow(args)).map_err(|failure| failure.reworded(one_line))?;
+    let (here, others) = block_on(follow(args)).map_err(|failure| failure.map_reason(one_line))?;
     if !args.json {
-        return term::answer(
-            &story::lines(&here, &others).iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n"),
+        return term::output(
+            &render::lines(&here, &others).iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n"),
         );
     }
     let mut all = json!(here);
-    let told =
-        |told: &Result<Account, String>| told.as_ref().map_or_else(|why| json!({ "error": why }), |told| json!(told));
-    all["elsewhere"] = others.iter().map(|(region, said)| (region.clone(), told(said))).collect();
+    let to_json = |to_json: &Result<RegionTrace, String>| {
+        to_json.as_ref().map_or_else(|reason| json!({ "error": reason }), |to_json| json!(to_json))
+    };
+    all["elsewhere"] = others.iter().map(|(region, result)| (region.clone(), to_json(result))).collect();
     print_json(&all)
 }
 
-async fn follow(args: &TraceArgs) -> Result<(Account, Others), Failure> {
+async fn follow(args: &TraceArgs) -> Result<(RegionTrace, RemoteTraces), Failure> {
     let id = MessageId::parse(&args.id).map_err(Failure::usage)?;
-    let named = args.topic.as_ref().or(args.of.as_ref()).map(|topic| topic_named(topic)).transpose()?;
+    let named = args.topic.as_ref().or(args.of.as_ref()).map(|topic| parse_topic(topic)).transpose()?;
     let node = args.region.node()?;
     let topic = match (named, id.partition) {
         (Some(topic), Some(partition)) if topic.partition().is_none() => topic.with_partition(partition),
         (Some(topic), _) => topic,
         (None, _) => owner(&node, id).await?,
     };
-    let answer = node.ask(&path(&topic, id.position, id.index)).await?;
-    if answer.status == 405 && topic.is_persistent() {
+    let response = node.request(&path(&topic, id.position, id.index)).await?;
+    if response.status == 405 && topic.is_persistent() {
         let reason = format!(
             "{topic} has partitions, and the id names none: write LEDGER:ENTRY:PARTITION, or name the partition"
         );
         return Err(Failure::usage(reason));
     }
-    let here: Account = read(answer)?;
+    let here: RegionTrace = read(response)?;
     // Every region knows an entry by its place where it was published.
     let name = here.journey.publication.origin_position.unwrap_or(here.journey.position);
-    let may_have =
-        |state: &Abroad| !args.local && matches!(state, Abroad::Origin | Abroad::Confirmed | Abroad::Unknown);
+    let may_have = |state: &ReplicationStatus| {
+        !args.local
+            && matches!(state, ReplicationStatus::Origin | ReplicationStatus::Confirmed | ReplicationStatus::Unknown)
+    };
     let (node, path) = (&node, &path(&topic, name, id.index));
-    let asked = here.journey.regions.iter().filter(|(_, state)| may_have(state)).map(|(region, _)| async move {
-        (region.clone(), abroad(node, region, path).await.map_err(|failure| failure.to_string()))
+    let queries = here.journey.regions.iter().filter(|(_, state)| may_have(state)).map(|(region, _)| async move {
+        (region.clone(), query_region(node, region, path).await.map_err(|failure| failure.to_string()))
     });
-    let others = join_all(asked).await.into_iter().collect();
+    let others = join_all(queries).await.into_iter().collect();
     Ok((here, others))
 }
 
@@ -100,24 +103,24 @@ fn path(topic: &TopicName, position: Position, index: Option<u32>) -> String {
     format!("/admin/v2/meridian/message/{}/{}/{}{query}", topic_path(topic), position.ledger, position.entry)
 }
 
-async fn owner(node: &Node, id: MessageId) -> Result<TopicName, Failure> {
+async fn owner(node: &NodeClient, id: MessageId) -> Result<TopicName, Failure> {
     match node.get::<Value>(&format!("/admin/v2/meridian/ledger/{}", id.position.ledger)).await {
-        Ok(found) => topic_named(found["topic"].as_str().unwrap_or_default()),
+        Ok(found) => parse_topic(found["topic"].as_str().unwrap_or_default()),
         Err(failure) if failure.is_unreachable() => Err(failure),
         Err(failure) => {
-            Err(failure.reworded(|why| format!("name the topic with --topic, since it cannot be found: {why}")))
+            Err(failure.map_reason(|reason| format!("name the topic with --topic, since it cannot be found: {reason}")))
         }
     }
 }
 
 /// Asks another region at the address with which it is registered.
-async fn abroad(node: &Node, region: &str, path: &str) -> Result<Account, Failure> {
-    let answer = node.ask(&format!("/admin/v2/clusters/{}", encode(region))).await?;
-    if answer.status == 401 {
+async fn query_region(node: &NodeClient, region: &str, path: &str) -> Result<RegionTrace, Failure> {
+    let response = node.request(&format!("/admin/v2/clusters/{}", encode(region))).await?;
+    if response.status == 401 {
         return Err(Failure::refused("only super users are told its address: ask it with --admin-url"));
     }
-    let cluster: Value = read(answer)?;
-    let url = cluster[if node.wire == Wire::Tls { "serviceUrlTls" } else { "serviceUrl" }]
+    let cluster: Value = read(response)?;
+    let url = cluster[if node.security == Security::Tls { "serviceUrlTls" } else { "serviceUrl" }]
         .as_str()
         .filter(|url| !url.is_empty());
     let url =

@@ -9,15 +9,15 @@ use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
 use tempfile::TempDir;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_meridian");
+const BINARY: &str = env!("CARGO_BIN_EXE_meridian");
 /// Loads that begin soon and outlast any test.
 const ENDLESS_FAN_OUT: &str = "fan-out --batch 1 --message-size 1 --volume-mib 64 --subscriptions 2";
 const ENDLESS_CATCH_UP: &str = "catch-up --batch 1 --message-size 1 --backlog-mib 1024";
 
 /// The program, without the contexts and settings of whoever runs the tests.
-fn meridian(folder: &Path, words: &str) -> Command {
-    let mut command = Command::new(PROGRAM);
-    command.env_clear().env("HOME", folder).current_dir(folder).args(words.split_whitespace());
+fn meridian(dir: &Path, args: &str) -> Command {
+    let mut command = Command::new(BINARY);
+    command.env_clear().env("HOME", dir).current_dir(dir).args(args.split_whitespace());
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     command
 }
@@ -41,39 +41,39 @@ struct Server {
     process: Process,
     url: String,
     admin_url: String,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Server {
     fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let words = "server --stop-with-stdin --pulsar-port 0 --http-port 0 --quic-port 0";
-        let mut process = Process(meridian(folder.path(), words).stderr(Stdio::null()).spawn().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let args = "server --stop-with-stdin --pulsar-port 0 --http-port 0 --quic-port 0";
+        let mut process = Process(meridian(dir.path(), args).stderr(Stdio::null()).spawn().unwrap());
         let ready = BufReader::new(process.0.stdout.take().unwrap()).lines().next().unwrap().unwrap();
         let url = |scheme: &str| {
             let word = ready.split(' ').find(|word| word.starts_with(&format!("{scheme}="))).unwrap();
             format!("{scheme}://127.0.0.1:{}", word.rsplit(':').next().unwrap())
         };
-        Self { process, url: url("pulsar"), admin_url: url("http"), folder }
+        Self { process, url: url("pulsar"), admin_url: url("http"), dir }
     }
 
-    fn bench(&self, words: &str) -> Run {
-        Run::start(&format!("{words} --service-url {}", self.url))
+    fn bench(&self, args: &str) -> Run {
+        Run::start(&format!("{args} --service-url {}", self.url))
     }
 
-    fn admin(&self, words: &str) -> String {
-        let said = meridian(self.folder.path(), &format!("admin --output json --admin-url {} {words}", self.admin_url))
+    fn admin(&self, args: &str) -> String {
+        let output = meridian(self.dir.path(), &format!("admin --output json --admin-url {} {args}", self.admin_url))
             .output()
             .unwrap();
-        assert!(said.status.success(), "{said:?}");
-        String::from_utf8(said.stdout).unwrap()
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
     }
 
     /// Starts a run, and waits until its first topic has messages.
-    fn loaded_by(&self, name: &str, words: &str) -> Run {
-        let mut run = self.bench(&format!("{words} --topic {name}"));
+    fn loaded_by(&self, name: &str, args: &str) -> Run {
+        let mut run = self.bench(&format!("{args} --topic {name}"));
         loop {
-            assert!(run.process.0.try_wait().unwrap().is_none(), "{words}: {:?}", run.end());
+            assert!(run.process.0.try_wait().unwrap().is_none(), "{args}: {:?}", run.end());
             let topics = self.admin("topics list public/default");
             let Some(topic) = topics.split(['"', '\n']).find(|word| word.contains(&format!("/{name}-"))) else {
                 continue;
@@ -90,72 +90,71 @@ impl Server {
 struct Run {
     process: Process,
     progress: BufReader<ChildStderr>,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 #[derive(Debug)]
-struct End {
+struct Exit {
     code: Option<i32>,
-    figures: String,
-    said: String,
+    stdout: String,
+    stderr: String,
     files: Vec<String>,
 }
 
 impl Run {
-    fn start(words: &str) -> Self {
-        let folder = tempfile::tempdir().unwrap();
+    fn start(args: &str) -> Self {
+        let dir = tempfile::tempdir().unwrap();
         let mut process =
-            Process(meridian(folder.path(), &format!("bench {words}")).stderr(Stdio::piped()).spawn().unwrap());
-        Self { progress: BufReader::new(process.0.stderr.take().unwrap()), process, folder }
+            Process(meridian(dir.path(), &format!("bench {args}")).stderr(Stdio::piped()).spawn().unwrap());
+        Self { progress: BufReader::new(process.0.stderr.take().unwrap()), process, dir }
     }
 
-    fn until_it_says(&mut self, words: &str) {
-        let mut said = String::new();
-        while !said.contains(words) {
-            assert!(self.progress.read_line(&mut said).unwrap() > 0, "no '{words}' in {said}");
+    fn wait_for_output(&mut self, args: &str) {
+        let mut output = String::new();
+        while !output.contains(args) {
+            assert!(self.progress.read_line(&mut output).unwrap() > 0, "no '{args}' in {output}");
         }
     }
 
-    fn end(&mut self) -> End {
-        let (mut said, mut figures) = (String::new(), String::new());
-        self.progress.read_to_string(&mut said).unwrap();
-        self.process.0.stdout.take().unwrap().read_to_string(&mut figures).unwrap();
+    fn end(&mut self) -> Exit {
+        let (mut stderr, mut stdout) = (String::new(), String::new());
+        self.progress.read_to_string(&mut stderr).unwrap();
+        self.process.0.stdout.take().unwrap().read_to_string(&mut stdout).unwrap();
         let code = self.process.0.wait().unwrap().code();
-        let files =
-            std::fs::read_dir(&self.folder).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
-        End { code, figures, said, files: files.collect() }
+        let files = std::fs::read_dir(&self.dir).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
+        Exit { code, stdout, stderr, files: files.collect() }
     }
 
     /// It leaves its raw data and nothing else.
-    fn succeeds(mut self) -> (End, Value) {
+    fn succeeds(mut self) -> (Exit, Value) {
         let end = self.end();
         assert!(end.code == Some(0) && end.files == ["bench.json"], "{end:#?}");
-        (end, serde_json::from_slice(&std::fs::read(self.folder.path().join("bench.json")).unwrap()).unwrap())
+        (end, serde_json::from_slice(&std::fs::read(self.dir.path().join("bench.json")).unwrap()).unwrap())
     }
 
     /// It says why, and leaves no figure and no file.
     #[track_caller]
-    fn fails(mut self, code: i32, why: &str) {
+    fn fails(mut self, code: i32, reason: &str) {
         let end = self.end();
-        assert!(end.code == Some(code) && end.said.contains(why), "no {code} with '{why}': {end:#?}");
-        assert!(end.figures.is_empty() && end.files.is_empty(), "{end:#?}");
+        assert!(end.code == Some(code) && end.stderr.contains(reason), "no {code} with '{reason}': {end:#?}");
+        assert!(end.stdout.is_empty() && end.files.is_empty(), "{end:#?}");
     }
 }
 
 #[test]
-fn all_rows_are_measured_beside_their_floors_and_judged() {
+fn all_rows_are_measured_against_baselines_and_goals() {
     let (end, raw) = Run::start("all --rounds 1 --seconds 0.3 --backlog-mib 8 --volume-mib 2 --topics 50").succeeds();
     let rows = raw["rows"].as_object().unwrap();
     let names: Vec<_> = rows.keys().collect();
     assert_eq!(names, ["catch-up", "fan-out", "unbatched", "publish", "latency", "three-nodes", "many-topics"]);
-    for figure in rows.values().flat_map(|row| row["figures"].as_array().unwrap()) {
-        assert!(figure["medians"]["meridian"].is_number() || figure["field"] == "/direct_read_mb_per_s", "{figure}");
-        assert_eq!(figure["goal"].is_object(), figure["met"].is_boolean(), "{figure}");
-        assert!(end.figures.contains(figure["figure"].as_str().unwrap()), "{figure}");
+    for metric in rows.values().flat_map(|row| row["figures"].as_array().unwrap()) {
+        assert!(metric["medians"]["meridian"].is_number() || metric["field"] == "/direct_read_mb_per_s", "{metric}");
+        assert_eq!(metric["goal"].is_object(), metric["met"].is_boolean(), "{metric}");
+        assert!(end.stdout.contains(metric["figure"].as_str().unwrap()), "{metric}");
     }
     assert_eq!(rows["catch-up"]["rounds"][0]["payload_bytes"], 8 << 20);
     assert_eq!(rows["fan-out"]["rounds"][0]["payload_bytes"], 20 << 20);
-    assert!(end.figures.contains("≤ 1024: met"), "{}", end.figures);
+    assert!(end.stdout.contains("≤ 1024: met"), "{}", end.stdout);
 }
 
 #[test]
@@ -163,17 +162,17 @@ fn a_peer_gets_the_same_load_in_alternating_order() {
     let (server, peer) = (Server::start(), Server::start());
     let flags = format!("--peer other={} --peer-pid {}", peer.url, peer.process.0.id());
     let (end, raw) = server.bench(&format!("catch-up --rounds 2 --backlog-mib 2 --seconds 0.1 {flags}")).succeeds();
-    let turns: Vec<_> =
-        end.said.lines().filter_map(|line| line.strip_prefix("catch-up, ")?.strip_suffix(" of 2")).collect();
-    assert_eq!(turns, ["server: round 1", "other: round 1", "other: round 2", "server: round 2"]);
+    let order: Vec<_> =
+        end.stderr.lines().filter_map(|line| line.strip_prefix("catch-up, ")?.strip_suffix(" of 2")).collect();
+    assert_eq!(order, ["server: round 1", "other: round 1", "other: round 2", "server: round 2"]);
     let (ours, theirs) = (&raw["rounds"][1], &raw["peers"]["other"]["rounds"][1]);
     assert!(ours["messages"] == 2048 && theirs["messages"] == 2048);
     assert!(ours["server"].is_null() && theirs["server"]["cpu_s"].is_number());
-    assert!(end.figures.contains("may have read from the page cache"), "{}", end.figures);
+    assert!(end.stdout.contains("may have read from the page cache"), "{}", end.stdout);
 }
 
 #[test]
-fn topics_connections_and_lag_are_told() {
+fn topics_connections_and_lag_are_reported() {
     let server = Server::start();
     assert_eq!(server.bench("topics --count 5").succeeds().1["legs"][1]["latency"]["count"], 5);
     assert_eq!(server.bench("connections --count 5 --hold 0").succeeds().1["latency"]["count"], 5);
@@ -185,7 +184,7 @@ fn a_server_that_dies_under_load_ends_the_run_with_1() {
     let server = Server::start();
     let geo = format!("geo --seconds 3600 --rate 10 --to-url {}", server.url);
     let runs = [("a", geo.as_str()), ("b", ENDLESS_FAN_OUT), ("c", ENDLESS_CATCH_UP)];
-    let runs = runs.map(|(name, words)| server.loaded_by(name, words));
+    let runs = runs.map(|(name, args)| server.loaded_by(name, args));
     server.process.signal(Signal::KILL);
     for run in runs {
         run.fails(1, &format!("{} failed", server.url));
@@ -193,16 +192,16 @@ fn a_server_that_dies_under_load_ends_the_run_with_1() {
 }
 
 #[test]
-fn whole_rounds_are_not_told_when_a_peer_dies_in_a_later_one() {
+fn no_results_are_reported_when_a_peer_dies_in_a_later_round() {
     let (server, peer) = (Server::start(), Server::start());
     let mut run = server.bench(&format!("publish --rounds 1000 --seconds 0.1 --rate 1000 --peer {}", peer.url));
-    run.until_it_says("round 2 of");
+    run.wait_for_output("round 2 of");
     peer.process.signal(Signal::KILL);
     run.fails(1, &format!("{} failed", peer.url));
 }
 
 #[test]
-fn a_server_that_stands_still_ends_the_run_with_1_also_in_a_write() {
+fn a_stalled_server_fails_the_run_with_1_also_during_a_write() {
     let server = Server::start();
     // No socket holds a message of the second load. Its next one is due long before a receipt is late.
     let runs = [
@@ -210,16 +209,16 @@ fn a_server_that_stands_still_ends_the_run_with_1_also_in_a_write() {
         ("b", "latency --seconds 3600 --rate 2 --message-size 5000000", "did not take what was sent within 10 s"),
         ("c", ENDLESS_FAN_OUT, "no answer within 10 s"),
     ];
-    let runs = runs.map(|(name, words, why)| (server.loaded_by(name, &format!("{words} --timeout 10")), why));
+    let runs = runs.map(|(name, args, reason)| (server.loaded_by(name, &format!("{args} --timeout 10")), reason));
     server.process.signal(Signal::STOP);
-    for (run, why) in runs {
-        run.fails(1, why);
+    for (run, reason) in runs {
+        run.fails(1, reason);
     }
     server.bench("topics --timeout 1").fails(1, "while connecting: no answer within 1 s");
 }
 
 #[test]
-fn a_refusal_is_told_in_the_servers_words() {
+fn a_rejection_is_reported_with_the_server_message() {
     let server = Server::start();
     server.bench("catch-up --topic no/such/namespace").fails(1, "the server said no");
     server
@@ -234,15 +233,15 @@ fn a_server_that_is_not_there_ends_the_run_with_69() {
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();
     reserved.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let url = format!("pulsar://{}", reserved.local_addr().unwrap());
-    for words in ["publish --service-url", "topics --service-url", "all --peer"] {
-        Run::start(&format!("{words} {url}")).fails(69, "cannot reach");
+    for args in ["publish --service-url", "topics --service-url", "all --peer"] {
+        Run::start(&format!("{args} {url}")).fails(69, "cannot reach");
     }
 }
 
 #[test]
 fn a_run_that_is_interrupted_leaves_nothing() {
     let mut run = Run::start("all --rows fan-out --volume-mib 1 --rounds 1000");
-    run.until_it_says("round 2 of");
+    run.wait_for_output("round 2 of");
     run.process.signal(Signal::INT);
     run.fails(130, "interrupted");
 }
@@ -258,7 +257,7 @@ fn absurd_arguments_are_refused() {
             server.bench(&format!("{flag}={value}")).fails(2, "give a number from");
         }
     }
-    for (words, why) in [
+    for (args, reason) in [
         ("publish --rate NaN", "or 0"),
         ("publish --batch 1000000 --message-size 1000000", "lower one of them"),
         ("publish --server-pid 0", "process 0 does not run"),
@@ -269,28 +268,29 @@ fn absurd_arguments_are_refused() {
         ("all --rows many-topics", "started for it"),
         ("all --program nowhere", "name the file"),
     ] {
-        server.bench(words).fails(2, why);
+        server.bench(args).fails(2, reason);
     }
     server.bench("publish --out nowhere/raw.json").fails(70, "a folder that exists");
 }
 
 #[test]
 fn isolation_measures_every_aggressor_beside_its_control_and_only_on_servers_of_its_own() {
-    let folder = tempfile::tempdir().unwrap();
-    let chart = folder.path().join("chart.svg");
-    let words = format!("isolation --rounds 1 --seconds 0.2 --backlog-mib 4 --chart {}", chart.display());
-    let (end, raw) = Run::start(&words).succeeds();
+    let dir = tempfile::tempdir().unwrap();
+    let chart = dir.path().join("chart.svg");
+    let args = format!("isolation --rounds 1 --seconds 0.2 --backlog-mib 4 --chart {}", chart.display());
+    let (end, raw) = Run::start(&args).succeeds();
     let chart = std::fs::read_to_string(chart).unwrap();
     let rows = raw["rows"].as_object().unwrap();
-    assert_eq!(rows.len(), 11, "{}", end.figures);
+    assert_eq!(rows.len(), 11, "{}", end.stdout);
     for (name, row) in rows {
-        for leg in ["alone", "again", "beside", "control"] {
-            let felt = &row["rounds"][0][leg];
+        for phase in ["alone", "again", "beside", "control"] {
+            let stats = &row["rounds"][0][phase];
             assert!(
-                felt["receipt"]["count"].as_u64() >= Some(200) && felt["delivery"]["count"] == felt["receipt"]["count"]
+                stats["receipt"]["count"].as_u64() >= Some(200)
+                    && stats["delivery"]["count"] == stats["receipt"]["count"]
             );
         }
-        assert!(end.figures.contains(name) && row["rounds"][0]["ratio_receipt"].as_f64() > Some(0.0), "{name}");
+        assert!(end.stdout.contains(name) && row["rounds"][0]["ratio_receipt"].as_f64() > Some(0.0), "{name}");
         assert!(chart.contains(&format!(">{name}<")) && !chart.contains("NaN"), "{chart}");
     }
     assert!(rows["replication-backlog"]["rounds"][0]["backlog_left"].is_u64());

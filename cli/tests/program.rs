@@ -4,22 +4,22 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::{Command, Output};
 
-fn meridian(words: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_meridian")).args(words).output().expect("the program starts")
+fn meridian(args: &[&str]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_meridian")).args(args).output().expect("the program starts")
 }
 
 #[test]
-fn it_says_its_version() {
-    let said = meridian(&["--version"]);
-    assert!(said.status.success());
-    assert_eq!(String::from_utf8(said.stdout).unwrap().trim(), format!("meridian {}", env!("CARGO_PKG_VERSION")));
+fn it_prints_its_version() {
+    let output = meridian(&["--version"]);
+    assert!(output.status.success());
+    assert_eq!(String::from_utf8(output.stdout).unwrap().trim(), format!("meridian {}", env!("CARGO_PKG_VERSION")));
 }
 
 #[test]
-fn a_command_that_it_does_not_know_is_named_and_ends_with_2() {
-    let said = meridian(&["serve"]);
-    let text = String::from_utf8(said.stderr).unwrap();
-    assert_eq!(said.status.code(), Some(2), "{text}");
+fn an_unknown_command_is_named_and_exits_with_2() {
+    let output = meridian(&["serve"]);
+    let text = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(output.status.code(), Some(2), "{text}");
     assert!(text.contains("'serve'") && text.contains("server"), "{text}");
 }
 
@@ -34,10 +34,10 @@ fn admin_prints_warning_headers_to_standard_error_and_ignores_proxy_variables() 
         write!(stream, "HTTP/1.1 200 OK\r\n{warnings}\r\nContent-Length: 8\r\n\r\n[\"acme\"]").unwrap();
     });
     let mut command = Command::new(env!("CARGO_BIN_EXE_meridian"));
-    let said =
+    let output =
         command.args(["admin", "tenants", "list", "--admin-url", &url]).env("HTTP_PROXY", proxy_url).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&said.stderr), "warning: \"a\" has no effect\nwarning: b, too\n");
-    assert!(said.status.success() && String::from_utf8_lossy(&said.stdout).contains("acme"));
+    assert_eq!(String::from_utf8_lossy(&output.stderr), "warning: \"a\" has no effect\nwarning: b, too\n");
+    assert!(output.status.success() && String::from_utf8_lossy(&output.stdout).contains("acme"));
     server.join().unwrap();
 }
 
@@ -53,7 +53,7 @@ fn bash_completes_nouns_verbs_flags_and_their_words() {
         ("namespaces set-retention --si", "--size"),
         ("namespaces set-backlog-quota a/b --policy c", "consumer_backlog_eviction"),
     ] {
-        let said = Command::new("bash").args(["-c", complete]).arg(script.path()).arg(typed).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&said.stdout).trim(), offered, "{typed}");
+        let output = Command::new("bash").args(["-c", complete]).arg(script.path()).arg(typed).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), offered, "{typed}");
     }
 }

@@ -62,20 +62,20 @@ pub fn authorize(
     directory: &Directory,
     caller: Option<Caller<'_>>,
     rules: &Authorization,
-    what: Operation,
+    op: Operation,
     on: Object<'_>,
 ) -> Result<(), Denied> {
-    check_rights(directory, caller, rules, what, on)?;
+    check_permissions(directory, caller, rules, op, on)?;
     let is_suspended = |tenant: &&TenantName| directory.tenant(tenant).is_some_and(TenantInfo::is_suspended);
     let Some(tenant) = on.tenant().filter(is_suspended) else { return Ok(()) };
     let is_operator = *rules == Authorization::Off || rules.is_super_user(caller);
-    if what == Operation::ReadTenant || (is_operator && !matches!(what, Operation::Produce | Operation::Consume)) {
+    if op == Operation::ReadTenant || (is_operator && !matches!(op, Operation::Produce | Operation::Consume)) {
         return Ok(()); // I4
     }
     Err(Denied {
         missing: format!("tenant {tenant} is suspended, and its data is kept"),
         remedy: format!("a super user ends that with `meridian admin tenants resume {tenant}`"),
-        ..deny(caller.map(|caller| caller.original.unwrap_or(caller.principal)), what, on)
+        ..deny(caller.map(|caller| caller.original.unwrap_or(caller.principal)), op, on)
     })
 }
 
@@ -89,38 +89,38 @@ impl Authorization {
     }
 }
 
-fn check_rights(
+fn check_permissions(
     directory: &Directory,
     caller: Option<Caller<'_>>,
     rules: &Authorization,
-    what: Operation,
+    op: Operation,
     on: Object<'_>,
 ) -> Result<(), Denied> {
     let Authorization::Enforced { super_users } = rules else { return Ok(()) };
-    let Some(Caller { principal, original }) = caller else { return Err(deny(None, what, on)) };
+    let Some(Caller { principal, original }) = caller else { return Err(deny(None, op, on)) };
     let allowed = |one: &Principal| {
-        what.fits(on) && one.roles().any(|role| super_users.contains(role) || allows(directory, role, what, on))
+        op.applies_to(on) && one.roles().any(|role| super_users.contains(role) || allows(directory, role, op, on))
     };
     if let Some(original) = original.filter(|original| !allowed(original)) {
-        return Err(deny(Some(original), what, on));
+        return Err(deny(Some(original), op, on));
     }
     if allowed(principal) {
         return Ok(());
     }
-    let mut denied = deny(Some(principal), what, on);
+    let mut denied = deny(Some(principal), op, on);
     if let Some(original) = original {
         denied.who = format!("the proxy's {}, which asks for '{}',", denied.who, original.role);
     }
     Err(denied)
 }
 
-fn allows(directory: &Directory, role: &str, what: Operation, on: Object<'_>) -> bool {
+fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> bool {
     if is_system(on) {
         return false; // I3
     }
-    match what.needs() {
+    match op.needs() {
         Needs::SuperUser => false,
-        Needs::AnyRole => true,
+        Needs::Authenticated => true,
         Needs::TenantAdmin => administers(directory, role, on),
         Needs::Any(actions) => administers(directory, role, on) || is_granted(directory, role, actions, on),
     }
@@ -154,20 +154,22 @@ fn is_granted(directory: &Directory, role: &str, actions: &[Action], on: Object<
 }
 
 /// Words a refusal from the question alone (I2).
-fn deny(principal: Option<&Principal>, what: Operation, on: Object<'_>) -> Denied {
+fn deny(principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied {
     let who = principal.map_or_else(|| "an unknown caller".to_owned(), describe);
     let role = principal.map_or("ROLE", |own| own.role.as_str());
-    let (missing, remedy) = match (what.needs(), on.tenant(), on.namespace()) {
+    let (missing, remedy) = match (op.needs(), on.tenant(), on.namespace()) {
         _ if principal.is_none() => ("it has no proven identity".to_owned(), "authenticate first".to_owned()),
-        _ if !what.fits(on) => ("the operation does not apply to it".to_owned(), "name the right object".to_owned()),
+        _ if !op.applies_to(on) => {
+            ("the operation does not apply to it".to_owned(), "name the right object".to_owned())
+        }
         (Needs::TenantAdmin, Some(tenant), _) if !is_system(on) => (
             format!("it needs to be an admin role of tenant {tenant}"),
             format!("a super user adds it with `meridian admin tenants update {tenant} --admin-roles {role}`"),
         ),
-        (Needs::Any(actions), _, Some(namespace)) if !is_system(on) => words_of_grant(actions, namespace, role, on),
+        (Needs::Any(actions), _, Some(namespace)) if !is_system(on) => missing_grant_text(actions, namespace, role, on),
         _ => ("it needs to be a super user".to_owned(), "add the role to superUserRoles of the server".to_owned()),
     };
-    Denied { who, verb: what.verb(), object: on.to_string(), missing, remedy }
+    Denied { who, verb: op.verb(), object: on.to_string(), missing, remedy }
 }
 
 fn describe(principal: &Principal) -> String {
@@ -179,7 +181,7 @@ fn describe(principal: &Principal) -> String {
     }
 }
 
-fn words_of_grant(actions: &[Action], namespace: &NamespaceName, role: &str, on: Object<'_>) -> (String, String) {
+fn missing_grant_text(actions: &[Action], namespace: &NamespaceName, role: &str, on: Object<'_>) -> (String, String) {
     let names: Vec<&str> = actions.iter().map(|action| action.as_str()).collect();
     let needed = names.join(" or ");
     let first = names.first().copied().unwrap_or("consume");

@@ -104,12 +104,12 @@ pub struct Backlog {
 
 /// What must happen now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BacklogVerdict {
+pub enum BacklogAction {
     Within,
     /// Producers wait.
     HoldProducers(BacklogExcess),
     /// Producers get ProducerBlockedQuotaExceededException.
-    RefuseProducers(BacklogExcess),
+    RejectProducers(BacklogExcess),
     /// Skip for the subscriptions that are behind until at most this is left.
     Evict {
         down_to_bytes: Option<u64>,
@@ -142,7 +142,7 @@ impl std::fmt::Display for BacklogExcess {
 
 /// Judges a backlog by both quotas. Refusing wins over holding, holding over evicting: a policy that protects messages is
 /// not undone by one that drops them.
-pub fn check_backlog(by_bytes: &BacklogQuota, by_age: &BacklogQuota, backlog: Backlog) -> BacklogVerdict {
+pub fn check_backlog(by_bytes: &BacklogQuota, by_age: &BacklogQuota, backlog: Backlog) -> BacklogAction {
     let bytes_limit = by_bytes.limit_bytes.filter(|limit| backlog.bytes > *limit);
     let age_limit = by_age.limit_s.filter(|limit_s| backlog.oldest_age_s > *limit_s);
     let by_policy = |policy: BacklogPolicy| {
@@ -153,13 +153,13 @@ pub fn check_backlog(by_bytes: &BacklogQuota, by_age: &BacklogQuota, backlog: Ba
             .or_else(|| age.map(|limit_s| BacklogExcess::Age { age_s: backlog.oldest_age_s, limit_s }))
     };
     if let Some(excess) = by_policy(BacklogPolicy::ProducerException) {
-        return BacklogVerdict::RefuseProducers(excess);
+        return BacklogAction::RejectProducers(excess);
     }
     if let Some(excess) = by_policy(BacklogPolicy::ProducerRequestHold) {
-        return BacklogVerdict::HoldProducers(excess);
+        return BacklogAction::HoldProducers(excess);
     }
     if bytes_limit.is_none() && age_limit.is_none() {
-        return BacklogVerdict::Within; // I1
+        return BacklogAction::Within; // I1
     }
-    BacklogVerdict::Evict { down_to_bytes: bytes_limit, down_to_age_s: age_limit }
+    BacklogAction::Evict { down_to_bytes: bytes_limit, down_to_age_s: age_limit }
 }

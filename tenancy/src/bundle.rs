@@ -45,7 +45,7 @@ impl BundleRange {
     }
 
     /// Where two parts meet that hold as many of these hashes each, as Pulsar computes it; `None` when no boundary divides them.
-    pub fn middle_of(self, hashes: impl IntoIterator<Item = u32>) -> Option<u32> {
+    pub fn median_of(self, hashes: impl IntoIterator<Item = u32>) -> Option<u32> {
         let mut inside: Vec<u32> = hashes.into_iter().filter(|hash| self.contains(*hash)).collect();
         inside.sort_unstable();
         let at = inside.len() / 2;
@@ -262,10 +262,10 @@ mod tests {
         let range = BundleRange { lower: 0x4000_0000, upper: 0x8000_0000 };
         assert_eq!(range.middle(), Some(0x6000_0000));
         assert_eq!(BundleRange { lower: 7, upper: 8 }.middle(), None);
-        assert_eq!(range.middle_of([1, 0x4000_0001, 0x4000_0009, 0x4000_0003, u32::MAX]), Some(0x4000_0002));
-        assert_eq!(range.middle_of([0x4000_0005, 0x4000_0006]), Some(0x4000_0006));
-        assert_eq!(range.middle_of([0x4000_0005, 0x4000_0005]), None, "no boundary lies between them");
-        assert_eq!(range.middle_of([0x4000_0005]), None);
+        assert_eq!(range.median_of([1, 0x4000_0001, 0x4000_0009, 0x4000_0003, u32::MAX]), Some(0x4000_0002));
+        assert_eq!(range.median_of([0x4000_0005, 0x4000_0006]), Some(0x4000_0006));
+        assert_eq!(range.median_of([0x4000_0005, 0x4000_0005]), None, "no boundary lies between them");
+        assert_eq!(range.median_of([0x4000_0005]), None);
         let bundles = Bundles::default().split(range, &[0x5000_0000, 0x6000_0000]).unwrap();
         let expected = [0, 0x4000_0000, 0x5000_0000, 0x6000_0000, 0x8000_0000, 0xc000_0000, u32::MAX];
         assert_eq!(bundles.boundaries(), expected);

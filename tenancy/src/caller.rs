@@ -57,7 +57,7 @@ impl<'a> Caller<'a> {
 
 /// Through which door somebody comes in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Door {
+pub enum Interface {
     /// The binary protocol.
     Binary,
     /// The admin API. There a request may name its own role as the original one: Pulsar's proxy repeats it.
@@ -71,17 +71,17 @@ pub enum CallerError {
         "role '{proxy}' is one of proxyRoles and may ask for others only, but no original principal was named: let the \
          proxy pass on who its client is, or use a role that is no proxy"
     )]
-    NobodyBehind { proxy: String },
+    NoOriginalPrincipal { proxy: String },
     #[error(
         "role '{proxy}' asks for '{original}', which is itself one of proxyRoles: give the clients of a proxy roles of \
          their own"
     )]
-    ProxyBehind { proxy: String, original: String },
+    OriginalIsProxy { proxy: String, original: String },
     #[error(
         "role '{role}' asks for '{original}', but is not one of proxyRoles: add '{role}' to proxyRoles of the server if \
          it is a proxy, else connect without an original principal"
     )]
-    NoProxy { role: String, original: String },
+    NotAProxy { role: String, original: String },
     #[error(transparent)]
     Revoked(#[from] RevokedToken),
 }
@@ -102,7 +102,7 @@ pub fn admit(
     rules: &Authorization,
     proxies: &ProxyRules,
     caller: Caller<'_>,
-    door: Door,
+    interface: Interface,
     wall_ms: u64,
 ) -> Result<(), CallerError> {
     for principal in std::iter::once(caller.principal).chain(caller.original) {
@@ -110,20 +110,20 @@ pub fn admit(
     }
     match rules {
         Authorization::Off => Ok(()),
-        Authorization::Enforced { .. } => check_pair(&proxies.roles, caller, door),
+        Authorization::Enforced { .. } => check_pair(&proxies.roles, caller, interface),
     }
 }
 
-fn check_pair(proxies: &BTreeSet<String>, caller: Caller<'_>, door: Door) -> Result<(), CallerError> {
+fn check_pair(proxies: &BTreeSet<String>, caller: Caller<'_>, interface: Interface) -> Result<(), CallerError> {
     let role = &caller.principal.role;
     let original = caller.original.map(|original| &original.role);
     match (proxies.contains(role), original) {
-        (true, None) => Err(CallerError::NobodyBehind { proxy: role.clone() }),
+        (true, None) => Err(CallerError::NoOriginalPrincipal { proxy: role.clone() }),
         (true, Some(original)) if proxies.contains(original) => {
-            Err(CallerError::ProxyBehind { proxy: role.clone(), original: original.clone() }) // I1
+            Err(CallerError::OriginalIsProxy { proxy: role.clone(), original: original.clone() }) // I1
         }
         (true, Some(_)) | (false, None) => Ok(()),
-        (false, Some(original)) if door == Door::Http && original == role => Ok(()),
-        (false, Some(original)) => Err(CallerError::NoProxy { role: role.clone(), original: original.clone() }), // I2
+        (false, Some(original)) if interface == Interface::Http && original == role => Ok(()),
+        (false, Some(original)) => Err(CallerError::NotAProxy { role: role.clone(), original: original.clone() }), // I2
     }
 }

@@ -128,7 +128,7 @@ impl Default for Balancing {
     }
 }
 
-fn copies(bookkeeper_ensemble: u32, bookkeeper_write_quorum: u32, bookkeeper_ack_quorum: u32) -> Persistence {
+fn quorums(bookkeeper_ensemble: u32, bookkeeper_write_quorum: u32, bookkeeper_ack_quorum: u32) -> Persistence {
     Persistence { bookkeeper_ensemble, bookkeeper_write_quorum, bookkeeper_ack_quorum, ..Persistence::default() }
 }
 
@@ -142,8 +142,8 @@ impl BrokerDefaults {
     pub fn standalone() -> Self {
         Self {
             retention: Retention::default(),
-            persistence: copies(1, 1, 1),
-            persistence_shared: copies(3, 3, 2),
+            persistence: quorums(1, 1, 1),
+            persistence_shared: quorums(3, 3, 2),
             message_ttl_s: 0,
             backlog_by_bytes: BacklogQuota::default(),
             backlog_by_age: BacklogQuota::default(),

@@ -16,14 +16,14 @@ mod region;
 
 use crate::cluster::ClusterData;
 use crate::defaults::BrokerDefaults;
-use crate::deleted::Deleted;
 use crate::effective::{EffectivePolicies, PolicySources};
-use crate::home::HomeRecord;
 use crate::keys::Key;
 use crate::policies::{Policies, PolicyRecord};
+use crate::primary::PrimaryRecord;
 use crate::resource_group::ResourceGroup;
-use crate::revocation::{Revocations, Revoked};
+use crate::revocation::{RevocationTarget, Revocations};
 use crate::tenant::TenantInfo;
+use crate::tombstones::Tombstones;
 use crate::topic_policies::{TopicPolicies, TopicPolicyRecord};
 use base::{Domain, NamespaceName, RegionName, TenantName, TopicName};
 use serde::de::DeserializeOwned;
@@ -53,7 +53,7 @@ pub struct TopicRecord {
 
 /// What an applied change was about.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
+pub enum DirectoryChange {
     Tenant(TenantName),
     Cluster(RegionName),
     Namespace(NamespaceName),
@@ -62,8 +62,8 @@ pub enum Change {
     TopicPolicies(TopicName),
     DynamicConfig(String),
     ResourceGroup(String),
-    RevokedTokens(Revoked),
-    Home(NamespaceName),
+    RevokedTokens(RevocationTarget),
+    Primary(NamespaceName),
     /// A key of a family that the directory does not hold, or that nobody must hear of.
     Unrelated,
     /// The record could not be read and counts as absent (I2); what revokes tokens counts all the same.
@@ -75,14 +75,14 @@ pub enum Change {
 
 /// What a namespace holds besides its policies.
 #[derive(Debug, Default)]
-struct Topics {
+struct NamespaceTopics {
     persistent: BTreeSet<Box<str>>,
     non_persistent: BTreeSet<Box<str>>,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
     policies: BTreeMap<(Domain, Box<str>), Box<TopicPolicyRecord>>,
 }
 
-impl Topics {
+impl NamespaceTopics {
     fn of(&self, domain: Domain) -> &BTreeSet<Box<str>> {
         match domain {
             Domain::Persistent => &self.persistent,
@@ -116,11 +116,11 @@ pub struct Directory {
     tenants: BTreeMap<TenantName, TenantInfo>,
     clusters: BTreeMap<RegionName, ClusterData>,
     namespaces: BTreeMap<NamespaceName, Box<PolicyRecord>>,
-    topics: BTreeMap<NamespaceName, Topics>,
+    topics: BTreeMap<NamespaceName, NamespaceTopics>,
     dynamic: BTreeMap<String, String>,
     revocations: Revocations,
-    homes: BTreeMap<NamespaceName, HomeRecord>,
-    deleted: Deleted,
+    primaries: BTreeMap<NamespaceName, PrimaryRecord>,
+    tombstones: Tombstones,
     generation: u64,
 }
 
@@ -138,16 +138,16 @@ impl Directory {
             topics: BTreeMap::new(),
             dynamic: BTreeMap::new(),
             revocations: Revocations::default(),
-            homes: BTreeMap::new(),
-            deleted: Deleted::default(),
+            primaries: BTreeMap::new(),
+            tombstones: Tombstones::default(),
             generation: 0,
         }
     }
 
     /// Takes one change of the store: the key and its new value, `None` when it was deleted. Applying the same change
     /// again changes nothing.
-    pub fn apply(&mut self, key: &str, value: Option<&[u8]>) -> Change {
-        let Some(parsed) = Key::parse(key) else { return Change::Unrelated };
+    pub fn apply(&mut self, key: &str, value: Option<&[u8]>) -> DirectoryChange {
+        let Some(parsed) = Key::parse(key) else { return DirectoryChange::Unrelated };
         let outcome = match parsed {
             Key::Tenant(name) => self.apply_tenant(name, value),
             Key::Cluster(name) => self.apply_cluster(name, value),
@@ -157,20 +157,22 @@ impl Directory {
             Key::TopicPolicies(topic) => self.apply_topic_policies(topic, value),
             Key::DynamicConfig(name) => self.apply_dynamic_config(name, value),
             Key::ResourceGroup(name) => {
-                set(&mut self.resource_groups, name.clone(), value).map(|()| Change::ResourceGroup(name))
+                set(&mut self.resource_groups, name.clone(), value).map(|()| DirectoryChange::ResourceGroup(name))
             }
             Key::RevokedTokens(tokens) => {
                 self.generation += 1;
-                self.revocations.apply(&tokens, value).map(|()| Change::RevokedTokens(tokens))
+                self.revocations.apply(&tokens, value).map(|()| DirectoryChange::RevokedTokens(tokens))
             }
-            Key::Home(name) => set(&mut self.homes, name.clone(), value).map(|()| Change::Home(name)),
-            Key::DeletedNamespace(name) => read(value).map(|mark| {
-                self.deleted.set_namespace(name, mark);
-                Change::Unrelated
+            Key::Primary(name) => {
+                set(&mut self.primaries, name.clone(), value).map(|()| DirectoryChange::Primary(name))
+            }
+            Key::DeletedNamespace(name) => read(value).map(|tombstone| {
+                self.tombstones.set_namespace(name, tombstone);
+                DirectoryChange::Unrelated
             }),
-            Key::DeletedTopic(topic) => read(value).map(|mark| {
-                self.deleted.set_topic(topic, mark);
-                Change::Unrelated
+            Key::DeletedTopic(topic) => read(value).map(|tombstone| {
+                self.tombstones.set_topic(topic, tombstone);
+                DirectoryChange::Unrelated
             }),
             Key::ManagedLedger(_)
             | Key::Schema(..)
@@ -181,35 +183,35 @@ impl Directory {
             | Key::Owner(..)
             | Key::Cookie(_)
             | Key::Stamp(_)
-            | Key::NodeCounter => return Change::Unrelated,
+            | Key::NodeCounter => return DirectoryChange::Unrelated,
         };
-        outcome.unwrap_or_else(|reason| Change::Damaged { key: key.to_owned(), reason })
+        outcome.unwrap_or_else(|reason| DirectoryChange::Damaged { key: key.to_owned(), reason })
     }
 
-    fn apply_tenant(&mut self, name: TenantName, value: Option<&[u8]>) -> Result<Change, String> {
+    fn apply_tenant(&mut self, name: TenantName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {
         self.generation += 1;
         set(&mut self.tenants, name.clone(), value)?;
-        Ok(Change::Tenant(name))
+        Ok(DirectoryChange::Tenant(name))
     }
 
-    fn apply_cluster(&mut self, name: RegionName, value: Option<&[u8]>) -> Result<Change, String> {
+    fn apply_cluster(&mut self, name: RegionName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {
         self.generation += 1;
         set(&mut self.clusters, name.clone(), value)?;
-        Ok(Change::Cluster(name))
+        Ok(DirectoryChange::Cluster(name))
     }
 
-    fn apply_namespace(&mut self, name: NamespaceName, value: Option<&[u8]>) -> Result<Change, String> {
+    fn apply_namespace(&mut self, name: NamespaceName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {
         self.generation += 1;
         set(&mut self.namespaces, name.clone(), value)?;
-        Ok(Change::Namespace(name))
+        Ok(DirectoryChange::Namespace(name))
     }
 
-    fn apply_partitioned(&mut self, topic: TopicName, value: Option<&[u8]>) -> Result<Change, String> {
+    fn apply_partitioned(&mut self, topic: TopicName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {
         let result = self.in_namespace(&topic, |topics, key| set(&mut topics.partitioned, key, value));
-        result.map(|()| Change::Partitioned(topic))
+        result.map(|()| DirectoryChange::Partitioned(topic))
     }
 
-    fn apply_topic(&mut self, topic: TopicName, value: Option<&[u8]>) -> Change {
+    fn apply_topic(&mut self, topic: TopicName, value: Option<&[u8]>) -> DirectoryChange {
         self.in_namespace(&topic, |topics, (domain, local)| {
             if value.is_some() {
                 topics.of_mut(domain).insert(local)
@@ -217,17 +219,21 @@ impl Directory {
                 topics.of_mut(domain).remove(&local)
             };
         });
-        Change::Topic(topic)
+        DirectoryChange::Topic(topic)
     }
 
-    fn apply_topic_policies(&mut self, topic: TopicName, value: Option<&[u8]>) -> Result<Change, String> {
+    fn apply_topic_policies(&mut self, topic: TopicName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {
         self.generation += 1;
         let result = self.in_namespace(&topic, |topics, key| set(&mut topics.policies, key, value));
-        result.map(|()| Change::TopicPolicies(topic))
+        result.map(|()| DirectoryChange::TopicPolicies(topic))
     }
 
     /// Changes what the topic's namespace holds; an entry that has become empty is forgotten.
-    fn in_namespace<T>(&mut self, topic: &TopicName, change: impl FnOnce(&mut Topics, (Domain, Box<str>)) -> T) -> T {
+    fn in_namespace<T>(
+        &mut self,
+        topic: &TopicName,
+        change: impl FnOnce(&mut NamespaceTopics, (Domain, Box<str>)) -> T,
+    ) -> T {
         let topics = self.topics.entry(topic.namespace().clone()).or_default();
         let result = change(topics, (topic.domain(), topic.local().into()));
         if topics.is_empty() {
@@ -304,7 +310,7 @@ impl Directory {
     }
 
     /// Whether the other domain has a topic of this name, with which it shares its schemas.
-    pub fn has_twin(&self, topic: &TopicName) -> bool {
+    pub fn exists_in_other_domain(&self, topic: &TopicName) -> bool {
         let other = if topic.is_persistent() { Domain::NonPersistent } else { Domain::Persistent };
         let twin = TopicName::new(other, topic.namespace().clone(), topic.local());
         twin.is_ok_and(|twin| self.has_topic(&twin) || self.partitions(&twin).is_some())
@@ -340,7 +346,7 @@ impl Directory {
         self.topics_in(tenant).map(|topics| topics.partitioned.len()).sum()
     }
 
-    fn topics_in<'a>(&'a self, tenant: &'a TenantName) -> impl Iterator<Item = &'a Topics> {
+    fn topics_in<'a>(&'a self, tenant: &'a TenantName) -> impl Iterator<Item = &'a NamespaceTopics> {
         let from = NamespaceName::new(tenant.as_str(), "-").ok();
         let all = from.map(|from| self.topics.range(from..)).into_iter().flatten();
         all.take_while(move |(name, _)| name.tenant() == tenant).map(|(_, topics)| topics)
@@ -397,7 +403,7 @@ impl Directory {
 
     /// The values that hold for a topic; `None` when its namespace does not exist.
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
-        let own = self.topic_policies(topic).map(TopicPolicyRecord::holding).unwrap_or_default();
+        let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         self.resolve(topic.namespace(), &own)
     }
 
@@ -417,14 +423,14 @@ impl Directory {
     }
 
     /// Where a namespace is served; `None`: nobody ever said so.
-    pub fn home(&self, namespace: &NamespaceName) -> Option<&HomeRecord> {
-        self.homes.get(namespace)
+    pub fn primary(&self, namespace: &NamespaceName) -> Option<&PrimaryRecord> {
+        self.primaries.get(namespace)
     }
 
     /// Every namespace of which somebody said where it is served, those after `after`, sorted.
-    pub fn homes(&self, after: Option<&NamespaceName>) -> impl Iterator<Item = (&NamespaceName, &HomeRecord)> {
+    pub fn primaries(&self, after: Option<&NamespaceName>) -> impl Iterator<Item = (&NamespaceName, &PrimaryRecord)> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-        self.homes.range((from, Bound::Unbounded))
+        self.primaries.range((from, Bound::Unbounded))
     }
 
     /// Tokens that are no longer believed.
@@ -433,8 +439,8 @@ impl Directory {
     }
 
     /// What was deleted here and may live on in other regions.
-    pub fn deleted(&self) -> &Deleted {
-        &self.deleted
+    pub fn tombstones(&self) -> &Tombstones {
+        &self.tombstones
     }
 
     /// A setting changed at run time.

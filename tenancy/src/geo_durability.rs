@@ -19,7 +19,7 @@ const SECONDS_MAX: u32 = 86_400;
 
 /// When a producer gets its receipt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "Spelled", into = "Spelled")]
+#[serde(try_from = "RawGeoDurability", into = "RawGeoDurability")]
 pub enum GeoDurability {
     /// When the message is durable here.
     #[default]
@@ -32,7 +32,7 @@ pub enum GeoDurability {
 
 /// `{"mode":"async"}`, `{"mode":"bounded","seconds":1}`, `{"mode":"sync","regions":1}`.
 #[derive(Serialize, Deserialize)]
-struct Spelled {
+struct RawGeoDurability {
     mode: String,
     #[serde(default, deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     seconds: Option<i64>,
@@ -40,16 +40,16 @@ struct Spelled {
     regions: Option<i64>,
 }
 
-impl TryFrom<Spelled> for GeoDurability {
+impl TryFrom<RawGeoDurability> for GeoDurability {
     type Error = PolicyError;
 
     /// I1.
-    fn try_from(spelled: Spelled) -> Result<Self, PolicyError> {
+    fn try_from(raw: RawGeoDurability) -> Result<Self, PolicyError> {
         let within = |number: Option<i64>, most: u32| {
             number.and_then(|number| u32::try_from(number).ok()).filter(|number| (1..=most).contains(number))
         };
-        let (seconds, regions) = (spelled.seconds, spelled.regions);
-        let text = match (spelled.mode.to_ascii_lowercase().as_str(), seconds, regions) {
+        let (seconds, regions) = (raw.seconds, raw.regions);
+        let text = match (raw.mode.to_ascii_lowercase().as_str(), seconds, regions) {
             ("async", None, None) => return Ok(Self::Async),
             ("async", _, _) => "mode async takes neither seconds nor regions".to_owned(),
             ("bounded", _, None) => match within(seconds, SECONDS_MAX) {
@@ -71,7 +71,7 @@ impl TryFrom<Spelled> for GeoDurability {
     }
 }
 
-impl From<GeoDurability> for Spelled {
+impl From<GeoDurability> for RawGeoDurability {
     fn from(durability: GeoDurability) -> Self {
         let (mode, seconds, regions) = match durability {
             GeoDurability::Async => ("async", None, None),

@@ -51,13 +51,13 @@ impl EffectiveRates {
 
 /// A level of the tree, for words about who makes somebody wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Level {
+pub enum LimitLevel {
     Tenant,
     Namespace,
     Topic,
 }
 
-impl Level {
+impl LimitLevel {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Tenant => "tenant",
@@ -72,7 +72,7 @@ impl Level {
 pub struct LimitId {
     slot: u32,
     /// Number of the opening that took the slot (I2).
-    opening: u64,
+    generation: u64,
 }
 
 /// A node that several topics share.
@@ -85,11 +85,11 @@ enum SharedKey {
 #[derive(Debug)]
 struct Node {
     limiter: RateLimiter,
-    level: Level,
+    level: LimitLevel,
     parent: Option<u32>,
     /// Nodes below; of a topic 1 while it is open.
-    users: u32,
-    opening: u64,
+    ref_count: u32,
+    generation: u64,
     key: Option<SharedKey>,
 }
 
@@ -99,7 +99,7 @@ pub struct HierarchicalLimit {
     nodes: Vec<Option<Node>>,
     free: Vec<u32>,
     shared: BTreeMap<SharedKey, u32>,
-    openings: u64,
+    generations: u64,
 }
 
 impl HierarchicalLimit {
@@ -109,14 +109,14 @@ impl HierarchicalLimit {
 
     /// Gives `topic` a place below its namespace and tenant, whose rates are set to `rates` as well.
     pub fn open(&mut self, now: Mono, topic: &TopicName, rates: PathRates) -> LimitId {
-        let tenant = self.share(now, SharedKey::Tenant(topic.tenant().clone()), Level::Tenant, None);
+        let tenant = self.share(now, SharedKey::Tenant(topic.tenant().clone()), LimitLevel::Tenant, None);
         let namespace = SharedKey::Namespace(topic.namespace().clone());
-        let namespace = self.share(now, namespace, Level::Namespace, Some(tenant));
-        self.node_mut(namespace).users += 1;
-        let slot = self.insert(now, Level::Topic, Some(namespace), None);
+        let namespace = self.share(now, namespace, LimitLevel::Namespace, Some(tenant));
+        self.node_mut(namespace).ref_count += 1;
+        let slot = self.insert(now, LimitLevel::Topic, Some(namespace), None);
         let node = self.node_mut(slot);
-        node.users = 1;
-        let id = LimitId { slot, opening: node.opening };
+        node.ref_count = 1;
+        let id = LimitId { slot, generation: node.generation };
         self.reconfigure(now, id, rates);
         id
     }
@@ -129,9 +129,9 @@ impl HierarchicalLimit {
         let mut next = Some(id.slot);
         while let Some(slot) = next {
             let node = self.node_mut(slot);
-            assert!(node.users > 0, "HierarchicalLimit I1: a node in the tree has users");
-            node.users -= 1;
-            if node.users > 0 {
+            assert!(node.ref_count > 0, "HierarchicalLimit I1: a node in the tree has users");
+            node.ref_count -= 1;
+            if node.ref_count > 0 {
                 return;
             }
             next = node.parent;
@@ -144,9 +144,9 @@ impl HierarchicalLimit {
         for slot in self.path(id) {
             let node = self.node_mut(slot);
             let rate = match node.level {
-                Level::Tenant => rates.tenant,
-                Level::Namespace => rates.namespace,
-                Level::Topic => rates.topic,
+                LimitLevel::Tenant => rates.tenant,
+                LimitLevel::Namespace => rates.namespace,
+                LimitLevel::Topic => rates.topic,
             };
             node.limiter.reconfigure(now, rate);
         }
@@ -184,7 +184,7 @@ impl HierarchicalLimit {
     }
 
     /// The instant until which a payer must wait, and the level that makes it wait longest; `None` when it need not.
-    pub fn waits_for(&self, now: Mono, id: LimitId) -> Option<(Mono, Level)> {
+    pub fn waits_for(&self, now: Mono, id: LimitId) -> Option<(Mono, LimitLevel)> {
         let waits = self.path(id).map(|slot| {
             let node = self.node(slot);
             (node.limiter.wait_until(now), node.level)
@@ -208,7 +208,7 @@ impl HierarchicalLimit {
 
     fn is_open(&self, id: LimitId) -> bool {
         let node = self.nodes.get(id.slot as usize).and_then(Option::as_ref);
-        node.is_some_and(|node| node.opening == id.opening)
+        node.is_some_and(|node| node.generation == id.generation)
     }
 
     /// Topic, namespace, tenant; nothing for a closed id.
@@ -220,22 +220,22 @@ impl HierarchicalLimit {
     }
 
     /// The shared node of `key`, made when it is missing. A new one counts as a user of its parent.
-    fn share(&mut self, now: Mono, key: SharedKey, level: Level, parent: Option<u32>) -> u32 {
+    fn share(&mut self, now: Mono, key: SharedKey, level: LimitLevel, parent: Option<u32>) -> u32 {
         if let Some(slot) = self.shared.get(&key) {
             return *slot;
         }
         if let Some(parent) = parent {
-            self.node_mut(parent).users += 1;
+            self.node_mut(parent).ref_count += 1;
         }
         let slot = self.insert(now, level, parent, Some(key.clone()));
         self.shared.insert(key, slot);
         slot
     }
 
-    fn insert(&mut self, now: Mono, level: Level, parent: Option<u32>, key: Option<SharedKey>) -> u32 {
-        self.openings += 1;
+    fn insert(&mut self, now: Mono, level: LimitLevel, parent: Option<u32>, key: Option<SharedKey>) -> u32 {
+        self.generations += 1;
         let limiter = RateLimiter::new(now, Rate::NONE);
-        let node = Some(Node { limiter, level, parent, users: 0, opening: self.openings, key });
+        let node = Some(Node { limiter, level, parent, ref_count: 0, generation: self.generations, key });
         if let Some(slot) = self.free.pop() {
             self.nodes[slot as usize] = node;
             return slot;

@@ -25,7 +25,7 @@
 //! **Not here**  What the values hold; who reads or writes them.
 
 use crate::BundleRange;
-use crate::revocation::Revoked;
+use crate::revocation::RevocationTarget;
 use base::{Domain, LedgerId, NamespaceName, NodeId, RegionName, TenantName, TopicName};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
@@ -36,7 +36,7 @@ pub const PARTITIONED: &str = "/partitioned/";
 pub const TOPICS: &str = "/topics/";
 pub const TOPIC_POLICIES: &str = "/topic-policies/";
 pub const MANAGED_LEDGERS: &str = "/ml/";
-pub const LEDGERS: &str = LedgerId::KEYS;
+pub const LEDGERS: &str = LedgerId::KEY_PREFIX;
 pub const SCHEMAS: &str = "/schemas/";
 pub const RESOURCE_GROUPS: &str = "/resource-groups/";
 pub const DYNAMIC_CONFIG: &str = "/dynamic-config/";
@@ -59,7 +59,7 @@ pub const COOKIES: &str = "/cookies/";
 /// How far the life of a node's disk has come.
 pub const STAMPS: &str = "/stamps/";
 /// Which region serves each namespace, where one does for all.
-pub const HOMES: &str = "/homes/";
+pub const PRIMARIES: &str = "/homes/";
 /// Tokens that are no longer believed.
 pub const REVOKED_TOKENS: &str = "/revoked-tokens/";
 /// Topics and namespaces that were deleted here and may live on in other regions.
@@ -95,7 +95,7 @@ pub const DIRECTORY_PREFIXES: [&str; 11] = [
     DYNAMIC_CONFIG,
     RESOURCE_GROUPS,
     REVOKED_TOKENS,
-    HOMES,
+    PRIMARIES,
     DELETED,
 ];
 
@@ -119,8 +119,8 @@ pub enum Key {
     Cookie(u64),
     Stamp(NodeId),
     NodeCounter,
-    RevokedTokens(Revoked),
-    Home(NamespaceName),
+    RevokedTokens(RevocationTarget),
+    Primary(NamespaceName),
     /// One version of a topic's schema.
     Schema(TopicName, u64),
     DeletedNamespace(NamespaceName),
@@ -147,7 +147,7 @@ impl Key {
             "tenants" => Self::Tenant(TenantName::parse(rest).ok()?),
             "clusters" => Self::Cluster(RegionName::parse(rest).ok()?),
             "namespaces" => Self::Namespace(NamespaceName::parse(rest).ok()?),
-            "homes" => Self::Home(NamespaceName::parse(rest).ok()?),
+            "homes" => Self::Primary(NamespaceName::parse(rest).ok()?),
             "partitioned" => Self::Partitioned(read_topic(rest)?),
             "topics" => Self::Topic(read_topic(rest)?),
             "topic-policies" => Self::TopicPolicies(read_topic(rest)?),
@@ -176,8 +176,8 @@ impl Key {
             "revoked-tokens" => {
                 let (kind, name) = rest.split_once('/').filter(|(_, name)| !name.is_empty())?;
                 Self::RevokedTokens(match kind {
-                    "id" => Revoked::Id(decode(name)?),
-                    "subject" => Revoked::Subject(decode(name)?),
+                    "id" => RevocationTarget::Id(decode(name)?),
+                    "subject" => RevocationTarget::Subject(decode(name)?),
                     _ => return None,
                 })
             }
@@ -206,7 +206,7 @@ impl Key {
             Self::Stamp(node) => stamp_key(*node),
             Self::NodeCounter => NODE_COUNTER.to_owned(),
             Self::RevokedTokens(tokens) => revoked_key(tokens),
-            Self::Home(name) => home_key(name),
+            Self::Primary(name) => primary_key(name),
             Self::Schema(topic, version) => schema_version_key(topic, *version),
             Self::DeletedNamespace(name) => deleted_namespace_key(name),
             Self::DeletedTopic(topic) => deleted_topic_key(topic),
@@ -231,8 +231,8 @@ pub fn namespace_key(namespace: &NamespaceName) -> String {
 }
 
 /// Which region serves a namespace.
-pub fn home_key(namespace: &NamespaceName) -> String {
-    format!("{HOMES}{namespace}")
+pub fn primary_key(namespace: &NamespaceName) -> String {
+    format!("{PRIMARIES}{namespace}")
 }
 
 /// The prefix under which a tenant's namespaces stand.
@@ -383,10 +383,10 @@ pub fn stamp_key(node: NodeId) -> String {
 }
 
 /// That these tokens are no longer believed.
-pub fn revoked_key(tokens: &Revoked) -> String {
+pub fn revoked_key(tokens: &RevocationTarget) -> String {
     match tokens {
-        Revoked::Id(id) => format!("{REVOKED_TOKENS}id/{}", encode(id)),
-        Revoked::Subject(subject) => format!("{REVOKED_TOKENS}subject/{}", encode(subject)),
+        RevocationTarget::Id(id) => format!("{REVOKED_TOKENS}id/{}", encode(id)),
+        RevocationTarget::Subject(subject) => format!("{REVOKED_TOKENS}subject/{}", encode(subject)),
     }
 }
 

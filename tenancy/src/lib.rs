@@ -13,45 +13,43 @@ mod bundle;
 mod caller;
 mod cluster;
 mod defaults;
-mod deleted;
 mod directory;
 mod effective;
-mod fields;
+mod field_merge;
 mod geo_durability;
 mod hierarchy;
-mod home;
 mod lenient;
 mod limiter;
 mod operation;
 mod placement;
 mod policies;
+mod primary;
 mod rates;
 mod request_rates;
 mod resource_group;
 mod revocation;
+mod round_robin;
 mod settings;
 mod shared_rate;
 mod tenant;
+mod tombstones;
 mod topic_policies;
-mod turns;
 mod usage;
 mod values;
 
 pub use authorize::{Authorization, Denied, authorize};
 pub use backlog::{
-    Backlog, BacklogExcess, BacklogPolicy, BacklogQuota, BacklogQuotaType, BacklogQuotas, BacklogVerdict, check_backlog,
+    Backlog, BacklogAction, BacklogExcess, BacklogPolicy, BacklogQuota, BacklogQuotaType, BacklogQuotas, check_backlog,
 };
 pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError, topic_hash};
-pub use caller::{Caller, CallerError, Door, ProxyRules, admit};
+pub use caller::{Caller, CallerError, Interface, ProxyRules, admit};
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
-pub use deleted::{Deleted, DeletedRecord};
-pub use directory::{Change, Directory, PartitionedRecord, TopicRecord};
+pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicRecord};
 pub use effective::{EffectiveLimits, EffectivePolicies, EffectiveRates, EffectiveStorage, PolicySources};
-pub use fields::{Fields, Stamp};
+pub use field_merge::{FieldVersion, FieldVersions};
 pub use geo_durability::GeoDurability;
-pub use hierarchy::{HierarchicalLimit, Level, LimitId, PathRates};
-pub use home::{HomeAsk, HomeError, HomePhase, HomeRecord, HomeStamp, Publishers, Served};
+pub use hierarchy::{HierarchicalLimit, LimitId, LimitLevel, PathRates};
 pub use limiter::{Burst, CREDIT, DEBT_MAX, RateLimiter};
 pub use operation::{Object, Operation};
 pub use placement::{
@@ -59,15 +57,17 @@ pub use placement::{
     UnloadScope,
 };
 pub use policies::{LocalPolicies, Policies, PolicyRecord};
+pub use primary::{PrimaryAuthor, PrimaryError, PrimaryPhase, PrimaryRecord, PrimaryTransition, Publishers, ServedBy};
 pub use rates::{DispatchRate, PublishRate, PublishRates, Rate, SubscribeRate};
 pub use request_rates::RequestRates;
 pub use resource_group::ResourceGroup;
-pub use revocation::{Revocation, Revocations, Revoked, RevokedToken};
-pub use settings::{Given, RegionSetting};
-pub use shared_rate::{SharedRate, Sharer, Thousandths};
+pub use revocation::{Revocation, RevocationTarget, Revocations, RevokedToken};
+pub use round_robin::DeficitRoundRobin;
+pub use settings::{RegionSetting, SettingScope};
+pub use shared_rate::{PeerId, SharedRate, Thousandths};
 pub use tenant::TenantInfo;
+pub use tombstones::{Tombstone, Tombstones};
 pub use topic_policies::{TopicPolicies, TopicPolicyRecord};
-pub use turns::Turns;
 pub use usage::{LimitReached, Resource, TenantLimits, TenantUsage};
 pub use values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters,

@@ -68,7 +68,7 @@ impl fmt::Display for Object<'_> {
 
 /// Which kinds of object an operation applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum ObjectKind {
     Broker,
     Cluster,
     Tenant,
@@ -86,7 +86,7 @@ pub(crate) enum Needs {
     /// Any of these grants; the tenant's admin roles hold them all.
     Any(&'static [Action]),
     /// Any proven role.
-    AnyRole,
+    Authenticated,
 }
 
 const PRODUCE: Needs = Needs::Any(&[Action::Produce]);
@@ -105,9 +105,9 @@ macro_rules! operations {
             /// Every operation, for tests that must miss none.
             pub const ALL: &'static [Self] = &[$(Self::$name),*];
 
-            fn rule(self) -> (&'static str, Kind, Needs) {
+            fn rule(self) -> (&'static str, ObjectKind, Needs) {
                 match self {
-                    $(Self::$name => ($verb, Kind::$kind, $needs),)*
+                    $(Self::$name => ($verb, ObjectKind::$kind, $needs),)*
                 }
             }
         }
@@ -171,7 +171,7 @@ operations! {
     WriteTenant: "change", Tenant, Needs::SuperUser;
     ListTenants: "list the tenants of", Broker, Needs::SuperUser;
     // Clusters and the region itself.
-    ListClusters: "list the clusters of", Broker, Needs::AnyRole;
+    ListClusters: "list the clusters of", Broker, Needs::Authenticated;
     ReadCluster: "read", Cluster, Needs::SuperUser;
     WriteCluster: "change", Cluster, Needs::SuperUser;
     /// Settings, metrics, load, internal state.
@@ -190,17 +190,23 @@ impl Operation {
     }
 
     /// Whether the operation applies to this kind of object.
-    pub fn fits(self, on: Object<'_>) -> bool {
+    pub fn applies_to(self, on: Object<'_>) -> bool {
         match (self.rule().1, on) {
-            (Kind::Broker, Object::Broker)
-            | (Kind::Cluster, Object::Cluster(_))
-            | (Kind::Tenant, Object::Tenant(_))
-            | (Kind::Namespace, Object::Namespace(_))
-            | (Kind::Topic, Object::Topic(_))
-            | (Kind::Subscription, Object::Subscription(..)) => true,
-            (Kind::Broker | Kind::Cluster | Kind::Tenant | Kind::Namespace | Kind::Topic | Kind::Subscription, _) => {
-                false
-            }
+            (ObjectKind::Broker, Object::Broker)
+            | (ObjectKind::Cluster, Object::Cluster(_))
+            | (ObjectKind::Tenant, Object::Tenant(_))
+            | (ObjectKind::Namespace, Object::Namespace(_))
+            | (ObjectKind::Topic, Object::Topic(_))
+            | (ObjectKind::Subscription, Object::Subscription(..)) => true,
+            (
+                ObjectKind::Broker
+                | ObjectKind::Cluster
+                | ObjectKind::Tenant
+                | ObjectKind::Namespace
+                | ObjectKind::Topic
+                | ObjectKind::Subscription,
+                _,
+            ) => false,
         }
     }
 }

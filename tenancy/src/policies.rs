@@ -8,7 +8,7 @@
 
 use crate::backlog::BacklogQuotas;
 use crate::bundle::Bundles;
-use crate::fields::{Fields, Shape, Stamp, merge};
+use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
 use crate::geo_durability::GeoDurability;
 use crate::lenient;
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
@@ -238,14 +238,14 @@ pub struct PolicyRecord {
     pub local: LocalPolicies,
     /// When each policy was changed; `None`: all with this version.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub fields: Option<Fields>,
+    pub fields: Option<FieldVersions>,
 }
 
 /// How the policies of a namespace are merged. A list of clusters is one value: of two regions that each leave out the other, both
 /// would be gone.
-fn shape(key: &str) -> Shape {
+fn merge_mode(key: &str) -> MergeMode {
     match key {
-        "auth_policies" => Shape::Sets,
+        "auth_policies" => MergeMode::Sets,
         "backlog_quota_map"
         | "clusterDispatchRate"
         | "topicDispatchRate"
@@ -254,30 +254,30 @@ fn shape(key: &str) -> Shape {
         | "clusterSubscribeRate"
         | "publishMaxMessageRate"
         | "latency_stats_sample_rate"
-        | "properties" => Shape::Map,
-        "bundles" => Shape::Own,
-        _ => Shape::Whole,
+        | "properties" => MergeMode::Map,
+        "bundles" => MergeMode::Local,
+        _ => MergeMode::Whole,
     }
 }
 
 impl PolicyRecord {
     /// The record of a namespace that `region` creates; `above`: the version of a namespace of this name that was deleted there.
     pub fn created(policies: Policies, region: &RegionName, above: u64) -> Self {
-        let nothing = Self { version: above, fields: Some(Fields::default()), ..Self::default() };
-        Self { policies, ..Self::default() }.signed(&nothing, region)
+        let nothing = Self { version: above, fields: Some(FieldVersions::default()), ..Self::default() };
+        Self { policies, ..Self::default() }.versioned(&nothing, region)
     }
 
-    fn fields(&self) -> Fields {
-        self.fields.clone().unwrap_or_else(|| Fields::all(Stamp(self.version, self.writer.clone())))
+    fn fields(&self) -> FieldVersions {
+        self.fields.clone().unwrap_or_else(|| FieldVersions::all(FieldVersion(self.version, self.writer.clone())))
     }
 
     /// The record as `region` writes it, which had `before`.
     #[must_use]
-    pub fn signed(mut self, before: &Self, region: &RegionName) -> Self {
+    pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         (self.version, self.writer) = (before.version + 1, Some(region.clone()));
-        let (mut fields, now) = (before.fields(), Stamp(self.version, self.writer.clone()));
-        let noted = fields.note_changes((&before.policies, &self.policies), &now, shape);
-        self.fields = noted.ok().map(|()| fields);
+        let (mut fields, now) = (before.fields(), FieldVersion(self.version, self.writer.clone()));
+        let recorded = fields.record_changes((&before.policies, &self.policies), &now, merge_mode);
+        self.fields = recorded.ok().map(|()| fields);
         self
     }
 
@@ -287,10 +287,10 @@ impl PolicyRecord {
     /// Policies that do not fit together.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields(), theirs.fields());
-        let (policies, fields) = merge((&self.policies, &ours), (&theirs.policies, &other), shape)?;
+        let (policies, fields) = merge((&self.policies, &ours), (&theirs.policies, &other), merge_mode)?;
         let newest = if (theirs.version, &theirs.writer) > (self.version, &self.writer) { theirs } else { self };
         let (version, writer) = (newest.version, newest.writer.clone());
-        let is_one = fields.is_plain() && *fields.newest() == Stamp(version, writer.clone());
+        let is_one = fields.is_uniform() && *fields.newest() == FieldVersion(version, writer.clone());
         Ok(Self {
             policies: Policies { bundles: self.policies.bundles.clone(), ..policies },
             version,

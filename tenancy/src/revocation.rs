@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 
 /// Which tokens a revocation is about.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Revoked {
+pub enum RevocationTarget {
     /// The one with this id, in its claim `jti`.
     Id(String),
     /// Those that have this role, as the primary one or as a further one.
@@ -47,22 +47,22 @@ pub struct Revocation {
 
 impl Revocation {
     /// Whether it counts no longer.
-    pub fn has_ended(&self, wall_ms: u64) -> bool {
+    pub fn has_expired(&self, wall_ms: u64) -> bool {
         self.until.is_some_and(|until| until <= wall_ms)
     }
 
     /// Whether the token that proved `principal` is refused at `wall_ms` because of this record of `tokens`.
-    pub fn covers(&self, tokens: &Revoked, principal: &Principal, wall_ms: u64) -> bool {
+    pub fn covers(&self, tokens: &RevocationTarget, principal: &Principal, wall_ms: u64) -> bool {
         let named = match tokens {
-            Revoked::Id(id) => principal.token_id.as_ref() == Some(id),
-            Revoked::Subject(subject) => principal.roles().any(|role| role == subject),
+            RevocationTarget::Id(id) => principal.token_id.as_ref() == Some(id),
+            RevocationTarget::Subject(subject) => principal.roles().any(|role| role == subject),
         };
-        named && principal.method == AuthMethod::Token && self.holds(principal, wall_ms)
+        named && principal.method == AuthMethod::Token && self.applies(principal, wall_ms)
     }
 
-    fn holds(&self, principal: &Principal, wall_ms: u64) -> bool {
+    fn applies(&self, principal: &Principal, wall_ms: u64) -> bool {
         let before = |time: u64| principal.issued_at_ms.is_none_or(|issued| issued < time); // I1
-        !self.has_ended(wall_ms) && self.issued_before.is_none_or(before)
+        !self.has_expired(wall_ms) && self.issued_before.is_none_or(before)
     }
 }
 
@@ -95,10 +95,10 @@ pub struct Revocations {
 
 impl Revocations {
     /// Takes over what the record of `tokens` says now.
-    pub(crate) fn apply(&mut self, tokens: &Revoked, value: Option<&[u8]>) -> Result<(), String> {
+    pub(crate) fn apply(&mut self, tokens: &RevocationTarget, value: Option<&[u8]>) -> Result<(), String> {
         let (map, name) = match tokens {
-            Revoked::Id(id) => (&mut self.by_id, id),
-            Revoked::Subject(subject) => (&mut self.by_subject, subject),
+            RevocationTarget::Id(id) => (&mut self.by_id, id),
+            RevocationTarget::Subject(subject) => (&mut self.by_subject, subject),
         };
         let Some(bytes) = value else {
             map.remove(name);
@@ -114,9 +114,9 @@ impl Revocations {
     }
 
     /// All of them, those that have ended as well, in order.
-    pub fn iter(&self) -> impl Iterator<Item = (Revoked, &Revocation)> {
-        let ids = self.by_id.iter().map(|(id, record)| (Revoked::Id(id.clone()), record));
-        ids.chain(self.by_subject.iter().map(|(subject, record)| (Revoked::Subject(subject.clone()), record)))
+    pub fn iter(&self) -> impl Iterator<Item = (RevocationTarget, &Revocation)> {
+        let ids = self.by_id.iter().map(|(id, record)| (RevocationTarget::Id(id.clone()), record));
+        ids.chain(self.by_subject.iter().map(|(subject, record)| (RevocationTarget::Subject(subject.clone()), record)))
     }
 
     pub fn len(&self) -> usize {
@@ -136,7 +136,7 @@ impl Revocations {
         if principal.method == AuthMethod::Anonymous
             && let Some(record) = self.by_subject.get(&principal.role)
             && record.issued_before.is_none()
-            && !record.has_ended(wall_ms)
+            && !record.has_expired(wall_ms)
         {
             return Err(RevokedToken::Subject { subject: principal.role.clone() });
         }
@@ -144,12 +144,12 @@ impl Revocations {
             return Ok(());
         }
         if let Some(id) = &principal.token_id
-            && self.by_id.get(id).is_some_and(|record| record.holds(principal, wall_ms))
+            && self.by_id.get(id).is_some_and(|record| record.applies(principal, wall_ms))
         {
             return Err(RevokedToken::Id { id: id.clone() });
         }
         let mut records = principal.roles().filter_map(|role| self.by_subject.get_key_value(role));
-        match records.find(|(_, record)| record.holds(principal, wall_ms)) {
+        match records.find(|(_, record)| record.applies(principal, wall_ms)) {
             None => Ok(()),
             Some((subject, Revocation { issued_before: Some(_), .. })) => {
                 Err(RevokedToken::Older { subject: subject.clone() })

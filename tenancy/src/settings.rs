@@ -14,7 +14,7 @@ use text::{
 
 /// Where a setting may be given, besides Meridian's own file and the environment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Given {
+pub enum SettingScope {
     /// Nowhere: what Pulsar's files say as they come would do harm here.
     OwnFile,
     /// In Pulsar's files.
@@ -30,7 +30,7 @@ pub struct RegionSetting {
     pub key: &'static str,
     /// Pulsar's name.
     pub name: &'static str,
-    pub given: Given,
+    pub scope: SettingScope,
     /// Takes a value, or says which rule it breaks and changes nothing.
     pub set: fn(&mut BrokerDefaults, &str) -> Result<(), String>,
     pub show: fn(&BrokerDefaults) -> String,
@@ -43,14 +43,14 @@ impl RegionSetting {
 
     /// Those that the admin API changes.
     pub fn dynamic() -> impl Iterator<Item = &'static Self> {
-        ROWS.iter().filter(|setting| setting.given == Given::AtRunTime)
+        ROWS.iter().filter(|setting| setting.scope == SettingScope::AtRunTime)
     }
 }
 
 /// A row ends in `(reader field)`, or in `{ set, show }`.
 macro_rules! rows {
-    ($($given:ident $section:literal $key:literal $name:literal $how:tt)*) => {
-        &[$(RegionSetting { section: $section, key: $key, name: $name, given: Given::$given, set: rows!(@set $how), show: rows!(@show $how) }),*]
+    ($($scope:ident $section:literal $key:literal $name:literal $how:tt)*) => {
+        &[$(RegionSetting { section: $section, key: $key, name: $name, scope: SettingScope::$scope, set: rows!(@set $how), show: rows!(@show $how) }),*]
     };
     (@set ($read:ident $($field:ident).+)) => { |d, v| $read(v).map(|value| d.$($field).+ = value) };
     (@set { $set:expr, $show:expr }) => { $set };

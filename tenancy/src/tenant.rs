@@ -3,7 +3,7 @@
 //! **What**  Pulsar's TenantInfo with our own optional limits, which are left out of the JSON while they are not set, so
 //! that Pulsar's tools read back what they know.
 
-use crate::fields::{Fields, Shape, Stamp, merge};
+use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
 use crate::lenient;
 use crate::rates::{DispatchRate, PublishRate};
 use crate::usage::TenantLimits;
@@ -76,25 +76,25 @@ pub struct TenantInfo {
     pub suspended: Option<bool>,
     /// Which administrators were added or removed, and when; not for clients.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub fields: Option<Fields>,
+    pub fields: Option<FieldVersions>,
 }
 
 /// What of a tenant follows to other regions.
-fn shape(key: &str) -> Shape {
+fn merge_mode(key: &str) -> MergeMode {
     match key {
-        "adminRoles" => Shape::Sets,
-        _ => Shape::Own,
+        "adminRoles" => MergeMode::Sets,
+        _ => MergeMode::Local,
     }
 }
 
 impl TenantInfo {
     /// The record as `region` writes it, which had `before`.
     #[must_use]
-    pub fn signed(mut self, before: &Self, region: &RegionName) -> Self {
+    pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         let mut fields = before.fields.clone().unwrap_or_default();
-        let now = Stamp(fields.newest().0 + 1, Some(region.clone()));
-        let noted = fields.note_changes((before, &self), &now, shape);
-        self.fields = noted.ok().map(|()| fields).filter(|fields| !fields.is_plain());
+        let now = FieldVersion(fields.newest().0 + 1, Some(region.clone()));
+        let recorded = fields.record_changes((before, &self), &now, merge_mode);
+        self.fields = recorded.ok().map(|()| fields).filter(|fields| !fields.is_uniform());
         self
     }
 
@@ -105,14 +105,14 @@ impl TenantInfo {
     /// Records that do not fit together.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields.clone().unwrap_or_default(), theirs.fields.clone().unwrap_or_default());
-        let (merged, fields): (Self, Fields) = merge((self, &ours), (theirs, &other), shape)?;
-        let fields = Some(fields).filter(|fields| !fields.is_plain());
+        let (merged, fields): (Self, FieldVersions) = merge((self, &ours), (theirs, &other), merge_mode)?;
+        let fields = Some(fields).filter(|fields| !fields.is_uniform());
         Ok(Self { admin_roles: merged.admin_roles, fields, ..self.clone() })
     }
 
     /// The record as clients see it.
     #[must_use]
-    pub fn shown(&self) -> Self {
+    pub fn for_clients(&self) -> Self {
         Self { fields: None, ..self.clone() }
     }
 

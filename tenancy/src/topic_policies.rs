@@ -9,7 +9,7 @@
 //! - I3  a local value gives way to a newer one of another region, unless it is pinned or stands against a global one.
 
 use crate::backlog::BacklogQuotas;
-use crate::fields::{Fields, Shape, Stamp, merge};
+use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
 use crate::geo_durability::GeoDurability;
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
 use crate::values::{
@@ -117,20 +117,20 @@ pub struct TopicPolicyRecord {
     pub writer: Option<RegionName>,
     /// When each policy was changed; `None`: all with this version.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub fields: Option<Fields>,
+    pub fields: Option<FieldVersions>,
 }
 
 /// How the policies of a topic are merged.
-fn shape(key: &str) -> Shape {
+fn merge_mode(key: &str) -> MergeMode {
     match key {
-        "backlogQuotas" | "dispatchRateOfSubscription" => Shape::Map,
-        _ => Shape::Whole,
+        "backlogQuotas" | "dispatchRateOfSubscription" => MergeMode::Map,
+        _ => MergeMode::Whole,
     }
 }
 
 impl TopicPolicyRecord {
     /// The overrides that hold in this region (I1).
-    pub fn holding(&self) -> Cow<'_, TopicPolicies> {
+    pub fn effective(&self) -> Cow<'_, TopicPolicies> {
         let above = [self.global.as_ref().map(|global| &global.policies), self.local.as_deref()];
         above
             .into_iter()
@@ -144,22 +144,22 @@ impl TopicPolicyRecord {
         Self { local: None, pinned: None, ..self.clone() }
     }
 
-    fn fields(&self) -> Fields {
-        self.fields.clone().unwrap_or_else(|| Fields::all(Stamp(self.version, self.writer.clone())))
+    fn fields(&self) -> FieldVersions {
+        self.fields.clone().unwrap_or_else(|| FieldVersions::all(FieldVersion(self.version, self.writer.clone())))
     }
 
     /// The record as `region` writes it, which had `before`.
     #[must_use]
-    pub fn signed(mut self, before: &Self, region: &RegionName) -> Self {
+    pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         (self.version, self.writer) = (before.version + 1, Some(region.clone()));
-        let (mut fields, now) = (before.fields(), Stamp(self.version, self.writer.clone()));
-        let noted = fields.note_changes((&before.policies, &self.policies), &now, shape);
-        self.fields = noted.ok().map(|()| fields);
+        let (mut fields, now) = (before.fields(), FieldVersion(self.version, self.writer.clone()));
+        let recorded = fields.record_changes((&before.policies, &self.policies), &now, merge_mode);
+        self.fields = recorded.ok().map(|()| fields);
         self.local = self.local.filter(|local| !local.is_empty());
         self.pinned = self.pinned.filter(|pinned| !pinned.is_empty());
         if self.global != before.global {
             let before = before.global.clone().unwrap_or_default();
-            self.global = self.global.map(|global| Box::new(global.signed(&before, region)));
+            self.global = self.global.map(|global| Box::new(global.versioned(&before, region)));
         }
         self
     }
@@ -170,10 +170,10 @@ impl TopicPolicyRecord {
     /// Policies that do not fit together.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields(), theirs.fields());
-        let (policies, fields) = merge((&self.policies, &ours), (&theirs.policies, &other), shape)?;
+        let (policies, fields) = merge((&self.policies, &ours), (&theirs.policies, &other), merge_mode)?;
         let newest = if (theirs.version, &theirs.writer) > (self.version, &self.writer) { theirs } else { self };
         let (version, writer) = (newest.version, newest.writer.clone());
-        let is_one = fields.is_plain() && *fields.newest() == Stamp(version, writer.clone());
+        let is_one = fields.is_uniform() && *fields.newest() == FieldVersion(version, writer.clone());
         let global = match (&self.global, &theirs.global) {
             (Some(ours), Some(theirs)) => Some(Box::new(ours.merged(theirs)?)),
             (ours, theirs) => ours.as_ref().or(theirs.as_ref()).cloned(),
@@ -182,7 +182,7 @@ impl TopicPolicyRecord {
         let merged =
             Self { policies, local: None, pinned, global, version, writer, fields: (!is_one).then_some(fields) };
         if let Some(local) = &mut local {
-            local.give_way(self, &merged);
+            local.drop_superseded(self, &merged);
         }
         Ok(Self { local: local.filter(|local| !local.is_empty()), ..merged })
     }
@@ -220,7 +220,7 @@ impl TopicPolicies {
     }
 
     /// Drops the local values that another region's change, from `before` to `after`, replaces (I3).
-    fn give_way(&mut self, before: &TopicPolicyRecord, after: &TopicPolicyRecord) {
+    fn drop_superseded(&mut self, before: &TopicPolicyRecord, after: &TopicPolicyRecord) {
         let global = |record: &TopicPolicyRecord| record.global.clone().unwrap_or_default().policies;
         let (global, pinned) = (global(before).over(global(after)), before.pinned.clone().unwrap_or_default());
         let (before, after) = (&before.policies, &after.policies);

@@ -78,7 +78,7 @@ fn world() -> Directory {
     directory
 }
 
-fn ask(directory: &Directory, role: &str, what: Operation, on: Object<'_>) -> Result<(), Denied> {
+fn check(directory: &Directory, role: &str, what: Operation, on: Object<'_>) -> Result<(), Denied> {
     authorize(directory, Some(Caller::from(&principal(role))), &rules(), what, on)
 }
 
@@ -151,28 +151,28 @@ fn every_cell_of_the_matrix_is_as_written() {
     let directory = world();
     let (name, sub, cluster) = (topic("acme/orders/t"), subscription("s"), RegionName::parse("east").unwrap());
     for what in Operation::ALL {
-        let fitting: Vec<_> = objects(&name, &sub, &cluster).into_iter().filter(|on| what.fits(*on)).collect();
+        let fitting: Vec<_> = objects(&name, &sub, &cluster).into_iter().filter(|on| what.applies_to(*on)).collect();
         assert_eq!(fitting.len(), 1, "{what:?} applies to one kind of object");
         for role in ROLES {
-            let answer = ask(&directory, role, *what, fitting[0]);
-            assert_eq!(answer.is_ok(), allowed(*what).contains(&role), "{role} {what:?}: {answer:?}");
+            let result = check(&directory, role, *what, fitting[0]);
+            assert_eq!(result.is_ok(), allowed(*what).contains(&role), "{role} {what:?}: {result:?}");
         }
         assert!(authorize(&directory, None, &rules(), *what, fitting[0]).is_err(), "nobody at all: {what:?}");
     }
 }
 
 #[test]
-fn a_proxy_may_for_somebody_exactly_what_both_may() {
+fn a_proxied_request_needs_both_roles_to_be_allowed() {
     let directory = world();
     let (name, sub, cluster) = (topic("acme/orders/t"), subscription("s"), RegionName::parse("east").unwrap());
     for what in Operation::ALL {
-        let on = objects(&name, &sub, &cluster).into_iter().find(|on| what.fits(*on)).unwrap();
+        let on = objects(&name, &sub, &cluster).into_iter().find(|on| what.applies_to(*on)).unwrap();
         for (proxy, original) in ROLES.iter().flat_map(|proxy| ROLES.iter().map(move |original| (proxy, original))) {
-            let (own, behind) = (principal(proxy), principal(original));
-            let caller = Caller { principal: &own, original: Some(&behind) };
-            let answer = authorize(&directory, Some(caller), &rules(), *what, on);
+            let (own, client) = (principal(proxy), principal(original));
+            let caller = Caller { principal: &own, original: Some(&client) };
+            let result = authorize(&directory, Some(caller), &rules(), *what, on);
             let expected = allowed(*what).contains(proxy) && allowed(*what).contains(original);
-            assert_eq!(answer.is_ok(), expected, "{proxy} for {original} {what:?}: {answer:?}");
+            assert_eq!(result.is_ok(), expected, "{proxy} for {original} {what:?}: {result:?}");
         }
     }
 }
@@ -182,8 +182,8 @@ fn nothing_is_allowed_on_the_wrong_kind_of_object_not_even_to_super_users() {
     let directory = world();
     let (name, sub, cluster) = (topic("acme/orders/t"), subscription("s"), RegionName::parse("east").unwrap());
     for what in Operation::ALL {
-        for on in objects(&name, &sub, &cluster).into_iter().filter(|on| !what.fits(*on)) {
-            assert!(ask(&directory, "super", *what, on).is_err(), "I1: {what:?} on {on}");
+        for on in objects(&name, &sub, &cluster).into_iter().filter(|on| !what.applies_to(*on)) {
+            assert!(check(&directory, "super", *what, on).is_err(), "I1: {what:?} on {on}");
         }
     }
 }
@@ -198,7 +198,7 @@ fn everything_is_allowed_while_authorization_is_off() {
 }
 
 #[test]
-fn rights_end_at_the_topic_the_namespace_and_the_tenant() {
+fn permissions_end_at_the_topic_the_namespace_and_the_tenant() {
     let directory = world();
     let ends = [
         ("topic-producer", "acme/orders/t2", Operation::Produce),
@@ -210,14 +210,14 @@ fn rights_end_at_the_topic_the_namespace_and_the_tenant() {
         ("nobody", "acme/orders/t", Operation::Lookup),
     ];
     for (role, name, what) in ends {
-        assert!(ask(&directory, role, what, Object::Topic(&topic(name))).is_err(), "{role} {what:?} {name}");
+        assert!(check(&directory, role, what, Object::Topic(&topic(name))).is_err(), "{role} {what:?} {name}");
     }
     assert!(
-        ask(&directory, "topic-producer", Operation::Produce, Object::Topic(&topic("acme/orders/t-partition-3")))
+        check(&directory, "topic-producer", Operation::Produce, Object::Topic(&topic("acme/orders/t-partition-3")))
             .is_ok()
     );
     assert!(
-        ask(&directory, "boss", Operation::Produce, Object::Topic(&topic("acme/new/t"))).is_ok(),
+        check(&directory, "boss", Operation::Produce, Object::Topic(&topic("acme/new/t"))).is_ok(),
         "404 comes later"
     );
 }
@@ -228,7 +228,7 @@ fn a_subscription_list_narrows_consume_but_not_the_admins() {
     let name = topic("acme/orders/t");
     let on_closed = |role| {
         let sub = subscription("closed");
-        ask(&directory, role, Operation::Consume, Object::Subscription(&name, &sub))
+        check(&directory, role, Operation::Consume, Object::Subscription(&name, &sub))
     };
     assert!(on_closed("consumer").is_err() && on_closed("topic-consumer").is_err());
     assert!(on_closed("boss").is_ok() && on_closed("super").is_ok());
@@ -248,7 +248,7 @@ fn prefix_mode_demands_the_role_as_the_prefix() {
     );
     let name = topic("acme/orders/t");
     let consumes = |role, sub: &str| {
-        ask(&directory, role, Operation::Consume, Object::Subscription(&name, &subscription(sub))).is_ok()
+        check(&directory, role, Operation::Consume, Object::Subscription(&name, &subscription(sub))).is_ok()
     };
     assert!(consumes("app", "app-1") && !consumes("app", "other-app") && consumes("boss", "other"));
 }
@@ -274,11 +274,11 @@ fn system_topics_are_open_to_super_users_only() {
             let operations =
                 [Operation::Lookup, Operation::Produce, Operation::WriteTopicPolicies, Operation::DeleteTopic];
             for what in operations {
-                assert!(ask(&directory, role, what, Object::Topic(&name)).is_err(), "I3: {role} {what:?} {name}");
+                assert!(check(&directory, role, what, Object::Topic(&name)).is_err(), "I3: {role} {what:?} {name}");
             }
-            assert!(ask(&directory, role, Operation::Consume, Object::Subscription(&name, &sub)).is_err());
+            assert!(check(&directory, role, Operation::Consume, Object::Subscription(&name, &sub)).is_err());
         }
-        assert!(ask(&directory, "super", Operation::Consume, Object::Subscription(&name, &sub)).is_ok());
+        assert!(check(&directory, "super", Operation::Consume, Object::Subscription(&name, &sub)).is_ok());
     }
 }
 
@@ -286,7 +286,7 @@ fn system_topics_are_open_to_super_users_only() {
 fn a_revoked_grant_ends_at_once() {
     let mut directory = world();
     let name = topic("acme/orders/t");
-    let may = |directory: &Directory| ask(directory, "producer", Operation::Produce, Object::Topic(&name)).is_ok();
+    let may = |directory: &Directory| check(directory, "producer", Operation::Produce, Object::Topic(&name)).is_ok();
     assert!(may(&directory));
     let generation = directory.generation();
     put_namespace(&mut directory, "acme/orders", Policies::default());
@@ -294,7 +294,7 @@ fn a_revoked_grant_ends_at_once() {
 }
 
 #[test]
-fn unknown_and_forbidden_answer_alike() {
+fn unknown_and_forbidden_objects_get_the_same_error() {
     let directory = world();
     // What exists and is forbidden, and the same question about what does not exist.
     let pairs = [("globex/x/t", "nosuch/x/t"), ("acme/other/t", "acme/none/t"), ("acme/orders/t", "acme/orders/none")];
@@ -302,7 +302,7 @@ fn unknown_and_forbidden_answer_alike() {
         let (existing, missing) = (topic(existing), topic(missing));
         for what in [Operation::Lookup, Operation::Produce, Operation::DeleteTopic, Operation::ReadStats] {
             let text = |name: &TopicName| {
-                let denied = ask(&directory, "nobody", what, Object::Topic(name)).unwrap_err().to_string();
+                let denied = check(&directory, "nobody", what, Object::Topic(name)).unwrap_err().to_string();
                 denied
                     .replace(name.namespace().to_string().as_str(), "NAMESPACE")
                     .replace(&format!("/{}", name.local()), "/LOCAL")
@@ -315,10 +315,10 @@ fn unknown_and_forbidden_answer_alike() {
 }
 
 #[test]
-fn a_refusal_says_who_what_why_and_how_to_change_it() {
+fn a_denial_names_caller_operation_reason_and_remedy() {
     let directory = world();
     let name = topic("acme/orders/t");
-    let denied = ask(&directory, "consumer", Operation::Produce, Object::Topic(&name)).unwrap_err();
+    let denied = check(&directory, "consumer", Operation::Produce, Object::Topic(&name)).unwrap_err();
     assert_eq!(
         denied.to_string(),
         "role 'consumer' may not produce on topic persistent://acme/orders/t: it needs produce on the topic or the \
@@ -326,13 +326,13 @@ fn a_refusal_says_who_what_why_and_how_to_change_it() {
          --role consumer --actions produce`"
     );
     let denied =
-        ask(&directory, "consumer", Operation::DeleteNamespace, Object::Namespace(name.namespace())).unwrap_err();
+        check(&directory, "consumer", Operation::DeleteNamespace, Object::Namespace(name.namespace())).unwrap_err();
     assert_eq!(
         denied.to_string(),
         "role 'consumer' may not delete namespace acme/orders: it needs to be an admin role of tenant acme; a super user \
          adds it with `meridian admin tenants update acme --admin-roles consumer`"
     );
-    let denied = ask(&directory, "boss", Operation::WriteBroker, Object::Broker).unwrap_err();
+    let denied = check(&directory, "boss", Operation::WriteBroker, Object::Broker).unwrap_err();
     assert_eq!(
         denied.to_string(),
         "role 'boss' may not change the settings of the region: it needs to be a super user; add the role to \
@@ -354,11 +354,11 @@ proptest! {
     ) {
         let directory = world();
         let name = topic(&text);
-        let direct = ask(&directory, role, what, Object::Topic(&name));
+        let direct = check(&directory, role, what, Object::Topic(&name));
         let full = TopicName::parse(&name.to_string()).unwrap();
-        prop_assert_eq!(&direct, &ask(&directory, role, what, Object::Topic(&full)));
+        prop_assert_eq!(&direct, &check(&directory, role, what, Object::Topic(&full)));
         let built = TopicName::new(name.domain(), name.namespace().clone(), name.local()).unwrap();
-        prop_assert_eq!(&direct, &ask(&directory, role, what, Object::Topic(&built)));
+        prop_assert_eq!(&direct, &check(&directory, role, what, Object::Topic(&built)));
     }
 }
 
@@ -380,7 +380,7 @@ fn a_token_with_several_roles_may_do_what_any_one_of_them_may() {
         let token = with_roles(&pair);
         assert_eq!(rules().is_super_user(Some((&token).into())), pair.contains(&"super"));
         for (what, on) in requests {
-            let expected = pair.iter().any(|role| ask(&directory, role, what, on).is_ok());
+            let expected = pair.iter().any(|role| check(&directory, role, what, on).is_ok());
             let allowed = authorize(&directory, Some((&token).into()), &rules(), what, on).is_ok();
             assert_eq!(allowed, expected, "{pair:?} {what:?}");
         }

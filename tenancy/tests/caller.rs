@@ -6,8 +6,8 @@ use auth::{AuthMethod, Principal};
 use base::RegionName;
 use std::collections::BTreeSet;
 use tenancy::{
-    Authorization, BrokerDefaults, Caller, CallerError, Change, Directory, Door, ProxyRules, Revocation, Revoked,
-    RevokedToken, admit, keys,
+    Authorization, BrokerDefaults, Caller, CallerError, Directory, DirectoryChange, Interface, ProxyRules, Revocation,
+    RevocationTarget, RevokedToken, admit, keys,
 };
 
 const NOW_MS: u64 = 1_000_000;
@@ -24,45 +24,50 @@ fn role(name: &str) -> Principal {
     Principal::new(name, AuthMethod::Token)
 }
 
-fn pair(rules: &Authorization, door: Door, proven: &str, original: Option<&str>) -> Result<(), CallerError> {
+fn pair(
+    rules: &Authorization,
+    interface: Interface,
+    authenticated: &str,
+    original: Option<&str>,
+) -> Result<(), CallerError> {
     let proxies =
         ProxyRules { roles: BTreeSet::from(["p1".to_owned(), "p2".to_owned()]), authenticate_original: false };
-    let (principal, original) = (role(proven), original.map(role));
+    let (principal, original) = (role(authenticated), original.map(role));
     let caller = Caller { principal: &principal, original: original.as_ref() };
-    admit(&directory(), rules, &proxies, caller, door, NOW_MS)
+    admit(&directory(), rules, &proxies, caller, interface, NOW_MS)
 }
 
 #[test]
-fn a_proxy_asks_for_others_and_others_for_themselves() {
+fn a_proxy_acts_for_others_and_other_roles_for_themselves() {
     let text = |name: &str| name.to_owned();
-    for door in [Door::Binary, Door::Http] {
-        let ask = |proven, original| pair(&enforced(), door, proven, original);
-        assert_eq!(ask("app", None), Ok(()));
-        assert_eq!(ask("p1", Some("app")), Ok(()));
-        assert_eq!(ask("p1", None), Err(CallerError::NobodyBehind { proxy: text("p1") }));
+    for interface in [Interface::Binary, Interface::Http] {
+        let check = |authenticated, original| pair(&enforced(), interface, authenticated, original);
+        assert_eq!(check("app", None), Ok(()));
+        assert_eq!(check("p1", Some("app")), Ok(()));
+        assert_eq!(check("p1", None), Err(CallerError::NoOriginalPrincipal { proxy: text("p1") }));
         for original in ["p1", "p2"] {
-            let refused = CallerError::ProxyBehind { proxy: text("p1"), original: text(original) };
-            assert_eq!(ask("p1", Some(original)), Err(refused));
+            let refused = CallerError::OriginalIsProxy { proxy: text("p1"), original: text(original) };
+            assert_eq!(check("p1", Some(original)), Err(refused));
         }
-        for proven in ["app", "super"] {
-            let refused = CallerError::NoProxy { role: text(proven), original: text("other") };
-            assert_eq!(ask(proven, Some("other")), Err(refused));
+        for authenticated in ["app", "super"] {
+            let refused = CallerError::NotAProxy { role: text(authenticated), original: text("other") };
+            assert_eq!(check(authenticated, Some("other")), Err(refused));
         }
     }
-    let same = |door| pair(&enforced(), door, "app", Some("app"));
-    assert_eq!(same(Door::Http), Ok(()), "Pulsar's proxy repeats the role");
-    assert!(same(Door::Binary).is_err());
+    let same = |interface| pair(&enforced(), interface, "app", Some("app"));
+    assert_eq!(same(Interface::Http), Ok(()), "Pulsar's proxy repeats the role");
+    assert!(same(Interface::Binary).is_err());
     assert_eq!(
-        pair(&Authorization::Off, Door::Binary, "p1", None),
+        pair(&Authorization::Off, Interface::Binary, "p1", None),
         Ok(()),
         "without rights there is nothing to mix up"
     );
 }
 
-fn revoke(directory: &mut Directory, tokens: &Revoked, record: &Revocation) {
+fn revoke(directory: &mut Directory, tokens: &RevocationTarget, record: &Revocation) {
     let value = serde_json::to_vec(record).unwrap();
     let change = directory.apply(&keys::revoked_key(tokens), Some(&value));
-    assert_eq!(change, Change::RevokedTokens(tokens.clone()));
+    assert_eq!(change, DirectoryChange::RevokedTokens(tokens.clone()));
 }
 
 fn token(id: Option<&str>, issued_at_ms: Option<u64>) -> Principal {
@@ -73,14 +78,14 @@ fn token(id: Option<&str>, issued_at_ms: Option<u64>) -> Principal {
 fn a_revocation_covers_what_it_names_as_long_as_it_lasts() {
     let mut directory = directory();
     let check = |directory: &Directory, token: &Principal, at| directory.revocations().check(token, at);
-    revoke(&mut directory, &Revoked::Id("a/b".to_owned()), &Revocation::default());
+    revoke(&mut directory, &RevocationTarget::Id("a/b".to_owned()), &Revocation::default());
     let refused = RevokedToken::Id { id: "a/b".to_owned() };
     assert_eq!(check(&directory, &token(Some("a/b"), None), NOW_MS), Err(refused));
     assert_eq!(check(&directory, &token(Some("a"), None), NOW_MS), Ok(()));
     assert_eq!(check(&directory, &token(None, None), NOW_MS), Ok(()));
 
     let record = Revocation { issued_before: Some(500), until: Some(NOW_MS + 1), ..Revocation::default() };
-    revoke(&mut directory, &Revoked::Subject("app".to_owned()), &record);
+    revoke(&mut directory, &RevocationTarget::Subject("app".to_owned()), &record);
     let older = Err(RevokedToken::Older { subject: "app".to_owned() });
     assert_eq!(check(&directory, &token(None, Some(499)), NOW_MS), older);
     assert_eq!(check(&directory, &token(None, None), NOW_MS), older, "revocation I1");
@@ -94,25 +99,25 @@ fn a_revocation_covers_what_it_names_as_long_as_it_lasts() {
 #[test]
 fn a_revocation_is_lifted_with_its_record_and_a_damaged_one_holds() {
     let mut directory = directory();
-    let (subject, app) = (Revoked::Subject("app".to_owned()), token(None, Some(5)));
+    let (subject, app) = (RevocationTarget::Subject("app".to_owned()), token(None, Some(5)));
     let refused = Err(RevokedToken::Subject { subject: "app".to_owned() });
     let damaged = directory.apply(&keys::revoked_key(&subject), Some(b"nonsense"));
-    assert!(matches!(damaged, Change::Damaged { .. }));
+    assert!(matches!(damaged, DirectoryChange::Damaged { .. }));
     assert_eq!(directory.revocations().check(&app, NOW_MS), refused, "revocation I2");
-    assert_eq!(directory.apply(&keys::revoked_key(&subject), None), Change::RevokedTokens(subject.clone()));
+    assert_eq!(directory.apply(&keys::revoked_key(&subject), None), DirectoryChange::RevokedTokens(subject.clone()));
     assert_eq!(directory.revocations().check(&app, NOW_MS), Ok(()));
     // Fields of a later version are no damage.
     revoke(&mut directory, &subject, &Revocation::default());
     let later = directory.apply(&keys::revoked_key(&subject), Some(br#"{"revokedAt":7,"issuedBefore":5,"new":[]}"#));
-    assert_eq!(later, Change::RevokedTokens(subject));
+    assert_eq!(later, DirectoryChange::RevokedTokens(subject));
     assert_eq!(directory.revocations().check(&app, NOW_MS), Ok(()));
 }
 
 #[test]
-fn whoever_a_proxy_only_names_is_refused_when_all_tokens_of_the_role_are_revoked() {
+fn a_named_original_principal_is_rejected_if_all_its_tokens_are_revoked() {
     let mut directory = directory();
     let named = Principal::new("app", AuthMethod::Anonymous);
-    let subject = Revoked::Subject("app".to_owned());
+    let subject = RevocationTarget::Subject("app".to_owned());
     revoke(&mut directory, &subject, &Revocation { issued_before: Some(5), ..Revocation::default() });
     assert_eq!(directory.revocations().check(&named, NOW_MS), Ok(()), "nobody knows when its token was issued");
     revoke(&mut directory, &subject, &Revocation::default());
@@ -123,11 +128,11 @@ fn whoever_a_proxy_only_names_is_refused_when_all_tokens_of_the_role_are_revoked
 #[test]
 fn a_revoked_token_counts_for_the_proxy_and_for_who_is_behind_it() {
     let mut directory = directory();
-    revoke(&mut directory, &Revoked::Subject("app".to_owned()), &Revocation::default());
+    revoke(&mut directory, &RevocationTarget::Subject("app".to_owned()), &Revocation::default());
     let (app, other) = (role("app"), role("other"));
     for (principal, original) in [(&app, None), (&app, Some(&other)), (&other, Some(&app))] {
         let caller = Caller { principal, original };
-        let outcome = admit(&directory, &Authorization::Off, &ProxyRules::default(), caller, Door::Binary, NOW_MS);
+        let outcome = admit(&directory, &Authorization::Off, &ProxyRules::default(), caller, Interface::Binary, NOW_MS);
         assert!(matches!(outcome, Err(CallerError::Revoked(_))), "I3: {caller:?}");
     }
 }

@@ -7,7 +7,7 @@ use proptest::prelude::{Strategy, prop_assert_eq, proptest};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::keys;
 use tenancy::{
-    BrokerDefaults, Change, Directory, PartitionedRecord, Policies, PolicyRecord, PublishRate, TenantInfo,
+    BrokerDefaults, Directory, DirectoryChange, PartitionedRecord, Policies, PolicyRecord, PublishRate, TenantInfo,
     TopicPolicies, TopicPolicyRecord,
 };
 
@@ -27,28 +27,32 @@ fn empty() -> Directory {
     Directory::new(RegionName::parse("east").unwrap(), BrokerDefaults::standalone())
 }
 
-fn put(directory: &mut Directory, key: &str, record: &impl serde::Serialize) -> Change {
+fn put(directory: &mut Directory, key: &str, record: &impl serde::Serialize) -> DirectoryChange {
     directory.apply(key, Some(&serde_json::to_vec(record).unwrap()))
 }
 
 fn put_namespace(directory: &mut Directory, name: &str, policies: Policies) {
     let record = PolicyRecord { policies, ..PolicyRecord::default() };
     let changed = put(directory, &keys::namespace_key(&namespace(name)), &record);
-    assert_eq!(changed, Change::Namespace(namespace(name)));
+    assert_eq!(changed, DirectoryChange::Namespace(namespace(name)));
 }
 
 #[test]
 fn records_appear_change_and_go() {
     let mut directory = empty();
     let info = TenantInfo { admin_roles: BTreeSet::from(["boss".to_owned()]), ..TenantInfo::default() };
-    assert_eq!(put(&mut directory, "/tenants/acme", &info), Change::Tenant(tenant("acme")));
+    assert_eq!(put(&mut directory, "/tenants/acme", &info), DirectoryChange::Tenant(tenant("acme")));
     assert_eq!(directory.tenant(&tenant("acme")), Some(&info));
     put(&mut directory, "/tenants/acme", &TenantInfo::default());
     assert_eq!(directory.tenant(&tenant("acme")), Some(&TenantInfo::default()));
-    assert_eq!(directory.apply("/tenants/acme", None), Change::Tenant(tenant("acme")));
+    assert_eq!(directory.apply("/tenants/acme", None), DirectoryChange::Tenant(tenant("acme")));
     assert_eq!(directory.tenant(&tenant("acme")), None);
-    assert_eq!(directory.apply("/tenants/acme", None), Change::Tenant(tenant("acme")), "twice is as good as once");
-    assert_eq!(directory.apply("/dynamic-config/a", Some(b"5")), Change::DynamicConfig("a".to_owned()));
+    assert_eq!(
+        directory.apply("/tenants/acme", None),
+        DirectoryChange::Tenant(tenant("acme")),
+        "twice is as good as once"
+    );
+    assert_eq!(directory.apply("/dynamic-config/a", Some(b"5")), DirectoryChange::DynamicConfig("a".to_owned()));
     assert_eq!(directory.dynamic_config("a"), Some("5"));
 }
 
@@ -57,7 +61,7 @@ fn other_families_are_left_alone() {
     let mut directory = empty();
     let generation = directory.generation();
     for key in ["/ledgers/5", "/counters/ledger", "/ml/a/b/persistent/c", "/schemas/a/b/c", "/unknown", ""] {
-        assert_eq!(directory.apply(key, Some(b"{}")), Change::Unrelated, "{key}");
+        assert_eq!(directory.apply(key, Some(b"{}")), DirectoryChange::Unrelated, "{key}");
     }
     assert_eq!(directory.generation(), generation);
 }
@@ -68,10 +72,10 @@ fn a_damaged_record_counts_as_absent_and_is_reported() {
     put_namespace(&mut directory, "a/b", Policies::default());
     let generation = directory.generation();
     let change = directory.apply("/namespaces/a/b", Some(b"{not json"));
-    assert!(matches!(&change, Change::Damaged { key, .. } if key == "/namespaces/a/b"), "{change:?}");
+    assert!(matches!(&change, DirectoryChange::Damaged { key, .. } if key == "/namespaces/a/b"), "{change:?}");
     assert!(directory.namespace(&namespace("a/b")).is_none(), "I2");
     assert!(directory.generation() > generation, "answers kept elsewhere are old now");
-    assert!(matches!(directory.apply("/dynamic-config/a", Some(b"\xff")), Change::Damaged { .. }));
+    assert!(matches!(directory.apply("/dynamic-config/a", Some(b"\xff")), DirectoryChange::Damaged { .. }));
     assert_eq!(directory.dynamic_config("a"), None);
 }
 
@@ -91,7 +95,7 @@ fn namespaces_of_a_tenant_are_its_own_sorted() {
 fn a_topic_may_come_before_its_namespace_and_outlive_it() {
     let mut directory = empty();
     let name = topic("a/b/c");
-    assert_eq!(directory.apply(&keys::topic_key(&name), Some(b"{}")), Change::Topic(name.clone()));
+    assert_eq!(directory.apply(&keys::topic_key(&name), Some(b"{}")), DirectoryChange::Topic(name.clone()));
     assert!(directory.has_topic(&name) && directory.effective(&name).is_none());
     put_namespace(&mut directory, "a/b", Policies::default());
     assert!(directory.effective(&name).is_some());
@@ -194,7 +198,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 proptest! {
     #[test]
-    fn it_answers_what_the_changes_said(steps in steps()) {
+    fn the_directory_reflects_the_applied_changes(steps in steps()) {
         let name = |n: u8| topic(&format!("{}://t/n{}/x{}", ["persistent", "non-persistent"][usize::from(n % 2)], n % 3, n / 4));
         let (mut directory, mut model) = (empty(), BTreeMap::new());
         for step in steps {

@@ -5,7 +5,7 @@
 use base::{Mono, TopicName};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tenancy::{HierarchicalLimit, Level, LimitId, PathRates, Rate};
+use tenancy::{HierarchicalLimit, LimitId, LimitLevel, PathRates, Rate};
 
 const TEN_S: Duration = Duration::from_secs(10);
 
@@ -19,28 +19,28 @@ fn namespace_rate(per_s: u64) -> PathRates {
 
 /// Payers that are always ready, each on its topic, sending single messages and waking up when they are told to.
 /// Answers how many each passed within `span` from `start` on.
-fn run(limit: &mut HierarchicalLimit, start: Mono, payers: &[LimitId], span: Duration) -> Vec<u64> {
-    let mut passed = vec![0; payers.len()];
+fn run(limit: &mut HierarchicalLimit, start: Mono, senders: &[LimitId], span: Duration) -> Vec<u64> {
+    let mut passed = vec![0; senders.len()];
     let mut turn = 0;
     let mut wake: BTreeMap<(Mono, u64), usize> = BTreeMap::new();
-    for payer in 0..payers.len() {
-        wake.insert((start, payer as u64), payer);
-        turn = payer as u64 + 1;
+    for sender in 0..senders.len() {
+        wake.insert((start, sender as u64), sender);
+        turn = sender as u64 + 1;
     }
-    while let Some(((now, _), payer)) = wake.pop_first() {
+    while let Some(((now, _), sender)) = wake.pop_first() {
         if now >= start + span {
             break;
         }
-        let until = match limit.try_charge(now, payers[payer], 1, 100) {
+        let until = match limit.try_charge(now, senders[sender], 1, 100) {
             Ok(until) => {
-                passed[payer] += 1;
+                passed[sender] += 1;
                 until
             }
             Err(until) => until,
         };
         turn += 1;
         // A payer without any limit would spin; it sends every millisecond.
-        wake.insert((until.max(now + Duration::from_millis(1)), turn), payer);
+        wake.insert((until.max(now + Duration::from_millis(1)), turn), sender);
     }
     passed
 }
@@ -52,10 +52,10 @@ fn assert_within_2_percent(passed: u64, expected: u64) {
 #[test]
 fn many_topics_of_a_limited_namespace_keep_its_rate_together_from_the_start() {
     let mut limit = HierarchicalLimit::new();
-    let payers: Vec<LimitId> =
+    let senders: Vec<LimitId> =
         (0..50).map(|n| limit.open(Mono(0), &topic(&format!("globex/events/t{n}")), namespace_rate(100))).collect();
     let neighbour = limit.open(Mono(0), &topic("acme/orders/t"), PathRates::default());
-    let all: Vec<LimitId> = payers.iter().copied().chain([neighbour]).collect();
+    let all: Vec<LimitId> = senders.iter().copied().chain([neighbour]).collect();
     let passed = run(&mut limit, Mono(0), &all, TEN_S);
     assert_within_2_percent(passed[..50].iter().sum(), 1000);
     assert_eq!(passed[50], 10_000, "the neighbour sends every millisecond, as it would alone");
@@ -64,12 +64,12 @@ fn many_topics_of_a_limited_namespace_keep_its_rate_together_from_the_start() {
 #[test]
 fn topics_that_reserve_get_equal_turns_at_exactly_the_shared_rate() {
     let mut limit = HierarchicalLimit::new();
-    let payers: Vec<LimitId> =
+    let senders: Vec<LimitId> =
         (0..50).map(|n| limit.open(Mono(0), &topic(&format!("globex/events/t{n}")), namespace_rate(100))).collect();
     let (mut passed, mut now) = ([0u64; 50], [Mono(0); 50]);
     // Each payer sends its next message as soon as the one before has passed; the earliest goes first.
-    while let Some(next) = (0..50).filter(|payer| now[*payer] < Mono(0) + TEN_S).min_by_key(|payer| now[*payer]) {
-        let pass_at = limit.reserve(now[next], payers[next], 1, 100);
+    while let Some(next) = (0..50).filter(|sender| now[*sender] < Mono(0) + TEN_S).min_by_key(|sender| now[*sender]) {
+        let pass_at = limit.reserve(now[next], senders[next], 1, 100);
         assert!(pass_at >= now[next]);
         now[next] = pass_at + Duration::from_nanos(1);
         passed[next] += u64::from(pass_at < Mono(0) + TEN_S);
@@ -97,22 +97,22 @@ fn the_strictest_level_decides_and_is_named() {
     limit.charge(now, slow, 1, 0);
     assert_eq!(
         limit.waits_for(now, slow),
-        Some((now + Duration::from_millis(80), Level::Topic)),
+        Some((now + Duration::from_millis(80), LimitLevel::Topic)),
         "100 ms less the credit"
     );
     assert_eq!(limit.waits_for(now, fast), None, "the tenant's 20 ms are covered by the credit of the pause");
     limit.charge(now, fast, 1, 0);
-    assert_eq!(limit.waits_for(now, fast).map(|(_, level)| level), Some(Level::Tenant));
+    assert_eq!(limit.waits_for(now, fast).map(|(_, level)| level), Some(LimitLevel::Tenant));
 }
 
 #[test]
 fn a_changed_namespace_rate_holds_at_once_for_all_its_topics() {
     let mut limit = HierarchicalLimit::new();
-    let payers: Vec<LimitId> =
+    let senders: Vec<LimitId> =
         (0..4).map(|n| limit.open(Mono(0), &topic(&format!("a/b/t{n}")), namespace_rate(1000))).collect();
-    assert_within_2_percent(run(&mut limit, Mono(0), &payers, TEN_S).iter().sum(), 10_000);
-    limit.reconfigure(Mono(0) + TEN_S, payers[2], namespace_rate(100));
-    assert_within_2_percent(run(&mut limit, Mono(0) + TEN_S, &payers, TEN_S).iter().sum(), 1000);
+    assert_within_2_percent(run(&mut limit, Mono(0), &senders, TEN_S).iter().sum(), 10_000);
+    limit.reconfigure(Mono(0) + TEN_S, senders[2], namespace_rate(100));
+    assert_within_2_percent(run(&mut limit, Mono(0) + TEN_S, &senders, TEN_S).iter().sum(), 1000);
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn shared_limiters_live_as_long_as_a_topic_below_them() {
     assert_eq!(limit.node_count(), 6, "three topics, two namespaces, one tenant");
     limit.charge(Mono(0), first, 5, 0);
     limit.close(first);
-    assert_eq!(limit.waits_for(Mono(0), second), Some((Mono(5_000_000_000), Level::Namespace)));
+    assert_eq!(limit.waits_for(Mono(0), second), Some((Mono(5_000_000_000), LimitLevel::Namespace)));
     limit.close(second);
     limit.close(second);
     assert_eq!(limit.node_count(), 3, "the second close was ignored");

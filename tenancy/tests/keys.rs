@@ -6,7 +6,7 @@ use base::{Domain, LedgerId, NamespaceName, NodeId, RegionName, TenantName, Topi
 use proptest::prelude::{Strategy, any, prop_assert, prop_assert_eq, proptest};
 use proptest::sample::select;
 use tenancy::keys::{self, Key};
-use tenancy::{BundleRange, Revoked};
+use tenancy::{BundleRange, RevocationTarget};
 
 fn topic(text: &str) -> TopicName {
     TopicName::parse(text).unwrap()
@@ -36,10 +36,10 @@ fn the_layout_is_the_documented_one() {
         ),
         (Key::Cookie(0xab), "/cookies/00000000000000ab".to_owned()),
         (Key::Stamp(NodeId(7)), "/stamps/7".to_owned()),
-        (Key::Home(NamespaceName::parse("acme/orders").unwrap()), "/homes/acme/orders".to_owned()),
+        (Key::Primary(NamespaceName::parse("acme/orders").unwrap()), "/homes/acme/orders".to_owned()),
         (Key::NodeCounter, "/counters/node".to_owned()),
-        (Key::RevokedTokens(Revoked::Id("a/1".to_owned())), "/revoked-tokens/id/a%2F1".to_owned()),
-        (Key::RevokedTokens(Revoked::Subject("app".to_owned())), "/revoked-tokens/subject/app".to_owned()),
+        (Key::RevokedTokens(RevocationTarget::Id("a/1".to_owned())), "/revoked-tokens/id/a%2F1".to_owned()),
+        (Key::RevokedTokens(RevocationTarget::Subject("app".to_owned())), "/revoked-tokens/subject/app".to_owned()),
     ] {
         assert_eq!(key.text(), text);
         assert_eq!(Key::parse(&text), Some(key));

@@ -69,7 +69,7 @@ fn bytes_keep_the_rate_over_ten_seconds() {
 }
 
 #[test]
-fn payers_that_wake_up_late_lose_nothing() {
+fn callers_that_wake_up_late_lose_nothing() {
     for (rate, batch) in [(1, 1), (50, 1), (60, 1), (100, 1), (100, 7)] {
         let mut limiter = RateLimiter::new(Mono(0), Rate::messages_per_s(rate));
         let passed = charges_within(&mut limiter, Mono(0), TEN_S, (batch, 0), 15) * u64::from(batch);
@@ -205,7 +205,7 @@ proptest! {
     }
 
     #[test]
-    fn the_first_payer_to_ask_after_the_wait_is_let_through(rate in 1u64..1_000_000, messages in 1u32..5000) {
+    fn the_first_charge_after_the_wait_succeeds(rate in 1u64..1_000_000, messages in 1u32..5000) {
         let mut limiter = RateLimiter::new(Mono(0), Rate::messages_per_s(rate));
         let until = limiter.charge(Mono(0), messages, 0);
         prop_assert!(limiter.try_charge(until, 1, 0).is_ok());

@@ -300,12 +300,12 @@ fn an_older_strategy_holds_until_the_newer_policy_is_set() {
 }
 
 #[test]
-fn how_durable_a_message_is_in_other_regions_is_written_as_it_was_said() {
-    for said in
+fn geo_durability_round_trips_through_json() {
+    for policy in
         [json!({"mode": "async"}), json!({"mode": "bounded", "seconds": 3}), json!({"mode": "sync", "regions": 2})]
     {
-        let policies = read(json!({ "geoDurability": said }));
-        assert_eq!(serde_json::to_value(&policies).unwrap()["geoDurability"], said);
+        let policies = read(json!({ "geoDurability": policy }));
+        assert_eq!(serde_json::to_value(&policies).unwrap()["geoDurability"], policy);
     }
     for refused in
         [json!({"mode": "bounded", "seconds": 86_401}), json!({"mode": "sync", "regions": -1}), json!("sync")]

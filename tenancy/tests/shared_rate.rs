@@ -32,9 +32,9 @@ impl Region {
                     passed[index] += self.batch;
                 }
                 if ms % 1_000 == phase && self.silent != Some(index) {
-                    let used = node.on_beat(self.now);
+                    let used = node.take_report(self.now);
                     for other in [1, 2] {
-                        self.nodes[(index + other) % 3].handle_use(self.now, (None, NodeId(index as u64)), used);
+                        self.nodes[(index + other) % 3].handle_report(self.now, (None, NodeId(index as u64)), used);
                     }
                 }
             }

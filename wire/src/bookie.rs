@@ -90,7 +90,7 @@ pub enum BookieResponse {
     },
     Limbo {
         id: RequestId,
-        found: LimboFound,
+        status: LimboStatus,
     },
     /// What is missing of the range that was asked for, in order. Nothing is said of entries from `until` on.
     Missing {
@@ -138,16 +138,16 @@ pub struct EntryRange {
 
 /// What a bookie may have lost.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum LimboFound {
+pub enum LimboStatus {
     /// It cannot say yet: any ledger may lack entries.
     Unmeasured,
     /// Ledgers in the order of their ids; `more`: there are others above the last one.
-    Ledgers { ledgers: Vec<InLimbo>, more: bool },
+    Ledgers { ledgers: Vec<LimboLedger>, more: bool },
 }
 
 /// A ledger that may lack entries on one bookie.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct InLimbo {
+pub struct LimboLedger {
     pub ledger: LedgerId,
     /// The newest loss, for [`BookieRequest::Repaired`]; 0 when only entries lack that the bookie can name.
     pub loss: u32,

@@ -8,7 +8,7 @@
 //!
 //! **Not here**  Who the gateway is (`node`), what the frames of regions mean (`link`, `broker`), what is asked (`admin`).
 
-use crate::peer::{self, Opened, PeerFrameError, PieceWriter};
+use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use crate::region::{self, RegionFrame};
 use base::{EntryData, NamespaceName, RegionName};
 use bytes::{Buf, Bytes, BytesMut};
@@ -20,16 +20,16 @@ mod kind {
     pub(super) const OUTBOUND: u8 = 3;
     pub(super) const INBOUND: u8 = 4;
     pub(super) const LOAD: u8 = 5;
-    pub(super) const ASK: u8 = 6;
-    pub(super) const ANSWER: u8 = 7;
+    pub(super) const ADMIN_REQUEST: u8 = 6;
+    pub(super) const ADMIN_RESPONSE: u8 = 7;
     /// What an operator's question or its answer says.
     pub(super) const CONTENT: u8 = 8;
-    pub(super) const USE: u8 = 9;
+    pub(super) const QUOTA_USAGE: u8 = 9;
 }
 
 /// Largest head, in bytes: a region's name and a reason, or a list of bundles.
 const HEAD_BYTES_MAX: u32 = 64 * 1024;
-const FIELDS_GUESS: usize = 64;
+const FIELDS_CAPACITY: usize = 64;
 
 /// One frame between a node and its region's gateway.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,11 +45,11 @@ pub enum ClusterFrame {
     /// What the node serves, in units of traffic; `read_only`: its bookie has no room.
     Load { units: u64, read_only: bool, bundles: Vec<BundleUnits> },
     /// What the node uses of rates that all nodes share; at most [`QUOTAS_MAX`].
-    Use { quotas: Vec<QuotaUse> },
+    QuotaUsage { quotas: Vec<RateUsage> },
     /// To the node that serves a topic: an operator wants something of it. `incarnation` is that of the asking process.
-    Ask { incarnation: u64, id: u64, content: Bytes },
+    AdminRequest { incarnation: u64, id: u64, content: Bytes },
     /// What became of it, with the numbers of the question.
-    Answer { incarnation: u64, id: u64, content: Bytes },
+    AdminResponse { incarnation: u64, id: u64, content: Bytes },
 }
 
 /// How much traffic one bundle carries.
@@ -63,7 +63,7 @@ pub struct BundleUnits {
 
 /// How much a node uses of one shared rate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct QuotaUse {
+pub struct RateUsage {
     pub name: String,
     /// Thousandths of messages and of bytes, per second.
     pub used: [u64; 2],
@@ -76,34 +76,34 @@ const BUNDLES_MAX: usize = 100;
 
 /// Appends a whole frame; the body of an entry is a piece of its own, uncopied.
 pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
-    let name = |writer: &mut PieceWriter<'_>, region: &RegionName| writer.put_blob(region.as_str().as_bytes());
+    let name = |writer: &mut FrameWriter<'_>, region: &RegionName| writer.put_blob(region.as_str().as_bytes());
     match frame {
         ClusterFrame::RegionUp { region } => {
-            let mut writer = PieceWriter::new(kind::REGION_UP, FIELDS_GUESS, out);
+            let mut writer = FrameWriter::new(kind::REGION_UP, FIELDS_CAPACITY, out);
             name(&mut writer, region);
             writer.finish();
         }
         ClusterFrame::RegionDown { region, reason } => {
-            let mut writer = PieceWriter::new(kind::REGION_DOWN, FIELDS_GUESS, out);
+            let mut writer = FrameWriter::new(kind::REGION_DOWN, FIELDS_CAPACITY, out);
             name(&mut writer, region);
             writer.put_blob(reason.as_bytes());
             writer.finish();
         }
         ClusterFrame::Outbound { to, group, frame } => {
-            let mut writer = PieceWriter::new(kind::OUTBOUND, FIELDS_GUESS, out);
+            let mut writer = FrameWriter::new(kind::OUTBOUND, FIELDS_CAPACITY, out);
             name(&mut writer, to);
             writer.put_u64(*group);
             writer.finish();
             region::encode(frame, out);
         }
         ClusterFrame::Inbound { from, frame } => {
-            let mut writer = PieceWriter::new(kind::INBOUND, FIELDS_GUESS, out);
+            let mut writer = FrameWriter::new(kind::INBOUND, FIELDS_CAPACITY, out);
             name(&mut writer, from);
             writer.finish();
             region::encode(frame, out);
         }
         ClusterFrame::Load { units, read_only, bundles } => {
-            let mut writer = PieceWriter::new(kind::LOAD, FIELDS_GUESS * bundles.len().max(1), out);
+            let mut writer = FrameWriter::new(kind::LOAD, FIELDS_CAPACITY * bundles.len().max(1), out);
             writer.put_u64(*units);
             writer.put_flag(*read_only);
             writer.put_u32(u32::try_from(bundles.len().min(BUNDLES_MAX)).unwrap_or(0));
@@ -115,27 +115,29 @@ pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
             }
             writer.finish();
         }
-        ClusterFrame::Use { quotas } => {
-            let mut writer = PieceWriter::new(kind::USE, FIELDS_GUESS * quotas.len().max(1), out);
+        ClusterFrame::QuotaUsage { quotas } => {
+            let mut writer = FrameWriter::new(kind::QUOTA_USAGE, FIELDS_CAPACITY * quotas.len().max(1), out);
             for quota in quotas {
                 writer.put_blob(quota.name.as_bytes());
                 quota.used.into_iter().for_each(|used| writer.put_u64(used));
             }
             writer.finish();
         }
-        ClusterFrame::Ask { incarnation, id, content } => encode_asked(kind::ASK, *incarnation, *id, content, out),
-        ClusterFrame::Answer { incarnation, id, content } => {
-            encode_asked(kind::ANSWER, *incarnation, *id, content, out)
+        ClusterFrame::AdminRequest { incarnation, id, content } => {
+            encode_admin(kind::ADMIN_REQUEST, *incarnation, *id, content, out)
+        }
+        ClusterFrame::AdminResponse { incarnation, id, content } => {
+            encode_admin(kind::ADMIN_RESPONSE, *incarnation, *id, content, out)
         }
     }
 }
 
-fn encode_asked(kind: u8, incarnation: u64, id: u64, content: &Bytes, out: &mut Vec<Bytes>) {
-    let mut writer = PieceWriter::new(kind, FIELDS_GUESS, out);
+fn encode_admin(kind: u8, incarnation: u64, id: u64, content: &Bytes, out: &mut Vec<Bytes>) {
+    let mut writer = FrameWriter::new(kind, FIELDS_CAPACITY, out);
     writer.put_u64(incarnation);
     writer.put_u64(id);
     writer.finish();
-    let mut writer = PieceWriter::new(kind::CONTENT, FIELDS_GUESS, out);
+    let mut writer = FrameWriter::new(kind::CONTENT, FIELDS_CAPACITY, out);
     writer.put_entry(&EntryData::new(Bytes::new(), content.clone()));
     writer.finish();
 }
@@ -147,25 +149,26 @@ fn encode_asked(kind: u8, incarnation: u64, id: u64, content: &Bytes, out: &mut 
 pub fn decode(bytes: &Bytes) -> Result<ClusterFrame, PeerFrameError> {
     let (head, mut rest) = split(bytes, HEAD_BYTES_MAX)?;
     let (kind, mut opened) = peer::open(&head)?;
-    if matches!(kind, kind::LOAD | kind::USE) {
-        let frame = if kind == kind::LOAD { take_load(&mut opened.fields)? } else { take_use(&mut opened.fields)? };
-        peer::nothing_left(&rest)?;
+    if matches!(kind, kind::LOAD | kind::QUOTA_USAGE) {
+        let frame =
+            if kind == kind::LOAD { take_load(&mut opened.fields)? } else { take_quota_usage(&mut opened.fields)? };
+        peer::expect_empty(&rest)?;
         return peer::finish(frame, &opened);
     }
-    if matches!(kind, kind::ASK | kind::ANSWER) {
+    if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE) {
         let (incarnation, id) = (opened.fields.try_get_u64()?, opened.fields.try_get_u64()?);
         peer::finish((), &opened)?;
         let content = take_content(&rest)?;
         return Ok(match kind {
-            kind::ASK => ClusterFrame::Ask { incarnation, id, content },
-            _ => ClusterFrame::Answer { incarnation, id, content },
+            kind::ADMIN_REQUEST => ClusterFrame::AdminRequest { incarnation, id, content },
+            _ => ClusterFrame::AdminResponse { incarnation, id, content },
         });
     }
     let region = RegionName::parse(&peer::take_text(&mut opened.fields)?)?;
-    let mut inner = |opened: &Opened| {
+    let mut inner = |opened: &FrameReader| {
         peer::finish((), opened)?;
-        let (frame, behind) = split(&std::mem::take(&mut rest), u32::MAX)?;
-        peer::nothing_left(&behind)?;
+        let (frame, trailing) = split(&std::mem::take(&mut rest), u32::MAX)?;
+        peer::expect_empty(&trailing)?;
         region::decode(&frame)
     };
     let frame = match kind {
@@ -178,20 +181,20 @@ pub fn decode(bytes: &Bytes) -> Result<ClusterFrame, PeerFrameError> {
         kind::INBOUND => return Ok(ClusterFrame::Inbound { from: region, frame: inner(&opened)? }),
         other => return Err(PeerFrameError::UnknownKind(other)),
     };
-    peer::nothing_left(&rest)?;
+    peer::expect_empty(&rest)?;
     peer::finish(frame, &opened)
 }
 
 /// The envelope behind the head of a question or an answer.
 fn take_content(bytes: &Bytes) -> Result<Bytes, PeerFrameError> {
-    let (frame, behind) = split(bytes, u32::MAX)?;
-    peer::nothing_left(&behind)?;
+    let (frame, trailing) = split(bytes, u32::MAX)?;
+    peer::expect_empty(&trailing)?;
     let (kind, mut opened) = peer::open(&frame)?;
     if kind != kind::CONTENT {
         return Err(PeerFrameError::UnknownKind(kind));
     }
     let content = peer::take_entry(&mut opened)?;
-    peer::nothing_left(&content.head)?;
+    peer::expect_empty(&content.head)?;
     peer::finish(content.body, &opened)
 }
 
@@ -209,12 +212,12 @@ fn take_load(fields: &mut Bytes) -> Result<ClusterFrame, PeerFrameError> {
     Ok(ClusterFrame::Load { units, read_only, bundles })
 }
 
-fn take_use(fields: &mut Bytes) -> Result<ClusterFrame, PeerFrameError> {
+fn take_quota_usage(fields: &mut Bytes) -> Result<ClusterFrame, PeerFrameError> {
     let mut quotas = Vec::new();
     while fields.has_remaining() {
-        quotas.push(QuotaUse { name: peer::take_text(fields)?, used: [fields.try_get_u64()?, fields.try_get_u64()?] });
+        quotas.push(RateUsage { name: peer::take_text(fields)?, used: [fields.try_get_u64()?, fields.try_get_u64()?] });
     }
-    Ok(ClusterFrame::Use { quotas })
+    Ok(ClusterFrame::QuotaUsage { quotas })
 }
 
 /// The first envelope, without its length, and what follows it; both are slices of `bytes`.
@@ -267,10 +270,12 @@ mod tests {
             ClusterFrame::RegionDown { region: west(), reason: "the link is cut".to_owned() },
             ClusterFrame::Outbound { to: west(), group: 9, frame: entry() },
             ClusterFrame::Inbound { from: west(), frame: entry() },
-            ClusterFrame::Use { quotas: vec![QuotaUse { name: "group/publish/gold".to_owned(), used: [7, 900] }; 2] },
+            ClusterFrame::QuotaUsage {
+                quotas: vec![RateUsage { name: "group/publish/gold".to_owned(), used: [7, 900] }; 2],
+            },
             ClusterFrame::Load { units: 70, read_only: true, bundles: vec![bundle(1), bundle(2)] },
-            ClusterFrame::Ask { incarnation: 4, id: 8, content: Bytes::from_static(b"{\"topic\":1}") },
-            ClusterFrame::Answer { incarnation: 4, id: u64::MAX, content: Bytes::new() },
+            ClusterFrame::AdminRequest { incarnation: 4, id: 8, content: Bytes::from_static(b"{\"topic\":1}") },
+            ClusterFrame::AdminResponse { incarnation: 4, id: u64::MAX, content: Bytes::new() },
         ]
     }
 
@@ -282,16 +287,16 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_frame_and_a_flipped_bit_are_refused_everywhere() {
+    fn truncation_and_bit_flips_are_rejected_at_every_offset() {
         for frame in all() {
             let whole = to_bytes(&frame);
             for length in 0..whole.len() {
                 assert!(decode(&whole.slice(..length)).is_err(), "{frame:?} cut at {length}");
             }
-            for place in 0..whole.len() {
+            for offset in 0..whole.len() {
                 let mut damaged = whole.to_vec();
-                damaged[place] ^= 0x10;
-                assert!(decode(&damaged.into()).is_err(), "{frame:?} damaged at {place}");
+                damaged[offset] ^= 0x10;
+                assert!(decode(&damaged.into()).is_err(), "{frame:?} damaged at {offset}");
             }
         }
     }

@@ -128,7 +128,7 @@ pub fn lookup_connect(request_id: u64, urls: BrokerUrls) -> BaseCommand {
 
 /// This broker serves the topic, and the client is to connect to it once more by the address that it used already: what `urls` name
 /// it cannot reach for certain.
-pub fn lookup_stay(request_id: u64, urls: BrokerUrls) -> BaseCommand {
+pub fn lookup_via_service_url(request_id: u64, urls: BrokerUrls) -> BaseCommand {
     CommandLookupTopicResponse {
         broker_service_url: urls.plain,
         broker_service_url_tls: urls.tls,

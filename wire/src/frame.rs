@@ -180,7 +180,7 @@ pub fn decode_command(command: &Bytes) -> Result<BaseCommand, FrameError> {
 
 /// The command if it is a SEND as every client writes it: the type, then its part of less than 128 bytes, then nothing. For
 /// those it says what [`decode_command`] does, without the walk over the envelope.
-pub fn decode_usual_send(command: &[u8]) -> Option<CommandSend> {
+pub fn decode_send_fast(command: &[u8]) -> Option<CommandSend> {
     const SEND: u8 = base_command::Type::Send as u8;
     let (length, part) = command.strip_prefix(&[TYPE_KEY, SEND, SEND << 3 | LENGTH_DELIMITED])?.split_first()?;
     (*length < 0x80 && usize::from(*length) == part.len()).then(|| CommandSend::decode(part).ok())?

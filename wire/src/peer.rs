@@ -3,12 +3,12 @@
 //! **What**  Layout, big-endian: u32 length of everything behind it, u32 CRC32C, u8 version = 2, u8 kind, u32 length of the
 //! bodies, fields, bodies of entries. Variable parts of fields carry their length in front. The frame's checksum covers
 //! version to fields; each entry brings its own among the fields ([`EntryData::checksum`]), which was computed once, where
-//! the entry was made, and is stored with it. [`PieceWriter`] writes a frame as pieces, so that bodies are never copied;
+//! the entry was made, and is stored with it. [`FrameWriter`] writes a frame as pieces, so that bodies are never copied;
 //! [`open`] checks an arrived frame, whose parts are then slices of it.
 //!
 //! **Invariants**
 //! - I1  a flipped bit anywhere behind the length is detected: here, or in an entry on its way to a disk
-//!   ([`take_entry_unread`]) by whoever reads it from there, as damage of the disk is.
+//!   ([`take_entry_unverified`]) by whoever reads it from there, as damage of the disk is.
 //! - I2  an entry id that arrived is at least −1 and below 2^63 − 1, so its successor exists.
 //!
 //! **Not here**  What the kinds mean (`region`, `bookie`).
@@ -51,7 +51,7 @@ pub enum PeerFrameError {
     #[error("{0} is neither yes (1) nor no (0)")]
     BadFlag(u8),
     #[error("an entry in the frame cannot be unpacked")]
-    BadPacking,
+    BadCompression,
     #[error("a text in the frame is not UTF-8")]
     BadText,
     #[error("entry id {0} is out of range")]
@@ -72,7 +72,7 @@ impl PeerFrameError {
             | Self::UnknownKind(_)
             | Self::UnknownOutcome(_)
             | Self::BadFlag(_)
-            | Self::BadPacking
+            | Self::BadCompression
             | Self::BadText
             | Self::BadEntryId(_)
             | Self::BadName(_) => ErrorClass::Reject,
@@ -98,41 +98,41 @@ pub(crate) fn next_frame(buf: &mut BytesMut, frame_max: u32) -> Result<Option<By
 
 /// What of an opened frame has not been read yet.
 #[derive(Debug)]
-pub(crate) struct Opened {
+pub(crate) struct FrameReader {
     pub(crate) fields: Bytes,
     bodies: Bytes,
 }
 
 /// Checks a frame (without its length) and gives its kind and its fields.
-pub(crate) fn open(frame: &Bytes) -> Result<(u8, Opened), PeerFrameError> {
-    let mut behind = frame.clone();
-    let stored = behind.try_get_u32()?;
-    let mut head = behind.clone();
+pub(crate) fn open(frame: &Bytes) -> Result<(u8, FrameReader), PeerFrameError> {
+    let mut rest = frame.clone();
+    let stored = rest.try_get_u32()?;
+    let mut head = rest.clone();
     let (version, kind) = (head.try_get_u8()?, head.try_get_u8()?);
     if version != VERSION {
         return Err(PeerFrameError::UnknownVersion(version));
     }
     let bodies_bytes = usize::try_from(head.try_get_u32()?).map_err(|_| PeerFrameError::Truncated)?;
-    let fields_end = behind.len().checked_sub(bodies_bytes).filter(|end| *end >= HEAD_BYTES);
-    let bodies = behind.split_off(fields_end.ok_or(PeerFrameError::Truncated)?);
-    let computed = crc32c::crc32c(&behind);
+    let fields_end = rest.len().checked_sub(bodies_bytes).filter(|end| *end >= HEAD_BYTES);
+    let bodies = rest.split_off(fields_end.ok_or(PeerFrameError::Truncated)?);
+    let computed = crc32c::crc32c(&rest);
     if stored != computed {
         return Err(PeerFrameError::ChecksumMismatch { stored, computed });
     }
-    Ok((kind, Opened { fields: behind.split_off(HEAD_BYTES), bodies }))
+    Ok((kind, FrameReader { fields: rest.split_off(HEAD_BYTES), bodies }))
 }
 
 /// Ends the reading of a frame: nothing may be left.
-pub(crate) fn finish<T>(value: T, rest: &Opened) -> Result<T, PeerFrameError> {
-    nothing_left(&rest.fields).and_then(|()| nothing_left(&rest.bodies)).map(|()| value)
+pub(crate) fn finish<T>(value: T, rest: &FrameReader) -> Result<T, PeerFrameError> {
+    expect_empty(&rest.fields).and_then(|()| expect_empty(&rest.bodies)).map(|()| value)
 }
 
-pub(crate) fn nothing_left(rest: &Bytes) -> Result<(), PeerFrameError> {
+pub(crate) fn expect_empty(rest: &Bytes) -> Result<(), PeerFrameError> {
     if rest.is_empty() { Ok(()) } else { Err(PeerFrameError::TrailingBytes(rest.len())) }
 }
 
 /// Writes one frame as a list of pieces: all fields, then every body.
-pub(crate) struct PieceWriter<'a> {
+pub(crate) struct FrameWriter<'a> {
     out: &'a mut Vec<Bytes>,
     /// Where in `out` the fields belong.
     start: usize,
@@ -140,7 +140,7 @@ pub(crate) struct PieceWriter<'a> {
     bodies_bytes: usize,
 }
 
-impl<'a> PieceWriter<'a> {
+impl<'a> FrameWriter<'a> {
     /// Begins a frame; `capacity` is a guess at the bytes of its fields.
     pub(crate) fn new(kind: u8, capacity: usize, out: &'a mut Vec<Bytes>) -> Self {
         let mut fields = BytesMut::with_capacity(PREFIX_BYTES + HEAD_BYTES + capacity);
@@ -184,14 +184,14 @@ impl<'a> PieceWriter<'a> {
             let checksum = crc32c::crc32c(covered);
             *prefix = (u64::from(length) << 32 | u64::from(checksum)).to_be_bytes();
         }
-        if let Some(place) = self.out.get_mut(self.start) {
-            *place = self.fields.freeze();
+        if let Some(slot) = self.out.get_mut(self.start) {
+            *slot = self.fields.freeze();
         }
     }
 }
 
 /// The fields that frames are made of.
-impl PieceWriter<'_> {
+impl FrameWriter<'_> {
     pub(crate) fn put_u8(&mut self, value: u8) {
         self.fields.put_u8(value);
     }
@@ -273,13 +273,13 @@ pub(crate) fn take_request_id(fields: &mut Bytes) -> Result<RequestId, PeerFrame
 ///
 /// # Errors
 /// `ChecksumMismatch` when it does not hold.
-pub(crate) fn take_entry(rest: &mut Opened) -> Result<EntryData, PeerFrameError> {
-    held(take_entry_unread(rest)?)
+pub(crate) fn take_entry(rest: &mut FrameReader) -> Result<EntryData, PeerFrameError> {
+    verify_entry(take_entry_unverified(rest)?)
 }
 
 /// An entry that holds.
-pub(crate) fn held(data: EntryData) -> Result<EntryData, PeerFrameError> {
-    if data.holds() {
+pub(crate) fn verify_entry(data: EntryData) -> Result<EntryData, PeerFrameError> {
+    if data.is_intact() {
         return Ok(data);
     }
     let (stored, computed) = (data.checksum(), EntryData::new(data.head, data.body).checksum());
@@ -287,8 +287,8 @@ pub(crate) fn held(data: EntryData) -> Result<EntryData, PeerFrameError> {
 }
 
 /// The next entry, whose bytes nobody looks at here: its checksum goes to disk with it.
-pub(crate) fn take_entry_unread(rest: &mut Opened) -> Result<EntryData, PeerFrameError> {
-    let Opened { fields, bodies } = rest;
+pub(crate) fn take_entry_unverified(rest: &mut FrameReader) -> Result<EntryData, PeerFrameError> {
+    let FrameReader { fields, bodies } = rest;
     let head_bytes = u32::from(fields.try_get_u16()?);
     let body_bytes = fields.try_get_u32()?;
     let checksum = fields.try_get_u32()?;

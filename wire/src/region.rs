@@ -7,10 +7,10 @@
 //! others: a frame for a region further on travels inside [`RegionFrame::Relay`].
 
 mod codec;
-mod packed;
+mod compressed;
 
 pub use codec::{RegionFrameSplitter, decode, encode};
-pub use packed::encode_packed;
+pub use compressed::encode_compressed;
 
 use base::{EntryData, Position, RegionId, RegionName, TopicName};
 use bytes::Bytes;
@@ -37,49 +37,49 @@ pub enum RegionFrame {
     /// `previous` did not match: send again from the entry after `watermark`.
     Rewind { link: u64, watermark: Option<Position> },
     /// From the sender: what is acknowledged of a subscription of the topic (`cursors`). Only to regions that read it.
-    Told { link: u64, said: Bytes },
-    /// From the receiver: the answer to [`RegionFrame::Told`].
-    Heard { link: u64, said: Bytes },
+    AckSync { link: u64, payload: Bytes },
+    /// From the receiver: the answer to [`RegionFrame::AckSync`].
+    AckSyncReply { link: u64, payload: Bytes },
     /// Never between regions: a region's gateway tells the node that sends on this link that so many bytes of entries have left
     /// its queue.
-    Left { link: u64, bytes: u64 },
+    Dequeued { link: u64, bytes: u64 },
     /// Either side ends the link.
     Close { link: u64, reason: String },
     /// A replicated policy record (namespace or topic), last writer wins by `(version, region number)`.
     Policy { key: String, version: u64, writer: RegionId, value: Option<Bytes> },
     /// As `Open`, for the entries of a third region, which the sender has a copy of: positions are those at their origin.
-    Carry { link: u64, topic: TopicName, origin: RegionId },
+    OpenBackfill { link: u64, topic: TopicName, origin: RegionId },
     /// Which regions the sender reaches, and how: each way names the regions on it, the nearest first. It replaces what was
     /// said before.
-    Ways { ways: Vec<Vec<RegionName>> },
+    Routes { routes: Vec<Vec<RegionName>> },
     /// A frame between two regions that are not connected, for a region on the way; it may be passed on `hops` times more. On every
     /// connection it keeps its order with others of its group.
     Relay { from: RegionName, to: RegionName, hops: u8, group: u64, frame: Box<RegionFrame> },
     /// Inside of `Relay`, in place of an `Entry`: one that went over this connection lately, so that the neighbour has its bytes.
-    Again { link: u64, previous: Position, position: Position },
+    EntryRef { link: u64, previous: Position, position: Position },
     /// Messages of a non-persistent topic, published in the region that sends them: one body with so many of them. Sent once; whoever
     /// has no use for it now has missed it. Only to regions that read it.
-    Fleeting { topic: TopicName, messages: u32, body: Bytes },
+    NonPersistent { topic: TopicName, messages: u32, body: Bytes },
     /// Never between regions: so many messages of a non-persistent topic could not be sent to a region. A region's gateway tells the
     /// node that serves the topic.
-    Missed { topic: TopicName, messages: u32 },
+    Dropped { topic: TopicName, messages: u32 },
 }
 
 impl RegionFrame {
     /// The topic of a link that the frame opens.
-    pub fn opens(&self) -> Option<&TopicName> {
+    pub fn opened_topic(&self) -> Option<&TopicName> {
         match self {
-            Self::Open { topic, .. } | Self::Carry { topic, .. } => Some(topic),
-            Self::Relay { frame, .. } => frame.opens(),
+            Self::Open { topic, .. } | Self::OpenBackfill { topic, .. } => Some(topic),
+            Self::Relay { frame, .. } => frame.opened_topic(),
             _ => None,
         }
     }
 
     /// Whether it brings a message that is sent once, and is lost when there is no room for it.
-    pub fn is_fleeting(&self) -> bool {
+    pub fn is_non_persistent(&self) -> bool {
         match self {
-            Self::Fleeting { .. } => true,
-            Self::Relay { frame, .. } => frame.is_fleeting(),
+            Self::NonPersistent { .. } => true,
+            Self::Relay { frame, .. } => frame.is_non_persistent(),
             _ => false,
         }
     }
@@ -87,7 +87,7 @@ impl RegionFrame {
     /// Whether it brings an entry, which is asked for again when it does not come.
     pub fn is_entry(&self) -> bool {
         match self {
-            Self::Entry { .. } | Self::Again { .. } => true,
+            Self::Entry { .. } | Self::EntryRef { .. } => true,
             Self::Relay { frame, .. } => frame.is_entry(),
             _ => false,
         }
@@ -97,23 +97,23 @@ impl RegionFrame {
     pub fn link(&self) -> Option<u64> {
         match self {
             Self::Open { link, .. }
-            | Self::Carry { link, .. }
+            | Self::OpenBackfill { link, .. }
             | Self::Opened { link, .. }
             | Self::Refused { link, .. }
             | Self::Entry { link, .. }
-            | Self::Again { link, .. }
+            | Self::EntryRef { link, .. }
             | Self::Ack { link, .. }
-            | Self::Left { link, .. }
+            | Self::Dequeued { link, .. }
             | Self::Rewind { link, .. }
-            | Self::Told { link, .. }
-            | Self::Heard { link, .. }
+            | Self::AckSync { link, .. }
+            | Self::AckSyncReply { link, .. }
             | Self::Close { link, .. } => Some(*link),
             Self::Relay { frame, .. } => frame.link(),
             Self::Hello { .. }
             | Self::Policy { .. }
-            | Self::Ways { .. }
-            | Self::Fleeting { .. }
-            | Self::Missed { .. } => None,
+            | Self::Routes { .. }
+            | Self::NonPersistent { .. }
+            | Self::Dropped { .. } => None,
         }
     }
 }

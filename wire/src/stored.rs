@@ -7,7 +7,7 @@
 //! Layout, big-endian: u8 version = 1, u8 format, u64 broker timestamp, u64 index, u32 messages, u8 origin region
 //! (0 = published here); with an origin, u64 ledger and i64 entry follow. 23 or 39 bytes.
 //!
-//! Version 2 ends with what deduplication knows the entry by ([`SentAs`]): u64 highest sequence id, and the producer's name up to
+//! Version 2 ends with what deduplication knows the entry by ([`DedupKey`]): u64 highest sequence id, and the producer's name up to
 //! the end. It is written only where the message says something else of itself, which no client of Pulsar's does; so programs
 //! that know version 1 alone hardly ever meet it, and then refuse it by its number.
 //!
@@ -45,7 +45,7 @@ pub struct StoredHead {
 
 /// What the SEND command said of an entry, where its message says something else of itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SentAs<'a> {
+pub struct DedupKey<'a> {
     /// Of the last message of a batch.
     pub highest_sequence_id: u64,
     /// As the broker knew it.
@@ -54,8 +54,8 @@ pub struct SentAs<'a> {
 
 /// The version of a head that says nothing more.
 const VERSION: u8 = 1;
-/// That of one with [`SentAs`].
-const VERSION_SENT_AS: u8 = 2;
+/// That of one with [`DedupKey`].
+const VERSION_DEDUP_KEY: u8 = 2;
 /// Number of [`EntryFormat::Pulsar`].
 const FORMAT_PULSAR: u8 = 1;
 /// Number that stands for "published in this region".
@@ -73,7 +73,7 @@ pub enum StoredError {
     #[error("{0} bytes follow the stored head")]
     TrailingBytes(usize),
     #[error("the stored head names a producer that is no UTF-8")]
-    NoName,
+    InvalidProducerName,
 }
 
 impl StoredError {
@@ -84,7 +84,7 @@ impl StoredError {
             | Self::UnknownVersion(_)
             | Self::UnknownFormat(_)
             | Self::TrailingBytes(_)
-            | Self::NoName => ErrorClass::Fatal,
+            | Self::InvalidProducerName => ErrorClass::Fatal,
         }
     }
 }
@@ -102,10 +102,10 @@ impl StoredHead {
     ///
     /// # Panics
     /// As [`StoredHead::encode`].
-    pub fn encode_sent_as(&self, sent: SentAs<'_>, out: &mut BytesMut) {
-        self.write(VERSION_SENT_AS, out);
-        out.put_u64(sent.highest_sequence_id);
-        out.put_slice(sent.producer.as_bytes());
+    pub fn encode_with_dedup_key(&self, key: DedupKey<'_>, out: &mut BytesMut) {
+        self.write(VERSION_DEDUP_KEY, out);
+        out.put_u64(key.highest_sequence_id);
+        out.put_slice(key.producer.as_bytes());
     }
 
     fn write(&self, version: u8, out: &mut BytesMut) {
@@ -132,24 +132,24 @@ impl StoredHead {
     /// # Errors
     /// [`StoredError`] for bytes of another version, cut or followed by more.
     pub fn decode(bytes: &[u8]) -> Result<Self, StoredError> {
-        Ok(Self::decode_sent_as(bytes)?.0)
+        Ok(Self::decode_with_dedup_key(bytes)?.0)
     }
 
     /// The same, with what deduplication knows the entry by where the head says that.
     ///
     /// # Errors
     /// As [`StoredHead::decode`].
-    pub fn decode_sent_as(mut bytes: &[u8]) -> Result<(Self, Option<SentAs<'_>>), StoredError> {
+    pub fn decode_with_dedup_key(mut bytes: &[u8]) -> Result<(Self, Option<DedupKey<'_>>), StoredError> {
         let truncated = |_| StoredError::Truncated;
         let version = bytes.try_get_u8().map_err(truncated)?;
-        if ![VERSION, VERSION_SENT_AS].contains(&version) {
+        if ![VERSION, VERSION_DEDUP_KEY].contains(&version) {
             return Err(StoredError::UnknownVersion(version));
         }
         let head = Self::read(&mut bytes)?;
-        if version == VERSION_SENT_AS {
+        if version == VERSION_DEDUP_KEY {
             let highest_sequence_id = bytes.try_get_u64().map_err(truncated)?;
-            let producer = std::str::from_utf8(bytes).map_err(|_| StoredError::NoName)?;
-            return Ok((head, Some(SentAs { highest_sequence_id, producer })));
+            let producer = std::str::from_utf8(bytes).map_err(|_| StoredError::InvalidProducerName)?;
+            return Ok((head, Some(DedupKey { highest_sequence_id, producer })));
         }
         if bytes.is_empty() { Ok((head, None)) } else { Err(StoredError::TrailingBytes(bytes.len())) }
     }

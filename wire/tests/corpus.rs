@@ -16,13 +16,13 @@ const DAMAGE: [u8; 7] = [0x00, 0x01, 0x02, 0x7f, 0x80, 0xfe, 0xff];
 
 /// Runs a check over every file of its target's corpus.
 fn replay(target: &str, check: fn(&[u8])) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus").join(target);
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus").join(target);
     let mut files = 0;
-    for file in std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display())) {
+    for file in std::fs::read_dir(&dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display())) {
         check(&std::fs::read(file.unwrap().path()).unwrap());
         files += 1;
     }
-    assert!(files > 0, "{} is empty", folder.display());
+    assert!(files > 0, "{} is empty", dir.display());
 }
 
 /// Nothing may panic (wire I1). Runs a check over the bytes, over each beginning of them, and with each byte damaged.
@@ -31,12 +31,12 @@ fn damage(bytes: &[u8], check: fn(&[u8])) {
         check(&bytes[..end]);
     }
     let mut damaged = bytes.to_vec();
-    for place in 0..bytes.len() {
+    for offset in 0..bytes.len() {
         for value in DAMAGE {
-            damaged[place] = value;
+            damaged[offset] = value;
             check(&damaged);
         }
-        damaged[place] = bytes[place];
+        damaged[offset] = bytes[offset];
     }
 }
 

@@ -9,11 +9,11 @@ use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
 use support::{golden, to_hex};
 use wire::bookie::{
-    AddOutcome, BookieFrameSplitter, BookieRequest, BookieResponse, EntryRange, InLimbo, LacOutcome, LimboFound,
+    AddOutcome, BookieFrameSplitter, BookieRequest, BookieResponse, EntryRange, LacOutcome, LimboLedger, LimboStatus,
     ReadOutcome, StoredEntry, decode_request, decode_response, encode_request, encode_response,
 };
 use wire::region::{REGION_PROTOCOL_VERSION, RegionFrame, RegionFrameSplitter, encode};
-use wire::stored::{EntryFormat, Origin, SentAs, StoredError, StoredHead};
+use wire::stored::{DedupKey, EntryFormat, Origin, StoredError, StoredHead};
 
 /// Takes the golden bytes of `name` out of its table.
 fn take(table: &mut BTreeMap<&str, Vec<u8>>, name: &str) -> Vec<u8> {
@@ -57,13 +57,13 @@ fn stored_heads_have_fixed_bytes() {
         assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownVersion(3)));
     }
     let bytes = take(&mut table, "sent as 9 of producer p");
-    let (sent, mut out) = (SentAs { highest_sequence_id: 9, producer: "p" }, BytesMut::new());
-    here.encode_sent_as(sent, &mut out);
+    let (sent, mut out) = (DedupKey { highest_sequence_id: 9, producer: "p" }, BytesMut::new());
+    here.encode_with_dedup_key(sent, &mut out);
     assert_eq!(to_hex(&out), to_hex(&bytes));
-    assert_eq!(StoredHead::decode_sent_as(&bytes), Ok((here, Some(sent))));
+    assert_eq!(StoredHead::decode_with_dedup_key(&bytes), Ok((here, Some(sent))));
     assert_eq!(StoredHead::decode(&bytes), Ok(here), "most readers do not ask");
     assert_eq!(StoredHead::decode(&bytes[..30]), Err(StoredError::Truncated));
-    assert_eq!(StoredHead::decode(&[&bytes[..], &[0xff]].concat()), Err(StoredError::NoName));
+    assert_eq!(StoredHead::decode(&[&bytes[..], &[0xff]].concat()), Err(StoredError::InvalidProducerName));
     assert!(table.is_empty());
 }
 
@@ -78,7 +78,7 @@ fn region_frames() -> Vec<(&'static str, RegionFrame)> {
     };
     let refused = |retry, reason: &str| RegionFrame::Refused { link: 9, retry, reason: reason.to_owned() };
     let region = |name| RegionName::parse(name).unwrap();
-    let fleeting = TopicName::parse("non-persistent://acme/orders/seen").unwrap();
+    let non_persistent = TopicName::parse("non-persistent://acme/orders/seen").unwrap();
     let relay = |frame| RegionFrame::Relay {
         from: region("east"),
         to: region("west"),
@@ -116,9 +116,9 @@ fn region_frames() -> Vec<(&'static str, RegionFrame)> {
         ("close", RegionFrame::Close { link: 9, reason: "deleted".to_owned() }),
         ("policy", policy(5, Some("{}"))),
         ("policy removed", policy(6, None)),
-        ("carry", RegionFrame::Carry { link: 9, topic, origin: RegionId(3) }),
-        ("ways", RegionFrame::Ways { ways: vec![vec![region("north")], vec![region("north"), region("west")]] }),
-        ("again", RegionFrame::Again { link: 9, previous: at(12, 0), position: at(12, 5) }),
+        ("carry", RegionFrame::OpenBackfill { link: 9, topic, origin: RegionId(3) }),
+        ("ways", RegionFrame::Routes { routes: vec![vec![region("north")], vec![region("north"), region("west")]] }),
+        ("again", RegionFrame::EntryRef { link: 9, previous: at(12, 0), position: at(12, 5) }),
         (
             "entry on its way",
             relay(RegionFrame::Entry {
@@ -128,8 +128,15 @@ fn region_frames() -> Vec<(&'static str, RegionFrame)> {
                 data: entry("head", "body"),
             }),
         ),
-        ("fleeting", RegionFrame::Fleeting { topic: fleeting.clone(), messages: 3, body: Bytes::from_static(b"body") }),
-        ("missed", RegionFrame::Missed { topic: fleeting, messages: 3 }),
+        (
+            "fleeting",
+            RegionFrame::NonPersistent {
+                topic: non_persistent.clone(),
+                messages: 3,
+                body: Bytes::from_static(b"body"),
+            },
+        ),
+        ("missed", RegionFrame::Dropped { topic: non_persistent, messages: 3 }),
     ]
 }
 
@@ -141,7 +148,8 @@ fn region_frames_have_fixed_bytes() {
         let mut pieces = Vec::new();
         encode(&frame, &mut pieces);
         assert_eq!(to_hex(&pieces.concat()), to_hex(&bytes), "wire I3: {name}");
-        if let RegionFrame::Entry { data: EntryData { body, .. }, .. } | RegionFrame::Fleeting { body, .. } = &frame
+        if let RegionFrame::Entry { data: EntryData { body, .. }, .. } | RegionFrame::NonPersistent { body, .. } =
+            &frame
             && !body.is_empty()
         {
             assert_eq!(pieces[1].as_ptr(), body.as_ptr(), "{name}: the body was copied");
@@ -197,7 +205,7 @@ fn bookie_responses() -> Vec<(&'static str, BookieResponse)> {
     let read = |outcome| BookieResponse::Read { id, ledger, outcome };
     let lac = |outcome| BookieResponse::Lac { id, ledger, outcome };
     let stored = |number: i64, data| StoredEntry { entry: EntryId(number), lac: EntryId(number - 1), data };
-    let ledgers = vec![InLimbo { ledger, loss: 2 }, InLimbo { ledger: LedgerId(13), loss: 0 }];
+    let ledgers = vec![LimboLedger { ledger, loss: 2 }, LimboLedger { ledger: LedgerId(13), loss: 0 }];
     let entries = vec![stored(5, entry("h1", "b1")), stored(6, entry("h2", ""))];
     vec![
         ("stored", added(AddOutcome::Stored)),
@@ -214,8 +222,8 @@ fn bookie_responses() -> Vec<(&'static str, BookieResponse)> {
         ("deleted", BookieResponse::Deleted { id, ledger }),
         ("limbo lifted", BookieResponse::Repaired { id, ledger, lifted: true }),
         ("limbo not lifted", BookieResponse::Repaired { id, ledger, lifted: false }),
-        ("limbo not measured", BookieResponse::Limbo { id, found: LimboFound::Unmeasured }),
-        ("in limbo", BookieResponse::Limbo { id, found: LimboFound::Ledgers { ledgers, more: true } }),
+        ("limbo not measured", BookieResponse::Limbo { id, status: LimboStatus::Unmeasured }),
+        ("in limbo", BookieResponse::Limbo { id, status: LimboStatus::Ledgers { ledgers, more: true } }),
         ("misses", BookieResponse::Missing { id, ledger, until: EntryId(9), ranges: vec![range(5, 6), range(8, 9)] }),
     ]
 }

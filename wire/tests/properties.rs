@@ -18,7 +18,7 @@ use wire::frame::{FrameError, FrameLimits, FrameSplitter, RawFrame, encode_send}
 use wire::payload::{BatchBuilder, BatchView, PayloadHints, PayloadView, build_body};
 use wire::pulsar::CommandSend;
 use wire::region::{RegionFrameSplitter, encode};
-use wire::stored::{SentAs, StoredHead};
+use wire::stored::{DedupKey, StoredHead};
 
 /// Feeds a stream in chunks of the given lengths (over and over) and collects the frames.
 fn split(stream: &[u8], chunks: &[usize], limits: FrameLimits) -> Result<Vec<RawFrame>, FrameError> {
@@ -43,13 +43,13 @@ fn split(stream: &[u8], chunks: &[usize], limits: FrameLimits) -> Result<Vec<Raw
 
 proptest! {
     #[test]
-    fn a_usual_send_is_read_the_short_way_and_a_changed_one_never_otherwise_than_the_long_way(
+    fn the_send_fast_path_agrees_with_the_full_decoder(
         (producer_id, sequence_id, highest_sequence_id) in any::<(u64, u64, Option<u64>)>(),
         (at, byte) in any::<(proptest::sample::Index, u8)>(),
     ) {
         let send = || CommandSend { producer_id, sequence_id, highest_sequence_id, ..CommandSend::default() };
         let mut command = wire::frame::encode_command(&send().into()).slice(8..).to_vec();
-        prop_assert_eq!(wire::frame::decode_usual_send(&command), Some(send()));
+        prop_assert_eq!(wire::frame::decode_send_fast(&command), Some(send()));
         *at.get_mut(&mut command) = byte;
         checks::base_command(&command);
     }
@@ -80,10 +80,10 @@ proptest! {
         checks::payload_view(&data);
         checks::region_frames(&data);
         checks::bookie_frames(&data);
-        if let Ok((head, sent)) = StoredHead::decode_sent_as(&data) {
+        if let Ok((head, sent)) = StoredHead::decode_with_dedup_key(&data) {
             let mut out = BytesMut::new();
             match sent {
-                Some(sent) => head.encode_sent_as(sent, &mut out),
+                Some(sent) => head.encode_with_dedup_key(sent, &mut out),
                 None => head.encode(&mut out),
             }
             prop_assert_eq!(&out, &data, "a stored head has one form");
@@ -166,9 +166,9 @@ proptest! {
         head.encode(&mut out);
         prop_assert_eq!(StoredHead::decode(&out), Ok(head), "wire I3");
         out.clear();
-        let sent = SentAs { highest_sequence_id: head.index, producer: "p" };
-        head.encode_sent_as(sent, &mut out);
-        prop_assert_eq!(StoredHead::decode_sent_as(&out), Ok((head, Some(sent))));
+        let sent = DedupKey { highest_sequence_id: head.index, producer: "p" };
+        head.encode_with_dedup_key(sent, &mut out);
+        prop_assert_eq!(StoredHead::decode_with_dedup_key(&out), Ok((head, Some(sent))));
     }
 
     #[test]

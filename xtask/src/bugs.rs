@@ -49,13 +49,13 @@ impl Table {
         for line in output.lines().filter_map(|line| Some(line.split_once(MARK)?.1)) {
             let mut fields = line.splitn(4, " | ").map(|field| field.trim().to_owned());
             let Some(bug) = fields.next() else { continue };
-            let told = [(); 3].map(|()| fields.next().unwrap_or_default());
-            self.rows.entry(bug).or_default().push(told);
+            let result = [(); 3].map(|()| fields.next().unwrap_or_default());
+            self.rows.entry(bug).or_default().push(result);
         }
     }
 
     fn caught(&self) -> usize {
-        self.rows.values().filter(|rooms| rooms.iter().any(|[_, took, _]| !took.starts_with(MISSED))).count()
+        self.rows.values().filter(|results| results.iter().any(|[_, took, _]| !took.starts_with(MISSED))).count()
     }
 
     fn is_good(&self) -> bool {
@@ -64,9 +64,9 @@ impl Table {
 
     fn text(&self) -> String {
         let mut text = "| bug | caught by | for example |\n|---|---|---|\n".to_owned();
-        for (bug, rooms) in &self.rows {
-            let by: Vec<String> = rooms.iter().map(|[room, took, _]| format!("{room}: {took}")).collect();
-            let example = rooms.iter().find(|[_, took, _]| !took.starts_with(MISSED));
+        for (bug, results) in &self.rows {
+            let by: Vec<String> = results.iter().map(|[harness, took, _]| format!("{harness}: {took}")).collect();
+            let example = results.iter().find(|[_, took, _]| !took.starts_with(MISSED));
             let example = example.map_or("**missed**", |[_, _, what]| what);
             text.push_str(&format!("| {bug} | {} | {} |\n", by.join("; "), example.replace('|', "/")));
         }
@@ -84,18 +84,18 @@ pub(crate) fn run(root: &Path, wanted: &Bugs) -> Result<ExitCode> {
     let profile = ["--profile", wanted.profile.as_str()];
     let mut sim = steps::cargo(root);
     sim.arg("run").args(profile).args(["-p", "sim", "--bin", "sim", "--", "bugs", "--seeds"]);
-    table.read(&listen(sim.arg(wanted.seeds.to_string()))?);
+    table.read(&capture_stdout(sim.arg(wanted.seeds.to_string()))?);
     for (package, arguments, test) in TESTS {
         let mut command = steps::cargo(root);
         command.arg("test").args(profile).args(["-p", package]).args(arguments).args(["--", "--nocapture", test]);
-        table.read(&listen(&mut command)?);
+        table.read(&capture_stdout(&mut command)?);
     }
     print(&table.text())?;
     Ok(if table.is_good() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// What a command prints; its errors go where ours go.
-fn listen(command: &mut Command) -> Result<String> {
+fn capture_stdout(command: &mut Command) -> Result<String> {
     eprintln!("    {command:?}");
     let output = command.stderr(Stdio::inherit()).output().with_context(|| format!("cannot start {command:?}"))?;
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
@@ -111,7 +111,7 @@ mod tests {
     use super::Table;
 
     #[test]
-    fn a_bug_is_caught_when_one_room_catches_it_and_missed_when_none_does() {
+    fn a_bug_is_caught_if_any_harness_catches_it() {
         let mut table = Table::default();
         table.read(
             "noise\ntest x ... seeded bug: A | regions | not in 40 seeds | \nseeded bug: B | model | 7 states | lost",

@@ -27,15 +27,15 @@ enum NotBuilt {
 }
 
 /// Builds the clients in `folder`, and adds to `skipped` the languages that this machine cannot build.
-pub(crate) fn prepare(root: &Path, folder: &Path, skipped: &mut Vec<String>) -> Outcome {
+pub(crate) fn prepare(root: &Path, dir: &Path, skipped: &mut Vec<String>) -> Outcome {
     let sources = root.join(SOURCES);
-    if let Err(error) = std::fs::create_dir_all(folder) {
-        return Outcome::Missing(format!("cannot create {}: {error}", folder.display()));
+    if let Err(error) = std::fs::create_dir_all(dir) {
+        return Outcome::Missing(format!("cannot create {}: {error}", dir.display()));
     }
-    judge([("Java", java(&sources, folder)), ("Go", go(&sources, folder))], skipped)
+    summarize([("Java", java(&sources, dir)), ("Go", go(&sources, dir))], skipped)
 }
 
-fn judge(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String>) -> Outcome {
+fn summarize(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String>) -> Outcome {
     let mut outcome = Outcome::Passed;
     for (language, build) in builds {
         match build {
@@ -50,8 +50,8 @@ fn judge(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String>) -
     outcome
 }
 
-fn java(sources: &Path, folder: &Path) -> Result<(), NotBuilt> {
-    let (sources, classes) = (sources.join("java"), folder.join("java"));
+fn java(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
+    let (sources, classes) = (sources.join("java"), dir.join("java"));
     needs(&["mvn", "javac"])?;
     // Jars of another version, fetched before, must not stand beside the new ones.
     if let Err(error) = std::fs::remove_dir_all(&classes)
@@ -67,19 +67,22 @@ fn java(sources: &Path, folder: &Path) -> Result<(), NotBuilt> {
     // `classfile` would tell of annotations that the client's own jars name and nobody needs.
     compile.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
     compile.arg("-cp").arg(classes.join("*")).arg("-d").arg(&classes);
-    compile.args(programs(&sources)?).args(programs(&sources.join(CASES))?).args(programs(&sources.join(TOUR))?);
+    compile
+        .args(java_sources(&sources)?)
+        .args(java_sources(&sources.join(CASES))?)
+        .args(java_sources(&sources.join(TOUR))?);
     compiled(&mut compile)
 }
 
 /// The Java sources of one folder.
-fn programs(folder: &Path) -> Result<Vec<PathBuf>, NotBuilt> {
-    let entries = std::fs::read_dir(folder)
-        .map_err(|error| NotBuilt::Failed(format!("cannot read {}: {error}", folder.display())))?;
+fn java_sources(dir: &Path) -> Result<Vec<PathBuf>, NotBuilt> {
+    let entries =
+        std::fs::read_dir(dir).map_err(|error| NotBuilt::Failed(format!("cannot read {}: {error}", dir.display())))?;
     let files = entries.flatten().map(|entry| entry.path());
     Ok(files.filter(|path| path.extension().is_some_and(|ending| ending == "java")).collect())
 }
 
-fn go(sources: &Path, folder: &Path) -> Result<(), NotBuilt> {
+fn go(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
     needs(&["go"])?;
     let go = |arguments: &[&str]| {
         let mut command = Command::new("go");
@@ -87,17 +90,17 @@ fn go(sources: &Path, folder: &Path) -> Result<(), NotBuilt> {
         command
     };
     fetched(&mut go(&["mod", "download"]))?;
-    compiled(go(&["build", "-o"]).arg(folder.join("go")).arg("."))?;
-    compiled(go(&["build", "-o"]).arg(folder.join("go-gaps")).arg("./gaps"))?;
-    compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(folder.join("go-admin")).arg("./admin"))
+    compiled(go(&["build", "-o"]).arg(dir.join("go")).arg("."))?;
+    compiled(go(&["build", "-o"]).arg(dir.join("go-gaps")).arg("./gaps"))?;
+    compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(dir.join("go-admin")).arg("./admin"))
 }
 
 fn needs(tools: &[&str]) -> Result<(), NotBuilt> {
     for tool in tools {
-        let mut asked = Command::new(tool);
+        let mut probe = Command::new(tool);
         let version = if *tool == "go" { "version" } else { "--version" };
-        let answer = asked.arg(version).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
-        if !answer.is_ok_and(|status| status.success()) {
+        let result = probe.arg(version).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
+        if !result.is_ok_and(|status| status.success()) {
             return Err(NotBuilt::Unavailable(format!("needs the command {tool}")));
         }
     }
@@ -116,14 +119,14 @@ fn compiled(command: &mut Command) -> Result<(), NotBuilt> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Command, Outcome, compiled, fetched, judge, needs};
+    use super::{Command, Outcome, compiled, fetched, needs, summarize};
 
     #[test]
     fn a_compile_error_fails_the_step_and_a_missing_tool_or_package_is_a_skip() {
         let mut skipped = Vec::new();
         let unavailable = [("Java", needs(&["/nonexistent/mvn"])), ("Go", fetched(&mut Command::new("false")))];
-        assert_eq!((judge(unavailable, &mut skipped), skipped.len()), (Outcome::Passed, 2));
+        assert_eq!((summarize(unavailable, &mut skipped), skipped.len()), (Outcome::Passed, 2));
         let broken = [("Java", compiled(&mut Command::new("false"))), ("Go", compiled(&mut Command::new("true")))];
-        assert_eq!((judge(broken, &mut skipped), skipped.len()), (Outcome::Failed(1), 2));
+        assert_eq!((summarize(broken, &mut skipped), skipped.len()), (Outcome::Failed(1), 2));
     }
 }

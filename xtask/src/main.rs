@@ -8,10 +8,10 @@ mod clients;
 mod codegen;
 mod metadata;
 mod oldest;
-mod proving;
 mod skips;
 mod source;
 mod steps;
+mod test_suite;
 mod tidy;
 
 use anyhow::{Context, Result};
@@ -42,7 +42,7 @@ enum Task {
         parts: Vec<String>,
     },
     /// Hurt a region of three real nodes for a stated time, and write a report with the history.
-    Chaos(proving::Chaos),
+    Chaos(test_suite::Chaos),
     /// Build the oldest version that can be upgraded from, as `test` does for the test of upgrades.
     Oldest,
     /// Plant each seeded bug and tell who catches it (some minutes).
@@ -58,10 +58,10 @@ enum Task {
 fn main() -> Result<ExitCode> {
     let root = workspace_root()?;
     match Arguments::parse().task {
-        Task::Test => proving::run(&root),
-        Task::Bench { out, parts } => proving::bench(&root, &out, &parts),
-        Task::Chaos(chaos) => proving::chaos(&root, &chaos),
-        Task::Oldest => proving::oldest(&root),
+        Task::Test => test_suite::run(&root),
+        Task::Bench { out, parts } => test_suite::bench(&root, &out, &parts),
+        Task::Chaos(chaos) => test_suite::chaos(&root, &chaos),
+        Task::Oldest => test_suite::oldest(&root),
         Task::Bugs(wanted) => bugs::run(&root, &wanted),
         Task::Tidy => tidy::run(&root),
         Task::Codegen { check } => {

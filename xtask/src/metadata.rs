@@ -58,12 +58,12 @@ pub(crate) struct Target {
 /// `[package.metadata]`.
 #[derive(Debug, Deserialize)]
 pub(crate) struct PackageMetadata {
-    pub(crate) house: Option<House>,
+    pub(crate) house: Option<Layer>,
 }
 
 /// `[package.metadata.house]`: where the package says that it lives.
 #[derive(Debug, Deserialize)]
-pub(crate) struct House {
+pub(crate) struct Layer {
     pub(crate) level: u8,
     pub(crate) kind: String,
 }

@@ -19,14 +19,14 @@ const COMMIT: &str = "1831921";
 const FEATURES: &str = "todays-features";
 
 /// Where the program is once it is built.
-pub(crate) fn program(metadata: &Metadata) -> PathBuf {
+pub(crate) fn binary(metadata: &Metadata) -> PathBuf {
     metadata.target_directory.join("ci").join(name())
 }
 
 /// Builds the program unless it is there. Without the history there is none, which the scenario says.
 pub(crate) fn build(root: &Path, metadata: &Metadata) -> Outcome {
-    if program(metadata).exists() {
-        eprintln!("    {} is built already", program(metadata).display());
+    if binary(metadata).exists() {
+        eprintln!("    {} is built already", binary(metadata).display());
         return Outcome::Passed;
     }
     let mut known = Command::new("git");

@@ -20,7 +20,7 @@ pub(crate) enum Outcome {
 pub(crate) struct Steps {
     done: Vec<(String, Outcome, Duration)>,
     /// Parts of steps that this machine could not run.
-    left_out: Vec<String>,
+    skipped: Vec<String>,
 }
 
 impl Steps {
@@ -48,8 +48,8 @@ impl Steps {
     }
 
     /// Part of a step could not run on this machine, `what` says which and why: said at the very end, and no failure.
-    pub(crate) fn leave_out(&mut self, what: &str) {
-        self.left_out.push(what.to_owned());
+    pub(crate) fn record_skip(&mut self, what: &str) {
+        self.skipped.push(what.to_owned());
     }
 
     /// Prints all steps once more and what was left out of them, and gives the exit code.
@@ -58,7 +58,7 @@ impl Steps {
         for (name, outcome, took) in &self.done {
             eprintln!("    {}", line(name, outcome, *took));
         }
-        for what in &self.left_out {
+        for what in &self.skipped {
             eprintln!("    NOT RUN             {what}");
         }
         ExitCode::from(self.first_failure())
@@ -136,11 +136,11 @@ mod tests {
     }
 
     #[test]
-    fn what_a_machine_cannot_run_of_a_step_is_no_failure() {
+    fn a_skipped_part_of_a_step_is_not_a_failure() {
         let mut steps = Steps::default();
         steps.run("live tests", || Outcome::Passed);
-        steps.leave_out("power_cut.py: needs root");
-        assert_eq!((steps.left_out.len(), steps.first_failure()), (1, 0));
+        steps.record_skip("power_cut.py: needs root");
+        assert_eq!((steps.skipped.len(), steps.first_failure()), (1, 0));
     }
 
     #[test]

@@ -17,11 +17,11 @@ fn parsed(event: &AuditEvent) -> Value {
 }
 
 fn refused_login(caller: AuditCaller) -> AuditEvent {
-    AuditEvent::login(PEER, caller, &AuthError::BadSignature.to_string())
+    AuditEvent::login_failed(PEER, caller, &AuthError::BadSignature.to_string())
 }
 
 #[test]
-fn a_refused_login_says_who_claimed_what_from_where() {
+fn a_failed_login_records_claimed_name_and_peer() {
     let token = format!("e30.{}.c2lnbmF0dXJl", URL_SAFE_NO_PAD.encode(r#"{"sub":"app","exp":1}"#));
     let line = parsed(&refused_login(AuditCaller::claiming("token", token.as_bytes(), None)));
     let expected = json!({
@@ -32,10 +32,10 @@ fn a_refused_login_says_who_claimed_what_from_where() {
 }
 
 #[test]
-fn a_refused_right_says_what_was_asked_of_what() {
+fn a_denial_records_operation_and_object() {
     let caller = AuditCaller::of(Some(&Principal::new("proxy", AuthMethod::Tls))).on_behalf_of(Some("app"));
     let asked = ("Produce".to_owned(), "topic persistent://a/b/c");
-    let line = parsed(&AuditEvent::right(PEER, caller, asked, "AuthorizationError", "a grant is missing"));
+    let line = parsed(&AuditEvent::denied(PEER, caller, asked, "AuthorizationError", "a grant is missing"));
     let expected = json!({
         "time": TIME, "event": "right", "result": "refused", "role": "proxy", "method": "tls", "original": "app",
         "peer": PEER, "operation": "Produce", "object": "topic persistent://a/b/c", "code": "AuthorizationError",
@@ -45,7 +45,7 @@ fn a_refused_right_says_what_was_asked_of_what() {
 }
 
 #[test]
-fn how_often_a_line_stands_for_its_like_is_a_number() {
+fn the_repeat_count_is_a_number() {
     let line = refused_login(AuditCaller::default()).line(TIME, Some(17));
     assert!(line.ends_with(",\"repeated\":17}\n"), "{line}");
 }
@@ -55,10 +55,10 @@ fn no_text_breaks_out_of_its_line() {
     // A1
     let nasty = "a\r\nb\u{85}c\u{2028}d\u{2029}e\u{1b}[2Kf\u{202e}g\u{9b}h\u{feff}i\"},{\"event\":\"x\u{7f}\u{0}";
     let caller = AuditCaller { role: Some(nasty.to_owned()), ..AuditCaller::default() };
-    let event = AuditEvent::right(nasty, caller, (nasty.to_owned(), nasty), nasty, nasty);
+    let event = AuditEvent::denied(nasty, caller, (nasty.to_owned(), nasty), nasty, nasty);
     let line = event.line(TIME, None);
     let body = line.strip_suffix('\n').unwrap();
-    assert!(!body.chars().any(|c| c.is_control() || super::is_hazardous(c)), "{body}");
+    assert!(!body.chars().any(|c| c.is_control() || super::needs_escape(c)), "{body}");
     let read: Value = serde_json::from_str(body).unwrap();
     assert_eq!((&read["role"], &read["reason"], &read["event"]), (&json!(nasty), &json!(nasty), &json!("right")));
 }

@@ -25,7 +25,7 @@ impl ModelBookie {
     }
 
     /// The content of an entry that it holds.
-    pub fn holds(&self, entry: EntryId) -> Option<&EntryData> {
+    pub fn entry_data(&self, entry: EntryId) -> Option<&EntryData> {
         self.entries.get(&entry).map(|(_, data)| data)
     }
 

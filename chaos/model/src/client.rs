@@ -1,7 +1,7 @@
 //! The writer and the recoveries: the real machines, and what each has asked the metadata store.
 
-use crate::identity::MACHINE;
-use crate::scene::Scene;
+use crate::fingerprint::MACHINE;
+use crate::scenario::Scenario;
 use base::{Effects, EntryData, EntryId, Mono, NodeId, Now, OwnerId, RequestId};
 use bytes::Bytes;
 use ledger::{
@@ -22,9 +22,9 @@ pub(crate) enum StoreRequest {
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(crate) enum Machine {
+pub(crate) enum Role {
     /// A recovery that has not begun.
-    Waiting,
+    NotStarted,
     Writer(LedgerWriter),
     Recovery(LedgerRecovery),
     /// Ended: it neither sends nor listens.
@@ -35,17 +35,17 @@ pub(crate) enum Machine {
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Client {
     number: u64,
-    pub(crate) machine: Machine,
+    pub(crate) role: Role,
     pub(crate) timeouts_left: u8,
     /// On its way to the store.
-    pub(crate) asking: Option<StoreRequest>,
+    pub(crate) store_request: Option<StoreRequest>,
     /// On its way back.
-    pub(crate) told: Option<(RequestId, MetadataOutcome)>,
+    pub(crate) store_response: Option<(RequestId, MetadataOutcome)>,
 }
 
 /// What a step of a client does to the rest of the world.
 #[derive(Debug, Default)]
-pub(crate) struct Outcome {
+pub(crate) struct StepOutput {
     pub(crate) requests: Vec<(NodeId, BookieRequest)>,
     pub(crate) confirmed: Vec<EntryId>,
     /// The ends that it believes in.
@@ -64,16 +64,16 @@ pub(crate) fn content(entry: EntryId) -> EntryData {
     EntryData::new(Bytes::new(), Bytes::copy_from_slice(&entry.0.to_le_bytes()[..1]))
 }
 
-fn placement(scene: &Scene) -> Placement {
+fn placement(scene: &Scenario) -> Placement {
     Placement::new((1..=scene.bookies).map(NodeId).collect(), base::Rng::new(1))
 }
 
 impl Client {
-    fn new(number: u64, machine: Machine, timeouts_left: u8) -> Self {
-        Self { number, machine, timeouts_left, asking: None, told: None }
+    fn new(number: u64, role: Role, timeouts_left: u8) -> Self {
+        Self { number, role, timeouts_left, store_request: None, store_response: None }
     }
 
-    pub(crate) fn writer(scene: &Scene, metadata: VersionedMetadata) -> Self {
+    pub(crate) fn writer(scene: &Scenario, metadata: VersionedMetadata) -> Self {
         let options = WriterOptions {
             pending_adds_max: 8,
             pending_bytes_max: 1 << 10,
@@ -82,14 +82,14 @@ impl Client {
         };
         let ids = RequestIds::new(OwnerId(0), MACHINE);
         let writer = LedgerWriter::new(ids, LEDGER, metadata, options, placement(scene));
-        Self::new(0, Machine::Writer(writer), scene.writer_timeouts)
+        Self::new(0, Role::Writer(writer), scene.writer_timeouts)
     }
 
-    pub(crate) fn recovery(scene: &Scene, number: u64) -> Self {
-        Self::new(number, Machine::Waiting, scene.recovery_timeouts)
+    pub(crate) fn recovery(scene: &Scenario, number: u64) -> Self {
+        Self::new(number, Role::NotStarted, scene.recovery_timeouts)
     }
 
-    pub(crate) fn start(&mut self, scene: &Scene, metadata: VersionedMetadata) -> Outcome {
+    pub(crate) fn start(&mut self, scene: &Scenario, metadata: VersionedMetadata) -> StepOutput {
         let options = RecoveryOptions {
             request_timeout: Duration::ZERO,
             attempts_max: 100,
@@ -100,54 +100,54 @@ impl Client {
         let mut fx = Effects::new();
         let ids = RequestIds::new(OwnerId(self.number), MACHINE);
         let recovery = LedgerRecovery::start(ids, LEDGER, metadata, options, placement(scene), NOW, &mut fx);
-        self.machine = Machine::Recovery(recovery);
+        self.role = Role::Recovery(recovery);
         self.take_recovery(fx)
     }
 
     /// The next entry that the writer would give out.
     pub(crate) fn next_entry(&self) -> Option<EntryId> {
-        match &self.machine {
-            Machine::Writer(writer) if writer.check_add(1).is_ok() => Some(writer.last_added().next()),
-            Machine::Writer(_) | Machine::Recovery(_) | Machine::Waiting | Machine::Done => None,
+        match &self.role {
+            Role::Writer(writer) if writer.check_add(1).is_ok() => Some(writer.last_added().next()),
+            Role::Writer(_) | Role::Recovery(_) | Role::NotStarted | Role::Done => None,
         }
     }
 
-    pub(crate) fn add(&mut self) -> Outcome {
+    pub(crate) fn add(&mut self) -> StepOutput {
         self.with_writer(|writer, fx| {
             let entry = writer.last_added().next();
             let _ = writer.add_entry(NOW, 0, content(entry), fx); // Refused: the action is not offered then.
         })
     }
 
-    pub(crate) fn close(&mut self) -> Outcome {
+    pub(crate) fn close(&mut self) -> StepOutput {
         self.with_writer(|writer, fx| writer.close(NOW, fx))
     }
 
     /// The earliest deadline, when one may fire.
-    pub(crate) fn deadline(&self, scene: &Scene) -> Option<Mono> {
-        let deadline = match &self.machine {
-            Machine::Writer(writer) => writer.next_deadline(),
-            Machine::Recovery(recovery) => recovery.next_deadline(),
-            Machine::Waiting | Machine::Done => None,
+    pub(crate) fn deadline(&self, scene: &Scenario) -> Option<Mono> {
+        let deadline = match &self.role {
+            Role::Writer(writer) => writer.next_deadline(),
+            Role::Recovery(recovery) => recovery.next_deadline(),
+            Role::NotStarted | Role::Done => None,
         };
         // Only waiting for the store takes time.
         deadline.filter(|at| self.timeouts_left > 0 && (scene.store_is_lossy || *at == Mono(0)))
     }
 
-    pub(crate) fn on_deadline(&mut self, at: Mono) -> Outcome {
+    pub(crate) fn on_deadline(&mut self, at: Mono) -> StepOutput {
         self.timeouts_left -= 1;
         self.act(|writer, fx| writer.on_deadline(now_at(at), fx), |recovery, fx| recovery.on_deadline(now_at(at), fx))
     }
 
-    pub(crate) fn hear(&mut self, from: NodeId, response: &BookieResponse) -> Outcome {
+    pub(crate) fn handle_bookie(&mut self, from: NodeId, response: &BookieResponse) -> StepOutput {
         self.act(
             |writer, fx| writer.handle_add_response(NOW, from, response, fx),
             |recovery, fx| recovery.handle_bookie(NOW, from, response.clone(), fx),
         )
     }
 
-    pub(crate) fn hear_store(&mut self) -> Outcome {
-        let Some((id, outcome)) = self.told.take() else { return Outcome::default() };
+    pub(crate) fn handle_store(&mut self) -> StepOutput {
+        let Some((id, outcome)) = self.store_response.take() else { return StepOutput::default() };
         let for_recovery = outcome.clone();
         self.act(
             |writer, fx| writer.handle_metadata(NOW, id, outcome, fx),
@@ -156,17 +156,17 @@ impl Client {
     }
 
     /// Whether an answer can still change anything.
-    pub(crate) fn listens_to(&self, scene: &Scene, response: &BookieResponse) -> bool {
-        match (&self.machine, response) {
-            (Machine::Waiting | Machine::Done, _) => false,
+    pub(crate) fn awaits(&self, scene: &Scenario, response: &BookieResponse) -> bool {
+        match (&self.role, response) {
+            (Role::NotStarted | Role::Done, _) => false,
             // Copies beyond the quorum matter only to the watch over silent bookies, which deadlines ask.
-            (Machine::Writer(writer), BookieResponse::Added { entry, outcome, .. }) => {
+            (Role::Writer(writer), BookieResponse::Added { entry, outcome, .. }) => {
                 *outcome != wire::bookie::AddOutcome::Stored
                     || scene.writer_timeouts > 0
                     || *entry > writer.last_confirmed()
             }
-            (Machine::Writer(_), _) => false,
-            (Machine::Recovery(_), _) => true,
+            (Role::Writer(_), _) => false,
+            (Role::Recovery(_), _) => true,
         }
     }
 
@@ -174,21 +174,24 @@ impl Client {
         &mut self,
         on_writer: impl FnOnce(&mut LedgerWriter, &mut Effects<LedgerEffect<WriterEvent>>),
         on_recovery: impl FnOnce(&mut LedgerRecovery, &mut Effects<LedgerEffect<RecoveryEvent>>),
-    ) -> Outcome {
-        match &mut self.machine {
-            Machine::Writer(_) => self.with_writer(on_writer),
-            Machine::Recovery(recovery) => {
+    ) -> StepOutput {
+        match &mut self.role {
+            Role::Writer(_) => self.with_writer(on_writer),
+            Role::Recovery(recovery) => {
                 let mut fx = Effects::new();
                 on_recovery(recovery, &mut fx);
                 self.take_recovery(fx)
             }
-            Machine::Waiting | Machine::Done => Outcome::default(),
+            Role::NotStarted | Role::Done => StepOutput::default(),
         }
     }
 
-    fn with_writer(&mut self, act: impl FnOnce(&mut LedgerWriter, &mut Effects<LedgerEffect<WriterEvent>>)) -> Outcome {
-        let (mut fx, mut outcome) = (Effects::new(), Outcome::default());
-        let Machine::Writer(writer) = &mut self.machine else { return outcome };
+    fn with_writer(
+        &mut self,
+        act: impl FnOnce(&mut LedgerWriter, &mut Effects<LedgerEffect<WriterEvent>>),
+    ) -> StepOutput {
+        let (mut fx, mut outcome) = (Effects::new(), StepOutput::default());
+        let Role::Writer(writer) = &mut self.role else { return outcome };
         act(writer, &mut fx);
         for effect in fx.take() {
             match self.execute(effect, &mut outcome) {
@@ -204,8 +207,8 @@ impl Client {
         outcome
     }
 
-    fn take_recovery(&mut self, mut fx: Effects<LedgerEffect<RecoveryEvent>>) -> Outcome {
-        let mut outcome = Outcome::default();
+    fn take_recovery(&mut self, mut fx: Effects<LedgerEffect<RecoveryEvent>>) -> StepOutput {
+        let mut outcome = StepOutput::default();
         for effect in fx.take() {
             match self.execute(effect, &mut outcome) {
                 Some(RecoveryEvent::Recovered { last_entry, .. }) => {
@@ -221,17 +224,17 @@ impl Client {
 
     /// What an ended machine has asked the store may still happen; nobody hears of it.
     fn end(&mut self) {
-        self.machine = Machine::Done;
-        self.told = None;
+        self.role = Role::Done;
+        self.store_response = None;
         self.timeouts_left = 0;
     }
 
-    fn execute<E>(&mut self, effect: LedgerEffect<E>, outcome: &mut Outcome) -> Option<E> {
+    fn execute<E>(&mut self, effect: LedgerEffect<E>, outcome: &mut StepOutput) -> Option<E> {
         match effect {
             LedgerEffect::Bookie { to, request } => outcome.requests.push((to, request)),
-            LedgerEffect::ReadMetadata { id, .. } => self.ask(StoreRequest::Read { id }),
+            LedgerEffect::ReadMetadata { id, .. } => self.send_to_store(StoreRequest::Read { id }),
             LedgerEffect::CasMetadata { id, version, metadata, .. } => {
-                self.ask(StoreRequest::Cas { id, version, metadata });
+                self.send_to_store(StoreRequest::Cas { id, version, metadata });
             }
             LedgerEffect::Event(event) => return Some(event),
         }
@@ -239,8 +242,8 @@ impl Client {
     }
 
     /// A request that is still on its way, or its answer, is lost by the next one.
-    fn ask(&mut self, request: StoreRequest) {
-        self.asking = Some(request);
-        self.told = None;
+    fn send_to_store(&mut self, request: StoreRequest) {
+        self.store_request = Some(request);
+        self.store_response = None;
     }
 }

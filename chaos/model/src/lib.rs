@@ -3,7 +3,7 @@
 //! **What**  The real machines of `ledger`, a writer and up to two recoveries at once, over two or three bookies (and a spare) and
 //! two entries. Where the simulator draws one order of events from a seed, this walks all of them, with `stateright`: any
 //! message may be late, doubled, overtaken or lost, any machine may stop for good at any point, timeouts may fire at any
-//! moment, a bookie may come back with an empty disk. [`Scene`] says how large the world is, [`explore`] walks it,
+//! moment, a bookie may come back with an empty disk. [`Scenario`] says how large the world is, [`explore`] walks it,
 //! [`promises`] are what must hold in every state.
 //!
 //! **How it stays small**  Time stands still and all waiting is bounded by budgets. Messages are a set that only grows: what
@@ -16,12 +16,12 @@
 
 pub mod bookie;
 mod client;
-pub mod identity;
-pub mod promises;
-pub mod scene;
+pub mod fingerprint;
+pub mod properties;
+pub mod scenario;
+mod search;
 mod state;
-mod walk;
 
-pub use scene::Scene;
+pub use scenario::Scenario;
+pub use search::{Counterexample, Report, explore};
 pub use state::{Action, State};
-pub use walk::{Finding, Report, explore};

@@ -1,9 +1,9 @@
 //! One state of the world, what may happen next, and what becomes of it.
 
 use crate::bookie::ModelBookie;
-use crate::client::{Client, Machine, Outcome, StoreRequest};
-use crate::identity::Part;
-use crate::scene::Scene;
+use crate::client::{Client, Role, StepOutput, StoreRequest};
+use crate::fingerprint::Hashed;
+use crate::scenario::Scenario;
 use base::{EntryId, NodeId};
 use ledger::{LedgerMetadata, LedgerState, MetadataOutcome, VersionedMetadata};
 use std::collections::BTreeSet;
@@ -29,8 +29,8 @@ impl Message {
 
 /// Whether a recovery hears what a bookie answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Answer {
-    Heard,
+enum ResponseFate {
+    Delivered,
     Lost,
 }
 
@@ -46,11 +46,11 @@ pub enum Action {
     /// The message of this hash arrives; a recovery that asked hears the answer at once.
     Deliver(u64),
     /// The message arrives and its answer does not: until the message arrives once more, for an answer that is late.
-    DeliverUnanswered(u64),
+    DeliverDropResponse(u64),
     /// A client's request reaches the metadata store.
-    Store(usize),
+    StoreRequest(usize),
     /// The store's answer reaches a client.
-    HearStore(usize),
+    StoreResponse(usize),
     /// A client's deadline fires.
     Timeout(usize),
     /// A bookie comes back with an empty disk.
@@ -60,64 +60,64 @@ pub enum Action {
 /// Everything that there is.
 #[derive(Clone, Debug)]
 pub struct State {
-    store: Part<VersionedMetadata>,
-    clients: Vec<Part<Client>>,
-    bookies: Vec<Part<ModelBookie>>,
+    store: Hashed<VersionedMetadata>,
+    clients: Vec<Hashed<Client>>,
+    bookies: Vec<Hashed<ModelBookie>>,
     /// By hash, none twice.
-    messages: Vec<Part<Message>>,
+    messages: Vec<Hashed<Message>>,
     disks_lost: u8,
     /// What the writer's user was told, bit by entry.
     confirmed: u64,
     /// The ends that any client has believed in.
-    ends: BTreeSet<EntryId>,
+    last_entries: BTreeSet<EntryId>,
     /// A rule that was broken on the way here.
-    broken: Option<String>,
+    violation: Option<String>,
 }
 
 impl PartialEq for State {
     fn eq(&self, other: &Self) -> bool {
-        crate::identity::identity(self) == crate::identity::identity(other)
+        crate::fingerprint::fingerprint_of(self) == crate::fingerprint::fingerprint_of(other)
     }
 }
 
 impl Hash for State {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let parts = self.clients.iter().map(Part::hash).chain(self.bookies.iter().map(Part::hash));
-        parts.chain(self.messages.iter().map(Part::hash)).for_each(|part| state.write_u64(part));
+        let parts = self.clients.iter().map(Hashed::hash).chain(self.bookies.iter().map(Hashed::hash));
+        parts.chain(self.messages.iter().map(Hashed::hash)).for_each(|part| state.write_u64(part));
         (self.store.hash(), self.messages.len(), self.disks_lost, self.confirmed).hash(state);
-        (&self.ends, &self.broken).hash(state);
+        (&self.last_entries, &self.violation).hash(state);
     }
 }
 
 impl State {
     /// An open, empty ledger with its writer.
-    pub(crate) fn first(scene: &Scene) -> Self {
+    pub(crate) fn initial(scene: &Scenario) -> Self {
         let ensemble = (1..=u64::from(scene.replication.ensemble())).map(NodeId).collect();
         let metadata = match LedgerMetadata::new(scene.replication, ensemble, 0) {
             Ok(metadata) => metadata,
             Err(error) => panic!("State: the first ensemble is as large as it must be: {error}"),
         };
         let store = VersionedMetadata { metadata, version: 1 };
-        let writer = Part::new(Client::writer(scene, store.clone()));
-        let recoveries = (1..=u64::from(scene.recoveries)).map(|number| Part::new(Client::recovery(scene, number)));
+        let writer = Hashed::new(Client::writer(scene, store.clone()));
+        let recoveries = (1..=u64::from(scene.recoveries)).map(|number| Hashed::new(Client::recovery(scene, number)));
         let empty = Self {
-            store: Part::new(store),
+            store: Hashed::new(store),
             clients: std::iter::once(writer).chain(recoveries).collect(),
-            bookies: (0..scene.bookies).map(|_| Part::new(ModelBookie::default())).collect(),
+            bookies: (0..scene.bookies).map(|_| Hashed::new(ModelBookie::default())).collect(),
             messages: Vec::new(),
             disks_lost: 0,
             confirmed: 0,
-            ends: BTreeSet::new(),
-            broken: None,
+            last_entries: BTreeSet::new(),
+            violation: None,
         };
         (0..scene.confirmed_before).fold(empty, |state, _| state.with_one_confirmed(scene))
     }
 
     /// One more entry, stored everywhere and confirmed; nothing of it is still on its way.
-    fn with_one_confirmed(mut self, scene: &Scene) -> Self {
+    fn with_one_confirmed(mut self, scene: &Scenario) -> Self {
         self.with_client(scene, WRITER, Client::add);
         while let Some(message) = self.messages.pop() {
-            self.deliver(scene, &message, Answer::Heard);
+            self.deliver(scene, &message, ResponseFate::Delivered);
         }
         self
     }
@@ -138,8 +138,8 @@ impl State {
     }
 
     /// The ends that any client has believed in.
-    pub fn ends(&self) -> &BTreeSet<EntryId> {
-        &self.ends
+    pub fn last_entries(&self) -> &BTreeSet<EntryId> {
+        &self.last_entries
     }
 
     /// Bookies that have lost their disk.
@@ -148,21 +148,21 @@ impl State {
     }
 
     /// A rule that was broken on the way here, if one was.
-    pub fn broken(&self) -> Option<&str> {
-        self.broken.as_deref()
+    pub fn violation(&self) -> Option<&str> {
+        self.violation.as_deref()
     }
 
     /// Everything that may happen now.
-    pub(crate) fn actions(&self, scene: &Scene, actions: &mut Vec<Action>) {
-        if self.broken.is_some() {
+    pub(crate) fn actions(&self, scene: &Scenario, actions: &mut Vec<Action>) {
+        if self.violation.is_some() {
             return;
         }
         for (index, client) in self.clients.iter().enumerate() {
-            if client.asking.is_some() {
-                actions.push(Action::Store(index));
+            if client.store_request.is_some() {
+                actions.push(Action::StoreRequest(index));
             }
-            if client.told.is_some() {
-                actions.push(Action::HearStore(index));
+            if client.store_response.is_some() {
+                actions.push(Action::StoreResponse(index));
             }
             if client.deadline(scene).is_some() {
                 actions.push(Action::Timeout(index));
@@ -177,12 +177,12 @@ impl State {
             }
         }
         // Recoveries are alike: the first that waits goes first.
-        let waiting = self.clients.iter().position(|client| matches!(client.machine, Machine::Waiting));
+        let waiting = self.clients.iter().position(|client| matches!(client.role, Role::NotStarted));
         actions.extend(waiting.map(Action::Start));
         for message in &self.messages {
             actions.push(Action::Deliver(message.hash()));
             if message.is_of_recovery() {
-                actions.push(Action::DeliverUnanswered(message.hash()));
+                actions.push(Action::DeliverDropResponse(message.hash()));
             }
         }
         if self.disks_lost < scene.disks_lost {
@@ -191,7 +191,7 @@ impl State {
     }
 
     /// What it is like afterwards; `None` when nothing has changed.
-    pub(crate) fn after(&self, scene: &Scene, action: Action) -> Option<Self> {
+    pub(crate) fn next_state(&self, scene: &Scenario, action: Action) -> Option<Self> {
         let mut next = self.clone();
         match action {
             Action::Add => next.with_client(scene, WRITER, Client::add),
@@ -201,15 +201,15 @@ impl State {
                 next.with_client(scene, index, |client| client.start(scene, metadata));
             }
             Action::Deliver(hash) => {
-                let index = self.messages.binary_search_by_key(&hash, Part::hash).ok()?;
-                next.deliver(scene, &self.messages[index], Answer::Heard);
+                let index = self.messages.binary_search_by_key(&hash, Hashed::hash).ok()?;
+                next.deliver(scene, &self.messages[index], ResponseFate::Delivered);
             }
-            Action::DeliverUnanswered(hash) => {
-                let index = self.messages.binary_search_by_key(&hash, Part::hash).ok()?;
-                next.deliver(scene, &self.messages[index], Answer::Lost);
+            Action::DeliverDropResponse(hash) => {
+                let index = self.messages.binary_search_by_key(&hash, Hashed::hash).ok()?;
+                next.deliver(scene, &self.messages[index], ResponseFate::Lost);
             }
-            Action::Store(index) => next.serve_store(index),
-            Action::HearStore(index) => next.with_client(scene, index, Client::hear_store),
+            Action::StoreRequest(index) => next.serve_store(index),
+            Action::StoreResponse(index) => next.with_client(scene, index, Client::handle_store),
             Action::Timeout(index) => {
                 let at = self.clients[index].deadline(scene)?;
                 next.with_client(scene, index, |client| client.on_deadline(at));
@@ -218,7 +218,7 @@ impl State {
                 next.disks_lost += 1;
                 let mut bookie = ModelBookie::clone(&self.bookies[index]);
                 bookie.lose_disk(!scene.limbo_denies);
-                next.bookies[index] = Part::new(bookie);
+                next.bookies[index] = Hashed::new(bookie);
             }
         }
         (next != *self).then_some(next)
@@ -227,8 +227,8 @@ impl State {
     /// An action in words.
     pub(crate) fn describe(&self, action: Action) -> String {
         match action {
-            Action::Deliver(hash) | Action::DeliverUnanswered(hash) => {
-                match self.messages.binary_search_by_key(&hash, Part::hash) {
+            Action::Deliver(hash) | Action::DeliverDropResponse(hash) => {
+                match self.messages.binary_search_by_key(&hash, Hashed::hash) {
                     Ok(index) if action == Action::Deliver(hash) => format!("{:?}", *self.messages[index]),
                     Ok(index) => format!("without its answer: {:?}", *self.messages[index]),
                     Err(_) => format!("{action:?}"),
@@ -238,38 +238,38 @@ impl State {
         }
     }
 
-    fn deliver(&mut self, scene: &Scene, message: &Message, answer: Answer) {
+    fn deliver(&mut self, scene: &Scenario, message: &Message, fate: ResponseFate) {
         match message {
             Message::Request { client, to, request } => {
                 let Some(index) = to.0.checked_sub(1).and_then(|index| usize::try_from(index).ok()) else { return };
                 let mut bookie = ModelBookie::clone(&self.bookies[index]);
                 let response = bookie.handle(request.clone());
-                self.bookies[index] = Part::new(bookie);
-                if *client == WRITER && self.clients[WRITER].listens_to(scene, &response) {
+                self.bookies[index] = Hashed::new(bookie);
+                if *client == WRITER && self.clients[WRITER].awaits(scene, &response) {
                     self.post(Message::Response { client: *client, from: *to, response });
-                } else if *client != WRITER && answer == Answer::Heard {
-                    self.with_client(scene, *client, |client| client.hear(*to, &response));
+                } else if *client != WRITER && fate == ResponseFate::Delivered {
+                    self.with_client(scene, *client, |client| client.handle_bookie(*to, &response));
                 }
             }
             Message::Response { client, from, response } => {
-                self.with_client(scene, *client, |client| client.hear(*from, response));
+                self.with_client(scene, *client, |client| client.handle_bookie(*from, response));
             }
         }
     }
 
     /// Lets a client act; an assertion that fails is a rule that is broken.
-    fn with_client(&mut self, scene: &Scene, index: usize, act: impl FnOnce(&mut Client) -> Outcome) {
+    fn with_client(&mut self, scene: &Scenario, index: usize, act: impl FnOnce(&mut Client) -> StepOutput) {
         let mut client = Client::clone(&self.clients[index]);
         let outcome = match catch_unwind(AssertUnwindSafe(|| act(&mut client))) {
             Ok(outcome) => outcome,
             Err(panic) => {
                 let text = panic.downcast_ref::<String>().cloned();
                 let text = text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-                self.broken = Some(text.unwrap_or_else(|| "an assertion failed".to_owned()));
+                self.violation = Some(text.unwrap_or_else(|| "an assertion failed".to_owned()));
                 return;
             }
         };
-        self.clients[index] = Part::new(client);
+        self.clients[index] = Hashed::new(client);
         for (to, request) in outcome.requests {
             if matches!(request, BookieRequest::Read { .. }) {
                 self.forget_read(index, to);
@@ -279,14 +279,14 @@ impl State {
         for entry in outcome.confirmed {
             self.confirm(scene, entry);
         }
-        self.ends.extend(outcome.ends);
+        self.last_entries.extend(outcome.ends);
         let (clients, closed) = (&self.clients, self.store.metadata.closed().is_some());
         self.messages.retain(|message| match &**message {
             // What a recovery still has under way when all is decided only adds copies and fences.
             Message::Request { client, .. } => {
-                *client == WRITER || !closed || !matches!(clients[*client].machine, Machine::Done)
+                *client == WRITER || !closed || !matches!(clients[*client].role, Role::Done)
             }
-            Message::Response { client, response, .. } => clients[*client].listens_to(scene, response),
+            Message::Response { client, response, .. } => clients[*client].awaits(scene, response),
         });
     }
 
@@ -303,38 +303,38 @@ impl State {
     }
 
     fn post(&mut self, message: Message) {
-        let message = Part::new(message);
-        match self.messages.binary_search_by_key(&message.hash(), Part::hash) {
+        let message = Hashed::new(message);
+        match self.messages.binary_search_by_key(&message.hash(), Hashed::hash) {
             Ok(index) => self.messages[index] = message, // The same with a newer id.
             Err(index) => self.messages.insert(index, message),
         }
     }
 
-    fn confirm(&mut self, scene: &Scene, entry: EntryId) {
+    fn confirm(&mut self, scene: &Scenario, entry: EntryId) {
         // Copies count on the bookies that the metadata names for the entry: only there anybody will look for them.
         let named = &self.store.metadata.fragment_of(entry).bookies;
-        let holds = |node: &&NodeId| self.bookie(**node).is_some_and(|bookie| bookie.holds(entry).is_some());
+        let holds = |node: &&NodeId| self.bookie(**node).is_some_and(|bookie| bookie.entry_data(entry).is_some());
         let held = u32::try_from(named.iter().filter(holds).count()).unwrap_or(u32::MAX) + u32::from(self.disks_lost);
         if held < scene.replication.ack_quorum() {
-            self.broken = Some(format!("entry {entry:?} is confirmed and {held} of its bookies hold it"));
+            self.violation = Some(format!("entry {entry:?} is confirmed and {held} of its bookies hold it"));
         }
         if entry != EntryId(i64::from(self.confirmed.trailing_ones())) {
-            self.broken = Some(format!("entry {entry:?} is confirmed before one below it"));
+            self.violation = Some(format!("entry {entry:?} is confirmed before one below it"));
         }
         self.confirmed |= 1 << entry.0;
     }
 
     fn serve_store(&mut self, index: usize) {
         let mut client = Client::clone(&self.clients[index]);
-        let told = match client.asking.take() {
+        let response = match client.store_request.take() {
             Some(StoreRequest::Read { id }) => {
                 Some((id, MetadataOutcome::Current(Some(VersionedMetadata::clone(&self.store)))))
             }
             Some(StoreRequest::Cas { id, version, metadata }) => Some((id, self.compare_and_put(version, metadata))),
             None => None,
         };
-        client.told = told.filter(|_| !matches!(client.machine, Machine::Done));
-        self.clients[index] = Part::new(client);
+        client.store_response = response.filter(|_| !matches!(client.role, Role::Done));
+        self.clients[index] = Hashed::new(client);
     }
 
     fn compare_and_put(&mut self, version: u64, metadata: LedgerMetadata) -> MetadataOutcome {
@@ -342,7 +342,7 @@ impl State {
             return MetadataOutcome::Conflict { actual: Some(VersionedMetadata::clone(&self.store)) };
         }
         if let Err(error) = metadata.check() {
-            self.broken = Some(error.to_string());
+            self.violation = Some(error.to_string());
         }
         let before = self.store.metadata.state;
         let forward = match before {
@@ -351,10 +351,10 @@ impl State {
             LedgerState::Closed { .. } => metadata.state == before,
         };
         if !forward {
-            self.broken = Some(format!("a ledger goes back from {before:?} to {:?}", metadata.state));
+            self.violation = Some(format!("a ledger goes back from {before:?} to {:?}", metadata.state));
         }
         let version = version + 1;
-        self.store = Part::new(VersionedMetadata { metadata, version });
+        self.store = Hashed::new(VersionedMetadata { metadata, version });
         MetadataOutcome::Committed { version }
     }
 }

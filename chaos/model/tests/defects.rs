@@ -4,13 +4,13 @@
 //! liveness suffers. An early close, and what takes three entries. The seeds of `sim` and of `ledger/tests` find those.
 
 use ledger::{Seeded, SeededBug};
-use model::{Scene, explore};
+use model::{Scenario, explore};
 
 /// Bound of one walk.
 const STEPS_MAX: usize = 400_000;
 
 /// The small scenes, in the order in which they are tried.
-const SCENES: [&str; 6] = [
+const SCENARIOS: [&str; 6] = [
     "3/3/2, one entry",
     "2/2/2, two recoveries",
     "2/2/2 and a spare, one entry",
@@ -21,24 +21,24 @@ const SCENES: [&str; 6] = [
 
 /// Walks the small scenes until one shows the defect.
 #[expect(clippy::print_stdout, reason = "what it took is this test's result")]
-fn is_found(bug: SeededBug) {
+fn assert_found(bug: SeededBug) {
     let limbo_denies = bug == SeededBug::LimboDenies;
-    let all = Scene::all();
-    let scenes = SCENES.iter().filter_map(|name| all.iter().find(|(scene, _)| scene.name == *name));
+    let all = Scenario::all();
+    let scenes = SCENARIOS.iter().filter_map(|name| all.iter().find(|(scene, _)| scene.name == *name));
     let found = scenes.map(|(scene, _)| *scene).find_map(|scene| {
-        let report = explore(Scene { seeded: Seeded::with(bug), limbo_denies, ..scene }, 2, STEPS_MAX);
-        report.finding.map(|finding| (scene.name, report.states, finding))
+        let report = explore(Scenario { seeded: Seeded::with(bug), limbo_denies, ..scene }, 2, STEPS_MAX);
+        report.counterexample.map(|finding| (scene.name, report.states, finding))
     });
     let (scene, states, finding) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
-    let steps = finding.way.len();
-    println!("seeded bug: Ledger({bug:?}) | model | {states} states | {scene}, {steps} steps: {}", finding.promise);
+    let steps = finding.trace.len();
+    println!("seeded bug: Ledger({bug:?}) | model | {states} states | {scene}, {steps} steps: {}", finding.property);
 }
 
 macro_rules! found {
     ($($test:ident: $bug:ident,)*) => {$(
         #[test]
         fn $test() {
-            is_found(SeededBug::$bug);
+            assert_found(SeededBug::$bug);
         }
     )*};
 }

@@ -1,7 +1,7 @@
 //! The correct machines keep every promise in every state of every scene.
 
-use model::scene::Extent;
-use model::{Scene, explore};
+use model::scenario::SearchMode;
+use model::{Scenario, explore};
 
 /// Bound of the scenes that are too large to be walked to their end.
 const STEPS_MAX: usize = 150_000;
@@ -9,17 +9,17 @@ const STEPS_MAX: usize = 150_000;
 const STATES_MIN: usize = 400_000;
 
 #[test]
-fn the_correct_machines_keep_every_promise_in_every_state() {
+fn safety_properties_hold_in_every_state() {
     let mut states = 0;
-    for (scene, extent) in Scene::all() {
-        let steps_max = if extent == Extent::Whole { 3_000_000 } else { STEPS_MAX };
+    for (scene, extent) in Scenario::all() {
+        let steps_max = if extent == SearchMode::Exhaustive { 3_000_000 } else { STEPS_MAX };
         let report = explore(scene, 2, steps_max);
-        let (name, whole) = (scene.name, report.whole);
+        let (name, whole) = (scene.name, report.exhaustive);
         println!("{name}: {} states, {} steps, depth {}, whole: {whole}", report.states, report.steps, report.depth);
-        assert!(report.finding.is_none(), "{name}: {:#?}", report.finding);
-        if extent == Extent::Whole {
+        assert!(report.counterexample.is_none(), "{name}: {:#?}", report.counterexample);
+        if extent == SearchMode::Exhaustive {
             assert!(whole, "{name} has grown: {} states", report.states);
-            assert_eq!(report.unseen, Vec::<&str>::new(), "{name}");
+            assert_eq!(report.uncovered, Vec::<&str>::new(), "{name}");
         }
         states += report.states;
     }

@@ -84,7 +84,7 @@ pub enum Bug {
     Link(link::SeededBug),
 }
 
-const SHELL: [Bug; 15] = [
+const IO_LAYER: [Bug; 15] = [
     Bug::AckBeforeSync,
     Bug::ReceiptBeforeDurable,
     Bug::AckAnsweredBeforeDurable,
@@ -104,7 +104,7 @@ const SHELL: [Bug; 15] = [
 
 const GEO: [Bug; 2] = [Bug::AcksToldLate, Bug::OneRegionLacksEntries];
 
-const HOME: [Bug; 2] = [Bug::HomeFenceIgnored, Bug::DrainedTooSoon];
+const PRIMARY: [Bug; 2] = [Bug::HomeFenceIgnored, Bug::DrainedTooSoon];
 
 const CLUSTER: [Bug; 11] = [
     Bug::FenceLost,
@@ -134,7 +134,7 @@ const LINK: [link::SeededBug; 8] = [
 
 impl Bug {
     /// Mistakes of the shell.
-    pub const SHELL: [Self; 15] = SHELL;
+    pub const IO_LAYER: [Self; 15] = IO_LAYER;
     /// Mistakes that only regions of several nodes can make.
     pub const CLUSTER: [Self; 11] = CLUSTER;
 
@@ -142,7 +142,7 @@ impl Bug {
     pub const GEO: [Self; 2] = GEO;
 
     /// Mistakes that are hunted where the namespace has a home.
-    pub const HOME: [Self; 2] = HOME;
+    pub const PRIMARY: [Self; 2] = PRIMARY;
 
     /// Mistakes that are hunted where a region fails and comes back.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
@@ -150,13 +150,13 @@ impl Bug {
     /// Every mistake that whole regions can make.
     pub fn all() -> Vec<Self> {
         let managed = managed::SeededBug::ALL.map(Self::Managed);
-        SHELL
+        IO_LAYER
             .into_iter()
             .chain(managed)
             .chain(LINK.map(Self::Link))
             .chain(CLUSTER)
             .chain(GEO)
-            .chain(HOME)
+            .chain(PRIMARY)
             .chain(Self::RECOVERY)
             .collect()
     }

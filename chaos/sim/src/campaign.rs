@@ -1,15 +1,15 @@
 //! Many runs: verdicts, the comparison of two runs of one seed, and how soon each seeded bug is caught.
 
 use crate::bugs::Bug;
-use crate::check::{Kind, Violation, check};
+use crate::check::{Violation, ViolationKind, check};
 use crate::options::Options;
 use crate::queue::Time;
-use crate::trace::Keep;
+use crate::trace::TraceMode;
 use crate::world::World;
 
 /// What one run said.
 #[derive(Clone, Debug)]
-pub struct Verdict {
+pub struct RunResult {
     pub options: Options,
     pub violations: Vec<Violation>,
     pub hash: u64,
@@ -23,53 +23,53 @@ pub struct Verdict {
 }
 
 /// Runs one seed with regions of one node.
-pub fn run(seed: u64, bug: Option<Bug>, keep: Keep) -> Verdict {
-    play(Options::of_seed(seed), bug, keep)
+pub fn run(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
+    simulate(Options::of_seed(seed), bug, keep)
 }
 
 /// Runs one seed with regions of three nodes.
-pub fn run_cluster(seed: u64, bug: Option<Bug>, keep: Keep) -> Verdict {
-    play(Options::of_cluster_seed(seed), bug, keep)
+pub fn run_cluster(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
+    simulate(Options::of_cluster_seed(seed), bug, keep)
 }
 
 /// Runs one seed with regions of three nodes whose owners change all the time.
-pub fn run_takeovers(seed: u64, bug: Option<Bug>, keep: Keep) -> Verdict {
-    play(Options::of_takeover_seed(seed), bug, keep)
+pub fn run_takeovers(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
+    simulate(Options::of_takeover_seed(seed), bug, keep)
 }
 
 /// Runs one seed with three regions.
-pub fn run_geo(seed: u64, bug: Option<Bug>, keep: Keep) -> Verdict {
-    play(Options::of_geo_seed(seed), bug, keep)
+pub fn run_geo(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
+    simulate(Options::of_geo_seed(seed), bug, keep)
 }
 
 /// Runs one seed with three regions, one of which is the home.
-pub fn run_home(seed: u64, bug: Option<Bug>, keep: Keep) -> Verdict {
-    play(Options::of_home_seed(seed), bug, keep)
+pub fn run_primary(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
+    simulate(Options::of_primary_seed(seed), bug, keep)
 }
 
 /// Runs what these options decide.
-pub fn play(options: Options, bug: Option<Bug>, keep: Keep) -> Verdict {
+pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResult {
     let outcome = World::new(options.clone(), bug, keep).run();
     let mut violations = match &outcome.broken {
-        Some(text) => vec![Violation::new(Kind::Server, text.clone())],
+        Some(text) => vec![Violation::new(ViolationKind::Server, text.clone())],
         None => check(&outcome.history),
     };
     let acked = outcome.history.acked.iter().map(|acked| acked.last - acked.first + 1).sum();
     // F: no scenario passes when nothing succeeded.
     if acked == 0 && violations.is_empty() {
-        violations.push(Violation::new(Kind::Liveness, "nothing was published"));
+        violations.push(Violation::new(ViolationKind::Liveness, "nothing was published"));
     }
     let hash = outcome.trace.hash();
     let lines = outcome.trace.into_lines();
-    Verdict { options, violations, hash, events: outcome.events, time: outcome.time, acked, lines }
+    RunResult { options, violations, hash, events: outcome.events, time: outcome.time, acked, lines }
 }
 
 /// Whether two runs of a seed leave the same trace; the first difference otherwise.
 ///
 /// # Errors
 /// Both lines where the traces part.
-pub fn same_twice(seed: u64, run: impl Fn(u64, Keep) -> Verdict) -> Result<u64, String> {
-    let (first, second) = (run(seed, Keep::Lines), run(seed, Keep::Lines));
+pub fn check_determinism(seed: u64, run: impl Fn(u64, TraceMode) -> RunResult) -> Result<u64, String> {
+    let (first, second) = (run(seed, TraceMode::Lines), run(seed, TraceMode::Lines));
     if first.hash == second.hash {
         return Ok(first.hash);
     }
@@ -117,41 +117,41 @@ pub fn seeds_to_catch(start: u64, seeds_max: u64, caught: impl Fn(u64) -> bool) 
 
 /// Whether a seed catches a mistake of whole regions; a machine that asserts is caught too.
 pub fn catches(seed: u64, bug: Bug) -> bool {
-    shows(Options::of_seed(seed), bug).is_some()
+    detect(Options::of_seed(seed), bug).is_some()
 }
 
 /// What a seed with regions of three nodes shows of a mistake, if anything.
-pub fn cluster_shows(seed: u64, bug: Bug) -> Option<String> {
-    shows(Options::of_cluster_seed(seed), bug)
+pub fn detect_in_cluster(seed: u64, bug: Bug) -> Option<String> {
+    detect(Options::of_cluster_seed(seed), bug)
 }
 
 /// What a seed with takeovers shows of a mistake, if anything.
-pub fn takeovers_show(seed: u64, bug: Bug) -> Option<String> {
-    shows(Options::of_takeover_seed(seed), bug)
+pub fn detect_in_takeovers(seed: u64, bug: Bug) -> Option<String> {
+    detect(Options::of_takeover_seed(seed), bug)
 }
 
 /// What a seed with three regions shows of a mistake, if anything.
-pub fn geo_shows(seed: u64, bug: Bug) -> Option<String> {
-    shows(Options::of_geo_seed(seed), bug)
+pub fn detect_in_geo(seed: u64, bug: Bug) -> Option<String> {
+    detect(Options::of_geo_seed(seed), bug)
 }
 
 /// What a seed with three regions, one of which is the home, shows of a mistake, if anything.
-pub fn home_shows(seed: u64, bug: Bug) -> Option<String> {
-    shows(Options::of_home_seed(seed), bug)
+pub fn detect_in_primary(seed: u64, bug: Bug) -> Option<String> {
+    detect(Options::of_primary_seed(seed), bug)
 }
 
 /// What a seed in which a region fails and comes back shows of a mistake, if anything.
-pub fn recovery_shows(seed: u64, bug: Bug) -> Option<String> {
-    shows(Options::of_recovery_seed(seed), bug)
+pub fn detect_in_recovery(seed: u64, bug: Bug) -> Option<String> {
+    detect(Options::of_recovery_seed(seed), bug)
 }
 
 /// What a seed with two regions of one node shows of a mistake, if anything.
-pub fn region_shows(seed: u64, bug: Bug) -> Option<String> {
-    shows(Options::of_seed(seed), bug)
+pub fn detect_in_region(seed: u64, bug: Bug) -> Option<String> {
+    detect(Options::of_seed(seed), bug)
 }
 
-fn shows(options: Options, bug: Bug) -> Option<String> {
-    let run = || play(options, Some(bug), Keep::Nothing).violations.first().map(ToString::to_string);
+fn detect(options: Options, bug: Bug) -> Option<String> {
+    let run = || simulate(options, Some(bug), TraceMode::Nothing).violations.first().map(ToString::to_string);
     match std::panic::catch_unwind(std::panic::AssertUnwindSafe(run)) {
         Ok(found) => found,
         Err(panic) => Some(panic.downcast_ref::<String>().cloned().unwrap_or_else(|| "an assertion failed".to_owned())),

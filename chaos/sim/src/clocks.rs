@@ -5,7 +5,7 @@
 //! have drift it is at most what bad quartz does, or some percent. In few one node is far off: a clock runs at half or twice the rate.
 //!
 //! **Invariants**
-//! - I1  at the true time that [`Gain::takes`] says, a clock has counted what was asked for, and a nanosecond before it has not.
+//! - I1  at the true time that [`Drift::true_time`] says, a clock has counted what was asked for, and a nanosecond before it has not.
 
 use crate::queue::Time;
 use base::Rng;
@@ -23,16 +23,16 @@ const MILLION: u128 = 1_000_000;
 
 /// What a clock gains on the true time, in millionths of it; negative: what it loses. Above -1 000 000.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Gain(pub i32);
+pub struct Drift(pub i32);
 
-impl Gain {
+impl Drift {
     /// What the clock counts while so much true time goes by.
-    pub fn counts(self, time: Time) -> Time {
+    pub fn local_time(self, time: Time) -> Time {
         Time::try_from(u128::from(time) * self.rate() / MILLION).unwrap_or(Time::MAX)
     }
 
     /// The true time that goes by until the clock has counted so much.
-    pub fn takes(self, counted: Time) -> Time {
+    pub fn true_time(self, counted: Time) -> Time {
         Time::try_from((u128::from(counted) * MILLION).div_ceil(self.rate())).unwrap_or(Time::MAX) // I1
     }
 
@@ -46,8 +46,8 @@ impl Gain {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Clocks {
     /// Of the one that only goes on.
-    pub mono: Gain,
-    pub wall: Gain,
+    pub mono: Drift,
+    pub wall: Drift,
 }
 
 impl Clocks {
@@ -59,18 +59,18 @@ impl Clocks {
         }
         let bound = pick(&mut rng, &BOUNDS);
         let mut clocks: Vec<Self> = (0..nodes).map(|_| Self::within(bound, &mut rng)).collect();
-        let (far_off, gain, which) = (rng.percent(FAR_OFF), Gain(pick(&mut rng, &FAR)), rng.below(3));
+        let (far_off, drift, which) = (rng.percent(FAR_OFF), Drift(pick(&mut rng, &FAR)), rng.below(3));
         let node = usize::try_from(rng.below(nodes as u64)).unwrap_or(0);
         if let Some(clocks) = clocks.get_mut(node).filter(|_| far_off) {
-            clocks.mono = if which == 0 { clocks.mono } else { gain };
-            clocks.wall = if which == 1 { clocks.wall } else { gain };
+            clocks.mono = if which == 0 { clocks.mono } else { drift };
+            clocks.wall = if which == 1 { clocks.wall } else { drift };
         }
         clocks
     }
 
     fn within(bound: i32, rng: &mut Rng) -> Self {
         let span = 2 * u64::from(bound.unsigned_abs());
-        let mut draw = || Gain(i32::try_from(rng.range(0, span)).unwrap_or(0) - bound);
+        let mut draw = || Drift(i32::try_from(rng.range(0, span)).unwrap_or(0) - bound);
         Self { mono: draw(), wall: draw() }
     }
 }
@@ -102,22 +102,22 @@ mod tests {
 
     #[test]
     fn a_clock_that_gains_five_percent_shows_a_second_early() {
-        let fast = Gain(50_000);
-        assert_eq!(fast.counts(SECOND), 1050 * MS);
-        assert_eq!(fast.takes(1050 * MS), SECOND);
-        assert_eq!(Gain::default().counts(7), 7);
-        assert_eq!(Gain(-500_000).takes(SECOND), 2 * SECOND);
-        assert_eq!(Gain(-500_000).takes(Time::MAX), Time::MAX);
+        let fast = Drift(50_000);
+        assert_eq!(fast.local_time(SECOND), 1050 * MS);
+        assert_eq!(fast.true_time(1050 * MS), SECOND);
+        assert_eq!(Drift::default().local_time(7), 7);
+        assert_eq!(Drift(-500_000).true_time(SECOND), 2 * SECOND);
+        assert_eq!(Drift(-500_000).true_time(Time::MAX), Time::MAX);
     }
 
     #[test]
     fn a_wait_ends_when_the_clock_shows_it_and_not_before() {
         let mut rng = Rng::new(1);
         for _ in 0..10_000 {
-            let gain = Gain(i32::try_from(rng.below(1_500_001)).unwrap_or(0) - 500_000);
+            let drift = Drift(i32::try_from(rng.below(1_500_001)).unwrap_or(0) - 500_000);
             let counted = rng.range(1, 1000 * SECOND);
-            let takes = gain.takes(counted);
-            assert!(gain.counts(takes) >= counted && gain.counts(takes - 1) < counted, "{gain:?} {counted}");
+            let takes = drift.true_time(counted);
+            assert!(drift.local_time(takes) >= counted && drift.local_time(takes - 1) < counted, "{drift:?} {counted}");
         }
     }
 
@@ -125,7 +125,7 @@ mod tests {
     fn seeds_have_true_clocks_clocks_that_drift_and_some_that_are_far_off() {
         let seeds: Vec<Vec<Clocks>> = (0..1000).map(|seed| Clocks::of_seed(seed, 6)).collect();
         let with = |least: i32| {
-            let far = |gain: Gain| gain.0.abs() >= least;
+            let far = |drift: Drift| drift.0.abs() >= least;
             seeds.iter().filter(|all| all.iter().any(|clocks| far(clocks.mono) || far(clocks.wall))).count()
         };
         assert!((350..450).contains(&with(1)), "{}", with(1));

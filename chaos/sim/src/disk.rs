@@ -25,7 +25,7 @@ const SECTOR: usize = 512;
 
 /// What of a region's storage survives its process.
 #[derive(Clone, Debug, Default)]
-pub struct Platter {
+pub struct DiskImage {
     pub files: Files,
     nonce: u64,
     /// Which start of its node it was last used in, as the passport says.
@@ -34,7 +34,7 @@ pub struct Platter {
 
 /// One region's log device while its process lives.
 pub struct SimDisk {
-    platter: Platter,
+    image: DiskImage,
     options: LayoutOptions,
     writer: GroupWriter,
     pool: Vec<Vec<u8>>,
@@ -48,21 +48,21 @@ impl SimDisk {
     /// # Errors
     /// When the log cannot be opened at all.
     pub fn open(
-        mut platter: Platter,
+        mut image: DiskImage,
         options: LayoutOptions,
         bug: Option<Bug>,
     ) -> Result<(Self, RecoveredLog), RecoverError> {
         let bytes: BTreeMap<FileId, Bytes> =
-            platter.files.iter().map(|(id, b)| (*id, Bytes::copy_from_slice(b))).collect();
+            image.files.iter().map(|(id, b)| (*id, Bytes::copy_from_slice(b))).collect();
         let sources: BTreeMap<FileId, &dyn LogBytes> = bytes.iter().map(|(id, b)| (*id, b as &dyn LogBytes)).collect();
         let mut recovery = recover(&sources, options)?;
-        platter.nonce += 1000;
+        image.nonce += 1000;
         if let Some(spare) = recovery.spare {
-            platter.nonce += 1;
-            recovery.writer.add_file(spare, platter.nonce);
+            image.nonce += 1;
+            recovery.writer.add_file(spare, image.nonce);
         }
-        let pool = recovery.unused.iter().filter_map(|file| platter.files.remove(file)).collect();
-        let disk = Self { platter, options, writer: recovery.writer, pool, writing: None, bug };
+        let pool = recovery.unused.iter().filter_map(|file| image.files.remove(file)).collect();
+        let disk = Self { image, options, writer: recovery.writer, pool, writing: None, bug };
         Ok((disk, recovery.log))
     }
 
@@ -92,9 +92,9 @@ impl SimDisk {
             if let Some(file) = self.writer.wants_file() {
                 let size = usize::try_from(self.options.file_bytes).unwrap_or(0);
                 let content = self.pool.pop().filter(|c| c.len() == size).unwrap_or_else(|| vec![0; size]);
-                self.platter.files.insert(file, content);
-                self.platter.nonce += 1;
-                self.writer.add_file(file, self.platter.nonce);
+                self.image.files.insert(file, content);
+                self.image.nonce += 1;
+                self.writer.add_file(file, self.image.nonce);
             }
             match self.writer.next_write() {
                 NextWrite::Idle => return None,
@@ -109,13 +109,13 @@ impl SimDisk {
         let plan = self.writing.take()?;
         self.put(&plan, |_| true);
         for file in &plan.freed {
-            self.pool.extend(self.platter.files.remove(file));
+            self.pool.extend(self.image.files.remove(file));
         }
         (self.bug != Some(Bug::AckBeforeSync)).then_some(DiskEvent::Appended { done: plan.placements }) // I1
     }
 
     fn put(&mut self, plan: &WritePlan, mut keep: impl FnMut(usize) -> bool) {
-        let Some(content) = self.platter.files.get_mut(&plan.file) else { return };
+        let Some(content) = self.image.files.get_mut(&plan.file) else { return };
         let flat: Vec<u8> = plan.buffers.concat();
         let start = usize::try_from(plan.offset).unwrap_or(usize::MAX);
         for (index, sector) in flat.chunks(SECTOR).enumerate() {
@@ -131,7 +131,7 @@ impl SimDisk {
     /// What a read brings now.
     pub fn read(&self, op: &DiskOp) -> Option<DiskEvent> {
         let DiskOp::Read { id, file, offset, len, only } = op else { return None };
-        let outcome = self.platter.files.get(file).ok_or(DiskReadError::NoSuchFile).map(|content| {
+        let outcome = self.image.files.get(file).ok_or(DiskReadError::NoSuchFile).map(|content| {
             let bound = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(content.len());
             let read =
                 |range: std::ops::Range<u64>| Bytes::copy_from_slice(&content[bound(range.start)..bound(range.end)]);
@@ -150,12 +150,12 @@ impl SimDisk {
     }
 
     /// A copy of what is durable now.
-    pub(crate) fn copy(&self) -> Platter {
-        self.platter.clone()
+    pub(crate) fn snapshot(&self) -> DiskImage {
+        self.image.clone()
     }
 
     /// The process dies (I2).
-    pub fn crash(mut self, rng: &mut Rng) -> Platter {
+    pub fn crash(mut self, rng: &mut Rng) -> DiskImage {
         if let Some(plan) = self.writing.take() {
             match rng.below(3) {
                 0 => (),
@@ -167,6 +167,6 @@ impl SimDisk {
                 _ => self.put(&plan, |_| rng.percent(50)),
             }
         }
-        self.platter
+        self.image
     }
 }

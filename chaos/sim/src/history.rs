@@ -3,7 +3,7 @@
 //! **What**  Plain records. `step` counts what happened in the whole world: of two records the one with the smaller step left
 //! its server earlier.
 
-use crate::clocks::Gain;
+use crate::clocks::Drift;
 use crate::queue::Time;
 use base::{NodeId, OwnerId, Position};
 use broker::accounting::Usage;
@@ -141,7 +141,7 @@ pub struct Moved {
 pub struct Lost {
     pub region: usize,
     /// What was acknowledged there before this instant is known elsewhere. `None`: too much went wrong to say.
-    pub known_until: Option<Time>,
+    pub synced_until: Option<Time>,
 }
 
 /// A region was started from an old copy of its disk, and lost what happened between the copy and the restore.
@@ -154,7 +154,7 @@ pub struct Restored {
 
 /// A process was told whose home the namespace is.
 #[derive(Clone, Copy, Debug)]
-pub struct HomeTold {
+pub struct PrimaryUpdate {
     pub region: usize,
     pub boot: u64,
     pub step: u64,
@@ -173,7 +173,7 @@ pub struct AckSent {
 
 /// Acknowledgements that were answered.
 #[derive(Clone, Debug)]
-pub struct AckAnswered {
+pub struct AckConfirmed {
     pub sub: SubKey,
     pub positions: Vec<Position>,
     /// Single messages of batches.
@@ -198,15 +198,15 @@ pub struct Opened {
 
 /// One start of a node of a region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Life {
+pub struct NodeIncarnation {
     pub node: NodeId,
     pub incarnation: u64,
 }
 
 /// Whom the metadata names as a bundle's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Owned {
-    pub life: Life,
+pub struct BundleOwner {
+    pub holder: NodeIncarnation,
     pub epoch: u64,
 }
 
@@ -216,9 +216,9 @@ pub struct OwnerChanged {
     pub region: usize,
     pub bundle: String,
     /// Who asked for the change.
-    pub by: Life,
-    pub before: Option<Owned>,
-    pub after: Option<Owned>,
+    pub by: NodeIncarnation,
+    pub before: Option<BundleOwner>,
+    pub after: Option<BundleOwner>,
     /// The new owner's node counted as alive, in this incarnation.
     pub alive: Option<u64>,
     pub step: u64,
@@ -230,9 +230,9 @@ pub struct LogChanged {
     pub region: usize,
     pub topic: String,
     /// Who asked for the change.
-    pub by: Life,
+    pub by: NodeIncarnation,
     /// Whom the metadata named as the owner of the topic's bundle just then.
-    pub owner: Option<Life>,
+    pub owner: Option<NodeIncarnation>,
     pub step: u64,
 }
 
@@ -264,7 +264,7 @@ pub struct History {
     pub delivered: Vec<Delivered>,
     /// Deliveries that a client dropped because their id was at or below its cumulative acknowledgement.
     pub discarded: Vec<Delivered>,
-    pub answered: Vec<AckAnswered>,
+    pub confirmed_acks: Vec<AckConfirmed>,
     pub released: Vec<Released>,
     pub ended: Vec<Ended>,
     pub seeks: Vec<Seek>,
@@ -274,29 +274,29 @@ pub struct History {
     pub ack_sent: Vec<AckSent>,
     pub lost: Vec<Lost>,
     /// The namespace has a home: producers, and consumers of subscriptions that move, are served there alone.
-    pub follows_home: bool,
-    pub homes_told: Vec<HomeTold>,
+    pub has_primary: bool,
+    pub primary_updates: Vec<PrimaryUpdate>,
     /// Topics with a subscription whose consumers follow.
     pub followed: Vec<String>,
     /// Nothing goes wrong but what options say: moves are planned ones.
-    pub is_orderly: bool,
+    pub is_fault_free: bool,
     /// Messages that a producer sent more than once, because it did not know what became of them.
-    pub sent_again: BTreeSet<Message>,
+    pub resent: BTreeSet<Message>,
     /// Producers restart, or a region is restored: `check::recovery` judges the run.
     pub is_recovery: bool,
     pub restored: Option<Restored>,
     /// Messages that such a run may store twice.
     pub may_repeat: BTreeSet<Message>,
     /// Topics keep all that they ever had.
-    pub keeps_all: bool,
+    pub retains_all: bool,
     /// Regions pass on what others published: all have the same in the end, also of one that is lost.
-    pub carries: bool,
+    pub backfills: bool,
     /// Messages per second that the producers of one region may publish together.
     pub quota: Option<u32>,
     /// Region → what the clock of its one node gains, which measures the quota; nothing: it shows the true time.
-    pub quota_clocks: Vec<Gain>,
+    pub quota_clocks: Vec<Drift>,
     /// Longest time between a publish's admission and its answer.
-    pub answer_delay: Time,
+    pub receipt_delay: Time,
     /// Messages of one charge.
     pub charge_max: u64,
     /// After this step everything was read once more from the beginning, when there was such a time.
@@ -314,7 +314,7 @@ pub struct History {
 impl History {
     /// The region that stored a publish first; `None`: it was answered as a duplicate, and nobody knows.
     pub fn origin_of(&self, acked: &Acked) -> Option<usize> {
-        if !self.follows_home {
+        if !self.has_primary {
             return Some(self.producers[acked.producer].region);
         }
         acked.position.map(|position| usize::from(position.ledger.region().0).saturating_sub(1))

@@ -2,7 +2,7 @@
 
 use crate::bugs::Bug;
 use crate::clocks::Clocks;
-use crate::disk::{Platter, SimDisk};
+use crate::disk::{DiskImage, SimDisk};
 use crate::options::Options;
 use crate::queue::{MS, Time};
 use crate::region::{Region, url_of};
@@ -11,7 +11,7 @@ use base::{Mono, NodeId, Now, Rng};
 use bookie::layout::LayoutOptions;
 use bookie::{Bookie, BookieOptions};
 use broker::io::ConnId;
-use broker::{Broker, BrokerOptions, Core, Rehearsal};
+use broker::{Broker, BrokerContext, BrokerOptions, SimOverrides};
 use node::{ADMIN_OWNER, Input, Node, Output};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -21,7 +21,7 @@ use wire::commands::BrokerUrls;
 /// What the wall clocks show at the start.
 pub(crate) const WALL_START_MS: u64 = 1_800_000_000_000;
 /// How often nodes say what they serve; more often than in production, so that bundles move for balance too.
-const BEAT: Duration = Duration::from_secs(1);
+const LOAD_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long an orphaned ledger stays on the disk of a node that has others beside it, as the server has it.
 const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 
@@ -29,13 +29,13 @@ const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 pub(crate) struct Host {
     pub(crate) region: usize,
     pub(crate) node: NodeId,
-    platter: Platter,
+    image: DiskImage,
     /// A copy that somebody made of it.
-    copy: Option<Platter>,
+    snapshot: Option<DiskImage>,
     /// The disk that belongs here, while the copy is in its place.
-    aside: Option<Platter>,
+    current_image: Option<DiskImage>,
     /// When it last reached the metadata: what it knows by itself is at least so old, and not much older.
-    pub(crate) informed_at: Time,
+    pub(crate) last_synced_at: Time,
     /// How fast its clocks run.
     clocks: Clocks,
     /// What the wall clock has jumped, in milliseconds.
@@ -53,7 +53,7 @@ pub(crate) struct Host {
 #[derive(Debug)]
 pub(crate) enum StartError {
     /// The region has seen a later start of this node than this disk has: `server::cluster` refuses it.
-    OldCopy,
+    StaleDisk,
     Log(String),
 }
 
@@ -82,10 +82,10 @@ impl Host {
         Self {
             region,
             node,
-            platter: Platter::default(),
-            copy: None,
-            aside: None,
-            informed_at: 0,
+            image: DiskImage::default(),
+            snapshot: None,
+            current_image: None,
+            last_synced_at: 0,
             clocks,
             wall_offset_ms: 0,
             slow_until: 0,
@@ -102,18 +102,18 @@ impl Host {
 
     /// What the clocks show to the process that was started at `started`.
     pub(crate) fn clocks(&self, started: Time, at: Time) -> Now {
-        let wall_ms = WALL_START_MS + self.clocks.wall.counts(at) / MS;
+        let wall_ms = WALL_START_MS + self.clocks.wall.local_time(at) / MS;
         Now { mono: Mono(self.waited(started, at)), wall_ms: wall_ms.saturating_add_signed(self.wall_offset_ms) }
     }
 
     /// How long the time between two instants is for this node.
     pub(crate) fn waited(&self, since: Time, at: Time) -> Time {
-        self.clocks.mono.counts(at - since)
+        self.clocks.mono.local_time(at - since)
     }
 
     /// When the clock of the process that was started at `started` shows `deadline`.
     pub(crate) fn due(&self, started: Time, deadline: Mono) -> Time {
-        started.saturating_add(self.clocks.mono.takes(deadline.0))
+        started.saturating_add(self.clocks.mono.true_time(deadline.0))
     }
 
     pub(crate) fn wall_jump(&mut self, by_ms: i64) {
@@ -121,21 +121,21 @@ impl Host {
     }
 
     /// Somebody copies the disk of a running process.
-    pub(crate) fn copy_disk(&mut self) {
-        self.copy = self.process.as_ref().map(|process| process.disk.copy());
+    pub(crate) fn snapshot_disk(&mut self) {
+        self.snapshot = self.process.as_ref().map(|process| process.disk.snapshot());
     }
 
     /// Somebody puts the copy, if there is one, in the place of the disk of a node that does not run.
-    pub(crate) fn put_old_disk(&mut self) {
-        if let Some(copy) = self.copy.take().filter(|_| self.process.is_none()) {
-            self.aside = Some(std::mem::replace(&mut self.platter, copy));
+    pub(crate) fn install_snapshot(&mut self) {
+        if let Some(copy) = self.snapshot.take().filter(|_| self.process.is_none()) {
+            self.current_image = Some(std::mem::replace(&mut self.image, copy));
         }
     }
 
     /// The disk that belongs here is put back.
-    fn put_right_disk(&mut self) {
-        if let Some(disk) = self.aside.take() {
-            self.platter = disk;
+    fn restore_current_disk(&mut self) {
+        if let Some(disk) = self.current_image.take() {
+            self.image = disk;
         }
     }
 
@@ -154,20 +154,20 @@ impl Host {
         let shared = options.nodes > 1;
         let mut incarnation = 0;
         if shared {
-            let Some(taken) = region.take_incarnation(self.node, self.platter.incarnation, bug) else {
-                self.put_right_disk();
-                return Err(StartError::OldCopy);
+            let Some(taken) = region.take_incarnation(self.node, self.image.incarnation, bug) else {
+                self.restore_current_disk();
+                return Err(StartError::StaleDisk);
             };
             incarnation = taken;
         }
-        (self.aside, self.platter.incarnation) = (None, incarnation);
+        (self.current_image, self.image.incarnation) = (None, incarnation);
         self.boot += 1;
         let layout = LayoutOptions { file_bytes: options.file_bytes, group_bytes_max: 1 << 20 };
-        let (disk, log) = SimDisk::open(std::mem::take(&mut self.platter), layout, bug)
+        let (disk, log) = SimDisk::open(std::mem::take(&mut self.image), layout, bug)
             .map_err(|error| StartError::Log(error.to_string()))?;
-        let stale = (bug == Some(Bug::StaleReads)).then_some(self.informed_at);
+        let stale = (bug == Some(Bug::StaleReads)).then_some(self.last_synced_at);
         let mut listing = region.list_ledgers(stale);
-        let core = Core::new(
+        let core = BrokerContext::new(
             self.broker_options(region, incarnation, options, bug),
             BrokerDefaults::standalone(),
             auth::Authenticator::Off,
@@ -190,7 +190,7 @@ impl Host {
         }
         let mut out = Vec::new();
         let mut node = Node::new(now, self.node, broker, bookie, admin, &listing, &mut out);
-        node.set_balance_options(cluster::BalanceOptions::every(BEAT));
+        node.set_balance_options(cluster::BalanceOptions::interval(LOAD_REPORT_INTERVAL));
         let space = bookie::disk::DiskEvent::Space { free_bytes: 100 << 30, total_bytes: 100 << 30 };
         node.handle(now, Input::Disk(space), &mut out);
         node.handle(now, Input::MetaEvents(region.snapshot()), &mut out);
@@ -221,7 +221,7 @@ impl Host {
             topic_cache_bytes: 64 << 10,
             cache_bytes_max: 128 << 10,
             connections_max: 1000,
-            rehearsal: Some(Rehearsal {
+            sim_overrides: Some(SimOverrides {
                 ledger_entries_max: options.ledger_entries,
                 cursor_log_bytes_max: options.cursor_log_bytes,
                 checkpoint_entries: options.checkpoint_entries,
@@ -236,7 +236,7 @@ impl Host {
     pub(crate) fn crash(&mut self, rng: &mut Rng) -> BTreeSet<ConnId> {
         self.booting = false;
         let Some(process) = self.process.take() else { return BTreeSet::new() };
-        self.platter = process.disk.crash(rng);
+        self.image = process.disk.crash(rng);
         process.conns
     }
 }

@@ -10,8 +10,8 @@
 //! **Tests**  `tests/seeds.rs`: hundreds of seeds hold, each of the ledger crate's seeded bugs is caught.
 
 use crate::bugs::Bug;
-use crate::disk::{Platter, SimDisk};
-use crate::shell_bugs::Mistakes;
+use crate::disk::{DiskImage, SimDisk};
+use crate::injector::BugInjector;
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, RequestId};
 use bookie::disk::{DiskEvent, DiskOp};
 use bookie::layout::LayoutOptions;
@@ -28,7 +28,7 @@ const CLIENTS_FROM: u64 = 100;
 const FREE_BYTES: [u64; 2] = [100 << 30, 0];
 const LAYOUT: LayoutOptions = LayoutOptions { file_bytes: 64 << 10, group_bytes_max: 1 << 20 };
 
-type Turn<'a> = ledger::testing::Turn<'a, Event>;
+type Turn<'a> = ledger::testing::SimContext<'a, Event>;
 
 /// Plays one seed.
 ///
@@ -39,7 +39,7 @@ pub fn run(seed: u64, bug: Option<SeededBug>) -> Result<(), String> {
 }
 
 /// Whether a mistake between nodes is one that a single ledger can show.
-pub fn concerns(bug: Bug) -> bool {
+pub fn supports(bug: Bug) -> bool {
     matches!(bug, Bug::FenceLost | Bug::LedgerWithoutCompare)
 }
 
@@ -47,17 +47,17 @@ pub fn concerns(bug: Bug) -> bool {
 ///
 /// # Errors
 /// What was broken.
-pub fn run_mistaken(seed: u64, bug: Bug) -> Result<(), String> {
+pub fn run_with_bug(seed: u64, bug: Bug) -> Result<(), String> {
     let plan = plan(seed, None);
-    play(if bug == Bug::LedgerWithoutCompare { plan.with_blind_store() } else { plan }, Some(bug))
+    play(if bug == Bug::LedgerWithoutCompare { plan.with_unchecked_versions() } else { plan }, Some(bug))
 }
 
 fn plan(seed: u64, bug: Option<SeededBug>) -> Plan {
     Plan::draw(seed, bug.map_or(Seeded::NONE, Seeded::with)).with_frozen_bookies(seed)
 }
 
-fn play(plan: Plan, mistake: Option<Bug>) -> Result<(), String> {
-    let hosts = Hosts::new(&plan, mistake);
+fn play(plan: Plan, bug: Option<Bug>) -> Result<(), String> {
+    let hosts = Hosts::new(&plan, bug);
     let played = catch_unwind(AssertUnwindSafe(|| World::new(plan, hosts, false).run()));
     match played {
         Ok(outcome) => outcome,
@@ -76,21 +76,21 @@ enum Event {
 /// One bookie, running or not.
 #[derive(Default)]
 struct Host {
-    platter: Platter,
+    image: DiskImage,
     /// The disk was lost, and does not say so by itself yet.
     wiped: bool,
     lost: bool,
     running: Option<(Bookie, SimDisk)>,
     /// Counts the lives of the process.
-    life: u64,
+    boot: u64,
     /// Requests that ask for a fence and are not answered.
     fences: BTreeSet<RequestId>,
     /// Whether it answered one.
     is_fenced: bool,
     /// Entries that it was asked to add.
-    asked: BTreeMap<EntryId, EntryData>,
+    adds: BTreeMap<EntryId, EntryData>,
     /// From which entry on it was asked what it lacks.
-    looked: BTreeMap<RequestId, EntryId>,
+    missing_from: BTreeMap<RequestId, EntryId>,
     /// Those that it said it has.
     stored: BTreeMap<EntryId, EntryData>,
 }
@@ -102,14 +102,14 @@ impl Host {
         let fences = self.fences.remove(&response.id());
         let answered = match response {
             BookieResponse::Added { entry, outcome, .. } => {
-                let asked = self.asked.get(entry).filter(|_| *outcome == AddOutcome::Stored);
+                let asked = self.adds.get(entry).filter(|_| *outcome == AddOutcome::Stored);
                 self.stored.extend(asked.map(|data| (*entry, data.clone())));
                 false
             }
             BookieResponse::Missing { id, until, ranges, .. } => {
-                let first = self.looked.get(id).copied().unwrap_or(*until);
+                let first = self.missing_from.get(id).copied().unwrap_or(*until);
                 let lacks = |entry: &EntryId| ranges.iter().any(|gap| (gap.first..gap.end).contains(entry));
-                let held = self.asked.range(first..first.max(*until)).filter(|(entry, _)| !lacks(entry));
+                let held = self.adds.range(first..first.max(*until)).filter(|(entry, _)| !lacks(entry));
                 self.stored.extend(held.map(|(entry, data)| (*entry, data.clone())));
                 false
             }
@@ -129,13 +129,13 @@ impl Host {
         let Some((_, disk)) = self.running.as_mut() else { return };
         if disk.begin_write().is_some() {
             let at = turn.disk_done_at();
-            turn.plan(at, node, Event::Written(self.life));
+            turn.schedule(at, node, Event::Written(self.boot));
         }
     }
 
     fn arm(&self, node: NodeId, turn: &mut Turn<'_>) {
         let Some(Mono(at)) = self.running.as_ref().and_then(|(bookie, _)| bookie.next_deadline()) else { return };
-        turn.plan(at.div_ceil(1000).max(turn.now + 1), node, Event::Timer(self.life));
+        turn.schedule(at.div_ceil(1000).max(turn.now + 1), node, Event::Timer(self.boot));
     }
 }
 
@@ -145,13 +145,13 @@ struct Hosts {
     /// Whether a bookie without its disk denies what it may have had.
     denies: bool,
     /// A mistake of who carries requests, not of the machines.
-    mistake: Option<Bug>,
+    bug: Option<Bug>,
 }
 
 impl Hosts {
-    fn new(plan: &Plan, mistake: Option<Bug>) -> Self {
+    fn new(plan: &Plan, bug: Option<Bug>) -> Self {
         let hosts = plan.nodes().map(|node| (node, Host::default())).collect();
-        Self { hosts, denies: plan.seeded() == Seeded::with(SeededBug::LimboDenies), mistake }
+        Self { hosts, denies: plan.seeded() == Seeded::with(SeededBug::LimboDenies), bug }
     }
 
     fn with_bookie(
@@ -168,14 +168,14 @@ impl Hosts {
             match effect {
                 BookieEffect::Respond { to, response } => {
                     host.observe(&response);
-                    turn.answer(usize::try_from(to.0 - CLIENTS_FROM).unwrap_or(usize::MAX), node, response);
+                    turn.respond(usize::try_from(to.0 - CLIENTS_FROM).unwrap_or(usize::MAX), node, response);
                 }
                 BookieEffect::Disk(op @ DiskOp::Read { .. }) => {
                     let at = turn.disk_done_at();
-                    turn.plan(at, node, Event::Read(host.life, op));
+                    turn.schedule(at, node, Event::Read(host.boot, op));
                 }
                 BookieEffect::Damaged(damage) => return Err(format!("bookie {node}: {damage}")),
-                BookieEffect::Prove { ledger } => {
+                BookieEffect::CheckLedger { ledger } => {
                     return Err(format!("bookie {node} doubts {ledger}, which is listed"));
                 }
                 BookieEffect::Disk(op) => host.running.iter_mut().for_each(|(_, disk)| disk.submit(op.clone())),
@@ -206,10 +206,10 @@ impl Bookies for Hosts {
         let down = self.hosts.get_mut(&node).filter(|host| host.running.is_none() && !host.lost);
         let Some(host) = down else { return Ok(()) };
         let start = if host.wiped && !self.denies { BookieStart::MayHaveLost } else { BookieStart::Clean };
-        let (disk, log) = SimDisk::open(std::mem::take(&mut host.platter), LAYOUT, None)
+        let (disk, log) = SimDisk::open(std::mem::take(&mut host.image), LAYOUT, None)
             .map_err(|error| format!("bookie {node} does not open: {error}"))?;
         let bookie = Bookie::new(node, BookieOptions { scrub_pass: None, start, ..BookieOptions::standard() }, log);
-        host.life += 1;
+        host.boot += 1;
         host.running = Some((bookie, disk));
         self.set_read_only(node, false, turn)?;
         let (now, below) = (turn.clock(), LedgerId(LEDGER.0 + 1));
@@ -221,14 +221,14 @@ impl Bookies for Hosts {
         let Some(host) = self.hosts.get_mut(&node) else { return };
         if let Some((bookie, disk)) = host.running.take() {
             host.wiped &= !bookie.start_is_recorded();
-            host.platter = disk.crash(turn.rng);
+            host.image = disk.crash(turn.rng);
             host.fences.clear();
         }
     }
 
     fn wipe(&mut self, node: NodeId) {
         if let Some(host) = self.hosts.get_mut(&node).filter(|host| host.running.is_none()) {
-            (host.platter, host.wiped) = (Platter::default(), true);
+            (host.image, host.wiped) = (DiskImage::default(), true);
         }
     }
 
@@ -242,21 +242,21 @@ impl Bookies for Hosts {
         self.with_bookie(node, turn, |bookie, _, fx| bookie.handle_disk(now, space, fx))
     }
 
-    fn ask(
+    fn handle_request(
         &mut self,
         node: NodeId,
         client: usize,
         request: BookieRequest,
         turn: &mut Turn<'_>,
     ) -> Result<(), Violation> {
-        let request = Mistakes::new(self.mistake).to_bookie(request);
+        let request = BugInjector::new(self.bug).to_bookie(request);
         if let Some(host) = self.hosts.get_mut(&node).filter(|host| host.running.is_some()) {
             match &request {
                 BookieRequest::Read { id, fence: true, .. } | BookieRequest::ReadLac { id, fence: true, .. } => {
                     host.fences.insert(*id);
                 }
-                BookieRequest::Add { entry, data, .. } => drop(host.asked.insert(*entry, data.clone())),
-                BookieRequest::Missing { id, range, .. } => drop(host.looked.insert(*id, range.first)),
+                BookieRequest::Add { entry, data, .. } => drop(host.adds.insert(*entry, data.clone())),
+                BookieRequest::Missing { id, range, .. } => drop(host.missing_from.insert(*id, range.first)),
                 _ => (),
             }
         }
@@ -265,8 +265,8 @@ impl Bookies for Hosts {
     }
 
     fn handle(&mut self, node: NodeId, event: Event, turn: &mut Turn<'_>) -> Result<(), Violation> {
-        let (Event::Written(life) | Event::Read(life, _) | Event::Timer(life)) = event;
-        if self.hosts[&node].life != life {
+        let (Event::Written(boot) | Event::Read(boot, _) | Event::Timer(boot)) = event;
+        if self.hosts[&node].boot != boot {
             return Ok(());
         }
         let now = turn.clock();

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 /// The state between two regions.
 #[derive(Debug, Default)]
-pub(crate) struct Net {
+pub(crate) struct RegionLink {
     /// Side → its region.
     pub(crate) between: [usize; 2],
     /// Number of the newest connection.
@@ -31,12 +31,12 @@ pub(crate) struct Net {
     /// Side that sends → until when nothing of it gets through.
     stalled_until: [Time; 2],
     /// Until when one direction is cut.
-    deaf_until: Time,
+    one_way_cut_until: Time,
     /// Side that sends and group → when its last frame arrives.
     free_at: BTreeMap<(usize, u64), Time>,
 }
 
-impl Net {
+impl RegionLink {
     pub(crate) fn between(a: usize, b: usize) -> Self {
         Self { between: [a, b], ..Self::default() }
     }
@@ -48,7 +48,7 @@ impl Net {
 
     /// Whether a new connection can be made.
     pub(crate) fn can_connect(&self, now: Time) -> bool {
-        !self.cut && now >= self.deaf_until && !self.alive && self.up == [false; 2]
+        !self.cut && now >= self.one_way_cut_until && !self.alive && self.up == [false; 2]
     }
 
     /// Makes a connection between two nodes; the sides are told at the given instants.
@@ -69,7 +69,7 @@ impl Net {
     /// The same, and nobody who needs both directions connects meanwhile.
     pub(crate) fn cut_one_way(&mut self, side: usize, until: Time) {
         self.stall(side, until);
-        self.deaf_until = self.deaf_until.max(until);
+        self.one_way_cut_until = self.one_way_cut_until.max(until);
     }
 
     /// When a frame arrives that `side` sends now with this delay; `None` when it is lost.

@@ -1,11 +1,11 @@
 //! What a seed decides before its run begins: how much, how fast, which faults.
 
 mod geo;
-mod home;
+mod primary;
 mod recovery;
 
-pub use geo::{GeoOptions, REGIONS_MAX, Shape};
-pub use home::HomeOptions;
+pub use geo::{GeoOptions, REGIONS_MAX, Topology};
+pub use primary::PrimaryOptions;
 pub use recovery::Recovery;
 
 use crate::clocks::{Clocks, Drifting};
@@ -110,9 +110,9 @@ pub struct ClusterOptions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Takeovers {
     /// How often a story is told (`world::takeover`).
-    pub stories: u64,
+    pub scenarios: u64,
     /// Ensemble, write quorum and ack quorum of the namespace.
-    pub copies: (u32, u32, u32),
+    pub quorums: (u32, u32, u32),
     /// How long a ledger that nobody knows stays on a disk.
     pub orphan_grace: Time,
 }
@@ -167,7 +167,7 @@ impl Options {
             geo: GeoOptions::default(),
         };
         if let Some(quota) = quota {
-            options.press(u64::from(quota), &mut rng);
+            options.exceed_quota(u64::from(quota), &mut rng);
         }
         options
     }
@@ -235,8 +235,8 @@ impl Options {
                 meta_unknown: *rng.pick(&[0, 10, 25]).unwrap_or(&0),
                 watch_lag: *rng.pick(&[200, 2000, 2000]).unwrap_or(&200) * MS,
                 takeovers: Some(Takeovers {
-                    stories: rng.range(2, 5),
-                    copies: *rng.pick(&[(3, 3, 2), (3, 3, 2), (2, 2, 2), (3, 2, 2)]).unwrap_or(&(3, 3, 2)),
+                    scenarios: rng.range(2, 5),
+                    quorums: *rng.pick(&[(3, 3, 2), (3, 3, 2), (2, 2, 2), (3, 2, 2)]).unwrap_or(&(3, 3, 2)),
                     orphan_grace: rng.range(1, 10) * SECOND,
                 }),
             },
@@ -248,7 +248,7 @@ impl Options {
     pub fn of_reset_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("reset options");
         let base = Self::of_takeover_seed(seed);
-        let takeovers = base.cluster.takeovers.map(|takeovers| Takeovers { stories: rng.below(2), ..takeovers });
+        let takeovers = base.cluster.takeovers.map(|takeovers| Takeovers { scenarios: rng.below(2), ..takeovers });
         Self { cluster: ClusterOptions { resets: rng.range(4, 12), takeovers, ..base.cluster }, ..base }
     }
 
@@ -294,7 +294,7 @@ impl Options {
 
     /// Lets the producers of a region offer much more than the quota, for longer than a quota is measured. The checker sees
     /// answers, not admissions: the log must not hold answers back, so ledgers are not rolled in these seeds.
-    fn press(&mut self, quota: u64, rng: &mut Rng) {
+    fn exceed_quota(&mut self, quota: u64, rng: &mut Rng) {
         let producers = self.topics * self.producers_per_topic;
         self.messages = (quota * rng.range(13, 18)).div_ceil(producers);
         self.pause_max = rng.range(1, 20) * MS;
@@ -383,7 +383,7 @@ impl Options {
             ms(peer_delay),
             ms(watch_lag),
         )?;
-        let Some(Takeovers { stories, copies, orphan_grace }) = takeovers else { return Ok(()) };
-        write!(f, " stories={stories} resets={resets} copies={copies:?} orphans={}ms", ms(orphan_grace))
+        let Some(Takeovers { scenarios, quorums, orphan_grace }) = takeovers else { return Ok(()) };
+        write!(f, " stories={scenarios} resets={resets} copies={quorums:?} orphans={}ms", ms(orphan_grace))
     }
 }

@@ -29,21 +29,21 @@ impl<E> Default for Queue<E> {
 
 impl<E> Queue<E> {
     /// Plans `event` for the instant `at`; of two events of one instant the one planned first happens first.
-    pub fn plan(&mut self, at: Time, event: E) {
+    pub fn schedule(&mut self, at: Time, event: E) {
         self.planned += 1;
-        let place = self.free.pop().unwrap_or(self.events.len());
-        match self.events.get_mut(place) {
+        let slot = self.free.pop().unwrap_or(self.events.len());
+        match self.events.get_mut(slot) {
             Some(empty) => *empty = Some(event),
             None => self.events.push(Some(event)),
         }
-        self.due.push(Reverse((at, self.planned, place)));
+        self.due.push(Reverse((at, self.planned, slot)));
     }
 
     /// The next event and its instant.
     pub fn pop(&mut self) -> Option<(Time, E)> {
-        let Reverse((at, _, place)) = self.due.pop()?;
-        self.free.push(place);
-        Some((at, self.events.get_mut(place)?.take()?))
+        let Reverse((at, _, slot)) = self.due.pop()?;
+        self.free.push(slot);
+        Some((at, self.events.get_mut(slot)?.take()?))
     }
 }
 
@@ -55,7 +55,7 @@ mod tests {
     fn events_of_one_instant_happen_in_the_order_of_planning() {
         let mut queue = Queue::default();
         for (at, name) in [(5, "c"), (3, "a"), (3, "b")] {
-            queue.plan(at, name);
+            queue.schedule(at, name);
         }
         let order: Vec<_> = std::iter::from_fn(|| queue.pop()).collect();
         assert_eq!(order, [(3, "a"), (3, "b"), (5, "c")]);

@@ -1,7 +1,7 @@
 //! One region: its metadata, and what a start of one of its nodes reads from there.
 
 use crate::bugs::Bug;
-use crate::history::{Life, Owned};
+use crate::history::{BundleOwner, NodeIncarnation};
 use crate::options::{Options, REGIONS_MAX};
 use crate::queue::{SECOND, Time};
 use base::{LedgerId, NamespaceName, NodeId, RegionId, RegionName, TenantName, TopicName};
@@ -13,7 +13,7 @@ use ledger::LedgerMetadata;
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use std::collections::{BTreeSet, VecDeque};
 use tenancy::keys::{self, Key};
-use tenancy::{ClusterData, HomeRecord, Persistence, Policies, PolicyRecord, PublishRate, Retention, TenantInfo};
+use tenancy::{ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo};
 
 /// The namespace of every run.
 pub(crate) const NAMESPACE: (&str, &str) = ("sim", "both");
@@ -33,7 +33,7 @@ pub(crate) struct Region {
     pub(crate) number: RegionId,
     meta: MetaState,
     /// Taken together with a copy of the disk.
-    copy: Option<MetaState>,
+    snapshot_state: Option<MetaState>,
     /// Earlier states, for [`Bug::MetadataNotDurable`].
     meta_before: VecDeque<MetaState>,
     /// For [`Bug::StaleReads`]: when it was changed, and what it was before.
@@ -64,7 +64,7 @@ impl Region {
             name: parse_region(index),
             number: RegionId(u8::try_from(index + 1).unwrap_or(1)),
             meta: MetaState::new(),
-            copy: None,
+            snapshot_state: None,
             meta_before: VecDeque::new(),
             past: VecDeque::new(),
             changes: Vec::new(),
@@ -90,7 +90,7 @@ impl Region {
             let name = parse_region(index);
             let urls: Vec<String> = (1..=options.nodes).map(|node| url_of(&name, NodeId(node))).collect();
             let hosts: Vec<&str> = urls.iter().filter_map(|url| url.strip_prefix(SCHEME)).collect();
-            let way = options.geo.home.has_home().then(|| format!("{SCHEME}{}", hosts.join(",")));
+            let way = options.geo.primary.has_primary().then(|| format!("{SCHEME}{}", hosts.join(",")));
             let data =
                 ClusterData { number: Some(RegionId(number)), broker_service_url: way, ..ClusterData::default() };
             self.put(keys::cluster_key(&name), &data);
@@ -103,7 +103,7 @@ impl Region {
         let info = TenantInfo { allowed_clusters: all.clone(), ..TenantInfo::default() };
         self.put(keys::tenant_key(&tenant), &info);
         let rate = options.quota.filter(|_| bug != Some(Bug::QuotaIgnored)).and_then(|rate| i32::try_from(rate).ok());
-        let copies = options.cluster.takeovers.map(|takeovers| takeovers.copies);
+        let copies = options.cluster.takeovers.map(|takeovers| takeovers.quorums);
         let policies = Policies {
             persistence: copies.map(|(ensemble, write_quorum, ack_quorum)| Persistence {
                 bookkeeper_ensemble: ensemble,
@@ -125,10 +125,13 @@ impl Region {
             self.put(keys::namespace_key(&other), &record);
             self.put(keys::dynamic_config_key("tenantSharedWindowInBytes"), &bytes);
         }
-        if options.geo.home.has_home() {
+        if options.geo.primary.has_primary() {
             let first = usize::try_from(options.seed).unwrap_or(0) % options.regions;
             let (home, writer) = (Some(parse_region(first)), Some(parse_region(first)));
-            self.put(keys::home_key(&namespace), &HomeRecord { term: 1, home, writer, ..HomeRecord::default() });
+            self.put(
+                keys::primary_key(&namespace),
+                &PrimaryRecord { term: 1, home, writer, ..PrimaryRecord::default() },
+            );
         }
     }
 
@@ -173,10 +176,10 @@ impl Region {
     }
 
     /// Whom the metadata names as the owner under a key of [`keys::OWNERS`].
-    pub(crate) fn owned(&self, key: &str) -> Option<Owned> {
+    pub(crate) fn bundle_owner(&self, key: &str) -> Option<BundleOwner> {
         let record = self.meta.get(key).and_then(|found| OwnerRecord::decode(&found.value))?;
-        let life = Life { node: record.node, incarnation: record.incarnation };
-        Some(Owned { life, epoch: record.epoch })
+        let holder = NodeIncarnation { node: record.node, incarnation: record.incarnation };
+        Some(BundleOwner { holder, epoch: record.epoch })
     }
 
     /// The incarnation of a node that counts as alive.
@@ -186,13 +189,13 @@ impl Region {
     }
 
     /// Whom the metadata names as the owner of a topic's bundle.
-    pub(crate) fn owner_of(&self, topic: &TopicName) -> Option<Life> {
+    pub(crate) fn owner_of(&self, topic: &TopicName) -> Option<NodeIncarnation> {
         let holds = |key: &str| {
             matches!(Key::parse(key), Some(Key::Owner(namespace, range))
                 if namespace == *topic.namespace() && range.contains(tenancy::topic_hash(topic)))
         };
         let key = self.meta.iter_prefix(keys::OWNERS).map(|(key, _)| key).find(|key| holds(key))?;
-        self.owned(key).map(|owned| owned.life)
+        self.bundle_owner(key).map(|owned| owned.holder)
     }
 
     /// Whether the namespace is replicated to so many regions here.
@@ -208,9 +211,9 @@ impl Region {
     }
 
     /// Whose home the namespace is here.
-    pub(crate) fn home(&self) -> HomeRecord {
+    pub(crate) fn primary_record(&self) -> PrimaryRecord {
         let namespace = NamespaceName::new(NAMESPACE.0, NAMESPACE.1).ok();
-        let found = namespace.and_then(|namespace| self.meta.get(&keys::home_key(&namespace)));
+        let found = namespace.and_then(|namespace| self.meta.get(&keys::primary_key(&namespace)));
         found.and_then(|found| serde_json::from_slice(&found.value).ok()).unwrap_or_default()
     }
 
@@ -295,20 +298,20 @@ impl Region {
     }
 
     /// Before a write: here [`Bug::MetadataNotDurable`] goes back to.
-    pub(crate) fn remember(&mut self) {
+    pub(crate) fn save_for_rollback(&mut self) {
         self.meta_before.push_back(self.meta.clone());
         if self.meta_before.len() > META_HISTORY {
             self.meta_before.pop_front();
         }
     }
 
-    pub(crate) fn copy_metadata(&mut self) {
-        self.copy = Some(self.meta.clone());
+    pub(crate) fn snapshot_metadata(&mut self) {
+        self.snapshot_state = Some(self.meta.clone());
     }
 
     /// Puts the copy back, while no node runs.
     pub(crate) fn restore_metadata(&mut self) {
-        if let Some(copy) = self.copy.take() {
+        if let Some(copy) = self.snapshot_state.take() {
             self.meta = copy;
         }
     }

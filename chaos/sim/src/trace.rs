@@ -7,13 +7,13 @@ use std::fmt::{self, Write};
 #[derive(Debug)]
 pub struct Trace {
     hash: u64,
-    keep: Keep,
+    keep: TraceMode,
     lines: Vec<String>,
 }
 
 /// What a run keeps of its trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Keep {
+pub enum TraceMode {
     /// Writing it takes a fifth of the time.
     Nothing,
     Hash,
@@ -39,23 +39,23 @@ pub fn digest(bytes: &[u8]) -> u64 {
 }
 
 impl Trace {
-    pub fn new(keep: Keep) -> Self {
+    pub fn new(keep: TraceMode) -> Self {
         Self { hash: 0xcbf2_9ce4_8422_2325, keep, lines: Vec::new() }
     }
 
     /// Whether lines are of any use.
     pub fn is_kept(&self) -> bool {
-        self.keep != Keep::Nothing
+        self.keep != TraceMode::Nothing
     }
 
     /// Takes one line in.
-    pub fn note(&mut self, at: Time, line: fmt::Arguments<'_>) {
+    pub fn record(&mut self, at: Time, line: fmt::Arguments<'_>) {
         if !self.is_kept() {
             return;
         }
         // A hasher takes everything.
         let _ = writeln!(Hasher(&mut self.hash), "{at} {line}");
-        if self.keep == Keep::Lines {
+        if self.keep == TraceMode::Lines {
             self.lines.push(format!("{:>6}.{:06} {line}", at / 1_000_000_000, at / 1000 % 1_000_000));
         }
     }

@@ -2,11 +2,11 @@
 
 use sim::bugs::Bug;
 use sim::campaign::{
-    catches, geo_shows, home_shows, play, recovery_shows, run, run_cluster, run_geo, run_takeovers, same_twice,
-    seeds_to_catch, takeovers_show,
+    catches, check_determinism, detect_in_geo, detect_in_primary, detect_in_recovery, detect_in_takeovers, run,
+    run_cluster, run_geo, run_takeovers, seeds_to_catch, simulate,
 };
 use sim::options::Options;
-use sim::trace::Keep;
+use sim::trace::TraceMode;
 
 /// The seeds of a list, each as it is now and with the clocks of the time when it was found.
 fn pinned(list: &str, of_seed: impl Fn(u64) -> Options) -> Vec<Options> {
@@ -18,154 +18,155 @@ fn pinned(list: &str, of_seed: impl Fn(u64) -> Options) -> Vec<Options> {
     options
 }
 
-fn holds(options: Options, kind: &str) {
-    let verdict = play(options, None, Keep::Nothing);
+fn assert_passes(options: Options, kind: &str) {
+    let verdict = simulate(options, None, TraceMode::Nothing);
     let replay = format!("cargo run -p sim -- {kind} --seed {} --trace [--true-clocks]", verdict.options.seed);
     assert!(verdict.violations.is_empty(), "{}\n{:#?}\n{replay}", verdict.options, verdict.violations);
 }
 
 #[test]
-fn forty_seeds_hold_all_promises() {
-    (0..40).for_each(|seed| holds(Options::of_seed(seed), "run"));
+fn forty_seeds_pass() {
+    (0..40).for_each(|seed| assert_passes(Options::of_seed(seed), "run"));
 }
 
 #[test]
-fn pinned_seeds_hold_all_promises() {
+fn pinned_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/pinned.txt"), Options::of_seed);
-    seeds.into_iter().for_each(|options| holds(options, "run"));
+    seeds.into_iter().for_each(|options| assert_passes(options, "run"));
 }
 
 #[test]
 fn the_same_seed_leaves_the_same_trace() {
     for seed in 0..3 {
-        if let Err(difference) = same_twice(seed, |seed, keep| run(seed, None, keep)) {
+        if let Err(difference) = check_determinism(seed, |seed, keep| run(seed, None, keep)) {
             panic!("World I1: {difference}");
         }
     }
 }
 
 #[test]
-fn thirty_seeds_of_regions_with_three_nodes_hold_all_promises() {
-    (0..30).for_each(|seed| holds(Options::of_cluster_seed(seed), "cluster"));
+fn thirty_seeds_of_three_node_regions_pass() {
+    (0..30).for_each(|seed| assert_passes(Options::of_cluster_seed(seed), "cluster"));
 }
 
 #[test]
-fn pinned_cluster_seeds_hold_all_promises() {
+fn pinned_cluster_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/cluster.txt"), Options::of_cluster_seed);
-    seeds.into_iter().for_each(|options| holds(options, "cluster"));
+    seeds.into_iter().for_each(|options| assert_passes(options, "cluster"));
 }
 
 #[test]
 fn the_same_cluster_seed_leaves_the_same_trace() {
     for seed in 0..3 {
-        if let Err(difference) = same_twice(seed, |seed, keep| run_cluster(seed, None, keep)) {
+        if let Err(difference) = check_determinism(seed, |seed, keep| run_cluster(seed, None, keep)) {
             panic!("{difference}");
         }
     }
 }
 
 #[test]
-fn twenty_seeds_of_takeovers_hold_all_promises() {
-    (0..20).for_each(|seed| holds(Options::of_takeover_seed(seed), "takeover"));
+fn twenty_takeover_seeds_pass() {
+    (0..20).for_each(|seed| assert_passes(Options::of_takeover_seed(seed), "takeover"));
 }
 
 #[test]
-fn ten_seeds_of_true_and_false_news_of_deaths_hold_all_promises() {
-    (0..10).for_each(|seed| holds(Options::of_reset_seed(seed), "reset"));
+fn ten_connection_reset_seeds_pass() {
+    (0..10).for_each(|seed| assert_passes(Options::of_reset_seed(seed), "reset"));
 }
 
 #[test]
-fn forty_seeds_of_two_tenants_that_take_turns_hold_all_promises() {
-    (0..40).for_each(|seed| holds(Options::of_tenants_seed(seed), "tenants"));
+fn forty_two_tenant_seeds_pass() {
+    (0..40).for_each(|seed| assert_passes(Options::of_tenants_seed(seed), "tenants"));
 }
 
 #[test]
-fn twenty_seeds_of_subscriptions_that_are_deleted_and_created_again_hold_all_promises() {
-    (0..20).for_each(|seed| holds(Options::of_resubscribe_seed(seed), "resubscribe"));
+fn twenty_recreated_subscription_seeds_pass() {
+    (0..20).for_each(|seed| assert_passes(Options::of_resubscribe_seed(seed), "resubscribe"));
 }
 
 #[test]
-fn twenty_seeds_of_a_topic_that_is_deleted_and_created_again_hold_all_promises() {
-    (0..20).for_each(|seed| holds(Options::of_recreate_seed(seed), "recreate"));
+fn twenty_recreated_topic_seeds_pass() {
+    (0..20).for_each(|seed| assert_passes(Options::of_recreate_seed(seed), "recreate"));
 }
 
 #[test]
-fn pinned_takeover_seeds_hold_all_promises() {
+fn pinned_takeover_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/takeover.txt"), Options::of_takeover_seed);
-    seeds.into_iter().for_each(|options| holds(options, "takeover"));
+    seeds.into_iter().for_each(|options| assert_passes(options, "takeover"));
 }
 
 #[test]
 fn the_same_seed_of_takeovers_leaves_the_same_trace() {
     for seed in 0..3 {
-        if let Err(difference) = same_twice(seed, |seed, keep| run_takeovers(seed, None, keep)) {
+        if let Err(difference) = check_determinism(seed, |seed, keep| run_takeovers(seed, None, keep)) {
             panic!("{difference}");
         }
     }
 }
 
 #[test]
-fn twenty_seeds_of_three_regions_hold_all_promises() {
-    (0..20).for_each(|seed| holds(Options::of_geo_seed(seed), "geo"));
+fn twenty_three_region_seeds_pass() {
+    (0..20).for_each(|seed| assert_passes(Options::of_geo_seed(seed), "geo"));
 }
 
 #[test]
-fn pinned_seeds_of_three_regions_hold_all_promises() {
+fn pinned_three_region_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/geo.txt"), Options::of_geo_seed);
-    seeds.into_iter().for_each(|options| holds(options, "geo"));
+    seeds.into_iter().for_each(|options| assert_passes(options, "geo"));
 }
 
 #[test]
 fn the_same_seed_of_three_regions_leaves_the_same_trace() {
     for seed in 0..3 {
-        if let Err(difference) = same_twice(seed, |seed, keep| run_geo(seed, None, keep)) {
+        if let Err(difference) = check_determinism(seed, |seed, keep| run_geo(seed, None, keep)) {
             panic!("{difference}");
         }
     }
 }
 
 #[test]
-fn twenty_seeds_of_a_home_that_moves_hold_all_promises() {
-    (0..20).for_each(|seed| holds(Options::of_home_seed(seed), "home"));
+fn twenty_switchover_and_failover_seeds_pass() {
+    (0..20).for_each(|seed| assert_passes(Options::of_primary_seed(seed), "home"));
 }
 
 #[test]
-fn twelve_seeds_of_cumulative_consumers_that_follow_the_primary_region_hold_all_promises() {
-    let cumulative = (20..).map(Options::of_home_seed).filter(|options| options.geo.home.cumulative);
-    cumulative.take(12).for_each(|options| holds(options, "home"));
+fn twelve_seeds_of_cumulative_consumers_that_follow_the_primary_pass() {
+    let cumulative = (20..).map(Options::of_primary_seed).filter(|options| options.geo.primary.cumulative);
+    cumulative.take(12).for_each(|options| assert_passes(options, "home"));
 }
 
 #[test]
-fn each_mistake_of_homes_is_caught() {
-    for bug in Bug::HOME {
-        let caught = seeds_to_catch(0, 40, |seed| home_shows(seed, bug).is_some());
+fn each_primary_region_bug_is_caught() {
+    for bug in Bug::PRIMARY {
+        let caught = seeds_to_catch(0, 40, |seed| detect_in_primary(seed, bug).is_some());
         assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
     }
 }
 
 #[test]
-fn each_mistake_between_three_regions_is_caught() {
+fn each_three_region_bug_is_caught() {
     for bug in Bug::GEO {
-        let caught = seeds_to_catch(0, 40, |seed| geo_shows(seed, bug).is_some());
+        let caught = seeds_to_catch(0, 40, |seed| detect_in_geo(seed, bug).is_some());
         assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
     }
 }
 
 #[test]
 fn thirty_seeds_of_failbacks_and_old_disks_lose_no_message() {
-    (0..30).for_each(|seed| holds(Options::of_recovery_seed(seed), "recovery"));
+    (0..30).for_each(|seed| assert_passes(Options::of_recovery_seed(seed), "recovery"));
 }
 
 #[test]
 fn reused_sequence_ids_and_reused_ledger_ids_are_caught_as_loss() {
     for bug in Bug::RECOVERY {
-        let caught = seeds_to_catch(0, 40, |seed| recovery_shows(seed, bug).is_some_and(|text| text.contains("R1")));
+        let caught =
+            seeds_to_catch(0, 40, |seed| detect_in_recovery(seed, bug).is_some_and(|text| text.contains("R1")));
         assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
     }
 }
 
 #[test]
-fn a_thousand_ledger_seeds_hold_all_promises() {
+fn a_thousand_ledger_seeds_pass() {
     for seed in 0..1000 {
         if let Err(finding) = sim::ledgers::run(seed, None) {
             panic!("ledger seed {seed}: {finding}\ncargo run -p sim -- ledger --seed {seed}");
@@ -174,21 +175,21 @@ fn a_thousand_ledger_seeds_hold_all_promises() {
 }
 
 #[test]
-fn each_mistake_of_a_shell_is_caught() {
-    for bug in Bug::SHELL {
+fn each_io_layer_bug_is_caught() {
+    for bug in Bug::IO_LAYER {
         let caught = seeds_to_catch(0, 30, |seed| catches(seed, bug));
         assert!(caught.is_some(), "{bug:?} was not caught in 30 seeds");
     }
 }
 
 #[test]
-fn each_mistake_between_nodes_is_caught() {
+fn each_cluster_bug_is_caught() {
     for bug in Bug::CLUSTER {
-        let in_a_ledger = |seed| sim::ledgers::run_mistaken(seed, bug).is_err();
-        let caught = if sim::ledgers::concerns(bug) {
+        let in_a_ledger = |seed| sim::ledgers::run_with_bug(seed, bug).is_err();
+        let caught = if sim::ledgers::supports(bug) {
             seeds_to_catch(0, 2000, in_a_ledger)
         } else {
-            seeds_to_catch(0, 120, |seed| takeovers_show(seed, bug).is_some())
+            seeds_to_catch(0, 120, |seed| detect_in_takeovers(seed, bug).is_some())
         };
         assert!(caught.is_some(), "{bug:?} was not caught");
     }

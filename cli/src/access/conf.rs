@@ -1,18 +1,18 @@
 //! What the environment and a `client.conf` of Apache Pulsar say.
 
-use super::{DoorWords, Words};
+use super::{AuthSettings, ClientSettings};
 use crate::exit::Failure;
 use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Reads `MERIDIAN_SERVICE_URL` and its like: the names of the flags.
-pub(super) fn environment(variable: impl Fn(&str) -> Option<String>) -> Result<Words, Failure> {
+pub(super) fn environment(variable: impl Fn(&str) -> Option<String>) -> Result<ClientSettings, Failure> {
     let get = |name: &str| variable(&format!("MERIDIAN_{name}"));
     let flag = |name: &str| get(name).map(|value| flag(&format!("MERIDIAN_{name}"), &value)).transpose();
-    Ok(Words {
+    Ok(ClientSettings {
         service_url: get("SERVICE_URL"),
         admin_url: get("ADMIN_URL"),
-        door: DoorWords {
+        auth: AuthSettings {
             auth_token: get("AUTH_TOKEN"),
             auth_plugin: get("AUTH_PLUGIN"),
             auth_params: get("AUTH_PARAMS"),
@@ -26,25 +26,25 @@ pub(super) fn environment(variable: impl Fn(&str) -> Option<String>) -> Result<W
 }
 
 /// Reads a file of Pulsar's own command line. Its keys mean the same here; empty ones mean nothing.
-pub(super) fn client_conf(path: &Path) -> Result<Words, Failure> {
-    let place = path.display();
+pub(super) fn client_conf(path: &Path) -> Result<ClientSettings, Failure> {
+    let location = path.display();
     let bytes = std::fs::read(path)
-        .map_err(|error| Failure::config(format!("PULSAR_CLIENT_CONF: cannot read {place}: {error}")))?;
-    let text = tls::plain_text(&bytes).ok_or_else(|| Failure::config(format!("{place} is no text")))?;
+        .map_err(|error| Failure::config(format!("PULSAR_CLIENT_CONF: cannot read {location}: {error}")))?;
+    let text = tls::plain_text(&bytes).ok_or_else(|| Failure::config(format!("{location} is no text")))?;
     let lines = text.lines().map(str::trim).filter(|line| !line.starts_with(['#', '!']));
     let mut keys: BTreeMap<&str, &str> = lines.filter_map(|line| line.split_once('=')).collect();
     keys = keys.into_iter().map(|(key, value)| (key.trim(), value.trim())).collect();
     let get = |key: &str| keys.get(key).filter(|value| !value.is_empty()).map(|value| (*value).to_owned());
-    let flag = |key: &str| get(key).map(|value| flag(&format!("{place}: {key}"), &value)).transpose();
+    let flag = |key: &str| get(key).map(|value| flag(&format!("{location}: {key}"), &value)).transpose();
     if flag("useKeyStoreTls")? == Some(true) {
         let reason = "Java keystores are not read here: convert yours with `openssl pkcs12 -in client.p12 -nodes -out client.pem` \
                       and name client.pem in tlsCertificateFilePath";
-        return Err(Failure::config(format!("{place}: useKeyStoreTls: {reason}")));
+        return Err(Failure::config(format!("{location}: useKeyStoreTls: {reason}")));
     }
-    Ok(Words {
+    Ok(ClientSettings {
         service_url: get("brokerServiceUrl"),
         admin_url: get("webServiceUrl"),
-        door: DoorWords {
+        auth: AuthSettings {
             auth_token: None,
             auth_plugin: get("authPlugin"),
             auth_params: get("authParams"),
@@ -57,10 +57,10 @@ pub(super) fn client_conf(path: &Path) -> Result<Words, Failure> {
     })
 }
 
-fn flag(place: &str, value: &str) -> Result<bool, Failure> {
+fn flag(location: &str, value: &str) -> Result<bool, Failure> {
     match value.trim().to_lowercase().as_str() {
         "true" => Ok(true),
         "false" => Ok(false),
-        _ => Err(Failure::config(format!("{place}: '{value}' is neither true nor false"))),
+        _ => Err(Failure::config(format!("{location}: '{value}' is neither true nor false"))),
     }
 }

@@ -4,7 +4,7 @@
 //! - I1  only its owner can read the file: it may hold tokens.
 //! - I2  it is replaced whole or not at all.
 
-use super::Words;
+use super::ClientSettings;
 use crate::exit::Failure;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -18,17 +18,17 @@ use std::path::PathBuf;
 pub(crate) struct Contexts {
     /// `None`: this user has no home.
     file: Option<PathBuf>,
-    pub(crate) book: Book,
+    pub(crate) stored: ContextsFile,
 }
 
 /// What the file holds.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
-pub(crate) struct Book {
+pub(crate) struct ContextsFile {
     /// The one in use.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) current: Option<String>,
-    pub(crate) contexts: BTreeMap<String, Words>,
+    pub(crate) contexts: BTreeMap<String, ClientSettings>,
 }
 
 impl Contexts {
@@ -37,44 +37,44 @@ impl Contexts {
     /// # Errors
     /// When the file is there and cannot be read.
     pub(crate) fn open() -> Result<Self, Failure> {
-        let folder = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-        let config = folder("XDG_CONFIG_HOME").or_else(|| Some(folder("HOME")?.join(".config")));
+        let dir = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+        let config = dir("XDG_CONFIG_HOME").or_else(|| Some(dir("HOME")?.join(".config")));
         Self::read(config.map(|config| config.join("meridian").join("contexts.json")))
     }
 
     pub(super) fn read(file: Option<PathBuf>) -> Result<Self, Failure> {
-        let Some(path) = &file else { return Ok(Self { file, book: Book::default() }) };
-        let book = match fs::read(path) {
+        let Some(path) = &file else { return Ok(Self { file, stored: ContextsFile::default() }) };
+        let stored = match fs::read(path) {
             Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
-                let place = path.display();
+                let location = path.display();
                 Failure::config(format!(
-                    "{place} is damaged: {error}; mend it, or remove it and add your contexts again"
+                    "{location} is damaged: {error}; mend it, or remove it and add your contexts again"
                 ))
             })?,
             // No file, or none that this process may see: no contexts.
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied) => {
-                Book::default()
+                ContextsFile::default()
             }
             Err(error) => return Err(Failure::io(format!("cannot read {}", path.display()), error)),
         };
-        Ok(Self { file, book })
+        Ok(Self { file, stored })
     }
 
     /// The words of a context.
     ///
     /// # Errors
     /// When there is none of this name.
-    pub(crate) fn get(&self, name: &str) -> Result<Words, Failure> {
-        self.book.contexts.get(name).cloned().ok_or_else(|| {
-            let known: Vec<&str> = self.book.contexts.keys().map(String::as_str).collect();
+    pub(crate) fn get(&self, name: &str) -> Result<ClientSettings, Failure> {
+        self.stored.contexts.get(name).cloned().ok_or_else(|| {
+            let known: Vec<&str> = self.stored.contexts.keys().map(String::as_str).collect();
             let known = if known.is_empty() { "none yet".to_owned() } else { known.join(", ") };
             Failure::usage(format!("there is no context '{name}' (known: {known}): see `meridian context add --help`"))
         })
     }
 
     /// The words of the context in use.
-    pub(super) fn current(&self) -> Result<Option<Words>, Failure> {
-        self.book.current.as_deref().map(|name| self.get(name)).transpose()
+    pub(super) fn current(&self) -> Result<Option<ClientSettings>, Failure> {
+        self.stored.current.as_deref().map(|name| self.get(name)).transpose()
     }
 
     /// Writes the file.
@@ -84,22 +84,22 @@ impl Contexts {
     pub(crate) fn save(&self) -> Result<(), Failure> {
         let missing = || Failure::config("there is no folder for contexts: set HOME or XDG_CONFIG_HOME");
         let path = self.file.as_ref().ok_or_else(missing)?;
-        let text = serde_json::to_string_pretty(&self.book).map_err(Failure::config)?;
-        let beside = path.with_extension("new");
+        let text = serde_json::to_string_pretty(&self.stored).map_err(Failure::config)?;
+        let temp_path = path.with_extension("new");
         let written = (|| {
-            if let Some(folder) = path.parent() {
-                fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+            if let Some(dir) = path.parent() {
+                fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
             }
             // A file that an interrupted run left behind may have other rights.
-            match fs::remove_file(&beside) {
+            match fs::remove_file(&temp_path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => (),
             }
-            let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&beside)?; // I1
+            let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temp_path)?; // I1
             file.write_all(text.as_bytes())?;
             file.write_all(b"\n")?;
             file.sync_all()?;
-            fs::rename(&beside, path) // I2
+            fs::rename(&temp_path, path) // I2
         })();
         written.map_err(|error: io::Error| Failure::io(format!("cannot write {}", path.display()), error))
     }

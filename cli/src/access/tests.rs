@@ -1,11 +1,11 @@
 //! What the sources come to together.
 
-use super::contexts::{Book, Contexts};
-use super::{Access, Caller, DoorWords, Login, ServiceUrl, WebUrl, Wire, Words, conf};
+use super::contexts::{Contexts, ContextsFile};
+use super::{AuthSettings, Caller, ClientConfig, ClientSettings, Credentials, Security, ServiceUrl, WebUrl, conf};
 use std::path::PathBuf;
 
-fn words(service_url: &str, door: DoorWords) -> Words {
-    Words { service_url: Some(service_url.to_owned()), door, ..Words::default() }
+fn settings(service_url: &str, auth: AuthSettings) -> ClientSettings {
+    ClientSettings { service_url: Some(service_url.to_owned()), auth, ..ClientSettings::default() }
 }
 
 fn some(text: &str) -> Option<String> {
@@ -26,61 +26,65 @@ fn service_urls_name_hosts_ports_and_whether_they_are_encrypted() {
 
 #[test]
 fn admin_urls_name_hosts_and_ports_and_no_path() {
-    let read = |text: &str| WebUrl::parse(text).map(|url| (url.wire, url.servers.join(",")));
-    assert_eq!(read("http://a:8080/").unwrap(), (Wire::Clear, "a:8080".to_owned()));
-    assert_eq!(read("https://a,b:8443").unwrap(), (Wire::Tls, "a:443,b:8443".to_owned()));
+    let read = |text: &str| WebUrl::parse(text).map(|url| (url.security, url.servers.join(",")));
+    assert_eq!(read("http://a:8080/").unwrap(), (Security::Plaintext, "a:8080".to_owned()));
+    assert_eq!(read("https://a,b:8443").unwrap(), (Security::Tls, "a:443,b:8443".to_owned()));
     for wrong in ["ftp://a", "http://a/admin", "http://"] {
         assert!(read(wrong).unwrap_err().reason().contains("is not http://host:port"), "{wrong}");
     }
 }
 
 #[test]
-fn the_first_source_that_says_something_wins() {
-    let flags =
-        DoorWords { auth_token: some("token:flag"), tls_hostname_verification: Some(false), ..DoorWords::default() };
-    let context = DoorWords {
+fn the_first_source_with_a_value_wins() {
+    let flags = AuthSettings {
+        auth_token: some("token:flag"),
+        tls_hostname_verification: Some(false),
+        ..AuthSettings::default()
+    };
+    let context = AuthSettings {
         auth_token: some("token:context"),
         tls_trust_certs: some("/ca.pem"),
         tls_hostname_verification: Some(true),
-        ..DoorWords::default()
+        ..AuthSettings::default()
     };
-    let sources = vec![Words { door: flags, ..Words::default() }, words("pulsar+ssl://b", context)];
-    let access = Access::of(sources).unwrap();
+    let sources =
+        vec![ClientSettings { auth: flags, ..ClientSettings::default() }, settings("pulsar+ssl://b", context)];
+    let access = ClientConfig::of(sources).unwrap();
     assert_eq!(access.service.to_string(), "pulsar+ssl://b:6651");
     assert_eq!(access.web.servers, ["127.0.0.1:8080"]);
-    assert_eq!(access.caller.login.data().unwrap(), "flag");
+    assert_eq!(access.caller.auth.data().unwrap(), "flag");
     let (options, _) = &*access.caller.tls;
     assert_eq!((options.trust.clone(), options.any_host), (Some(PathBuf::from("/ca.pem")), true));
 }
 
 #[test]
-fn whoever_shows_a_certificate_logs_in_by_it_unless_there_is_more() {
-    let shown = DoorWords { tls_cert: some("/c.pem"), ..DoorWords::default() };
-    let access = Access::of(vec![words("a", shown.clone())]).unwrap();
-    assert_eq!(access.caller.login, Login::Certificate);
-    let both = DoorWords { auth_token: some("token:t"), ..shown };
-    let access = Access::of(vec![words("a", both)]).unwrap();
-    assert_eq!(access.caller.login.method(), Some("token"));
+fn a_client_certificate_implies_tls_authentication_by_default() {
+    let with_cert = AuthSettings { tls_cert: some("/c.pem"), ..AuthSettings::default() };
+    let access = ClientConfig::of(vec![settings("a", with_cert.clone())]).unwrap();
+    assert_eq!(access.caller.auth, Credentials::Certificate);
+    let both = AuthSettings { auth_token: some("token:t"), ..with_cert };
+    let access = ClientConfig::of(vec![settings("a", both)]).unwrap();
+    assert_eq!(access.caller.auth.method(), Some("token"));
     assert_eq!(access.caller.tls.0.certificate, Some(PathBuf::from("/c.pem")));
 }
 
 #[test]
-fn logins_are_understood_in_pulsars_words() {
+fn pulsar_auth_plugins_are_parsed() {
     let read = |plugin: &str, params: &str| {
-        let door = DoorWords { auth_plugin: some(plugin), auth_params: some(params), ..DoorWords::default() };
-        Access::of(vec![words("a", door)]).map(|access| access.caller)
+        let door = AuthSettings { auth_plugin: some(plugin), auth_params: some(params), ..AuthSettings::default() };
+        ClientConfig::of(vec![settings("a", door)]).map(|access| access.caller)
     };
     let class = |name: &str| format!("org.apache.pulsar.client.impl.auth.Authentication{name}");
     for params in ["token:t", "t", r#"{"token":"t"}"#] {
         let caller = read(&class("Token"), params).unwrap();
-        assert_eq!((caller.login.method(), caller.login.data().unwrap().as_str()), (Some("token"), "t"), "{params}");
+        assert_eq!((caller.auth.method(), caller.auth.data().unwrap().as_str()), (Some("token"), "t"), "{params}");
     }
     let basic = read("basic", r#"{"userId":"ann","password":"x:y"}"#).unwrap();
-    assert_eq!(basic.login.header().unwrap().unwrap(), "Basic YW5uOng6eQ==");
-    assert_eq!(format!("{:?}", basic.login), "basic", "no secrets");
+    assert_eq!(basic.auth.header().unwrap().unwrap(), "Basic YW5uOng6eQ==");
+    assert_eq!(format!("{:?}", basic.auth), "basic", "no secrets");
     for params in ["tlsCertFile:/c.pem,tlsKeyFile:/k.pem", r#"{"tlsCertFile":"/c.pem","tlsKeyFile":"/k.pem"}"#] {
-        let Caller { login, tls, .. } = read(&class("Tls"), params).unwrap();
-        assert_eq!((login, tls.0.key.clone()), (Login::Certificate, Some(PathBuf::from("/k.pem"))), "{params}");
+        let Caller { auth, tls, .. } = read(&class("Tls"), params).unwrap();
+        assert_eq!((auth, tls.0.key.clone()), (Credentials::Certificate, Some(PathBuf::from("/k.pem"))), "{params}");
     }
     let refused = read(&class("Athenz"), "").unwrap_err();
     assert!(refused.reason().contains("use token, basic or tls"), "{}", refused.reason());
@@ -93,9 +97,9 @@ fn a_client_conf_is_read_as_pulsar_reads_it() {
     let text = "\u{feff}# Pulsar\r\nwebServiceUrl=https://localhost:8443/\r\nbrokerServiceUrl = pulsar+ssl://localhost:6651/\r\n\
                 authPlugin=\r\ntlsEnableHostnameVerification=False\r\ntlsTrustCertsFilePath=/ca.pem\r\nuseKeyStoreTls=false\r\n";
     std::fs::write(&path, text).unwrap();
-    let words = conf::client_conf(&path).unwrap();
-    assert_eq!(words.door.auth_plugin, None);
-    let access = Access::of(vec![words]).unwrap();
+    let parsed = conf::client_conf(&path).unwrap();
+    assert_eq!(parsed.auth.auth_plugin, None);
+    let access = ClientConfig::of(vec![parsed]).unwrap();
     assert_eq!((access.web.scheme(), access.service.to_string().as_str()), ("https", "pulsar+ssl://localhost:6651"));
     assert!(access.caller.tls.0.any_host);
     std::fs::write(&path, "useKeyStoreTls=true\n").unwrap();
@@ -111,8 +115,8 @@ fn the_environment_has_the_names_of_the_flags() {
         "MERIDIAN_TLS_ALLOW_INSECURE" => some("TRUE"),
         _ => None,
     };
-    let words = conf::environment(variable).unwrap();
-    assert_eq!((words.service_url, words.door.tls_allow_insecure), (some("pulsar://env"), Some(true)));
+    let parsed = conf::environment(variable).unwrap();
+    assert_eq!((parsed.service_url, parsed.auth.tls_allow_insecure), (some("pulsar://env"), Some(true)));
 }
 
 #[test]
@@ -122,13 +126,13 @@ fn contexts_are_kept_for_their_owner_only() {
     let file = dir.path().join("meridian").join("contexts.json");
     let mut contexts = Contexts::read(Some(file.clone())).unwrap();
     assert!(contexts.get("prod").unwrap_err().reason().contains("known: none yet"));
-    contexts.book.contexts.insert("prod".to_owned(), words("pulsar+ssl://b", DoorWords::default()));
-    contexts.book.current = some("prod");
+    contexts.stored.contexts.insert("prod".to_owned(), settings("pulsar+ssl://b", AuthSettings::default()));
+    contexts.stored.current = some("prod");
     contexts.save().unwrap();
     contexts.save().unwrap();
     let mode = |path: &std::path::Path| std::fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!((mode(&file), mode(file.parent().unwrap())), (0o600, 0o700));
-    let Book { current, contexts } = Contexts::read(Some(file.clone())).unwrap().book;
+    let ContextsFile { current, contexts } = Contexts::read(Some(file.clone())).unwrap().stored;
     assert_eq!((current.as_deref(), contexts["prod"].service_url.as_deref()), (Some("prod"), Some("pulsar+ssl://b")));
     std::fs::write(&file, "{").unwrap();
     assert!(Contexts::read(Some(file)).unwrap_err().reason().contains("contexts.json is damaged"));

@@ -5,15 +5,15 @@ use crate::exit::Failure;
 
 /// Whether what travels is encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wire {
-    Clear,
+pub(crate) enum Security {
+    Plaintext,
     Tls,
 }
 
 /// `pulsar://host:port[,host:port]` or `pulsar+ssl://…`: the servers to begin with, in the order in which they are tried.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ServiceUrl {
-    pub(crate) wire: Wire,
+    pub(crate) security: Security,
     servers: Vec<String>,
 }
 
@@ -24,21 +24,21 @@ impl ServiceUrl {
     /// [`ClientError::Unsupported`] for other schemes.
     pub(crate) fn parse(text: &str) -> Result<Self, ClientError> {
         let text = text.trim();
-        let (wire, port, rest) = match text.split_once("://") {
-            Some(("pulsar", rest)) => (Wire::Clear, 6650, rest),
-            Some(("pulsar+ssl", rest)) => (Wire::Tls, 6651, rest),
-            None => (Wire::Clear, 6650, text),
+        let (security, port, rest) = match text.split_once("://") {
+            Some(("pulsar", rest)) => (Security::Plaintext, 6650, rest),
+            Some(("pulsar+ssl", rest)) => (Security::Tls, 6651, rest),
+            None => (Security::Plaintext, 6650, text),
             Some((scheme, _)) => {
                 let reason = format!("a service URL with {scheme}:// (use pulsar:// or pulsar+ssl://)");
                 return Err(ClientError::Unsupported(reason));
             }
         };
-        Ok(Self { wire, servers: servers(rest, port) })
+        Ok(Self { security, servers: servers(rest, port) })
     }
 
     /// The servers one by one.
     pub(crate) fn each(&self) -> impl Iterator<Item = Self> {
-        self.servers.iter().map(|server| Self { wire: self.wire, servers: vec![server.clone()] })
+        self.servers.iter().map(|server| Self { security: self.security, servers: vec![server.clone()] })
     }
 
     pub(crate) fn has_several(&self) -> bool {
@@ -53,7 +53,7 @@ impl ServiceUrl {
 
 impl std::fmt::Display for ServiceUrl {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let scheme = if self.wire == Wire::Tls { "pulsar+ssl" } else { "pulsar" };
+        let scheme = if self.security == Security::Tls { "pulsar+ssl" } else { "pulsar" };
         write!(f, "{scheme}://{}", self.authority())
     }
 }
@@ -61,7 +61,7 @@ impl std::fmt::Display for ServiceUrl {
 /// `http://host:port[,host:port]` or `https://…`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct WebUrl {
-    pub(crate) wire: Wire,
+    pub(crate) security: Security,
     pub(crate) servers: Vec<String>,
 }
 
@@ -72,29 +72,29 @@ impl WebUrl {
     /// For another scheme or a path.
     pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
         let text = text.trim();
-        let (wire, port, rest) = match text.split_once("://") {
-            Some(("https", rest)) => (Wire::Tls, 443, rest),
-            Some(("http", rest)) => (Wire::Clear, 80, rest),
-            None => (Wire::Clear, 80, text),
-            Some(_) => (Wire::Clear, 80, ""),
+        let (security, port, rest) = match text.split_once("://") {
+            Some(("https", rest)) => (Security::Tls, 443, rest),
+            Some(("http", rest)) => (Security::Plaintext, 80, rest),
+            None => (Security::Plaintext, 80, text),
+            Some(_) => (Security::Plaintext, 80, ""),
         };
         let rest = rest.trim_end_matches('/');
         if rest.is_empty() || rest.contains('/') {
             return Err(Failure::usage(format!("'{text}' is not http://host:port or https://host:port")));
         }
-        Ok(Self { wire, servers: servers(rest, port) })
+        Ok(Self { security, servers: servers(rest, port) })
     }
 
     pub(crate) fn scheme(&self) -> &'static str {
-        if self.wire == Wire::Tls { "https" } else { "http" }
+        if self.security == Security::Tls { "https" } else { "http" }
     }
 }
 
 fn servers(text: &str, port: u16) -> Vec<String> {
-    let whole = |server: &str| {
+    let with_port = |server: &str| {
         // What follows the last bracket: an IPv6 address has colons of its own.
-        let behind = server.rsplit_once(']').map_or(server, |(_, behind)| behind);
-        if behind.contains(':') { server.to_owned() } else { format!("{server}:{port}") }
+        let suffix = server.rsplit_once(']').map_or(server, |(_, suffix)| suffix);
+        if suffix.contains(':') { server.to_owned() } else { format!("{server}:{port}") }
     };
-    text.trim_end_matches('/').split(',').map(|server| whole(server.trim())).collect()
+    text.trim_end_matches('/').split(',').map(|server| with_port(server.trim())).collect()
 }

@@ -12,12 +12,13 @@ pub(crate) fn completions(program: Command, shell: clap_complete::Shell) -> Resu
     let commands = |verbs: Vec<Verb>| verbs.leak().iter().map(command);
     let nouns =
         NOUNS.iter().map(|noun| Command::new(first(noun.names)).about(noun.help).subcommands(commands((noun.verbs)())));
-    let admin =
-        super::line::CommonArgs::augment_args(Command::new("admin")).subcommands(nouns).subcommands(commands(files()));
+    let admin = super::command_line::CommonArgs::augment_args(Command::new("admin"))
+        .subcommands(nouns)
+        .subcommands(commands(files()));
     let program = program.mut_subcommand("admin", |own| admin.about(own.get_about().cloned().unwrap_or_default()));
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut program.disable_help_subcommand(true), "meridian", &mut script);
-    term::answer(&String::from_utf8_lossy(&script))
+    term::output(&String::from_utf8_lossy(&script))
 }
 
 fn command(verb: &'static Verb) -> Command {
@@ -33,9 +34,9 @@ fn command(verb: &'static Verb) -> Command {
 fn flag(field: &Field) -> Arg {
     let flag = Arg::new(field.name()).long(field.name().trim_start_matches('-')).help(field.help);
     match field.kind {
-        Kind::Choice(_) | Kind::Choices(_) => flag.value_parser(field.kind.words()),
+        Kind::Choice(_) | Kind::Choices(_) => flag.value_parser(field.kind.choices()),
         Kind::File => flag.value_hint(ValueHint::FilePath),
-        _ if field.takes_text() => flag,
+        _ if field.takes_value() => flag,
         _ => flag.action(ArgAction::SetTrue),
     }
 }

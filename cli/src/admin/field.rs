@@ -45,7 +45,7 @@ pub(super) enum Kind {
 
 /// Where the value goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Target {
     /// Replaces `{key}` in the path.
     Path,
     Query,
@@ -59,7 +59,7 @@ pub(super) enum Place {
 
 /// Whether it must be given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Need {
+pub(super) enum Presence {
     Required,
     Optional,
     /// Exactly one of the flags of a verb that are marked so.
@@ -75,46 +75,46 @@ pub(super) struct Field {
     pub(super) flags: &'static str,
     pub(super) key: &'static str,
     pub(super) kind: Kind,
-    pub(super) place: Place,
-    pub(super) need: Need,
+    pub(super) target: Target,
+    pub(super) presence: Presence,
     pub(super) help: &'static str,
 }
 
 /// An optional key of the body.
 pub(super) const fn key(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
-    Field { flags, key, kind, place: Place::Key, need: Need::Optional, help }
+    Field { flags, key, kind, target: Target::Key, presence: Presence::Optional, help }
 }
 
 /// An optional part of the query.
 pub(super) const fn query(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
-    Field { flags, key, kind, place: Place::Query, need: Need::Optional, help }
+    Field { flags, key, kind, target: Target::Query, presence: Presence::Optional, help }
 }
 
 /// A required part of the path.
 pub(super) const fn path(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
-    Field { flags, key, kind, place: Place::Path, need: Need::Required, help }
+    Field { flags, key, kind, target: Target::Path, presence: Presence::Required, help }
 }
 
 /// The required body.
 pub(super) const fn body(flags: &'static str, kind: Kind, help: &'static str) -> Field {
-    Field { flags, key: "", kind, place: Place::Body, need: Need::Required, help }
+    Field { flags, key: "", kind, target: Target::Body, presence: Presence::Required, help }
 }
 
 /// An optional word to the command itself.
 pub(super) const fn local(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
-    Field { flags, key, kind, place: Place::Local, need: Need::Optional, help }
+    Field { flags, key, kind, target: Target::Local, presence: Presence::Optional, help }
 }
 
 impl Field {
     pub(super) const fn optional(self) -> Self {
-        Self { need: Need::Optional, ..self }
+        Self { presence: Presence::Optional, ..self }
     }
 
     pub(super) const fn either(self) -> Self {
-        Self { need: Need::Either, ..self }
+        Self { presence: Presence::Either, ..self }
     }
 
-    pub(super) const fn called(self, flags: &'static str) -> Self {
+    pub(super) const fn with_flags(self, flags: &'static str) -> Self {
         Self { flags, ..self }
     }
 
@@ -123,22 +123,22 @@ impl Field {
     }
 
     pub(super) const fn required(self) -> Self {
-        Self { need: Need::Required, ..self }
+        Self { presence: Presence::Required, ..self }
     }
 
     pub(super) const fn or(self, default: &'static str) -> Self {
-        Self { need: Need::Default(default), ..self }
+        Self { presence: Presence::Default(default), ..self }
     }
 
-    pub(super) const fn at(self, place: Place) -> Self {
-        Self { place, ..self }
+    pub(super) const fn at(self, target: Target) -> Self {
+        Self { target, ..self }
     }
 
-    pub(super) fn is_called(&self, flag: &str) -> bool {
+    pub(super) fn has_flag(&self, flag: &str) -> bool {
         self.flags.split(' ').any(|own| own == flag)
     }
 
-    pub(super) fn takes_text(&self) -> bool {
+    pub(super) fn takes_value(&self) -> bool {
         !matches!(self.kind, Kind::Is(_) | Kind::Means(_))
     }
 
@@ -163,7 +163,7 @@ impl Field {
     /// `--size SIZE`, in brackets when it may be left out.
     pub(super) fn usage(&self) -> String {
         let text = format!("{}{}", self.name(), self.placeholder());
-        if self.need == Need::Required { text } else { format!("[{text}]") }
+        if self.presence == Presence::Required { text } else { format!("[{text}]") }
     }
 
     /// The value of a text.
@@ -174,7 +174,7 @@ impl Field {
 
 impl Kind {
     /// The words to choose from, if there is a choice.
-    pub(super) fn words(self) -> Vec<&'static str> {
+    pub(super) fn choices(self) -> Vec<&'static str> {
         let (Self::Choice(words) | Self::Choices(words)) = self else { return Vec::new() };
         words.split(' ').filter_map(|word| word.split('=').next()).collect()
     }
@@ -185,7 +185,7 @@ pub(super) fn choose(words: &'static str, text: &str) -> Result<Value, String> {
     let plain = |word: &str| word.trim().to_ascii_lowercase().replace('-', "_");
     let mut pairs = words.split(' ').map(|word| word.split_once('=').unwrap_or((word, word)));
     let found = pairs.find(|(word, _)| plain(word) == plain(text)).map(|(_, value)| json!(value));
-    found.ok_or_else(|| format!("use one of {}", Kind::Choice(words).words().join(", ")))
+    found.ok_or_else(|| format!("use one of {}", Kind::Choice(words).choices().join(", ")))
 }
 
 fn duration(text: &str) -> Result<std::time::Duration, String> {
@@ -201,7 +201,7 @@ fn pair(text: &str) -> Result<(&str, &str), String> {
 }
 
 pub(super) fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
-    let whole = |text: &str| text.parse::<i64>().map_err(|_| "it is not a whole number".to_owned());
+    let integer = |text: &str| text.parse::<i64>().map_err(|_| "it is not a whole number".to_owned());
     if text == "-1" && matches!(kind, Kind::Seconds | Kind::Millis | Kind::Minutes | Kind::Bytes | Kind::Mebibytes) {
         return Ok(json!(-1));
     }
@@ -213,8 +213,8 @@ pub(super) fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String>
         Kind::Choices(words) => items().map(|item| choose(words, item)).collect(),
         Kind::Pair => pair(text).map(|(key, value)| json!({ key: value })),
         Kind::Pairs => items().map(pair).collect(),
-        Kind::Number => whole(text).map(Value::from),
-        Kind::Numbers => items().map(whole).collect(),
+        Kind::Number => integer(text).map(Value::from),
+        Kind::Numbers => items().map(integer).collect(),
         Kind::Fraction => match text.parse::<f64>() {
             Ok(number) if number.is_finite() => Ok(json!(number)),
             _ => Err("it is not a number".to_owned()),
@@ -225,12 +225,12 @@ pub(super) fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String>
         Kind::Means(_) => Err("it takes no value".to_owned()),
         Kind::Millis => millis(text).map(Value::from),
         Kind::Seconds => duration(text).map(|time| json!(time.as_secs())),
-        Kind::Minutes => match whole(text) {
+        Kind::Minutes => match integer(text) {
             Ok(minutes) => Ok(json!(minutes)),
             Err(_) => duration(text).map(|time| json!(time.as_secs().div_ceil(60))),
         },
         Kind::Bytes => size(text).map(|bytes| json!(bytes)),
-        Kind::Mebibytes => match whole(text) {
+        Kind::Mebibytes => match integer(text) {
             Ok(mebibytes) => Ok(json!(mebibytes)),
             Err(_) => size(text).map(|bytes| json!(bytes.div_ceil(1 << 20))),
         },
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_become_what_the_api_wants() {
+    fn flag_values_convert_to_api_values() {
         assert_eq!(value(Kind::List, "a, b,"), Ok(json!(["a", "b"])));
         assert_eq!(value(Kind::Minutes, "3h"), Ok(json!(180)));
         assert_eq!(value(Kind::Minutes, "5"), Ok(json!(5)));
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_of_another_kind_are_refused() {
+    fn malformed_flag_values_are_rejected() {
         for (kind, text) in [(Kind::Number, "x"), (Kind::Bytes, "1X"), (Kind::MessageId, "3"), (Kind::Seconds, "soon")]
         {
             assert!(value(kind, text).is_err(), "{text}");

@@ -1,7 +1,7 @@
 //! Help pages, made from the tables.
 
-use super::field::{Field, Need};
-use super::verbs::{Deed, NOUNS, Noun, Verb, Who, files, first};
+use super::field::{Field, Presence};
+use super::verbs::{Action, NOUNS, Noun, Permission, Verb, files, first};
 
 pub(super) fn of_nouns() -> String {
     let nouns: String = NOUNS.iter().map(|noun| format!("  {:<21}{}\n", first(noun.names), noun.help)).collect();
@@ -39,13 +39,13 @@ pub(super) fn of_verb(noun: &str, verb: &Verb) -> String {
     if !verb.fields.is_empty() {
         parts.push(format!("Options:{}", verb.fields.iter().map(option).collect::<String>()));
     }
-    parts.push(format!("Permission:\n  {}.", permission(verb.who)));
+    parts.push(format!("Permission:\n  {}.", permission(verb.permission)));
     let arguments = verb.arguments().map(|name| sample(noun, verb, name));
     let example = command(noun, [first(&verb.names)].into_iter().chain(arguments).chain([verb.example]));
     let more = if verb.prints.is_empty() { "--context prod" } else { "-o json" };
     parts.push(format!("Examples:\n  {example}\n  {example} {more}"));
-    parts.push(match verb.deed {
-        Deed::Absent(why) => format!("Output:\n  Exit code 64: {why}."),
+    parts.push(match verb.action {
+        Action::Unsupported(reason) => format!("Output:\n  Exit code 64: {reason}."),
         _ if verb.prints.is_empty() => "Output:\n  Nothing; exit code 0 says that it is done.".to_owned(),
         _ => format!("Output:\n  {}.", verb.prints),
     });
@@ -55,27 +55,29 @@ pub(super) fn of_verb(noun: &str, verb: &Verb) -> String {
 }
 
 fn option(field: &Field) -> String {
-    let words = field.kind.words();
+    let words = field.kind.choices();
     let words = if words.is_empty() { String::new() } else { format!(": {}", words.join(", ")) };
-    let need = match field.need {
-        Need::Required => " [required]".to_owned(),
-        Need::Either => " [one of these is required]".to_owned(),
-        Need::Optional | Need::Default("") => String::new(),
-        Need::Default(text) => format!(" [default: {text}]"),
+    let need = match field.presence {
+        Presence::Required => " [required]".to_owned(),
+        Presence::Either => " [one of these is required]".to_owned(),
+        Presence::Optional | Presence::Default("") => String::new(),
+        Presence::Default(text) => format!(" [default: {text}]"),
     };
     format!("\n  {}{}\n      {}{words}{need}", field.flags.replace(' ', ", "), field.placeholder(), field.help)
 }
 
-fn permission(who: Who) -> &'static str {
+fn permission(who: Permission) -> &'static str {
     match who {
-        Who::Anybody => "None",
-        Who::Role => "Any role that is logged in",
-        Who::Client => "produce or consume, an admin of the tenant, or a super user",
-        Who::Producer => "produce, an admin of the tenant, or a super user",
-        Who::Consumer => "consume, an admin of the tenant, or a super user",
-        Who::Admin => "An admin of the tenant, or a super user",
-        Who::Super => "A super user",
-        Who::Owner => "An admin of the tenant for what is inside of it; a super user for tenants and resource groups",
+        Permission::Anybody => "None",
+        Permission::Role => "Any role that is logged in",
+        Permission::Client => "produce or consume, an admin of the tenant, or a super user",
+        Permission::Producer => "produce, an admin of the tenant, or a super user",
+        Permission::Consumer => "consume, an admin of the tenant, or a super user",
+        Permission::Admin => "An admin of the tenant, or a super user",
+        Permission::Super => "A super user",
+        Permission::Owner => {
+            "An admin of the tenant for what is inside of it; a super user for tenants and resource groups"
+        }
     }
 }
 
@@ -96,9 +98,9 @@ fn sample(noun: &str, verb: &Verb, name: &str) -> &'static str {
 }
 
 /// ` (did you mean …?)` if one of `known` is near.
-pub(super) fn meant<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
+pub(super) fn suggestion<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
     let word = word.chars().take(100).collect::<String>().to_lowercase();
     let rated = known.map(|own| (strsim::jaro(&word, &own.to_lowercase()), own));
-    let nearest = rated.filter(|(likeness, _)| *likeness > 0.75).max_by(|a, b| a.0.total_cmp(&b.0));
+    let nearest = rated.filter(|(similarity, _)| *similarity > 0.75).max_by(|a, b| a.0.total_cmp(&b.0));
     nearest.map(|(_, own)| format!(" (did you mean {own}?)")).unwrap_or_default()
 }

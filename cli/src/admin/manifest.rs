@@ -8,19 +8,19 @@
 //! - I2  what a file does not name stays; no step deletes a tenant, a namespace, a topic or a schema.
 //! - I3  a file that was applied makes no steps.
 
+mod fetch;
 mod layout;
 mod plan;
 pub(crate) mod setup;
 mod shape;
 mod steps;
 mod stored;
-mod survey;
 #[cfg(test)]
 mod tests;
 
-use super::api::{Api, entries, texts};
+use super::api::{Api, entries, strings};
 use super::request::Request;
-use super::show::{self, Form};
+use super::show::{self, OutputFormat};
 use super::yaml;
 use crate::exit::Failure;
 use crate::http::encode;
@@ -30,21 +30,21 @@ use std::time::Duration;
 use steps::{Outcome, Step};
 
 /// Pauses for a node that lags double up to this: five seconds in all.
-const PAUSE_MAX: Duration = Duration::from_secs(3);
+const BACKOFF_MAX: Duration = Duration::from_secs(3);
 /// Most faults of a file that are listed.
-const FAULTS_SHOWN_MAX: usize = 20;
+const ERRORS_SHOWN_MAX: usize = 20;
 
-pub(super) async fn export(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
+pub(super) async fn export(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     let is_all = entries(&request.local).next().is_none();
     let mut scope = json!({});
-    for name in texts(&request.local["namespaces"]) {
+    for name in strings(&request.local["namespaces"]) {
         let name = base::NamespaceName::parse(name).map_err(Failure::usage)?;
         scope[name.tenant().as_str()][name.local()] = Value::Null;
     }
-    texts(&request.local["tenants"]).for_each(|name| scope[name] = Value::Null);
+    strings(&request.local["tenants"]).for_each(|name| scope[name] = Value::Null);
     let none = json!({});
     let (groups, scope) = if is_all { (&Value::Null, &Value::Null) } else { (&none, &scope) };
-    let region = survey::region(api, groups, scope).await?;
+    let region = fetch::region(api, groups, scope).await?;
     for (name, namespaces) in entries(scope) {
         let tenant =
             region["tenants"].get(name).ok_or_else(|| Failure::refused(format!("Tenant does not exist: {name}")))?;
@@ -52,25 +52,25 @@ pub(super) async fn export(api: &Api, request: &Request, form: Form) -> Result<(
             return Err(Failure::refused(format!("Namespace does not exist: {name}/{local}")));
         }
     }
-    show::print(&layout::FILE.written(&region), if form == Form::Table { Form::Yaml } else { form })
+    show::print(&layout::FILE.normalize(&region), if form == OutputFormat::Table { OutputFormat::Yaml } else { form })
 }
 
-pub(super) async fn apply(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
+pub(super) async fn apply(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     let file =
         request.local["file"].as_str().ok_or_else(|| Failure::usage("name the file: meridian admin apply FILE"))?;
-    let wanted = shape::read(&layout::FILE, &yaml::text_of(file)?).map_err(|faults| faulty(file, &faults))?;
-    let mut steps = planned(api, file, &wanted).await?;
+    let wanted = shape::read(&layout::FILE, &yaml::read_text(file)?).map_err(|errors| invalid_file(file, &errors))?;
+    let mut steps = plan_steps(api, file, &wanted).await?;
     let diff = |steps: &[Step]| steps.iter().map(Step::to_string).collect::<Vec<_>>();
-    let (shown, acts) = (diff(&steps), !request.is("dry") && !steps.is_empty());
-    if form == Form::Table {
+    let (shown, will_apply) = (diff(&steps), !request.is("dry") && !steps.is_empty());
+    if form == OutputFormat::Table {
         show::lines(&shown)?;
     }
-    if acts && !request.is("yes") {
-        if form != Form::Table {
-            term::error_line(&show::harmless(&shown.join("\n")));
+    if will_apply && !request.is("yes") {
+        if form != OutputFormat::Table {
+            term::error_line(&show::escape_controls(&shown.join("\n")));
         }
         term::confirm("Make these changes?", "--yes or --dry-run")?;
-        steps = planned(api, file, &wanted).await?;
+        steps = plan_steps(api, file, &wanted).await?;
         if diff(&steps) != shown {
             return Err(Failure::refused(
                 "somebody has changed the region meanwhile: apply again. Nothing was changed",
@@ -78,67 +78,67 @@ pub(super) async fn apply(api: &Api, request: &Request, form: Form) -> Result<()
         }
     }
     // I1
-    if acts {
-        steps::take(&mut steps, &async |request| send(api, request).await).await;
+    if will_apply {
+        steps::execute(&mut steps, &async |request| send(api, request).await).await;
     }
     report(&steps, form)
 }
 
 /// What one node has just made, another may not know yet. A 404 has changed nothing, so the request is repeated.
 async fn send(api: &Api, request: &Request) -> Outcome {
-    let mut pause = Duration::from_millis(5);
+    let mut backoff = Duration::from_millis(5);
     loop {
-        match api.ask(request.method, &request.path, request.body.as_ref()).await {
-            Ok(answer) if answer.status == 404 && pause < PAUSE_MAX => tokio::time::sleep(pause).await,
-            answer => return Outcome::of(answer),
+        match api.request(request.method, &request.path, request.body.as_ref()).await {
+            Ok(response) if response.status == 404 && backoff < BACKOFF_MAX => tokio::time::sleep(backoff).await,
+            response => return Outcome::of(response),
         }
-        pause *= 2;
+        backoff *= 2;
     }
 }
 
-async fn planned(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Step>, Failure> {
+async fn plan_steps(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Step>, Failure> {
     let each = |of: &Value, inner: &dyn Fn(&Value) -> Value| {
         Value::Object(entries(of).map(|(name, one)| (name.clone(), inner(one))).collect::<Map<_, _>>())
     };
     let names = |of: &Value| each(of, &|_| Value::Null);
     let scope =
         each(&wanted["tenants"], &|tenant| each(&tenant["namespaces"], &|namespace| names(&namespace["topics"])));
-    let found = survey::region(api, &names(&wanted["resourceGroups"]), &scope).await?;
-    let mut plan = plan::plan(wanted, &found, api.clusters().await?);
+    let actual = fetch::region(api, &names(&wanted["resourceGroups"]), &scope).await?;
+    let mut plan = plan::plan(wanted, &actual, api.clusters().await?);
     for group in plan.groups.iter().filter(|group| wanted["resourceGroups"].get(group).is_none()) {
         // Whoever may not read groups hears it from the step.
-        if api.ask("GET", &format!("/admin/v2/resourcegroups/{}", encode(group)), None).await?.status == 404 {
-            plan.faults.push(format!("there is no resource group {group}: add it to resourceGroups"));
+        if api.request("GET", &format!("/admin/v2/resourcegroups/{}", encode(group)), None).await?.status == 404 {
+            plan.errors.push(format!("there is no resource group {group}: add it to resourceGroups"));
         }
     }
-    if plan.faults.is_empty() { Ok(plan.steps) } else { Err(faulty(file, &plan.faults)) }
+    if plan.errors.is_empty() { Ok(plan.steps) } else { Err(invalid_file(file, &plan.errors)) }
 }
 
-fn faulty(file: &str, faults: &[String]) -> Failure {
-    let lines: String = faults.iter().take(FAULTS_SHOWN_MAX).map(|fault| format!("{file}: {fault:.1000}\n")).collect();
-    match faults.len().saturating_sub(FAULTS_SHOWN_MAX) {
+fn invalid_file(file: &str, errors: &[String]) -> Failure {
+    let lines: String = errors.iter().take(ERRORS_SHOWN_MAX).map(|error| format!("{file}: {error:.1000}\n")).collect();
+    match errors.len().saturating_sub(ERRORS_SHOWN_MAX) {
         0 => Failure::config(format!("{lines}Nothing was changed")),
         more => Failure::config(format!("{lines}and {more} more. Nothing was changed")),
     }
 }
 
-fn report(steps: &[Step], form: Form) -> Result<(), Failure> {
+fn report(steps: &[Step], form: OutputFormat) -> Result<(), Failure> {
     let applied = steps.iter().filter(|step| step.outcome == Outcome::Applied).count();
-    let sum = format!("{applied} of {} changes applied", steps.len());
+    let summary = format!("{applied} of {} changes applied", steps.len());
     let failed: Vec<String> =
-        steps.iter().filter_map(|step| Some(format!("{}: {}\n", step.what, step.outcome.reason()?))).collect();
+        steps.iter().filter_map(|step| Some(format!("{}: {}\n", step.description, step.outcome.reason()?))).collect();
     match form {
-        Form::Table if steps.is_empty() => term::answer("no changes")?,
-        Form::Table if failed.is_empty() => term::answer(&sum)?,
-        Form::Table => show::lines(
-            &steps.iter().map(|step| format!("{:<12} {}", step.outcome.word(), step.what)).collect::<Vec<_>>(),
+        OutputFormat::Table if steps.is_empty() => term::output("no changes")?,
+        OutputFormat::Table if failed.is_empty() => term::output(&summary)?,
+        OutputFormat::Table => show::lines(
+            &steps.iter().map(|step| format!("{:<12} {}", step.outcome.label(), step.description)).collect::<Vec<_>>(),
         )?,
-        Form::Json | Form::Yaml => show::print(&steps.iter().map(Step::told).collect(), form)?,
+        OutputFormat::Json | OutputFormat::Yaml => show::print(&steps.iter().map(Step::to_json).collect(), form)?,
     }
     if failed.is_empty() {
         return Ok(());
     }
-    let words = format!("{}{sum}; applying the file again makes only the rest", failed.concat());
+    let message = format!("{}{summary}; applying the file again makes only the rest", failed.concat());
     let is_lost = steps.iter().any(|step| matches!(step.outcome, Outcome::Unknown(_)));
-    Err(if is_lost { Failure::unreachable(words) } else { Failure::refused(words) })
+    Err(if is_lost { Failure::unreachable(message) } else { Failure::refused(message) })
 }

@@ -1,10 +1,10 @@
 //! Entries as the admin API sends them, unpacked and with their metadata in headers, shown message by message.
 
-use super::api::{Api, granted};
+use super::api::{Api, ensure_success};
 use super::request::Request;
-use super::show::{self, Form};
+use super::show::{self, OutputFormat};
 use crate::exit::Failure;
-use crate::http::Answer;
+use crate::http::HttpResponse;
 use crate::template::rfc3339;
 use crate::term;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -35,47 +35,48 @@ struct Message {
     payload: Bytes,
 }
 
-pub(super) async fn peek(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
+pub(super) async fn peek(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     let number = |key: &str| {
         let number = request.local[key].as_u64().and_then(|number| usize::try_from(number).ok());
         number.filter(|number| *number > 0).ok_or_else(|| Failure::usage(format!("--{key} is 1 or more")))
     };
     let (count, first, mut messages) = (number("count")?, number("position")?, Vec::new());
     for position in first.. {
-        let answer = api.ask("GET", &format!("{}/{position}", request.path), None).await?;
-        if answer.status == NO_MORE && position > first {
+        let response = api.request("GET", &format!("{}/{position}", request.path), None).await?;
+        if response.status == NO_MORE && position > first {
             break;
         }
-        if answer.header("x-pulsar-marker-type").is_none() || request.is("markers") {
-            messages.extend(open(granted(answer)?));
+        if response.header("x-pulsar-marker-type").is_none() || request.is("markers") {
+            messages.extend(unpack(ensure_success(response)?));
         }
         if messages.len() >= count {
             break;
         }
     }
-    if request.is("details") || (form == Form::Table && term::is_terminal()) {
+    if request.is("details") || (form == OutputFormat::Table && term::is_terminal()) {
         return print(&messages, form);
     }
     // For programs: the contents alone, and JSON as such.
     for message in &messages {
-        let parsed =
-            serde_json::from_slice(&message.payload).ok().filter(|_| form != Form::Table || messages.len() == 1);
-        if form == Form::Yaml {
-            term::answer("---")?;
+        let parsed = serde_json::from_slice(&message.payload)
+            .ok()
+            .filter(|_| form != OutputFormat::Table || messages.len() == 1);
+        if form == OutputFormat::Yaml {
+            term::output("---")?;
         }
         show::print(&parsed.unwrap_or_else(|| json!(readable(&message.payload))), form)?;
     }
     Ok(())
 }
 
-pub(super) async fn entry(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
-    print(&open(granted(api.ask("GET", &request.path, None).await?)?), form)
+pub(super) async fn entry(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
+    print(&unpack(ensure_success(api.request("GET", &request.path, None).await?)?), form)
 }
 
 /// The messages of an entry. One that cannot be taken apart is shown whole, with the reason.
-fn open(mut answer: Answer) -> Vec<Message> {
-    let payload = Bytes::from(std::mem::take(&mut answer.body));
-    let header = |name: &str| answer.header(&format!("x-pulsar-{name}"));
+fn unpack(mut response: HttpResponse) -> Vec<Message> {
+    let payload = Bytes::from(std::mem::take(&mut response.body));
+    let header = |name: &str| response.header(&format!("x-pulsar-{name}"));
     let mut details: Value = DETAILS.iter().filter_map(|(key, name)| Some((*key, header(name)?))).collect();
     details["properties"] =
         header("property").and_then(|text| serde_json::from_str(text).ok()).unwrap_or_else(|| json!({}));
@@ -104,8 +105,8 @@ fn of_batch(entry: &Value, index: usize, message: wire::payload::BatchMessage) -
     Message { details, payload: message.payload }
 }
 
-fn print(messages: &[Message], form: Form) -> Result<(), Failure> {
-    if form == Form::Table {
+fn print(messages: &[Message], form: OutputFormat) -> Result<(), Failure> {
+    if form == OutputFormat::Table {
         let block = |one: &Message| format!("{}\n{}\n", show::rows(&one.details).join("\n"), readable(&one.payload));
         return show::lines(&messages.iter().map(block).collect::<Vec<_>>());
     }
@@ -141,13 +142,13 @@ mod tests {
     use wire::pulsar::SingleMessageMetadata;
 
     #[test]
-    fn a_batch_is_its_messages_and_a_broken_one_is_shown_whole() {
+    fn batch_is_split_into_messages_and_a_corrupt_one_is_shown_whole() {
         let mut batch = BatchBuilder::default();
         batch.push(SingleMessageMetadata { partition_key: Some("k".to_owned()), ..Default::default() }, b"one");
         batch.push(SingleMessageMetadata::default(), b"\xffA");
         let headers = [("Message-ID", "3:4"), ("num-batch-message", "2"), ("partition-key", "k")];
         let headers = headers.map(|(name, value)| (format!("X-Pulsar-{name}"), value.to_owned()));
-        let opened = |body: &[u8]| open(Answer { status: 200, body: body.to_vec(), headers: headers.to_vec() });
+        let opened = |body: &[u8]| unpack(HttpResponse { status: 200, body: body.to_vec(), headers: headers.to_vec() });
         let messages = opened(&batch.finish());
         assert_eq!(messages[0].details, json!({ "messageId": "3:4:0", "key": "k", "properties": {} }));
         assert_eq!(messages[1].details, json!({ "messageId": "3:4:1", "properties": {} }));

@@ -3,12 +3,12 @@
 //! **What**  `line` finds the verb in the tables of `verbs`, `request` reads its flags, `deeds` asks the server, `show` prints.
 //! `help` and `completions` are made from the same tables. `manifest` is `export` and `apply`.
 
+mod actions;
 mod api;
+mod command_line;
 mod completions;
-mod deeds;
 mod field;
 mod help;
-mod line;
 mod manifest;
 mod messages;
 mod nodes;
@@ -21,34 +21,35 @@ mod usage;
 mod verbs;
 mod yaml;
 
-pub(crate) use api::{Api, entries, texts};
+pub(crate) use api::{Api, entries, strings};
+pub(crate) use command_line::AdminArgs;
 pub(crate) use completions::completions;
-pub(crate) use line::AdminArgs;
 pub(crate) use manifest::setup;
 pub(crate) use request::argument;
-pub(crate) use show::harmless;
+pub(crate) use show::escape_controls;
 
-use crate::access::Words;
+use crate::access::ClientSettings;
 use crate::exit::Failure;
 use crate::http::HttpClient;
 use crate::runtime::block_on;
 use crate::{clock, term};
-use line::{Line, Wish};
+use command_line::{CommandLine, Invocation};
 
 /// Runs one command.
 pub(crate) fn run(args: AdminArgs) -> Result<(), Failure> {
-    Line::of(args).and_then(fulfil).map_err(|failure| failure.reworded(show::harmless))
+    CommandLine::of(args).and_then(execute).map_err(|failure| failure.map_reason(show::escape_controls))
 }
 
-fn fulfil(Line { common, form, wish }: Line) -> Result<(), Failure> {
-    let (noun, verb, words) = match wish {
-        Wish::Help(page) => return term::answer(&page),
-        Wish::Run { noun, verb, words } => (noun, verb, words),
+fn execute(CommandLine { common, format, invocation }: CommandLine) -> Result<(), Failure> {
+    let (noun, verb, words) = match invocation {
+        Invocation::Help(page) => return term::output(&page),
+        Invocation::Run { noun, verb, words } => (noun, verb, words),
     };
-    let misuse = |what| Failure::usage(format!("{what}\nusage: {}", help::usage(noun, &verb)));
-    let request = request::read(&verb, &words, clock::wall_ms()).map_err(misuse)?;
-    let mut access = common.door.access(Words { admin_url: common.admin_url, ..Words::default() })?;
-    access.caller.patience = common.request_timeout.filter(|time| !time.is_zero());
+    let usage_error = |what| Failure::usage(format!("{what}\nusage: {}", help::usage(noun, &verb)));
+    let request = request::read(&verb, &words, clock::wall_ms()).map_err(usage_error)?;
+    let mut access =
+        common.connection.access(ClientSettings { admin_url: common.admin_url, ..ClientSettings::default() })?;
+    access.caller.timeout = common.request_timeout.filter(|time| !time.is_zero());
     let api = api::Api::new(HttpClient::new(access.web, access.caller));
-    block_on(deeds::perform(&api, verb.deed, request, form))
+    block_on(actions::perform(&api, verb.action, request, format))
 }

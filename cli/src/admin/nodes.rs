@@ -2,15 +2,15 @@
 
 use serde_json::Value;
 
-const HEADS: [&str; 9] = ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version"];
+const HEADERS: [&str; 9] = ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version"];
 
 /// The lines.
 pub(super) fn table(status: &Value) -> Vec<String> {
     let nodes = status["nodes"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let mut lines = vec![HEADS.map(str::to_owned)];
+    let mut lines = vec![HEADERS.map(str::to_owned)];
     lines.extend(nodes.iter().map(line));
     let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..HEADS.len()).map(width).collect();
+    let widths: Vec<usize> = (0..HEADERS.len()).map(width).collect();
     let padded = |line: &[String; 9]| {
         let cells = line.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
         cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()

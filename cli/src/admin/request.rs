@@ -1,9 +1,9 @@
 //! From the words of a command to a request.
 
-use super::field::{Field, Kind, Need, Place};
-use super::help::meant;
+use super::field::{Field, Kind, Presence, Target};
+use super::help::suggestion;
 use super::show::scalar;
-use super::verbs::{Verb, braces};
+use super::verbs::{Verb, placeholders};
 use crate::client::full_topic;
 use crate::http::encode;
 use base::TopicName;
@@ -37,13 +37,13 @@ impl Request {
 }
 
 /// Why words are no command; the text for the user.
-pub(super) type Misuse = String;
+pub(super) type UsageError = String;
 
-type Given<'a> = Vec<(&'a Field, Value)>;
+type FlagValues<'a> = Vec<(&'a Field, Value)>;
 
 /// Reads the words behind noun and verb.
-pub(super) fn read(verb: &Verb, words: &[String], now_ms: u64) -> Result<Request, Misuse> {
-    let (mut arguments, mut given) = (Vec::new(), Given::new());
+pub(super) fn read(verb: &Verb, words: &[String], now_ms: u64) -> Result<Request, UsageError> {
+    let (mut arguments, mut given) = (Vec::new(), FlagValues::new());
     let mut words = words.iter().map(String::as_str);
     while let Some(word) = words.next() {
         if word == "--" {
@@ -53,10 +53,10 @@ pub(super) fn read(verb: &Verb, words: &[String], now_ms: u64) -> Result<Request
         } else {
             let (flag, inline) = word.split_once('=').map_or((word, None), |(flag, text)| (flag, Some(text)));
             let known = verb.fields.iter().flat_map(|field| field.flags.split(' '));
-            let field = verb.field(flag).ok_or_else(|| format!("{flag} is unknown here{}", meant(flag, known)))?;
+            let field = verb.field(flag).ok_or_else(|| format!("{flag} is unknown here{}", suggestion(flag, known)))?;
             let text = match inline {
                 Some(text) => text,
-                None if !field.takes_text() => "",
+                None if !field.takes_value() => "",
                 None => words.next().ok_or_else(|| format!("{flag} needs a value"))?,
             };
             let value = field.value(text, now_ms)?;
@@ -66,7 +66,7 @@ pub(super) fn read(verb: &Verb, words: &[String], now_ms: u64) -> Result<Request
             }
         }
     }
-    complete(verb, &mut given, now_ms)?;
+    apply_defaults(verb, &mut given, now_ms)?;
     build(verb, &arguments, given)
 }
 
@@ -80,17 +80,18 @@ pub(super) fn merge(into: &mut Value, more: Value) {
 }
 
 /// Adds the defaults, and misses what has none.
-fn complete<'a>(verb: &'a Verb, given: &mut Given<'a>, now_ms: u64) -> Result<(), Misuse> {
-    let either: Vec<&str> = verb.fields.iter().filter(|field| field.need == Need::Either).map(Field::name).collect();
-    if !either.is_empty() && given.iter().filter(|(field, _)| field.need == Need::Either).count() != 1 {
+fn apply_defaults<'a>(verb: &'a Verb, given: &mut FlagValues<'a>, now_ms: u64) -> Result<(), UsageError> {
+    let either: Vec<&str> =
+        verb.fields.iter().filter(|field| field.presence == Presence::Either).map(Field::name).collect();
+    if !either.is_empty() && given.iter().filter(|(field, _)| field.presence == Presence::Either).count() != 1 {
         return Err(format!("say what it shall be, with one of {}", either.join(", ")));
     }
     for field in &verb.fields {
-        match field.need {
+        match field.presence {
             _ if given.iter().any(|(own, _)| own.flags == field.flags) => (),
-            Need::Required => return Err(format!("{} is missing", field.usage())),
-            Need::Default(text) => given.push((field, field.value(text, now_ms)?)),
-            Need::Optional | Need::Either => (),
+            Presence::Required => return Err(format!("{} is missing", field.usage())),
+            Presence::Default(text) => given.push((field, field.value(text, now_ms)?)),
+            Presence::Optional | Presence::Either => (),
         }
     }
     // For pulsar-admin no bundles are the default number.
@@ -102,14 +103,15 @@ fn complete<'a>(verb: &'a Verb, given: &mut Given<'a>, now_ms: u64) -> Result<()
     Ok(())
 }
 
-fn build(verb: &Verb, arguments: &[&str], given: Given<'_>) -> Result<Request, Misuse> {
-    let (least, most) = (verb.arguments().filter(|name| verb.needs(name)).count(), verb.arguments().count());
-    if !(least..=most).contains(&arguments.len()) {
-        return Err(format!("it takes {most} arguments, not {}", arguments.len()));
+fn build(verb: &Verb, arguments: &[&str], given: FlagValues<'_>) -> Result<Request, UsageError> {
+    let (min, max) = (verb.arguments().filter(|name| verb.needs(name)).count(), verb.arguments().count());
+    if !(min..=max).contains(&arguments.len()) {
+        return Err(format!("it takes {max} arguments, not {}", arguments.len()));
     }
     let mut parts: BTreeMap<&str, String> =
         verb.arguments().zip(arguments.iter().map(|&text| text.to_owned())).collect();
-    let is_object = |field: &Field| field.place == Place::Key || (field.place, field.kind) == (Place::Body, Kind::Pair);
+    let is_object =
+        |field: &Field| field.target == Target::Key || (field.target, field.kind) == (Target::Body, Kind::Pair);
     let body = verb.fields.iter().any(is_object).then(|| json!({}));
     let mut request = Request { method: verb.method, body, local: json!(parts), ..Request::default() };
     let partition = parts.get("topic").and_then(|topic| TopicName::parse(topic).ok()?.partition());
@@ -118,21 +120,21 @@ fn build(verb: &Verb, arguments: &[&str], given: Given<'_>) -> Result<Request, M
         if let (Kind::MessageId, Some(partition)) = (field.kind, partition) {
             value["partitionIndex"] = json!(partition);
         }
-        if !matches!(field.place, Place::Key | Place::Body) {
+        if !matches!(field.target, Target::Key | Target::Body) {
             request.local[field.key] = value.clone();
         }
-        match field.place {
-            Place::Path => drop(parts.insert(field.key, scalar(&value))),
-            Place::Query => {
+        match field.target {
+            Target::Path => drop(parts.insert(field.key, scalar(&value))),
+            Target::Query => {
                 let values = if let Value::Array(values) = value { values } else { vec![value] };
                 query.extend(values.iter().map(|value| format!("{}={}", field.key, encode(&scalar(value)))));
             }
-            Place::Key => {
+            Target::Key => {
                 *field.key.split('.').fold(request.body.get_or_insert_default(), |at, key| &mut at[key]) = value
             }
-            Place::Body if field.kind == Kind::File => request.file = Some(scalar(&value)),
-            Place::Body => merge(request.body.get_or_insert_default(), value),
-            Place::Local => (),
+            Target::Body if field.kind == Kind::File => request.file = Some(scalar(&value)),
+            Target::Body => merge(request.body.get_or_insert_default(), value),
+            Target::Local => (),
         }
     }
     // What names a list of topics is no topic itself.
@@ -146,10 +148,13 @@ fn build(verb: &Verb, arguments: &[&str], given: Given<'_>) -> Result<Request, M
 }
 
 /// The verb's path that has just these parts.
-fn path(verb: &Verb, parts: &BTreeMap<&str, String>) -> Result<String, Misuse> {
-    let fits = |path: &&str| braces(path).count() == parts.len() && braces(path).all(|name| parts.contains_key(name));
+fn path(verb: &Verb, parts: &BTreeMap<&str, String>) -> Result<String, UsageError> {
+    let fits = |path: &&str| {
+        placeholders(path).count() == parts.len() && placeholders(path).all(|name| parts.contains_key(name))
+    };
     let path = verb.path.split('|').find(fits).ok_or_else(|| {
-        let flags: Vec<&str> = verb.fields.iter().filter(|field| field.place == Place::Path).map(Field::name).collect();
+        let flags: Vec<&str> =
+            verb.fields.iter().filter(|field| field.target == Target::Path).map(Field::name).collect();
         format!("{} go together", flags.join(" and "))
     })?;
     let path = if path.starts_with('/') { path.to_owned() } else { format!("/admin/v2/{path}") };
@@ -157,7 +162,7 @@ fn path(verb: &Verb, parts: &BTreeMap<&str, String>) -> Result<String, Misuse> {
 }
 
 /// A part of a path. An empty one is refused: the path would be that of something larger.
-pub(crate) fn argument(name: &str, text: &str) -> Result<String, Misuse> {
+pub(crate) fn argument(name: &str, text: &str) -> Result<String, UsageError> {
     let joined = |parts: Vec<&str>, count: usize| {
         let is_whole = parts.len() == count && !parts.contains(&"");
         is_whole.then(|| parts.into_iter().map(encode).collect::<Vec<_>>().join("/"))

@@ -7,28 +7,28 @@ use serde_json::Value;
 
 /// How to print.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum OutputFormat {
     Table,
     Json,
     Yaml,
 }
 
 /// Prints a value. In a table, nothing and an empty list are no line.
-pub(super) fn print(value: &Value, form: Form) -> Result<(), Failure> {
+pub(super) fn print(value: &Value, form: OutputFormat) -> Result<(), Failure> {
     match form {
-        Form::Json => lines(&[format!("{value:#}")]),
-        Form::Yaml => lines(&[yaml::write(value)?]),
-        Form::Table if value.is_null() => Ok(()),
-        Form::Table => lines(&rows(value)),
+        OutputFormat::Json => lines(&[format!("{value:#}")]),
+        OutputFormat::Yaml => lines(&[yaml::write(value)?]),
+        OutputFormat::Table if value.is_null() => Ok(()),
+        OutputFormat::Table => lines(&rows(value)),
     }
 }
 
 pub(super) fn lines(lines: &[String]) -> Result<(), Failure> {
-    if lines.is_empty() { Ok(()) } else { term::answer(&harmless(&lines.join("\n"))) }
+    if lines.is_empty() { Ok(()) } else { term::output(&escape_controls(&lines.join("\n"))) }
 }
 
 /// Spells control characters as JSON does, but for the ends of lines and tabs.
-pub(crate) fn harmless(text: &str) -> String {
+pub(crate) fn escape_controls(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
         if letter.is_control() && !matches!(letter, '\n' | '\t') {
@@ -76,7 +76,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn answers_are_lines_for_people() {
+    fn values_render_as_table_rows() {
         assert_eq!(rows(&json!(["a", 1])), ["a", "1"]);
         let object = json!({ "a": { "b": [1, 2] }, "long": "x", "list": [{ "c": null }] });
         assert_eq!(rows(&object), ["a.b       1, 2", "long      x", "list.0.c  null"]);
@@ -84,9 +84,9 @@ mod tests {
     }
 
     #[test]
-    fn control_characters_are_spelled_and_json_stays_the_same_value() {
+    fn control_characters_are_escaped_and_json_keeps_its_value() {
         let text = "a\x1b[2J\r\u{9b}\x7f\n\tü";
-        assert_eq!(harmless(text), "a\\u001b[2J\\u000d\\u009b\\u007f\n\tü");
-        assert_eq!(serde_json::from_str::<String>(&harmless(&json!(text).to_string())).unwrap(), text);
+        assert_eq!(escape_controls(text), "a\\u001b[2J\\u000d\\u009b\\u007f\n\tü");
+        assert_eq!(serde_json::from_str::<String>(&escape_controls(&json!(text).to_string())).unwrap(), text);
     }
 }

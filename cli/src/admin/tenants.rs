@@ -2,7 +2,7 @@
 
 use super::api::{Api, entries};
 use super::field::{self, Kind};
-use super::help::meant;
+use super::help::suggestion;
 use super::request::{Request, merge};
 use super::show::scalar;
 use crate::exit::Failure;
@@ -45,15 +45,15 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
 pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure> {
     set_quotas(&mut json!({}), &request.local["quota"]).map_err(Failure::usage)?; // Before a server is asked.
     let mut given = request.body.clone().unwrap_or_else(|| json!({}));
-    let team = team(&request, &mut given)?;
+    let team = onboarding(&request, &mut given)?;
     let mut record = match request.method {
         "POST" => api.get(&request.path).await?,
         _ => json!({ "adminRoles": [], "allowedClusters": api.clusters().await? }),
     };
     merge(&mut record, given);
     set_quotas(&mut record, &request.local["quota"]).map_err(Failure::usage)?;
-    let answer = api.send(&Request::new(request.method, request.path.clone(), Some(record))).await?;
-    let Some(team) = team else { return Ok(answer) };
+    let response = api.send(&Request::new(request.method, request.path.clone(), Some(record))).await?;
+    let Some(team) = team else { return Ok(response) };
     let tenant = request.text("tenant");
     let namespace = Request::new("PUT", format!("/admin/v2/namespaces/{}/default", encode(tenant)), Some(json!({})));
     let left =
@@ -63,7 +63,7 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
 }
 
 /// What a new team is told, if a token is wanted; a record without admins gets one.
-fn team(request: &Request, given: &mut Value) -> Result<Option<Value>, Failure> {
+fn onboarding(request: &Request, given: &mut Value) -> Result<Option<Value>, Failure> {
     let word = |key: &str| request.local[key].as_str().map(str::to_owned);
     let (secret_key, private_key) = (word("secret-key"), word("private-key"));
     match (request.is("token"), secret_key.iter().chain(&private_key).count()) {
@@ -99,17 +99,20 @@ fn set_quotas(record: &mut Value, words: &Value) -> Result<(), String> {
         else {
             return Err(format!(
                 "--quota {word} is unknown{}; --help lists them",
-                meant(word, QUOTAS.iter().map(|own| own.0))
+                suggestion(word, QUOTAS.iter().map(|own| own.0))
             ));
         };
         let text = text.as_str().unwrap_or_default().trim();
-        let wrong = |rule: String| format!("--quota {word}={text}: {rule}");
-        let value =
-            if text.eq_ignore_ascii_case("none") { Value::Null } else { field::read(*kind, text, 0).map_err(wrong)? };
+        let invalid = |rule: String| format!("--quota {word}={text}: {rule}");
+        let value = if text.eq_ignore_ascii_case("none") {
+            Value::Null
+        } else {
+            field::read(*kind, text, 0).map_err(invalid)?
+        };
         // Of the others the server takes 0 for no limit, which is the opposite of what it seems to say.
         let is_count = ["maxTopics", "maxProducers", "maxConsumers", "maxConnections"].contains(name);
         if value.as_i64().is_some_and(|number| number < i64::from(!is_count)) {
-            return Err(wrong("it is too small; `none` lifts a limit".to_owned()));
+            return Err(invalid("it is too small; `none` lifts a limit".to_owned()));
         }
         match within {
             Some(within) => record[name][within] = if value.is_null() { json!(-1) } else { value },
@@ -124,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_word_is_in_the_help_and_sets_a_field_that_the_server_keeps() {
+    fn every_quota_is_in_the_help_and_sets_a_stored_field() {
         for (word, name, ..) in QUOTAS {
             let (mut record, (given, value)) =
                 (json!({}), if *word == "regions" { ("All", "true") } else { ("7", "7") });
@@ -143,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_quota_says_so() {
+    fn invalid_quotas_are_explained() {
         for (word, text, part) in [
             ("topic", "1", "did you mean topics?"),
             ("topics", "-1", "too small"),
@@ -151,8 +154,8 @@ mod tests {
             ("publish-bytes", "much", "write a size"),
             ("lookups", "99999999999999999999", "not a whole number"),
         ] {
-            let misuse = set_quotas(&mut json!({}), &json!({ word: text })).unwrap_err();
-            assert!(misuse.contains(part), "{misuse}");
+            let error = set_quotas(&mut json!({}), &json!({ word: text })).unwrap_err();
+            assert!(error.contains(part), "{error}");
         }
     }
 }

@@ -1,20 +1,20 @@
 //! Command lines, and the tables that they are read by.
 
-use super::line::{AdminArgs, Line, Wish};
+use super::command_line::{AdminArgs, CommandLine, Invocation};
 use super::request::{Request, read};
-use super::show::Form;
+use super::show::OutputFormat;
 use super::verbs::{NOUNS, files, first};
-use super::{field::Place, help};
+use super::{field::Target, help};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-fn line(text: &str) -> Result<Line, String> {
+fn line(text: &str) -> Result<CommandLine, String> {
     let args = AdminArgs { words: text.split(' ').map(str::to_owned).collect(), ..AdminArgs::default() };
-    Line::of(args).map_err(|failure| failure.to_string())
+    CommandLine::of(args).map_err(|failure| failure.to_string())
 }
 
 fn request(text: &str) -> Result<Request, String> {
-    let Wish::Run { verb, words, .. } = line(text)?.wish else { panic!("{text} asks for help") };
+    let Invocation::Run { verb, words, .. } = line(text)?.invocation else { panic!("{text} asks for help") };
     read(&verb, &words, 10_000_000)
 }
 
@@ -29,12 +29,12 @@ fn every_verb_has_its_own_names_and_flags_and_its_help_has_examples_that_parse()
             let mut flags = BTreeSet::from(["-o", "-h"]);
             for field in &verb.fields {
                 assert!(field.flags.split(' ').all(|flag| flags.insert(flag)) && !field.help.is_empty(), "{page}");
-                assert!(field.place != Place::Path || verb.path.contains(&format!("{{{}}}", field.key)), "{page}");
+                assert!(field.target != Target::Path || verb.path.contains(&format!("{{{}}}", field.key)), "{page}");
             }
             let examples: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("  meridian admin ")).collect();
             assert!(!examples.is_empty(), "{page}");
             for example in examples {
-                let request = request(example).unwrap_or_else(|misuse| panic!("{example}: {misuse}"));
+                let request = request(example).unwrap_or_else(|error| panic!("{example}: {error}"));
                 assert!(request.method == verb.method && !request.path.contains(['{', '|']), "{example}");
             }
         }
@@ -44,8 +44,8 @@ fn every_verb_has_its_own_names_and_flags_and_its_help_has_examples_that_parse()
 #[test]
 fn connection_flags_may_stand_anywhere_but_are_no_values() {
     let read = line("tenants -o json delete --admin-url http://x:1 a --tls-allow-insecure --force").unwrap();
-    assert_eq!((read.common.admin_url.as_deref(), read.form), (Some("http://x:1"), Form::Json));
-    assert!(matches!(read.wish, Wish::Run { words, .. } if words == ["a", "--force"]));
+    assert_eq!((read.common.admin_url.as_deref(), read.format), (Some("http://x:1"), OutputFormat::Json));
+    assert!(matches!(read.invocation, Invocation::Run { words, .. } if words == ["a", "--force"]));
     assert!(line("tenants --auth-token").unwrap_err().contains("--auth-token"));
     assert!(request("namespaces set-property a/b -k -h -v -o").unwrap().path.ends_with("/property/-h/-o"));
     assert_eq!(request("tenants get -- -o").unwrap().path, "/admin/v2/tenants/-o");
@@ -147,7 +147,7 @@ fn pulsar_admins_lines_become_its_requests() {
 }
 
 #[test]
-fn wrong_words_say_what_is_wrong() {
+fn usage_errors_are_explained() {
     for (line, part) in [
         ("tenant list", "`meridian admin` lists"),
         ("tenants show", "`meridian admin tenants` lists"),
@@ -165,7 +165,7 @@ fn wrong_words_say_what_is_wrong() {
         ("resource-quotas get -n a/b", "--namespace and --bundle"),
         ("functions list", "not built yet"),
     ] {
-        let misuse = request(line).unwrap_err();
-        assert!(misuse.contains(part), "{line}: {misuse}");
+        let error = request(line).unwrap_err();
+        assert!(error.contains(part), "{line}: {error}");
     }
 }

@@ -1,20 +1,20 @@
 //! `meridian admin tenants usage`: one line for each tenant, or for a tenant and each of its namespaces; or the server's CSV.
 
-use super::api::{Api, granted};
+use super::api::{Api, ensure_success};
 use super::request::Request;
-use super::show::{self, Form, scalar};
+use super::show::{self, OutputFormat, scalar};
 use crate::exit::Failure;
 use serde_json::Value;
 
 const COUNTERS: &str = "msgIn bytesIn msgOut bytesOut bytesReplicatedIn bytesReplicatedOut bytesEgress storedBytes";
 
-pub(super) async fn print(api: &Api, request: &Request, form: Form) -> Result<(), Failure> {
+pub(super) async fn print(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     if request.is("csv") {
-        let answer = granted(api.ask("GET", &format!("{}?format=csv", request.path), None).await?)?;
-        return show::lines(&String::from_utf8_lossy(&answer.body).lines().map(str::to_owned).collect::<Vec<_>>());
+        let response = ensure_success(api.request("GET", &format!("{}?format=csv", request.path), None).await?)?;
+        return show::lines(&String::from_utf8_lossy(&response.body).lines().map(str::to_owned).collect::<Vec<_>>());
     }
     let usage = api.send(request).await?;
-    if form == Form::Table { show::lines(&table(&usage)) } else { show::print(&usage, form) }
+    if form == OutputFormat::Table { show::lines(&table(&usage)) } else { show::print(&usage, form) }
 }
 
 fn table(usage: &Value) -> Vec<String> {

@@ -6,22 +6,22 @@
 
 /// A row: names, request, flags, who may, purpose, the flags of an example, `->` what it prints, `=>` what it does beyond one request.
 macro_rules! verbs {
-    ($($names:literal $method:ident $path:literal $fields:tt $who:ident $help:literal $($example:literal)?
-        $(-> $prints:literal)? $(=> $deed:expr)?;)*) => {
+    ($($names:literal $method:ident $path:literal $fields:tt $permission:ident $help:literal $($example:literal)?
+        $(-> $prints:literal)? $(=> $action:expr)?;)*) => {
         vec![$(Verb {
             names: $names.to_owned(),
             method: stringify!($method),
             path: $path.to_owned(),
             fields: $fields.to_vec(),
-            who: super::Who::$who,
+            permission: super::Permission::$permission,
             help: $help.to_owned(),
             example: concat!($($example)?),
             prints: concat!($($prints)?).to_owned(),
-            deed: verbs!(@ $($deed)?),
+            action: verbs!(@ $($action)?),
         }),*]
     };
-    (@) => { super::Deed::Send };
-    (@ $deed:expr) => { $deed };
+    (@) => { super::Action::Send };
+    (@ $action:expr) => { $action };
 }
 
 mod encryption;
@@ -31,7 +31,7 @@ mod policies;
 mod region;
 mod topics;
 
-use super::field::{Field, Place};
+use super::field::{Field, Target};
 pub(super) use region::files;
 
 /// A group of commands.
@@ -70,7 +70,7 @@ fn tenants() -> Vec<Verb> {
 }
 
 /// Nouns of pulsar-admin for what Meridian does not have.
-pub(super) const UNBUILT: &str =
+pub(super) const UNSUPPORTED_NOUNS: &str =
     "functions|functions-worker|sinks|sink|sources|source|packages|transactions|proxy-stats";
 
 /// One command.
@@ -82,18 +82,18 @@ pub(super) struct Verb {
     /// Below `/admin/v2/`, unless it begins with `/`.
     pub(super) path: String,
     pub(super) fields: Vec<Field>,
-    pub(super) who: Who,
+    pub(super) permission: Permission,
     pub(super) help: String,
     /// What follows the arguments in the example.
     pub(super) example: &'static str,
     /// Empty when it prints nothing.
     pub(super) prints: String,
-    pub(super) deed: Deed,
+    pub(super) action: Action,
 }
 
 /// The least that the server asks of the caller.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Who {
+pub(super) enum Permission {
     Anybody,
     Role,
     Client,
@@ -107,14 +107,14 @@ pub(super) enum Who {
 
 /// What a command does with its request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Deed {
+pub(super) enum Action {
     Send,
     /// Prints this key of the answer.
     Pick(&'static str),
     /// Sends this as the body.
     Switch(bool),
     /// Cannot be done here, for this reason.
-    Absent(&'static str),
+    Unsupported(&'static str),
     WriteTenant,
     Suspend(bool),
     Usage,
@@ -146,23 +146,23 @@ pub(super) fn first(names: &str) -> &str {
 }
 
 /// The names in braces.
-pub(super) fn braces(path: &str) -> impl Iterator<Item = &str> {
+pub(super) fn placeholders(path: &str) -> impl Iterator<Item = &str> {
     path.split('{').skip(1).filter_map(|rest| rest.split('}').next())
 }
 
 impl Verb {
     /// The names in braces that are arguments and no flags.
     pub(super) fn arguments(&self) -> impl Iterator<Item = &str> {
-        let is_flag = |name: &str| self.fields.iter().any(|field| field.place == Place::Path && field.key == name);
-        braces(first(&self.path)).filter(move |name| !is_flag(name))
+        let is_flag = |name: &str| self.fields.iter().any(|field| field.target == Target::Path && field.key == name);
+        placeholders(first(&self.path)).filter(move |name| !is_flag(name))
     }
 
     /// Whether there is no request without this argument.
     pub(super) fn needs(&self, argument: &str) -> bool {
-        self.path.split('|').all(|path| braces(path).any(|name| name == argument))
+        self.path.split('|').all(|path| placeholders(path).any(|name| name == argument))
     }
 
     pub(super) fn field(&self, flag: &str) -> Option<&Field> {
-        self.fields.iter().find(|field| field.is_called(flag))
+        self.fields.iter().find(|field| field.has_flag(flag))
     }
 }

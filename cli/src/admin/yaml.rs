@@ -17,7 +17,7 @@ const ANCHORED_MAX: usize = 50_000;
 const REPEATED_MAX: usize = 1_000_000;
 
 /// The text of a file, or of standard input for `-`.
-pub(super) fn text_of(file: &str) -> Result<String, Failure> {
+pub(super) fn read_text(file: &str) -> Result<String, Failure> {
     let failed = |error| Failure::io(format!("cannot read {file}"), error);
     let source: Box<dyn Read> = match file {
         "-" => Box::new(io::stdin()),
@@ -64,29 +64,29 @@ pub(super) fn write(value: &Value) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::admin::show::harmless;
+    use crate::admin::show::escape_controls;
     use serde_json::json;
     use std::marker::PhantomData;
 
     #[test]
-    fn texts_come_back_as_keys_and_as_values() {
+    fn strings_round_trip_as_keys_and_values() {
         let texts = [
             "", "~", "null", "no", "007", "1.10", "<<", "a: b", "#", " a ", "*a", "a\nb\n", "\x1b[0m", "\u{9b}",
             "\x7f", "\u{2028}", "\u{feff}",
         ];
         for text in texts {
             let value = json!({ text: [text] });
-            assert_eq!(read(&harmless(&write(&value).unwrap()), PhantomData), Ok(value));
+            assert_eq!(read(&escape_controls(&write(&value).unwrap()), PhantomData), Ok(value));
         }
     }
 
     #[test]
     fn nesting_and_aliases_have_bounds() {
-        let refusal = |text: &str| read(text, PhantomData::<Value>).map(drop).unwrap_err();
-        assert!(refusal(&format!("{}{}", "[".repeat(40), "]".repeat(40))).contains("line 1"));
+        let error = |text: &str| read(text, PhantomData::<Value>).map(drop).unwrap_err();
+        assert!(error(&format!("{}{}", "[".repeat(40), "]".repeat(40))).contains("line 1"));
         let doubled: String = (1..20).map(|n| format!("- &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
-        assert!(refusal(&format!("- &a0 x\n{doubled}")).contains("too large"));
+        assert!(error(&format!("- &a0 x\n{doubled}")).contains("too large"));
         let large = format!("a: &a {}\nb: [{}]", "x".repeat(1 << 16), "*a,".repeat(2000));
-        assert!(refusal(&large).contains("line"));
+        assert!(error(&large).contains("line"));
     }
 }

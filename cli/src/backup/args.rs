@@ -1,8 +1,8 @@
 //! The command lines of `meridian backup` and `meridian restore`.
 
-use super::names::{BackupId, Part};
+use super::names::{BackupId, Selector};
 use super::time;
-use crate::access::DoorArgs;
+use crate::access::ConnectionArgs;
 use crate::token::duration;
 use base::TenantName;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -16,7 +16,7 @@ pub(crate) struct BackupArgs {
     #[command(subcommand)]
     pub(super) command: Option<BackupCommand>,
     #[command(flatten)]
-    pub(super) take: TakeArgs,
+    pub(super) create: CreateArgs,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -30,7 +30,7 @@ pub(super) enum BackupCommand {
 }
 
 #[derive(Debug, clap::Args)]
-pub(super) struct TakeArgs {
+pub(super) struct CreateArgs {
     /// A folder, or s3://BUCKET/PREFIX
     #[arg(long, value_name = "PLACE", required = true)]
     pub(super) to: Option<String>,
@@ -38,8 +38,8 @@ pub(super) struct TakeArgs {
     #[arg(long, value_parser = TenantName::parse)]
     pub(super) tenant: Option<TenantName>,
     /// Keep only the settings of TENANT, TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC; may be repeated
-    #[arg(long, value_name = "NAME", value_parser = Part::parse)]
-    pub(super) without: Vec<Part>,
+    #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
+    pub(super) without: Vec<Selector>,
     /// Copy every message again, also those that the last backup has
     #[arg(long)]
     pub(super) full: bool,
@@ -94,14 +94,14 @@ pub(crate) struct RestoreArgs {
     #[arg(long, value_name = "ID", value_parser = BackupId::parse, conflicts_with = "at")]
     pub(super) backup: Option<BackupId>,
     /// What was published until then: 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for so long ago
-    #[arg(long, value_name = "TIME", value_parser = time::moment)]
+    #[arg(long, value_name = "TIME", value_parser = time::parse_time)]
     pub(super) at: Option<u64>,
     /// One tenant of the backup [default: all]
     #[arg(long, value_parser = TenantName::parse)]
     pub(super) tenant: Option<TenantName>,
     /// Only TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC, as the backup calls it; may be repeated
-    #[arg(long, value_name = "NAME", value_parser = Part::parse)]
-    pub(super) only: Vec<Part>,
+    #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
+    pub(super) only: Vec<Selector>,
     /// The name that the tenant gets
     #[arg(long, value_name = "TENANT", value_parser = TenantName::parse)]
     pub(super) into: Option<TenantName>,
@@ -160,7 +160,7 @@ pub(super) struct RegionArgs {
     #[arg(long)]
     pub(super) apply_tenant_limits: bool,
     #[command(flatten)]
-    pub(super) door: DoorArgs,
+    pub(super) connection: ConnectionArgs,
 }
 
 #[derive(Debug, Default, clap::Args)]

@@ -1,11 +1,11 @@
 //! The backups of a place: `backups/ID` is a manifest, `pieces/ID/N` a piece, `running/ID` the sign of life of one under way,
 //! `progress/ID` the checkpoint of an unfinished one. Files of other names are somebody else's.
 
-use super::manifest::{Contents, Manifest, Piece};
+use super::manifest::{Contents, Manifest, Segment};
 use super::names::BackupId;
-use super::place::{Listing, Place, Unreadable};
 use super::progress::Progress;
-use super::{note, piece, some_of};
+use super::store::{Listing, ObjectStore, Unreadable};
+use super::{first_lines, note, segment};
 use crate::clock;
 use crate::exit::Failure;
 use base::TopicName;
@@ -18,7 +18,7 @@ const REQUESTS_MAX: usize = 16;
 
 #[derive(Debug)]
 pub(super) struct Catalog {
-    pub(super) place: Place,
+    pub(super) store: ObjectStore,
 }
 
 /// What is read, or what is wrong with it. A place that fails says nothing about that.
@@ -31,12 +31,12 @@ impl Catalog {
     }
 
     /// The same where there has to be one.
-    pub(super) async fn some_ids(&self) -> Result<Vec<BackupId>, Failure> {
+    pub(super) async fn nonempty_ids(&self) -> Result<Vec<BackupId>, Failure> {
         let ids = self.ids().await?;
         if ids.is_empty() {
             let is_empty = self.ids_in("running").await?.is_empty() && self.checkpoints().await?.is_empty();
             let half = if is_empty { "" } else { ", only one that has not finished" };
-            let place = &self.place;
+            let place = &self.store;
             return Err(Failure::refused(format!(
                 "there is no backup in {place}{half}: `meridian backup --to` makes one"
             )));
@@ -44,29 +44,31 @@ impl Catalog {
         Ok(ids)
     }
 
-    async fn ids_in(&self, folder: &str) -> Result<Vec<BackupId>, Failure> {
-        let listing = self.place.list(folder).await?;
+    async fn ids_in(&self, prefix: &str) -> Result<Vec<BackupId>, Failure> {
+        let listing = self.store.list(prefix).await?;
         Ok(listing.keys().filter_map(|key| BackupId::parse(key.split_once('/')?.1).ok()).collect())
     }
 
     pub(super) async fn manifest(&self, id: &BackupId) -> Checked<Manifest> {
-        let read = match self.place.get(&format!("backups/{id}")).await? {
+        let read = match self.store.get(&format!("backups/{id}")).await? {
             Ok(file) => Manifest::decode(&file),
             Err(Unreadable::Missing) => Err("is not there: the backup was pruned, or has never finished".to_owned()),
             Err(archived) => Err(archived.to_string()),
         };
         let read = read.and_then(|read| if read.id == *id { Ok(read) } else { Err(format!("is that of {}", read.id)) });
-        Ok(read.map_err(|fault| format!("the manifest {}/backups/{id} {fault}", self.place)))
+        Ok(read.map_err(|problem| format!("the manifest {}/backups/{id} {problem}", self.store)))
     }
 
     /// Makes a backup exist.
     pub(super) async fn publish(&self, manifest: &Manifest) -> Result<(), Failure> {
-        self.place.put(&format!("backups/{}", manifest.id), manifest.encode().into()).await
+        self.store.put(&format!("backups/{}", manifest.id), manifest.encode().into()).await
     }
 
-    pub(super) async fn entries(&self, topic: &TopicName, piece: &Piece) -> Checked<Vec<Bytes>> {
-        let file = self.place.get(&piece.key()).await?.map_err(|unreadable| unreadable.to_string());
-        Ok(file.and_then(|file| piece::entries(piece, file)).map_err(|fault| self.fault(topic, piece, &fault)))
+    pub(super) async fn entries(&self, topic: &TopicName, segment: &Segment) -> Checked<Vec<Bytes>> {
+        let file = self.store.get(&segment.key()).await?.map_err(|unreadable| unreadable.to_string());
+        Ok(file
+            .and_then(|file| segment::entries(segment, file))
+            .map_err(|problem| self.describe_problem(topic, segment, &problem)))
     }
 
     /// Looks at names and sizes, and reads one byte of each piece in a tier that `probes` selects.
@@ -74,44 +76,47 @@ impl Catalog {
     /// # Errors
     /// The pieces that are missing, cut or archived.
     pub(super) async fn check_presence(&self, contents: &Contents, probes: fn(Tier) -> bool) -> Result<(), Failure> {
-        let listing = self.place.list("pieces").await?;
-        let lacking = contents.pieces().filter(|(_, piece)| !is_there(piece, &listing));
-        let faults: Vec<String> = lacking.map(|(topic, piece)| self.fault(topic, piece, "is missing or cut")).collect();
-        if !faults.is_empty() {
-            return Err(Failure::refused(format!("pieces are lacking:\n{}", some_of(&faults).trim_end())));
+        let listing = self.store.list("pieces").await?;
+        let missing = contents.pieces().filter(|(_, segment)| !is_present(segment, &listing));
+        let problems: Vec<String> =
+            missing.map(|(topic, segment)| self.describe_problem(topic, segment, "is missing or cut")).collect();
+        if !problems.is_empty() {
+            return Err(Failure::refused(format!("pieces are lacking:\n{}", first_lines(&problems).trim_end())));
         }
-        let doubtful = contents.pieces().filter(|(_, piece)| probes(tier(piece, &listing)));
-        let probed = stream::iter(doubtful).map(async |(topic, piece)| {
-            let is_archived = self.place.is_archived(&piece.key()).await?;
-            Ok::<_, Failure>(is_archived.then(|| self.fault(topic, piece, &Unreadable::Archived.to_string())))
+        let to_probe = contents.pieces().filter(|(_, segment)| probes(tier(segment, &listing)));
+        let probed = stream::iter(to_probe).map(async |(topic, segment)| {
+            let is_archived = self.store.is_archived(&segment.key()).await?;
+            Ok::<_, Failure>(
+                is_archived.then(|| self.describe_problem(topic, segment, &Unreadable::Archived.to_string())),
+            )
         });
         let probed: Vec<Option<String>> = probed.buffered(REQUESTS_MAX).try_collect().await?;
-        let faults: Vec<String> = probed.into_iter().flatten().collect();
-        if faults.is_empty() {
+        let problems: Vec<String> = probed.into_iter().flatten().collect();
+        if problems.is_empty() {
             Ok(())
         } else {
-            Err(Failure::refused(format!("pieces are archived:\n{}", some_of(&faults).trim_end())))
+            Err(Failure::refused(format!("pieces are archived:\n{}", first_lines(&problems).trim_end())))
         }
     }
 
-    pub(super) fn fault(&self, topic: &TopicName, piece: &Piece, fault: &str) -> String {
-        format!("{}/{} with {} messages of {topic} {fault}", self.place, piece.key(), piece.messages)
+    pub(super) fn describe_problem(&self, topic: &TopicName, segment: &Segment, problem: &str) -> String {
+        format!("{}/{} with {} messages of {topic} {problem}", self.store, segment.key(), segment.messages)
     }
 
     /// Says that a backup is under way.
-    pub(super) async fn show_life(&self, id: &BackupId) -> Result<(), Failure> {
-        self.place.put(&format!("running/{id}"), clock::wall_ms().to_string().into()).await
+    pub(super) async fn heartbeat(&self, id: &BackupId) -> Result<(), Failure> {
+        self.store.put(&format!("running/{id}"), clock::wall_ms().to_string().into()).await
     }
 
-    pub(super) async fn end_life(&self, id: &BackupId) -> Result<(), Failure> {
-        self.place.delete(&format!("running/{id}")).await
+    pub(super) async fn delete_heartbeat(&self, id: &BackupId) -> Result<(), Failure> {
+        self.store.delete(&format!("running/{id}")).await
     }
 
     /// The backups that have begun and not ended, each with its last sign of life.
     pub(super) async fn unfinished(&self) -> Result<Vec<(BackupId, u64)>, Failure> {
         let mut found = Vec::new();
         for id in self.ids_in("running").await? {
-            if let Ok(file) = self.place.get(&format!("running/{id}")).await? {
+            if let Ok(file) = self.store.get(&format!("running/{id}")).await? {
                 found.push((id, String::from_utf8_lossy(&file).parse().unwrap_or(0)));
             }
         }
@@ -125,19 +130,19 @@ impl Catalog {
 
     /// `None` if it is gone or unusable, which only costs copying its pieces again.
     pub(super) async fn progress(&self, id: &BackupId) -> Result<Option<Progress>, Failure> {
-        let Ok(file) = self.place.get(&format!("progress/{id}")).await? else { return Ok(None) };
+        let Ok(file) = self.store.get(&format!("progress/{id}")).await? else { return Ok(None) };
         let ignore =
-            |fault: &String| note(&format!("the checkpoint {}/progress/{id} is ignored: it {fault}", self.place));
+            |problem: &String| note(&format!("the checkpoint {}/progress/{id} is ignored: it {problem}", self.store));
         Ok(Progress::decode(&file).inspect_err(ignore).ok())
     }
 
     pub(super) async fn save_progress(&self, id: &BackupId, file: Vec<u8>) -> Result<(), Failure> {
-        self.place.put(&format!("progress/{id}"), file.into()).await
+        self.store.put(&format!("progress/{id}"), file.into()).await
     }
 
     /// Deletes the checkpoints of these backups. The listing waits for a write that was abandoned.
     pub(super) async fn delete_progress(&self, ids: &[BackupId]) -> Result<(), Failure> {
-        let listing = self.place.list("progress").await?;
+        let listing = self.store.list("progress").await?;
         self.delete_all(listing.keys().filter(|key| writer_of(key).is_some_and(|id| ids.contains(&id)))).await
     }
 
@@ -148,16 +153,16 @@ impl Catalog {
     }
 
     pub(super) async fn delete_all(&self, keys: impl Iterator<Item = &String>) -> Result<(), Failure> {
-        stream::iter(keys).map(Ok).try_for_each_concurrent(REQUESTS_MAX, |key| self.place.delete(key)).await
+        stream::iter(keys).map(Ok).try_for_each_concurrent(REQUESTS_MAX, |key| self.store.delete(key)).await
     }
 }
 
-pub(super) fn is_there(piece: &Piece, listing: &Listing) -> bool {
-    listing.get(&piece.key()).is_some_and(|stored| stored.bytes == u64::from(piece.bytes))
+pub(super) fn is_present(segment: &Segment, listing: &Listing) -> bool {
+    listing.get(&segment.key()).is_some_and(|stored| stored.bytes == u64::from(segment.bytes))
 }
 
-pub(super) fn tier(piece: &Piece, listing: &Listing) -> Tier {
-    listing.get(&piece.key()).map(|stored| stored.tier).unwrap_or_default()
+pub(super) fn tier(segment: &Segment, listing: &Listing) -> Tier {
+    listing.get(&segment.key()).map(|stored| stored.tier).unwrap_or_default()
 }
 
 /// The backup that has written a file, or has begun to.

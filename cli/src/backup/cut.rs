@@ -7,13 +7,13 @@
 //! - I1  no acknowledgement is from the second look, and so none is beyond the end.
 //! - I2  a piece of an earlier backup is used again only for the same topic, and only while the region has its ledger.
 
-use super::manifest::{Acks, Log, Piece};
+use super::manifest::{Acks, Log, Segment};
 use base::{LedgerId, Position};
 use std::collections::{BTreeMap, VecDeque};
 
 /// A log at one instant.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Shape {
+pub(super) struct LogSnapshot {
     pub(super) created_ms: u64,
     pub(super) properties: BTreeMap<String, String>,
     pub(super) terminated: bool,
@@ -24,7 +24,7 @@ pub(super) struct Shape {
     /// Of durable subscriptions, compaction and other regions.
     pub(super) cursors: BTreeMap<String, Acks>,
     /// The server has told acknowledgements beyond the first hole.
-    pub(super) is_whole: bool,
+    pub(super) has_all_acks: bool,
 }
 
 /// Entries of one ledger, from `next` to `last`.
@@ -38,12 +38,12 @@ pub(super) struct Span {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Cut {
     /// The ledgers of both, and the acknowledgements of the first.
-    pub(super) shape: Shape,
+    pub(super) shape: LogSnapshot,
     /// Whole ledgers came and went between the two.
-    has_blind_spot: bool,
+    missed_ledgers: bool,
 }
 
-impl Shape {
+impl LogSnapshot {
     pub(super) fn end(&self) -> Option<Position> {
         let last = self.ledgers.last_key_value().map(|(ledger, entries)| Position::new(*ledger, entries - 1));
         last.or(self.trimmed)
@@ -65,10 +65,10 @@ impl Shape {
 
 impl Cut {
     /// `first` is absent for a topic that was made between the looks.
-    pub(super) fn of(first: Option<Shape>, second: Shape) -> Self {
+    pub(super) fn of(first: Option<LogSnapshot>, second: LogSnapshot) -> Self {
         let first = first.filter(|first| first.created_ms == second.created_ms).unwrap_or_default();
         let seen = first.end();
-        let has_blind_spot = second.trimmed > seen;
+        let missed_ledgers = second.trimmed > seen;
         let mut shape = second;
         for (name, acks) in &mut shape.cursors {
             // I1. A subscription that is new has passed at most what was there at the first look.
@@ -78,51 +78,54 @@ impl Cut {
         for (ledger, entries) in first.ledgers {
             shape.ledgers.entry(ledger).or_insert(entries);
         }
-        Self { shape, has_blind_spot }
+        Self { shape, missed_ledgers }
     }
 
     /// The pieces of an earlier backup that need not be copied again (I2).
-    pub(super) fn reusable(&self, before: Option<&Log>, is_there: impl Fn(&Piece) -> bool) -> Vec<Piece> {
-        let pieces =
+    pub(super) fn reusable(&self, before: Option<&Log>, is_present: impl Fn(&Segment) -> bool) -> Vec<Segment> {
+        let segments =
             before.filter(|log| log.created_ms == self.shape.created_ms).into_iter().flat_map(|log| &log.pieces);
         let mut wanted = self.shape.spans_after(None);
         let mut kept = Vec::new();
-        for piece in pieces.filter(|piece| self.shape.ledgers.contains_key(&piece.ledger)) {
+        for segment in segments.filter(|segment| self.shape.ledgers.contains_key(&segment.ledger)) {
             // A ledger that is trimmed cannot be read again: a piece behind it still counts.
-            while wanted.front().is_some_and(|span| span.last < piece.start() && Some(span.last) <= self.shape.trimmed)
+            while wanted
+                .front()
+                .is_some_and(|span| span.last < segment.start() && Some(span.last) <= self.shape.trimmed)
             {
                 wanted.pop_front();
             }
-            let Some(span) = wanted.front_mut().filter(|span| span.next == piece.start() && piece.end() <= span.last)
+            let Some(span) =
+                wanted.front_mut().filter(|span| span.next == segment.start() && segment.end() <= span.last)
             else {
                 break;
             };
-            if !is_there(piece) {
+            if !is_present(segment) {
                 break;
             }
-            span.next = piece.end().next();
+            span.next = segment.end().next();
             if span.next > span.last {
                 wanted.pop_front();
             }
-            kept.push(piece.clone());
+            kept.push(segment.clone());
         }
         kept
     }
 
     /// Whether the region has let go of entries that a subscription of `log` had before it, and that were not copied by then.
-    pub(super) fn is_overtaken(&self, log: &Log) -> bool {
+    pub(super) fn lost_backlog(&self, log: &Log) -> bool {
         let Some(passed) = log.subscriptions.values().map(|one| one.acknowledged.up_to).min() else { return false };
         let mut copied = BTreeMap::new();
-        copied.extend(log.pieces.iter().map(|piece| (piece.ledger, piece.end())));
-        let is_lacking = |span: &Span| copied.get(&span.last.ledger) != Some(&span.last);
-        self.has_blind_spot || self.shape.spans_after(passed).iter().any(is_lacking)
+        copied.extend(log.pieces.iter().map(|segment| (segment.ledger, segment.end())));
+        let is_missing = |span: &Span| copied.get(&span.last.ledger) != Some(&span.last);
+        self.missed_ledgers || self.shape.spans_after(passed).iter().any(is_missing)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::manifest::Subscription;
-    use super::super::samples::{log, piece};
+    use super::super::samples::{log, segment};
     use super::*;
     use base::SubscriptionName;
 
@@ -134,12 +137,12 @@ mod tests {
         Acks { up_to: Some(at(ledger, entry)), ..Acks::default() }
     }
 
-    fn shape(ledgers: &[(u64, i64)], cursors: &[(&str, Acks)]) -> Shape {
-        Shape {
+    fn shape(ledgers: &[(u64, i64)], cursors: &[(&str, Acks)]) -> LogSnapshot {
+        LogSnapshot {
             created_ms: 5,
             ledgers: ledgers.iter().map(|(ledger, entries)| (LedgerId(*ledger), *entries)).collect(),
             cursors: cursors.iter().map(|(name, acks)| ((*name).to_owned(), acks.clone())).collect(),
-            ..Shape::default()
+            ..LogSnapshot::default()
         }
     }
 
@@ -150,36 +153,36 @@ mod tests {
     }
 
     #[test]
-    fn acknowledgements_are_those_of_the_first_look_and_the_end_is_that_of_the_second() {
+    fn acks_come_from_the_first_snapshot_and_the_end_from_the_second() {
         let first = shape(&[(7, 4)], &[("old", up_to(7, 1)), ("gone", up_to(7, 0))]);
         let second = shape(&[(7, 9), (8, 2)], &[("old", up_to(8, 0)), ("new", up_to(8, 1))]);
         let cut = Cut::of(Some(first.clone()), second.clone());
         assert_eq!(cut.shape, shape(&[(7, 9), (8, 2)], &[("old", up_to(7, 1)), ("new", up_to(7, 3))]));
-        let made_again = Cut::of(Some(Shape { created_ms: 4, ..first }), second);
+        let made_again = Cut::of(Some(LogSnapshot { created_ms: 4, ..first }), second);
         assert!(made_again.shape.cursors.values().all(|acks| *acks == Acks::default()));
     }
 
     #[test]
-    fn pieces_are_used_again_up_to_the_first_that_is_lacking() {
-        let before = log(5, [piece(6, 0, 2), piece(7, 0, 3), piece(7, 3, 1), piece(8, 0, 2)]);
+    fn segments_are_reused_up_to_the_first_missing_one() {
+        let before = log(5, [segment(6, 0, 2), segment(7, 0, 3), segment(7, 3, 1), segment(8, 0, 2)]);
         let cut = Cut::of(None, shape(&[(7, 4), (8, 5), (9, 1)], &[]));
         assert_eq!(cut.reusable(Some(&before), |_| true), before.pieces[1..]);
         assert_eq!(cut.reusable(Some(&before), |piece| piece.first != 3), before.pieces[1..2]);
         assert_eq!(cut.reusable(Some(&Log { created_ms: 4, ..before }), |_| true), [], "it was deleted and made again");
-        assert_eq!(cut.reusable(Some(&log(5, [piece(7, 0, 3), piece(8, 0, 2)])), |_| true), [piece(7, 0, 3)]);
+        assert_eq!(cut.reusable(Some(&log(5, [segment(7, 0, 3), segment(8, 0, 2)])), |_| true), [segment(7, 0, 3)]);
         let rest = [Span { next: at(8, 2), last: at(8, 4) }, Span { next: at(9, 0), last: at(9, 0) }];
         assert_eq!(cut.shape.spans_after(Some(at(8, 1))), rest);
     }
 
     #[test]
-    fn trimming_matters_only_where_a_subscription_had_the_entries_before_it() {
-        let second = Shape { trimmed: Some(at(7, 3)), ..shape(&[(8, 2)], &[]) };
+    fn trimming_matters_only_for_entries_in_a_backlog() {
+        let second = LogSnapshot { trimmed: Some(at(7, 3)), ..shape(&[(8, 2)], &[]) };
         let cut = Cut::of(Some(shape(&[(7, 4)], &[])), second.clone());
-        let half = log(5, [piece(7, 0, 2), piece(8, 0, 2)]);
-        assert!(cut.is_overtaken(&subscribed(half.clone(), up_to(7, 2))));
-        assert!(!cut.is_overtaken(&subscribed(half.clone(), up_to(7, 3))) && !cut.is_overtaken(&half));
-        let all = subscribed(log(5, [piece(7, 0, 4), piece(8, 0, 2)]), Acks::default());
-        assert!(!cut.is_overtaken(&all));
-        assert!(Cut::of(Some(shape(&[(7, 3)], &[])), second).is_overtaken(&all), "7:3 came and went unseen");
+        let half = log(5, [segment(7, 0, 2), segment(8, 0, 2)]);
+        assert!(cut.lost_backlog(&subscribed(half.clone(), up_to(7, 2))));
+        assert!(!cut.lost_backlog(&subscribed(half.clone(), up_to(7, 3))) && !cut.lost_backlog(&half));
+        let all = subscribed(log(5, [segment(7, 0, 4), segment(8, 0, 2)]), Acks::default());
+        assert!(!cut.lost_backlog(&all));
+        assert!(Cut::of(Some(shape(&[(7, 3)], &[])), second).lost_backlog(&all), "7:3 came and went unseen");
     }
 }

@@ -62,14 +62,14 @@ pub(super) struct Log {
     pub(super) terminated: bool,
     pub(super) compacted: bool,
     /// In the order of the log.
-    pub(super) pieces: Vec<Piece>,
+    pub(super) pieces: Vec<Segment>,
     pub(super) subscriptions: BTreeMap<SubscriptionName, Subscription>,
 }
 
 /// Entries that follow each other in one ledger, and their file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Piece {
+pub(super) struct Segment {
     /// The backup that wrote it.
     pub(super) backup: BackupId,
     pub(super) number: u64,
@@ -144,8 +144,8 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
 impl Log {
     /// Its pieces are in order.
     pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
-        let is_sound = |piece: &Piece| piece.entries > 0 && (0..1 << 48).contains(&piece.first);
-        if !self.pieces.iter().all(is_sound) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
+        let is_valid = |segment: &Segment| segment.entries > 0 && (0..1 << 48).contains(&segment.first);
+        if !self.pieces.iter().all(is_valid) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
             return Err(format!("has the pieces of {topic} out of order"));
         }
         Ok(())
@@ -168,8 +168,8 @@ impl Manifest {
     fn check(&self) -> Result<(), String> {
         let Contents { settings, schemas, logs, .. } = &self.contents;
         let foreign = settings.tenants.keys().find(|name| self.tenant.as_ref().is_some_and(|own| own != *name));
-        let homeless = settings.namespaces.keys().find(|name| !settings.tenants.contains_key(name.tenant()));
-        if let Some(tenant) = foreign.or_else(|| homeless.map(base::NamespaceName::tenant)) {
+        let orphan = settings.namespaces.keys().find(|name| !settings.tenants.contains_key(name.tenant()));
+        if let Some(tenant) = foreign.or_else(|| orphan.map(base::NamespaceName::tenant)) {
             return Err(format!("names tenant {tenant}, which it is no backup of"));
         }
         let mut topics = settings.topics.keys().chain(schemas.keys()).chain(logs.keys());
@@ -186,30 +186,30 @@ impl Manifest {
 
     /// What it has written itself.
     pub(super) fn added(&self) -> Size {
-        Size::of(self.contents.pieces().map(|(_, piece)| piece).filter(|piece| piece.backup == self.id))
+        Size::of(self.contents.pieces().map(|(_, segment)| segment).filter(|segment| segment.backup == self.id))
     }
 }
 
 impl Contents {
-    pub(super) fn pieces(&self) -> impl Iterator<Item = (&TopicName, &Piece)> {
-        self.logs.iter().flat_map(|(topic, log)| log.pieces.iter().map(move |piece| (topic, piece)))
+    pub(super) fn pieces(&self) -> impl Iterator<Item = (&TopicName, &Segment)> {
+        self.logs.iter().flat_map(|(topic, log)| log.pieces.iter().map(move |segment| (topic, segment)))
     }
 
     pub(super) fn size(&self) -> Size {
-        Size::of(self.pieces().map(|(_, piece)| piece))
+        Size::of(self.pieces().map(|(_, segment)| segment))
     }
 
     /// The versions that the messages of a topic name.
-    pub(super) fn named_versions(&self) -> BTreeMap<TopicName, BTreeSet<u64>> {
+    pub(super) fn referenced_versions(&self) -> BTreeMap<TopicName, BTreeSet<u64>> {
         let mut named = BTreeMap::<_, BTreeSet<u64>>::new();
-        for (topic, piece) in self.pieces().filter(|(_, piece)| !piece.schema_versions.is_empty()) {
-            named.entry(topic.partitioned()).or_default().extend(&piece.schema_versions);
+        for (topic, segment) in self.pieces().filter(|(_, segment)| !segment.schema_versions.is_empty()) {
+            named.entry(topic.partitioned()).or_default().extend(&segment.schema_versions);
         }
         named
     }
 }
 
-impl Piece {
+impl Segment {
     pub(super) fn key(&self) -> String {
         format!("pieces/{}/{}", self.backup, self.number)
     }
@@ -225,10 +225,10 @@ impl Piece {
 }
 
 impl Size {
-    pub(super) fn of<'a>(pieces: impl Iterator<Item = &'a Piece>) -> Self {
-        pieces.fold(Self::default(), |sum, piece| Self {
-            messages: sum.messages + u64::from(piece.messages),
-            bytes: sum.bytes + u64::from(piece.bytes),
+    pub(super) fn of<'a>(segments: impl Iterator<Item = &'a Segment>) -> Self {
+        segments.fold(Self::default(), |sum, segment| Self {
+            messages: sum.messages + u64::from(segment.messages),
+            bytes: sum.bytes + u64::from(segment.bytes),
         })
     }
 }
@@ -241,15 +241,15 @@ impl std::fmt::Display for Size {
 
 #[cfg(test)]
 mod tests {
-    use super::super::samples::{log, manifest, piece, topic};
+    use super::super::samples::{log, manifest, segment, topic};
     use super::*;
 
     fn sample() -> Manifest {
-        manifest(1_000, [("new", log(5, [piece(7, 0, 3), piece(7, 3, 2)]))])
+        manifest(1_000, [("new", log(5, [segment(7, 0, 3), segment(7, 3, 2)]))])
     }
 
     #[test]
-    fn a_manifest_is_read_as_written_and_no_changed_or_cut_one_is() {
+    fn manifest_round_trips_and_corruption_or_truncation_is_detected() {
         let file = sample().encode();
         assert_eq!(Manifest::decode(&file), Ok(sample()));
         for at in 0..file.len() {
@@ -269,7 +269,7 @@ mod tests {
             "crc32c":0,"lastCrc32c":0,"earliestMs":0,"schemaVersions":[]}],"subscriptions":{"s":{"properties":{},"replicated":false,
             "acknowledged":{"upTo":{"ledger":7,"entry":0},"ranges":[[7,2,2]],"batches":[[7,1,[6]]]}}}}}}"#;
         let file = format!("meridian-backup 1 {:08x}\n{json}", crc32c::crc32c(json.as_bytes()));
-        let mut log = log(5, [piece(7, 0, 3)]);
+        let mut log = log(5, [segment(7, 0, 3)]);
         let ledger = LedgerId(7);
         let acknowledged = Acks {
             up_to: Some(Position::new(ledger, 0)),
@@ -290,7 +290,7 @@ mod tests {
         foreign.contents.settings.tenants.insert(TenantName::parse("other").unwrap(), Default::default());
         assert!(Manifest::decode(&foreign.encode()).unwrap_err().contains("tenant other"));
         let mut twice = sample();
-        twice.contents.logs.insert(topic("new"), log(5, [piece(7, 0, 3), piece(7, 2, 2)]));
+        twice.contents.logs.insert(topic("new"), log(5, [segment(7, 0, 3), segment(7, 2, 2)]));
         assert!(Manifest::decode(&twice.encode()).unwrap_err().contains("out of order"));
         let json = serde_json::to_string(&sample()).unwrap().replace("19700101T000000Z-00000000", "../..");
         let file = format!("meridian-backup 1 {:08x}\n{json}", crc32c::crc32c(json.as_bytes()));

@@ -11,25 +11,25 @@
 
 mod args;
 mod catalog;
+mod create;
 mod cut;
+mod maintenance;
 mod manifest;
 mod names;
-mod piece;
-mod place;
 mod progress;
 mod reader;
 mod region;
 mod restore;
 #[cfg(test)]
 mod samples;
+mod segment;
 mod settings;
-mod take;
+mod store;
 mod time;
-mod upkeep;
 
 pub(crate) use args::{BackupArgs, RestoreArgs};
 
-use crate::admin::harmless;
+use crate::admin::escape_controls;
 use crate::exit::Failure;
 use crate::runtime::block_on;
 use crate::term;
@@ -38,26 +38,26 @@ use args::BackupCommand;
 /// Runs `meridian backup`.
 pub(crate) fn run(args: &BackupArgs) -> Result<(), Failure> {
     let done = match &args.command {
-        None => block_on(Box::pin(take::run(&args.take))),
-        Some(BackupCommand::List(args)) => block_on(upkeep::list(args)),
-        Some(BackupCommand::Verify(args)) => block_on(upkeep::verify(args)),
-        Some(BackupCommand::Prune(args)) => block_on(upkeep::prune(args)),
+        None => block_on(Box::pin(create::run(&args.create))),
+        Some(BackupCommand::List(args)) => block_on(maintenance::list(args)),
+        Some(BackupCommand::Verify(args)) => block_on(maintenance::verify(args)),
+        Some(BackupCommand::Prune(args)) => block_on(maintenance::prune(args)),
     };
-    done.map_err(|failure| failure.reworded(harmless))
+    done.map_err(|failure| failure.map_reason(escape_controls))
 }
 
 /// Runs `meridian restore`.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
-    block_on(Box::pin(restore::run(args))).map_err(|failure| failure.reworded(harmless))
+    block_on(Box::pin(restore::run(args))).map_err(|failure| failure.map_reason(escape_controls))
 }
 
 /// Tells the user what a result does not show.
 fn note(text: &str) {
-    term::error_line(&harmless(&format!("meridian: note: {text}")));
+    term::error_line(&escape_controls(&format!("meridian: note: {text}")));
 }
 
 /// The first lines of many.
-fn some_of(lines: &[String]) -> String {
+fn first_lines(lines: &[String]) -> String {
     const SHOWN_MAX: usize = 20;
     let shown: String = lines.iter().take(SHOWN_MAX).map(|line| format!("  {line:.1000}\n")).collect();
     match lines.len().saturating_sub(SHOWN_MAX) {

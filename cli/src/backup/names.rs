@@ -12,7 +12,7 @@ pub(super) struct BackupId(String);
 
 /// A tenant, a namespace, or a topic with its partitions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
+pub(super) enum Selector {
     Tenant(TenantName),
     Namespace(NamespaceName),
     Topic(TopicName),
@@ -20,9 +20,9 @@ pub(super) enum Part {
 
 impl BackupId {
     /// The milliseconds stand in front of the chance, so that ids sort by time.
-    pub(super) fn new(now_ms: u64, chance: u32) -> Self {
-        let second = time::shown(now_ms / 1000 * 1000).replace(['-', ':'], "");
-        Self(format!("{second}-{:03x}{:05x}", now_ms % 1000, chance & 0xf_ffff))
+    pub(super) fn new(now_ms: u64, random: u32) -> Self {
+        let second = time::format_ms(now_ms / 1000 * 1000).replace(['-', ':'], "");
+        Self(format!("{second}-{:03x}{:05x}", now_ms % 1000, random & 0xf_ffff))
     }
 
     pub(super) fn parse(text: &str) -> Result<Self, String> {
@@ -59,7 +59,7 @@ impl fmt::Display for BackupId {
     }
 }
 
-impl Part {
+impl Selector {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let part = match text.matches('/').count() {
             0 => TenantName::parse(text).map(Self::Tenant),
@@ -83,7 +83,7 @@ impl Part {
     }
 
     /// Whether it is this namespace, lies in it, or holds it.
-    pub(super) fn touches(&self, namespace: &NamespaceName) -> bool {
+    pub(super) fn overlaps(&self, namespace: &NamespaceName) -> bool {
         match self {
             Self::Tenant(tenant) => namespace.tenant() == tenant,
             Self::Namespace(own) => own == namespace,
@@ -94,12 +94,12 @@ impl Part {
     pub(super) fn covers(&self, topic: &TopicName) -> bool {
         match self {
             Self::Topic(own) => *own == topic.partitioned(),
-            Self::Tenant(_) | Self::Namespace(_) => self.touches(topic.namespace()),
+            Self::Tenant(_) | Self::Namespace(_) => self.overlaps(topic.namespace()),
         }
     }
 }
 
-impl fmt::Display for Part {
+impl fmt::Display for Selector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Tenant(tenant) => tenant.fmt(f),
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_sort_by_time_and_nothing_else_is_one() {
+    fn ids_sort_by_time_and_malformed_ids_are_rejected() {
         let id = BackupId::new(1_782_665_588_007, u32::MAX);
         assert_eq!(BackupId::parse("20260628T165308Z-007fffff"), Ok(id.clone()));
         assert!(id < BackupId::new(1_782_665_588_008, 0));
@@ -124,11 +124,11 @@ mod tests {
     }
 
     #[test]
-    fn a_part_covers_its_topics_with_their_partitions() {
+    fn a_selector_covers_its_topics_with_their_partitions() {
         let topic = TopicName::parse("acme/orders/new-partition-2").unwrap();
-        let covers = |text| Part::parse(text).unwrap().covers(&topic);
+        let covers = |text| Selector::parse(text).unwrap().covers(&topic);
         assert!(["acme", "acme/orders", "acme/orders/new", "persistent://acme/orders/new"].into_iter().all(covers));
         assert!(!["acm", "acme/order", "acme/orders/ne"].into_iter().any(covers));
-        assert!(Part::parse("acme/orders/new-partition-2").is_err());
+        assert!(Selector::parse("acme/orders/new-partition-2").is_err());
     }
 }

@@ -3,7 +3,7 @@
 //! **What**  The next backup treats these pieces like those of a finished backup, with the same checks (`cut`). A checkpoint is
 //! never restored.
 
-use super::manifest::{Log, Piece, seal, unseal};
+use super::manifest::{Log, Segment, seal, unseal};
 use base::{TenantName, TopicName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -24,13 +24,13 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Records a stored piece that follows `earlier` in its log.
-    pub(super) fn record(&mut self, topic: &TopicName, created_ms: u64, earlier: &[Piece], piece: &Piece) {
+    pub(super) fn record(&mut self, topic: &TopicName, created_ms: u64, earlier: &[Segment], segment: &Segment) {
         let log = self.logs.entry(topic.clone()).or_default();
         if log.pieces.len() != earlier.len() || log.pieces.last() != earlier.last() {
             log.pieces = earlier.to_vec();
         }
         log.created_ms = created_ms;
-        log.pieces.push(piece.clone());
+        log.pieces.push(segment.clone());
         self.revision += 1;
     }
 
@@ -48,23 +48,23 @@ impl Progress {
 
 #[cfg(test)]
 mod tests {
-    use super::super::samples::{log, manifest, piece, topic};
+    use super::super::samples::{log, manifest, segment, topic};
     use super::*;
 
     #[test]
-    fn a_checkpoint_has_reused_and_new_pieces_and_starts_over_with_its_log() {
-        let (mut progress, pieces) = (Progress::default(), [piece(7, 0, 3), piece(7, 3, 2), piece(8, 0, 1)]);
-        progress.record(&topic("a"), 5, &pieces[..1], &pieces[1]);
-        progress.record(&topic("a"), 5, &pieces[..2], &pieces[2]);
-        assert_eq!(Progress::decode(&progress.encode()).unwrap().logs, [(topic("a"), log(5, pieces))].into());
-        progress.record(&topic("a"), 6, &[], &piece(9, 0, 1));
-        assert_eq!(progress.logs[&topic("a")], log(6, [piece(9, 0, 1)]));
+    fn checkpoint_lists_reused_and_new_segments_and_resets_with_its_log() {
+        let (mut progress, segments) = (Progress::default(), [segment(7, 0, 3), segment(7, 3, 2), segment(8, 0, 1)]);
+        progress.record(&topic("a"), 5, &segments[..1], &segments[1]);
+        progress.record(&topic("a"), 5, &segments[..2], &segments[2]);
+        assert_eq!(Progress::decode(&progress.encode()).unwrap().logs, [(topic("a"), log(5, segments))].into());
+        progress.record(&topic("a"), 6, &[], &segment(9, 0, 1));
+        assert_eq!(progress.logs[&topic("a")], log(6, [segment(9, 0, 1)]));
     }
 
     #[test]
     fn a_damaged_checkpoint_and_a_manifest_are_refused() {
         let mut progress = Progress::default();
-        progress.record(&topic("a"), 5, &[piece(7, 0, 3)], &piece(7, 2, 2));
+        progress.record(&topic("a"), 5, &[segment(7, 0, 3)], &segment(7, 2, 2));
         let file = progress.encode();
         assert!(Progress::decode(&file).unwrap_err().contains("out of order"));
         assert!(Progress::decode(&file[..file.len() - 1]).unwrap_err().contains("checksum"));

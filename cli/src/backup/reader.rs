@@ -5,13 +5,13 @@
 //! - I2  an entry is left out only when the region says that it has let go of its ledger, or of the topic.
 
 use super::cut::Span;
-use super::piece::Glance;
-use super::region::{PATIENCE, PAUSE, Region, lost};
+use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region, classify_error};
+use super::segment::EntrySummary;
 use crate::client::{ClientError, Connection, Incoming};
 use crate::clock;
 use crate::exit::Failure;
 use base::{Position, TopicName};
-use broker::ask::BACKUP_READER;
+use broker::request::BACKUP_READER;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use wire::pulsar::{CommandFlow, CommandSubscribe, KeyValue};
 /// Messages that may be under way; it is the socket that bounds their bytes.
 const PERMITS: u32 = 200_000;
 /// After so long without an entry the region is asked whether it still has it.
-const SILENCE: Duration = Duration::from_secs(1);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(super) struct Reader<'a> {
@@ -39,7 +39,7 @@ pub(super) struct Reader<'a> {
 pub(super) struct Entry {
     pub(super) position: Position,
     pub(super) body: Bytes,
-    pub(super) glance: Glance,
+    pub(super) summary: EntrySummary,
 }
 
 impl<'a> Reader<'a> {
@@ -51,7 +51,7 @@ impl<'a> Reader<'a> {
     pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
         let mut stuck_since = None;
         while let Some(span) = self.wanted.front().copied() {
-            let trouble = match self.receive(span.next).await {
+            let problem = match self.receive(span.next).await {
                 // I1
                 Ok(Some(entry)) if entry.position == span.next => {
                     self.wanted.pop_front();
@@ -73,14 +73,15 @@ impl<'a> Reader<'a> {
                     failure
                 }
             };
-            if Box::pin(self.pass_what_is_gone()).await? {
+            if Box::pin(self.skip_deleted()).await? {
                 self.connection = None;
                 continue;
             }
-            if !trouble.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= PATIENCE {
-                return Err(trouble);
+            if !problem.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= RETRY_TIMEOUT
+            {
+                return Err(problem);
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         self.connection = None;
         Ok(None)
@@ -100,24 +101,26 @@ impl<'a> Reader<'a> {
             connection.send(&flow.into()).await?;
         }
         loop {
-            let Ok(incoming) = tokio::time::timeout(SILENCE, connection.next()).await else { return Ok(None) };
+            let Ok(incoming) = tokio::time::timeout(IDLE_TIMEOUT, connection.next()).await else { return Ok(None) };
             match incoming? {
                 Incoming::Message { id, body, .. } => {
-                    let glance = Glance::of(&body);
-                    self.spent += glance.messages();
-                    return Ok(Some(Entry { position: commands::position(&id), body, glance }));
+                    let summary = EntrySummary::of(&body);
+                    self.spent += summary.messages();
+                    return Ok(Some(Entry { position: commands::position(&id), body, summary }));
                 }
-                Incoming::Closed => return Err(ClientError::Ended.into()),
+                Incoming::Closed => return Err(ClientError::Closed.into()),
                 Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
             }
         }
     }
 
     /// I2. Says whether there was any such entry.
-    async fn pass_what_is_gone(&mut self) -> Result<bool, Failure> {
-        let shape = self.region.shape(self.topic).await?.filter(|shape| shape.created_ms == self.created_ms);
+    async fn skip_deleted(&mut self) -> Result<bool, Failure> {
+        let snapshot =
+            self.region.snapshot(self.topic).await?.filter(|snapshot| snapshot.created_ms == self.created_ms);
         let before = self.wanted.len();
-        self.wanted.retain(|span| shape.as_ref().is_some_and(|shape| shape.ledgers.contains_key(&span.next.ledger)));
+        self.wanted
+            .retain(|span| snapshot.as_ref().is_some_and(|snapshot| snapshot.ledgers.contains_key(&span.next.ledger)));
         Ok(self.wanted.len() < before)
     }
 }
@@ -125,7 +128,7 @@ impl<'a> Reader<'a> {
 async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result<Connection, Failure> {
     let mut connection = region.connect(topic).await?;
     let exemption = KeyValue { key: BACKUP_READER.to_owned(), value: "true".to_owned() };
-    let wish = CommandSubscribe {
+    let command = CommandSubscribe {
         metadata: if region.apply_tenant_limits { Vec::new() } else { vec![exemption] },
         topic: topic.to_string(),
         subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
@@ -133,31 +136,31 @@ async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result
         start_message_id: Some(commands::message_id(from)),
         ..CommandSubscribe::default()
     };
-    join(&mut connection, wish).await?;
+    join(&mut connection, command).await?;
     Ok(connection)
 }
 
 /// Subscribes as consumer 1, by a type that gets every entry in order. Creates no topic.
-pub(super) async fn join(connection: &mut Connection, wish: CommandSubscribe) -> Result<(), Failure> {
-    let mut ask = async |kind: SubType| {
+pub(super) async fn join(connection: &mut Connection, command: CommandSubscribe) -> Result<(), Failure> {
+    let mut subscribe_as = async |kind: SubType| {
         let (request_id, force_topic_creation) = (connection.next_request(), Some(false));
-        let wish = CommandSubscribe {
+        let command = CommandSubscribe {
             sub_type: kind as i32,
             consumer_id: 1,
             request_id,
             force_topic_creation,
-            ..wish.clone()
+            ..command.clone()
         };
-        connection.call(&wish.into(), request_id).await
+        connection.call(&command.into(), request_id).await
     };
-    let is_off = |error: &ClientError| matches!(error, ClientError::Refused { message, .. } if message.contains("is not enabled"));
-    let answer = match ask(SubType::Exclusive).await {
-        Err(error) if is_off(&error) => ask(SubType::Failover).await,
-        answer => answer,
+    let is_disabled = |error: &ClientError| matches!(error, ClientError::Refused { message, .. } if message.contains("is not enabled"));
+    let response = match subscribe_as(SubType::Exclusive).await {
+        Err(error) if is_disabled(&error) => subscribe_as(SubType::Failover).await,
+        response => response,
     };
-    answer.map(drop).map_err(|error| match is_off(&error) {
-        true => lost(error)
+    response.map(drop).map_err(|error| match is_disabled(&error) {
+        true => classify_error(error)
             .hint("add Exclusive or Failover to subscriptionTypesEnabled: only these read everything in order"),
-        false => lost(error),
+        false => classify_error(error),
     })
 }

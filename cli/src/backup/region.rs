@@ -1,16 +1,16 @@
 //! What backup and restore ask of a region, with the rights of whoever runs them, and with patience for a node that is lost.
 
 use super::args::RegionArgs;
-use super::cut::Shape;
+use super::cut::LogSnapshot;
 use super::manifest::{Acks, Schema};
 use super::settings::{Keys, Settings};
 use super::time;
-use crate::access::{Caller, ServiceUrl, Wire, Words};
-use crate::admin::{Api, argument, entries, setup, texts};
+use crate::access::{Caller, ClientSettings, Security, ServiceUrl};
+use crate::admin::{Api, argument, entries, setup, strings};
 use crate::client::{ClientError, Connection};
 use crate::clock;
 use crate::exit::Failure;
-use crate::http::{Answer, HttpClient, encode};
+use crate::http::{HttpClient, HttpResponse, encode};
 use base::{LedgerId, NamespaceName, Position, SubscriptionName, TenantName, TopicName};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::de::DeserializeOwned;
@@ -19,8 +19,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// For how long the region may make no progress.
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
-pub(super) const PAUSE: Duration = Duration::from_millis(250);
+pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Small requests that are under way at once.
 pub(super) const REQUESTS_MAX: usize = 16;
 
@@ -33,29 +33,31 @@ pub(super) struct Region {
     /// Readers do not ask for the exemption of a super user's backup.
     pub(super) apply_tenant_limits: bool,
     proxy: Option<ServiceUrl>,
-    wire: Wire,
+    security: Security,
     caller: Caller,
 }
 
 impl Region {
     /// Asks once: a wrong address or login is told at once. `tenant` is one that the caller may be an admin of.
-    pub(super) async fn find(args: &RegionArgs, tenant: Option<&TenantName>) -> Result<Self, Failure> {
-        let access = args.door.access(Words { admin_url: args.admin_url.clone(), ..Words::default() })?;
-        let (wire, caller) = (access.web.wire, access.caller.clone().with_patience(PATIENCE / 2));
+    pub(super) async fn discover(args: &RegionArgs, tenant: Option<&TenantName>) -> Result<Self, Failure> {
+        let access = args
+            .connection
+            .access(ClientSettings { admin_url: args.admin_url.clone(), ..ClientSettings::default() })?;
+        let (security, caller) = (access.web.security, access.caller.clone().with_timeout(RETRY_TIMEOUT / 2));
         let api = Api::new(HttpClient::new(access.web, access.caller));
         let path = |scope: &str| format!("/admin/v2/meridian/geo/status{scope}?topics=0");
         let scope = tenant.map(|tenant| format!("/{}", encode(tenant.as_str()))).unwrap_or_default();
-        let mut answer = api.ask("GET", &path(&scope), None).await?;
-        if answer.status == 404 && tenant.is_some() {
-            answer = api.ask("GET", &path(""), None).await?;
+        let mut response = api.request("GET", &path(&scope), None).await?;
+        if response.status == 404 && tenant.is_some() {
+            response = api.request("GET", &path(""), None).await?;
         }
-        let Some(name) = answer.json()["region"].as_str().map(str::to_owned) else {
+        let Some(name) = response.json()["region"].as_str().map(str::to_owned) else {
             let needs = "a tenant needs one of its admins; a whole region and a new tenant need a super user";
-            return Err(Failure::refused(answer.reason()).hint(needs));
+            return Err(Failure::refused(response.reason()).hint(needs));
         };
         let proxy = args.service_url.as_deref().map(ServiceUrl::parse).transpose()?;
         let (jobs, apply_tenant_limits) = (args.jobs.into(), args.apply_tenant_limits);
-        Ok(Self { name, api: api.persisting(PATIENCE), jobs, apply_tenant_limits, proxy, wire, caller })
+        Ok(Self { name, api: api.with_retries(RETRY_TIMEOUT), jobs, apply_tenant_limits, proxy, security, caller })
     }
 
     /// Those of all tenants with all groups, or of some tenants, as far as they exist, with the groups that they use.
@@ -67,16 +69,16 @@ impl Region {
         if scope.is_some() {
             for (name, _) in settings.groups_in_use() {
                 // The admin of a tenant may not read them.
-                if let Some(answer) = Some(self.group(&name).await?).filter(Answer::is_success) {
-                    settings.resource_groups.insert(name, answer.json());
+                if let Some(response) = Some(self.group(&name).await?).filter(HttpResponse::is_success) {
+                    settings.resource_groups.insert(name, response.json());
                 }
             }
         }
         Ok((settings, file))
     }
 
-    pub(super) async fn group(&self, name: &str) -> Result<Answer, Failure> {
-        self.api.ask("GET", &format!("/admin/v2/resourcegroups/{}", encode(name)), None).await
+    pub(super) async fn group(&self, name: &str) -> Result<HttpResponse, Failure> {
+        self.api.request("GET", &format!("/admin/v2/resourcegroups/{}", encode(name)), None).await
     }
 
     /// Whether new messages of a tenant are never stored in clear.
@@ -101,19 +103,19 @@ impl Region {
     async fn list<T: DeserializeOwned>(&self, paths: Vec<String>) -> Result<Vec<T>, Failure> {
         let lists: Vec<Value> =
             stream::iter(&paths).map(|path| self.api.find(path)).buffered(REQUESTS_MAX).try_collect().await?;
-        lists.iter().flat_map(texts).map(|name| read(&json!(name), "a listing")).collect()
+        lists.iter().flat_map(strings).map(|name| read(&json!(name), "a listing")).collect()
     }
 
     /// `None`: there is no such topic.
-    pub(super) async fn shape(&self, topic: &TopicName) -> Result<Option<Shape>, Failure> {
-        let (mut shape, mut page) = (None::<Shape>, "0:0".to_owned());
+    pub(super) async fn snapshot(&self, topic: &TopicName) -> Result<Option<LogSnapshot>, Failure> {
+        let (mut shape, mut page) = (None::<LogSnapshot>, "0:0".to_owned());
         loop {
             let info = self.api.find(&format!("{}/internal-info?whole=true&page={page}", path_of(topic))).await?;
             if info.is_null() {
                 return Ok(None);
             }
-            let odd = || Failure::refused(format!("{topic} is partitioned now, or its server is no Meridian"));
-            let part = shape_of(&info).ok_or_else(odd)?;
+            let unexpected = || Failure::refused(format!("{topic} is partitioned now, or its server is no Meridian"));
+            let part = parse_snapshot(&info).ok_or_else(unexpected)?;
             match &mut shape {
                 // A topic that was deleted and created again meanwhile has other acknowledgements.
                 Some(shape) if shape.created_ms == part.created_ms => add_page(&mut shape.cursors, part.cursors),
@@ -126,16 +128,19 @@ impl Region {
     }
 
     /// The properties of each durable subscription, and whether it is replicated.
-    pub(super) async fn subscriptions(&self, topic: &TopicName) -> Result<BTreeMap<SubscriptionName, Traits>, Failure> {
+    pub(super) async fn subscriptions(
+        &self,
+        topic: &TopicName,
+    ) -> Result<BTreeMap<SubscriptionName, SubscriptionInfo>, Failure> {
         let stats =
             self.api.find(&format!("{}/stats?excludePublishers=true&excludeConsumers=true", path_of(topic))).await?;
         let durable =
             entries(&stats["subscriptions"]).filter(|(name, one)| one["isDurable"] == true && *name != COMPACTION);
-        let traits = |(name, one): (&String, &Value)| {
+        let info = |(name, one): (&String, &Value)| {
             let properties: Option<_> = read(&one["subscriptionProperties"], "stats")?;
             Ok((read(&json!(name), "stats")?, (properties.unwrap_or_default(), one["isReplicated"] == true)))
         };
-        durable.map(traits).collect()
+        durable.map(info).collect()
     }
 
     /// The versions in force, the oldest first.
@@ -160,29 +165,35 @@ impl Region {
         path: &str,
         body: Option<&Value>,
     ) -> Result<Option<Value>, Failure> {
-        let answer = self.api.ask(method, path, body).await?;
-        let words = || format!("{method} {path}: {}", answer.reason());
-        match answer.status {
-            200..300 => Ok(Some(answer.json())),
+        let response = self.api.request(method, path, body).await?;
+        let message = || format!("{method} {path}: {}", response.reason());
+        match response.status {
+            200..300 => Ok(Some(response.json())),
             409 if method == "PUT" => Ok(None),
             // What one node has just made, another may not know yet.
-            404 | 503 => Err(Failure::unreachable(words())),
-            _ => Err(Failure::refused(words())),
+            404 | 503 => Err(Failure::unreachable(message())),
+            _ => Err(Failure::refused(message())),
         }
     }
 
     /// A connection to the server of a topic. It is the admin API that says where that is, so both are of one region.
     pub(super) async fn connect(&self, topic: &TopicName) -> Result<Connection, Failure> {
         if let Some(proxy) = &self.proxy {
-            return Box::pin(Connection::open_for_topic(proxy, &self.caller, &topic.to_string())).await.map_err(lost);
+            return Box::pin(Connection::open_for_topic(proxy, &self.caller, &topic.to_string()))
+                .await
+                .map_err(classify_error);
         }
         let path = format!("/lookup/v2/topic/{}?local=true", argument("topic", &topic.to_string()).unwrap_or_default());
         let owner = self.api.find(&path).await?;
         // Whoever came under TLS goes on under TLS.
-        let url =
-            owner["brokerUrl"].as_str().filter(|_| self.wire == Wire::Clear).or_else(|| owner["brokerUrlTls"].as_str());
+        let url = owner["brokerUrl"]
+            .as_str()
+            .filter(|_| self.security == Security::Plaintext)
+            .or_else(|| owner["brokerUrlTls"].as_str());
         match url {
-            Some(url) => Box::pin(Connection::open(&ServiceUrl::parse(url)?, &self.caller)).await.map_err(lost),
+            Some(url) => {
+                Box::pin(Connection::open(&ServiceUrl::parse(url)?, &self.caller)).await.map_err(classify_error)
+            }
             None if owner.is_null() => Err(Failure::unreachable("no server has it")),
             None => Err(Failure::config("its server has no port for TLS: name one in clear with --service-url")),
         }
@@ -192,10 +203,10 @@ impl Region {
 /// The cursor that hides what compaction has replaced.
 pub(super) const COMPACTION: &str = "__compaction";
 
-pub(super) type Traits = (BTreeMap<String, String>, bool);
+pub(super) type SubscriptionInfo = (BTreeMap<String, String>, bool);
 
 /// Does something again while the region cannot be reached or is not ready.
-pub(super) async fn patiently<T>(mut work: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
+pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
     let mut since = None;
     loop {
         let began = clock::now();
@@ -205,17 +216,17 @@ pub(super) async fn patiently<T>(mut work: impl AsyncFnMut() -> Result<T, Failur
         };
         let now = clock::now();
         // A try that took much longer than any wait in it has got somewhere.
-        let first = since.filter(|_| now - began < 3 * PATIENCE).unwrap_or(now);
-        if now - first >= PATIENCE {
+        let first = since.filter(|_| now - began < 3 * RETRY_TIMEOUT).unwrap_or(now);
+        if now - first >= RETRY_TIMEOUT {
             return Err(failure);
         }
         since = Some(first);
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
 /// As everywhere, but a refusal that passes counts as a server that cannot be reached.
-pub(super) fn lost(error: ClientError) -> Failure {
+pub(super) fn classify_error(error: ClientError) -> Failure {
     match &error {
         ClientError::Refused { code, .. } if matches!(code.as_str(), "ServiceNotReady" | "TooManyRequests") => {
             Failure::unreachable(error)
@@ -225,8 +236,8 @@ pub(super) fn lost(error: ClientError) -> Failure {
 }
 
 /// Says which topic a failure is of.
-pub(super) fn about(topic: &TopicName) -> impl FnOnce(Failure) -> Failure {
-    move |failure| failure.reworded(|words| format!("{topic}: {words}"))
+pub(super) fn in_topic(topic: &TopicName) -> impl FnOnce(Failure) -> Failure {
+    move |failure| failure.map_reason(|message| format!("{topic}: {message}"))
 }
 
 pub(super) fn path_of(topic: &TopicName) -> String {
@@ -267,7 +278,7 @@ fn add_page(cursors: &mut BTreeMap<String, Acks>, page: BTreeMap<String, Acks>) 
     }
 }
 
-fn shape_of(info: &Value) -> Option<Shape> {
+fn parse_snapshot(info: &Value) -> Option<LogSnapshot> {
     let position = |at: &Value| Some(Position::new(LedgerId(at["ledgerId"].as_u64()?), at["entryId"].as_i64()?));
     let ledger = |one: &Value| Some((LedgerId(one["ledgerId"].as_u64()?), one["entries"].as_i64()?));
     let mut ledgers: BTreeMap<_, _> = info["ledgers"].as_array()?.iter().map(ledger).collect::<Option<_>>()?;
@@ -279,13 +290,13 @@ fn shape_of(info: &Value) -> Option<Shape> {
         let (ranges, batches) = (or_none(&one["acknowledgedRanges"])?, or_none(&one["partlyAcknowledged"])?);
         Some((name.clone(), Acks { up_to: position(&one["markDelete"]), ranges, batches }))
     };
-    Some(Shape {
+    Some(LogSnapshot {
         created_ms: time::date(info["creationDate"].as_str()?)?,
         properties: or_none(&info["properties"])?,
         terminated: !info["terminatedPosition"].is_null(),
         ledgers,
         trimmed: position(&info["trimmedPosition"]),
         cursors: entries(&info["cursors"]).map(cursor).collect::<Option<_>>()?,
-        is_whole: !info["trimmedPosition"].is_null(),
+        has_all_acks: !info["trimmedPosition"].is_null(),
     })
 }

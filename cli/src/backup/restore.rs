@@ -11,26 +11,26 @@
 //! - I2  no message, topic or schema is ever deleted; a topic is written to only behind the backup's own first entries.
 //! - I3  the same command goes on from wherever it was stopped.
 
-mod choice;
 mod claim;
 mod compare;
+mod entry_stream;
 mod fill;
 mod image;
 mod keys;
-mod line;
-mod moment;
+mod ordinals;
+mod point_in_time;
 mod schemas;
+mod selection;
 mod surplus;
-mod walk;
 mod writer;
 
 use super::args::{Existing, RestoreArgs};
 use super::catalog::Catalog;
 use super::manifest::{Contents, Schema};
-use super::region::{REQUESTS_MAX, Region, about, patiently};
+use super::region::{REQUESTS_MAX, Region, in_topic, with_retry};
 use super::settings::Settings;
-use super::{note, some_of, upkeep};
-use crate::admin::{harmless, setup, texts};
+use super::{first_lines, maintenance, note};
+use crate::admin::{escape_controls, setup, strings};
 use crate::exit::Failure;
 use crate::{clock, term};
 use base::TopicName;
@@ -41,7 +41,7 @@ use schemas::Versions;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What every step works with.
-struct Restoring {
+struct Restorer {
     region: Region,
     catalog: Catalog,
     contents: Contents,
@@ -49,66 +49,66 @@ struct Restoring {
 
 pub(super) async fn run(args: &RestoreArgs) -> Result<(), Failure> {
     let began = clock::now();
-    let catalog = upkeep::catalog(&args.source)?;
-    let mut image = choice::image(&catalog, args).await?;
+    let catalog = maintenance::catalog(&args.source)?;
+    let mut image = selection::image(&catalog, args).await?;
     catalog.check_presence(&image.contents, |tier| tier != object::Tier::Online).await?;
     let tenants = &image.contents.settings.tenants;
-    let region = Region::find(&args.region, tenants.keys().next().filter(|_| tenants.len() == 1)).await?;
-    let found = look_around(&region, &mut image).await?;
+    let region = Region::discover(&args.region, tenants.keys().next().filter(|_| tenants.len() == 1)).await?;
+    let found = existing_settings(&region, &mut image).await?;
     let known = region.api.clusters().await?;
-    image.settle(&region.name, &texts(&known).collect(), &found);
+    image.adapt_to_region(&region.name, &strings(&known).collect(), &found);
     image.notes.iter().for_each(|text| note(text));
-    let Image { contents, words, .. } = image;
-    let (restoring, from) = (Restoring { region, catalog, contents }, &args.source.from);
+    let Image { contents, flags, .. } = image;
+    let (restoring, from) = (Restorer { region, catalog, contents }, &args.source.from);
     let Contents { settings, logs, .. } = &restoring.contents;
     let subscriptions: usize = logs.values().map(|log| log.subscriptions.len()).sum();
     let (namespaces, topics) = (settings.namespaces.len(), settings.topics.len());
     let what = format!("{namespaces} namespaces, {topics} topics, {subscriptions} subscriptions");
     if args.verify {
         let messages = compare::all(&restoring, &found, args.existing).await?;
-        return term::answer(&harmless(&format!("the same as {from} {words}: {what}, {messages} messages")));
+        return term::output(&escape_controls(&format!("the same as {from} {flags}: {what}, {messages} messages")));
     }
-    let claim = restoring.claim(&found, &words, args).await?;
+    let claim = restoring.claim(&found, &flags, args).await?;
     if args.dry_run {
         let steps = setup::differences(&restoring.region.api, &restoring.finished(&claim, args).file()).await?;
         let (steps, size): (String, _) =
             (steps.iter().map(|step| format!("{step}\n")).collect(), restoring.contents.size());
-        return term::answer(&harmless(&format!("{steps}would restore {from} {words}: {what}, up to {size}")));
+        return term::output(&escape_controls(&format!("{steps}would restore {from} {flags}: {what}, up to {size}")));
     }
-    let unfinished = format!("The restore is not finished: run it again, with {words}");
-    let sent = restoring.carry_out(&claim, args).await.map_err(|failure| failure.hint(&unfinished))?;
+    let unfinished = format!("The restore is not finished: run it again, with {flags}");
+    let sent = restoring.execute(&claim, args).await.map_err(|failure| failure.hint(&unfinished))?;
     let seconds = (clock::now() - began).as_secs_f64();
     let messages = if claim.stage == Stage::Unmarked { "messages" } else { "messages more" };
-    term::answer(&harmless(&format!("restored {from} {words}: {what}, {sent} {messages} in {seconds:.1} s")))
+    term::output(&escape_controls(&format!("restored {from} {flags}: {what}, {sent} {messages} in {seconds:.1} s")))
 }
 
 /// What the region has of the image's tenants and groups. Groups that the caller may not see are not theirs to restore.
-async fn look_around(region: &Region, image: &mut Image) -> Result<Settings, Failure> {
+async fn existing_settings(region: &Region, image: &mut Image) -> Result<Settings, Failure> {
     let wanted = &mut image.contents.settings;
     let (mut found, _) = region.settings(Some(wanted.tenants.keys().collect())).await?;
     for name in wanted.resource_groups.keys().cloned().collect::<Vec<_>>() {
         match region.group(&name).await? {
-            answer if answer.is_success() => drop(found.resource_groups.insert(name, answer.json())),
-            answer if answer.status == 404 => (),
-            answer if matches!(answer.status, 401 | 403) => drop(wanted.resource_groups.remove(&name)),
-            answer => return Err(Failure::refused(format!("resource group {name}: {}", answer.reason()))),
+            response if response.is_success() => drop(found.resource_groups.insert(name, response.json())),
+            response if response.status == 404 => (),
+            response if matches!(response.status, 401 | 403) => drop(wanted.resource_groups.remove(&name)),
+            response => return Err(Failure::refused(format!("resource group {name}: {}", response.reason()))),
         }
     }
     Ok(found)
 }
 
-impl Restoring {
+impl Restorer {
     /// I1.
-    async fn claim(&self, found: &Settings, words: &str, args: &RestoreArgs) -> Result<Claim, Failure> {
+    async fn claim(&self, found: &Settings, flags: &str, args: &RestoreArgs) -> Result<Claim, Failure> {
         let mut taken: BTreeSet<TopicName> = found.topics.keys().cloned().collect();
         for tenant in found.tenants.keys() {
             taken.extend(self.region.logs(Some(tenant)).await?.iter().map(TopicName::partitioned));
         }
-        let refusal = |head: &str, lines: &[String], remedy: &str| {
-            Failure::refused(format!("{head}:\n{}{remedy}. Nothing was changed", some_of(lines)))
+        let reject = |head: &str, lines: &[String], remedy: &str| {
+            Failure::refused(format!("{head}:\n{}{remedy}. Nothing was changed", first_lines(lines)))
         };
-        let claim = Claim::of(&self.contents, found, &taken, words).map_err(|obstacles| {
-            refusal(
+        let claim = Claim::of(&self.contents, found, &taken, flags).map_err(|obstacles| {
+            reject(
                 "a restore overwrites nothing",
                 &obstacles,
                 "Restore --into another tenant, or --only what is missing",
@@ -119,13 +119,13 @@ impl Restoring {
         if !args.replicate && !replicated.is_empty() {
             let remedy =
                 "Restore --into another tenant, or say --replicate: other regions then get the messages as new ones";
-            return Err(refusal("these namespaces are replicated", &replicated, remedy));
+            return Err(reject("these namespaces are replicated", &replicated, remedy));
         }
         if args.existing.is_none() && claim.stage != Stage::Filled {
             let differences = setup::differences(&self.region.api, &claim.of_others(wanted).file()).await?;
             if !differences.is_empty() {
                 let remedy = "Say which hold: --existing keep for the region's, --existing replace for the backup's";
-                return Err(refusal("the backup would change settings that the region has", &differences, remedy));
+                return Err(reject("the backup would change settings that the region has", &differences, remedy));
             }
         }
         keys::check(&self.region, &claim, &self.contents.encrypted).await?;
@@ -135,18 +135,18 @@ impl Restoring {
     }
 
     /// Gives the number of messages that it has published.
-    async fn carry_out(&self, claim: &Claim, args: &RestoreArgs) -> Result<u64, Failure> {
+    async fn execute(&self, claim: &Claim, args: &RestoreArgs) -> Result<u64, Failure> {
         let (wanted, mut sent) = (&self.contents.settings, 0);
         // I3: each step looks at what is there first.
         if claim.stage != Stage::Filled {
             self.set(claim.marked(wanted, Stage::Filling)).await?;
-            keys::make(&self.region, claim, &self.contents.encrypted).await?;
+            keys::create(&self.region, claim, &self.contents.encrypted).await?;
             self.set(claim.held(wanted)).await?;
             let versions = self.versions(schemas::register).await?;
             let fills = stream::iter(&self.contents.logs).map(async |(topic, log)| {
                 let versions = versions.get(&topic.partitioned());
                 // I2
-                patiently(async || fill::log(self, topic, log, versions).await).await.map_err(about(topic))
+                with_retry(async || fill::log(self, topic, log, versions).await).await.map_err(in_topic(topic))
             });
             sent = fills.buffer_unordered(self.region.jobs).try_fold(0, async |sum, sent| Ok(sum + sent)).await?;
             self.set(claim.marked(wanted, Stage::Filled)).await?;
@@ -163,7 +163,7 @@ impl Restoring {
 
     async fn set(&self, settings: Settings) -> Result<(), Failure> {
         let file = settings.file();
-        patiently(async || setup::bring_about(&self.region.api, &file).await).await
+        with_retry(async || setup::apply(&self.region.api, &file).await).await
     }
 
     /// Which version in the region each version of the backup is, as `find` says.
@@ -172,8 +172,8 @@ impl Restoring {
         find: impl AsyncFn(&Region, &TopicName, &[Schema]) -> Result<Versions, Failure>,
     ) -> Result<BTreeMap<&TopicName, Versions>, Failure> {
         let found = stream::iter(&self.contents.schemas).map(async |(topic, schemas)| {
-            let versions = patiently(async || find(&self.region, topic, schemas).await).await;
-            Ok((topic, versions.map_err(about(topic))?))
+            let versions = with_retry(async || find(&self.region, topic, schemas).await).await;
+            Ok((topic, versions.map_err(in_topic(topic))?))
         });
         found.buffer_unordered(REQUESTS_MAX).try_collect().await
     }

@@ -1,6 +1,6 @@
 //! Manifests for tests: of tenant `acme`, with topics in `acme/orders`.
 
-use super::manifest::{Contents, Log, Manifest, Piece};
+use super::manifest::{Contents, Log, Manifest, Segment};
 use super::names::BackupId;
 use base::{LedgerId, NamespaceName, TopicName};
 
@@ -12,8 +12,8 @@ pub(super) fn topic(local: &str) -> TopicName {
     TopicName::parse(&format!("acme/orders/{local}")).unwrap()
 }
 
-pub(super) fn piece(ledger: u64, first: i64, entries: u32) -> Piece {
-    Piece {
+pub(super) fn segment(ledger: u64, first: i64, entries: u32) -> Segment {
+    Segment {
         backup: BackupId::new(0, 0),
         number: first.cast_unsigned(),
         ledger: LedgerId(ledger),
@@ -29,8 +29,8 @@ pub(super) fn piece(ledger: u64, first: i64, entries: u32) -> Piece {
     }
 }
 
-pub(super) fn log(created_ms: u64, pieces: impl IntoIterator<Item = Piece>) -> Log {
-    Log { created_ms, pieces: pieces.into_iter().collect(), ..Log::default() }
+pub(super) fn log(created_ms: u64, segments: impl IntoIterator<Item = Segment>) -> Log {
+    Log { created_ms, pieces: segments.into_iter().collect(), ..Log::default() }
 }
 
 /// One whose cut took 10 ms.

@@ -70,14 +70,15 @@ struct NamespaceInFile {
 
 impl Settings {
     pub(super) fn of_file(file: Value) -> Result<Self, Failure> {
-        let odd = |error: &dyn std::fmt::Display| Failure::refused(format!("the region's settings are odd: {error}"));
-        let file: File = serde_json::from_value(file).map_err(|error| odd(&error))?;
+        let invalid =
+            |error: &dyn std::fmt::Display| Failure::refused(format!("the region's settings are odd: {error}"));
+        let file: File = serde_json::from_value(file).map_err(|error| invalid(&error))?;
         let mut settings = Self { resource_groups: file.resource_groups, ..Self::default() };
         for (tenant, TenantInFile { namespaces, record }) in file.tenants {
             for (local, NamespaceInFile { topics, own }) in namespaces {
-                let namespace = NamespaceName::new(tenant.as_str(), &local).map_err(|error| odd(&error))?;
+                let namespace = NamespaceName::new(tenant.as_str(), &local).map_err(|error| invalid(&error))?;
                 for (key, topic) in topics {
-                    settings.topics.insert(topic_of(&namespace, &key).ok_or_else(|| odd(&key))?, topic);
+                    settings.topics.insert(topic_of(&namespace, &key).ok_or_else(|| invalid(&key))?, topic);
                 }
                 settings.namespaces.insert(namespace, own);
             }

@@ -4,7 +4,7 @@ use crate::clock;
 use chrono::DateTime;
 
 /// `2026-06-28T16:53:08.123Z`.
-pub(super) fn shown(ms: u64) -> String {
+pub(super) fn format_ms(ms: u64) -> String {
     let date = i64::try_from(ms).ok().and_then(DateTime::from_timestamp_millis);
     date.map_or_else(|| ms.to_string(), |date| format!("{date:?}"))
 }
@@ -15,11 +15,11 @@ pub(super) fn date(text: &str) -> Option<u64> {
 }
 
 /// Reads `--at`.
-pub(super) fn moment(text: &str) -> Result<u64, String> {
-    moment_at(text, clock::wall_ms())
+pub(super) fn parse_time(text: &str) -> Result<u64, String> {
+    parse_time_at(text, clock::wall_ms())
 }
 
-fn moment_at(text: &str, now_ms: u64) -> Result<u64, String> {
+fn parse_time_at(text: &str, now_ms: u64) -> Result<u64, String> {
     let text = text.trim().to_ascii_uppercase().replace(" UTC", "Z").replace(" +", "+").replace(" -", "-");
     let found = match (text.parse::<u64>(), text.len()) {
         (Ok(ms), 13) => Some(ms),
@@ -45,7 +45,7 @@ mod tests {
     const THEN: u64 = 1_782_665_588_000;
 
     #[test]
-    fn a_moment_has_many_spellings() {
+    fn all_time_formats_are_parsed() {
         let spellings = [
             "2026-06-28T16:53:08Z",
             "2026-06-28t16:53:08.000z",
@@ -56,16 +56,16 @@ mod tests {
             "2H",
         ];
         for text in spellings {
-            assert_eq!(moment_at(text, THEN + 7_200_000), Ok(THEN), "{text}");
+            assert_eq!(parse_time_at(text, THEN + 7_200_000), Ok(THEN), "{text}");
         }
-        assert_eq!(moment_at(&shown(THEN + 7), 0), Ok(THEN + 7));
+        assert_eq!(parse_time_at(&format_ms(THEN + 7), 0), Ok(THEN + 7));
     }
 
     #[test]
-    fn what_could_mean_two_moments_is_refused() {
-        assert!(moment_at("2026-06-28T16:53:08", THEN).unwrap_err().contains("zone is missing"));
+    fn ambiguous_times_are_rejected() {
+        assert!(parse_time_at("2026-06-28T16:53:08", THEN).unwrap_err().contains("zone is missing"));
         for text in ["20260628", "2026-06-28", "28.06.2026", "yesterday", ""] {
-            assert!(moment_at(text, THEN).is_err(), "{text}");
+            assert!(parse_time_at(text, THEN).is_err(), "{text}");
         }
     }
 }

@@ -1,9 +1,9 @@
 //! `meridian bench all`: every row with the load that its goal is stated for, one table, one file of raw data.
 
-use super::args::{AllArgs, Reading, RowName};
+use super::args::{AllArgs, ConsumerLoad, RowName};
+use super::harness::Harness;
 use super::publish::Load;
-use super::report::{machine, tell};
-use super::rig::Rig;
+use super::report::{emit_report, machine};
 use super::row::Row;
 use super::sides::{self, Side};
 use super::table::{self, Measured};
@@ -25,26 +25,29 @@ const LATENCY_RATE: f64 = 500.0;
 pub(super) fn run(args: &AllArgs) -> Result<(), Failure> {
     let chosen = RowName::value_variants().iter().filter(|name| args.rows.is_empty() || args.rows.contains(name));
     let rows = chosen.map(|name| row(*name, args)).collect::<Result<Vec<_>, _>>()?;
-    let mut rig = Rig::new(&args.servers.common)?;
-    let sides = sides::with_peers(first_sides(args)?, &args.servers, &rig)?;
+    let mut harness = Harness::new(&args.servers.common)?;
+    let sides = sides::with_peers(first_sides(args)?, &args.servers, &harness)?;
     for row in rows.iter().filter(|_| !args.rows.is_empty()) {
-        let obstacles: Option<Vec<_>> = sides.iter().map(|side| series::obstacle(row, side)).collect();
-        if let Some([why, ..]) = obstacles.as_deref() {
-            return Err(Failure::usage(format!("--rows {}: {why}; leave --service-url and --context out", row.name)));
+        let obstacles: Option<Vec<_>> = sides.iter().map(|side| series::skip_reason(row, side)).collect();
+        if let Some([reason, ..]) = obstacles.as_deref() {
+            return Err(Failure::usage(format!(
+                "--rows {}: {reason}; leave --service-url and --context out",
+                row.name
+            )));
         }
     }
-    let measured = rows.iter().map(|row| series::measure(&mut rig, row, &sides, args.rounds));
+    let measured = rows.iter().map(|row| series::measure(&mut harness, row, &sides, args.rounds));
     let measured = measured.collect::<Result<Vec<Measured<'_>>, _>>()?;
     let rows: Map<_, _> = measured.iter().map(|measured| (measured.row.name.to_owned(), measured.json())).collect();
     let names: Vec<_> = sides.iter().map(|side| &side.name).collect();
     let raw = json!({ "scenario": "all", "sides": names, "machine": machine(), "rows": rows });
-    tell(&table::render(&measured), &args.servers.common.out, &raw)
+    emit_report(&table::render(&measured), &args.servers.common.out, &raw)
 }
 
 fn row(name: RowName, args: &AllArgs) -> Result<Row, Failure> {
     Ok(match name {
-        RowName::CatchUp => catch_up::row(Reading::USUAL, args.backlog_mib, args.seconds * 2 / 3)?,
-        RowName::FanOut => fan_out::row(Reading::USUAL, args.volume_mib, SUBSCRIPTIONS)?,
+        RowName::CatchUp => catch_up::row(ConsumerLoad::DEFAULT, args.backlog_mib, args.seconds * 2 / 3)?,
+        RowName::FanOut => fan_out::row(ConsumerLoad::DEFAULT, args.volume_mib, SUBSCRIPTIONS)?,
         RowName::Unbatched => throughput::unbatched(Load::unbatched(args.seconds).up_to(STORED_BYTES_MAX)),
         RowName::Publish => throughput::batched(Load::batched(args.seconds).up_to(STORED_BYTES_MAX)),
         RowName::Latency => latency::row(Load::paced(LATENCY_RATE, args.seconds)),
@@ -58,15 +61,15 @@ fn first_sides(args: &AllArgs) -> Result<Vec<Side>, Failure> {
     let servers = &args.servers;
     let mut sides = Vec::new();
     if servers.common.service.names_a_server() {
-        sides.push(Side::named_by(servers)?);
+        sides.push(Side::from_args(servers)?);
     } else if !servers.common.server_pid.is_empty() || servers.server_data.is_some() {
         return Err(Failure::usage("--server-pid and --server-data describe a server that runs: add --service-url"));
     }
     for program in &args.program {
-        sides.push(Side::of_program(program)?);
+        sides.push(Side::of_binary(program)?);
     }
     if sides.is_empty() {
-        sides.push(Side::of_this_program()?);
+        sides.push(Side::of_this_binary()?);
     }
     Ok(sides)
 }

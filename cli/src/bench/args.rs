@@ -184,19 +184,19 @@ pub(super) struct LatencyArgs {
 
 /// What consumers get, and how they ask for it.
 #[derive(Clone, Copy, Debug, clap::Args)]
-pub(super) struct Reading {
-    #[arg(long, value_name = "BYTES", default_value_t = Self::USUAL.message_size, value_parser = bytes)]
+pub(super) struct ConsumerLoad {
+    #[arg(long, value_name = "BYTES", default_value_t = Self::DEFAULT.message_size, value_parser = bytes)]
     pub(super) message_size: usize,
     /// Messages per batch; 1 = no batch
-    #[arg(long, value_name = "N", default_value_t = Self::USUAL.batch, value_parser = messages)]
+    #[arg(long, value_name = "N", default_value_t = Self::DEFAULT.batch, value_parser = messages)]
     pub(super) batch: u32,
     /// Messages that a consumer asks for ahead
-    #[arg(long, value_name = "N", default_value_t = Self::USUAL.permits, value_parser = messages)]
+    #[arg(long, value_name = "N", default_value_t = Self::DEFAULT.permits, value_parser = messages)]
     pub(super) permits: u32,
 }
 
-impl Reading {
-    pub(super) const USUAL: Self = Self { message_size: 1024, batch: 128, permits: 10_000 };
+impl ConsumerLoad {
+    pub(super) const DEFAULT: Self = Self { message_size: 1024, batch: 128, permits: 10_000 };
 }
 
 #[derive(Debug, clap::Args)]
@@ -204,7 +204,7 @@ pub(super) struct CatchUpArgs {
     #[command(flatten)]
     pub(super) servers: Compared,
     #[command(flatten)]
-    pub(super) reading: Reading,
+    pub(super) reading: ConsumerLoad,
     /// MiB that are stored and read: several times the server's caches
     #[arg(long, value_name = "N", default_value_t = 1024, value_parser = mebibytes)]
     pub(super) backlog_mib: u64,
@@ -220,7 +220,7 @@ pub(super) struct FanOutArgs {
     #[command(flatten)]
     pub(super) servers: Compared,
     #[command(flatten)]
-    pub(super) reading: Reading,
+    pub(super) reading: ConsumerLoad,
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = within(1..=1000_u32))]
     pub(super) subscriptions: u32,
     /// MiB that each subscription gets

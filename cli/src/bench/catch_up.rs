@@ -2,14 +2,14 @@
 //!
 //! **What**  The subscription is made before the backlog, because a server may drop what nobody has subscribed to.
 
-use super::args::Reading;
+use super::args::ConsumerLoad;
 use super::drain::Drain;
-use super::process::{during, until_at_rest};
+use super::harness::Harness;
+use super::process::{measure_usage, wait_until_idle};
 use super::publish::{Load, Outcome, Publisher, UNTIL_DONE};
-use super::raw_read::Stored;
+use super::raw_read::BacklogFiles;
 use super::report::mb_per_s;
-use super::rig::Rig;
-use super::row::{Figure, Measure, Row};
+use super::row::{Measure, Metric, Row};
 use super::sides::Target;
 use crate::exit::Failure;
 use crate::{clock, runtime};
@@ -21,43 +21,44 @@ use std::time::Duration;
 const SUBSCRIPTION: &str = "bench";
 /// Messages per second of the publisher beside the consumer.
 const LIVE_RATE: f64 = 1000.0;
-const WITHOUT_FOLDER: &str = "the floor is a file of the same size, and the server may have read from the page cache: \
+const NO_DATA_DIR_NOTE: &str = "the floor is a file of the same size, and the server may have read from the page cache: \
                               name its folder with --server-data or --peer-data";
-const FIGURES: &[Figure] = &[
-    Figure::new("MB/s", "/mb_per_s"),
-    Figure::new("raw read, buffered, MB/s", "/buffered_read_mb_per_s"),
-    Figure::new("raw read, direct, MB/s", "/direct_read_mb_per_s"),
-    Figure::new("÷ the buffered raw read", "/ratio_to_buffered_read"),
-    Figure::new("÷ the faster raw read", "/ratio_to_raw_read").at_least(0.6),
-    Figure::new("CPU s per GB", "/server/cpu_s_per_gb"),
-    Figure::new("clients, CPU s per GB", "/client_cpu_s_per_gb"),
-    Figure::new("read from disk ÷ payload", "/server/read_per_payload"),
-    Figure::new("publisher's p99 alone, µs", "/publisher_alone/p99"),
-    Figure::new("publisher's p99 meanwhile, µs", "/publisher_meanwhile/p99"),
-    Figure::new("p99 meanwhile ÷ alone", "/ratio_p99").at_most(1.5),
+const METRICS: &[Metric] = &[
+    Metric::new("MB/s", "/mb_per_s"),
+    Metric::new("raw read, buffered, MB/s", "/buffered_read_mb_per_s"),
+    Metric::new("raw read, direct, MB/s", "/direct_read_mb_per_s"),
+    Metric::new("÷ the buffered raw read", "/ratio_to_buffered_read"),
+    Metric::new("÷ the faster raw read", "/ratio_to_raw_read").at_least(0.6),
+    Metric::new("CPU s per GB", "/server/cpu_s_per_gb"),
+    Metric::new("clients, CPU s per GB", "/client_cpu_s_per_gb"),
+    Metric::new("read from disk ÷ payload", "/server/read_per_payload"),
+    Metric::new("publisher's p99 alone, µs", "/publisher_alone/p99"),
+    Metric::new("publisher's p99 meanwhile, µs", "/publisher_meanwhile/p99"),
+    Metric::new("p99 meanwhile ÷ alone", "/ratio_p99").at_most(1.5),
 ];
 
-pub(super) fn row(reading: Reading, backlog_mib: u64, alone: Duration) -> Result<Row, Failure> {
-    let load = Load::to_be_read(reading, backlog_mib)?;
+pub(super) fn row(reading: ConsumerLoad, backlog_mib: u64, alone: Duration) -> Result<Row, Failure> {
+    let load = Load::for_consumers(reading, backlog_mib)?;
     let settings = json!({
         "backlog_mib": backlog_mib, "message_bytes": load.message_bytes, "batch": load.batch,
         "permits": reading.permits, "publisher_rate": LIVE_RATE, "seconds": alone.as_secs_f64(),
     });
-    let measure = Measure::AnyServer(Box::new(move |rig, target| round(rig, target, load, reading.permits, alone)));
-    Ok(Row { name: "catch-up", settings, figures: FIGURES, measure })
+    let measure =
+        Measure::AnyServer(Box::new(move |harness, target| round(harness, target, load, reading.permits, alone)));
+    Ok(Row { name: "catch-up", settings, metrics: METRICS, measure })
 }
 
 /// Publish alone, store, read raw, publish alone, read through the server while publishing.
-fn round(rig: &Rig, target: &Target, load: Load, permits: u32, alone: Duration) -> Result<Value, Failure> {
-    let (topic, live, began_ms) = (rig.fresh_topic(), format!("{}-live", rig.topic), clock::wall_ms());
+fn round(harness: &Harness, target: &Target, load: Load, permits: u32, alone: Duration) -> Result<Value, Failure> {
+    let (topic, live, began_ms) = (harness.fresh_topic(), format!("{}-live", harness.topic), clock::wall_ms());
     let first = publish_alone(target, &live, alone)?;
-    let publisher = rig.block_on(Publisher::open(target, &topic, load, 1))?;
-    rig.block_on(rig.block_on(Drain::open(target, &topic, SUBSCRIPTION))?.close())?;
-    let Outcome { payload_bytes, messages, .. } = rig.block_on(publisher.run(clock::now()))?;
-    until_at_rest(&target.pids)?;
+    let publisher = harness.block_on(Publisher::open(target, &topic, load, 1))?;
+    harness.block_on(harness.block_on(Drain::open(target, &topic, SUBSCRIPTION))?.close())?;
+    let Outcome { payload_bytes, messages, .. } = harness.block_on(publisher.run(clock::now()))?;
+    wait_until_idle(&target.pids)?;
     let stored = match &target.data {
-        Some(folder) => Stored::written_since(folder, began_ms),
-        None => Stored::stand_in(&rig.scratch, payload_bytes),
+        Some(dir) => BacklogFiles::written_since(dir, began_ms),
+        None => BacklogFiles::substitute(&harness.scratch, payload_bytes),
     };
     let raw = stored.and_then(|stored| stored.read_cold(payload_bytes));
     let raw = raw.map_err(|error| Failure::io("the raw read failed", error))?;
@@ -67,15 +68,15 @@ fn round(rig: &Rig, target: &Target, load: Load, permits: u32, alone: Duration) 
     // From the subscription on: a server may read ahead before it has permits.
     let read = || {
         let start = clock::now();
-        let mut drain = rig.block_on(Drain::open(target, &topic, SUBSCRIPTION))?;
-        rig.block_on(drain.take(load, permits, || ())).map(|()| (drain, start.elapsed()))
+        let mut drain = harness.block_on(Drain::open(target, &topic, SUBSCRIPTION))?;
+        harness.block_on(drain.take(load, permits, || ())).map(|()| (drain, start.elapsed()))
     };
-    let leg = || during(&[std::process::id()], || during(&target.pids, read));
-    let ((((drain, took), used), clients), meanwhile) = beside_publisher(target, &live, leg)?;
-    rig.block_on(drain.unsubscribe())?;
+    let run = || measure_usage(&[std::process::id()], || measure_usage(&target.pids, read));
+    let ((((drain, took), used), clients), meanwhile) = beside_publisher(target, &live, run)?;
+    harness.block_on(drain.unsubscribe())?;
     let speed = mb_per_s(payload_bytes, took);
     Ok(json!({
-        "note": target.data.is_none().then_some(WITHOUT_FOLDER), "raw_read_bytes": raw.bytes,
+        "note": target.data.is_none().then_some(NO_DATA_DIR_NOTE), "raw_read_bytes": raw.bytes,
         "buffered_read_mb_per_s": raw.buffered, "direct_read_mb_per_s": raw.direct,
         "mb_per_s": speed, "ratio_to_raw_read": speed / raw.buffered.max(raw.direct.unwrap_or(0.0)),
         "ratio_to_buffered_read": speed / raw.buffered,
@@ -84,15 +85,15 @@ fn round(rig: &Rig, target: &Target, load: Load, permits: u32, alone: Duration) 
         "publisher_alone_first": first.sent.json(), "publisher_alone_second": second.sent.json(),
         "publisher_alone_from_intended": alone.intended.json(),
         "publisher_meanwhile_from_intended": meanwhile.intended.json(),
-        "ratio_p99": meanwhile.sent.over(&alone.sent, 0.99),
+        "ratio_p99": meanwhile.sent.ratio_to(&alone.sent, 0.99),
         "server": used.map(|used| used.json(payload_bytes, messages)),
         "client_cpu_s_per_gb": clients.map(|used| used.cpu_s_per_gb(payload_bytes)),
     }))
 }
 
-fn publish_alone(target: &Target, topic: &str, lasting: Duration) -> Result<Outcome, Failure> {
+fn publish_alone(target: &Target, topic: &str, duration: Duration) -> Result<Outcome, Failure> {
     let rest = || {
-        clock::rest(lasting);
+        clock::sleep(duration);
         Ok(())
     };
     beside_publisher(target, topic, rest).map(|((), outcome)| outcome)

@@ -4,9 +4,9 @@
 //! there. The latency is from the intended moment to the answer to CONNECT: TCP, TLS and login.
 
 use super::args::ConnectionsArgs;
-use super::process::during;
-use super::report::{Latencies, machine, mib, tell, to_f64};
-use super::rig::Rig;
+use super::harness::Harness;
+use super::process::measure_usage;
+use super::report::{Latencies, emit_report, machine, mib, to_f64};
 use super::sides::Target;
 use crate::client::{ClientError, Connection};
 use crate::clock;
@@ -21,20 +21,20 @@ use tokio::task::JoinSet;
 /// When one is refused, or the report cannot be written.
 pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
     let common = &args.common;
-    let (rig, target) = (Rig::new(common)?, Target::named_by(common)?);
-    rig.block_on(target.reach())?;
-    let ((latencies, mut held, took), used) = during(&target.pids, || {
+    let (harness, target) = (Harness::new(common)?, Target::from_args(common)?);
+    harness.block_on(target.reach())?;
+    let ((latencies, mut held, took), used) = measure_usage(&target.pids, || {
         let start = clock::now();
         let (latencies, held) =
-            rig.block_on(open(&target, args)).map_err(|error| target.failed("while connecting", error))?;
+            harness.block_on(open(&target, args)).map_err(|error| target.failed("while connecting", error))?;
         let took = start.elapsed();
-        clock::rest(Duration::from_secs(args.hold));
+        clock::sleep(Duration::from_secs(args.hold));
         Ok((latencies, held, took))
     })?;
     let count = held.len();
     // Their places are free again, in case the server has no more.
     held.clear();
-    rig.block_on(target.still_answers())?;
+    harness.block_on(target.check_alive())?;
     let memory = used.map_or_else(String::new, |used| format!("  server {:.0} MiB", mib(used.rss_bytes)));
     let rate = to_f64(args.count) / took.as_secs_f64();
     let line = format!("{count} connections, {rate:.0} per second: {}{memory}", latencies.line());
@@ -43,11 +43,11 @@ pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
         "scenario": "connections", "settings": settings, "seconds": took.as_secs_f64(), "latency": latencies.json(),
         "server": used.map(|used| json!({ "cpu_s": used.cpu_s, "rss_bytes": used.rss_bytes })), "machine": machine(),
     });
-    tell(&line, &common.out, &report)
+    emit_report(&line, &common.out, &report)
 }
 
 async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec<Connection>), ClientError> {
-    let mut under_way = JoinSet::new();
+    let mut in_flight = JoinSet::new();
     let mut latencies = Latencies::new();
     let mut held = Vec::new();
     let start = clock::now();
@@ -55,15 +55,15 @@ async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec
         let intended = start + Duration::from_secs_f64(to_f64(number) / args.rate);
         tokio::time::sleep_until(intended.into()).await;
         let (url, caller) = (target.url.clone(), target.caller.clone());
-        under_way.spawn(async move {
+        in_flight.spawn(async move {
             let connection = Connection::open(&url, &caller).await?;
             Ok::<_, ClientError>((connection, intended.elapsed()))
         });
-        while let Some(opened) = under_way.try_join_next() {
+        while let Some(opened) = in_flight.try_join_next() {
             keep(opened, &mut latencies, &mut held)?;
         }
     }
-    while let Some(opened) = under_way.join_next().await {
+    while let Some(opened) = in_flight.join_next().await {
         keep(opened, &mut latencies, &mut held)?;
     }
     Ok((latencies, held))

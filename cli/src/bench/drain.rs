@@ -76,16 +76,16 @@ impl Drain {
     pub(super) async fn close(mut self) -> Result<(), Failure> {
         let request_id = self.connection.next_request();
         let close = wire::pulsar::CommandCloseConsumer { consumer_id: CONSUMER_ID, request_id, ..Default::default() };
-        let answer = self.connection.call(&close.into(), request_id).await;
-        answer.map(drop).map_err(|error| self.target.failed("while a consumer was closed", error))
+        let response = self.connection.call(&close.into(), request_id).await;
+        response.map(drop).map_err(|error| self.target.failed("while a consumer was closed", error))
     }
 
     /// Removes the subscription.
     pub(super) async fn unsubscribe(mut self) -> Result<(), Failure> {
         let request_id = self.connection.next_request();
         let unsubscribe = CommandUnsubscribe { consumer_id: CONSUMER_ID, request_id, force: None };
-        let answer = self.connection.call(&unsubscribe.into(), request_id).await;
-        answer.map(drop).map_err(|error| self.target.failed("while unsubscribing", error))
+        let response = self.connection.call(&unsubscribe.into(), request_id).await;
+        response.map(drop).map_err(|error| self.target.failed("while unsubscribing", error))
     }
 
     async fn take_each(&mut self, load: Load, permits: u32, mut taken: impl FnMut()) -> Result<(), ClientError> {
@@ -97,7 +97,7 @@ impl Drain {
             let position = Some((id.ledger_id, id.entry_id));
             if position <= last || bytes < load.batch_bytes() {
                 let entry = format!("entry {}:{} of {bytes} bytes", id.ledger_id, id.entry_id);
-                return Err(ClientError::Wrong(format!("{entry} is not the next that was published")));
+                return Err(ClientError::Misbehaved(format!("{entry} is not the next that was published")));
             }
             last = position;
             taken();
@@ -120,9 +120,9 @@ impl Drain {
 
     async fn entry(&mut self, since: Instant) -> Result<(MessageIdData, usize), ClientError> {
         loop {
-            match self.connection.next_owed(since).await? {
+            match self.connection.next_with_timeout(since).await? {
                 Incoming::Message { id, body, .. } => return Ok((id, body.len())),
-                Incoming::Closed => return Err(ClientError::Ended),
+                Incoming::Closed => return Err(ClientError::Closed),
                 Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
             }
         }

@@ -1,8 +1,8 @@
 //! How late messages are in another region: published here at a fixed rate, read there.
 
 use super::args::GeoArgs;
-use super::report::{Latencies, machine, tell};
-use super::rig::Rig;
+use super::harness::Harness;
+use super::report::{Latencies, emit_report, machine};
 use super::sides::Target;
 use crate::access::ServiceUrl;
 use crate::client::{Batch, ClientError, Consumer, ConsumerOptions, Producer};
@@ -19,52 +19,56 @@ use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 /// # Errors
 /// When either side fails, or messages do not arrive.
 pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
-    let (rig, from) = (Rig::new(&args.common)?, Target::named_by(&args.common)?);
+    let (harness, from) = (Harness::new(&args.common)?, Target::from_args(&args.common)?);
     let to = Target { url: ServiceUrl::parse(&args.to_url)?, ..from.clone() };
-    rig.block_on(from.reach())?;
-    rig.block_on(to.reach())?;
+    harness.block_on(from.reach())?;
+    harness.block_on(to.reach())?;
     let options = ConsumerOptions {
-        topic: rig.topic.clone(),
+        topic: harness.topic.clone(),
         subscription: "bench".to_owned(),
         kind: SubType::Exclusive,
         from: InitialPosition::Earliest,
         durable: false,
         permits: 10_000,
     };
-    let producer = rig.block_on(Producer::open(&from.url, &from.caller, &rig.topic, None));
+    let producer = harness.block_on(Producer::open(&from.url, &from.caller, &harness.topic, None));
     let mut producer = producer.map_err(|error| from.failed("while a producer was made", error))?;
-    let consumer = rig.block_on(Consumer::open(&to.url, &to.caller, &options));
+    let consumer = harness.block_on(Consumer::open(&to.url, &to.caller, &options));
     let consumer = consumer.map_err(|error| to.failed("while subscribing", error))?;
     let wanted = u64::from(args.rate) * args.seconds;
     // At a low rate nothing is owed between two messages.
-    let patience = rig.patience + Duration::from_secs(1) / args.rate;
+    let timeout = harness.timeout + Duration::from_secs(1) / args.rate;
     let publishing = async {
-        publish(&mut producer, args, wanted, patience).await.map_err(|error| from.failed("while publishing", error))
+        publish(&mut producer, args, wanted, timeout).await.map_err(|error| from.failed("while publishing", error))
     };
     let reading = async {
-        read(consumer, wanted, patience).await.map_err(|error| to.failed("to deliver what the other region got", error))
+        read(consumer, wanted, timeout).await.map_err(|error| to.failed("to deliver what the other region got", error))
     };
-    let (published, (delivered, lag)) = rig.block_on(async { tokio::try_join!(publishing, reading) })?;
+    let (published, (delivered, lag)) = harness.block_on(async { tokio::try_join!(publishing, reading) })?;
     let settings = json!({ "rate": args.rate, "message_bytes": args.message_size, "seconds": args.seconds });
     let report = json!({
         "scenario": "geo", "settings": settings, "published": published, "delivered": delivered,
         "lag": lag.json(), "machine": machine(),
     });
-    tell(&format!("{published} published, {delivered} read there: lag {}", lag.line()), &args.common.out, &report)
+    emit_report(
+        &format!("{published} published, {delivered} read there: lag {}", lag.line()),
+        &args.common.out,
+        &report,
+    )
 }
 
 /// The moment of sending stands in the first eight bytes.
-async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, patience: Duration) -> Result<u64, ClientError> {
+async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, timeout: Duration) -> Result<u64, ClientError> {
     let mut ticks = tokio::time::interval(Duration::from_secs(1) / args.rate);
     // Late ticks are made up for: the load is open.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
     let mut sent = 0;
-    let (mut confirmed, mut heard) = (0, clock::now());
+    let (mut confirmed, mut last_receipt) = (0, clock::now());
     while confirmed < wanted {
         tokio::select! {
-            done = tokio::time::timeout_at((heard + patience).into(), producer.confirmed()) => {
-                confirmed += done.map_err(|_| ClientError::Late(patience.as_secs()))??;
-                heard = clock::now();
+            done = tokio::time::timeout_at((last_receipt + timeout).into(), producer.confirmed()) => {
+                confirmed += done.map_err(|_| ClientError::Timeout(timeout.as_secs()))??;
+                last_receipt = clock::now();
             }
             _ = ticks.tick(), if sent < wanted => {
                 let mut payload = vec![0x67; args.message_size.max(8)];
@@ -80,11 +84,11 @@ async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, patience:
     Ok(confirmed)
 }
 
-async fn read(mut consumer: Consumer, wanted: u64, patience: Duration) -> Result<(u64, Latencies), ClientError> {
+async fn read(mut consumer: Consumer, wanted: u64, timeout: Duration) -> Result<(u64, Latencies), ClientError> {
     let mut lag = Latencies::new();
     while lag.count() < wanted {
-        let next = tokio::time::timeout(patience, consumer.next()).await;
-        let message = next.map_err(|_| ClientError::Late(patience.as_secs()))??;
+        let next = tokio::time::timeout(timeout, consumer.next()).await;
+        let message = next.map_err(|_| ClientError::Timeout(timeout.as_secs()))??;
         if let Some(at) = message.payload.first_chunk::<8>() {
             let late_us = clock::wall_us().saturating_sub(u64::from_be_bytes(*at));
             lag.record(Duration::from_micros(late_us));

@@ -5,17 +5,17 @@
 
 mod aggressor;
 mod chart;
-mod stage;
+mod fixture;
 mod victim;
 
 pub(super) use aggressor::Aggressor;
 
 use super::args::IsolationArgs;
-use super::own::OwnRegion;
-use super::process::until_at_rest;
-use super::report::{machine, median, tell, to_f64};
-use super::rig::Rig;
-use super::row::{Figure, Measure, Row};
+use super::harness::Harness;
+use super::local_region::LocalRegion;
+use super::process::wait_until_idle;
+use super::report::{emit_report, machine, median, to_f64};
+use super::row::{Measure, Metric, Row};
 use super::series;
 use super::sides::{Servers, Side, Target};
 use super::table::{self, Measured};
@@ -23,31 +23,31 @@ use crate::exit::Failure;
 use crate::http::HttpClient;
 use crate::{clock, runtime, term};
 use clap::ValueEnum;
+use fixture::{Fixture, Limits};
 use serde_json::{Map, Value, json};
-use stage::{Limits, Stage};
 use std::time::Duration;
-use victim::Felt;
+use victim::VictimStats;
 
 /// The aggressor is at work for so long before the victim is measured, or as long as a shorter leg.
-const WARMING: Duration = Duration::from_secs(1);
+const WARMUP: Duration = Duration::from_secs(1);
 const CONTROL_MIN: f64 = 3.0;
 /// The aggressor's clients stand for other machines: their threads give way to the victim's and the server's.
 const NICENESS: i32 = 19;
 
-const fn figures(ratio_max: f64) -> [Figure; 7] {
+const fn metrics(ratio_max: f64) -> [Metric; 7] {
     [
-        Figure::new("receipt p99 alone, µs", "/alone/receipt/p99"),
-        Figure::new("alone again ÷ alone", "/noise_receipt"),
-        Figure::new("receipt p99 ÷ alone", "/ratio_receipt").at_most(ratio_max),
-        Figure::new("delivery p99 ÷ alone", "/ratio_delivery").at_most(ratio_max),
-        Figure::new("throughput kept", "/throughput_kept").at_least(0.98),
-        Figure::new("control: receipt p99 ÷ alone", "/control_ratio_receipt").at_least(CONTROL_MIN),
-        Figure::new("control: delivery p99 ÷ alone", "/control_ratio_delivery"),
+        Metric::new("receipt p99 alone, µs", "/alone/receipt/p99"),
+        Metric::new("alone again ÷ alone", "/noise_receipt"),
+        Metric::new("receipt p99 ÷ alone", "/ratio_receipt").at_most(ratio_max),
+        Metric::new("delivery p99 ÷ alone", "/ratio_delivery").at_most(ratio_max),
+        Metric::new("throughput kept", "/throughput_kept").at_least(0.98),
+        Metric::new("control: receipt p99 ÷ alone", "/control_ratio_receipt").at_least(CONTROL_MIN),
+        Metric::new("control: delivery p99 ÷ alone", "/control_ratio_delivery"),
     ]
 }
 
-const FIGURES: &[Figure] = &figures(1.5);
-const ON_ONE_CONNECTION: &[Figure] = &figures(2.0);
+const METRICS: &[Metric] = &metrics(1.5);
+const ON_ONE_CONNECTION: &[Metric] = &metrics(2.0);
 
 /// Measures the aggressors, and tells of all in the end.
 ///
@@ -58,10 +58,10 @@ pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
         (false, None) => {
             let all = Aggressor::value_variants().iter();
             let wanted = all.filter(|one| args.aggressors.is_empty() || args.aggressors.contains(one));
-            (Side::of_this_program()?, wanted.map(|aggressor| own_row(*aggressor, args)).collect())
+            (Side::of_this_binary()?, wanted.map(|aggressor| own_row(*aggressor, args)).collect())
         }
         (true, Some(url)) if args.aggressors == [Aggressor::PublishFlood] => {
-            let servers = Servers::Running(Target::named_by(&args.common)?);
+            let servers = Servers::Running(Target::from_args(&args.common)?);
             (Side { name: "server".to_owned(), servers }, vec![flood_row(url.clone(), args)])
         }
         _ => {
@@ -71,19 +71,19 @@ pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
             ));
         }
     };
-    let (mut rig, sides) = (Rig::new(&args.common)?, [side]);
+    let (mut harness, sides) = (Harness::new(&args.common)?, [side]);
     let mut measured = Vec::new();
     for row in &rows {
-        measured.push(series::measure(&mut rig, row, &sides, args.rounds)?);
+        measured.push(series::measure(&mut harness, row, &sides, args.rounds)?);
     }
     let raw: Map<String, Value> = measured.iter().map(|one| (one.row.name.to_owned(), one.json())).collect();
     let caveat = "An aggressor whose control is not met does no harm even without limits here: its row proves nothing.";
     let report = json!({ "scenario": "isolation", "machine": machine(), "rows": raw });
-    tell(&format!("{}\n{caveat}", table::render(&measured)), &args.common.out, &report)?;
+    emit_report(&format!("{}\n{caveat}", table::render(&measured)), &args.common.out, &report)?;
     let Some(path) = &args.chart else { return Ok(()) };
     let chart = chart::svg(&measured.iter().map(bars).collect::<Vec<_>>());
     std::fs::write(path, chart).map_err(|error| Failure::io(format!("cannot write {}", path.display()), error))?;
-    term::say(&format!("chart: {}", path.display()));
+    term::print_lossy(&format!("chart: {}", path.display()));
     Ok(())
 }
 
@@ -99,88 +99,88 @@ fn bars(measured: &Measured<'_>) -> chart::Bars {
 
 /// What all legs of a row have in common.
 #[derive(Clone, Copy)]
-struct Legs {
+struct RunSpec {
     aggressor: Aggressor,
-    lasting: Duration,
+    duration: Duration,
     backlog_mib: u64,
 }
 
 fn own_row(aggressor: Aggressor, args: &IsolationArgs) -> Row {
-    let legs = Legs { aggressor, lasting: args.seconds, backlog_mib: args.backlog_mib };
-    let round = move |rig: &Rig, region: &mut OwnRegion| {
-        let mut stage = rig.block_on(Stage::set(region.target()?, region.admin()?, Limits::OfTenant))?;
-        let far = (aggressor == Aggressor::ReplicationBacklog).then(|| region.start_far(rig)).transpose()?;
-        if let Some(far) = &far {
-            rig.block_on(stage.join(far))?;
+    let spec = RunSpec { aggressor, duration: args.seconds, backlog_mib: args.backlog_mib };
+    let round = move |harness: &Harness, region: &mut LocalRegion| {
+        let mut fixture = harness.block_on(Fixture::set_up(region.target()?, region.admin()?, Limits::OfTenant))?;
+        let remote = (aggressor == Aggressor::ReplicationBacklog).then(|| region.start_remote(harness)).transpose()?;
+        if let Some(remote) = &remote {
+            harness.block_on(fixture.join(remote))?;
         }
-        legs.round(rig, &stage)
+        spec.round(harness, &fixture)
     };
-    legs.row(aggressor.quota(), Measure::OwnNode(Box::new(round)))
+    spec.row(aggressor.quota(), Measure::OwnNode(Box::new(round)))
 }
 
 fn flood_row(admin_url: String, args: &IsolationArgs) -> Row {
-    let legs = Legs { aggressor: Aggressor::PublishFlood, lasting: args.seconds, backlog_mib: args.backlog_mib };
-    let round = move |rig: &mut Rig, target: &Target| {
-        let admin = HttpClient::in_clear(&admin_url)?;
-        legs.round(rig, &rig.block_on(Stage::set(target.clone(), admin, Limits::OfTopics))?)
+    let spec = RunSpec { aggressor: Aggressor::PublishFlood, duration: args.seconds, backlog_mib: args.backlog_mib };
+    let round = move |harness: &mut Harness, target: &Target| {
+        let admin = HttpClient::anonymous(&admin_url)?;
+        spec.round(harness, &harness.block_on(Fixture::set_up(target.clone(), admin, Limits::OfTopics))?)
     };
-    legs.row(legs.aggressor.rate_of_each_topic(), Measure::AnyServer(Box::new(round)))
+    spec.row(spec.aggressor.rate_of_each_topic(), Measure::AnyServer(Box::new(round)))
 }
 
-impl Legs {
+impl RunSpec {
     fn row(self, quota: Value, measure: Measure) -> Row {
         let settings = json!({
-            "seconds": self.lasting.as_secs_f64(), "victim_rate": victim::RATE, "quota": quota, "backlog_mib": self.backlog_mib,
+            "seconds": self.duration.as_secs_f64(), "victim_rate": victim::RATE, "quota": quota, "backlog_mib": self.backlog_mib,
         });
-        let figures = if self.aggressor == Aggressor::OneConnection { ON_ONE_CONNECTION } else { FIGURES };
-        Row { name: self.aggressor.name(), settings, figures, measure }
+        let metrics = if self.aggressor == Aggressor::OneConnection { ON_ONE_CONNECTION } else { METRICS };
+        Row { name: self.aggressor.name(), settings, metrics, measure }
     }
 
-    fn round(self, rig: &Rig, stage: &Stage) -> Result<Value, Failure> {
-        rig.block_on(self.aggressor.prepare(&stage.target, self.backlog_mib))?;
-        until_at_rest(&stage.target.pids)?;
-        let alone = self.feel(stage, &leg("alone"), None)?;
-        let again = self.feel(stage, &leg("again"), None)?;
-        rig.block_on(stage.limit(self.aggressor))?;
-        let beside = self.attacked(stage, &leg("limited"))?;
-        rig.block_on(stage.lift_limits())?;
-        let control = self.attacked(stage, &leg("control"))?;
+    fn round(self, harness: &Harness, fixture: &Fixture) -> Result<Value, Failure> {
+        harness.block_on(self.aggressor.prepare(&fixture.target, self.backlog_mib))?;
+        wait_until_idle(&fixture.target.pids)?;
+        let alone = self.measure_victim(fixture, &run_name("alone"), None)?;
+        let again = self.measure_victim(fixture, &run_name("again"), None)?;
+        harness.block_on(fixture.limit(self.aggressor))?;
+        let beside = self.measure_under_load(fixture, &run_name("limited"))?;
+        harness.block_on(fixture.lift_limits())?;
+        let control = self.measure_under_load(fixture, &run_name("control"))?;
         Ok(json!({
             "alone": alone.json(), "again": again.json(), "beside": beside.json(), "control": control.json(),
-            "noise_receipt": again.receipt.over(&alone.receipt, 0.99),
-            "ratio_receipt": beside.receipt.over(&alone.receipt, 0.99),
-            "ratio_delivery": beside.delivery.over(&alone.delivery, 0.99),
+            "noise_receipt": again.receipt.ratio_to(&alone.receipt, 0.99),
+            "ratio_receipt": beside.receipt.ratio_to(&alone.receipt, 0.99),
+            "ratio_delivery": beside.delivery.ratio_to(&alone.delivery, 0.99),
             "throughput_kept": to_f64(beside.in_time) / to_f64(alone.in_time.max(1)),
-            "control_ratio_receipt": control.receipt.over(&alone.receipt, 0.99),
-            "control_ratio_delivery": control.delivery.over(&alone.delivery, 0.99),
-            "backlog_left": rig.block_on(stage.backlog_left())?,
+            "control_ratio_receipt": control.receipt.ratio_to(&alone.receipt, 0.99),
+            "control_ratio_delivery": control.delivery.ratio_to(&alone.delivery, 0.99),
+            "backlog_left": harness.block_on(fixture.backlog_left())?,
         }))
     }
 
     /// The victim has this thread to itself, so that no receipt waits for an aggressor's turn to end.
-    fn feel(self, stage: &Stage, leg: &str, companion: Option<&str>) -> Result<Felt, Failure> {
-        runtime::block_on(victim::feel(stage, leg, self.lasting, companion))
+    fn measure_victim(self, fixture: &Fixture, run: &str, companion: Option<&str>) -> Result<VictimStats, Failure> {
+        runtime::block_on(victim::measure(fixture, run, self.duration, companion))
     }
 
-    fn attacked(self, stage: &Stage, leg: &str) -> Result<Felt, Failure> {
+    fn measure_under_load(self, fixture: &Fixture, run: &str) -> Result<VictimStats, Failure> {
         let mut threads = tokio::runtime::Builder::new_multi_thread();
         // On Linux this is a matter of each thread. Where it fails, the victim only feels more.
         threads.worker_threads(2).enable_all().on_thread_start(|| _ = rustix::process::nice(NICENESS));
         let threads = threads.build().map_err(|error| Failure::io("cannot start threads", error))?;
-        let mut attackers = threads.block_on(async { self.aggressor.attack(&stage.target, leg, self.backlog_mib) });
-        clock::rest(WARMING.min(self.lasting));
-        let companion = (self.aggressor == Aggressor::OneConnection).then(|| aggressor::topic(leg));
-        let felt = self.feel(stage, leg, companion.as_deref())?;
+        let mut attackers = threads.block_on(async { self.aggressor.attack(&fixture.target, run, self.backlog_mib) });
+        clock::sleep(WARMUP.min(self.duration));
+        let companion = (self.aggressor == Aggressor::OneConnection).then(|| aggressor::topic(run));
+        let stats = self.measure_victim(fixture, run, companion.as_deref())?;
         if let Some(ended) = attackers.try_join_next() {
             ended.map_err(|error| Failure::io("an aggressor failed", error))??;
             return Err(Failure::refused(format!("the aggressor {} ended before the victim", self.aggressor.name())));
         }
         threads.block_on(attackers.shutdown());
-        Ok(felt)
+        Ok(stats)
     }
 }
 
 /// A name that no earlier round used.
-fn leg(name: &str) -> String {
+fn run_name(name: &str) -> String {
     format!("{name}-{}", clock::wall_us())
 }

@@ -7,23 +7,23 @@
 
 mod all;
 mod args;
-mod bare_copies;
+mod bare_replicas;
 mod catch_up;
 mod child;
 mod connections;
 mod drain;
 mod fan_out;
 mod geo;
+mod harness;
 mod isolation;
 mod latency;
+mod local_region;
 mod many_topics;
-mod own;
 mod probe;
 mod process;
 mod publish;
 mod raw_read;
 mod report;
-mod rig;
 mod row;
 mod series;
 mod sides;
@@ -68,8 +68,8 @@ pub(crate) fn run(args: BenchArgs) -> Result<(), Failure> {
         Scenario::Connections(args) => connections::run(&args),
         Scenario::Geo(args) => geo::run(&args),
         Scenario::Probe(args) => probe::run(&args),
-        Scenario::BareNode { folder, others } => {
-            bare_copies::node(&folder, &others).map_err(|error| Failure::io("a bare node failed", error))
+        Scenario::BareNode { folder: dir, others } => {
+            bare_replicas::node(&dir, &others).map_err(|error| Failure::io("a bare node failed", error))
         }
     }
 }

@@ -44,14 +44,19 @@ pub(super) fn run(args: &ProbeArgs) -> Result<(), Failure> {
     let mut file = ProbeFile::create(&args.disk).map_err(failed)?;
     let probe = disk_probe(&mut file, args.size, PROBE_TIME).map_err(failed)?;
     let sink = sink(&mut file, args.size, 2 * PROBE_TIME).map_err(failed)?;
-    term::say(&format!("disk, {} bytes per sync: {:.0} MB/s  {}", probe.size, probe.mb_per_s, probe.syncs.line()));
-    term::say(&format!("sink: {sink:.0} MB/s\n{}", machine()));
+    term::print_lossy(&format!(
+        "disk, {} bytes per sync: {:.0} MB/s  {}",
+        probe.size,
+        probe.mb_per_s,
+        probe.syncs.line()
+    ));
+    term::print_lossy(&format!("sink: {sink:.0} MB/s\n{}", machine()));
     Ok(())
 }
 
 /// How long the disk is probed before and after a leg.
-pub(super) fn time_beside(leg: Duration) -> Duration {
-    PROBE_TIME.min(leg / 5)
+pub(super) fn probe_time(run: Duration) -> Duration {
+    PROBE_TIME.min(run / 5)
 }
 
 /// Whether the disk stayed the same around a leg.
@@ -144,12 +149,12 @@ impl DiskProbe {
 }
 
 /// Writes and syncs blocks of `size` bytes for a while.
-pub(super) fn disk_probe(file: &mut ProbeFile, size: usize, lasting: Duration) -> io::Result<DiskProbe> {
+pub(super) fn disk_probe(file: &mut ProbeFile, size: usize, duration: Duration) -> io::Result<DiskProbe> {
     let block = vec![0xa5; size];
     let mut syncs = Latencies::new();
     let start = clock::now();
     let mut bytes = 0;
-    while bytes == 0 || start.elapsed() < lasting {
+    while bytes == 0 || start.elapsed() < duration {
         let before = clock::now();
         file.write(&block)?;
         file.file.sync_data()?;
@@ -166,40 +171,40 @@ pub(super) struct PacedProbe {
     pub(super) intended: Latencies,
     /// From when a write could begin: when it was due or, if the one before was done by then, when the timer woke the thread.
     /// A publisher's latency from its send leaves its timer out in the same way.
-    pub(super) able: Latencies,
+    pub(super) from_ready: Latencies,
 }
 
 impl PacedProbe {
     pub(super) fn new() -> Self {
-        Self { intended: Latencies::new(), able: Latencies::new() }
+        Self { intended: Latencies::new(), from_ready: Latencies::new() }
     }
 
     pub(super) fn json(&self) -> Value {
-        json!({ "latency_from_intended": self.intended.json(), "latency_from_able": self.able.json() })
+        json!({ "latency_from_intended": self.intended.json(), "latency_from_able": self.from_ready.json() })
     }
 
     pub(super) fn add(&mut self, others: &Self) {
         self.intended.add(&others.intended);
-        self.able.add(&others.able);
+        self.from_ready.add(&others.from_ready);
     }
 }
 
 /// Writes and syncs a block of `size` bytes `rate` times per second. Between two of them the thread sleeps, so the processor
 /// and the disk come out of their rest for every one, as they do for a server at this rate.
-pub(super) fn paced_probe(file: &mut ProbeFile, size: usize, rate: f64, lasting: Duration) -> io::Result<PacedProbe> {
+pub(super) fn paced_probe(file: &mut ProbeFile, size: usize, rate: f64, duration: Duration) -> io::Result<PacedProbe> {
     let block = vec![0xa5; size];
     let mut paced = PacedProbe::new();
     let pace = Duration::from_secs_f64(1.0 / rate.max(1.0));
     let start = clock::now();
     let mut due = start;
-    while due < start + lasting && start.elapsed() < lasting + PACED_DELAY_MAX {
+    while due < start + duration && start.elapsed() < duration + PACED_DELAY_MAX {
         let wait = due.saturating_duration_since(clock::now());
-        clock::rest(wait);
-        let able = if wait.is_zero() { due } else { clock::now() };
+        clock::sleep(wait);
+        let ready = if wait.is_zero() { due } else { clock::now() };
         file.write(&block)?;
         file.file.sync_data()?;
         let done = clock::now();
-        paced.able.record(done.duration_since(able));
+        paced.from_ready.record(done.duration_since(ready));
         paced.intended.record(done.duration_since(due));
         due += pace;
     }
@@ -207,7 +212,7 @@ pub(super) fn paced_probe(file: &mut ProbeFile, size: usize, rate: f64, lasting:
 }
 
 /// Megabytes per second that four loopback connections, one writer and one disk allow.
-pub(super) fn sink(file: &mut ProbeFile, block: usize, lasting: Duration) -> io::Result<f64> {
+pub(super) fn sink(file: &mut ProbeFile, block: usize, duration: Duration) -> io::Result<f64> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let address = listener.local_addr()?;
     let stop = Arc::new(AtomicBool::new(false));
@@ -224,7 +229,7 @@ pub(super) fn sink(file: &mut ProbeFile, block: usize, lasting: Duration) -> io:
         }
         drop(full);
         let start = clock::now();
-        let done = write_what_is_there(file, &received, start, lasting);
+        let done = write_groups(file, &received, start, duration);
         let took = start.elapsed();
         stop.store(true, Ordering::Release);
         // Receivers must not wait for a writer that is gone.
@@ -254,14 +259,14 @@ fn receive(mut stream: TcpStream, full: &SyncSender<Vec<u8>>) {
     }
 }
 
-fn write_what_is_there(
+fn write_groups(
     file: &mut ProbeFile,
     received: &Receiver<Vec<u8>>,
     start: Instant,
-    lasting: Duration,
+    duration: Duration,
 ) -> io::Result<u64> {
     let mut bytes = 0;
-    while start.elapsed() < lasting {
+    while start.elapsed() < duration {
         let Ok(first) = received.recv() else { break };
         let mut group = first.len();
         file.write(&first)?;
@@ -306,7 +311,7 @@ mod tests {
         let probe = disk_probe(&mut file, 4096, Duration::from_millis(50)).unwrap();
         assert!(probe.mb_per_s > 0.0 && probe.syncs.count() > 0);
         let paced = paced_probe(&mut file, 4096, 500.0, Duration::from_millis(50)).unwrap();
-        assert_eq!((paced.able.count(), paced.intended.count()), (25, 25));
+        assert_eq!((paced.from_ready.count(), paced.intended.count()), (25, 25));
         assert!(sink(&mut file, 128 << 10, Duration::from_millis(100)).unwrap() > 0.0);
         drop(file);
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);

@@ -10,10 +10,10 @@ use std::time::Duration;
 const TICKS_PER_SECOND: f64 = 100.0;
 
 /// Servers are at rest when they write less than so many bytes in this time.
-const REST_BYTES: u64 = 1 << 20;
-const REST_TIME: Duration = Duration::from_millis(200);
+const IDLE_BYTES: u64 = 1 << 20;
+const IDLE_TIME: Duration = Duration::from_millis(200);
 /// Servers that somebody else keeps busy are measured as they are after so many looks.
-const REST_LOOKS_MAX: usize = 25;
+const IDLE_CHECKS_MAX: usize = 25;
 
 /// One look at processes, added up.
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,7 +26,7 @@ pub(super) struct Usage {
 
 /// What was used between two looks.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Used {
+pub(super) struct UsageDelta {
     pub(super) cpu_s: f64,
     read_bytes: u64,
     written_bytes: u64,
@@ -37,11 +37,14 @@ pub(super) struct Used {
 ///
 /// # Errors
 /// That of the leg; and when a process has ended or stands still, though the others of its region answered everything.
-pub(super) fn during<T>(pids: &[u32], leg: impl FnOnce() -> Result<T, Failure>) -> Result<(T, Option<Used>), Failure> {
+pub(super) fn measure_usage<T>(
+    pids: &[u32],
+    run: impl FnOnce() -> Result<T, Failure>,
+) -> Result<(T, Option<UsageDelta>), Failure> {
     let before = Usage::of(pids)?;
-    let done = leg()?;
+    let done = run()?;
     let now = Usage::of(pids)?;
-    let used = Used {
+    let used = UsageDelta {
         cpu_s: now.cpu_s - before.cpu_s,
         read_bytes: now.read_bytes.saturating_sub(before.read_bytes),
         written_bytes: now.written_bytes.saturating_sub(before.written_bytes),
@@ -51,11 +54,11 @@ pub(super) fn during<T>(pids: &[u32], leg: impl FnOnce() -> Result<T, Failure>) 
 }
 
 /// Waits until servers have written what they write in the background: a floor that shares the disk with it is too low.
-pub(super) fn until_at_rest(pids: &[u32]) -> Result<(), Failure> {
-    for _ in 0..REST_LOOKS_MAX {
+pub(super) fn wait_until_idle(pids: &[u32]) -> Result<(), Failure> {
+    for _ in 0..IDLE_CHECKS_MAX {
         let before = Usage::of(pids)?;
-        clock::rest(REST_TIME);
-        if Usage::of(pids)?.written_bytes < before.written_bytes + REST_BYTES {
+        clock::sleep(IDLE_TIME);
+        if Usage::of(pids)?.written_bytes < before.written_bytes + IDLE_BYTES {
             break;
         }
     }
@@ -84,7 +87,7 @@ impl Usage {
     }
 }
 
-impl Used {
+impl UsageDelta {
     pub(super) fn cpu_s_per_gb(self, payload_bytes: u64) -> f64 {
         self.cpu_s / (to_f64(payload_bytes) / 1e9)
     }
@@ -120,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cpu_time_is_found_behind_a_hostile_name() {
+    fn cpu_time_is_parsed_after_a_name_with_parentheses() {
         let stat = "12 (a) b) c) S 1 2 3 4 5 6 7 8 9 10 150 50 0 0 20 0 8 0";
         assert_eq!(cpu_seconds(stat), Some(2.0));
         assert_eq!(cpu_seconds("nonsense"), None);
@@ -131,14 +134,14 @@ mod tests {
         let me = std::process::id();
         let (one, two) = (Usage::of(&[me]).unwrap(), Usage::of(&[me, me]).unwrap());
         assert!(one.rss_bytes > 0 && two.rss_bytes > one.rss_bytes);
-        assert!(during(&[], || Ok(())).unwrap().1.is_none());
+        assert!(measure_usage(&[], || Ok(())).unwrap().1.is_none());
     }
 
     #[test]
-    fn a_leg_fails_when_one_of_its_processes_ends() {
+    fn a_run_fails_when_one_of_its_processes_exits() {
         let mut other = std::process::Command::new("cat").stdin(std::process::Stdio::piped()).spawn().unwrap();
         let pids = [std::process::id(), other.id()];
-        let failure = during(&pids, || Ok(other.wait().unwrap())).unwrap_err();
+        let failure = measure_usage(&pids, || Ok(other.wait().unwrap())).unwrap_err();
         assert_eq!(failure.reason(), format!("process {} does not run", pids[1]));
     }
 }

@@ -4,8 +4,8 @@
 //! - I1  at a fixed rate the delayed latency counts from when a message should have been sent, not from when there was room
 //!   for it; the plain latency, from when it was sent, stands beside it.
 
-use super::args::{BLOCK_BYTES_MAX, Reading};
-use super::process::Used;
+use super::args::{BLOCK_BYTES_MAX, ConsumerLoad};
+use super::process::UsageDelta;
 use super::report::{Latencies, mb_per_s, to_f64};
 use super::sides::Target;
 use crate::client::{ClientError, Connection, Incoming};
@@ -43,7 +43,7 @@ pub(super) struct Load {
     pub(super) batch: u32,
     /// Batches without a receipt, per connection.
     pub(super) window: usize,
-    pub(super) lasting: Duration,
+    pub(super) duration: Duration,
     /// A connection ends early after so many.
     pub(super) batches_max: u64,
     /// Messages per second over all connections; 0 as fast as the window allows.
@@ -51,22 +51,22 @@ pub(super) struct Load {
 }
 
 impl Load {
-    pub(super) fn batched(lasting: Duration) -> Self {
-        Self { connections: 4, message_bytes: 1024, batch: 128, window: 32, lasting, batches_max: u64::MAX, rate: 0.0 }
+    pub(super) fn batched(duration: Duration) -> Self {
+        Self { connections: 4, message_bytes: 1024, batch: 128, window: 32, duration, batches_max: u64::MAX, rate: 0.0 }
     }
 
     /// Each message is a frame, and each frame a write.
-    pub(super) fn unbatched(lasting: Duration) -> Self {
-        Self { batch: 1, window: 1000, ..Self::batched(lasting) }
+    pub(super) fn unbatched(duration: Duration) -> Self {
+        Self { batch: 1, window: 1000, ..Self::batched(duration) }
     }
 
-    pub(super) fn paced(rate: f64, lasting: Duration) -> Self {
-        Self { connections: 1, window: 10_000, rate, ..Self::unbatched(lasting) }
+    pub(super) fn paced(rate: f64, duration: Duration) -> Self {
+        Self { connections: 1, window: 10_000, rate, ..Self::unbatched(duration) }
     }
 
     /// So many MiB on one connection.
-    pub(super) fn to_be_read(reading: Reading, mib: u64) -> Result<Self, Failure> {
-        let Reading { message_size: message_bytes, batch, .. } = reading;
+    pub(super) fn for_consumers(reading: ConsumerLoad, mib: u64) -> Result<Self, Failure> {
+        let ConsumerLoad { message_size: message_bytes, batch, .. } = reading;
         let load = Self { connections: 1, message_bytes, batch, ..Self::batched(UNTIL_DONE) }.checked()?;
         Ok(Self { window: (AHEAD_BYTES / load.batch_bytes()).clamp(2, AHEAD_BATCHES_MAX), ..load.up_to(mib << 20) })
     }
@@ -99,8 +99,8 @@ impl Load {
     }
 
     pub(super) fn json(self) -> Value {
-        let whole = self.lasting.subsec_nanos() == 0;
-        let seconds = if whole { json!(self.lasting.as_secs()) } else { json!(self.lasting.as_secs_f64()) };
+        let whole = self.duration.subsec_nanos() == 0;
+        let seconds = if whole { json!(self.duration.as_secs()) } else { json!(self.duration.as_secs_f64()) };
         json!({
             "connections": self.connections, "message_bytes": self.message_bytes, "batch": self.batch,
             "window": self.window, "seconds": seconds, "rate": self.rate,
@@ -130,7 +130,7 @@ impl Outcome {
     }
 
     /// Completes the raw data of a round.
-    pub(super) fn added_to(&self, mut raw: Value, used: Option<Used>) -> Value {
+    pub(super) fn added_to(&self, mut raw: Value, used: Option<UsageDelta>) -> Value {
         raw["mb_per_s"] = json!(self.mb_per_s());
         raw["messages"] = json!(self.messages);
         raw["payload_bytes"] = json!(self.payload_bytes);
@@ -153,7 +153,7 @@ pub(super) async fn run(target: &Target, topic: &str, load: Load) -> Result<Outc
     }
     let start = clock::now();
     let mut sum = Outcome::new();
-    for outcome in joined(ready.into_iter().map(|publisher| publisher.run(start)).collect()).await? {
+    for outcome in join_all(ready.into_iter().map(|publisher| publisher.run(start)).collect()).await? {
         sum.messages += outcome.messages;
         sum.payload_bytes += outcome.payload_bytes;
         sum.took = sum.took.max(outcome.took);
@@ -164,7 +164,7 @@ pub(super) async fn run(target: &Target, topic: &str, load: Load) -> Result<Outc
 }
 
 /// What all tasks give; the first that fails ends the others.
-pub(super) async fn joined<T: 'static>(mut tasks: JoinSet<Result<T, Failure>>) -> Result<Vec<T>, Failure> {
+pub(super) async fn join_all<T: 'static>(mut tasks: JoinSet<Result<T, Failure>>) -> Result<Vec<T>, Failure> {
     let mut all = Vec::new();
     while let Some(done) = tasks.join_next().await {
         all.push(done.map_err(|error| Failure::io("a client failed", error))??);
@@ -179,7 +179,7 @@ pub(super) struct Publisher {
     bodies: Vec<Bytes>,
     load: Load,
     /// Each batch takes a permit of each.
-    rooms: Vec<Arc<Semaphore>>,
+    windows: Vec<Arc<Semaphore>>,
     /// When the batches without a receipt should have been sent, and were.
     pending: VecDeque<(Instant, Instant)>,
     sent: u64,
@@ -199,7 +199,7 @@ impl Publisher {
             connection,
             bodies: (0..BODIES).map(|_| body(load, &mut rng)).collect(),
             load,
-            rooms: Vec::new(),
+            windows: Vec::new(),
             pending: VecDeque::new(),
             sent: 0,
             head: BytesMut::with_capacity(64),
@@ -207,8 +207,8 @@ impl Publisher {
         })
     }
 
-    pub(super) fn held_back_by(self, rooms: Vec<Arc<Semaphore>>) -> Self {
-        Self { rooms, ..self }
+    pub(super) fn with_windows(self, windows: Vec<Arc<Semaphore>>) -> Self {
+        Self { windows, ..self }
     }
 
     /// Publishes the load, one batch at least, and waits for all receipts.
@@ -230,7 +230,7 @@ impl Publisher {
     async fn publish(&mut self, start: Instant, stop: &AtomicBool) -> Result<(), ClientError> {
         let load = self.load;
         let pace = (load.rate > 0.0).then(|| f64::from(load.batch) * f64::from(load.connections) / load.rate);
-        let end = start + load.lasting;
+        let end = start + load.duration;
         loop {
             let now = clock::now();
             let due = pace.map_or(now, |pace| start + Duration::from_secs_f64(pace * to_f64(self.sent)));
@@ -240,30 +240,30 @@ impl Publisher {
             }
             let may_send = !over && self.pending.len() < load.window;
             if may_send && due <= now {
-                if now.duration_since(due) > self.connection.patience() {
-                    let behind = self.connection.patience().as_secs();
-                    return Err(ClientError::Wrong(format!("it is more than {behind} s behind: lower --rate")));
+                if now.duration_since(due) > self.connection.timeout() {
+                    let behind = self.connection.timeout().as_secs();
+                    return Err(ClientError::Misbehaved(format!("it is more than {behind} s behind: lower --rate")));
                 }
                 self.send(due).await?; // I1
                 continue;
             }
             // A receipt is owed since its send or since the receipt before it, whichever is later.
-            let owed = self.pending.front().map_or(due, |(_, sent)| (*sent).max(start + self.outcome.took));
+            let since = self.pending.front().map_or(due, |(_, sent)| (*sent).max(start + self.outcome.took));
             let incoming = if may_send {
                 tokio::select! {
                     () = tokio::time::sleep_until(due.into()) => continue,
-                    incoming = self.connection.next_owed(owed) => incoming,
+                    incoming = self.connection.next_with_timeout(since) => incoming,
                 }
             } else {
-                self.connection.next_owed(owed).await
+                self.connection.next_with_timeout(since).await
             };
             self.take(incoming?, start)?;
         }
     }
 
     async fn send(&mut self, intended: Instant) -> Result<(), ClientError> {
-        for room in &self.rooms {
-            room.acquire().await.map_err(std::io::Error::other)?.forget();
+        for window in &self.windows {
+            window.acquire().await.map_err(std::io::Error::other)?.forget();
         }
         let index = usize::try_from(self.sent).unwrap_or(0) % BODIES;
         let body = self.bodies.get(index).cloned().unwrap_or_default();
@@ -297,7 +297,7 @@ impl Publisher {
                 Ok(())
             }
             Incoming::SendError { code, message, .. } => Err(ClientError::Refused { code, message }),
-            Incoming::Closed => Err(ClientError::Ended),
+            Incoming::Closed => Err(ClientError::Closed),
             Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
         }
     }

@@ -19,7 +19,7 @@ const FILE_CLOCK_LAG_MS: u64 = 20;
 
 /// The files of a backlog, oldest first.
 #[derive(Debug)]
-pub(super) struct Stored(Vec<PathBuf>);
+pub(super) struct BacklogFiles(Vec<PathBuf>);
 
 /// Megabytes per second.
 #[derive(Debug)]
@@ -30,15 +30,15 @@ pub(super) struct RawRead {
     pub(super) bytes: u64,
 }
 
-impl Stored {
+impl BacklogFiles {
     /// The large files below `folder` that were written from a moment on.
-    pub(super) fn written_since(folder: &Path, unix_ms: u64) -> io::Result<Self> {
+    pub(super) fn written_since(dir: &Path, unix_ms: u64) -> io::Result<Self> {
         let mut files = Vec::new();
-        find(folder, UNIX_EPOCH + Duration::from_millis(unix_ms.saturating_sub(FILE_CLOCK_LAG_MS)), &mut files)?;
+        find(dir, UNIX_EPOCH + Duration::from_millis(unix_ms.saturating_sub(FILE_CLOCK_LAG_MS)), &mut files)?;
         if files.is_empty() {
-            let folder = folder.display();
+            let dir = dir.display();
             return Err(io::Error::other(format!(
-                "no file in {folder} has got the backlog: name the server's data folder"
+                "no file in {dir} has got the backlog: name the server's data folder"
             )));
         }
         files.sort();
@@ -46,11 +46,11 @@ impl Stored {
     }
 
     /// A file of so many bytes, for a server whose own are not known.
-    pub(super) fn stand_in(folder: &Path, bytes: u64) -> io::Result<Self> {
-        let uninterrupted = child::living();
-        std::fs::create_dir_all(folder)?;
+    pub(super) fn substitute(dir: &Path, bytes: u64) -> io::Result<Self> {
+        let uninterrupted = child::children();
+        std::fs::create_dir_all(dir)?;
         drop(uninterrupted);
-        let path = folder.join("backlog");
+        let path = dir.join("backlog");
         write_through(&File::create(&path)?, bytes)?;
         Ok(Self(vec![path]))
     }
@@ -97,14 +97,14 @@ impl Stored {
     }
 }
 
-fn find(folder: &Path, since: SystemTime, found: &mut Vec<(SystemTime, PathBuf)>) -> io::Result<()> {
-    for entry in unless_gone(std::fs::read_dir(folder))?.into_iter().flatten() {
+fn find(dir: &Path, since: SystemTime, found: &mut Vec<(SystemTime, PathBuf)>) -> io::Result<()> {
+    for entry in unless_gone(std::fs::read_dir(dir))?.into_iter().flatten() {
         let entry = entry?;
-        let Some(about) = unless_gone(entry.metadata())? else { continue };
-        if about.is_dir() {
+        let Some(metadata) = unless_gone(entry.metadata())? else { continue };
+        if metadata.is_dir() {
             find(&entry.path(), since, found)?;
-        } else if about.is_file() && about.len() >= READ_BYTES as u64 && about.modified()? >= since {
-            found.push((about.modified()?, entry.path()));
+        } else if metadata.is_file() && metadata.len() >= READ_BYTES as u64 && metadata.modified()? >= since {
+            found.push((metadata.modified()?, entry.path()));
         }
     }
     Ok(())
@@ -123,16 +123,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn older_files_and_room_that_is_set_aside_are_not_read() {
-        let folder = tempfile::tempdir().unwrap();
+    fn older_files_and_preallocated_space_are_not_read() {
+        let dir = tempfile::tempdir().unwrap();
         let began = clock::wall_ms();
-        let [old, new] = ["old", "new"].map(|name| File::create(folder.path().join(name)).unwrap());
+        let [old, new] = ["old", "new"].map(|name| File::create(dir.path().join(name)).unwrap());
         write_through(&old, 1 << 20).unwrap();
         old.set_modified(UNIX_EPOCH).unwrap();
-        assert!(Stored::written_since(folder.path(), began).is_err());
+        assert!(BacklogFiles::written_since(dir.path(), began).is_err());
         write_through(&new, 2 << 20).unwrap();
         new.set_len(8 << 20).unwrap();
-        let stored = Stored::written_since(folder.path(), began).unwrap();
+        let stored = BacklogFiles::written_since(dir.path(), began).unwrap();
         assert_eq!(stored.read_cold(u64::MAX).unwrap().bytes, 2 << 20);
     }
 }

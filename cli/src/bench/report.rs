@@ -35,7 +35,7 @@ impl Latencies {
     }
 
     /// These divided by `others`, at a quantile.
-    pub(super) fn over(&self, others: &Self, quantile: f64) -> f64 {
+    pub(super) fn ratio_to(&self, others: &Self, quantile: f64) -> f64 {
         to_f64(self.at(quantile)) / to_f64(others.at(quantile).max(1))
     }
 
@@ -103,11 +103,11 @@ pub(super) fn machine() -> Value {
 ///
 /// # Errors
 /// When the file cannot be written.
-pub(super) fn tell(figures: &str, out: &Path, report: &Value) -> Result<(), Failure> {
-    term::say(figures);
+pub(super) fn emit_report(summary: &str, out: &Path, report: &Value) -> Result<(), Failure> {
+    term::print_lossy(summary);
     let text = serde_json::to_string_pretty(report).unwrap_or_default();
     std::fs::write(out, text).map_err(|error| Failure::io(format!("cannot write {}", out.display()), error))?;
-    term::say(&format!("raw data: {}", out.display()));
+    term::print_lossy(&format!("raw data: {}", out.display()));
     Ok(())
 }
 

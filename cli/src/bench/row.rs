@@ -1,20 +1,20 @@
 //! A row: a load beside its floor, and the figures that are told of it.
 
-use super::own::OwnRegion;
-use super::rig::Rig;
+use super::harness::Harness;
+use super::local_region::LocalRegion;
 use super::sides::Target;
 use crate::exit::Failure;
 use serde_json::Value;
 
 /// One round against a server, whoever has started it. It gives its raw data.
-type Round = Box<dyn Fn(&mut Rig, &Target) -> Result<Value, Failure>>;
+type Round = Box<dyn Fn(&mut Harness, &Target) -> Result<Value, Failure>>;
 /// One round that ends and starts its server.
-type OwnRound = Box<dyn Fn(&Rig, &mut OwnRegion) -> Result<Value, Failure>>;
+type OwnRound = Box<dyn Fn(&Harness, &mut LocalRegion) -> Result<Value, Failure>>;
 
 pub(super) struct Row {
     pub(super) name: &'static str,
     pub(super) settings: Value,
-    pub(super) figures: &'static [Figure],
+    pub(super) metrics: &'static [Metric],
     pub(super) measure: Measure,
 }
 
@@ -27,7 +27,7 @@ pub(super) enum Measure {
 
 /// A number of each round's raw data whose median is told.
 #[derive(Debug)]
-pub(super) struct Figure {
+pub(super) struct Metric {
     pub(super) label: &'static str,
     /// Where it stands, as a JSON pointer.
     pub(super) pointer: &'static str,
@@ -41,7 +41,7 @@ pub(super) enum Goal {
     AtMost(f64),
 }
 
-impl Figure {
+impl Metric {
     pub(super) const fn new(label: &'static str, pointer: &'static str) -> Self {
         Self { label, pointer, goal: None }
     }

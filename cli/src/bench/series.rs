@@ -1,9 +1,9 @@
 //! The rounds of one row: all sides in turn, and every second round the other way round, so that drift favours nobody.
 
 use super::args::Compared;
-use super::own::OwnRegion;
-use super::report::{machine, tell};
-use super::rig::Rig;
+use super::harness::Harness;
+use super::local_region::LocalRegion;
+use super::report::{emit_report, machine};
 use super::row::{Measure, Row};
 use super::sides::{self, Servers, Side};
 use super::table::{self, Measured};
@@ -16,15 +16,15 @@ use serde_json::Value;
 /// # Errors
 /// When a server, the disk or the report fails.
 pub(super) fn run_one(row: &Row, servers: &Compared, rounds: u32) -> Result<(), Failure> {
-    let mut rig = Rig::new(&servers.common)?;
-    let sides = sides::with_peers(vec![Side::named_by(servers)?], servers, &rig)?;
-    let measured = measure(&mut rig, row, &sides, rounds)?;
+    let mut harness = Harness::new(&servers.common)?;
+    let sides = sides::with_peers(vec![Side::from_args(servers)?], servers, &harness)?;
+    let measured = measure(&mut harness, row, &sides, rounds)?;
     let raw = measured.json();
-    tell(&table::render(&[measured]), &servers.common.out, &raw)
+    emit_report(&table::render(&[measured]), &servers.common.out, &raw)
 }
 
 /// Why a side cannot be measured in a row, if so.
-pub(super) fn obstacle(row: &Row, side: &Side) -> Option<&'static str> {
+pub(super) fn skip_reason(row: &Row, side: &Side) -> Option<&'static str> {
     let Servers::Running(target) = &side.servers else { return None };
     match row.measure {
         Measure::AnyServer(_) => None,
@@ -38,57 +38,57 @@ pub(super) fn obstacle(row: &Row, side: &Side) -> Option<&'static str> {
 /// # Errors
 /// That of the first round that fails.
 pub(super) fn measure<'a>(
-    rig: &mut Rig,
+    harness: &mut Harness,
     row: &'a Row,
     sides: &'a [Side],
     rounds: u32,
 ) -> Result<Measured<'a>, Failure> {
     let mut measured = Measured { row, sides: sides.iter().map(|side| (side.name.as_str(), Vec::new())).collect() };
-    let mut turns = Vec::new();
+    let mut order = Vec::new();
     for (side, (_, done)) in sides.iter().zip(&mut measured.sides) {
-        if let Some(why) = obstacle(row, side) {
-            term::error_line(&format!("{}, {}: left out: {why}", row.name, side.name));
+        if let Some(reason) = skip_reason(row, side) {
+            term::error_line(&format!("{}, {}: left out: {reason}", row.name, side.name));
             continue;
         }
         // A server that compiles while it runs would be compared at its worst.
         if sides.len() > 1 && matches!(side.servers, Servers::Running(_)) {
-            announced(rig, row, side, "warming up")?;
+            logged_round(harness, row, side, "warming up")?;
         }
-        turns.push((side, done));
+        order.push((side, done));
     }
     for round in 1..=rounds {
-        for (side, done) in &mut turns {
-            done.push(announced(rig, row, side, &format!("round {round} of {rounds}"))?);
+        for (side, done) in &mut order {
+            done.push(logged_round(harness, row, side, &format!("round {round} of {rounds}"))?);
         }
-        turns.reverse();
+        order.reverse();
     }
     Ok(measured)
 }
 
-fn announced(rig: &mut Rig, row: &Row, side: &Side, step: &str) -> Result<Value, Failure> {
-    let place = format!("{}, {}: {step}", row.name, side.name);
-    term::error_line(&place);
-    let mut raw =
-        round(rig, row, side).map_err(|failure| failure.hint(&format!("The run ends without figures ({place}).")))?;
+fn logged_round(harness: &mut Harness, row: &Row, side: &Side, step: &str) -> Result<Value, Failure> {
+    let label = format!("{}, {}: {step}", row.name, side.name);
+    term::error_line(&label);
+    let mut raw = round(harness, row, side)
+        .map_err(|failure| failure.hint(&format!("The run ends without figures ({label}).")))?;
     raw["machine"] = machine();
     Ok(raw)
 }
 
-fn round(rig: &mut Rig, row: &Row, side: &Side) -> Result<Value, Failure> {
+fn round(harness: &mut Harness, row: &Row, side: &Side) -> Result<Value, Failure> {
     match (&side.servers, &row.measure) {
         (Servers::Running(target), Measure::AnyServer(round) | Measure::ThreeNodes(round)) => {
-            let raw = round(rig, target)?;
-            rig.block_on(target.still_answers()).map(|()| raw)
+            let raw = round(harness, target)?;
+            harness.block_on(target.check_alive()).map(|()| raw)
         }
         (Servers::Running(_), Measure::OwnNode(_)) => unreachable!("a side with an obstacle has no turn"),
-        (Servers::Own(program), measure) => {
+        (Servers::Own(binary), measure) => {
             let nodes = if matches!(measure, Measure::ThreeNodes(_)) { 3 } else { 1 };
-            let mut region = OwnRegion::start(rig, program, nodes)?;
+            let mut region = LocalRegion::start(harness, binary, nodes)?;
             let raw = match measure {
-                Measure::AnyServer(round) | Measure::ThreeNodes(round) => round(rig, &region.target()?),
-                Measure::OwnNode(round) => round(rig, &mut region),
+                Measure::AnyServer(round) | Measure::ThreeNodes(round) => round(harness, &region.target()?),
+                Measure::OwnNode(round) => round(harness, &mut region),
             };
-            raw.map_err(|failure| failure.hint(&region.last_words()))
+            raw.map_err(|failure| failure.hint(&region.last_log_lines()))
         }
     }
 }

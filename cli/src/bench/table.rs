@@ -1,7 +1,7 @@
 //! The medians of rows that were measured, as a table and as JSON.
 
 use super::report::median;
-use super::row::{Figure, Row};
+use super::row::{Metric, Row};
 use serde_json::{Map, Value, json};
 
 /// All rounds of one row.
@@ -16,31 +16,31 @@ impl Measured<'_> {
     pub(super) fn json(&self) -> Value {
         let peers: Map<_, _> =
             self.sides.iter().skip(1).map(|(name, rounds)| ((*name).to_owned(), json!({ "rounds": rounds }))).collect();
-        let figures: Vec<_> = self.row.figures.iter().map(|figure| self.figure_json(figure)).collect();
+        let metrics: Vec<_> = self.row.metrics.iter().map(|metric| self.metric_json(metric)).collect();
         json!({
-            "scenario": self.row.name, "settings": self.row.settings, "figures": figures,
+            "scenario": self.row.name, "settings": self.row.settings, "figures": metrics,
             "rounds": self.sides.first().map(|(_, rounds)| rounds), "peers": peers,
         })
     }
 
-    fn figure_json(&self, figure: &Figure) -> Value {
-        let middle = |rounds| json!(figure.values(rounds).map(|values| median(&values)));
+    fn metric_json(&self, metric: &Metric) -> Value {
+        let middle = |rounds| json!(metric.values(rounds).map(|values| median(&values)));
         let medians: Map<_, _> = self.sides.iter().map(|(name, rounds)| ((*name).to_owned(), middle(rounds))).collect();
         json!({
-            "figure": figure.label, "field": figure.pointer, "medians": medians,
-            "goal": figure.goal, "met": self.is_met(figure),
+            "figure": metric.label, "field": metric.pointer, "medians": medians,
+            "goal": metric.goal, "met": self.is_met(metric),
         })
     }
 
-    fn is_met(&self, figure: &Figure) -> Option<bool> {
-        Some(figure.goal?.is_met_by(median(&figure.values(&self.sides.first()?.1)?)))
+    fn is_met(&self, metric: &Metric) -> Option<bool> {
+        Some(metric.goal?.is_met_by(median(&metric.values(&self.sides.first()?.1)?)))
     }
 
-    fn cells(&self, figure: &Figure) -> Vec<String> {
-        let mut cells = vec![self.row.name.to_owned(), figure.label.to_owned()];
-        cells.extend(self.sides.iter().map(|(_, rounds)| spread(&figure.values(rounds).unwrap_or_default())));
-        let verdict = self.is_met(figure).map_or("not measured", |met| if met { "met" } else { "not met" });
-        cells.push(figure.goal.map_or_else(String::new, |goal| format!("{goal}: {verdict}")));
+    fn cells(&self, metric: &Metric) -> Vec<String> {
+        let mut cells = vec![self.row.name.to_owned(), metric.label.to_owned()];
+        cells.extend(self.sides.iter().map(|(_, rounds)| spread(&metric.values(rounds).unwrap_or_default())));
+        let status = self.is_met(metric).map_or("not measured", |met| if met { "met" } else { "not met" });
+        cells.push(metric.goal.map_or_else(String::new, |goal| format!("{goal}: {status}")));
         cells
     }
 
@@ -66,7 +66,7 @@ pub(super) fn render(rows: &[Measured<'_>]) -> String {
     let names = rows.iter().take(1).flat_map(|first| &first.sides).map(|(name, _)| *name);
     let head = ["row", "median (least–most)"].into_iter().chain(names).chain(["goal"]);
     let mut lines: Vec<Vec<String>> = vec![head.map(str::to_owned).collect()];
-    lines.extend(rows.iter().flat_map(|measured| measured.row.figures.iter().map(|figure| measured.cells(figure))));
+    lines.extend(rows.iter().flat_map(|measured| measured.row.metrics.iter().map(|metric| measured.cells(metric))));
     let width = |at: usize| lines.iter().filter_map(|cells| cells.get(at)).map(|cell| cell.chars().count()).max();
     let padded = lines.iter().map(|cells| {
         let cells = cells.iter().enumerate().map(|(at, cell)| format!("{cell:0$}", width(at).unwrap_or(0)));
@@ -78,12 +78,11 @@ pub(super) fn render(rows: &[Measured<'_>]) -> String {
 fn spread(values: &[f64]) -> String {
     let middle = median(values);
     let digits = if middle < 100.0 { 2 } else { 0 };
-    let (least, most) =
-        values.iter().fold((middle, middle), |(least, most), value| (value.min(least), value.max(most)));
+    let (min, max) = values.iter().fold((middle, middle), |(min, max), value| (value.min(min), value.max(max)));
     match values {
         [] => "–".to_owned(),
         [_] => format!("{middle:.digits$}"),
-        _ => format!("{middle:.digits$} ({least:.digits$}–{most:.digits$})"),
+        _ => format!("{middle:.digits$} ({min:.digits$}–{max:.digits$})"),
     }
 }
 

@@ -5,7 +5,7 @@
 //! - I2  pings are answered wherever the client reads.
 
 use super::ClientError;
-use crate::access::{Caller, Login, ServiceUrl, Wire};
+use crate::access::{Caller, Credentials, Security, ServiceUrl};
 use crate::stream::Stream;
 use bytes::{Buf, Bytes, BytesMut};
 use std::collections::VecDeque;
@@ -21,7 +21,7 @@ use wire::pulsar::{
 };
 
 /// Longest wait for an answer.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// What this client speaks.
 const PROTOCOL_VERSION: i32 = 20;
 /// Most redirects that a lookup follows.
@@ -30,7 +30,7 @@ const REDIRECTS_MAX: usize = 5;
 const READ_BYTES: usize = 256 * 1024;
 
 /// Longest that one of several servers may take to let a client in, before the next is tried.
-const NEXT_SERVER_AFTER: Duration = Duration::from_secs(3);
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What arrives on its own, or as the answer to a request.
 #[derive(Debug)]
@@ -62,11 +62,11 @@ pub(crate) struct Connection {
     stream: Stream,
     buffer: BytesMut,
     splitter: FrameSplitter,
-    waiting: VecDeque<Incoming>,
+    buffered: VecDeque<Incoming>,
     last_request: u64,
     url: ServiceUrl,
-    login: Login,
-    patience: Option<Duration>,
+    auth: Credentials,
+    timeout: Option<Duration>,
 }
 
 impl Connection {
@@ -75,42 +75,42 @@ impl Connection {
     /// # Errors
     /// [`ClientError`] of any kind: that of the last server.
     pub(crate) async fn open(url: &ServiceUrl, caller: &Caller) -> Result<Self, ClientError> {
-        let longest = if url.has_several() { NEXT_SERVER_AFTER } else { caller.patience.unwrap_or(ANSWER_TIME_MAX) };
-        let mut last = late(longest);
+        let limit = if url.has_several() { FAILOVER_TIMEOUT } else { caller.timeout.unwrap_or(REQUEST_TIMEOUT) };
+        let mut last = timed_out(limit);
         for server in url.each() {
-            match tokio::time::timeout(longest, Self::open_one(&server, caller)).await {
+            match tokio::time::timeout(limit, Self::open_one(&server, caller)).await {
                 Ok(Ok(connection)) => return Ok(connection),
                 // The others would say the same.
-                Ok(Err(error @ (ClientError::Refused { .. } | ClientError::Unusable(_)))) => return Err(error),
+                Ok(Err(error @ (ClientError::Refused { .. } | ClientError::Config(_)))) => return Err(error),
                 Ok(Err(error)) => last = error,
-                Err(_) => last = late(longest),
+                Err(_) => last = timed_out(limit),
             }
         }
         Err(last)
     }
 
     async fn open_one(url: &ServiceUrl, caller: &Caller) -> Result<Self, ClientError> {
-        let lost = |source: io::Error| match source.kind() {
-            io::ErrorKind::InvalidInput => ClientError::Unusable(source.to_string()),
+        let connect_error = |source: io::Error| match source.kind() {
+            io::ErrorKind::InvalidInput => ClientError::Config(source.to_string()),
             _ => ClientError::Unreachable { url: url.to_string(), source },
         };
-        let stream = Stream::connect(&url.authority(), url.wire, caller).await.map_err(lost)?;
-        let login = caller.login.clone();
-        let proof = login.data().map_err(ClientError::Unusable)?;
+        let stream = Stream::connect(&url.authority(), url.security, caller).await.map_err(connect_error)?;
+        let auth = caller.auth.clone();
+        let auth_data = auth.data().map_err(ClientError::Config)?;
         let mut connection = Self {
             stream,
             buffer: BytesMut::with_capacity(READ_BYTES),
             splitter: FrameSplitter::new(FrameLimits::HANDSHAKE),
-            waiting: VecDeque::new(),
+            buffered: VecDeque::new(),
             last_request: 0,
             url: url.clone(),
-            login,
-            patience: caller.patience,
+            auth,
+            timeout: caller.timeout,
         };
         let connect = CommandConnect {
             client_version: client_version(),
-            auth_method_name: caller.login.method().map(str::to_owned),
-            auth_data: caller.login.method().map(|_| Bytes::from(proof)),
+            auth_method_name: caller.auth.method().map(str::to_owned),
+            auth_data: caller.auth.method().map(|_| Bytes::from(auth_data)),
             protocol_version: Some(PROTOCOL_VERSION),
             feature_flags: Some(FeatureFlags::default()),
             ..CommandConnect::default()
@@ -122,7 +122,7 @@ impl Connection {
                     Incoming::Other(Command::Connected(connected)) => {
                         return Ok::<_, ClientError>(connected.max_message_size);
                     }
-                    Incoming::Other(Command::Error(error)) => return Err(refusal(error.error, error.message)),
+                    Incoming::Other(Command::Error(error)) => return Err(server_error(error.error, error.message)),
                     _ => (),
                 }
             }
@@ -141,15 +141,15 @@ impl Connection {
         let mut connection = Self::open(url, caller).await?;
         let mut authoritative = false;
         for _ in 0..REDIRECTS_MAX {
-            let answer = connection.look_up(topic, authoritative).await?;
-            let owner = connection.owner(&answer)?;
+            let response = connection.look_up(topic, authoritative).await?;
+            let owner = connection.owner(&response)?;
             if owner != connection.url {
                 connection = Self::open(&owner, caller).await?;
             }
-            if answer.response == Some(LookupType::Connect as i32) {
+            if response.response == Some(LookupType::Connect as i32) {
                 return Ok(connection);
             }
-            authoritative = answer.authoritative.unwrap_or(true);
+            authoritative = response.authoritative.unwrap_or(true);
         }
         Err(ClientError::Unsupported(format!("a lookup of {topic} with more than {REDIRECTS_MAX} redirects")))
     }
@@ -159,27 +159,27 @@ impl Connection {
     /// # Errors
     /// [`ClientError::Refused`] when it does not say.
     pub(crate) async fn server_of(&mut self, topic: &str) -> Result<ServiceUrl, ClientError> {
-        let answer = self.look_up(topic, false).await?;
-        self.owner(&answer)
+        let response = self.look_up(topic, false).await?;
+        self.owner(&response)
     }
 
     /// The server that a lookup names. Whoever came under TLS goes on under TLS: in clear a token would be everybody's.
-    fn owner(&self, answer: &CommandLookupTopicResponse) -> Result<ServiceUrl, ClientError> {
-        if answer.proxy_through_service_url == Some(true) {
+    fn owner(&self, response: &CommandLookupTopicResponse) -> Result<ServiceUrl, ClientError> {
+        if response.proxy_through_service_url == Some(true) {
             return Ok(self.url.clone());
         }
-        let under_tls = answer.broker_service_url_tls.as_deref().filter(|url| !url.is_empty());
-        let in_clear = answer.broker_service_url.as_deref().filter(|url| !url.is_empty());
-        match (self.url.wire, under_tls, in_clear) {
-            (Wire::Tls, Some(url), _) | (Wire::Clear, _, Some(url)) | (Wire::Clear, Some(url), None) => {
-                ServiceUrl::parse(url)
-            }
-            (Wire::Tls, None, Some(url)) if url.starts_with("pulsar+ssl://") => ServiceUrl::parse(url),
-            (Wire::Tls, None, Some(url)) => {
+        let with_tls = response.broker_service_url_tls.as_deref().filter(|url| !url.is_empty());
+        let plaintext = response.broker_service_url.as_deref().filter(|url| !url.is_empty());
+        match (self.url.security, with_tls, plaintext) {
+            (Security::Tls, Some(url), _)
+            | (Security::Plaintext, _, Some(url))
+            | (Security::Plaintext, Some(url), None) => ServiceUrl::parse(url),
+            (Security::Tls, None, Some(url)) if url.starts_with("pulsar+ssl://") => ServiceUrl::parse(url),
+            (Security::Tls, None, Some(url)) => {
                 let reason = format!(
                     "the topic's server has no port for TLS, only {url}: connect to that if it may be in clear"
                 );
-                Err(ClientError::Unusable(reason))
+                Err(ClientError::Config(reason))
             }
             (_, None, None) => Ok(self.url.clone()),
         }
@@ -193,12 +193,12 @@ impl Connection {
             authoritative: Some(authoritative),
             ..CommandLookupTopic::default()
         };
-        let answer = self.call(&lookup.into(), request_id).await?;
-        let Command::LookupTopicResponse(answer) = answer else { return Err(unexpected("a lookup")) };
-        if answer.response == Some(LookupType::Failed as i32) {
-            return Err(refusal(answer.error.unwrap_or_default(), answer.message.unwrap_or_default()));
+        let response = self.call(&lookup.into(), request_id).await?;
+        let Command::LookupTopicResponse(response) = response else { return Err(unexpected("a lookup")) };
+        if response.response == Some(LookupType::Failed as i32) {
+            return Err(server_error(response.error.unwrap_or_default(), response.message.unwrap_or_default()));
         }
-        Ok(answer)
+        Ok(response)
     }
 
     /// The number for the next request.
@@ -213,19 +213,19 @@ impl Connection {
     /// [`ClientError::Refused`] when the answer is an error.
     pub(crate) async fn call(&mut self, request: &BaseCommand, request_id: u64) -> Result<Command, ClientError> {
         self.send(request).await?;
-        let longest = self.patience();
+        let limit = self.timeout();
         let wait = async {
             loop {
                 match self.read_one().await? {
                     Incoming::Other(Command::Error(error)) if error.request_id == request_id => {
-                        return Err(refusal(error.error, error.message));
+                        return Err(server_error(error.error, error.message));
                     }
-                    Incoming::Other(answer) if answers(&answer) == Some(request_id) => return Ok(answer),
-                    other => self.waiting.push_back(other),
+                    Incoming::Other(response) if request_id_of(&response) == Some(request_id) => return Ok(response),
+                    other => self.buffered.push_back(other),
                 }
             }
         };
-        tokio::time::timeout(longest, wait).await.map_err(|_| late(longest))?
+        tokio::time::timeout(limit, wait).await.map_err(|_| timed_out(limit))?
     }
 
     pub(crate) async fn send(&mut self, command: &BaseCommand) -> Result<(), ClientError> {
@@ -247,13 +247,13 @@ impl Connection {
             self.stream.write_all_buf(&mut frames).await?;
             Ok(self.stream.flush().await?)
         };
-        let Some(longest) = self.patience else { return write.await };
-        tokio::time::timeout(longest, write).await.map_err(|_| ClientError::Blocked(longest.as_secs()))?
+        let Some(limit) = self.timeout else { return write.await };
+        tokio::time::timeout(limit, write).await.map_err(|_| ClientError::WriteTimeout(limit.as_secs()))?
     }
 
     /// Longest wait for an answer.
-    pub(crate) fn patience(&self) -> Duration {
-        self.patience.unwrap_or(ANSWER_TIME_MAX)
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout.unwrap_or(REQUEST_TIMEOUT)
     }
 
     /// Creates a producer and gives its name and the last sequence id that the server has of it, −1 for none.
@@ -267,9 +267,9 @@ impl Connection {
         name: Option<&str>,
     ) -> Result<(String, i64), ClientError> {
         let request_id = self.next_request();
-        let ask = producer_command(producer_id, request_id, topic, name);
-        match self.call(&ask, request_id).await? {
-            Command::ProducerSuccess(made) => Ok((made.producer_name, made.last_sequence_id.unwrap_or(-1))),
+        let command = producer_command(producer_id, request_id, topic, name);
+        match self.call(&command, request_id).await? {
+            Command::ProducerSuccess(created) => Ok((created.producer_name, created.last_sequence_id.unwrap_or(-1))),
             _ => Err(unexpected("a producer")),
         }
     }
@@ -277,9 +277,9 @@ impl Connection {
     /// What the server sent next. May be dropped while it waits (I1).
     ///
     /// # Errors
-    /// [`ClientError::Ended`] and its like when the connection is over.
+    /// [`ClientError::Closed`] and its like when the connection is over.
     pub(crate) async fn next(&mut self) -> Result<Incoming, ClientError> {
-        match self.waiting.pop_front() {
+        match self.buffered.pop_front() {
             Some(kept) => Ok(kept),
             None => self.read_one().await,
         }
@@ -288,24 +288,24 @@ impl Connection {
     /// As [`Self::next`], when the server has owed something `since` a moment.
     ///
     /// # Errors
-    /// Also [`ClientError::Late`].
-    pub(crate) async fn next_owed(&mut self, since: Instant) -> Result<Incoming, ClientError> {
-        let longest = self.patience();
-        tokio::time::timeout_at((since + longest).into(), self.next()).await.map_err(|_| late(longest))?
+    /// Also [`ClientError::Timeout`].
+    pub(crate) async fn next_with_timeout(&mut self, since: Instant) -> Result<Incoming, ClientError> {
+        let limit = self.timeout();
+        tokio::time::timeout_at((since + limit).into(), self.next()).await.map_err(|_| timed_out(limit))?
     }
 
     async fn read_one(&mut self) -> Result<Incoming, ClientError> {
         loop {
             match self.splitter.next(&mut self.buffer)? {
                 Some(frame) => {
-                    if let Some(incoming) = self.understand(frame).await? {
+                    if let Some(incoming) = self.handle_frame(frame).await? {
                         return Ok(incoming);
                     }
                 }
                 None => {
                     self.buffer.reserve(READ_BYTES);
                     if self.stream.read_buf(&mut self.buffer).await? == 0 {
-                        return Err(ClientError::Ended);
+                        return Err(ClientError::Closed);
                     }
                 }
             }
@@ -313,18 +313,18 @@ impl Connection {
     }
 
     /// The server asks again who this is: what proved it may have ended, and its file may hold something newer.
-    async fn prove_again(&mut self) -> Result<(), ClientError> {
-        let proof = self.login.data().map_err(ClientError::Unusable)?;
-        let method = self.login.method().map(str::to_owned);
+    async fn reauthenticate(&mut self) -> Result<(), ClientError> {
+        let auth_data = self.auth.data().map_err(ClientError::Config)?;
+        let method = self.auth.method().map(str::to_owned);
         let response = CommandAuthResponse {
             client_version: Some(client_version()),
-            response: Some(AuthData { auth_method_name: method, auth_data: Some(Bytes::from(proof)) }),
+            response: Some(AuthData { auth_method_name: method, auth_data: Some(Bytes::from(auth_data)) }),
             protocol_version: Some(PROTOCOL_VERSION),
         };
         self.send(&response.into()).await
     }
 
-    async fn understand(&mut self, frame: RawFrame) -> Result<Option<Incoming>, ClientError> {
+    async fn handle_frame(&mut self, frame: RawFrame) -> Result<Option<Incoming>, ClientError> {
         let Some(command) = decode_command(&frame.command)?.command else { return Ok(None) };
         let incoming = match command {
             Command::Ping(_) => {
@@ -334,7 +334,7 @@ impl Connection {
             }
             Command::Pong(_) => return Ok(None),
             Command::AuthChallenge(_) => {
-                self.prove_again().await?;
+                self.reauthenticate().await?;
                 return Ok(None);
             }
             Command::SendReceipt(receipt) => {
@@ -375,17 +375,17 @@ fn client_version() -> String {
 }
 
 /// The request that a command answers.
-fn answers(command: &Command) -> Option<u64> {
+fn request_id_of(command: &Command) -> Option<u64> {
     match command {
-        Command::Success(answer) => Some(answer.request_id),
-        Command::ProducerSuccess(answer) => Some(answer.request_id),
-        Command::LookupTopicResponse(answer) => Some(answer.request_id),
-        Command::AckResponse(answer) => answer.request_id,
+        Command::Success(response) => Some(response.request_id),
+        Command::ProducerSuccess(response) => Some(response.request_id),
+        Command::LookupTopicResponse(response) => Some(response.request_id),
+        Command::AckResponse(response) => response.request_id,
         _ => None,
     }
 }
 
-pub(crate) fn refusal(code: i32, message: String) -> ClientError {
+pub(crate) fn server_error(code: i32, message: String) -> ClientError {
     ClientError::Refused { code: code_name(code), message }
 }
 
@@ -400,6 +400,6 @@ pub(super) fn unexpected(what: &str) -> ClientError {
     }
 }
 
-fn late(waited: Duration) -> ClientError {
-    ClientError::Late(waited.as_secs())
+fn timed_out(waited: Duration) -> ClientError {
+    ClientError::Timeout(waited.as_secs())
 }

@@ -75,8 +75,8 @@ impl Consumer {
             initial_position: Some(options.from as i32),
             ..CommandSubscribe::default()
         };
-        let answer = connection.call(&subscribe.into(), request_id).await?;
-        if !matches!(answer, Command::Success(_)) {
+        let response = connection.call(&subscribe.into(), request_id).await?;
+        if !matches!(response, Command::Success(_)) {
             return Err(unexpected("a subscription"));
         }
         let permits = options.permits.max(2);
@@ -93,7 +93,7 @@ impl Consumer {
     /// The next message. May be dropped while it waits for one.
     ///
     /// # Errors
-    /// [`ClientError::Ended`] when the server closes the consumer; a message that cannot be read.
+    /// [`ClientError::Closed`] when the server closes the consumer; a message that cannot be read.
     pub(crate) async fn next(&mut self) -> Result<Received, ClientError> {
         if self.taken >= self.permits / 2 {
             let taken = std::mem::take(&mut self.taken);
@@ -106,13 +106,13 @@ impl Consumer {
             }
             match self.connection.next().await? {
                 Incoming::Message { id, redeliveries, ack_set, body } => {
-                    let messages = open_entry(&id, redeliveries, &body)?;
+                    let messages = unpack_entry(&id, redeliveries, &body)?;
                     let total = messages.len();
-                    self.ready.extend(messages.into_iter().filter(|message| is_open(message, &ack_set)));
+                    self.ready.extend(messages.into_iter().filter(|message| is_unacked(message, &ack_set)));
                     // Messages that were acked before cost permits as well.
                     self.taken += u32::try_from(total - self.ready.len().min(total)).unwrap_or(0);
                 }
-                Incoming::Closed => return Err(ClientError::Ended),
+                Incoming::Closed => return Err(ClientError::Closed),
                 _ => (),
             }
         }
@@ -152,7 +152,7 @@ impl Consumer {
 }
 
 /// Whether a message of a batch is still to be delivered: its bit is set, or there are no bits.
-fn is_open(message: &Received, ack_set: &[i64]) -> bool {
+fn is_unacked(message: &Received, ack_set: &[i64]) -> bool {
     let Some(index) = message.batch_index else { return true };
     let word = usize::try_from(index / 64).ok().and_then(|word| ack_set.get(word));
     match word {
@@ -161,7 +161,7 @@ fn is_open(message: &Received, ack_set: &[i64]) -> bool {
     }
 }
 
-fn open_entry(id: &MessageIdData, redeliveries: u32, body: &Bytes) -> Result<Vec<Received>, ClientError> {
+fn unpack_entry(id: &MessageIdData, redeliveries: u32, body: &Bytes) -> Result<Vec<Received>, ClientError> {
     let view = PayloadView::parse(body)?;
     let metadata = &view.metadata;
     if metadata.compression.unwrap_or(0) != CompressionType::None as i32 {
@@ -208,11 +208,11 @@ mod tests {
     #[test]
     fn acked_messages_of_a_batch_are_left_out() {
         let body = wire::payload::build_body(&wire::pulsar::MessageMetadata::default(), b"x");
-        let mut message = open_entry(&MessageIdData::default(), 0, &body).unwrap().remove(0);
-        assert!(is_open(&message, &[]) && message.ends_entry);
+        let mut message = unpack_entry(&MessageIdData::default(), 0, &body).unwrap().remove(0);
+        assert!(is_unacked(&message, &[]) && message.ends_entry);
         message.batch_index = Some(65);
-        assert!(is_open(&message, &[]));
-        assert!(is_open(&message, &[0, 2]));
-        assert!(!is_open(&message, &[-1, 1]));
+        assert!(is_unacked(&message, &[]));
+        assert!(is_unacked(&message, &[0, 2]));
+        assert!(!is_unacked(&message, &[-1, 1]));
     }
 }

@@ -9,7 +9,7 @@ mod connection;
 mod consumer;
 mod producer;
 
-pub(crate) use connection::{Connection, Incoming, producer_command, refusal};
+pub(crate) use connection::{Connection, Incoming, producer_command, server_error};
 pub(crate) use consumer::{Consumer, ConsumerOptions, Received};
 pub(crate) use producer::{Batch, Producer};
 
@@ -28,7 +28,7 @@ pub(crate) enum ClientError {
     #[error("the connection ended: {0}")]
     Io(#[from] std::io::Error),
     #[error("the server closed the connection")]
-    Ended,
+    Closed,
     #[error("the server said no: {message} ({code})")]
     Refused { code: String, message: String },
     #[error("the server sent bytes that are not its protocol: {0}")]
@@ -39,28 +39,28 @@ pub(crate) enum ClientError {
     Unsupported(String),
     /// Something of this machine, not of the server.
     #[error("{0}")]
-    Unusable(String),
+    Config(String),
     #[error("no answer within {0} s")]
-    Late(u64),
+    Timeout(u64),
     #[error("the server did not take what was sent within {0} s")]
-    Blocked(u64),
+    WriteTimeout(u64),
     /// The server answers, but not as it must.
     #[error("{0}")]
-    Wrong(String),
+    Misbehaved(String),
 }
 
 impl From<ClientError> for crate::exit::Failure {
     fn from(error: ClientError) -> Self {
         match error {
             ClientError::Refused { .. } => Self::refused(error),
-            ClientError::Unsupported(what) => Self::unbuilt(&what),
-            ClientError::Unusable(_) => Self::config(error),
+            ClientError::Unsupported(what) => Self::unsupported(&what),
+            ClientError::Config(_) => Self::config(error),
             ClientError::Unreachable { .. }
             | ClientError::Io(_)
-            | ClientError::Ended
-            | ClientError::Late(_)
-            | ClientError::Blocked(_) => Self::unreachable(error),
-            ClientError::Frame(_) | ClientError::Payload(_) | ClientError::Wrong(_) => Self::refused(error),
+            | ClientError::Closed
+            | ClientError::Timeout(_)
+            | ClientError::WriteTimeout(_) => Self::unreachable(error),
+            ClientError::Frame(_) | ClientError::Payload(_) | ClientError::Misbehaved(_) => Self::refused(error),
         }
     }
 }

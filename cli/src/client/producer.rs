@@ -155,7 +155,7 @@ impl Producer {
                     self.pending.retain(|pending| pending.first != sequence_id);
                     return Err(ClientError::Refused { code, message });
                 }
-                Incoming::Closed => return Err(ClientError::Ended),
+                Incoming::Closed => return Err(ClientError::Closed),
                 Incoming::Message { .. } | Incoming::Other(_) => (),
             }
         }

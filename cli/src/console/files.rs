@@ -46,9 +46,9 @@ mod tests {
     use std::path::Path;
 
     #[test]
-    fn every_file_of_the_folder_is_served_and_all_are_small() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../console/ui").read_dir().unwrap();
-        let found: BTreeSet<String> = folder.map(|entry| entry.unwrap().file_name().display().to_string()).collect();
+    fn every_ui_file_is_served_and_the_total_is_small() {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../console/ui").read_dir().unwrap();
+        let found: BTreeSet<String> = dir.map(|entry| entry.unwrap().file_name().display().to_string()).collect();
         assert_eq!(found, FILES.iter().map(|(name, _)| (*name).to_owned()).collect());
         assert!(FILES.iter().map(|(_, bytes)| bytes.len()).sum::<usize>() < 500 << 10);
         assert_eq!(serve("", Some(build())).unwrap().status(), StatusCode::NOT_MODIFIED);

@@ -1,11 +1,11 @@
 //! Whether a running region is well. A *problem* refuses clients, or leaves data one more loss from being gone.
 
 use super::certificate;
-use super::region::{Facts, Member, Report, UnusedPolicy};
+use super::region::{Facts, Member, NodeReport, UnusedPolicy};
 use super::start::space;
 use crate::finding::Level::{Note, Problem, Warning};
-use crate::finding::{Finding, Level, some};
-use parity::{Survey, count, span};
+use crate::finding::{Finding, Level, short_list};
+use parity::{GeoStatus, format_duration, pluralize};
 use std::collections::BTreeMap;
 
 /// The oldest message that another region may lack, as in the alerts.
@@ -16,7 +16,7 @@ const OFFSET_MAX_MS: i64 = 5_000;
 
 /// Metrics that are 0 while all copies are there, and what it means when they are not.
 #[rustfmt::skip]
-const COPIES: [(&str, Level, &str, &str); 5] = [
+const REPLICA_METRICS: [(&str, Level, &str, &str); 5] = [
     ("meridian_ledgers_without_copies", Problem, "ledgers have entries that no copy gives", "start the node that has them: the leader's log names them"),
     ("meridian_entries_below_ack_quorum", Problem, "entries have fewer copies than a receipt needs", "start the node that is away at once"),
     ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on one node", "if that lasts, look at its disk and at the leader's log"),
@@ -24,7 +24,7 @@ const COPIES: [(&str, Level, &str, &str); 5] = [
     ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their copies are not all checked", "restart no node until that is 0"),
 ];
 
-pub(crate) fn judge(facts: &Facts) -> Vec<Finding> {
+pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     let mut found = nodes(facts);
     found.push(quorum(facts));
     found.extend(storage(facts));
@@ -38,7 +38,7 @@ pub(crate) fn judge(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-fn reports(facts: &Facts) -> impl Iterator<Item = (u64, &Report)> {
+fn reports(facts: &Facts) -> impl Iterator<Item = (u64, &NodeReport)> {
     facts.reports.iter().filter_map(|(id, report)| Some((*id, report.as_ref().ok()?)))
 }
 
@@ -62,15 +62,15 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
                 "start it on its data folder; if that is gone for good: meridian admin cluster remove-node {}",
                 member.id
             ))),
-            Some(Err(why)) => found.push(
+            Some(Err(reason)) => found.push(
                 Problem
-                    .of("nodes", format!("{node} counts as up, and gives no answer: {why}"))
+                    .of("nodes", format!("{node} counts as up, and gives no answer: {reason}"))
                     .remedy("see whether it runs, and whether this machine reaches its address"),
             ),
             Some(Ok(report)) => {
-                let untold = report.metrics.as_ref().err().into_iter().chain(report.survey.as_ref().err());
-                found.extend(untold.map(|why| {
-                    Warning.of("nodes", format!("{node} is not checked in full: {why}")).remedy("ask again")
+                let errors = report.metrics.as_ref().err().into_iter().chain(report.survey.as_ref().err());
+                found.extend(errors.map(|reason| {
+                    Warning.of("nodes", format!("{node} is not checked in full: {reason}")).remedy("ask again")
                 }));
                 found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is giving its topics away"))));
             }
@@ -86,8 +86,9 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
 fn quorum(facts: &Facts) -> Finding {
     let voters: Vec<&Member> =
         facts.status.nodes.iter().filter(|one| ["leader", "voter"].contains(&one.metadata.as_str())).collect();
-    let (up, majority) = (voters.iter().filter(|voter| facts.silence(voter).is_none()).count(), voters.len() / 2 + 1);
-    let leader = voters.iter().find(|voter| voter.metadata == "leader" && facts.silence(voter).is_none());
+    let (up, majority) =
+        (voters.iter().filter(|voter| facts.unreachable_reason(voter).is_none()).count(), voters.len() / 2 + 1);
+    let leader = voters.iter().find(|voter| voter.metadata == "leader" && facts.unreachable_reason(voter).is_none());
     let votes = format!("{up} of {} voters of the metadata answer", voters.len());
     match leader {
         _ if up < majority => Problem
@@ -107,8 +108,8 @@ fn storage(facts: &Facts) -> Vec<Finding> {
     let failed = reports(facts).filter_map(|(id, report)| Some((id, report.probe.as_ref().err()?)));
     let remedy = "it needs a majority, and room on enough nodes; a restart mends neither";
     let mut found: Vec<Finding> = failed
-        .map(|(id, why)| {
-            Problem.of("storage", format!("node {id} cannot store a message and read it back: {why}")).remedy(remedy)
+        .map(|(id, reason)| {
+            Problem.of("storage", format!("node {id} cannot store a message and read it back: {reason}")).remedy(remedy)
         })
         .collect();
     let full = facts.status.nodes.iter().filter(|member| member.up && member.disk_full);
@@ -130,7 +131,7 @@ fn volumes(facts: &Facts) -> Vec<Finding> {
         samples(facts, "meridian_volume_free_bytes").map(|(id, _, bytes)| (bytes, id)).collect();
     free.sort_unstable();
     let all = free.into_iter().filter_map(|(free, id)| Some(space(&format!(" on node {id}"), free, *sizes.get(&id)?)));
-    all.enumerate().filter(|(place, found)| *place == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
+    all.enumerate().filter(|(index, found)| *index == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
 }
 
 /// How full the metadata store is, by the thresholds of the alerts. Older nodes do not report it.
@@ -150,14 +151,14 @@ fn metadata(facts: &Facts) -> Option<Finding> {
 
 /// Only the leader counts copies.
 fn repair(facts: &Facts) -> Vec<Finding> {
-    let lacks = COPIES.iter().filter_map(|(name, level, what, remedy)| {
+    let lacks = REPLICA_METRICS.iter().filter_map(|(name, level, what, remedy)| {
         let most = samples(facts, name).map(|(.., value)| value).max().filter(|most| *most > 0)?;
         Some(level.of("repair", format!("{most} {what}")).remedy(*remedy))
     });
     let mut found: Vec<Finding> = lacks.collect();
     let leads = |id: u64| facts.status.nodes.iter().any(|member| member.id == id && member.metadata == "leader");
     if found.is_empty() {
-        found.push(match samples(facts, COPIES[0].0).any(|(id, ..)| leads(id)) {
+        found.push(match samples(facts, REPLICA_METRICS[0].0).any(|(id, ..)| leads(id)) {
             true => Level::Ok.of("repair", "no entry is known to lack a copy"),
             false => Note.of("repair", "not known: no leader tells of copies"),
         });
@@ -167,15 +168,15 @@ fn repair(facts: &Facts) -> Vec<Finding> {
 
 fn lag(facts: &Facts) -> Vec<Finding> {
     let surveys = reports(facts).filter_map(|(_, report)| report.survey.clone().ok());
-    let whole = surveys.reduce(|mut whole: Survey, survey| {
-        whole.add(survey, 0);
-        whole
+    let total = surveys.reduce(|mut total: GeoStatus, survey| {
+        total.add(survey, 0);
+        total
     });
-    let judge = |(name, remote): (String, parity::Remote)| {
+    let judge = |(name, remote): (String, parity::RemoteStatus)| {
         let behind = format!(
             "region {name} lacks {}, the oldest {} old",
-            count(remote.lag.messages, "message"),
-            span(remote.lag.age_ms)
+            pluralize(remote.lag.messages, "message"),
+            format_duration(remote.lag.age_ms)
         );
         let advice = remote.advice.unwrap_or_else(|| "`meridian geo status` names the topics".to_owned());
         match (remote.is_well, remote.held) {
@@ -185,24 +186,24 @@ fn lag(facts: &Facts) -> Vec<Finding> {
                     format!(
                         "the way to region {name}: {}; it lacks {}",
                         remote.state,
-                        count(remote.lag.messages, "message")
+                        pluralize(remote.lag.messages, "message")
                     ),
                 )
                 .remedy(advice),
             (true, held @ 1..) => Warning
-                .of("lag", format!("{behind}; publishing to {} waits for it", count(held, "topic")))
+                .of("lag", format!("{behind}; publishing to {} waits for it", pluralize(held, "topic")))
                 .remedy(advice),
             (true, 0) if remote.lag.age_ms > LAG_MAX_MS => Warning.of("lag", behind).remedy(advice),
             (true, 0) => Level::Ok.of("lag", format!("the way to region {name}: {}", remote.state)),
         }
     };
-    whole.into_iter().flat_map(|whole| whole.regions).map(judge).collect()
+    total.into_iter().flat_map(|total| total.regions).map(judge).collect()
 }
 
 /// A node's clock is ahead of this machine's by something between two bounds: only what the time of an answer cannot explain counts.
 fn clocks(facts: &Facts) -> Option<Finding> {
     let bounds = reports(facts).filter_map(|(id, report)| {
-        let (taken_at, (before, after)) = (report.survey.as_ref().ok()?.taken_at, report.asked_ms);
+        let (taken_at, (before, after)) = (report.survey.as_ref().ok()?.taken_at, report.sampled_ms);
         Some((id, taken_at.cast_signed() - after.cast_signed(), taken_at.cast_signed() - before.cast_signed()))
     });
     let bounds: Vec<(u64, i64, i64)> = bounds.collect();
@@ -212,10 +213,13 @@ fn clocks(facts: &Facts) -> Option<Finding> {
         ("keep all clocks by NTP: tokens, expiry, delays and retention go by them", (*least).max(-most));
     Some(match least - most {
         skew if skew > SKEW_MAX_MS => Warning
-            .of("clock", format!("that of node {fast} is {} ahead of that of node {slow}", span(skew.unsigned_abs())))
+            .of(
+                "clock",
+                format!("that of node {fast} is {} ahead of that of node {slow}", format_duration(skew.unsigned_abs())),
+            )
             .remedy(remedy),
         _ if offset > OFFSET_MAX_MS => Warning
-            .of("clock", format!("the region's is {} off this machine's", span(offset.unsigned_abs())))
+            .of("clock", format!("the region's is {} off this machine's", format_duration(offset.unsigned_abs())))
             .remedy(remedy),
         _ => Level::Ok.of("clock", "the clocks agree"),
     })
@@ -230,7 +234,7 @@ fn certificates(facts: &Facts) -> Vec<Finding> {
     }
     let (mut found, mut last) = (Vec::new(), None);
     for ((name, ends_s), nodes) in ends {
-        let finding = certificate(name, &format!(" on node {}", some(nodes)), ends_s, facts.now_ms / 1000);
+        let finding = certificate(name, &format!(" on node {}", short_list(nodes)), ends_s, facts.now_ms / 1000);
         if last.replace(name) != Some(name) || finding.level > Level::Ok {
             found.push(finding);
         }
@@ -257,18 +261,18 @@ fn policies(facts: &Facts) -> Vec<Finding> {
 mod tests {
     use super::super::region::Status;
     use super::*;
-    use parity::{Lag, Remote};
+    use parity::{Lag, RemoteStatus};
 
     const NOW_MS: u64 = 1_000_000_000;
 
-    fn well() -> Facts {
+    fn healthy() -> Facts {
         let role = |id| if id == 1 { "leader" } else { "voter" }.to_owned();
         let nodes = (1..=3).map(|id| Member { id, up: true, metadata: role(id), ..Member::default() }).collect();
-        let report = Report {
+        let report = NodeReport {
             probe: Ok(()),
             metrics: Ok("# HELP x\nmeridian_ledgers_without_copies{cluster=\"east\"} 0\n".to_owned()),
-            survey: Ok(Survey { taken_at: NOW_MS, ..Survey::default() }),
-            asked_ms: (NOW_MS - 5, NOW_MS + 5),
+            survey: Ok(GeoStatus { taken_at: NOW_MS, ..GeoStatus::default() }),
+            sampled_ms: (NOW_MS - 5, NOW_MS + 5),
         };
         let reports = (1..=3).map(|id| (id, Ok(report.clone()))).collect();
         Facts {
@@ -279,18 +283,19 @@ mod tests {
         }
     }
 
-    fn of(facts: &mut Facts, id: u64) -> &mut Report {
+    fn of(facts: &mut Facts, id: u64) -> &mut NodeReport {
         facts.reports.get_mut(&id).unwrap().as_mut().unwrap()
     }
 
-    fn tell(facts: &mut Facts, line: &str) {
+    fn add_metric(facts: &mut Facts, line: &str) {
         of(facts, 1).metrics.as_mut().unwrap().push_str(line);
     }
 
-    fn alone_with(facts: &mut Facts, is_well: bool, age_ms: u64) {
+    fn single_node_with(facts: &mut Facts, is_healthy: bool, age_ms: u64) {
         facts.status.nodes.truncate(1);
         facts.reports.retain(|id, _| *id == 1);
-        let remote = Remote { is_well, lag: Lag { messages: 3, bytes: 9, age_ms }, ..Remote::default() };
+        let remote =
+            RemoteStatus { is_well: is_healthy, lag: Lag { messages: 3, bytes: 9, age_ms }, ..RemoteStatus::default() };
         of(facts, 1).survey.as_mut().unwrap().regions.insert("west".to_owned(), remote);
     }
 
@@ -306,27 +311,27 @@ mod tests {
             (|f| of(f, 2).metrics = Err("busy".into()), &[(Warning, "nodes")], "not checked in full: busy"),
             (|f| of(f, 2).probe = Err("no room".into()), &[(Problem, "storage")], "no room"),
             (|f| f.status.nodes[1].disk_full = true, &[(Problem, "disk")], "node 2 is full"),
-            (|f| tell(f, "meridian_volume_free_bytes{} 1e9\nmeridian_volume_size_bytes{} 1e10"), &[(Warning, "disk")], "free on node 1"),
-            (|f| tell(f, "meridian_metadata_size_bytes{} 8e8\nmeridian_metadata_limit_bytes{} 1e9"), &[], ""),
-            (|f| tell(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
-            (|f| tell(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
-            (|f| tell(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries lack a copy"),
-            (|f| tell(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
-            (|f| tell(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS on node 1 ends"),
+            (|f| add_metric(f, "meridian_volume_free_bytes{} 1e9\nmeridian_volume_size_bytes{} 1e10"), &[(Warning, "disk")], "free on node 1"),
+            (|f| add_metric(f, "meridian_metadata_size_bytes{} 8e8\nmeridian_metadata_limit_bytes{} 1e9"), &[], ""),
+            (|f| add_metric(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
+            (|f| add_metric(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
+            (|f| add_metric(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries lack a copy"),
+            (|f| add_metric(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
+            (|f| add_metric(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS on node 1 ends"),
             (|f| f.unused_policies = Ok(vec![UnusedPolicy { warning: "x has no effect".into(), count: 3, examples: vec!["a/b".into()] }]), &[(Warning, "policies")], "x has no effect. It is set on a/b and 2 more"),
             (|f| f.unused_policies = Err("too old".into()), &[(Note, "policies")], "not checked: too old"),
-            (|f| alone_with(f, false, 1), &[(Problem, "lag")], "lacks 3 messages"),
-            (|f| alone_with(f, true, 300_000), &[(Warning, "lag")], "5 min old"),
-            (|f| alone_with(f, true, 300), &[], ""),
-            (|f| of(f, 3).asked_ms = (NOW_MS - 3015, NOW_MS - 3005), &[(Warning, "clock")], "node 3 is 3.0 s ahead"),
-            (|f| of(f, 3).asked_ms = (NOW_MS - 4000, NOW_MS + 4000), &[], ""),
+            (|f| single_node_with(f, false, 1), &[(Problem, "lag")], "lacks 3 messages"),
+            (|f| single_node_with(f, true, 300_000), &[(Warning, "lag")], "5 min old"),
+            (|f| single_node_with(f, true, 300), &[], ""),
+            (|f| of(f, 3).sampled_ms = (NOW_MS - 3015, NOW_MS - 3005), &[(Warning, "clock")], "node 3 is 3.0 s ahead"),
+            (|f| of(f, 3).sampled_ms = (NOW_MS - 4000, NOW_MS + 4000), &[], ""),
         ];
-        for (spoil, expected, words) in rows {
-            let mut facts = well();
-            spoil(&mut facts);
-            let ill: Vec<Finding> = judge(&facts).into_iter().filter(|found| found.level > Level::Ok).collect();
-            assert_eq!(ill.iter().map(|found| (found.level, found.code)).collect::<Vec<_>>(), expected, "{ill:?}");
-            assert!(ill.iter().flat_map(Finding::lines).collect::<String>().contains(words), "{ill:?}");
+        for (inject, expected, expected_text) in rows {
+            let mut facts = healthy();
+            inject(&mut facts);
+            let failing: Vec<Finding> = evaluate(&facts).into_iter().filter(|found| found.level > Level::Ok).collect();
+            assert_eq!(failing.iter().map(|found| (found.level, found.code)).collect::<Vec<_>>(), expected, "{failing:?}");
+            assert!(failing.iter().flat_map(Finding::lines).collect::<String>().contains(expected_text), "{failing:?}");
         }
     }
 }

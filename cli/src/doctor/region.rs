@@ -1,11 +1,11 @@
 //! What the nodes of a running region say of themselves. All are asked at once, and one that is silent hides nothing of the rest.
 
-use crate::access::Wire;
+use crate::access::Security;
 use crate::clock;
 use crate::exit::Failure;
-use crate::questions::Node;
+use crate::node_client::NodeClient;
 use futures_util::future::join_all;
-use parity::Survey;
+use parity::GeoStatus;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -35,13 +35,13 @@ pub(crate) struct Member {
 
 /// What one node said, or why it did not.
 #[derive(Clone, Debug)]
-pub(super) struct Report {
+pub(super) struct NodeReport {
     /// Whether it stored a message and read it back.
     pub(super) probe: Result<(), String>,
     pub(super) metrics: Result<String, String>,
-    pub(super) survey: Result<Survey, String>,
+    pub(super) survey: Result<GeoStatus, String>,
     /// Between these two readings of this machine's clock the survey was taken.
-    pub(super) asked_ms: (u64, u64),
+    pub(super) sampled_ms: (u64, u64),
 }
 
 /// A stored policy that has no effect.
@@ -58,7 +58,7 @@ pub(super) struct UnusedPolicy {
 pub(crate) struct Facts {
     pub(crate) status: Status,
     /// Of the nodes that count as up; an error where one gave no answer at all.
-    pub(super) reports: BTreeMap<u64, Result<Report, String>>,
+    pub(super) reports: BTreeMap<u64, Result<NodeReport, String>>,
     /// An error from a node of an older version, for example.
     pub(super) unused_policies: Result<Vec<UnusedPolicy>, String>,
     pub(super) now_ms: u64,
@@ -66,10 +66,10 @@ pub(crate) struct Facts {
 
 impl Status {
     /// How a node is asked. One that is alone may be known by a name that only its own network has.
-    pub(crate) fn way(&self, member: &Member, first: &Node) -> Result<Node, Failure> {
-        match (self.nodes.len(), first.wire, &member.https_url) {
+    pub(crate) fn client_for(&self, member: &Member, first: &NodeClient) -> Result<NodeClient, Failure> {
+        match (self.nodes.len(), first.security, &member.https_url) {
             (1, ..) => Ok(first.clone()),
-            (_, Wire::Tls, Some(url)) => first.other(url),
+            (_, Security::Tls, Some(url)) => first.other(url),
             _ => first.other(&member.http_url),
         }
     }
@@ -77,39 +77,41 @@ impl Status {
 
 impl Facts {
     /// Why a node gave no answer.
-    pub(crate) fn silence(&self, member: &Member) -> Option<String> {
-        self.reports.get(&member.id).map_or_else(|| Some("it is down".to_owned()), |told| told.as_ref().err().cloned())
+    pub(crate) fn unreachable_reason(&self, member: &Member) -> Option<String> {
+        self.reports
+            .get(&member.id)
+            .map_or_else(|| Some("it is down".to_owned()), |result| result.as_ref().err().cloned())
     }
 }
 
-pub(crate) async fn gather(first: &Node) -> Result<Facts, Failure> {
+pub(crate) async fn gather(first: &NodeClient) -> Result<Facts, Failure> {
     let status: Status = first.get(STATUS).await?;
-    let ask = async |member: &Member| {
-        let told = async { report(&status.way(member, first)?).await };
-        (member.id, told.await.map_err(|failure| failure.to_string()))
+    let query = async |member: &Member| {
+        let result = async { report(&status.client_for(member, first)?).await };
+        (member.id, result.await.map_err(|failure| failure.to_string()))
     };
-    let reports = join_all(status.nodes.iter().filter(|member| member.up).map(ask));
+    let reports = join_all(status.nodes.iter().filter(|member| member.up).map(query));
     let (reports, policies) = tokio::join!(reports, first.get(POLICIES));
     let unused_policies = policies.map_err(|failure| failure.to_string());
     Ok(Facts { status, reports: reports.into_iter().collect(), unused_policies, now_ms: clock::wall_ms() })
 }
 
-async fn report(node: &Node) -> Result<Report, Failure> {
+async fn report(node: &NodeClient) -> Result<NodeReport, Failure> {
     let timed = async {
         let before_ms = clock::wall_ms();
         let survey = node.get("/admin/v2/meridian/geo/status?topics=0").await;
         (survey, (before_ms, clock::wall_ms()))
     };
-    let (probe, metrics, (survey, asked_ms)) =
+    let (probe, metrics, (survey, sampled_ms)) =
         tokio::join!(node.text("/admin/v2/brokers/health"), node.text(METRICS), timed);
-    let words = |failure: Failure| failure.to_string();
+    let message = |failure: Failure| failure.to_string();
     match (metrics, survey) {
         (Err(_), Err(failure)) if failure.is_unreachable() => Err(failure),
-        (metrics, survey) => Ok(Report {
-            probe: probe.map(drop).map_err(words),
-            metrics: metrics.map_err(words),
-            survey: survey.map_err(words),
-            asked_ms,
+        (metrics, survey) => Ok(NodeReport {
+            probe: probe.map(drop).map_err(message),
+            metrics: metrics.map_err(message),
+            survey: survey.map_err(message),
+            sampled_ms,
         }),
     }
 }

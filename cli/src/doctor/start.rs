@@ -3,9 +3,9 @@
 use super::certificate;
 use super::machine::Machine;
 use crate::finding::Level::{Note, Problem, Warning};
-use crate::finding::{Finding, Level, some};
+use crate::finding::{Finding, Level, short_list};
 use crate::template::rfc3339;
-use parity::size;
+use parity::format_bytes;
 use server::preflight::{self, Port};
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -20,17 +20,17 @@ const OPEN_FILES_LOW: u64 = 8192;
 const EARLIEST_MS: u64 = 1_767_225_600_000;
 /// What clocks of a file system and of a machine may differ by.
 const AHEAD_MAX_MS: u64 = 60_000;
-const KEEP_TIME: &str = "set the clock, and keep it by NTP: tokens, certificates, expiry and retention go by it";
+const CLOCK_REMEDY: &str = "set the clock, and keep it by NTP: tokens, certificates, expiry and retention go by it";
 
 const MEMORY: &str = "it is memory: everything is lost with a restart of the machine";
 const REMOTE: &str = "its syncs and locks depend on another program, or on the network";
-const COPIES: &str = "it copies on write, so a start on a full disk cannot be promised";
+const COPY_ON_WRITE: &str = "it copies on write, so a start on a full disk cannot be promised";
 /// By the numbers of statfs(2).
 const FILE_SYSTEMS: [(u32, &str, Level, &str); 13] = [
     (0xef53, "ext4", Level::Ok, ""),
     (0x5846_5342, "XFS", Level::Ok, ""),
-    (0x9123_683e, "Btrfs", Note, COPIES),
-    (0x2fc1_2fc1, "ZFS", Note, COPIES),
+    (0x9123_683e, "Btrfs", Note, COPY_ON_WRITE),
+    (0x2fc1_2fc1, "ZFS", Note, COPY_ON_WRITE),
     (0x0102_1994, "tmpfs", Warning, MEMORY),
     (0x8584_58f6, "ramfs", Warning, MEMORY),
     (0x794c_7630, "overlayfs", Warning, "in a container everything on it is lost with the container"),
@@ -42,23 +42,23 @@ const FILE_SYSTEMS: [(u32, &str, Level, &str); 13] = [
     (0x00c3_6400, "CephFS", Warning, REMOTE),
 ];
 
-pub(super) fn judge(machine: &Machine) -> Vec<Finding> {
+pub(super) fn evaluate(machine: &Machine) -> Vec<Finding> {
     let mut found = config(machine);
-    found.push(folder(machine));
+    found.push(data_dir(machine));
     match &machine.volume {
         Ok(volume) => found.extend([space("", volume.free_bytes, volume.bytes), file_system(volume.kind)]),
         Err(error) => found
             .push(Problem.of("disk", format!("its volume cannot be looked at: {error}")).remedy("name another --data")),
     }
-    found.extend(machine.sync.as_ref().ok().map(|time| sync(*time)));
+    found.extend(machine.fsync.as_ref().ok().map(|time| sync(*time)));
     found.extend([limits(machine), clock(machine)]);
     found.extend(ports(&machine.ports));
     for one in &machine.certificates {
-        found.push(match &one.ends_s {
+        found.push(match &one.expires_s {
             Ok(ends_s) => certificate(one.name, "", *ends_s, machine.now_ms / 1000),
-            Err(why) => Problem.of("certificate", why),
+            Err(reason) => Problem.of("certificate", reason),
         });
-        found.extend(one.doubts.iter().map(|doubt| Warning.of("certificate", doubt)));
+        found.extend(one.warnings.iter().map(|warning| Warning.of("certificate", warning)));
     }
     found
 }
@@ -67,50 +67,55 @@ pub(super) fn judge(machine: &Machine) -> Vec<Finding> {
 fn config(machine: &Machine) -> Vec<Finding> {
     let mut found = vec![match &machine.keys {
         Ok(()) => Level::Ok.of("config", "the settings can be used"),
-        Err(why) => Problem.of("config", why),
+        Err(reason) => Problem.of("config", reason),
     }];
-    found.extend(machine.doubts.iter().map(|doubt| Warning.of("config", doubt)));
+    found.extend(machine.warnings.iter().map(|warning| Warning.of("config", warning)));
     if !machine.ignored.is_empty() {
         found.push(
-            Note.of("config", format!("keys of --broker-conf that mean nothing here: {}", some(&machine.ignored))),
+            Note.of(
+                "config",
+                format!("keys of --broker-conf that mean nothing here: {}", short_list(&machine.ignored)),
+            ),
         );
     }
     found
 }
 
-fn folder(machine: &Machine) -> Finding {
+fn data_dir(machine: &Machine) -> Finding {
     let data = machine.data.display();
-    match (&machine.sync, &machine.folders) {
+    match (&machine.fsync, &machine.directories) {
         _ if machine.is_running => Problem
             .of("data-folder", format!("a server is running on {data}"))
             .remedy("stop it or name another --data; `meridian doctor --admin-url URL` checks the one that runs"),
         (Err(error), _) => Problem
             .of("data-folder", format!("{data} cannot be written: {error}"))
             .remedy("name a folder with room, and give it to the user who runs the server"),
-        (_, Err(why)) => Problem.of("data-folder", why),
+        (_, Err(reason)) => Problem.of("data-folder", reason),
         (Ok(_), Ok(())) => Level::Ok.of("data-folder", format!("{data} can be used")),
     }
 }
 
 /// `whose` says where the volume is.
-pub(super) fn space(whose: &str, free_bytes: u64, bytes: u64) -> Finding {
-    let (cause, reserve) =
-        (format!("{} of {} are free{whose}", size(free_bytes), size(bytes)), preflight::reserve_bytes());
+pub(super) fn space(location: &str, free_bytes: u64, bytes: u64) -> Finding {
+    let (cause, reserve) = (
+        format!("{} of {} are free{location}", format_bytes(free_bytes), format_bytes(bytes)),
+        preflight::reserve_bytes(),
+    );
     let level = match free_bytes {
         free if free < reserve + preflight::file_bytes() => Problem,
         free if free < SPACE_LOW || free < bytes / 100 * SPACE_LOW_PERCENT => Warning,
         _ => return Level::Ok.of("disk", cause),
     };
     level
-        .of("disk", format!("{cause}; publishing is refused below {}", size(reserve)))
+        .of("disk", format!("{cause}; publishing is refused below {}", format_bytes(reserve)))
         .remedy("free space, or name a larger volume")
 }
 
 fn file_system(kind: u32) -> Finding {
     match FILE_SYSTEMS.iter().find(|(number, ..)| *number == kind) {
         Some((_, name, Level::Ok, _)) => Level::Ok.of("file-system", *name),
-        Some((_, name, level, why)) => {
-            level.of("file-system", format!("{name}: {why}")).remedy("put the data folder on ext4 or XFS")
+        Some((_, name, level, reason)) => {
+            level.of("file-system", format!("{name}: {reason}")).remedy("put the data folder on ext4 or XFS")
         }
         None => Note.of("file-system", format!("of the kind {kind:#x}, of which nothing is known here")),
     }
@@ -130,7 +135,10 @@ fn limits(machine: &Machine) -> Finding {
     let needed = preflight::file_bytes();
     match (machine.file_bytes_max.filter(|max| *max < needed), machine.open_files_max) {
         (Some(max), _) => Problem
-            .of("limits", format!("files may have {}, and those of the log have {}", size(max), size(needed)))
+            .of(
+                "limits",
+                format!("files may have {}, and those of the log have {}", format_bytes(max), format_bytes(needed)),
+            )
             .remedy("raise ulimit -f, or LimitFSIZE= of the systemd unit"),
         (None, Some(max)) if max < OPEN_FILES_LOW => {
             Warning.of("limits", format!("{max} files may be open, and each connection is one")).remedy(
@@ -145,11 +153,13 @@ fn limits(machine: &Machine) -> Finding {
 fn clock(machine: &Machine) -> Finding {
     let now = rfc3339(machine.now_ms);
     if machine.now_ms < EARLIEST_MS {
-        return Warning.of("clock", format!("it says {now}, which is before this program was made")).remedy(KEEP_TIME);
+        return Warning
+            .of("clock", format!("it says {now}, which is before this program was made"))
+            .remedy(CLOCK_REMEDY);
     }
     if let Some(written_ms) = machine.written_ms.filter(|at| *at > machine.now_ms + AHEAD_MAX_MS) {
         let cause = format!("it says {now}, and the data folder was written at {}: it went back", rfc3339(written_ms));
-        return Warning.of("clock", cause).remedy(KEEP_TIME);
+        return Warning.of("clock", cause).remedy(CLOCK_REMEDY);
     }
     match machine.clock_source.as_deref() {
         Some(slow @ ("hpet" | "acpi_pm" | "jiffies")) => Warning
@@ -188,42 +198,42 @@ mod tests {
 
     const NOW_MS: u64 = EARLIEST_MS + 1_000_000_000;
 
-    fn well() -> Machine {
+    fn healthy() -> Machine {
         Machine {
             data: "/d".into(),
-            doubts: Vec::new(),
+            warnings: Vec::new(),
             ignored: Vec::new(),
             keys: Ok(()),
-            folders: Ok(()),
+            directories: Ok(()),
             is_running: false,
             volume: Ok(Volume { free_bytes: 50 << 30, bytes: 100 << 30, kind: 0xef53 }),
-            sync: Ok(Duration::from_millis(1)),
+            fsync: Ok(Duration::from_millis(1)),
             open_files_max: Some(65_536),
             file_bytes_max: None,
             now_ms: NOW_MS,
             written_ms: Some(NOW_MS - 1),
             clock_source: Some("tsc".to_owned()),
             ports: vec![Port { setting: "--http-port", address: ([127, 0, 0, 1], 80).into(), bound: Ok(()) }],
-            certificates: vec![Certificate { name: "region", ends_s: Ok(NOW_MS), doubts: Vec::new() }],
+            certificates: vec![Certificate { name: "region", expires_s: Ok(NOW_MS), warnings: Vec::new() }],
         }
     }
 
     #[test]
     #[rustfmt::skip]
     fn each_fault_of_a_machine_is_the_one_finding_that_is_not_ok() {
-        assert_eq!(Level::worst(&judge(&well())), Level::Ok);
+        assert_eq!(Level::worst(&evaluate(&healthy())), Level::Ok);
         type Row = (fn(&mut Machine), Level, &'static str, &'static str);
         let rows: [Row; 21] = [
             (|m| m.keys = Err("no key".into()), Problem, "config", "no key"),
-            (|m| m.doubts.push("in clear".into()), Warning, "config", "in clear"),
+            (|m| m.warnings.push("in clear".into()), Warning, "config", "in clear"),
             (|m| m.is_running = true, Problem, "data-folder", "--admin-url"),
-            (|m| m.sync = Err(ErrorKind::PermissionDenied.into()), Problem, "data-folder", "/d cannot be written"),
-            (|m| m.folders = Err("meta is empty".into()), Problem, "data-folder", "meta is empty"),
+            (|m| m.fsync = Err(ErrorKind::PermissionDenied.into()), Problem, "data-folder", "/d cannot be written"),
+            (|m| m.directories = Err("meta is empty".into()), Problem, "data-folder", "meta is empty"),
             (|m| m.volume.as_mut().unwrap().free_bytes = 150 << 20, Problem, "disk", "below 128.0 MiB"),
             (|m| m.volume.as_mut().unwrap().free_bytes = 4 << 30, Warning, "disk", "4.0 GiB of 100.0 GiB"),
             (|m| m.volume.as_mut().unwrap().kind = 0x0102_1994, Warning, "file-system", "tmpfs"),
             (|m| m.volume.as_mut().unwrap().kind = 7, Note, "file-system", "0x7"),
-            (|m| m.sync = Ok(SYNC_SLOW), Warning, "sync", "20.0 ms"),
+            (|m| m.fsync = Ok(SYNC_SLOW), Warning, "sync", "20.0 ms"),
             (|m| m.open_files_max = Some(1024), Warning, "limits", "LimitNOFILE"),
             (|m| m.file_bytes_max = Some(1 << 20), Problem, "limits", "ulimit -f"),
             (|m| (m.now_ms, m.written_ms) = (0, None), Warning, "clock", "1970"),
@@ -232,16 +242,16 @@ mod tests {
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "another with --http-port"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "doctor --running"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrNotAvailable.into()), Problem, "ports", "--bind"),
-            (|m| m.certificates[0].ends_s = Ok(NOW_MS / 1000 - 1), Problem, "certificate", "identity renew"),
-            (|m| m.certificates[0].ends_s = Ok(NOW_MS / 1000 + 90_000), Warning, "certificate", "in 1 day"),
-            (|m| m.certificates[0].ends_s = Err("no such file".into()), Problem, "certificate", "no such file"),
+            (|m| m.certificates[0].expires_s = Ok(NOW_MS / 1000 - 1), Problem, "certificate", "identity renew"),
+            (|m| m.certificates[0].expires_s = Ok(NOW_MS / 1000 + 90_000), Warning, "certificate", "in 1 day"),
+            (|m| m.certificates[0].expires_s = Err("no such file".into()), Problem, "certificate", "no such file"),
         ];
-        for (spoil, level, code, words) in rows {
-            let mut machine = well();
-            spoil(&mut machine);
-            let ill: Vec<Finding> = judge(&machine).into_iter().filter(|found| found.level > Level::Ok).collect();
-            assert_eq!(ill.iter().map(|found| (found.level, found.code)).collect::<Vec<_>>(), [(level, code)], "{words}");
-            assert!(ill[0].lines().join("\n").contains(words), "{ill:?}");
+        for (inject, level, code, expected_text) in rows {
+            let mut machine = healthy();
+            inject(&mut machine);
+            let failing: Vec<Finding> = evaluate(&machine).into_iter().filter(|found| found.level > Level::Ok).collect();
+            assert_eq!(failing.iter().map(|found| (found.level, found.code)).collect::<Vec<_>>(), [(level, code)], "{expected_text}");
+            assert!(failing[0].lines().join("\n").contains(expected_text), "{failing:?}");
         }
     }
 }

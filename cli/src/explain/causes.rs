@@ -11,22 +11,22 @@ mod held;
 mod tests;
 
 use crate::finding::Level::{Note, Problem, Warning};
-use crate::finding::{Finding, Level, quoted, some};
+use crate::finding::{Finding, Level, quoted, short_list};
 use base::TopicName;
-use broker::insight::Dispatching;
+use broker::insight::DispatchStatus;
 use broker::stats::{SubscriptionStats, TopicStats};
 use broker::subscription::{RULE_PROPERTY, active_selector};
-use parity::{count, size, span};
+use parity::{format_bytes, format_duration, pluralize};
 use serde::Deserialize;
 use std::cmp::Reverse;
 
 /// What the topic's node says beyond stats.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Inside {
+pub(super) struct DispatchState {
     #[serde(flatten)]
-    pub(super) dispatch: Dispatching,
-    pub(super) rates: Vec<Rate>,
+    pub(super) dispatch: DispatchStatus,
+    pub(super) rates: Vec<RateLimit>,
     pub(super) suspended: bool,
     pub(super) region: String,
     /// By its clock, as all times of stats are.
@@ -36,7 +36,7 @@ pub(super) struct Inside {
 /// A dispatch rate that has just held the topic back.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Rate {
+pub(super) struct RateLimit {
     limit: String,
     owner: String,
     value: String,
@@ -46,7 +46,7 @@ pub(super) struct Rate {
 /// Who may consume the subscription.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Rights {
+pub(super) struct ConsumePermissions {
     enforced: bool,
     roles: Vec<String>,
     /// Of the role that was named.
@@ -55,37 +55,41 @@ pub(super) struct Rights {
 
 /// Everything that is known.
 #[derive(Debug)]
-pub(super) struct Case<'a> {
+pub(super) struct Evidence<'a> {
     pub(super) topic: &'a TopicName,
     pub(super) name: &'a str,
     pub(super) stats: &'a TopicStats,
-    pub(super) inside: Option<&'a Inside>,
-    pub(super) rights: &'a Rights,
+    pub(super) state: Option<&'a DispatchState>,
+    pub(super) permissions: &'a ConsumePermissions,
     /// Why the asker may not consume it.
     pub(super) denied: Option<String>,
     pub(super) now_ms: u64,
 }
 
-impl Case<'_> {
+impl Evidence<'_> {
     fn ago(&self, at_ms: u64) -> String {
-        if at_ms == 0 { "never".to_owned() } else { format!("{} ago", span(self.now_ms.saturating_sub(at_ms))) }
+        if at_ms == 0 {
+            "never".to_owned()
+        } else {
+            format!("{} ago", format_duration(self.now_ms.saturating_sub(at_ms)))
+        }
     }
 
     /// At the end of a terminated topic none is needed.
     fn lacks_consumer(&self, own: &SubscriptionStats) -> bool {
-        own.consumers.is_empty() && !(own.backlog.msg_backlog == 0 && self.is(|inside| inside.dispatch.terminated))
+        own.consumers.is_empty() && !(own.backlog.msg_backlog == 0 && self.is(|state| state.dispatch.terminated))
     }
 
-    fn is(&self, state: impl Fn(&Inside) -> bool) -> bool {
-        self.inside.is_some_and(state)
+    fn is(&self, state: impl Fn(&DispatchState) -> bool) -> bool {
+        self.state.is_some_and(state)
     }
 }
 
 /// What it means that the stats of a topic are refused; `None` when it says nothing of the subscription.
-pub(super) fn of_refusal(topic: &TopicName, status: u16, reason: &str) -> Option<Finding> {
+pub(super) fn of_error(topic: &TopicName, status: u16, reason: &str) -> Option<Finding> {
     Some(match status {
         403 if reason.contains("is suspended") => suspended(topic),
-        403 => no_right(Problem, reason),
+        403 => no_permission(Problem, reason),
         404 => Problem.of("no-topic", reason).remedy(format!(
             "see how producers spell it, and in which region: meridian admin topics list {}",
             quoted(topic.namespace())
@@ -98,23 +102,23 @@ pub(super) fn of_refusal(topic: &TopicName, status: u16, reason: &str) -> Option
 }
 
 /// All that keeps messages from arriving.
-pub(super) fn find(case: &Case<'_>) -> Vec<Finding> {
-    let own = case.stats.subscriptions.get(case.name);
+pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
+    let own = evidence.stats.subscriptions.get(evidence.name);
     let mut found = Vec::new();
-    if case.is(|inside| inside.suspended) {
-        return vec![suspended(case.topic)];
+    if evidence.is(|state| state.suspended) {
+        return vec![suspended(evidence.topic)];
     }
-    found.extend(rights(case, own.is_some_and(|own| !case.lacks_consumer(own))));
+    found.extend(permissions(evidence, own.is_some_and(|own| !evidence.lacks_consumer(own))));
     match own {
-        None => found.push(no_subscription(case)),
+        None => found.push(no_subscription(evidence)),
         Some(own) => {
-            found.extend(standing(case, own));
-            if !own.consumers.is_empty() && !case.is(|inside| inside.dispatch.paused) {
-                found.extend(held::find(case, own));
+            found.extend(availability(evidence, own));
+            if !own.consumers.is_empty() && !evidence.is(|state| state.dispatch.paused) {
+                found.extend(held::find(evidence, own));
             }
-            found.extend(taken_away(case, own));
+            found.extend(discarded(evidence, own));
             if own.backlog.msg_backlog == 0 {
-                found.extend(no_supply(case));
+                found.extend(idle_causes(evidence));
             }
         }
     }
@@ -131,65 +135,67 @@ fn suspended(topic: &TopicName) -> Finding {
 }
 
 /// A refusal has its remedy behind the last semicolon.
-fn no_right(level: Level, refusal: &str) -> Finding {
-    match refusal.rsplit_once("; ") {
+fn no_permission(level: Level, error: &str) -> Finding {
+    match error.rsplit_once("; ") {
         Some((cause, remedy)) => level.of("no-right", cause).remedy(remedy.trim_end_matches(" (HTTP 403)")),
-        None => level.of("no-right", refusal),
+        None => level.of("no-right", error),
     }
 }
 
-fn rights(case: &Case<'_>, is_served: bool) -> Option<Finding> {
-    let Rights { enforced, roles, refusal } = case.rights;
-    match (refusal, &case.denied) {
-        (Some(refusal), _) => Some(no_right(Problem, refusal)),
+fn permissions(evidence: &Evidence<'_>, is_served: bool) -> Option<Finding> {
+    let ConsumePermissions { enforced, roles, refusal: error } = evidence.permissions;
+    match (error, &evidence.denied) {
+        (Some(error), _) => Some(no_permission(Problem, error)),
         // Others have the right, if they are connected.
-        (None, Some(denied)) => Some(no_right(if is_served { Note } else { Problem }, denied)),
+        (None, Some(denied)) => Some(no_permission(if is_served { Note } else { Problem }, denied)),
         _ if is_served || !enforced => None,
         _ if roles.is_empty() => {
-            let namespace = quoted(case.topic.namespace());
+            let namespace = quoted(evidence.topic.namespace());
             let grant = format!("meridian admin namespaces grant-permission {namespace} --role ROLE --actions consume");
             Some(Warning.of("no-right", "no role has a grant to consume it: only admins can").remedy(grant))
         }
-        _ => Some(Note.of("rights", format!("beside admins, only {} may consume it", some(roles)))),
+        _ => Some(Note.of("rights", format!("beside admins, only {} may consume it", short_list(roles)))),
     }
 }
 
-fn no_subscription(case: &Case<'_>) -> Finding {
-    let mut others: Vec<&String> = case.stats.subscriptions.keys().collect();
-    others.sort_by_key(|other| strsim::levenshtein(other, case.name));
-    let has = if others.is_empty() { "none".to_owned() } else { some(others) };
-    let remedy = match case.topic.is_persistent() {
+fn no_subscription(evidence: &Evidence<'_>) -> Finding {
+    let mut others: Vec<&String> = evidence.stats.subscriptions.keys().collect();
+    others.sort_by_key(|other| strsim::levenshtein(other, evidence.name));
+    let has = if others.is_empty() { "none".to_owned() } else { short_list(others) };
+    let remedy = match evidence.topic.is_persistent() {
         true => format!(
             "start its consumer, and see how that spells it. A new subscription begins at the end, unless it is made so: \
              meridian admin topics create-subscription {} -s {} -m earliest",
-            quoted(case.topic),
-            quoted(&case.name)
+            quoted(evidence.topic),
+            quoted(&evidence.name)
         ),
         false => "start its consumer: a non-persistent topic has a subscription only while one is connected".to_owned(),
     };
-    Problem.of("no-subscription", format!("the topic has no subscription {}; it has {has}", case.name)).remedy(remedy)
+    Problem
+        .of("no-subscription", format!("the topic has no subscription {}; it has {has}", evidence.name))
+        .remedy(remedy)
 }
 
 /// Whether it is served here, and to anybody.
-fn standing(case: &Case<'_>, own: &SubscriptionStats) -> Option<Finding> {
-    let home = case.stats.home.as_ref().filter(|home| case.is(|inside| inside.region != **home));
-    if case.is(|inside| inside.dispatch.paused) || (own.is_replicated && home.is_some()) {
-        let place =
-            home.map_or_else(|| "is moving to another region".to_owned(), |home| format!("is at home in {home}"));
-        let cause = format!("its namespace {place}, and nothing of it is delivered here");
+fn availability(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Finding> {
+    let primary = evidence.stats.home.as_ref().filter(|primary| evidence.is(|state| state.region != **primary));
+    if evidence.is(|state| state.dispatch.paused) || (own.is_replicated && primary.is_some()) {
+        let location = primary
+            .map_or_else(|| "is moving to another region".to_owned(), |primary| format!("is at home in {primary}"));
+        let cause = format!("its namespace {location}, and nothing of it is delivered here");
         return Some(
             Problem.of("elsewhere", cause).remedy("ask that region; `meridian geo status` shows homes and moves"),
         );
     }
-    if case.is(|inside| inside.dispatch.resetting) {
+    if evidence.is(|state| state.dispatch.resetting) {
         return Some(
             Warning.of("seeking", "its cursor is being moved").remedy("wait: consumers connect again by themselves"),
         );
     }
-    case.lacks_consumer(own).then(|| {
+    evidence.lacks_consumer(own).then(|| {
         let last = match own.times.last_consumed_timestamp {
             0 => "nothing was delivered since the topic was loaded".to_owned(),
-            at_ms => format!("the last delivery was {}", case.ago(at_ms)),
+            at_ms => format!("the last delivery was {}", evidence.ago(at_ms)),
         };
         Problem.of("no-consumer", format!("no consumer is connected; {last}")).remedy(
             "start one. If one runs, see which region, topic and subscription it names, and whether its role is let in \
@@ -199,12 +205,13 @@ fn standing(case: &Case<'_>, own: &SubscriptionStats) -> Option<Finding> {
 }
 
 /// What goes without being delivered.
-fn taken_away(case: &Case<'_>, own: &SubscriptionStats) -> Vec<Finding> {
+fn discarded(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     let mut found = Vec::new();
     if let Some(rule) = active_selector(&own.subscription_properties) {
         let (passed, rejected) = (own.filters.filter_accepted_msg_count, own.filters.filter_rejected_msg_count);
         let level = if rejected > 0 && passed == 0 { Problem } else { Note };
-        let cause = format!("its filter `{rule}` has rejected {} and let {passed} pass", count(rejected, "message"));
+        let cause =
+            format!("its filter `{rule}` has rejected {} and let {passed} pass", pluralize(rejected, "message"));
         found.push(level.of("filter", cause).remedy(format!(
             "compare the rule in the subscription property {RULE_PROPERTY} with the properties of the messages; what it \
              rejects counts as acknowledged"
@@ -212,13 +219,14 @@ fn taken_away(case: &Case<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     }
     if own.traffic.total_msg_expired > 0 {
         let (expired, last) =
-            (count(own.traffic.total_msg_expired, "message"), case.ago(own.times.last_expire_timestamp));
+            (pluralize(own.traffic.total_msg_expired, "message"), evidence.ago(own.times.last_expire_timestamp));
         let remedy = "consume sooner, or raise the message TTL of the topic or its namespace";
         found.push(Warning.of("expired", format!("{expired} expired unacknowledged, the last {last}")).remedy(remedy));
     }
     if let Some(dropped) = own.dropped.as_ref().filter(|dropped| dropped.msg_drop_counter > 0) {
-        let reasons = some(dropped.msg_drop_reasons.iter().map(|(reason, messages)| format!("{reason} {messages}")));
-        let cause = format!("it missed {} ({reasons})", count(dropped.msg_drop_counter, "message"));
+        let reasons =
+            short_list(dropped.msg_drop_reasons.iter().map(|(reason, messages)| format!("{reason} {messages}")));
+        let cause = format!("it missed {} ({reasons})", pluralize(dropped.msg_drop_counter, "message"));
         found.push(
             Warning.of("dropped", cause).remedy("read faster, with a larger receiver queue, or use a persistent topic"),
         );
@@ -227,10 +235,10 @@ fn taken_away(case: &Case<'_>, own: &SubscriptionStats) -> Vec<Finding> {
 }
 
 /// Nothing waits: why nothing new comes.
-fn no_supply(case: &Case<'_>) -> Vec<Finding> {
-    let (stats, mut found) = (case.stats, Vec::new());
-    let last = case.ago(stats.last_publish_time_stamp);
-    if case.is(|inside| inside.dispatch.terminated) {
+fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
+    let (stats, mut found) = (evidence.stats, Vec::new());
+    let last = evidence.ago(stats.last_publish_time_stamp);
+    if evidence.is(|state| state.dispatch.terminated) {
         found.push(
             Note.of("terminated", "the topic is terminated: it takes no more messages")
                 .remedy("go on with another topic"),
@@ -244,26 +252,31 @@ fn no_supply(case: &Case<'_>) -> Vec<Finding> {
     let (held, limit) = (stats.storage.backlog_size, u64::try_from(stats.storage.backlog_quota_limit_size).ok());
     let slowest = stats.subscriptions.iter().max_by_key(|(_, other)| other.backlog.backlog_size);
     if let (Some(limit), Some((slowest, _))) = (limit.filter(|limit| held > 0 && held >= *limit), slowest) {
-        let cause =
-            format!("subscription {slowest} fills the backlog quota of {}: producers may be stopped", size(limit));
+        let cause = format!(
+            "subscription {slowest} fills the backlog quota of {}: producers may be stopped",
+            format_bytes(limit)
+        );
         found.push(
             Problem.of("backlog-quota", cause).remedy("consume, skip or delete that subscription, or raise the quota"),
         );
     }
     found.extend(
-        stats.publishing_held.iter().map(|why| Warning.of("publishing-held", why).remedy("see `meridian geo status`")),
+        stats
+            .publishing_held
+            .iter()
+            .map(|reason| Warning.of("publishing-held", reason).remedy("see `meridian geo status`")),
     );
     let cut: Vec<&String> =
-        stats.replication.iter().filter(|(_, link)| is_cut(link)).map(|(region, _)| region).collect();
+        stats.replication.iter().filter(|(_, link)| is_down(link)).map(|(region, _)| region).collect();
     if !cut.is_empty() {
-        let cause = format!("the link with {} is down: what is published there does not come", some(cut));
+        let cause = format!("the link with {} is down: what is published there does not come", short_list(cut));
         found.push(Warning.of("region-cut", cause).remedy("`meridian geo status` says what to do"));
     }
     found
 }
 
 /// A link that rests has no state, and is not down.
-fn is_cut(link: &broker::stats::ReplicatorStats) -> bool {
+fn is_down(link: &broker::stats::ReplicatorStats) -> bool {
     !link.connected
         && link.watch.as_ref().is_some_and(|watch| watch.replicator_state.as_deref() == Some("DISCONNECTED"))
 }

@@ -2,11 +2,11 @@
 //!
 //! **Not here**  What the answers mean (`causes`).
 
-use super::causes::{self, Case, Inside, Rights};
+use super::causes::{self, ConsumePermissions, DispatchState, Evidence};
 use crate::exit::Failure;
 use crate::finding::{Finding, Level, one_line, print_json};
-use crate::http::{Answer, encode};
-use crate::questions::{Node, RegionArgs, read, topic_named, topic_path};
+use crate::http::{HttpResponse, encode};
+use crate::node_client::{NodeClient, RegionArgs, parse_topic, read, topic_path};
 use crate::runtime::block_on;
 use crate::{clock, term};
 use base::{SubscriptionName, TopicName};
@@ -18,7 +18,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// Partitions that are asked at once.
-const AT_ONCE: usize = 16;
+const REQUESTS_MAX: usize = 16;
 /// Partitions that people read of, the gravest.
 const SHOWN_MAX: usize = 8;
 
@@ -43,7 +43,7 @@ pub(crate) struct SubscriptionArgs {
 
 /// What was found on a topic, or on one partition.
 #[derive(Debug, Serialize)]
-struct Part {
+struct TopicResult {
     topic: TopicName,
     /// Neither is known of a subscription that is not there, or not shown.
     backlog: Option<u64>,
@@ -57,10 +57,10 @@ struct Partitioned {
 }
 
 pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
-    let topic = topic_named(&args.topic)?;
+    let topic = parse_topic(&args.topic)?;
     let name = SubscriptionName::parse(&args.subscription).map_err(Failure::usage)?;
     let node = args.region.node()?;
-    let mut parts = block_on(look(&node, &topic, name.as_str(), args.role.as_deref()))?;
+    let mut parts = block_on(diagnose(&node, &topic, name.as_str(), args.role.as_deref()))?;
     parts.sort_by_key(|part| (Reverse(Level::worst(&part.findings)), Reverse(part.backlog), part.topic.partition()));
     let first = parts.first().and_then(|part| part.findings.first());
     if args.json {
@@ -69,7 +69,7 @@ pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
             &json!({ "topic": topic, "subscription": name.as_str(), "level": level, "verdict": verdict, "topics": parts }),
         )?;
     } else {
-        term::answer(&lines(name.as_str(), &parts).join("\n"))?;
+        term::output(&lines(name.as_str(), &parts).join("\n"))?;
     }
     match first.filter(|first| first.level == Level::Problem) {
         Some(first) => Err(Failure::refused(format!("subscription {name} is held up: {}", first.code))),
@@ -77,78 +77,92 @@ pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
     }
 }
 
-async fn look(node: &Node, topic: &TopicName, name: &str, role: Option<&str>) -> Result<Vec<Part>, Failure> {
-    let (stats, rights) = tokio::join!(stats(node, topic), rights(node, topic, name, role));
+async fn diagnose(
+    node: &NodeClient,
+    topic: &TopicName,
+    name: &str,
+    role: Option<&str>,
+) -> Result<Vec<TopicResult>, Failure> {
+    let (stats, rights) = tokio::join!(stats(node, topic), permissions(node, topic, name, role));
     let stats = match stats? {
         Ok(stats) => stats,
-        Err(refusal) => {
+        Err(error) => {
             // The refusal of stats would have the asker granted `produce`.
-            let denied = if refusal.status == 403 { inside(node, topic, name).await.1 } else { None };
-            let finding = causes::of_refusal(topic, refusal.status, &denied.unwrap_or_else(|| refusal.reason()));
-            let findings = vec![finding.ok_or_else(|| Failure::refused(refusal.reason()))?];
-            return Ok(vec![Part { topic: topic.clone(), backlog: None, consumers: None, findings }]);
+            let denied = if error.status == 403 { dispatch_state(node, topic, name).await.1 } else { None };
+            let finding = causes::of_error(topic, error.status, &denied.unwrap_or_else(|| error.reason()));
+            let findings = vec![finding.ok_or_else(|| Failure::refused(error.reason()))?];
+            return Ok(vec![TopicResult { topic: topic.clone(), backlog: None, consumers: None, findings }]);
         }
     };
     let rights = &rights?;
-    let judge = async |(topic, stats): (TopicName, TopicStats)| {
-        let (inside, denied) = inside(node, &topic, name).await;
-        let now_ms = inside.as_ref().map_or_else(clock::wall_ms, |inside| inside.now);
-        let case = Case { topic: &topic, name, stats: &stats, inside: inside.as_ref(), rights, denied, now_ms };
-        let (findings, own) = (causes::find(&case), stats.subscriptions.get(name));
+    let evaluate = async |(topic, stats): (TopicName, TopicStats)| {
+        let (state, denied) = dispatch_state(node, &topic, name).await;
+        let now_ms = state.as_ref().map_or_else(clock::wall_ms, |state| state.now);
+        let evidence =
+            Evidence { topic: &topic, name, stats: &stats, state: state.as_ref(), permissions: rights, denied, now_ms };
+        let (findings, own) = (causes::find(&evidence), stats.subscriptions.get(name));
         let (backlog, consumers) = own.map(|own| (own.backlog.msg_backlog, own.consumers.len())).unzip();
-        Part { topic, backlog, consumers, findings }
+        TopicResult { topic, backlog, consumers, findings }
     };
-    Ok(stream::iter(stats).map(judge).buffered(AT_ONCE).collect().await)
+    Ok(stream::iter(stats).map(evaluate).buffered(REQUESTS_MAX).collect().await)
 }
 
 /// Of the topic, or of each of its partitions; else the answer that refuses them.
-async fn stats(node: &Node, topic: &TopicName) -> Result<Result<BTreeMap<TopicName, TopicStats>, Answer>, Failure> {
+async fn stats(
+    node: &NodeClient,
+    topic: &TopicName,
+) -> Result<Result<BTreeMap<TopicName, TopicStats>, HttpResponse>, Failure> {
     let path = format!("/admin/v2/{}", topic_path(topic));
-    let answer = node.ask(&format!("{path}/stats")).await?;
-    if answer.is_success() {
-        return Ok(Ok(BTreeMap::from([(topic.clone(), read(answer)?)])));
+    let response = node.request(&format!("{path}/stats")).await?;
+    if response.is_success() {
+        return Ok(Ok(BTreeMap::from([(topic.clone(), read(response)?)])));
     }
-    if answer.status != 404 || !answer.reason().contains("it is partitioned") {
-        return Ok(Err(answer));
+    if response.status != 404 || !response.reason().contains("it is partitioned") {
+        return Ok(Err(response));
     }
-    let answer = node.ask(&format!("{path}/partitioned-stats")).await?;
-    if !answer.is_success() {
-        return Ok(Err(answer));
+    let response = node.request(&format!("{path}/partitioned-stats")).await?;
+    if !response.is_success() {
+        return Ok(Err(response));
     }
-    let Partitioned { partitions } = read(answer)?;
+    let Partitioned { partitions } = read(response)?;
     // A partition that nobody has used yet has no stats.
     Ok(Ok(if partitions.is_empty() { BTreeMap::from([(topic.clone(), TopicStats::default())]) } else { partitions }))
 }
 
 /// Only admins are told; that matters when a role was named.
-async fn rights(node: &Node, topic: &TopicName, name: &str, role: Option<&str>) -> Result<Rights, Failure> {
+async fn permissions(
+    node: &NodeClient,
+    topic: &TopicName,
+    name: &str,
+    role: Option<&str>,
+) -> Result<ConsumePermissions, Failure> {
     let query = role.map(|role| format!("?role={}", encode(role))).unwrap_or_default();
     match node.get(&format!("/admin/v2/meridian/consumers/{}/{}{query}", topic_path(topic), encode(name))).await {
         Err(failure) if role.is_some() => {
-            Err(failure.reworded(|why| format!("the rights of --role cannot be seen: {why}")))
+            Err(failure.map_reason(|reason| format!("the rights of --role cannot be seen: {reason}")))
         }
         found => Ok(found.unwrap_or_default()),
     }
 }
 
 /// What the dispatcher says, or why the asker may not consume. Of an older node there is neither, and stats have to do.
-async fn inside(node: &Node, topic: &TopicName, name: &str) -> (Option<Inside>, Option<String>) {
-    match node.ask(&format!("/admin/v2/meridian/dispatch/{}/{}", topic_path(topic), encode(name))).await {
-        Ok(answer) if answer.status == 403 => {
-            (None, answer.json().get("reason").and_then(Value::as_str).map(str::to_owned))
+async fn dispatch_state(node: &NodeClient, topic: &TopicName, name: &str) -> (Option<DispatchState>, Option<String>) {
+    match node.request(&format!("/admin/v2/meridian/dispatch/{}/{}", topic_path(topic), encode(name))).await {
+        Ok(response) if response.status == 403 => {
+            (None, response.json().get("reason").and_then(Value::as_str).map(str::to_owned))
         }
-        answer => (answer.and_then(read).ok(), None),
+        response => (response.and_then(read).ok(), None),
     }
 }
 
-fn lines(name: &str, parts: &[Part]) -> Vec<String> {
+fn lines(name: &str, parts: &[TopicResult]) -> Vec<String> {
     let mut lines = Vec::new();
-    for Part { topic, backlog, consumers, findings } in parts.iter().take(SHOWN_MAX) {
+    for TopicResult { topic, backlog, consumers, findings } in parts.iter().take(SHOWN_MAX) {
         let known = backlog.zip(*consumers);
-        let numbers = known.map(|(backlog, consumers)| {
-            format!(": backlog {backlog}, {}", parity::count(consumers as u64, "consumer"))
+        let summary = known.map(|(backlog, consumers)| {
+            format!(": backlog {backlog}, {}", parity::pluralize(consumers as u64, "consumer"))
         });
-        lines.push(one_line(&format!("subscription {name} of {topic}{}", numbers.unwrap_or_default())));
+        lines.push(one_line(&format!("subscription {name} of {topic}{}", summary.unwrap_or_default())));
         lines.extend(findings.iter().flat_map(Finding::lines));
     }
     if let Some(more) = parts.len().checked_sub(SHOWN_MAX).filter(|more| *more > 0) {

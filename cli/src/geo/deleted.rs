@@ -1,6 +1,6 @@
 //! Topics that were deleted in one region on purpose: the others have them, and are compared without it.
 
-use super::regions::patiently;
+use super::regions::send_with_retry;
 use super::scope::namespace_path;
 use crate::exit::Failure;
 use crate::http::HttpClient;
@@ -9,18 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// What each region has deleted of a namespace.
 #[derive(Debug, Default)]
-pub(super) struct Deleted {
+pub(super) struct DeletedTopics {
     by_region: BTreeMap<RegionName, BTreeSet<TopicName>>,
 }
 
-impl Deleted {
+impl DeletedTopics {
     /// Asks the regions; those of an older version have nothing to say.
-    pub(super) async fn ask(places: &[(RegionName, HttpClient)], namespace: &NamespaceName) -> Result<Self, Failure> {
+    pub(super) async fn fetch(
+        regions: &[(RegionName, HttpClient)],
+        namespace: &NamespaceName,
+    ) -> Result<Self, Failure> {
         let mut by_region = BTreeMap::new();
-        for (region, http) in places {
+        for (region, http) in regions {
             let path = format!("/admin/v2/meridian/geo/deleted/{}", namespace_path(namespace));
-            let answer = patiently(http, "GET", &path, None).await?;
-            if let (true, Some(topics)) = (answer.is_success(), answer.json().as_object()) {
+            let response = send_with_retry(http, "GET", &path, None).await?;
+            if let (true, Some(topics)) = (response.is_success(), response.json().as_object()) {
                 let topics = topics.keys().filter_map(|name| TopicName::parse(name).ok());
                 by_region.insert(region.clone(), topics.collect());
             }
@@ -31,13 +34,13 @@ impl Deleted {
     /// The regions that are to have a topic.
     pub(super) fn others(
         &self,
-        places: &[(RegionName, HttpClient)],
+        regions: &[(RegionName, HttpClient)],
         topic: &TopicName,
     ) -> Vec<(RegionName, HttpClient)> {
         let is_gone = |region: &RegionName| {
             let topics = self.by_region.get(region);
             topics.is_some_and(|topics| topics.contains(topic) || topics.contains(&topic.partitioned()))
         };
-        places.iter().filter(|(region, _)| !is_gone(region)).cloned().collect()
+        regions.iter().filter(|(region, _)| !is_gone(region)).cloned().collect()
     }
 }

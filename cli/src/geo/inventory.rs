@@ -1,9 +1,9 @@
 //! The topics of a namespace in all of its regions, and the regions in which each one is compared.
 
-use super::deleted::Deleted;
-use super::regions::{patiently, strings};
+use super::deleted::DeletedTopics;
+use super::regions::{send_with_retry, strings};
 use super::scope::{Scope, namespace_path};
-use super::verify::Places;
+use super::verify::RegionClients;
 use crate::exit::Failure;
 use base::{NamespaceName, RegionName, TopicName};
 use parity::ReplicationPolicies;
@@ -16,14 +16,14 @@ type Listing = BTreeMap<TopicName, Vec<RegionName>>;
 #[derive(Debug)]
 pub(super) enum Task {
     /// Compares it in these regions.
-    Compare(Places),
+    Compare(RegionClients),
     /// Reports that it has partitions in only one of two regions.
     Conflict { partitioned: RegionName, plain: RegionName },
 }
 
 /// Lists the replicated topics in `scope`, sorted. `places` are the regions of the namespace and those that its topics add.
 pub(super) async fn tasks(
-    places: &Places,
+    places: &RegionClients,
     namespace: &NamespaceName,
     policies: &ReplicationPolicies,
     scope: &Scope,
@@ -36,12 +36,12 @@ pub(super) async fn tasks(
         }
     }
     let partitioned = list(places, namespace, "/partitioned").await?;
-    let deleted = Deleted::ask(places, namespace).await?;
+    let deleted = DeletedTopics::fetch(places, namespace).await?;
     let task = |(topic, holders): (TopicName, Vec<RegionName>)| {
         let regions = &policies.topics.get(&topic.partitioned()).unwrap_or(&policies.namespace).regions;
         // No regions: the policies come from an older version.
         let replicates = |region: &RegionName| regions.is_empty() || regions.contains(region);
-        let own: Places = places.iter().filter(|(region, _)| replicates(region)).cloned().collect();
+        let own: RegionClients = places.iter().filter(|(region, _)| replicates(region)).cloned().collect();
         let first = |among: &[RegionName]| among.iter().find(|region| replicates(region)).cloned();
         let with_partitions = partitioned.get(&topic).map(Vec::as_slice).unwrap_or_default();
         let mut holders = holders;
@@ -61,11 +61,11 @@ pub(super) fn regions_of_topics(policies: &ReplicationPolicies) -> BTreeSet<Regi
     policies.topics.values().flat_map(|policy| policy.regions.iter().cloned()).collect()
 }
 
-async fn list(places: &Places, namespace: &NamespaceName, kind: &str) -> Result<Listing, Failure> {
+async fn list(places: &RegionClients, namespace: &NamespaceName, kind: &str) -> Result<Listing, Failure> {
     let mut all = Listing::new();
     for (region, http) in places {
         let path = format!("/admin/v2/persistent/{}{kind}", namespace_path(namespace));
-        let response = patiently(http, "GET", &path, None).await?;
+        let response = send_with_retry(http, "GET", &path, None).await?;
         if !response.is_success() {
             return Err(Failure::refused(format!("region {region}: {}", response.reason())));
         }

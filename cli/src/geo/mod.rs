@@ -5,26 +5,26 @@
 //! What the answers mean, and what to do next, is decided in
 //! `parity`; here questions are carried and answers shown.
 
-mod atlas;
-mod courier;
 mod deleted;
 mod inventory;
-mod moved;
-mod moving;
+mod migration;
+mod migration_report;
 mod policies;
 mod primary;
 mod regions;
+mod rpc;
 mod scope;
 mod status;
-mod told;
+mod topology;
 mod verify;
+mod verify_report;
 
-pub(crate) use moving::one as move_one;
+pub(crate) use migration::one as move_one;
 
-use crate::access::{Access, DoorArgs, Words};
+use crate::access::{ClientConfig, ClientSettings, ConnectionArgs};
 use crate::exit::Failure;
 use clap::Subcommand;
-use parity::Kind;
+use parity::MoveKind;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GeoCommand {
@@ -33,11 +33,11 @@ pub(crate) enum GeoCommand {
     /// Prove that regions hold the same messages, or name the first difference
     Verify(verify::VerifyArgs),
     /// Move the home of namespaces to another region, planned: nothing is lost, nothing comes twice
-    Switchover(moving::LeaveArgs),
+    Switchover(migration::SwitchoverArgs),
     /// Go on in another region when this one is lost, and say what may be missing
-    Failover(moving::FailoverArgs),
+    Failover(migration::FailoverArgs),
     /// Come back to a region that was lost: it gets what it lacks, is compared with the others, and is the home again
-    Failback(moving::LeaveArgs),
+    Failback(migration::SwitchoverArgs),
     /// Give a namespace a primary region: other regions redirect its clients there
     SetPrimary(primary::SetArgs),
     /// Remove the primary region of a namespace: every region serves its own clients
@@ -51,15 +51,15 @@ struct CommonArgs {
     #[arg(long, value_name = "URL")]
     admin_url: Option<String>,
     #[command(flatten)]
-    door: DoorArgs,
+    connection: ConnectionArgs,
     /// Print JSON for programs
     #[arg(long)]
     json: bool,
 }
 
 impl CommonArgs {
-    fn access(&self) -> Result<Access, Failure> {
-        self.door.access(Words { admin_url: self.admin_url.clone(), ..Words::default() })
+    fn access(&self) -> Result<ClientConfig, Failure> {
+        self.connection.access(ClientSettings { admin_url: self.admin_url.clone(), ..ClientSettings::default() })
     }
 }
 
@@ -68,9 +68,9 @@ pub(crate) fn run(command: GeoCommand) -> Result<(), Failure> {
     match command {
         GeoCommand::Status(args) => status::run(&args),
         GeoCommand::Verify(args) => verify::run(&args),
-        GeoCommand::Switchover(args) => moving::leave(&args, Kind::Switchover),
-        GeoCommand::Failover(args) => moving::take(&args),
-        GeoCommand::Failback(args) => moving::leave(&args, Kind::Failback),
+        GeoCommand::Switchover(args) => migration::switchover(&args, MoveKind::Switchover),
+        GeoCommand::Failover(args) => migration::failover(&args),
+        GeoCommand::Failback(args) => migration::switchover(&args, MoveKind::Failback),
         GeoCommand::SetPrimary(args) => primary::set(&args),
         GeoCommand::RemovePrimary(args) => primary::remove(&args),
     }

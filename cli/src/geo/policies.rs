@@ -1,6 +1,6 @@
 //! Reads the replication policies of a namespace and of its topics from one region.
 
-use super::regions::patiently;
+use super::regions::send_with_retry;
 use super::scope::namespace_path;
 use crate::exit::Failure;
 use crate::http::{HttpClient, encode};
@@ -12,7 +12,7 @@ pub(super) async fn read(http: &HttpClient, namespace: &NamespaceName) -> Result
     let mut all = ReplicationPolicies { next: Some(String::new()), ..ReplicationPolicies::default() };
     while let Some(after) = all.next.take() {
         let path = format!("/admin/v2/meridian/geo/policies/{}?after={}", namespace_path(namespace), encode(&after));
-        let response = patiently(http, "GET", &path, None).await?;
+        let response = send_with_retry(http, "GET", &path, None).await?;
         if response.status == 404 {
             break;
         }

@@ -3,17 +3,17 @@
 //! **Not here**  Moving an existing primary (`moving`).
 
 use super::CommonArgs;
-use super::atlas::Atlas;
-use super::courier;
-use super::regions::{named, patiently};
+use super::regions::{parse_region_arg, send_with_retry};
+use super::rpc;
 use super::scope::{Scope, namespace_path};
+use super::topology::Topology;
 use crate::exit::Failure;
 use crate::runtime::block_on;
 use crate::term;
 use base::{NamespaceName, RegionName};
-use parity::{Answer, MoveAsk, Obstacle, Place, Question};
+use parity::{MoveBlocker, MoveQuery, MoveRegion, MoveRequest, MoveResponse};
 use serde_json::{Value, json};
-use tenancy::{HomeRecord, Publishers};
+use tenancy::{PrimaryRecord, Publishers};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct NamespaceArgs {
@@ -52,12 +52,12 @@ pub(super) fn remove(args: &NamespaceArgs) -> Result<(), Failure> {
 
 fn change(args: &NamespaceArgs, wanted: Option<&RegionName>) -> Result<(), Failure> {
     let namespace = NamespaceName::parse(&args.namespace).map_err(Failure::usage)?;
-    let named = args.region.iter().map(|text| named(text)).collect::<Result<Vec<_>, _>>()?;
+    let named = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
     let access = args.common.access()?;
     let (record, is_changed) = block_on(async {
-        let atlas = Atlas::find(access, &Scope::Namespace(namespace.clone()).path(), &named).await?;
-        let places = atlas.places(&namespace).await?;
-        let current = newest(&places);
+        let topology = Topology::discover(access, &Scope::Namespace(namespace.clone()).path(), &named).await?;
+        let regions = topology.namespace_regions(&namespace).await?;
+        let current = newest(&regions);
         let written = match (&current.home, wanted) {
             (Some(primary), Some(to)) if primary != to => {
                 return Err(Failure::refused(format!(
@@ -66,26 +66,27 @@ fn change(args: &NamespaceArgs, wanted: Option<&RegionName>) -> Result<(), Failu
                 )));
             }
             (None, Some(to)) => {
-                check_target(&atlas, &namespace, &places, to)
+                check_target(&topology, &namespace, &regions, to)
                     .await
                     .map_err(|obstacle| refuse(&namespace, &obstacle))?;
-                Some(write(&atlas, &namespace, to, &current, json!({ "do": "settle", "home": to })).await?)
+                Some(write(&topology, &namespace, to, &current, json!({ "do": "settle", "home": to })).await?)
             }
             (Some(primary), None) => {
-                Some(write(&atlas, &namespace, primary, &current, json!({ "do": "clear" })).await?)
+                Some(write(&topology, &namespace, primary, &current, json!({ "do": "clear" })).await?)
             }
             (Some(_), Some(_)) | (None, None) => None,
         };
         let is_changed = written.is_some();
         let record = written.unwrap_or(current);
         // Replication delivers the record to a region that does not answer now.
-        for place in places.iter().filter(|place| place.home.as_ref().is_ok_and(|known| *known != record)) {
-            let question = Question { region: place.name.clone(), ask: MoveAsk::Learn(Box::new(record.clone())) };
-            courier::ask(&atlas, &namespace, &question).await;
+        for place in regions.iter().filter(|place| place.record.as_ref().is_ok_and(|known| *known != record)) {
+            let query =
+                MoveQuery { region: place.name.clone(), request: MoveRequest::PutRecord(Box::new(record.clone())) };
+            rpc::send(&topology, &namespace, &query).await;
         }
         Ok((record, is_changed))
     })?;
-    term::answer(&match (&record.home, record.publishers) {
+    term::output(&match (&record.home, record.publishers) {
         _ if args.common.json => {
             json!({ "namespace": namespace, "primary": record.home, "changed": is_changed }).to_string()
         }
@@ -98,30 +99,35 @@ fn change(args: &NamespaceArgs, wanted: Option<&RegionName>) -> Result<(), Failu
 }
 
 /// The newest record of the regions that answer.
-fn newest(places: &[Place]) -> HomeRecord {
-    let number = |name: &RegionName| places.iter().find(|place| place.name == *name).map(|place| place.number);
-    let records = places.iter().filter_map(|place| place.home.as_ref().ok());
+fn newest(regions: &[MoveRegion]) -> PrimaryRecord {
+    let number = |name: &RegionName| regions.iter().find(|place| place.name == *name).map(|place| place.number);
+    let records = regions.iter().filter_map(|place| place.record.as_ref().ok());
     let newest = records.reduce(|best, record| if record.is_newer_than(best, number) { record } else { best });
     newest.cloned().unwrap_or_default()
 }
 
 /// Checks that clients of every other region would find their messages in `to`.
 async fn check_target(
-    atlas: &Atlas,
+    topology: &Topology,
     namespace: &NamespaceName,
-    places: &[Place],
+    regions: &[MoveRegion],
     to: &RegionName,
-) -> Result<(), Obstacle> {
-    if places.iter().all(|place| place.name != *to) {
-        return Err(Obstacle::NotReplicated { to: to.clone() });
+) -> Result<(), MoveBlocker> {
+    if regions.iter().all(|place| place.name != *to) {
+        return Err(MoveBlocker::NotReplicated { to: to.clone() });
     }
-    for region in places.iter().map(|place| place.name.clone()).filter(|region| region != to) {
-        let question = Question { region: region.clone(), ask: MoveAsk::Drain };
-        match courier::ask(atlas, namespace, &question).await {
-            Answer::Drain(drain) => drain.divergence(to).map_or(Ok(()), Err)?,
-            Answer::Silent(why) => return Err(Obstacle::Silent { region, why, is_home: false }),
-            Answer::Refused(why) => return Err(Obstacle::Refused { region, why }),
-            Answer::Home(_) | Answer::Conflict(_) | Answer::Heard(_) | Answer::Proven(_) => (),
+    for region in regions.iter().map(|place| place.name.clone()).filter(|region| region != to) {
+        let query = MoveQuery { region: region.clone(), request: MoveRequest::GetDrain };
+        match rpc::send(topology, namespace, &query).await {
+            MoveResponse::Drain(drain) => drain.divergence(to).map_or(Ok(()), Err)?,
+            MoveResponse::Unreachable(reason) => {
+                return Err(MoveBlocker::Unreachable { region, reason, is_primary: false });
+            }
+            MoveResponse::Rejected(reason) => return Err(MoveBlocker::Rejected { region, reason }),
+            MoveResponse::Record(_)
+            | MoveResponse::Conflict(_)
+            | MoveResponse::Received(_)
+            | MoveResponse::Verified(_) => (),
         }
     }
     Ok(())
@@ -129,20 +135,22 @@ async fn check_target(
 
 /// Applies `change` to the `current` record in `region`, which may not have received that record yet.
 async fn write(
-    atlas: &Atlas,
+    topology: &Topology,
     namespace: &NamespaceName,
     region: &RegionName,
-    current: &HomeRecord,
+    current: &PrimaryRecord,
     mut change: Value,
-) -> Result<HomeRecord, Failure> {
-    let is_home = current.home.as_ref() == Some(region);
-    let http = atlas.http(region);
-    let http = http.map_err(|why| refuse(namespace, &Obstacle::Silent { region: region.clone(), why, is_home }))?;
-    let learn = Question { region: region.clone(), ask: MoveAsk::Learn(Box::new(current.clone())) };
-    courier::ask(atlas, namespace, &learn).await;
+) -> Result<PrimaryRecord, Failure> {
+    let is_primary = current.home.as_ref() == Some(region);
+    let http = topology.http(region);
+    let http = http.map_err(|reason| {
+        refuse(namespace, &MoveBlocker::Unreachable { region: region.clone(), reason, is_primary })
+    })?;
+    let learn = MoveQuery { region: region.clone(), request: MoveRequest::PutRecord(Box::new(current.clone())) };
+    rpc::send(topology, namespace, &learn).await;
     (change["term"], change["step"]) = (json!(current.term), json!(current.step));
     let path = format!("/admin/v2/meridian/geo/homes/{}", namespace_path(namespace));
-    let response = patiently(http, "POST", &path, Some(&change)).await?;
+    let response = send_with_retry(http, "POST", &path, Some(&change)).await?;
     if !response.is_success() {
         return Err(Failure::refused(format!("region {region}: {}", response.reason())));
     }
@@ -150,6 +158,6 @@ async fn write(
         .map_err(|error| Failure::refused(format!("cannot parse the response of region {region}: {error}")))
 }
 
-fn refuse(namespace: &NamespaceName, obstacle: &Obstacle) -> Failure {
+fn refuse(namespace: &NamespaceName, obstacle: &MoveBlocker) -> Failure {
     Failure::refused(format!("{namespace} is unchanged: {obstacle}\n  what to do: {}", obstacle.remedy()))
 }

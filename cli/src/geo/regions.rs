@@ -4,9 +4,9 @@
 //! - R1  a login that came over TLS is sent in clear only where the user named that address.
 
 use super::scope::namespace_path;
-use crate::access::{Access, WebUrl, Wire};
+use crate::access::{ClientConfig, Security, WebUrl};
 use crate::exit::Failure;
-use crate::http::{Answer, HttpClient};
+use crate::http::{HttpClient, HttpResponse};
 use base::{NamespaceName, RegionName};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,62 +14,70 @@ use std::time::Duration;
 
 /// How often a region is asked that says "try again", and how long it is left in peace before the second time.
 const TRIES_MAX: u32 = 6;
-const TRY_AGAIN_AFTER: Duration = Duration::from_millis(200);
+const BACKOFF_START: Duration = Duration::from_millis(200);
 
 /// The region that was asked first, and all that it or the user names.
 #[derive(Debug)]
 pub(super) struct Regions {
     pub(super) own: RegionName,
-    first: Access,
+    first: ClientConfig,
     /// Those that were looked up, or named by the user.
     known: BTreeMap<RegionName, HttpClient>,
 }
 
 /// `NAME=URL` or `NAME=CONTEXT`.
-pub(super) fn named(text: &str) -> Result<(RegionName, String), Failure> {
-    let pair = text.split_once('=').filter(|(_, place)| !place.is_empty());
-    let (name, place) = pair.ok_or_else(|| {
+pub(super) fn parse_region_arg(text: &str) -> Result<(RegionName, String), Failure> {
+    let pair = text.split_once('=').filter(|(_, location)| !location.is_empty());
+    let (name, location) = pair.ok_or_else(|| {
         Failure::usage(format!("--region {text}: use NAME=URL, or NAME=CONTEXT where the login is another one"))
     })?;
-    Ok((RegionName::parse(name).map_err(Failure::usage)?, place.to_owned()))
+    Ok((RegionName::parse(name).map_err(Failure::usage)?, location.to_owned()))
 }
 
-fn client(first: &Access, place: &str) -> Result<HttpClient, Failure> {
-    if place.contains(':') {
-        return Ok(HttpClient::new(WebUrl::parse(place)?, first.caller.clone()));
+fn client(first: &ClientConfig, location: &str) -> Result<HttpClient, Failure> {
+    if location.contains(':') {
+        return Ok(HttpClient::new(WebUrl::parse(location)?, first.caller.clone()));
     }
-    let access = Access::of_context(place)?;
+    let access = ClientConfig::of_context(location)?;
     Ok(HttpClient::new(access.web, access.caller))
 }
 
 impl Regions {
     /// `places`: what the user said of regions.
-    pub(super) async fn find(first: Access, path: &str, places: &[(RegionName, String)]) -> Result<Self, Failure> {
+    pub(super) async fn find(
+        first: ClientConfig,
+        path: &str,
+        overrides: &[(RegionName, String)],
+    ) -> Result<Self, Failure> {
         let http = HttpClient::new(first.web.clone(), first.caller.clone());
-        let told = read(&http, &format!("/admin/v2/meridian/geo/status{path}?topics=0")).await?;
-        let own = told["region"].as_str().unwrap_or_default();
+        let status = read(&http, &format!("/admin/v2/meridian/geo/status{path}?topics=0")).await?;
+        let own = status["region"].as_str().unwrap_or_default();
         let own = RegionName::parse(own).map_err(|_| {
             Failure::refused("the server does not say which region it is: is it a Meridian of this version?")
         })?;
         let mut known = BTreeMap::from([(own.clone(), http)]);
-        for (name, place) in places {
-            known.insert(name.clone(), client(&first, place)?);
+        for (name, location) in overrides {
+            known.insert(name.clone(), client(&first, location)?);
         }
         Ok(Self { own, first, known })
     }
 
     /// As [`Regions::find`]; when the first region is lost, the next one is asked that the user named.
-    pub(super) async fn find_any(first: Access, path: &str, places: &[(RegionName, String)]) -> Result<Self, Failure> {
-        let lost = match Self::find(first.clone(), path, places).await {
+    pub(super) async fn find_any(
+        first: ClientConfig,
+        path: &str,
+        overrides: &[(RegionName, String)],
+    ) -> Result<Self, Failure> {
+        let lost = match Self::find(first.clone(), path, overrides).await {
             Err(lost) if lost.is_unreachable() => lost,
             found => return found,
         };
-        for (_, place) in places {
-            let next = match place.contains(':') {
-                true => Access { web: WebUrl::parse(place)?, ..first.clone() },
-                false => Access::of_context(place)?,
+        for (_, location) in overrides {
+            let next = match location.contains(':') {
+                true => ClientConfig { web: WebUrl::parse(location)?, ..first.clone() },
+                false => ClientConfig::of_context(location)?,
             };
-            match Self::find(next, path, places).await {
+            match Self::find(next, path, overrides).await {
                 Err(lost) if lost.is_unreachable() => (),
                 found => return found,
             }
@@ -109,19 +117,19 @@ impl Regions {
     /// Takes the address with which a region is registered.
     async fn look_up(&mut self, name: &RegionName) -> Result<HttpClient, Failure> {
         let cluster = read(self.own()?, &format!("/admin/v2/clusters/{name}")).await;
-        let http = self.place_of(name, &cluster.map_err(|error| unknown(name, &error))?)?;
+        let http = self.client_for(name, &cluster.map_err(|error| unknown(name, &error))?)?;
         self.known.insert(name.clone(), http.clone());
         Ok(http)
     }
 
     /// Where a region is asked: as the user said, or as it is registered.
-    pub(super) fn place_of(&self, name: &RegionName, cluster: &Value) -> Result<HttpClient, Failure> {
+    pub(super) fn client_for(&self, name: &RegionName, cluster: &Value) -> Result<HttpClient, Failure> {
         if let Some(http) = self.known.get(name) {
             return Ok(http.clone());
         }
-        let (key, what) = match self.first.web.wire {
-            Wire::Tls => ("serviceUrlTls", "an https:// address"), // R1
-            Wire::Clear => ("serviceUrl", "an http:// address"),
+        let (key, what) = match self.first.web.security {
+            Security::Tls => ("serviceUrlTls", "an https:// address"), // R1
+            Security::Plaintext => ("serviceUrl", "an http:// address"),
         };
         let url = cluster[key].as_str().filter(|url| !url.is_empty());
         let url = url.ok_or_else(|| unknown(name, &format!("it is registered without {what}")))?;
@@ -129,8 +137,8 @@ impl Regions {
     }
 }
 
-fn unknown(name: &RegionName, why: &dyn std::fmt::Display) -> Failure {
-    Failure::refused(format!("region {name} has to be asked, and {why}: say where it is with --region {name}=URL"))
+fn unknown(name: &RegionName, reason: &dyn std::fmt::Display) -> Failure {
+    Failure::refused(format!("region {name} has to be asked, and {reason}: say where it is with --region {name}=URL"))
 }
 
 /// The texts of a list.
@@ -140,22 +148,22 @@ pub(super) fn strings(value: &Value) -> Vec<String> {
 
 /// Asks something that must be answered.
 pub(super) async fn read(http: &HttpClient, path: &str) -> Result<Value, Failure> {
-    let answer = patiently(http, "GET", path, None).await?;
-    if answer.is_success() { Ok(answer.json()) } else { Err(Failure::refused(answer.reason())) }
+    let response = send_with_retry(http, "GET", path, None).await?;
+    if response.is_success() { Ok(response.json()) } else { Err(Failure::refused(response.reason())) }
 }
 
 /// Asks again while the region says that it cannot answer just now, which ends when a topic or a node has found its place.
-pub(super) async fn patiently(
+pub(super) async fn send_with_retry(
     http: &HttpClient,
     method: &str,
     path: &str,
     body: Option<&Value>,
-) -> Result<Answer, Failure> {
-    let mut wait = TRY_AGAIN_AFTER;
+) -> Result<HttpResponse, Failure> {
+    let mut wait = BACKOFF_START;
     for _ in 1..TRIES_MAX {
-        let answer = http.send(method, path, body).await?;
-        if answer.status != 503 {
-            return Ok(answer);
+        let response = http.send(method, path, body).await?;
+        if response.status != 503 {
+            return Ok(response);
         }
         tokio::time::sleep(wait).await;
         wait *= 2;
@@ -169,10 +177,10 @@ mod tests {
 
     #[test]
     fn a_region_is_named_with_its_address_or_context() {
-        let (name, place) = named("west=https://west:8443").unwrap();
-        assert_eq!((name.as_str(), place.as_str()), ("west", "https://west:8443"));
+        let (name, location) = parse_region_arg("west=https://west:8443").unwrap();
+        assert_eq!((name.as_str(), location.as_str()), ("west", "https://west:8443"));
         for wrong in ["west", "west=", "=x", "we st=http://x"] {
-            assert!(named(wrong).is_err(), "{wrong}");
+            assert!(parse_region_arg(wrong).is_err(), "{wrong}");
         }
     }
 }

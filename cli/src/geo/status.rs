@@ -1,19 +1,19 @@
 //! `meridian geo status`: the survey of every node, added up and told.
 
 use super::CommonArgs;
-use super::atlas::{self, Homes};
 use super::scope::Scope;
-use crate::access::{Access, WebUrl, Wire};
+use super::topology::{self, Primaries};
+use crate::access::{ClientConfig, Security, WebUrl};
 use crate::clock;
 use crate::exit::Failure;
 use crate::http::HttpClient;
 use crate::runtime::block_on;
 use crate::term::{self, paint};
 use base::RegionName;
-use parity::{Lag, NodeAddress, Remote, Survey, count, size, span};
+use parity::{GeoStatus, Lag, NodeAddress, RemoteStatus, format_bytes, format_duration, pluralize};
 use serde_json::json;
 use std::time::Duration;
-use tenancy::{HomePhase, HomeRecord};
+use tenancy::{PrimaryPhase, PrimaryRecord};
 
 const PATH: &str = "/admin/v2/meridian/geo/status";
 /// How long topics may take to load, which the first survey triggers, and the pause between surveys.
@@ -51,89 +51,90 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let scope = Scope::read(args.tenant.as_deref(), args.namespace.as_deref(), args.topic.as_deref())?;
     let access = args.common.access()?;
     let (limit, page) = (usize::from(args.limit), usize::from(args.page));
-    let (mut survey, silent, homes) = block_on(async {
+    let (mut survey, node_error, primaries) = block_on(async {
         let deadline = clock::now() + LOAD_TIMEOUT;
-        let (mut survey, mut silent) = gather(&access, &scope, limit * page).await?;
-        while survey.unknown.topics() > 0 && silent.is_none() && clock::now() < deadline {
+        let (mut survey, mut node_error) = gather(&access, &scope, limit * page).await?;
+        while survey.unknown.topics() > 0 && node_error.is_none() && clock::now() < deadline {
             tokio::time::sleep(LOAD_POLL).await;
-            (survey, silent) = gather(&access, &scope, limit * page).await?;
+            (survey, node_error) = gather(&access, &scope, limit * page).await?;
         }
         // A region of an older version has no homes, and whoever manages one tenant does not see all: then nothing is said of them.
-        let homes = atlas::homes(&HttpClient::new(access.web.clone(), access.caller.clone())).await.ok();
-        let covered = |homes: Homes| homes.into_iter().filter(|(name, _)| scope.covers(name)).collect::<Homes>();
-        Ok((survey, silent, homes.map(covered)))
+        let primaries = topology::primaries(&HttpClient::new(access.web.clone(), access.caller.clone())).await.ok();
+        let covered =
+            |primaries: Primaries| primaries.into_iter().filter(|(name, _)| scope.covers(name)).collect::<Primaries>();
+        Ok((survey, node_error, primaries.map(covered)))
     })?;
     for remote in survey.regions.values_mut() {
         remote.lagging_topics = remote.lagging_topics.split_off(remote.lagging_topics.len().min(limit * (page - 1)));
         remote.tenants.rows.truncate(limit);
         remote.namespaces.rows.truncate(limit);
     }
-    let is_complete = survey.is_complete() && silent.is_none();
+    let is_complete = survey.is_complete() && node_error.is_none();
     if args.common.json {
         let mut value = json!(survey);
-        value["isWell"] = json!(survey.is_well() && silent.is_none());
+        value["isWell"] = json!(survey.is_healthy() && node_error.is_none());
         value["onlyHere"]["isComplete"] = json!(is_complete);
-        value["homes"] = json!(homes);
-        term::answer(&serde_json::to_string_pretty(&value).unwrap_or_default())?;
+        value["homes"] = json!(primaries);
+        term::output(&serde_json::to_string_pretty(&value).unwrap_or_default())?;
     } else {
         let skipped = limit * (page - 1);
-        lines(&survey, skipped, is_complete).iter().try_for_each(|line| term::answer(line))?;
-        if let Some(homes) = &homes {
-            home_lines(homes, skipped, limit, survey.taken_at).iter().try_for_each(|line| term::answer(line))?;
+        lines(&survey, skipped, is_complete).iter().try_for_each(|line| term::output(line))?;
+        if let Some(primaries) = &primaries {
+            primary_lines(primaries, skipped, limit, survey.taken_at).iter().try_for_each(|line| term::output(line))?;
         }
     }
-    let ill: Vec<&str> =
+    let unhealthy: Vec<&str> =
         survey.regions.iter().filter(|(_, remote)| !remote.is_well).map(|(name, _)| name.as_str()).collect();
-    match (ill.is_empty(), silent) {
-        (_, Some(silent)) => Err(Failure::refused(format!("topics of one node are not counted: {silent}"))),
+    match (unhealthy.is_empty(), node_error) {
+        (_, Some(node_error)) => Err(Failure::refused(format!("topics of one node are not counted: {node_error}"))),
         (true, None) => match survey.unknown.topics() {
             0 => Ok(()),
-            unknown => Err(Failure::refused(format!("the lag of {} is not known", count(unknown, "topic")))),
+            unknown => Err(Failure::refused(format!("the lag of {} is not known", pluralize(unknown, "topic")))),
         },
-        (false, None) => Err(Failure::refused(format!("the way to {} is not well", ill.join(", ")))),
+        (false, None) => Err(Failure::refused(format!("the way to {} is not well", unhealthy.join(", ")))),
     }
 }
 
 /// Asks a node, then the others that it names, and adds their surveys up. One that does not answer hides nothing of the rest: why
 /// comes with the survey.
-async fn gather(access: &Access, scope: &Scope, topics: usize) -> Result<(Survey, Option<Failure>), Failure> {
+async fn gather(access: &ClientConfig, scope: &Scope, topics: usize) -> Result<(GeoStatus, Option<Failure>), Failure> {
     let path = format!("{PATH}{}?topics={topics}", scope.path());
-    let mut survey = ask(&HttpClient::new(access.web.clone(), access.caller.clone()), &path).await?;
-    let mut silent = None;
+    let mut survey = fetch_survey(&HttpClient::new(access.web.clone(), access.caller.clone()), &path).await?;
+    let mut node_error = None;
     for node in std::mem::take(&mut survey.other_nodes).into_iter().filter(|node| node.is_up) {
-        let told = match address(&node, access.web.wire) {
-            Ok(url) => ask(&HttpClient::new(url, access.caller.clone()), &path).await,
+        let result = match address(&node, access.web.security) {
+            Ok(url) => fetch_survey(&HttpClient::new(url, access.caller.clone()), &path).await,
             Err(failure) => Err(failure),
         };
-        match told {
-            Ok(told) => survey.add(told, topics),
-            Err(failure) => silent = Some(failure),
+        match result {
+            Ok(result) => survey.add(result, topics),
+            Err(failure) => node_error = Some(failure),
         }
     }
-    Ok((survey, silent))
+    Ok((survey, node_error))
 }
 
 /// Where another node is asked: never in clear when the first one was asked under TLS.
-fn address(node: &NodeAddress, wire: Wire) -> Result<WebUrl, Failure> {
-    let url = if wire == Wire::Tls { node.https_url.as_ref() } else { Some(&node.http_url) };
+fn address(node: &NodeAddress, security: Security) -> Result<WebUrl, Failure> {
+    let url = if security == Security::Tls { node.https_url.as_ref() } else { Some(&node.http_url) };
     let url = url.filter(|url| !url.is_empty()).ok_or_else(|| {
-        let port = if wire == Wire::Tls { "an HTTPS port" } else { "an HTTP port" };
+        let port = if security == Security::Tls { "an HTTPS port" } else { "an HTTP port" };
         Failure::unreachable(format!("node {} serves topics of this region and names no address with {port}", node.id))
     })?;
     WebUrl::parse(url)
 }
 
-async fn ask(http: &HttpClient, path: &str) -> Result<Survey, Failure> {
-    let answer = http.send("GET", path, None).await?;
-    if !answer.is_success() {
-        return Err(Failure::refused(answer.reason()));
+async fn fetch_survey(http: &HttpClient, path: &str) -> Result<GeoStatus, Failure> {
+    let response = http.send("GET", path, None).await?;
+    if !response.is_success() {
+        return Err(Failure::refused(response.reason()));
     }
-    serde_json::from_slice(&answer.body)
+    serde_json::from_slice(&response.body)
         .map_err(|error| Failure::refused(format!("{path}: the answer is none of this version ({error})")))
 }
 
 /// What people read.
-fn lines(survey: &Survey, skipped: usize, is_complete: bool) -> Vec<String> {
+fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     let mut lines = Vec::new();
     if survey.regions.is_empty() {
         lines.push(format!("region {} knows no other region: see `meridian admin clusters create`", survey.region));
@@ -154,39 +155,41 @@ fn lines(survey: &Survey, skipped: usize, is_complete: bool) -> Vec<String> {
         format!(
             "Not known: the lag of {} not loaded, first {first}. Loading has started: run this again; if a topic stays, \
              `meridian admin topics stats` shows why.",
-            count(survey.unknown.topics(), "topic")
+            pluralize(survey.unknown.topics(), "topic")
         )
     }));
     if survey.only_here.unreplicated_topics > 0 {
-        let topics = count(survey.only_here.unreplicated_topics, "topic");
+        let topics = pluralize(survey.only_here.unreplicated_topics, "topic");
         lines.push(format!("Not counted: {topics} kept in this region by a topic policy."));
     }
     match survey.only_here.unreplicated_namespaces {
         0 => (),
-        alone => lines.push(format!("Not counted: {} replicated nowhere.", count(alone, "namespace"))),
+        alone => lines.push(format!("Not counted: {} replicated nowhere.", pluralize(alone, "namespace"))),
     }
     lines
 }
 
 /// Where namespaces are at home; those without a home are not listed.
-fn home_lines(homes: &Homes, skipped: usize, limit: usize, now_ms: u64) -> Vec<String> {
-    let homes: Vec<_> =
-        homes.iter().filter_map(|(name, record)| Some((name.to_string(), record.home.as_ref()?, record))).collect();
-    if homes.is_empty() {
+fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u64) -> Vec<String> {
+    let primaries: Vec<_> =
+        primaries.iter().filter_map(|(name, record)| Some((name.to_string(), record.home.as_ref()?, record))).collect();
+    if primaries.is_empty() {
         return vec!["No namespace has a home: every region serves all of its clients.".to_owned()];
     }
-    let width = homes.iter().skip(skipped).take(limit).map(|(name, _, _)| name.chars().count()).max().unwrap_or(0);
-    let line = |(name, home, record): &(String, &RegionName, &HomeRecord)| {
-        let since =
-            record.changed_ms.map(|at| format!(", since {}", span(now_ms.saturating_sub(at)))).unwrap_or_default();
+    let width = primaries.iter().skip(skipped).take(limit).map(|(name, _, _)| name.chars().count()).max().unwrap_or(0);
+    let line = |(name, primary, record): &(String, &RegionName, &PrimaryRecord)| {
+        let since = record
+            .changed_ms
+            .map(|at| format!(", since {}", format_duration(now_ms.saturating_sub(at))))
+            .unwrap_or_default();
         match (&record.phase, &record.to) {
-            (HomePhase::Leaving, Some(to)) => format!("  {name:<width$}  {home}, leaving for {to}{since}"),
-            _ => format!("  {name:<width$}  {home}{since}"),
+            (PrimaryPhase::Leaving, Some(to)) => format!("  {name:<width$}  {primary}, leaving for {to}{since}"),
+            _ => format!("  {name:<width$}  {primary}{since}"),
         }
     };
     let mut lines = vec!["Homes of namespaces; all others are served in every region:".to_owned()];
-    lines.extend(homes.iter().skip(skipped).take(limit).map(line));
-    let more = homes.len().saturating_sub(skipped + limit);
+    lines.extend(primaries.iter().skip(skipped).take(limit).map(line));
+    let more = primaries.len().saturating_sub(skipped + limit);
     if more > 0 {
         lines.push(format!("  … and {more} more: see --limit and --page"));
     }
@@ -194,11 +197,16 @@ fn home_lines(homes: &Homes, skipped: usize, limit: usize, now_ms: u64) -> Vec<S
 }
 
 fn amount(lag: Lag) -> String {
-    format!("{} ({}, the oldest {} old)", count(lag.messages, "message"), size(lag.bytes), span(lag.age_ms))
+    format!(
+        "{} ({}, the oldest {} old)",
+        pluralize(lag.messages, "message"),
+        format_bytes(lag.bytes),
+        format_duration(lag.age_ms)
+    )
 }
 
 fn ago(at: Option<u64>, now_ms: u64) -> String {
-    at.map_or_else(|| "-".to_owned(), |at| format!("{} ago", span(now_ms.saturating_sub(at))))
+    at.map_or_else(|| "-".to_owned(), |at| format!("{} ago", format_duration(now_ms.saturating_sub(at))))
 }
 
 /// Where producers wait for a region, as geoDurability wants it.
@@ -206,11 +214,11 @@ fn held(region: &str, topics: u64, first: &str) -> String {
     format!(
         "  publishing to {} waits for {region}, {first} first: `meridian admin topics stats` tells why; to go on without {region}, \
          set-geo-durability --mode async",
-        count(topics, "topic")
+        pluralize(topics, "topic")
     )
 }
 
-fn of_region(own: &str, name: &str, remote: &Remote, now_ms: u64, skipped: usize) -> Vec<String> {
+fn of_region(own: &str, name: &str, remote: &RemoteStatus, now_ms: u64, skipped: usize) -> Vec<String> {
     let colour = if remote.is_well { "32" } else { "31" };
     let mut lines = vec![format!("{own} -> {name}: {}", paint(colour, &remote.state))];
     lines.extend(remote.advice.iter().map(|advice| format!("  what to do: {advice}")));
@@ -220,18 +228,21 @@ fn of_region(own: &str, name: &str, remote: &Remote, now_ms: u64, skipped: usize
     lines.extend(troubles.filter(|text| Some(text) != remote.advice.as_ref()).map(|text| format!("  also: {text}")));
     lines.extend(remote.first_held.iter().map(|topic| held(name, remote.held, topic)));
     let progress = ago(remote.last_progress_at, now_ms);
-    if remote.lag.is_none() {
+    if remote.lag.is_zero() {
         if remote.topics > 0 {
-            lines.push(format!("  behind by nothing in {}, last progress {progress}", count(remote.topics, "topic")));
+            lines.push(format!(
+                "  behind by nothing in {}, last progress {progress}",
+                pluralize(remote.topics, "topic")
+            ));
         }
         return lines;
     }
     let (lagging, topics) = (remote.lagging, remote.topics);
-    let topics = count(topics, "topic");
+    let topics = pluralize(topics, "topic");
     lines.push(format!("  behind by {} in {lagging} of {topics}, last progress {progress}", amount(remote.lag)));
     let mut table = vec![["", "messages", "size", "age", "last progress"].map(str::to_owned)];
     let cells = |name: &str, lag: Lag, progress: String| {
-        [name.to_owned(), lag.messages.to_string(), size(lag.bytes), span(lag.age_ms), progress]
+        [name.to_owned(), lag.messages.to_string(), format_bytes(lag.bytes), format_duration(lag.age_ms), progress]
     };
     for (what, ranking) in [("tenant", &remote.tenants), ("namespace", &remote.namespaces)] {
         table.extend(ranking.rows.iter().map(|row| cells(&format!("{what} {}", row.name), row.lag, String::new())));
@@ -267,32 +278,32 @@ fn aligned(table: &[[String; 5]]) -> Vec<String> {
 mod tests {
     use super::*;
     use base::{NamespaceName, TopicName};
-    use parity::{Connection, Surveyor, TopicLink};
+    use parity::{RegionConnection, StatusBuilder, TopicLink};
 
-    fn survey(messages: u64, is_up: bool) -> Survey {
+    fn survey(messages: u64, is_up: bool) -> GeoStatus {
         let west = RegionName::parse("west").unwrap();
-        let mut surveyor = Surveyor::new(100_000, 10);
+        let mut surveyor = StatusBuilder::new(100_000, 10);
         let address = Some("quic://west:6660".to_owned());
         let connection =
-            Connection { is_up, since_ms: Some(88_000), reason: None, address, is_needed: true, by: Vec::new() };
+            RegionConnection { is_up, since_ms: Some(88_000), reason: None, address, is_needed: true, by: Vec::new() };
         surveyor.add_region(&west, connection);
         let lag = Lag { messages, bytes: messages * 1024, age_ms: messages * 1000 };
-        let holds = messages > 10;
+        let blocks_publishing = messages > 10;
         let link = TopicLink {
             region: west,
             lag,
-            trouble: None,
+            error: None,
             progress_ms: Some(97_000),
             is_deleted_there: false,
             is_diverged: false,
-            holds,
+            blocks_publishing,
         };
         surveyor.add_topic(&TopicName::parse("acme/orders/t").unwrap(), vec![link]);
         surveyor.finish(&RegionName::parse("east").unwrap(), 2, Vec::new())
     }
 
     #[test]
-    fn people_read_who_is_behind_what_would_be_lost_and_what_to_do() {
+    fn output_shows_lag_potential_loss_and_remedy() {
         let lines = lines(&survey(12, false), 0, true);
         assert_eq!(lines[0], "east -> west: not connected for 12 s");
         assert!(lines[1].starts_with("  what to do: look whether region west runs"), "{}", lines[1]);
@@ -311,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_behind_in_few_words() {
+    fn output_is_short_without_lag() {
         let lines = lines(&survey(0, true), 0, true);
         assert_eq!(lines[0], "east -> west: connected, nothing waits");
         assert_eq!(lines[1], "  behind by nothing in 1 topic, last progress 3.0 s ago");
@@ -328,27 +339,27 @@ mod tests {
     }
 
     #[test]
-    fn the_home_of_each_namespace_is_told_and_who_is_leaving_one() {
+    fn primary_regions_and_switchovers_are_listed() {
         let region = |name| Some(RegionName::parse(name).unwrap());
-        let settled = HomeRecord { home: region("east"), changed_ms: Some(40_000), ..HomeRecord::default() };
-        let leaving = HomeRecord { phase: HomePhase::Leaving, to: region("west"), ..settled.clone() };
+        let settled = PrimaryRecord { home: region("east"), changed_ms: Some(40_000), ..PrimaryRecord::default() };
+        let leaving = PrimaryRecord { phase: PrimaryPhase::Leaving, to: region("west"), ..settled.clone() };
         let name = |name| NamespaceName::parse(name).unwrap();
-        let homes = [
+        let primaries = [
             (name("acme/bills"), settled),
             (name("acme/orders"), leaving),
-            (name("acme/z"), HomeRecord { home: region("west"), ..HomeRecord::default() }),
+            (name("acme/z"), PrimaryRecord { home: region("west"), ..PrimaryRecord::default() }),
         ];
-        let lines = home_lines(&homes.into(), 0, 2, 100_000);
+        let lines = primary_lines(&primaries.into(), 0, 2, 100_000);
         assert_eq!(lines[1], "  acme/bills   east, since 60 s");
         assert_eq!(lines[2], "  acme/orders  east, leaving for west, since 60 s");
         assert_eq!(lines[3], "  … and 1 more: see --limit and --page");
-        assert!(home_lines(&Homes::new(), 0, 9, 0)[0].contains("every region serves"));
+        assert!(primary_lines(&Primaries::new(), 0, 9, 0)[0].contains("every region serves"));
     }
 
     #[test]
-    fn a_node_is_never_asked_in_clear_when_the_first_was_not() {
+    fn other_nodes_are_never_contacted_in_plaintext_after_tls() {
         let node = NodeAddress { id: 2, is_up: true, http_url: "http://b:8080".to_owned(), https_url: None };
-        assert_eq!(address(&node, Wire::Clear).unwrap().scheme(), "http");
-        assert!(address(&node, Wire::Tls).unwrap_err().reason().contains("node 2"));
+        assert_eq!(address(&node, Security::Plaintext).unwrap().scheme(), "http");
+        assert!(address(&node, Security::Tls).unwrap_err().reason().contains("node 2"));
     }
 }

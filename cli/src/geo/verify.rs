@@ -4,20 +4,20 @@
 //! - V1  topics are told in the order of their names, so that an interrupted run goes on with `--after`.
 //! - V2  every topic is looked at, whatever was found before; the last line names the first difference.
 //!
-//! **Not here**  What to ask and what follows from it (`parity::Check`), the words (`told`).
+//! **Not here**  What to ask and what follows from it (`parity::LogCheck`), the words (`told`).
 
 use super::CommonArgs;
 use super::inventory::{self, Task};
 use super::policies;
-use super::regions::{Regions, named, patiently, read, strings};
+use super::regions::{Regions, parse_region_arg, read, send_with_retry, strings};
 use super::scope::{Scope, topic_path};
-use super::told::{self, Tally};
+use super::verify_report::{self, VerifyTally};
 use crate::exit::Failure;
-use crate::http::{Answer, HttpClient, encode};
+use crate::http::{HttpClient, HttpResponse, encode};
 use crate::runtime::block_on;
 use crate::term;
 use base::{NamespaceName, RegionName, TopicName};
-use parity::{AckedCheck, AckedVerdict, Ask, Check, DigestPiece, Divergence, Verdict, count};
+use parity::{AckCheck, AckCheckResult, DigestPage, DigestQuery, Divergence, LogCheck, LogCheckResult, pluralize};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,28 +55,30 @@ const PARALLEL: usize = 8;
 /// Topics that were compared and wait for one before them.
 const DONE_MAX: usize = 1_000;
 
-pub(super) type Places = Vec<(RegionName, HttpClient)>;
+pub(super) type RegionClients = Vec<(RegionName, HttpClient)>;
 
 /// Runs the command.
 pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
     let scope = Scope::read(None, args.namespace.as_deref(), args.topic.as_deref())?;
     let after = args.after.as_deref().map(TopicName::parse).transpose().map_err(Failure::usage)?;
-    let places = args.region.iter().map(|text| named(text)).collect::<Result<Vec<_>, _>>()?;
+    let clients = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
     let first = args.common.access()?;
     let tally = block_on(async {
-        let mut regions = Regions::find(first, &scope.wider().path(), &places).await?;
-        let mut tally = Tally::default();
+        let mut regions = Regions::find(first, &scope.wider().path(), &clients).await?;
+        let mut tally = VerifyTally::default();
         for namespace in namespaces(&regions, &scope).await? {
             let policies = policies::read(regions.own()?, &namespace).await?;
-            let places = regions.of(&namespace, inventory::regions_of_topics(&policies)).await?;
-            if places.len() < 2 {
+            let clients = regions.of(&namespace, inventory::regions_of_topics(&policies)).await?;
+            if clients.len() < 2 {
                 continue;
             }
-            let mut tasks = inventory::tasks(&places, &namespace, &policies, &scope).await?;
+            let mut tasks = inventory::tasks(&clients, &namespace, &policies, &scope).await?;
             tasks.retain(|(topic, _)| after.as_ref().is_none_or(|after| topic > after));
             let (parallel, is_json) = (usize::from(args.parallel), args.common.json);
-            let tell = |topic: &TopicName, finding: Finding| told::tell(topic, &finding, is_json, &mut tally);
-            compare(tasks, parallel, tell).await?; // V2
+            let on_result = |topic: &TopicName, finding: TopicOutcome| {
+                verify_report::print_result(topic, &finding, is_json, &mut tally)
+            };
+            compare(tasks, parallel, on_result).await?; // V2
         }
         Ok(tally)
     })?;
@@ -85,14 +87,14 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
             let (equal, different) = (tally.equal, tally.different);
             Err(Failure::refused(format!(
                 "{different} of {} not the same, first {first}",
-                count(equal + different, "topic")
+                pluralize(equal + different, "topic")
             )))
         }
         None if tally.equal == 0 => Err(Failure::refused(
             "there is nothing to compare: no topic of a namespace that is replicated; see `meridian admin namespaces get NAME`",
         )),
         None if args.common.json => Ok(()),
-        None => term::answer(&format!("{} compared, the same in all regions", count(tally.equal, "topic"))),
+        None => term::output(&format!("{} compared, the same in all regions", pluralize(tally.equal, "topic"))),
     }
 }
 
@@ -118,33 +120,33 @@ pub(super) async fn namespaces(regions: &Regions, scope: &Scope) -> Result<BTree
 ///
 /// # Errors
 /// With the first difference, or why regions cannot be compared.
-pub(super) async fn hold_the_same(
-    places: &Places,
+pub(super) async fn verify_namespace(
+    clients: &RegionClients,
     namespace: &NamespaceName,
 ) -> Result<Result<String, String>, Failure> {
-    let policies = match places.first() {
+    let policies = match clients.first() {
         Some((_, http)) => policies::read(http, namespace).await?,
         None => parity::ReplicationPolicies::default(),
     };
-    let tasks = inventory::tasks(places, namespace, &policies, &Scope::Namespace(namespace.clone())).await?;
-    let mut tally = Tally::default();
+    let tasks = inventory::tasks(clients, namespace, &policies, &Scope::Namespace(namespace.clone())).await?;
+    let mut tally = VerifyTally::default();
     compare(tasks, PARALLEL, |topic, finding| {
-        tally.take(topic, &finding);
+        tally.record(topic, &finding);
         Ok(())
     })
     .await?;
     Ok(match tally.first {
         Some(first) => Err(first),
-        None => Ok(format!("{} compared, the same in all regions", count(tally.equal, "topic"))),
+        None => Ok(format!("{} compared, the same in all regions", pluralize(tally.equal, "topic"))),
     })
 }
 
 /// What is proven of one topic: of its log, and of what its replicated subscriptions have acknowledged, where that can be asked.
-pub(super) type Proof = (Verdict, Option<AckedVerdict>);
+pub(super) type Comparison = (LogCheckResult, Option<AckCheckResult>);
 
 /// The result for one topic.
-pub(super) enum Finding {
-    Compared(Box<Proof>),
+pub(super) enum TopicOutcome {
+    Compared(Box<Comparison>),
     /// The topic cannot be compared: the difference and its remedy.
     Diverged(String, String),
 }
@@ -153,108 +155,112 @@ pub(super) enum Finding {
 async fn compare(
     tasks: Vec<(TopicName, Task)>,
     parallel: usize,
-    mut tell: impl FnMut(&TopicName, Finding) -> Result<(), Failure>,
+    mut on_result: impl FnMut(&TopicName, TopicOutcome) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let (mut under_way, mut done) = (JoinSet::new(), BTreeMap::new());
-    let mut waiting = tasks.into_iter().enumerate();
-    for turn in 0..waiting.len() {
+    let (mut running, mut done) = (JoinSet::new(), BTreeMap::new());
+    let mut queued = tasks.into_iter().enumerate();
+    for turn in 0..queued.len() {
         while !done.contains_key(&turn) {
             // What is done waits for one that takes long, but not in any number.
-            while under_way.len() < parallel
+            while running.len() < parallel
                 && done.len() < DONE_MAX
-                && let Some((index, (topic, task))) = waiting.next()
+                && let Some((index, (topic, task))) = queued.next()
             {
-                under_way.spawn(async move { (index, examine(&topic, task).await, topic) });
+                running.spawn(async move { (index, examine(&topic, task).await, topic) });
             }
-            let Some(next) = under_way.join_next().await else { break };
+            let Some(next) = running.join_next().await else { break };
             let (index, finding, topic) = next.map_err(|error| Failure::io("comparing", error))?;
             done.insert(index, (topic, finding));
         }
         if let Some((topic, finding)) = done.remove(&turn) {
-            tell(&topic, finding?)?;
+            on_result(&topic, finding?)?;
         }
     }
     Ok(())
 }
 
-async fn examine(topic: &TopicName, task: Task) -> Result<Finding, Failure> {
+async fn examine(topic: &TopicName, task: Task) -> Result<TopicOutcome, Failure> {
     let divergence = match &task {
-        Task::Compare(places) => {
-            let proof = (prove_log(places, topic).await?, prove_acked(places, topic).await?);
-            return Ok(Finding::Compared(Box::new(proof)));
+        Task::Compare(clients) => {
+            let comparison = (compare_logs(clients, topic).await?, compare_acks(clients, topic).await?);
+            return Ok(TopicOutcome::Compared(Box::new(comparison)));
         }
         Task::Conflict { partitioned, plain } if partitioned == plain => Divergence::BothKinds { region: plain },
         Task::Conflict { partitioned, plain } => Divergence::Partitioning { partitioned, plain },
     };
-    Ok(Finding::Diverged(format!("{topic}: {divergence}"), divergence.remedy(topic)))
+    Ok(TopicOutcome::Diverged(format!("{topic}: {divergence}"), divergence.remedy(topic)))
 }
 
 /// Asks the regions until it is clear whether they have the same of a topic.
-async fn prove_log(places: &Places, topic: &TopicName) -> Result<Verdict, Failure> {
-    let mut check = Check::new(places.iter().map(|(name, _)| name.clone()).collect());
+async fn compare_logs(clients: &RegionClients, topic: &TopicName) -> Result<LogCheckResult, Failure> {
+    let mut check = LogCheck::new(clients.iter().map(|(name, _)| name.clone()).collect());
     loop {
-        if let Some(verdict) = check.verdict() {
+        if let Some(verdict) = check.result() {
             return Ok(verdict.clone());
         }
-        let mut asked = JoinSet::new();
-        for ask in check.asks() {
-            if let Some((name, http)) = places.get(ask.region).cloned() {
-                asked.spawn(ask_region(name, http, topic.clone(), ask));
+        let mut tasks = JoinSet::new();
+        for request in check.requests() {
+            if let Some((name, http)) = clients.get(request.region).cloned() {
+                tasks.spawn(fetch_digest(name, http, topic.clone(), request));
             }
         }
-        while let Some(answer) = asked.join_next().await {
-            let (region, piece) = answer.map_err(|error| Failure::io(format!("comparing {topic}"), error))??;
-            check.take(region, piece);
+        while let Some(response) = tasks.join_next().await {
+            let (region, digest) = response.map_err(|error| Failure::io(format!("comparing {topic}"), error))??;
+            check.handle_response(region, digest);
         }
     }
 }
 
 /// The same of what replicated subscriptions have acknowledged; `None` when a region is of a version that does not tell.
-async fn prove_acked(places: &Places, topic: &TopicName) -> Result<Option<AckedVerdict>, Failure> {
-    let mut check = AckedCheck::new(places.iter().map(|(name, _)| name.clone()).collect());
+async fn compare_acks(clients: &RegionClients, topic: &TopicName) -> Result<Option<AckCheckResult>, Failure> {
+    let mut check = AckCheck::new(clients.iter().map(|(name, _)| name.clone()).collect());
     let path = format!("/admin/v2/meridian/geo/acked/{}", topic_path(topic));
     loop {
-        if let Some(verdict) = check.verdict() {
+        if let Some(verdict) = check.result() {
             return Ok(Some(verdict.clone()));
         }
-        tokio::time::sleep(Duration::from_millis(check.rest_ms())).await;
-        for question in check.asks() {
-            let Some((name, http)) = places.get(question.region) else { continue };
-            let answer = patiently(http, "POST", &path, Some(&json!(question.ask))).await?;
-            let answer = match answer.status {
-                404 if answer.reason().contains("no such path") => return Ok(None),
+        tokio::time::sleep(Duration::from_millis(check.delay_ms())).await;
+        for query in check.requests() {
+            let Some((name, http)) = clients.get(query.region) else { continue };
+            let response = send_with_retry(http, "POST", &path, Some(&json!(query.request))).await?;
+            let response = match response.status {
+                404 if response.reason().contains("no such path") => return Ok(None),
                 404 => None,
-                _ => Some(understand(name, topic, &answer)?),
+                _ => Some(parse_response(name, topic, &response)?),
             };
-            check.take(question.region, answer);
+            check.handle_response(query.region, response);
         }
     }
 }
 
 /// What a region has answered.
-fn understand<T: DeserializeOwned>(name: &RegionName, topic: &TopicName, answer: &Answer) -> Result<T, Failure> {
-    if !answer.is_success() {
-        return Err(Failure::refused(format!("region {name}, topic {topic}: {}", answer.reason())));
+fn parse_response<T: DeserializeOwned>(
+    name: &RegionName,
+    topic: &TopicName,
+    response: &HttpResponse,
+) -> Result<T, Failure> {
+    if !response.is_success() {
+        return Err(Failure::refused(format!("region {name}, topic {topic}: {}", response.reason())));
     }
-    serde_json::from_slice(&answer.body)
+    serde_json::from_slice(&response.body)
         .map_err(|error| Failure::refused(format!("region {name} answers as no Meridian of this version: {error}")))
 }
 
 /// One question, and the rest that the region wants after it. `None`: it has no such topic.
-async fn ask_region(
+async fn fetch_digest(
     name: RegionName,
     http: HttpClient,
     topic: TopicName,
-    ask: Ask,
-) -> Result<(usize, Option<DigestPiece>), Failure> {
+    request: DigestQuery,
+) -> Result<(usize, Option<DigestPage>), Failure> {
     let path = format!("/admin/v2/meridian/geo/digest/{}", topic_path(&topic));
-    let answer = patiently(&http, "POST", &path, Some(&json!(ask.ask))).await?;
-    if answer.status == 404 && !answer.reason().contains("no such path") {
-        return Ok((ask.region, None));
+    let response = send_with_retry(&http, "POST", &path, Some(&json!(request.request))).await?;
+    if response.status == 404 && !response.reason().contains("no such path") {
+        return Ok((request.region, None));
     }
-    let piece: DigestPiece = understand(&name, &topic, &answer)?;
-    if piece.rest_ms > 0 {
-        tokio::time::sleep(Duration::from_millis(piece.rest_ms)).await;
+    let digest: DigestPage = parse_response(&name, &topic, &response)?;
+    if digest.rest_ms > 0 {
+        tokio::time::sleep(Duration::from_millis(digest.rest_ms)).await;
     }
-    Ok((ask.region, Some(piece)))
+    Ok((request.region, Some(digest)))
 }

@@ -4,13 +4,13 @@ use super::{HttpClient, encode, split};
 use crate::access::{Caller, WebUrl};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use tls::{ServerTls, ServerTlsOptions, own_certificates};
+use tls::{ServerTls, ServerTlsOptions, ensure_certificates};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
 #[tokio::test]
-async fn a_refusal_has_its_reason_and_a_huge_chunk_size_is_an_error() {
+async fn error_reasons_are_parsed_and_a_huge_chunk_size_fails() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = client(&format!("http://{}", listener.local_addr().unwrap()), None);
     let get = async |response: &str| {
@@ -33,25 +33,25 @@ fn segments_are_percent_encoded() {
 }
 
 /// A server under TLS: its settings, and the file that vouches for it.
-fn server(folder: &Path) -> (ServerTls, PathBuf) {
+fn server(dir: &Path) -> (ServerTls, PathBuf) {
     let names: BTreeSet<String> = ["localhost", "127.0.0.1"].map(str::to_owned).into();
-    let own = own_certificates(folder, &names).unwrap();
+    let own = ensure_certificates(dir, &names).unwrap();
     let options = ServerTlsOptions { certificate: own.server.clone(), key: own.server, ..ServerTlsOptions::default() };
     (ServerTls::load(options, &mut Vec::new()).unwrap(), own.trust)
 }
 
 /// Reads one request and gives one answer; the request.
-async fn reply(mut stream: impl AsyncRead + AsyncWrite + Unpin, answer: String) -> String {
+async fn reply(mut stream: impl AsyncRead + AsyncWrite + Unpin, response: String) -> String {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") {
         request.push(stream.read_u8().await.unwrap());
     }
-    stream.write_all(answer.as_bytes()).await.unwrap();
+    stream.write_all(response.as_bytes()).await.unwrap();
     stream.shutdown().await.unwrap();
     String::from_utf8(request).unwrap()
 }
 
-fn answer(body: &str) -> String {
+fn ok_response(body: &str) -> String {
     format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())
 }
 
@@ -60,7 +60,7 @@ fn client(url: &str, trust: Option<PathBuf>) -> HttpClient {
 }
 
 #[tokio::test]
-async fn a_redirect_from_clear_to_tls_is_followed_with_the_login() {
+async fn a_redirect_from_plaintext_to_tls_keeps_the_credentials() {
     let dir = tempfile::tempdir().unwrap();
     let (tls, trust) = server(dir.path());
     let (plain, secure) =
@@ -72,10 +72,10 @@ async fn a_redirect_from_clear_to_tls_is_followed_with_the_login() {
             format!("HTTP/1.1 307 Temporary Redirect\r\nLocation: https://localhost:{}/b?c=1\r\n\r\n", second.port());
         reply(plain.accept().await.unwrap().0, moved).await;
         let stream = TlsAcceptor::from(tls.config()).accept(secure.accept().await.unwrap().0).await.unwrap();
-        reply(stream, answer("[1]")).await
+        reply(stream, ok_response("[1]")).await
     };
-    let (answered, request) = tokio::join!(client.send("GET", "/a", None), servers);
-    assert_eq!(answered.unwrap().body, b"[1]");
+    let (result, request) = tokio::join!(client.send("GET", "/a", None), servers);
+    assert_eq!(result.unwrap().body, b"[1]");
     assert!(
         request.starts_with("GET /b?c=1 HTTP/1.1\r\n") && request.contains("Authorization: Bearer secret\r\n"),
         "{request}"
@@ -83,7 +83,7 @@ async fn a_redirect_from_clear_to_tls_is_followed_with_the_login() {
 }
 
 #[tokio::test]
-async fn a_redirect_from_tls_to_clear_is_refused() {
+async fn a_redirect_from_tls_to_plaintext_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let (tls, trust) = server(dir.path());
     let secure = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -92,12 +92,9 @@ async fn a_redirect_from_tls_to_clear_is_refused() {
         let stream = TlsAcceptor::from(tls.config()).accept(secure.accept().await.unwrap().0).await.unwrap();
         reply(stream, "HTTP/1.1 307 Temporary Redirect\r\nLocation: http://localhost:1/b\r\n\r\n".to_owned()).await
     };
-    let (answered, _) = tokio::join!(client.send("GET", "/a", None), serve);
+    let (result, _) = tokio::join!(client.send("GET", "/a", None), serve);
     assert!(
-        answered
-            .unwrap_err()
-            .reason()
-            .starts_with("the server sends this request on to http://localhost:1/b, in clear")
+        result.unwrap_err().reason().starts_with("the server sends this request on to http://localhost:1/b, in clear")
     );
 }
 
@@ -107,21 +104,21 @@ async fn a_server_that_is_not_trusted_or_speaks_no_tls_is_named_with_the_remedy(
     let ((tls, _), (_, foreign)) = (server(dir.path()), server(other.path()));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = client(&format!("https://{}", listener.local_addr().unwrap()), Some(foreign));
-    let (answered, _) = tokio::join!(client.send("GET", "/", None), async {
+    let (result, _) = tokio::join!(client.send("GET", "/", None), async {
         TlsAcceptor::from(tls.config()).accept(listener.accept().await.unwrap().0).await.unwrap_err()
     });
-    let reason = answered.unwrap_err().reason().to_owned();
+    let reason = result.unwrap_err().reason().to_owned();
     assert!(reason.contains("nobody whom this client trusts vouches for the server's certificate"), "{reason}");
-    let (answered, ()) = tokio::join!(client.send("GET", "/", None), async {
+    let (result, ()) = tokio::join!(client.send("GET", "/", None), async {
         let mut stream = listener.accept().await.unwrap().0;
         stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n").await.unwrap();
     });
-    let reason = answered.unwrap_err().reason().to_owned();
+    let reason = result.unwrap_err().reason().to_owned();
     assert!(reason.contains("the server does not speak TLS on this port"), "{reason}");
 }
 
 #[test]
-fn the_address_of_a_redirect_is_divided_behind_the_server() {
+fn a_redirect_url_splits_into_origin_and_path() {
     assert_eq!(split("https://a:1/b/c?d=https://e"), Some(("https://a:1", "/b/c?d=https://e")));
     assert_eq!(split("http://a"), Some(("http://a", "/")));
     assert_eq!(split("elsewhere"), None);
@@ -130,18 +127,18 @@ fn the_address_of_a_redirect_is_divided_behind_the_server() {
 #[tokio::test]
 async fn a_kept_connection_takes_the_next_request_and_a_closed_one_is_replaced() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let client = client(&format!("http://{}", listener.local_addr().unwrap()), None).keeping();
+    let client = client(&format!("http://{}", listener.local_addr().unwrap()), None).with_keep_alive();
     let serve = async {
         let mut first = listener.accept().await.unwrap().0;
-        for answer in ["204 No Content\r\n\r\n", "200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n"] {
+        for response in ["204 No Content\r\n\r\n", "200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n"] {
             let mut request = Vec::new();
             while !request.ends_with(b"\r\n\r\n") {
                 request.push(first.read_u8().await.unwrap());
             }
-            first.write_all(format!("HTTP/1.1 {answer}").as_bytes()).await.unwrap();
+            first.write_all(format!("HTTP/1.1 {response}").as_bytes()).await.unwrap();
         }
-        reply(first, answer("b")).await;
-        reply(listener.accept().await.unwrap().0, answer("c")).await;
+        reply(first, ok_response("b")).await;
+        reply(listener.accept().await.unwrap().0, ok_response("c")).await;
     };
     tokio::join!(serve, async {
         for body in ["", "a", "b", "c"] {

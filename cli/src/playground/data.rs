@@ -32,7 +32,7 @@ impl DataDir {
     ///
     /// # Errors
     /// When it belongs to something else, or another playground runs on it.
-    pub(super) fn take(path: &Path, keep: Keep) -> Result<Self, Failure> {
+    pub(super) fn acquire(path: &Path, keep: Keep) -> Result<Self, Failure> {
         let failed = |error: io::Error| Failure::io(format!("cannot use the folder {}", path.display()), error);
         fs::create_dir_all(path).map_err(failed)?;
         let path = path.canonicalize().map_err(failed)?;
@@ -72,7 +72,7 @@ impl DataDir {
     }
 
     /// Removes what is not to be kept.
-    pub(super) fn end(self) {
+    pub(super) fn release(self) {
         if self.keep == Keep::All {
             return;
         }
@@ -89,27 +89,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_with_other_things_is_left_alone() {
+    fn a_directory_with_other_files_is_left_alone() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("thesis.txt"), "x").unwrap();
-        assert!(DataDir::take(dir.path(), Keep::Nothing).is_err());
+        assert!(DataDir::acquire(dir.path(), Keep::Nothing).is_err());
         assert!(dir.path().join("thesis.txt").exists());
     }
 
     #[test]
-    fn content_is_kept_only_when_asked_and_the_folder_has_one_user() {
+    fn content_is_kept_only_on_request_and_the_directory_is_locked() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("p");
-        let first = DataDir::take(&path, Keep::All).unwrap();
+        let first = DataDir::acquire(&path, Keep::All).unwrap();
         fs::create_dir(path.join("east-0")).unwrap();
-        assert!(DataDir::take(&path, Keep::All).is_err());
-        first.end();
-        let second = DataDir::take(&path, Keep::All).unwrap();
+        assert!(DataDir::acquire(&path, Keep::All).is_err());
+        first.release();
+        let second = DataDir::acquire(&path, Keep::All).unwrap();
         assert!(path.join("east-0").exists());
         drop(second);
-        let third = DataDir::take(&path, Keep::Nothing).unwrap();
+        let third = DataDir::acquire(&path, Keep::Nothing).unwrap();
         assert!(!path.join("east-0").exists());
-        third.end();
+        third.release();
         assert!(!path.exists());
     }
 }

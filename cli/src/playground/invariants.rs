@@ -16,7 +16,7 @@ const GAPS_MAX: usize = 100_000;
 const TIMES_MAX: usize = 4_000_000;
 
 /// Where a message stands in a reader's topic.
-pub(super) type Place = (u64, u64, u32);
+pub(super) type MessagePosition = (u64, u64, u32);
 
 /// The numbers of `GET /status`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -58,7 +58,7 @@ pub(super) struct Invariants {
     /// (origin, reader) → what was read.
     pairs: BTreeMap<(String, String), Pair>,
     /// Reader → last position.
-    places: BTreeMap<String, Place>,
+    positions: BTreeMap<String, MessagePosition>,
 }
 
 impl Invariants {
@@ -84,14 +84,22 @@ impl Invariants {
     }
 
     /// `reader` got number `n` of `origin` at `place`.
-    pub(super) fn delivered(&mut self, reader: &str, place: Place, origin: &str, n: u64, sent_ms: u64, now_ms: u64) {
-        let last_place = self.places.entry(reader.to_owned()).or_default();
-        if place <= *last_place {
+    pub(super) fn delivered(
+        &mut self,
+        reader: &str,
+        position: MessagePosition,
+        origin: &str,
+        n: u64,
+        sent_ms: u64,
+        now_ms: u64,
+    ) {
+        let last_position = self.positions.entry(reader.to_owned()).or_default();
+        if position <= *last_position {
             return;
         }
-        *last_place = place;
+        *last_position = position;
         let Some(pair) = self.pairs.get_mut(&(origin.to_owned(), reader.to_owned())) else { return };
-        pair.take(n); // I1
+        pair.record(n); // I1
         pair.last_delay_ms = now_ms.saturating_sub(sent_ms);
     }
 
@@ -126,7 +134,7 @@ impl Invariants {
 }
 
 impl Pair {
-    fn take(&mut self, n: u64) {
+    fn record(&mut self, n: u64) {
         if n > self.last {
             let skipped = n - self.last - 1;
             self.missing += skipped;

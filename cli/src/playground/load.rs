@@ -106,7 +106,7 @@ impl Writer {
                 Ok(())
             }
             _ = ticks.tick(), if producer.unconfirmed() < UNCONFIRMED_MAX => self.send(producer).await,
-            () = silence, if producer.unconfirmed() > 0 => Err(ClientError::Late(SILENCE_MAX.as_secs())),
+            () = silence, if producer.unconfirmed() > 0 => Err(ClientError::Timeout(SILENCE_MAX.as_secs())),
         }
     }
 
@@ -151,7 +151,7 @@ impl Reader {
         let mut consumer = Consumer::open(url, &self.caller, options).await?;
         loop {
             let next = tokio::time::timeout(SILENCE_MAX, consumer.next()).await;
-            let message = next.map_err(|_| ClientError::Late(SILENCE_MAX.as_secs()))??;
+            let message = next.map_err(|_| ClientError::Timeout(SILENCE_MAX.as_secs()))??;
             self.count(&message);
             consumer.ack_up_to(&message).await?;
         }
@@ -162,8 +162,8 @@ impl Reader {
         if numbered.run != self.run || numbered.region == self.region {
             return; // I2
         }
-        let place = (message.id.ledger_id, message.id.entry_id, message.batch_index.unwrap_or(0));
+        let position = (message.id.ledger_id, message.id.entry_id, message.batch_index.unwrap_or(0));
         let mut invariants = self.world.invariants.lock().unwrap_or_else(PoisonError::into_inner);
-        invariants.delivered(&self.region, place, &numbered.region, numbered.n, numbered.sent_ms, clock::wall_ms());
+        invariants.delivered(&self.region, position, &numbered.region, numbered.n, numbered.sent_ms, clock::wall_ms());
     }
 }

@@ -19,7 +19,7 @@ mod world;
 use crate::exit::Failure;
 use crate::{clock, logging, term};
 use data::DataDir;
-use node::{NodePlace, TlsPorts};
+use node::{NodeSpec, TlsPorts};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -38,7 +38,7 @@ const CONTROL_PORT: u16 = 7070;
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct PlaygroundArgs {
     #[command(subcommand)]
-    word: Option<remote::Word>,
+    command: Option<remote::ControlCommand>,
     /// Folder for tokens, logs and data
     #[arg(long, value_name = "DIR", default_value = "./playground")]
     data: PathBuf,
@@ -75,8 +75,8 @@ pub(crate) fn run(args: PlaygroundArgs) -> Result<(), Failure> {
         .enable_all()
         .build()
         .map_err(|error| Failure::io("cannot start threads", error))?;
-    if let Some(word) = args.word {
-        return runtime.block_on(remote::run(word));
+    if let Some(command) = args.command {
+        return runtime.block_on(remote::run(command));
     }
     logging::start()?;
     let done = runtime.block_on(play(&args));
@@ -106,10 +106,10 @@ impl Ports {
     }
 }
 
-fn places(args: &PlaygroundArgs, data: &Path, ports: &Ports) -> Vec<NodePlace> {
-    let place = |region: &str, k: u8, n: u8| {
+fn node_configs(args: &PlaygroundArgs, data: &Path, ports: &Ports) -> Vec<NodeSpec> {
+    let config = |region: &str, k: u8, n: u8| {
         let step = 100 * u16::from(k) + 10 * u16::from(n);
-        NodePlace {
+        NodeSpec {
             id: format!("{region}-{n}"),
             region: region.to_owned(),
             number: k + 1,
@@ -122,22 +122,22 @@ fn places(args: &PlaygroundArgs, data: &Path, ports: &Ports) -> Vec<NodePlace> {
         }
     };
     let regions = REGIONS.iter().take(usize::from(args.regions)).zip(0..);
-    regions.flat_map(|(region, k)| (0..args.nodes).map(move |n| place(region, k, n))).collect()
+    regions.flat_map(|(region, k)| (0..args.nodes).map(move |n| config(region, k, n))).collect()
 }
 
 async fn play(args: &PlaygroundArgs) -> Result<(), Failure> {
     let ports = Ports::of(args)?;
-    let data = DataDir::take(&args.data, if args.keep { data::Keep::All } else { data::Keep::Nothing })?;
-    let places = places(args, data.path(), &ports);
-    let callers = setup::write_files(data.path(), &places)?;
+    let data = DataDir::acquire(&args.data, if args.keep { data::Keep::All } else { data::Keep::Nothing })?;
+    let configs = node_configs(args, data.path(), &ports);
+    let callers = setup::write_files(data.path(), &configs)?;
     let listener = TcpListener::bind(("127.0.0.1", ports.control)).await;
     let listener = listener.map_err(|error| {
         Failure::io(format!("cannot listen on 127.0.0.1:{} (is another playground running?)", ports.control), error)
     })?;
     let control = listener.local_addr().map_err(|error| Failure::io("cannot listen", error))?;
     let mut tasks = JoinSet::new();
-    let world = Arc::new(World::open(places, clock::wall_ms(), &mut tasks).await?);
-    let mut signal = Box::pin(ended()?);
+    let world = Arc::new(World::open(configs, clock::wall_ms(), &mut tasks).await?);
+    let mut signal = Box::pin(shutdown_signal()?);
     let started = tokio::select! {
         started = start(&world, &callers) => started,
         () = &mut signal => Err(Failure::refused("interrupted while starting")),
@@ -153,29 +153,29 @@ async fn play(args: &PlaygroundArgs) -> Result<(), Failure> {
     announce(&world, &data, control, args)?;
     tasks.spawn(show::live(Arc::clone(&world)));
     signal.await;
-    term::say("\nstopping every region …");
+    term::print_lossy("\nstopping every region …");
     tasks.abort_all();
     world.stop().await;
-    data.end();
+    data.release();
     Ok(())
 }
 
 async fn start(world: &Arc<World>, callers: &setup::Callers) -> Result<(), Failure> {
     world.start().await?;
-    setup::furnish(world, callers).await
+    setup::provision(world, callers).await
 }
 
 fn announce(world: &World, data: &DataDir, control: SocketAddr, args: &PlaygroundArgs) -> Result<(), Failure> {
     for line in show::welcome(world, data.path(), control, args.no_load) {
-        term::say(&line);
+        term::print_lossy(&line);
     }
     let regions = world.regions();
     let ready = format!("ready control=http://{control} data={} regions={}", data.path().display(), regions.join(","));
-    term::answer(&ready)
+    term::output(&ready)
 }
 
 /// Ends with Ctrl-C or SIGTERM.
-fn ended() -> Result<impl Future<Output = ()>, Failure> {
+fn shutdown_signal() -> Result<impl Future<Output = ()>, Failure> {
     use tokio::signal::unix::{SignalKind, signal};
     let failed = |error| Failure::io("cannot wait for signals", error);
     let mut interrupt = signal(SignalKind::interrupt()).map_err(failed)?;

@@ -35,7 +35,7 @@ pub(super) enum NodeState {
 }
 
 impl NodeState {
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn label(self) -> &'static str {
         match self {
             Self::Running => "running",
             Self::Frozen => "frozen",
@@ -48,7 +48,7 @@ impl NodeState {
 
 /// Fixed at the start of the playground.
 #[derive(Clone, Debug)]
-pub(super) struct NodePlace {
+pub(super) struct NodeSpec {
     /// `east-0`.
     pub(super) id: String,
     pub(super) region: String,
@@ -71,7 +71,7 @@ pub(super) struct TlsPorts {
     pub(super) https: u16,
 }
 
-impl NodePlace {
+impl NodeSpec {
     /// What the playground's own clients use.
     pub(super) fn client_url(&self) -> String {
         self.tls_ports.map_or_else(|| self.pulsar_url(), |ports| format!("pulsar+ssl://127.0.0.1:{}", ports.pulsar))
@@ -92,31 +92,31 @@ impl NodePlace {
 }
 
 /// What others see of a node without waiting for it.
-pub(super) type Shown = Arc<Mutex<(NodeState, Option<u32>)>>;
+pub(super) type SharedState = Arc<Mutex<(NodeState, Option<u32>)>>;
 
 /// A node and its process.
 #[derive(Debug)]
 pub(super) struct Node {
-    pub(super) place: NodePlace,
-    shown: Shown,
+    pub(super) spec: NodeSpec,
+    shared: SharedState,
     process: Option<(Child, ChildStdin)>,
 }
 
 impl Node {
-    pub(super) fn new(place: NodePlace) -> Self {
-        Self { place, shown: Arc::new(Mutex::new((NodeState::Stopped, None))), process: None }
+    pub(super) fn new(spec: NodeSpec) -> Self {
+        Self { spec, shared: Arc::new(Mutex::new((NodeState::Stopped, None))), process: None }
     }
 
-    pub(super) fn shown(&self) -> Shown {
-        Arc::clone(&self.shown)
+    pub(super) fn shared(&self) -> SharedState {
+        Arc::clone(&self.shared)
     }
 
-    fn show(&self, state: NodeState, pid: Option<u32>) {
-        *self.shown.lock().unwrap_or_else(PoisonError::into_inner) = (state, pid);
+    fn set_state(&self, state: NodeState, pid: Option<u32>) {
+        *self.shared.lock().unwrap_or_else(PoisonError::into_inner) = (state, pid);
     }
 
     pub(super) fn state(&self) -> NodeState {
-        self.shown.lock().unwrap_or_else(PoisonError::into_inner).0
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner).0
     }
 
     /// Notices a process that ended by itself.
@@ -124,14 +124,14 @@ impl Node {
         if let Some((child, _)) = &mut self.process
             && let Ok(Some(status)) = child.try_wait()
         {
-            tracing::error!("{} ended by itself: {status}; its log is {}", self.place.id, self.log().display());
+            tracing::error!("{} ended by itself: {status}; its log is {}", self.spec.id, self.log().display());
             self.process = None;
-            self.show(NodeState::Crashed, None);
+            self.set_state(NodeState::Crashed, None);
         }
     }
 
     fn log(&self) -> PathBuf {
-        self.place.dir.join("server.log")
+        self.spec.dir.join("server.log")
     }
 
     /// Starts the process and waits until it answers.
@@ -143,11 +143,11 @@ impl Node {
         if self.process.is_some() {
             return Err(self.wrong_state("start"));
         }
-        let program = std::env::current_exe().map_err(|error| Failure::io("cannot find this program's file", error))?;
+        let binary = std::env::current_exe().map_err(|error| Failure::io("cannot find this program's file", error))?;
         let log = std::fs::File::options().create(true).append(true).open(self.log());
         let log = log.map_err(|error| Failure::io(format!("cannot write {}", self.log().display()), error))?;
-        let mut command = Command::new(program);
-        command.arg("server").arg("--config").arg(self.place.dir.join("node.toml")).arg("--stop-with-stdin");
+        let mut command = Command::new(binary);
+        command.arg("server").arg("--config").arg(self.spec.dir.join("node.toml")).arg("--stop-with-stdin");
         // The playground's own settings must win over the user's environment.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MERIDIAN_")) {
             command.env_remove(name);
@@ -156,9 +156,9 @@ impl Node {
         // A group of its own: Ctrl-C reaches the parent, which stops the children in order.
         command.process_group(0).kill_on_drop(true);
         let mut child =
-            command.spawn().map_err(|error| Failure::io(format!("cannot start {}", self.place.id), error))?;
+            command.spawn().map_err(|error| Failure::io(format!("cannot start {}", self.spec.id), error))?;
         let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(Failure::io(format!("cannot start {}", self.place.id), "no pipe to the process"));
+            return Err(Failure::io(format!("cannot start {}", self.spec.id), "no pipe to the process"));
         };
         let mut lines = BufReader::new(stdout).lines();
         let ready = async {
@@ -171,17 +171,17 @@ impl Node {
         };
         if tokio::time::timeout(START_MAX, ready).await != Ok(true) {
             // Dropping the child kills it.
-            return Err(Failure::io(format!("{} did not get ready", self.place.id), self.last_words()));
+            return Err(Failure::io(format!("{} did not get ready", self.spec.id), self.last_log_line()));
         }
-        self.show(NodeState::Running, child.id());
+        self.set_state(NodeState::Running, child.id());
         self.process = Some((child, stdin)); // I1
         Ok(())
     }
 
-    fn last_words(&self) -> String {
+    fn last_log_line(&self) -> String {
         let log = std::fs::read_to_string(self.log()).unwrap_or_default();
-        let words = log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("it said nothing");
-        format!("{words} (see {})", self.log().display())
+        let last_line = log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("it said nothing");
+        format!("{last_line} (see {})", self.log().display())
     }
 
     /// SIGKILL.
@@ -189,7 +189,7 @@ impl Node {
     /// # Errors
     /// When there is no process.
     pub(super) async fn kill(&mut self) -> Result<(), Failure> {
-        self.end(Signal::KILL, NodeState::Killed, "kill", SIGNAL_MAX).await
+        self.terminate(Signal::KILL, NodeState::Killed, "kill", SIGNAL_MAX).await
     }
 
     /// SIGTERM, after a frozen process is thawed; SIGKILL when it takes too long.
@@ -200,20 +200,26 @@ impl Node {
         if self.state() == NodeState::Frozen {
             self.thaw().await?;
         }
-        self.end(Signal::TERM, NodeState::Stopped, "stop", STOP_MAX).await
+        self.terminate(Signal::TERM, NodeState::Stopped, "stop", STOP_MAX).await
     }
 
-    async fn end(&mut self, signal: Signal, then: NodeState, word: &str, longest: Duration) -> Result<(), Failure> {
+    async fn terminate(
+        &mut self,
+        signal: Signal,
+        then: NodeState,
+        verb: &str,
+        timeout: Duration,
+    ) -> Result<(), Failure> {
         self.refresh();
-        self.signal(signal, word)?;
-        let Some((mut child, stdin)) = self.process.take() else { return Err(self.wrong_state(word)) };
-        if tokio::time::timeout(longest, child.wait()).await.is_err() {
-            tracing::warn!("{} did not end within {} s and is killed", self.place.id, longest.as_secs());
+        self.signal(signal, verb)?;
+        let Some((mut child, stdin)) = self.process.take() else { return Err(self.wrong_state(verb)) };
+        if tokio::time::timeout(timeout, child.wait()).await.is_err() {
+            tracing::warn!("{} did not end within {} s and is killed", self.spec.id, timeout.as_secs());
             // It is waited for: an error means that it just ended.
             let _ = child.kill().await;
         }
         drop(stdin);
-        self.show(then, None);
+        self.set_state(then, None);
         Ok(())
     }
 
@@ -240,7 +246,7 @@ impl Node {
             return Err(self.wrong_state("thaw"));
         }
         self.signal(Signal::CONT, "thaw")?;
-        self.show(NodeState::Running, self.pid());
+        self.set_state(NodeState::Running, self.pid());
         Ok(())
     }
 
@@ -258,9 +264,9 @@ impl Node {
             }
         };
         if tokio::time::timeout(SIGNAL_MAX, stopped).await.is_err() {
-            return Err(Failure::io(format!("{} does not freeze", self.place.id), "the signal has no effect"));
+            return Err(Failure::io(format!("{} does not freeze", self.spec.id), "the signal has no effect"));
         }
-        self.show(NodeState::Frozen, pid);
+        self.set_state(NodeState::Frozen, pid);
         Ok(())
     }
 
@@ -268,13 +274,13 @@ impl Node {
         self.process.as_ref().and_then(|(child, _)| child.id())
     }
 
-    fn signal(&self, signal: Signal, word: &str) -> Result<(), Failure> {
+    fn signal(&self, signal: Signal, verb: &str) -> Result<(), Failure> {
         let pid = self.pid().and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw);
-        let pid = pid.ok_or_else(|| self.wrong_state(word))?;
-        kill_process(pid, signal).map_err(|error| Failure::io(format!("cannot {word} {}", self.place.id), error))
+        let pid = pid.ok_or_else(|| self.wrong_state(verb))?;
+        kill_process(pid, signal).map_err(|error| Failure::io(format!("cannot {verb} {}", self.spec.id), error))
     }
 
-    fn wrong_state(&self, word: &str) -> Failure {
-        Failure::refused(format!("cannot {word} {}: it is {}", self.place.id, self.state().word()))
+    fn wrong_state(&self, verb: &str) -> Failure {
+        Failure::refused(format!("cannot {verb} {}: it is {}", self.spec.id, self.state().label()))
     }
 }

@@ -41,7 +41,7 @@ pub(super) struct LinkSettings {
 }
 
 impl LinkSettings {
-    const CLEAR: Self = Self { cut: false, delay_ms: 0, loss: 0.0, rate_mbit: None };
+    const UNIMPAIRED: Self = Self { cut: false, delay_ms: 0, loss: 0.0, rate_mbit: None };
 }
 
 /// Traffic from one region to another.
@@ -71,7 +71,7 @@ struct Delayed {
     packet: Bytes,
 }
 
-enum Verdict {
+enum Disposition {
     Drop,
     Now,
     At(Instant),
@@ -84,7 +84,7 @@ impl Direction {
         let queued = Arc::new(AtomicUsize::new(0));
         tasks.spawn(send_delayed(delayed, Arc::clone(&queued)));
         let now = clock::now();
-        let state = State { settings: LinkSettings::CLEAR, rng: Rng::new(seed), free_at: now, last_due: now };
+        let state = State { settings: LinkSettings::UNIMPAIRED, rng: Rng::new(seed), free_at: now, last_due: now };
         Arc::new(Self { from: from.to_owned(), to: to.to_owned(), state: Mutex::new(state), queued, queue })
     }
 
@@ -99,12 +99,13 @@ impl Direction {
     fn pass(&self, socket: &Arc<UdpSocket>, to: SocketAddr, packet: &[u8]) {
         let now = clock::now();
         let waiting = self.queued.load(Ordering::Acquire) > 0;
-        let verdict = self.state.lock().unwrap_or_else(PoisonError::into_inner).judge(now, packet.len(), waiting);
-        match verdict {
-            Verdict::Drop => (),
+        let disposition =
+            self.state.lock().unwrap_or_else(PoisonError::into_inner).schedule(now, packet.len(), waiting);
+        match disposition {
+            Disposition::Drop => (),
             // A full socket buffer drops, as a router does.
-            Verdict::Now => drop(socket.try_send_to(packet, to)),
-            Verdict::At(due) => {
+            Disposition::Now => drop(socket.try_send_to(packet, to)),
+            Disposition::At(due) => {
                 let packet = Bytes::copy_from_slice(packet);
                 let delayed = Delayed { due, socket: Arc::clone(socket), to, packet };
                 self.queued.fetch_add(1, Ordering::AcqRel);
@@ -117,26 +118,26 @@ impl Direction {
 }
 
 impl State {
-    fn judge(&mut self, now: Instant, bytes: usize, waiting: bool) -> Verdict {
+    fn schedule(&mut self, now: Instant, bytes: usize, waiting: bool) -> Disposition {
         let LinkSettings { cut, delay_ms, loss, rate_mbit } = self.settings;
         if cut || (loss > 0.0 && self.rng.below(1_000_000) < per_million(loss)) {
-            return Verdict::Drop;
+            return Disposition::Drop;
         }
         let mut sent = now;
         if let Some(mbit) = rate_mbit.filter(|mbit| *mbit > 0.0) {
             let start = self.free_at.max(now);
             if start.duration_since(now) > RATE_QUEUE_MAX {
-                return Verdict::Drop;
+                return Disposition::Drop;
             }
             let bits = f64::from(u32::try_from(bytes).unwrap_or(u32::MAX)) * 8.0;
             sent = start + Duration::from_secs_f64(bits / (mbit * 1e6));
             self.free_at = sent;
         } else if delay_ms == 0 && !waiting {
-            return Verdict::Now;
+            return Disposition::Now;
         }
         let due = (sent + Duration::from_millis(delay_ms)).max(self.last_due); // I1
         self.last_due = due;
-        Verdict::At(due)
+        Disposition::At(due)
     }
 }
 
@@ -162,19 +163,19 @@ async fn send_delayed(mut delayed: mpsc::Receiver<Delayed>, queued: Arc<AtomicUs
 /// When no socket can be had.
 pub(super) async fn open(
     target: SocketAddr,
-    there: Arc<Direction>,
+    forward: Arc<Direction>,
     back: Arc<Direction>,
     tasks: &mut JoinSet<()>,
 ) -> io::Result<SocketAddr> {
     let socket = UdpSocket::bind((target.ip(), 0)).await?;
-    widen(&socket);
+    enlarge_buffers(&socket);
     let address = socket.local_addr()?;
-    tasks.spawn(run(Arc::new(socket), target, there, back));
+    tasks.spawn(run(Arc::new(socket), target, forward, back));
     Ok(address)
 }
 
 /// Buffers as large as the system allows.
-fn widen(socket: &UdpSocket) {
+fn enlarge_buffers(socket: &UdpSocket) {
     use rustix::net::sockopt;
     if sockopt::set_socket_recv_buffer_size_force(socket, SOCKET_BYTES).is_err() {
         // Without the privilege the system's own limit stands.
@@ -186,7 +187,7 @@ fn widen(socket: &UdpSocket) {
     }
 }
 
-async fn run(socket: Arc<UdpSocket>, target: SocketAddr, there: Arc<Direction>, back: Arc<Direction>) {
+async fn run(socket: Arc<UdpSocket>, target: SocketAddr, forward: Arc<Direction>, back: Arc<Direction>) {
     let mut buffer = vec![0; PACKET_BYTES_MAX];
     let mut dialer = None;
     loop {
@@ -199,7 +200,7 @@ async fn run(socket: Arc<UdpSocket>, target: SocketAddr, there: Arc<Direction>, 
             }
         } else {
             dialer = Some(from);
-            there.pass(&socket, target, packet);
+            forward.pass(&socket, target, packet);
         }
     }
 }
@@ -213,43 +214,43 @@ mod tests {
         (State { settings, rng: Rng::new(7), free_at: now, last_due: now }, now)
     }
 
-    fn due(verdict: &Verdict, from: Instant) -> Option<Duration> {
-        match verdict {
-            Verdict::At(due) => Some(due.duration_since(from)),
-            Verdict::Now | Verdict::Drop => None,
+    fn due(disposition: &Disposition, from: Instant) -> Option<Duration> {
+        match disposition {
+            Disposition::At(due) => Some(due.duration_since(from)),
+            Disposition::Now | Disposition::Drop => None,
         }
     }
 
     #[test]
-    fn a_clear_link_passes_at_once_unless_others_wait() {
-        let (mut state, now) = state(LinkSettings::CLEAR);
-        assert!(matches!(state.judge(now, 100, false), Verdict::Now));
-        assert!(matches!(state.judge(now, 100, true), Verdict::At(_)));
+    fn an_unimpaired_link_sends_at_once_unless_packets_are_queued() {
+        let (mut state, now) = state(LinkSettings::UNIMPAIRED);
+        assert!(matches!(state.schedule(now, 100, false), Disposition::Now));
+        assert!(matches!(state.schedule(now, 100, true), Disposition::At(_)));
     }
 
     #[test]
     fn a_cut_link_drops_everything_and_a_lossy_one_its_share() {
-        let (mut cut, now) = state(LinkSettings { cut: true, ..LinkSettings::CLEAR });
-        assert!(matches!(cut.judge(now, 100, false), Verdict::Drop));
-        let (mut lossy, now) = state(LinkSettings { loss: 0.25, ..LinkSettings::CLEAR });
-        let dropped = (0..10_000).filter(|_| matches!(lossy.judge(now, 100, false), Verdict::Drop)).count();
+        let (mut cut, now) = state(LinkSettings { cut: true, ..LinkSettings::UNIMPAIRED });
+        assert!(matches!(cut.schedule(now, 100, false), Disposition::Drop));
+        let (mut lossy, now) = state(LinkSettings { loss: 0.25, ..LinkSettings::UNIMPAIRED });
+        let dropped = (0..10_000).filter(|_| matches!(lossy.schedule(now, 100, false), Disposition::Drop)).count();
         assert!((2_200..2_800).contains(&dropped), "{dropped}");
     }
 
     #[test]
     fn a_shorter_delay_does_not_overtake() {
-        let (mut state, now) = state(LinkSettings { delay_ms: 100, ..LinkSettings::CLEAR });
-        assert_eq!(due(&state.judge(now, 100, false), now), Some(Duration::from_millis(100)));
+        let (mut state, now) = state(LinkSettings { delay_ms: 100, ..LinkSettings::UNIMPAIRED });
+        assert_eq!(due(&state.schedule(now, 100, false), now), Some(Duration::from_millis(100)));
         state.settings.delay_ms = 0;
-        assert_eq!(due(&state.judge(now, 100, true), now), Some(Duration::from_millis(100)));
+        assert_eq!(due(&state.schedule(now, 100, true), now), Some(Duration::from_millis(100)));
     }
 
     #[test]
     fn a_slow_link_spaces_packets_and_drops_when_its_queue_is_long() {
-        let (mut state, now) = state(LinkSettings { rate_mbit: Some(8.0), ..LinkSettings::CLEAR });
-        assert_eq!(due(&state.judge(now, 1000, false), now), Some(Duration::from_millis(1)));
-        assert_eq!(due(&state.judge(now, 1000, false), now), Some(Duration::from_millis(2)));
-        let kept = (0..1000).filter(|_| !matches!(state.judge(now, 1000, false), Verdict::Drop)).count();
+        let (mut state, now) = state(LinkSettings { rate_mbit: Some(8.0), ..LinkSettings::UNIMPAIRED });
+        assert_eq!(due(&state.schedule(now, 1000, false), now), Some(Duration::from_millis(1)));
+        assert_eq!(due(&state.schedule(now, 1000, false), now), Some(Duration::from_millis(2)));
+        let kept = (0..1000).filter(|_| !matches!(state.schedule(now, 1000, false), Disposition::Drop)).count();
         assert!((190..=210).contains(&kept), "{kept}");
     }
 }

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 /// What to do to a running playground.
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum Word {
+pub(crate) enum ControlCommand {
     /// Show nodes, links and invariants
     Status {
         #[command(flatten)]
@@ -84,43 +84,43 @@ pub(crate) struct Node {
 }
 
 /// Sends one word.
-pub(super) async fn run(word: Word) -> Result<(), Failure> {
-    match word {
-        Word::Status { control, output } => status(&control, &output).await,
-        Word::Cut(link) => change(&link, "cut", |change| change.cut = Some(true)).await,
-        Word::Heal(link) => {
+pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
+    match command {
+        ControlCommand::Status { control, output } => status(&control, &output).await,
+        ControlCommand::Cut(link) => change(&link, "cut", |change| change.cut = Some(true)).await,
+        ControlCommand::Heal(link) => {
             let heal = |change: &mut LinkChange| {
                 (change.cut, change.delay_ms) = (Some(false), Some(0));
                 (change.loss, change.rate_mbit) = (Some(0.0), Some(0.0));
             };
             change(&link, "healed", heal).await
         }
-        Word::Delay { link, ms } => {
+        ControlCommand::Delay { link, ms } => {
             change(&link, &format!("delayed by {ms} ms"), |change| change.delay_ms = Some(ms)).await
         }
-        Word::Loss { link, share } => {
+        ControlCommand::Loss { link, share } => {
             change(&link, &format!("loses {share}"), |change| change.loss = Some(share)).await
         }
-        Word::Rate { link, mbit } => {
+        ControlCommand::Rate { link, mbit } => {
             change(&link, &format!("limited to {mbit} Mbit/s"), |change| change.rate_mbit = Some(mbit)).await
         }
-        Word::Kill(node) => act(&node, NodeAction::Kill, "killed").await,
-        Word::Start(node) => act(&node, NodeAction::Start, "running").await,
-        Word::Freeze(node) => act(&node, NodeAction::Freeze, "frozen").await,
-        Word::Thaw(node) => act(&node, NodeAction::Thaw, "running").await,
-        Word::Stop(node) => act(&node, NodeAction::Stop, "stopped").await,
+        ControlCommand::Kill(node) => act(&node, NodeAction::Kill, "killed").await,
+        ControlCommand::Start(node) => act(&node, NodeAction::Start, "running").await,
+        ControlCommand::Freeze(node) => act(&node, NodeAction::Freeze, "frozen").await,
+        ControlCommand::Thaw(node) => act(&node, NodeAction::Thaw, "running").await,
+        ControlCommand::Stop(node) => act(&node, NodeAction::Stop, "stopped").await,
     }
 }
 
 async fn status(control: &Control, output: &str) -> Result<(), Failure> {
-    let answer = HttpClient::in_clear(&control.url)?.send("GET", "/status", None).await?;
-    if !answer.is_success() {
-        return Err(Failure::refused(answer.reason()));
+    let response = HttpClient::anonymous(&control.url)?.send("GET", "/status", None).await?;
+    if !response.is_success() {
+        return Err(Failure::refused(response.reason()));
     }
     if output == "json" {
-        term::say(String::from_utf8_lossy(&answer.body).trim());
+        term::print_lossy(String::from_utf8_lossy(&response.body).trim());
     } else {
-        show::table(&answer.json()).iter().for_each(|line| term::say(line));
+        show::table(&response.json()).iter().for_each(|line| term::print_lossy(line));
     }
     Ok(())
 }
@@ -129,20 +129,20 @@ async fn change(link: &Link, done: &str, fill: impl FnOnce(&mut LinkChange)) -> 
     let (from, to, both) = (link.from.clone(), link.to.clone(), link.both);
     let mut change = LinkChange { from, to, both, ..LinkChange::default() };
     fill(&mut change);
-    order(&link.control, "/link", &change).await?;
+    post(&link.control, "/link", &change).await?;
     let arrow = if link.both { "↔" } else { "→" };
-    term::say(&format!("{} {arrow} {}: {done}", link.from, link.to));
+    term::print_lossy(&format!("{} {arrow} {}: {done}", link.from, link.to));
     Ok(())
 }
 
 async fn act(node: &Node, action: NodeAction, done: &str) -> Result<(), Failure> {
-    order(&node.control, &format!("/node/{}", encode(&node.id)), &serde_json::json!({ "action": action })).await?;
-    term::say(&format!("{}: {done}", node.id));
+    post(&node.control, &format!("/node/{}", encode(&node.id)), &serde_json::json!({ "action": action })).await?;
+    term::print_lossy(&format!("{}: {done}", node.id));
     Ok(())
 }
 
-async fn order(control: &Control, path: &str, body: &impl Serialize) -> Result<(), Failure> {
+async fn post(control: &Control, path: &str, body: &impl Serialize) -> Result<(), Failure> {
     let body = serde_json::to_value(body).map_err(Failure::usage)?;
-    let answer = HttpClient::in_clear(&control.url)?.send("POST", path, Some(&body)).await?;
-    if answer.is_success() { Ok(()) } else { Err(Failure::refused(answer.reason())) }
+    let response = HttpClient::anonymous(&control.url)?.send("POST", path, Some(&body)).await?;
+    if response.is_success() { Ok(()) } else { Err(Failure::refused(response.reason())) }
 }

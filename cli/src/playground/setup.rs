@@ -1,21 +1,21 @@
 //! What a fresh playground consists of: files for the children, then tenants, namespaces and peers over the admin API.
 
-use super::node::NodePlace;
+use super::node::NodeSpec;
 use super::world::World;
 use crate::access::{Caller, WebUrl};
 use crate::exit::Failure;
-use crate::http::{Answer, HttpClient};
+use crate::http::{HttpClient, HttpResponse};
 use crate::token::{new_secret, write_secret};
 use auth::{SigningKey, TokenClaims, create_token};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
-use tls::{OwnCertificates, own_certificates};
+use tls::{GeneratedCertificates, ensure_certificates};
 
 /// Roles with a token.
 pub(super) const ROLES: [&str; 3] = ["admin", "acme", "globex"];
 /// Moves between regions, while the load stays where it is.
-pub(super) const MOVING: &str = "acme/payments";
+pub(super) const FAILOVER_NAMESPACE: &str = "acme/payments";
 /// The topic of the steady load.
 pub(super) const LOAD_TOPIC: &str = "persistent://acme/orders/playground";
 
@@ -36,7 +36,7 @@ pub(super) fn trust_file(data: &Path) -> PathBuf {
 }
 
 /// Writes the secret, the tokens and one configuration per node. What is there from an earlier run stays valid.
-pub(super) fn write_files(data: &Path, places: &[NodePlace]) -> Result<Callers, Failure> {
+pub(super) fn write_files(data: &Path, specs: &[NodeSpec]) -> Result<Callers, Failure> {
     let make =
         |dir: &Path| fs::create_dir_all(dir).map_err(|e| Failure::io(format!("cannot make {}", dir.display()), e));
     make(&data.join("tokens"))?;
@@ -56,15 +56,15 @@ pub(super) fn write_files(data: &Path, places: &[NodePlace]) -> Result<Callers, 
         write_secret(&token_file(data, role), token.as_bytes())?;
         tokens.push(token);
     }
-    let own = match places.iter().any(|place| place.tls_ports.is_some()) {
+    let own = match specs.iter().any(|spec| spec.tls_ports.is_some()) {
         true => Some(certificates(data)?),
         false => None,
     };
-    for place in places {
-        make(&place.dir)?;
-        let file = place.dir.join("node.toml");
-        let several = several_toml(data, place, places)?;
-        fs::write(&file, node_toml(place, &secret_file) + &tls_toml(place, own.as_ref()) + &several)
+    for spec in specs {
+        make(&spec.dir)?;
+        let file = spec.dir.join("node.toml");
+        let cluster = cluster_toml(data, spec, specs)?;
+        fs::write(&file, node_toml(spec, &secret_file) + &tls_toml(spec, own.as_ref()) + &cluster)
             .map_err(|error| Failure::io(format!("cannot write {}", file.display()), error))?;
     }
     match tokens.as_slice() {
@@ -77,121 +77,121 @@ pub(super) fn write_files(data: &Path, places: &[NodePlace]) -> Result<Callers, 
 }
 
 /// One certificate for all nodes, under an authority that lives as long as the playground's folder.
-fn certificates(data: &Path) -> Result<OwnCertificates, Failure> {
+fn certificates(data: &Path) -> Result<GeneratedCertificates, Failure> {
     let names = ["localhost", "127.0.0.1"].map(str::to_owned).into();
-    own_certificates(&data.join("tls"), &names).map_err(Failure::config)
+    ensure_certificates(&data.join("tls"), &names).map_err(Failure::config)
 }
 
-fn tls_toml(place: &NodePlace, own: Option<&OwnCertificates>) -> String {
-    let (Some(ports), Some(own)) = (place.tls_ports, own) else { return String::new() };
+fn tls_toml(spec: &NodeSpec, own: Option<&GeneratedCertificates>) -> String {
+    let (Some(ports), Some(own)) = (spec.tls_ports, own) else { return String::new() };
     let file = Value::from(own.server.display().to_string());
     format!("\n[tls]\npulsar_port = {}\nhttps_port = {}\ncertificate_file = {file}\n", ports.pulsar, ports.https)
 }
 
 /// The section of a node that has others beside it: all of a region's nodes found it, under one identity. To freeze a node
 /// and to see it wake up is part of the show, so nobody kills it meanwhile.
-fn several_toml(data: &Path, place: &NodePlace, places: &[NodePlace]) -> Result<String, Failure> {
-    let nodes: Vec<String> = places
+fn cluster_toml(data: &Path, spec: &NodeSpec, specs: &[NodeSpec]) -> Result<String, Failure> {
+    let nodes: Vec<String> = specs
         .iter()
-        .filter(|other| other.region == place.region)
+        .filter(|other| other.region == spec.region)
         .map(|other| format!("\"127.0.0.1:{}\"", other.peer_port))
         .collect();
     if nodes.len() < 2 {
         return Ok(String::new());
     }
-    let identity = data.join(format!("{}-identity", place.region));
-    let region = base::RegionName::parse(&place.region).map_err(Failure::config)?;
+    let identity = data.join(format!("{}-identity", spec.region));
+    let region = base::RegionName::parse(&spec.region).map_err(Failure::config)?;
     server::create_identity(&identity, &region).map_err(|error| Failure::io("cannot make an identity", error))?;
     let identity = Value::from(identity.display().to_string());
-    let (founders, port) = (nodes.join(", "), place.peer_port);
+    let (founders, port) = (nodes.join(", "), spec.peer_port);
     Ok(format!("\n[node]\nfounders = [{founders}]\npeer_port = {port}\nidentity = {identity}\nwatchdog_ms = 0\n"))
 }
 
-fn node_toml(place: &NodePlace, secret: &Path) -> String {
+fn node_toml(spec: &NodeSpec, secret: &Path) -> String {
     let text = |path: &Path| Value::from(path.display().to_string()).to_string();
-    let (data, secret) = (text(&place.dir.join("data")), text(secret));
+    let (data, secret) = (text(&spec.dir.join("data")), text(secret));
     format!(
         "# Written by `meridian playground`.\n[server]\ndata = {data}\nregion = \"{region}\"\nregion_number = {number}\n\
          bind = \"127.0.0.1\"\npulsar_port = {pulsar}\nhttp_port = {http}\nquic_port = {quic}\n\n\
          [auth]\nauthentication_enabled = true\nauthorization_enabled = true\n\
          super_user_roles = [\"admin\"]\ntoken_secret_key = {secret}\n",
-        region = place.region,
-        number = place.number,
-        pulsar = place.pulsar_port,
-        http = place.http_port,
-        quic = place.quic_port,
+        region = spec.region,
+        number = spec.number,
+        pulsar = spec.pulsar_port,
+        http = spec.http_port,
+        quic = spec.quic_port,
     )
 }
 
 /// One region's admin API.
 struct Region<'a> {
-    place: &'a NodePlace,
+    spec: &'a NodeSpec,
     http: HttpClient,
 }
 
 impl Region<'_> {
-    async fn call(&self, method: &str, path: &str, body: &Value) -> Result<Answer, Failure> {
+    async fn call(&self, method: &str, path: &str, body: &Value) -> Result<HttpResponse, Failure> {
         self.http.send(method, &format!("/admin/v2/{path}"), Some(body)).await
     }
 
     /// Sends what must succeed.
     async fn set(&self, method: &str, path: &str, body: &Value) -> Result<(), Failure> {
-        let answer = self.call(method, path, body).await?;
-        if answer.is_success() { Ok(()) } else { Err(self.refused(method, path, &answer)) }
+        let response = self.call(method, path, body).await?;
+        if response.is_success() { Ok(()) } else { Err(self.refused(method, path, &response)) }
     }
 
     /// Creates an object, or brings an existing one up to date with `update`.
     async fn ensure(&self, path: &str, body: &Value, update: Option<(&str, &Value)>) -> Result<(), Failure> {
-        let answer = self.call("PUT", path, body).await?;
-        match (answer.status, update) {
+        let response = self.call("PUT", path, body).await?;
+        match (response.status, update) {
             (409, Some((path, body))) => self.set("POST", path, body).await,
             (409, None) => Ok(()),
-            _ if answer.is_success() => Ok(()),
-            _ => Err(self.refused("PUT", path, &answer)),
+            _ if response.is_success() => Ok(()),
+            _ => Err(self.refused("PUT", path, &response)),
         }
     }
 
-    fn refused(&self, method: &str, path: &str, answer: &Answer) -> Failure {
-        Failure::refused(format!("region {} refused {method} {path}: {}", self.place.region, answer.reason()))
+    fn refused(&self, method: &str, path: &str, response: &HttpResponse) -> Failure {
+        Failure::refused(format!("region {} refused {method} {path}: {}", self.spec.region, response.reason()))
     }
 
     async fn own_record(&self) -> Result<Value, Failure> {
-        let path = format!("clusters/{}", self.place.region);
-        let answer = self.http.send("GET", &format!("/admin/v2/{path}"), None).await?;
-        if answer.is_success() { Ok(answer.json()) } else { Err(self.refused("GET", &path, &answer)) }
+        let path = format!("clusters/{}", self.spec.region);
+        let response = self.http.send("GET", &format!("/admin/v2/{path}"), None).await?;
+        if response.is_success() { Ok(response.json()) } else { Err(self.refused("GET", &path, &response)) }
     }
 }
 
 /// Makes every region know the others, and the tenants and namespaces that the load uses.
-pub(super) async fn furnish(world: &World, callers: &Callers) -> Result<(), Failure> {
+pub(super) async fn provision(world: &World, callers: &Callers) -> Result<(), Failure> {
     let mut regions = Vec::new();
     for region in world.regions() {
-        let Some(place) = world.places().find(|place| place.region == region) else { continue };
-        let http = HttpClient::new(WebUrl::parse(&place.admin_url())?, callers.admin.clone());
-        regions.push(Region { place, http });
+        let Some(spec) = world.specs().find(|spec| spec.region == region) else { continue };
+        let http = HttpClient::new(WebUrl::parse(&spec.admin_url())?, callers.admin.clone());
+        regions.push(Region { spec, http });
     }
     let mut records = Vec::new();
     for region in &regions {
-        records.push((region.place, region.own_record().await?));
+        records.push((region.spec, region.own_record().await?));
     }
     for region in &regions {
-        introduce(world, region, &records).await?;
+        register_peers(world, region, &records).await?;
     }
-    let names: Vec<&str> = regions.iter().map(|region| region.place.region.as_str()).collect();
+    let names: Vec<&str> = regions.iter().map(|region| region.spec.region.as_str()).collect();
     for region in &regions {
-        furnish_region(region, &names).await?;
+        provision_region(region, &names).await?;
     }
     Ok(())
 }
 
-async fn introduce(world: &World, region: &Region<'_>, records: &[(&NodePlace, Value)]) -> Result<(), Failure> {
-    for (peer, record) in records.iter().filter(|(peer, _)| peer.region != region.place.region) {
+async fn register_peers(world: &World, region: &Region<'_>, records: &[(&NodeSpec, Value)]) -> Result<(), Failure> {
+    for (peer, record) in records.iter().filter(|(peer, _)| peer.region != region.spec.region) {
         let body = json!({
             "serviceUrl": peer.http_url(),
             "brokerServiceUrl": peer.pulsar_url(),
             "serviceUrlTls": peer.tls_ports.map(|_| peer.admin_url()),
             "brokerServiceUrlTls": peer.tls_ports.map(|_| peer.client_url()),
-            "replicatorUrl": world.replicator_url(&region.place.region, &peer.region),
+            "replicatorUrl": world.replicator_url(&region.spec.region, &peer.region),
             "replicatorTrust": record.get("replicatorTrust"),
             "regionNumber": peer.number,
         });
@@ -201,7 +201,7 @@ async fn introduce(world: &World, region: &Region<'_>, records: &[(&NodePlace, V
     Ok(())
 }
 
-async fn furnish_region(region: &Region<'_>, names: &[&str]) -> Result<(), Failure> {
+async fn provision_region(region: &Region<'_>, names: &[&str]) -> Result<(), Failure> {
     let use_topics = json!(["produce", "consume"]);
     for tenant in ["acme", "globex"] {
         let path = format!("tenants/{tenant}");
@@ -214,7 +214,7 @@ async fn furnish_region(region: &Region<'_>, names: &[&str]) -> Result<(), Failu
     // The load sends again after a lost connection: only deduplication makes that one copy.
     region.set("POST", "namespaces/acme/orders/deduplication", &json!(true)).await?;
     region.set("POST", "namespaces/acme/orders/permissions/acme", &use_topics).await?;
-    let payments = format!("namespaces/{MOVING}");
+    let payments = format!("namespaces/{FAILOVER_NAMESPACE}");
     region.ensure(&payments, &replicated, Some((&format!("{payments}/replication"), &json!(names)))).await?;
     region.set("POST", &format!("{payments}/deduplication"), &json!(true)).await?;
     region.set("POST", &format!("{payments}/replicateSubscriptionState"), &json!(true)).await?;

@@ -1,7 +1,7 @@
 //! What a person sees: where things listen, what to try, and one line that lives.
 
 use super::node::NodeState;
-use super::setup::{LOAD_TOPIC, MOVING, ROLES, token_file, trust_file};
+use super::setup::{FAILOVER_NAMESPACE, LOAD_TOPIC, ROLES, token_file, trust_file};
 use super::world::{Status, World};
 use crate::term::{self, paint};
 use std::net::SocketAddr;
@@ -17,12 +17,14 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
         bold("A world of regions, each a real server process, joined by a link that you may break."),
     ];
     lines.push(String::new());
-    for place in world.places() {
-        lines.push(format!("  {:<7} {}   {}", bold(&place.id), place.client_url(), place.admin_url()));
+    for spec in world.specs() {
+        lines.push(format!("  {:<7} {}   {}", bold(&spec.id), spec.client_url(), spec.admin_url()));
     }
     lines.push(String::new());
     lines.push("  namespaces  acme/orders     replicated everywhere".to_owned());
-    lines.push(format!("              {MOVING}   the same; what is acknowledged in one region counts in all"));
+    lines.push(format!(
+        "              {FAILOVER_NAMESPACE}   the same; what is acknowledged in one region counts in all"
+    ));
     lines.push("              globex/events   at most 100 messages/s".to_owned());
     lines.push("              public/default  for everybody with a token".to_owned());
     for role in ROLES {
@@ -34,11 +36,11 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
     lines.push(String::new());
     lines.push(bold("Try, in another terminal:"));
     lines.extend(suggestions(world, data, control));
-    let lesson = lesson(world, data, control);
-    if !lesson.is_empty() {
+    let steps = tutorial(world, data, control);
+    if !steps.is_empty() {
         lines.push(String::new());
         lines.push(bold("Lose a region and get it back, in five minutes:"));
-        lines.extend(lesson);
+        lines.extend(steps);
     }
     lines.push(String::new());
     lines
@@ -50,10 +52,10 @@ fn control_flag(control: SocketAddr) -> String {
 }
 
 /// Commands that lose a region and get it back, to be typed as they are.
-fn lesson(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
+fn tutorial(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
     let regions = world.regions();
     let [lost, other, ..] = regions.as_slice() else { return Vec::new() };
-    let (Some(here), Some(there)) = (world.places_of(lost).next(), world.places_of(other).next()) else {
+    let (Some(here), Some(there)) = (world.specs_of(lost).next(), world.specs_of(other).next()) else {
         return Vec::new();
     };
     let port = control_flag(control);
@@ -61,9 +63,9 @@ fn lesson(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
         Some(_) => format!(" --tls-trust-certs {}", trust_file(data).display()),
         None => String::new(),
     };
-    let login = |role: &str| format!("--auth-token {}{trust}", token_file(data, role).display());
-    let (user, admin) = (login("acme"), format!("--admin-url {} {}", there.admin_url(), login("admin")));
-    let topic = format!("{MOVING}/new");
+    let auth_flags = |role: &str| format!("--auth-token {}{trust}", token_file(data, role).display());
+    let (user, admin) = (auth_flags("acme"), format!("--admin-url {} {}", there.admin_url(), auth_flags("admin")));
+    let topic = format!("{FAILOVER_NAMESPACE}/new");
     let read = |count: u8, url: String| {
         format!("meridian consume {topic} -s till --from earliest -n {count} --service-url {url} {user}")
     };
@@ -74,34 +76,37 @@ fn lesson(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
         ),
         ("two of them are done", read(2, here.client_url())),
         ("the region is gone", format!("meridian playground kill {lost}{port}")),
-        ("the other one takes over", format!("meridian geo failover --to {other} --namespace {MOVING} {admin}")),
+        (
+            "the other one takes over",
+            format!("meridian geo failover --to {other} --namespace {FAILOVER_NAMESPACE} {admin}"),
+        ),
         ("it goes on with the third", read(3, there.client_url())),
         ("the region is back", format!("meridian playground start {lost}{port}")),
         (
             "it gets what it missed, is compared, and is the home again",
-            format!("meridian geo failback --to {lost} --namespace {MOVING} {admin}"),
+            format!("meridian geo failback --to {lost} --namespace {FAILOVER_NAMESPACE} {admin}"),
         ),
     ];
     let lines = steps
         .iter()
         .enumerate()
-        .flat_map(|(at, (why, command))| [format!("  {}. {why}", at + 1), format!("     {command}")]);
+        .flat_map(|(at, (reason, command))| [format!("  {}. {reason}", at + 1), format!("     {command}")]);
     lines.collect()
 }
 
 fn suggestions(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
     let mut lines = Vec::new();
     let port = control_flag(control);
-    let places: Vec<_> = world.places().collect();
-    let has_tls = places.iter().any(|place| place.tls_ports.is_some());
+    let specs: Vec<_> = world.specs().collect();
+    let has_tls = specs.iter().any(|spec| spec.tls_ports.is_some());
     let trust = if has_tls { format!(" --tls-trust-certs {}", trust_file(data).display()) } else { String::new() };
-    let login_of = |role: &str| format!("--auth-token {}{trust}", token_file(data, role).display());
-    let login = login_of("acme");
-    if let [first, .., last] = places.as_slice() {
+    let auth_flags_of = |role: &str| format!("--auth-token {}{trust}", token_file(data, role).display());
+    let auth_flags = auth_flags_of("acme");
+    if let [first, .., last] = specs.as_slice() {
         let consume = format!("meridian consume acme/orders/hello -s me --service-url {}", last.client_url());
         let produce = format!("meridian produce acme/orders/hello -m hi --service-url {}", first.client_url());
-        lines.push(format!("  1. {consume} {login}"));
-        lines.push(format!("     {produce} {login}"));
+        lines.push(format!("  1. {consume} {auth_flags}"));
+        lines.push(format!("     {produce} {auth_flags}"));
         lines.push(format!(
             "  2. meridian playground cut {0} {1} --both{port}   … wait …   meridian playground heal {0} {1} --both{port}",
             first.region, last.region
@@ -113,11 +118,13 @@ fn suggestions(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
         lines.push(format!(
             "  4. meridian geo status --admin-url {} {}   … and `geo verify`, which proves that nothing is missing",
             first.admin_url(),
-            login_of("admin")
+            auth_flags_of("admin")
         ));
-    } else if let [only] = places.as_slice() {
-        lines
-            .push(format!("  1. meridian produce acme/orders/hello -m hi --service-url {} {login}", only.client_url()));
+    } else if let [only] = specs.as_slice() {
+        lines.push(format!(
+            "  1. meridian produce acme/orders/hello -m hi --service-url {} {auth_flags}",
+            only.client_url()
+        ));
         lines.push(format!(
             "  2. meridian playground kill {0}{port}   … then …   meridian playground start {0}{port}",
             only.id
@@ -146,7 +153,7 @@ pub(super) fn summary(status: &Status) -> String {
     let node = |id: &str, state: NodeState| match state {
         NodeState::Running => format!("{id} {}", paint("32", "up")),
         NodeState::Frozen => format!("{id} {}", paint("36", "frozen")),
-        NodeState::Killed | NodeState::Stopped | NodeState::Crashed => format!("{id} {}", paint("31", state.word())),
+        NodeState::Killed | NodeState::Stopped | NodeState::Crashed => format!("{id} {}", paint("31", state.label())),
     };
     let nodes: Vec<String> = status.nodes.iter().map(|shown| node(&shown.region, shown.state)).collect();
     let links = status.links.iter().map(|link| {

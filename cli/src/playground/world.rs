@@ -1,7 +1,7 @@
 //! The regions, their nodes and the links between them, with what the control port may do to them.
 
 use super::invariants::{Invariants, Totals};
-use super::node::{Node, NodePlace, NodeState, Shown};
+use super::node::{Node, NodeSpec, NodeState, SharedState};
 use super::relay::{self, Direction, LinkSettings};
 use crate::clock;
 use crate::exit::Failure;
@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 #[derive(Debug)]
 pub(super) struct World {
     /// In the order of their regions.
-    nodes: Vec<(NodePlace, Shown, tokio::sync::Mutex<Node>)>,
+    nodes: Vec<(NodeSpec, SharedState, tokio::sync::Mutex<Node>)>,
     links: Vec<Arc<Direction>>,
     /// (dialing region, node id of the target) → address of the relay.
     relays: BTreeMap<(String, String), SocketAddr>,
@@ -87,8 +87,8 @@ pub(super) enum NodeAction {
 
 impl World {
     /// Opens the relays; nothing is started yet.
-    pub(super) async fn open(places: Vec<NodePlace>, seed: u64, tasks: &mut JoinSet<()>) -> Result<Self, Failure> {
-        let mut regions: Vec<String> = places.iter().map(|place| place.region.clone()).collect();
+    pub(super) async fn open(specs: Vec<NodeSpec>, seed: u64, tasks: &mut JoinSet<()>) -> Result<Self, Failure> {
+        let mut regions: Vec<String> = specs.iter().map(|spec| spec.region.clone()).collect();
         regions.dedup();
         let mut links = Vec::new();
         for (index, (from, to)) in pairs(&regions).into_iter().enumerate() {
@@ -102,42 +102,42 @@ impl World {
             invariants: Mutex::new(Invariants::new(&regions)),
         };
         for (dialer, target) in pairs(&regions) {
-            let (Some(there), Some(back)) = (world.link(&dialer, &target), world.link(&target, &dialer)) else {
+            let (Some(forward), Some(back)) = (world.link(&dialer, &target), world.link(&target, &dialer)) else {
                 continue;
             };
-            for place in places.iter().filter(|place| place.region == target) {
-                let node = SocketAddr::from(([127, 0, 0, 1], place.quic_port));
-                let address = relay::open(node, Arc::clone(&there), Arc::clone(&back), tasks).await;
+            for spec in specs.iter().filter(|spec| spec.region == target) {
+                let node = SocketAddr::from(([127, 0, 0, 1], spec.quic_port));
+                let address = relay::open(node, Arc::clone(&forward), Arc::clone(&back), tasks).await;
                 let address = address.map_err(|error| Failure::io("cannot open a relay between regions", error))?;
-                world.relays.insert((dialer.clone(), place.id.clone()), address);
+                world.relays.insert((dialer.clone(), spec.id.clone()), address);
             }
         }
-        for place in places {
-            let node = Node::new(place.clone());
-            world.nodes.push((place, node.shown(), tokio::sync::Mutex::new(node)));
+        for spec in specs {
+            let node = Node::new(spec.clone());
+            world.nodes.push((spec, node.shared(), tokio::sync::Mutex::new(node)));
         }
         Ok(world)
     }
 
-    pub(super) fn places(&self) -> impl Iterator<Item = &NodePlace> {
-        self.nodes.iter().map(|(place, _, _)| place)
+    pub(super) fn specs(&self) -> impl Iterator<Item = &NodeSpec> {
+        self.nodes.iter().map(|(spec, _, _)| spec)
     }
 
     /// Every region once, in order.
     pub(super) fn regions(&self) -> Vec<String> {
-        let mut regions: Vec<String> = self.places().map(|place| place.region.clone()).collect();
+        let mut regions: Vec<String> = self.specs().map(|spec| spec.region.clone()).collect();
         regions.dedup();
         regions
     }
 
     /// The nodes of a region.
-    pub(super) fn places_of<'a>(&'a self, region: &'a str) -> impl Iterator<Item = &'a NodePlace> {
-        self.places().filter(move |place| place.region == region)
+    pub(super) fn specs_of<'a>(&'a self, region: &'a str) -> impl Iterator<Item = &'a NodeSpec> {
+        self.specs().filter(move |spec| spec.region == region)
     }
 
     /// Where clients of a region begin: all of its nodes.
     pub(super) fn pulsar_urls(&self, region: &str) -> String {
-        let urls: Vec<String> = self.places_of(region).map(NodePlace::client_url).collect();
+        let urls: Vec<String> = self.specs_of(region).map(NodeSpec::client_url).collect();
         let servers: Vec<&str> = urls.iter().filter_map(|url| url.split("://").nth(1)).collect();
         let scheme = urls.first().and_then(|url| url.split("://").next()).unwrap_or("pulsar");
         format!("{scheme}://{}", servers.join(","))
@@ -145,8 +145,8 @@ impl World {
 
     /// What `dialer` is told as the addresses of `target`.
     pub(super) fn replicator_url(&self, dialer: &str, target: &str) -> String {
-        let relay = |place: &NodePlace| self.relays.get(&(dialer.to_owned(), place.id.clone()));
-        let nodes: Vec<String> = self.places_of(target).filter_map(relay).map(SocketAddr::to_string).collect();
+        let relay = |spec: &NodeSpec| self.relays.get(&(dialer.to_owned(), spec.id.clone()));
+        let nodes: Vec<String> = self.specs_of(target).filter_map(relay).map(SocketAddr::to_string).collect();
         format!("quic://{}", nodes.join(","))
     }
 
@@ -192,11 +192,11 @@ impl World {
 
     /// Does something to a node, or to all nodes of a region, and returns when it took effect.
     pub(super) async fn act(self: &Arc<Self>, id: &str, action: NodeAction) -> Result<(), Failure> {
-        let is_meant = |place: &NodePlace| place.id == id || place.region == id;
-        let meant: Vec<usize> =
-            (0..self.nodes.len()).filter(|at| self.nodes.get(*at).is_some_and(|n| is_meant(&n.0))).collect();
-        if meant.is_empty() {
-            let known: Vec<&str> = self.places().map(|place| place.id.as_str()).collect();
+        let is_selected = |spec: &NodeSpec| spec.id == id || spec.region == id;
+        let selected: Vec<usize> =
+            (0..self.nodes.len()).filter(|at| self.nodes.get(*at).is_some_and(|n| is_selected(&n.0))).collect();
+        if selected.is_empty() {
+            let known: Vec<&str> = self.specs().map(|spec| spec.id.as_str()).collect();
             let (known, regions) = (known.join(", "), self.regions().join(", "));
             return Err(Failure::refused(format!(
                 "there is no node '{id}': take one of {known}, or all of a region: {regions}"
@@ -204,7 +204,7 @@ impl World {
         }
         // All at once: nodes of a region start together or not at all.
         let mut acts = JoinSet::new();
-        for index in meant {
+        for index in selected {
             let world = Arc::clone(self);
             acts.spawn(async move { world.act_on(index, action).await });
         }
@@ -264,17 +264,17 @@ impl World {
         self.refresh();
         let now_ms = clock::wall_ms();
         let invariants = self.invariants.lock().unwrap_or_else(PoisonError::into_inner);
-        let nodes = self.nodes.iter().map(|(place, shown, _)| {
-            let (state, pid) = *shown.lock().unwrap_or_else(PoisonError::into_inner);
+        let nodes = self.nodes.iter().map(|(spec, shared, _)| {
+            let (state, pid) = *shared.lock().unwrap_or_else(PoisonError::into_inner);
             NodeStatus {
-                id: place.id.clone(),
-                region: place.region.clone(),
+                id: spec.id.clone(),
+                region: spec.region.clone(),
                 pid,
                 state,
-                pulsar: place.pulsar_url(),
-                http: place.http_url(),
-                pulsar_tls: place.tls_ports.map(|_| place.client_url()),
-                https: place.tls_ports.map(|_| place.admin_url()),
+                pulsar: spec.pulsar_url(),
+                http: spec.http_url(),
+                pulsar_tls: spec.tls_ports.map(|_| spec.client_url()),
+                https: spec.tls_ports.map(|_| spec.admin_url()),
             }
         });
         let links = self.links.iter().map(|link| LinkStatus {
@@ -301,8 +301,8 @@ mod tests {
     use super::*;
     use std::path::PathBuf;
 
-    fn place(region: &str, number: u8) -> NodePlace {
-        NodePlace {
+    fn spec(region: &str, number: u8) -> NodeSpec {
+        NodeSpec {
             id: format!("{region}-0"),
             region: region.to_owned(),
             number,
@@ -318,7 +318,7 @@ mod tests {
     #[tokio::test]
     async fn links_change_one_way_or_both_and_say_what_is_wrong() {
         let mut tasks = JoinSet::new();
-        let world = World::open(vec![place("east", 1), place("west", 2)], 1, &mut tasks).await.unwrap();
+        let world = World::open(vec![spec("east", 1), spec("west", 2)], 1, &mut tasks).await.unwrap();
         let east_west =
             LinkChange { from: "east".to_owned(), to: "west".to_owned(), cut: Some(true), ..LinkChange::default() };
         world.change_link(&east_west).unwrap();
@@ -333,7 +333,7 @@ mod tests {
     #[tokio::test]
     async fn acting_on_what_is_not_there_or_not_running_is_refused() {
         let mut tasks = JoinSet::new();
-        let world = Arc::new(World::open(vec![place("east", 1)], 1, &mut tasks).await.unwrap());
+        let world = Arc::new(World::open(vec![spec("east", 1)], 1, &mut tasks).await.unwrap());
         assert!(world.act("north-0", NodeAction::Kill).await.unwrap_err().reason().contains("east-0"));
         let refused = world.act("east-0", NodeAction::Freeze).await.unwrap_err();
         assert_eq!(refused.reason(), "cannot freeze east-0: it is stopped");

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_client_s_spelling_is_read() {
+    fn every_client_format_is_parsed() {
         for (text, partition, index) in [
             ("7:41", None, None),
             (" \"7:41:-1\"\r\n", None, None),
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn what_names_no_message_is_refused_with_the_spellings() {
+    fn invalid_ids_are_rejected_with_the_accepted_formats() {
         for text in ["", "7", "7:", "-1:-1", "7:-1", "1:2:3:4:5", "a:b", "orders", "99999999999999999999:1"] {
             assert!(MessageId::parse(text).unwrap_err().contains("LEDGER:ENTRY"), "{text}");
         }

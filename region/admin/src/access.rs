@@ -5,133 +5,136 @@
 //! - I2  what is authorised is what the handler works on: both read the same part of the request by the same rules (`call`).
 //! - I3  identity is decided before anything else of the request is looked at.
 
-use crate::answer::Refusal;
 use crate::call::{Call, query, segments};
-use crate::path_names::{Doubt, with_spaces};
-use crate::places::Places;
-use crate::routes::{Access, Found, Target, find, nearest};
+use crate::path_names::{AmbiguousName, with_spaces};
+use crate::response::ApiError;
+use crate::routes::{Access, RouteMatch, Target, find, nearest};
 use crate::step::{Context, Next, Step};
+use crate::tenant_limiter::TenantLimiter;
 use crate::warnings::Warnings;
-use crate::{HttpId, HttpRequest, deed, fleeting};
+use crate::{HttpId, HttpRequest, audit, non_persistent};
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
 use std::collections::BTreeSet;
-use tenancy::{Caller, Denied, Door, Object, Operation, authorize};
+use tenancy::{Caller, Denied, Interface, Object, Operation, authorize};
 
 /// Who asks.
 #[derive(Debug)]
-pub(crate) struct Asking {
+pub(crate) struct Identity {
     /// The role whose credentials came with the request.
-    pub proven: Principal,
+    pub principal: Principal,
     /// For whom it asks, where it is a proxy's.
     pub original: Option<Principal>,
 }
 
-impl Asking {
+impl Identity {
     /// Whose rights count.
     pub(crate) fn caller(&self) -> Caller<'_> {
-        Caller { principal: &self.proven, original: self.original.as_ref() }
+        Caller { principal: &self.principal, original: self.original.as_ref() }
     }
 }
 
 /// Why it is not known who asks.
-enum Unproven {
+enum AuthnFailure {
     /// Not yet: the keys of this issuer are wanted.
-    KeysWanted(String),
-    Refused(Refusal),
+    NeedsKeys(String),
+    Rejected(ApiError),
 }
 
 /// Whether a request may wait for keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Keys {
-    Fetchable,
+pub(crate) enum KeyFetch {
+    Allowed,
     /// It has waited.
-    Fetched,
+    Done,
 }
 
 /// Authenticates, finds the route, authorises, and runs it. `told` is what the audit log is to know: a refusal as it is, a
 /// change once it is answered.
-pub(crate) fn enter(
+pub(crate) fn dispatch(
     context: &Context<'_>,
     request: HttpRequest,
     metrics_roles: Option<&BTreeSet<String>>,
-    keys: Keys,
-    place: (&mut Places, HttpId),
+    keys: KeyFetch,
+    slot: (&mut TenantLimiter, HttpId),
     warnings: Warnings,
-    told: &mut Option<Box<AuditEvent>>,
+    audit_event: &mut Option<Box<AuditEvent>>,
 ) -> Next {
     let path = segments(&request.path);
     let found = path.as_deref().map(|path| with_spaces(find(request.method, path), &request.path));
     let (open, line) = match &found {
-        Ok(Found::Route(route, params)) => {
+        Ok(RouteMatch::Route(route, params)) => {
             let open = match route.access {
                 Access::Open => true,
                 Access::Metrics => metrics_roles.is_none(),
                 Access::AnyRole | Access::On(..) => false, // I1
             };
-            (open, deed::line(request.method, Some((route, params))))
+            (open, audit::request_line(request.method, Some((route, params))))
         }
-        Ok(Found::OtherMethod | Found::Nothing) | Err(_) => (false, deed::line(request.method, None)),
+        Ok(RouteMatch::WrongMethod | RouteMatch::NotFound) | Err(_) => {
+            (false, audit::request_line(request.method, None))
+        }
     };
-    let asking = match if open { Ok(None) } else { identify(context, &request, keys).map(Some) } {
-        Ok(asking) => asking,
-        Err(Unproven::KeysWanted(issuer)) => return Ok(Step::Keys { issuer, request: Box::new(request) }),
-        Err(Unproven::Refused(refusal)) => {
-            *told = Some(deed::unproven(&request, line, &refusal));
-            return Err(refusal); // I3
+    let identity = match if open { Ok(None) } else { authenticate(context, &request, keys).map(Some) } {
+        Ok(identity) => identity,
+        Err(AuthnFailure::NeedsKeys(issuer)) => return Ok(Step::FetchKeys { issuer, request: Box::new(request) }),
+        Err(AuthnFailure::Rejected(error)) => {
+            *audit_event = Some(audit::authn_failure(&request, line, &error));
+            return Err(error); // I3
         }
     };
     let (route, params) = match found.map_err(Clone::clone)? {
-        Found::Route(route, params) => (route, params),
-        Found::OtherMethod => {
-            return Err(Refusal::new(405, format!("{} is not answered to this method", shown(&request.path))));
+        RouteMatch::Route(route, params) => (route, params),
+        RouteMatch::WrongMethod => {
+            return Err(ApiError::new(405, format!("{} is not answered to this method", truncated(&request.path))));
         }
-        Found::Nothing => {
-            return Err(no_path(&request.path, path.as_deref().unwrap_or_default()));
+        RouteMatch::NotFound => {
+            return Err(unknown_path(&request.path, path.as_deref().unwrap_or_default()));
         }
     };
-    let doubt = Doubt::of(&request, route.pattern, path.as_deref().unwrap_or_default(), &params);
+    let ambiguity = AmbiguousName::of(&request, route.pattern, path.as_deref().unwrap_or_default(), &params);
     let (scheme, query) = (request.scheme, query(&request.query));
     let (host, pattern) = (request.host, route.pattern);
     let is_strict = context.directory().defaults().fail_on_unknown_properties;
     let (query_text, body) = (request.query, request.body);
-    let mut call = Call { asking, scheme, host, pattern, params, query, query_text, body, is_strict, warnings };
+    let mut call = Call { identity, scheme, host, pattern, params, query, query_text, body, is_strict, warnings };
     // Who has no right to the name with the plus does not learn whether it exists.
-    if let Some(doubt) = doubt.filter(|doubt| doubt.as_plus(&mut call, |call| is_allowed(context, route.access, call)))
+    if let Some(ambiguity) =
+        ambiguity.filter(|ambiguity| ambiguity.as_plus(&mut call, |call| is_allowed(context, route.access, call)))
     {
-        return doubt.settle(context, call);
+        return ambiguity.resolve(context, call);
     }
-    if let (Some(asking), Access::On(operation, target)) = (&call.asking, route.access) {
-        let (object, verdict) = check(context, asking, operation, target, &call)?;
-        let object = crate::revoked::named(&call).unwrap_or(object);
-        let event = deed::change(request.peer, asking, line, (operation, object));
-        if let Err(refusal) = verdict {
-            *told = Some(deed::unpermitted(event, &refusal));
-            return Err(refusal);
+    if let (Some(identity), Access::On(operation, target)) = (&call.identity, route.access) {
+        let (object, outcome) = check(context, identity, operation, target, &call)?;
+        let object = crate::revocations::audit_object(&call).unwrap_or(object);
+        let event = audit::change(request.peer, identity, line, (operation, object));
+        if let Err(error) = outcome {
+            *audit_event = Some(audit::denied(event, &error));
+            return Err(error);
         }
-        take_turn(context, place, asking, operation, &call)?;
-        *told = deed::is_change(request.method, operation).then_some(event);
+        charge_tenant(context, slot, identity, operation, &call)?;
+        *audit_event = audit::is_change(request.method, operation).then_some(event);
     }
     if let (Access::Metrics, Some(roles)) = (route.access, metrics_roles) {
         crate::metrics::authorize(context, &call, roles)?;
     }
-    fleeting::check(route.method, &call)?;
-    (route.run)(context, call)
+    non_persistent::check(route.method, &call)?;
+    (route.handler)(context, call)
 }
 
 /// Counts a request that was allowed against its tenant's limits. Super users, and the record that has the rate, stay within reach.
-fn take_turn(
+fn charge_tenant(
     context: &Context<'_>,
-    place: (&mut Places, HttpId),
-    asking: &Asking,
+    slot: (&mut TenantLimiter, HttpId),
+    identity: &Identity,
     operation: Operation,
     call: &Call,
-) -> Result<(), Refusal> {
-    let is_free = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
-        || context.broker.core().authorization.is_super_user(Some(asking.caller()));
-    let (Ok(tenant), false) = (call.tenant(), is_free) else { return Ok(()) };
-    let (places, id) = place;
-    places.take(context, id, tenant)
+) -> Result<(), ApiError> {
+    let is_exempt = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
+        || context.broker.core().authorization.is_super_user(Some(identity.caller()));
+    let (Ok(tenant), false) = (call.tenant(), is_exempt) else { return Ok(()) };
+    let (limiter, id) = slot;
+    limiter.acquire(context, id, tenant)
 }
 
 /// Whether the caller is a super user, or authorization is off.
@@ -140,43 +143,46 @@ pub(crate) fn is_operator(context: &Context<'_>, call: &Call) -> bool {
 }
 
 pub(crate) fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {
-    let (Some(asking), Access::On(operation, target)) = (&call.asking, access) else { return false };
-    matches!(check(context, asking, operation, target, call), Ok((_, Ok(()))))
+    let (Some(identity), Access::On(operation, target)) = (&call.identity, access) else { return false };
+    matches!(check(context, identity, operation, target, call), Ok((_, Ok(()))))
 }
 
 /// The one place that says who asks.
-fn identify(context: &Context<'_>, request: &HttpRequest, keys: Keys) -> Result<Asking, Unproven> {
+fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) -> Result<Identity, AuthnFailure> {
     let (core, now_ms) = (context.broker.core(), context.now.wall_ms);
     let (authorization, certificate) = (request.authorization.as_deref(), request.tls_common_name.as_deref());
-    let proven = core.authenticator.authenticate_http(authorization, certificate, &request.peer, now_ms);
-    let proven = proven.map_err(|error| match (error.class(), error) {
-        (_, AuthError::KeysWanted { issuer }) if keys == Keys::Fetchable => Unproven::KeysWanted(issuer),
-        (ErrorClass::Retry { after }, error) => Unproven::Refused(Refusal::not_yet(after, error.to_string())),
-        (ErrorClass::Reject | ErrorClass::Fatal, error) => Unproven::Refused(Refusal::new(401, error.to_string())),
+    let principal = core.authenticator.authenticate_http(authorization, certificate, &request.peer, now_ms);
+    let principal = principal.map_err(|error| match (error.class(), error) {
+        (_, AuthError::KeysNeeded { issuer }) if keys == KeyFetch::Allowed => AuthnFailure::NeedsKeys(issuer),
+        (ErrorClass::Retry { after }, error) => AuthnFailure::Rejected(ApiError::retry_later(after, error.to_string())),
+        (ErrorClass::Reject | ErrorClass::Fatal, error) => {
+            AuthnFailure::Rejected(ApiError::new(401, error.to_string()))
+        }
     })?;
     let original = request.original_principal.as_deref().map(str::trim).filter(|role| !role.is_empty());
     let original = original.filter(|_| core.authenticator.is_enabled());
     // Pulsar's proxy forwards the client's own token and repeats its primary role: the token's other roles still count.
-    let named =
-        |role: &str| if role == proven.role { proven.clone() } else { Principal::new(role, AuthMethod::Anonymous) };
-    let asking = Asking { original: original.map(named), proven };
-    let admitted = core.admit(asking.caller(), Door::Http, now_ms);
-    admitted.map_err(|error| Unproven::Refused(Refusal::new(401, error.to_string())))?;
-    Ok(asking)
+    let named = |role: &str| {
+        if role == principal.role { principal.clone() } else { Principal::new(role, AuthMethod::Anonymous) }
+    };
+    let identity = Identity { original: original.map(named), principal };
+    let admitted = core.admit(identity.caller(), Interface::Http, now_ms);
+    admitted.map_err(|error| AuthnFailure::Rejected(ApiError::new(401, error.to_string())))?;
+    Ok(identity)
 }
 
 /// Names the part of the path that is known, and what could follow it.
-fn no_path(whole: &str, path: &[String]) -> Refusal {
+fn unknown_path(whole: &str, path: &[String]) -> ApiError {
     let (known, next) = nearest(path);
     let known = path.iter().take(known).map(|segment| format!("/{segment}")).collect::<String>();
     let next = next.into_iter().collect::<Vec<_>>().join(", ");
     let after =
-        if known.is_empty() { "a path begins with".to_owned() } else { format!("after {} comes", shown(&known)) };
+        if known.is_empty() { "a path begins with".to_owned() } else { format!("after {} comes", truncated(&known)) };
     let hint = if next.is_empty() { "nothing".to_owned() } else { next };
-    Refusal::new(404, format!("no such path: {}; {after} {hint}", shown(whole)))
+    ApiError::new(404, format!("no such path: {}; {after} {hint}", truncated(whole)))
 }
 
-fn shown(path: &str) -> String {
+fn truncated(path: &str) -> String {
     path.chars().take(200).collect()
 }
 
@@ -186,30 +192,30 @@ fn shown(path: &str) -> String {
 /// 412 for a name that is none.
 fn check(
     context: &Context<'_>,
-    asking: &Asking,
+    identity: &Identity,
     operation: Operation,
     target: Target,
     call: &Call,
-) -> Result<(String, Result<(), Refusal>), Refusal> {
-    let ask = |object: Object<'_>| {
+) -> Result<(String, Result<(), ApiError>), ApiError> {
+    let decide = |object: Object<'_>| {
         let core = context.broker.core();
-        let verdict = authorize(&core.directory, Some(asking.caller()), &core.authorization, operation, object);
-        (object.to_string(), verdict.map_err(|denied| refuse(operation, &denied)))
+        let outcome = authorize(&core.directory, Some(identity.caller()), &core.authorization, operation, object);
+        (object.to_string(), outcome.map_err(|denied| denied_error(operation, &denied)))
     };
     // I2
     Ok(match target {
-        Target::Broker => ask(Object::Broker),
-        Target::Cluster => ask(Object::Cluster(&call.cluster()?)),
-        Target::Tenant => ask(Object::Tenant(&call.tenant()?)),
-        Target::Namespace => ask(Object::Namespace(&call.namespace()?)),
-        Target::Batch => ask(Object::Namespace(&crate::permissions::batch(call)?.0)),
-        Target::Topic => ask(Object::Topic(&call.topic()?)),
-        Target::Subscription => ask(Object::Subscription(&call.topic()?, &call.subscription()?)),
+        Target::Broker => decide(Object::Broker),
+        Target::Cluster => decide(Object::Cluster(&call.cluster()?)),
+        Target::Tenant => decide(Object::Tenant(&call.tenant()?)),
+        Target::Namespace => decide(Object::Namespace(&call.namespace()?)),
+        Target::Batch => decide(Object::Namespace(&crate::permissions::batch(call)?.0)),
+        Target::Topic => decide(Object::Topic(&call.topic()?)),
+        Target::Subscription => decide(Object::Subscription(&call.topic()?, &call.subscription()?)),
     })
 }
 
 /// Pulsar answers 401 where a super user is needed and 403 where a grant is missing.
-fn refuse(operation: Operation, denied: &Denied) -> Refusal {
+fn denied_error(operation: Operation, denied: &Denied) -> ApiError {
     let status = match operation {
         Operation::WriteTenant
         | Operation::ListTenants
@@ -219,5 +225,5 @@ fn refuse(operation: Operation, denied: &Denied) -> Refusal {
         | Operation::WriteBroker => 401,
         _ => 403,
     };
-    Refusal::new(status, denied.to_string())
+    ApiError::new(status, denied.to_string())
 }

@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  each request gets exactly one answer: a task that heard nothing for [`TASK_TIME_MAX`] is answered 503.
 //! - I2  nothing is done for a request before `access` has allowed it.
-//! - I3  at most [`TASKS_MAX`] tasks exist, each with at most [`COMMANDS_AT_ONCE`] broker commands under way.
+//! - I3  at most [`TASKS_MAX`] tasks exist, each with at most [`COMMANDS_IN_FLIGHT`] broker commands under way.
 //! - I4  a write is answered only after it is committed, and once a read here shows it or [`VISIBLE_TIME_MAX`] has passed.
 //!
 //! **Not here**  Sockets and HTTP syntax (`server`); which path does what (`routes`); what other nodes do of it (`elsewhere`).
@@ -15,15 +15,15 @@
 
 mod commands;
 
-use crate::access::{self, Keys};
-use crate::answer::Refusal;
-use crate::asks::{Asker, Asks};
+use crate::access::{self, KeyFetch};
 use crate::console::snapshot::Snapshot;
-use crate::elsewhere;
-use crate::places::Places;
+use crate::forwarding;
+use crate::peer_requests::{PeerRequests, Requester};
+use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then, Until};
+use crate::tenant_limiter::TenantLimiter;
 use crate::warnings::WarningLog;
-use crate::{HttpId, HttpRequest, HttpResponse, Scheme, deed};
+use crate::{HttpId, HttpRequest, HttpResponse, Scheme, audit};
 use auth::{AuditEvent, AuditKind};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use broker::Broker;
@@ -39,9 +39,9 @@ use std::time::Duration;
 /// Requests under way at once.
 const TASKS_MAX: usize = 1024;
 /// Broker commands under way for one request.
-const COMMANDS_AT_ONCE: usize = 64;
+const COMMANDS_IN_FLIGHT: usize = 64;
 /// Requests of one tenant, or of the super users, that let others have their turn: each holds what it has gathered.
-const RESTING_MAX: u64 = 4;
+const YIELDED_MAX: u64 = 4;
 /// A task that heard nothing for so long is given up.
 const TASK_TIME_MAX: Duration = Duration::from_secs(30);
 /// So long a committed change may stay invisible before its writer is answered all the same.
@@ -65,13 +65,13 @@ pub enum AdminEffect {
         command: AdminCommand,
     },
     /// For another node of the region; the answer names the number.
-    Ask {
+    PeerRequest {
         to: NodeId,
         id: u64,
         content: Bytes,
     },
-    Answer {
-        to: Asker,
+    PeerResponse {
+        to: Requester,
         content: Bytes,
     },
     /// For the audit log.
@@ -96,10 +96,10 @@ pub struct AdminApi {
     options: AdminOptions,
     tasks: BTreeMap<u64, Task>,
     /// Number of a metadata request or broker command → task, and place among the task's commands.
-    asked: BTreeMap<u64, (u64, usize)>,
+    in_flight: BTreeMap<u64, (u64, usize)>,
     last_number: u64,
-    asks: Asks,
-    places: Places,
+    peers: PeerRequests,
+    limiter: TenantLimiter,
     snapshot: Option<Arc<Snapshot>>,
     /// How requests that may be redirected came, with path and query; empty in a region of one node.
     targets: BTreeMap<HttpId, (Scheme, String)>,
@@ -134,10 +134,10 @@ enum State {
         then: Then<()>,
     },
     /// Goes on at the next deadline, which is now.
-    Rest {
+    Yield {
         then: Then<()>,
     },
-    /// The same, beside those that [`RESTING_MAX`] counts.
+    /// The same, beside those that [`YIELDED_MAX`] counts.
     Queue {
         then: Then<()>,
     },
@@ -145,7 +145,7 @@ enum State {
 
 impl fmt::Debug for AdminApi {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("AdminApi").field("tasks", &self.tasks.len()).field("asked", &self.asked.len()).finish()
+        f.debug_struct("AdminApi").field("tasks", &self.tasks.len()).field("asked", &self.in_flight.len()).finish()
     }
 }
 
@@ -154,10 +154,10 @@ impl AdminApi {
         Self {
             options,
             tasks: BTreeMap::new(),
-            asked: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             last_number: 0,
-            asks: Asks::default(),
-            places: Places::new(),
+            peers: PeerRequests::default(),
+            limiter: TenantLimiter::new(),
             snapshot: None,
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
@@ -174,42 +174,42 @@ impl AdminApi {
         broker: &Broker,
         fx: &mut Effects<AdminEffect>,
     ) {
-        self.give_up_late(now, broker, fx);
+        self.expire_tasks(now, broker, fx);
         let context = Context { now, broker };
         if broker.core().cluster.view().is_some() {
             let query = if request.query.is_empty() { String::new() } else { format!("?{}", request.query) };
             self.targets.insert(id, (request.scheme, format!("{}{query}", request.path)));
         }
-        self.enter(&context, id, request, Keys::Fetchable, fx);
+        self.dispatch(&context, id, request, KeyFetch::Allowed, fx);
     }
 
     /// Whether the request's tenant has room for one more request that holds gathered data.
-    fn may_rest(&self, http: HttpId) -> bool {
-        let mut budget = broker::budget::TenantBudget::new(RESTING_MAX);
-        for task in self.tasks.values().filter(|task| task.holds_much()) {
-            budget.take(&self.places.tenant_of(task.http), 1);
+    fn may_yield(&self, http: HttpId) -> bool {
+        let mut budget = broker::budget::TenantBudget::new(YIELDED_MAX);
+        for task in self.tasks.values().filter(|task| task.holds_data()) {
+            budget.take(&self.limiter.tenant_of(task.http), 1);
         }
-        budget.has_room(&self.places.tenant_of(http), 1)
+        budget.has_room(&self.limiter.tenant_of(http), 1)
     }
 
     /// Lets a request in, or says why not.
-    fn enter(
+    fn dispatch(
         &mut self,
         context: &Context<'_>,
         id: HttpId,
         request: HttpRequest,
-        keys: Keys,
+        keys: KeyFetch,
         fx: &mut Effects<AdminEffect>,
     ) {
-        let mut told = None;
+        let mut audit = None;
         let next = if self.tasks.len() >= TASKS_MAX {
             let reason = format!("{TASKS_MAX} admin requests are under way: try again in a moment"); // I3
-            Err(Refusal::new(503, reason))
+            Err(ApiError::new(503, reason))
         } else {
-            let (place, warnings) = ((&mut self.places, id), self.warnings.begin(id, &request.path));
-            access::enter(context, request, self.options.metrics_roles.as_ref(), keys, place, warnings, &mut told) // I2
+            let (slot, warnings) = ((&mut self.limiter, id), self.warnings.begin(id, &request.path));
+            access::dispatch(context, request, self.options.metrics_roles.as_ref(), keys, slot, warnings, &mut audit) // I2
         };
-        match told {
+        match audit {
             Some(event) if event.kind == AuditKind::Change => {
                 self.changes.insert(id, event);
             }
@@ -217,7 +217,7 @@ impl AdminApi {
             None => (),
         }
         let number = self.next_number();
-        self.go_on(context, number, id, next, fx);
+        self.advance(context, number, id, next, fx);
     }
 
     /// The metadata answered.
@@ -229,11 +229,11 @@ impl AdminApi {
         broker: &Broker,
         fx: &mut Effects<AdminEffect>,
     ) {
-        let Some((number, _)) = self.asked.remove(&id.seq) else { return };
+        let Some((number, _)) = self.in_flight.remove(&id.seq) else { return };
         let Some(Task { http, state: State::Meta { then }, .. }) = self.tasks.remove(&number) else { return };
         let context = Context { now, broker };
         let next = then(&context, response);
-        self.go_on(&context, number, http, next, fx);
+        self.advance(&context, number, http, next, fx);
     }
 
     /// The broker answered.
@@ -245,36 +245,45 @@ impl AdminApi {
         broker: &Broker,
         fx: &mut Effects<AdminEffect>,
     ) {
-        match self.asks.replied(id.0, &reply, broker) {
+        match self.peers.handle_reply(id.0, &reply, broker) {
             Some(effect) => fx.push(effect),
-            None => self.take_reply(now, id.0, reply, 0, broker, fx),
+            None => self.record_reply(now, id.0, reply, 0, broker, fx),
         }
     }
 
     /// The keys of an issuer came, or could not be had: the request is looked at again.
-    fn end_keys(&mut self, context: &Context<'_>, number: u64, reply: AdminReply, fx: &mut Effects<AdminEffect>) {
+    fn finish_key_fetch(
+        &mut self,
+        context: &Context<'_>,
+        number: u64,
+        reply: AdminReply,
+        fx: &mut Effects<AdminEffect>,
+    ) {
         let Some(Task { http, state: State::Keys { request }, .. }) = self.tasks.remove(&number) else { return };
         match reply {
-            AdminReply::Failed(failure) => self.go_on(context, number, http, Err(failure.into()), fx),
-            _ => self.enter(context, http, *request, Keys::Fetched, fx),
+            AdminReply::Failed(failure) => self.advance(context, number, http, Err(failure.into()), fx),
+            _ => self.dispatch(context, http, *request, KeyFetch::Done, fx),
         }
     }
 
     /// Another node asks for something that an operator wants of a topic here.
-    pub fn handle_ask(
+    pub fn handle_peer_request(
         &mut self,
         now: Now,
-        asker: Asker,
+        requester: Requester,
         content: &Bytes,
         broker: &Broker,
         fx: &mut Effects<AdminEffect>,
     ) {
         let number = self.next_number();
-        self.asks.take(now, number, asker, content, broker).into_iter().for_each(|effect| fx.push(effect));
+        self.peers
+            .handle_request(now, number, requester, content, broker)
+            .into_iter()
+            .for_each(|effect| fx.push(effect));
     }
 
     /// Another node answers.
-    pub fn handle_answer(
+    pub fn handle_peer_response(
         &mut self,
         now: Now,
         from: NodeId,
@@ -283,56 +292,57 @@ impl AdminApi {
         broker: &Broker,
         fx: &mut Effects<AdminEffect>,
     ) {
-        if let Some(reply) = self.asks.answered(from, id, content) {
-            self.take_reply(now, id, reply, content.len(), broker, fx);
+        if let Some(reply) = self.peers.handle_response(from, id, content) {
+            self.record_reply(now, id, reply, content.len(), broker, fx);
         }
     }
 
     /// What another node was to be asked could not be sent.
     pub fn handle_unsent(&mut self, now: Now, to: NodeId, id: u64, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        if let Some(reply) = self.asks.unsent(to, id, broker) {
-            self.take_reply(now, id, reply, 0, broker, fx);
+        if let Some(reply) = self.peers.handle_unsent(to, id, broker) {
+            self.record_reply(now, id, reply, 0, broker, fx);
         }
     }
 
     /// Another node is lost.
     pub fn handle_node_down(&mut self, now: Now, node: NodeId, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        for (id, reply) in self.asks.lost(node, broker) {
-            self.take_reply(now, id, reply, 0, broker, fx);
+        for (id, reply) in self.peers.handle_node_down(node, broker) {
+            self.record_reply(now, id, reply, 0, broker, fx);
         }
     }
 
     /// When something has waited too long: a request, another node, or this one for another.
     pub fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.asks.next_deadline(), self.tasks.values().map(|task| task.deadline).min())
+        earliest(self.peers.next_deadline(), self.tasks.values().map(|task| task.deadline).min())
     }
 
     pub fn on_deadline(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        self.asks.overdue(now).into_iter().for_each(|effect| fx.push(effect));
-        for (id, reply) in self.asks.late(now, broker) {
-            self.take_reply(now, id, reply, 0, broker, fx);
+        self.peers.expire_incoming(now).into_iter().for_each(|effect| fx.push(effect));
+        for (id, reply) in self.peers.expire_outgoing(now, broker) {
+            self.record_reply(now, id, reply, 0, broker, fx);
         }
         // One of them at a time: its portion of work is as long as others may have to wait.
-        let resting = self.tasks.iter().find(|(_, task)| task.rests()).map(|(number, _)| *number);
-        if let Some(number) = resting
-            && let Some(Task { http, state: State::Rest { then } | State::Queue { then }, .. }) =
+        let yielded = self.tasks.iter().find(|(_, task)| task.is_yielded()).map(|(number, _)| *number);
+        if let Some(number) = yielded
+            && let Some(Task { http, state: State::Yield { then } | State::Queue { then }, .. }) =
                 self.tasks.remove(&number)
         {
             let context = Context { now, broker };
             let next = then(&context, ());
-            self.go_on(&context, number, http, next, fx);
+            self.advance(&context, number, http, next, fx);
         }
-        self.give_up_late(now, broker, fx);
+        self.expire_tasks(now, broker, fx);
     }
 
     /// The metadata view changed.
     pub fn poll(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        self.asks.poll(broker).into_iter().for_each(|effect| fx.push(effect));
-        let shown: Vec<u64> = self.tasks.iter().filter(|(_, task)| task.is_shown(broker)).map(|(n, _)| *n).collect();
-        for number in shown {
-            self.end_wait(&Context { now, broker }, number, fx);
+        self.peers.poll(broker).into_iter().for_each(|effect| fx.push(effect));
+        let visible: Vec<u64> =
+            self.tasks.iter().filter(|(_, task)| task.is_visible(broker)).map(|(n, _)| *n).collect();
+        for number in visible {
+            self.finish_wait(&Context { now, broker }, number, fx);
         }
-        self.give_up_late(now, broker, fx);
+        self.expire_tasks(now, broker, fx);
     }
 
     /// Requests that are not answered yet.
@@ -348,49 +358,49 @@ impl AdminApi {
     /// Answers a request, and has the audit log told of a change.
     fn reply(&mut self, id: HttpId, mut response: HttpResponse, fx: &mut Effects<AdminEffect>) {
         self.targets.remove(&id);
-        self.places.give_back(id);
-        let told = self.changes.remove(&id).and_then(|event| deed::answered(event, &response));
-        told.into_iter().for_each(|event| fx.push(AdminEffect::Audit(event)));
+        self.limiter.release(id);
+        let audit = self.changes.remove(&id).and_then(|event| audit::with_outcome(event, &response));
+        audit.into_iter().for_each(|event| fx.push(AdminEffect::Audit(event)));
         self.warnings.finish(id, &mut response).into_iter().for_each(|text| fx.push(AdminEffect::Warn { text }));
         fx.push(AdminEffect::Reply { id, response });
     }
 
     /// Does the next step of a request, as far as it goes without anybody's answer.
-    fn go_on(&mut self, context: &Context<'_>, number: u64, http: HttpId, next: Next, fx: &mut Effects<AdminEffect>) {
+    fn advance(&mut self, context: &Context<'_>, number: u64, http: HttpId, next: Next, fx: &mut Effects<AdminEffect>) {
         let step = match next {
             Ok(step) => step,
-            Err(refusal) => Step::Reply(refusal.into()),
+            Err(error) => Step::Reply(error.into()),
         };
         let now = context.now.mono;
         match step {
             Step::Reply(response) => self.reply(http, response, fx),
-            Step::Here(step) => {
+            Step::NoRedirect(step) => {
                 self.targets.remove(&http);
-                self.go_on(context, number, http, Ok(*step), fx);
+                self.advance(context, number, http, Ok(*step), fx);
             }
-            Step::Again(request) => self.enter(context, http, *request, Keys::Fetched, fx),
-            Step::Keys { issuer, request } => {
-                let asked = self.next_number();
-                self.asked.insert(asked, (number, 0));
+            Step::Redispatch(request) => self.dispatch(context, http, *request, KeyFetch::Done, fx),
+            Step::FetchKeys { issuer, request } => {
+                let command_id = self.next_number();
+                self.in_flight.insert(command_id, (number, 0));
                 self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Keys { request } });
-                fx.push(AdminEffect::Broker { id: AdminId(asked), command: AdminCommand::FetchKeys { issuer } });
+                fx.push(AdminEffect::Broker { id: AdminId(command_id), command: AdminCommand::FetchKeys { issuer } });
             }
             Step::Meta { request, then } => {
                 let seq = self.next_number();
-                self.asked.insert(seq, (number, 0));
+                self.in_flight.insert(seq, (number, 0));
                 self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Meta { then } });
                 fx.push(AdminEffect::Meta { id: RequestId::new(self.options.owner, seq), request });
             }
-            Step::Broker { commands, then, search } if elsewhere::concerns_others(context.broker, &commands) => {
-                self.go_out(context, number, http, (commands, then, search), fx);
+            Step::Broker { commands, then, search } if forwarding::may_be_remote(context.broker, &commands) => {
+                self.route_commands(context, number, http, (commands, then, search), fx);
             }
-            Step::Broker { commands, then, .. } => self.begin(context, number, http, commands, then, fx),
-            Step::Rest { .. } if !self.may_rest(http) => {
-                let refusal = Refusal::new(503, "others are asking for as much: try again in a moment");
-                self.reply(http, refusal.into(), fx);
+            Step::Broker { commands, then, .. } => self.start_commands(context, number, http, commands, then, fx),
+            Step::Yield { .. } if !self.may_yield(http) => {
+                let error = ApiError::new(503, "others are asking for as much: try again in a moment");
+                self.reply(http, error.into(), fx);
             }
-            Step::Rest { then } => {
-                self.tasks.insert(number, Task { http, deadline: now, state: State::Rest { then } });
+            Step::Yield { then } => {
+                self.tasks.insert(number, Task { http, deadline: now, state: State::Yield { then } });
             }
             Step::Queue { then } => {
                 self.tasks.insert(number, Task { http, deadline: now, state: State::Queue { then } });
@@ -398,56 +408,56 @@ impl AdminApi {
             Step::Snapshot { new, then } => {
                 let kept = self.snapshot.clone();
                 self.snapshot = new.or_else(|| kept.clone());
-                self.go_on(context, number, http, then(context, kept), fx);
+                self.advance(context, number, http, then(context, kept), fx);
             }
             Step::Wait { until, then } => {
                 let task = Task { http, deadline: now + VISIBLE_TIME_MAX, state: State::Wait { until, then } };
-                let shown = task.is_shown(context.broker); // I4
+                let visible = task.is_visible(context.broker); // I4
                 self.tasks.insert(number, task);
-                if shown {
-                    self.end_wait(context, number, fx);
+                if visible {
+                    self.finish_wait(context, number, fx);
                 }
             }
         }
     }
 
-    fn end_wait(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
+    fn finish_wait(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
         if let Some(Task { http, state: State::Wait { then, .. }, .. }) = self.tasks.remove(&number) {
             let next = then(context, ());
-            self.go_on(context, number, http, next, fx);
+            self.advance(context, number, http, next, fx);
         }
     }
 
     /// Ends what waits for too long (I1).
-    fn give_up_late(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        let is_late = |task: &Task| task.deadline <= now.mono && !task.rests();
+    fn expire_tasks(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
+        let is_late = |task: &Task| task.deadline <= now.mono && !task.is_yielded();
         let late: Vec<u64> = self.tasks.iter().filter(|(_, task)| is_late(task)).map(|(n, _)| *n).collect();
         for number in late {
-            self.end_wait(&Context { now, broker }, number, fx);
+            self.finish_wait(&Context { now, broker }, number, fx);
             if self.tasks.get(&number).is_some_and(|task| task.deadline <= now.mono)
                 && let Some(task) = self.tasks.remove(&number)
             {
                 let reason = "no answer came in time and the outcome is not known: look before trying again";
-                self.reply(task.http, Refusal::new(503, reason).into(), fx);
+                self.reply(task.http, ApiError::new(503, reason).into(), fx);
             }
         }
-        if !self.asked.is_empty() {
+        if !self.in_flight.is_empty() {
             let tasks = &self.tasks;
-            self.asked.retain(|_, (task, _)| tasks.contains_key(task));
+            self.in_flight.retain(|_, (task, _)| tasks.contains_key(task));
         }
     }
 }
 
 impl Task {
-    fn rests(&self) -> bool {
-        matches!(self.state, State::Rest { .. } | State::Queue { .. })
+    fn is_yielded(&self) -> bool {
+        matches!(self.state, State::Yield { .. } | State::Queue { .. })
     }
 
-    fn holds_much(&self) -> bool {
-        matches!(self.state, State::Rest { .. })
+    fn holds_data(&self) -> bool {
+        matches!(self.state, State::Yield { .. })
     }
 
-    fn is_shown(&self, broker: &Broker) -> bool {
+    fn is_visible(&self, broker: &Broker) -> bool {
         matches!(&self.state, State::Wait { until, .. } if until(broker))
     }
 }

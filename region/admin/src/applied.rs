@@ -2,11 +2,11 @@
 //!
 //! **Not here**  The same for the broker, in its own types (`tenancy::EffectivePolicies`).
 
-use crate::answer::Refusal;
 use crate::namespace_policies::TABLE;
 use crate::namespaces::policies;
 use crate::policy::fields;
 use crate::record::no_namespace;
+use crate::response::ApiError;
 use crate::step::Context;
 use base::NamespaceName;
 use serde::Serialize;
@@ -33,7 +33,7 @@ pub(crate) struct Inherited<'a> {
 }
 
 impl<'a> Inherited<'a> {
-    pub(crate) fn of(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<Self, Refusal> {
+    pub(crate) fn of(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<Self, ApiError> {
         let (directory, policies) = (context.directory(), policies(context, namespace)?);
         let effective = directory.effective_of_namespace(namespace).ok_or_else(|| no_namespace(context, namespace))?;
         Ok(Self { directory, policies, fields: fields(policies)?, effective })

@@ -1,11 +1,11 @@
 //! Backlog quotas of namespaces and topics: one by size and one by age, each below what is retained.
 
-use crate::answer::{Refusal, json, no_content};
 use crate::applied::Inherited;
 use crate::call::Call;
 use crate::policy_rules::warn_of_negatives;
 use crate::policy_scope::Scope;
 use crate::record::edit_namespace;
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::{namespaces, topic_policies};
 use tenancy::{BacklogQuota, BacklogQuotaType, BacklogQuotas, Retention};
@@ -19,7 +19,7 @@ pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn set_of_namespace(_context: &Context<'_>, call: Call) -> Next {
-    let quota = given(&call)?;
+    let quota = requested_quota(&call)?;
     edit_namespace(call.namespace()?, no_content(), move |_, record| {
         record.policies.backlog_quotas.extend(&quota);
         check_quota("namespace", record.policies.retention, &quota)
@@ -35,14 +35,14 @@ pub(crate) fn remove_of_namespace(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(json(&match topic_policies::asked(context, &call)? {
+    Ok(Step::Reply(json(&match topic_policies::requested(context, &call)? {
         (own, Some(above)) => above.quotas(own.backlog_quotas).0,
         (own, None) => own.backlog_quotas,
     })))
 }
 
 pub(crate) fn set_of_topic(context: &Context<'_>, call: Call) -> Next {
-    let (quota, scope) = (given(&call)?, Scope::of(&call)?);
+    let (quota, scope) = (requested_quota(&call)?, Scope::of(&call)?);
     topic_policies::edit(context, &call, move |_, record| {
         scope.parts(record).into_iter().for_each(|part| part.backlog_quotas.extend(&quota));
         check_quota("topic", scope.applied(record).retention, &quota)
@@ -60,16 +60,16 @@ pub(crate) fn remove_of_topic(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// Which of the two quotas the query names; storage when it names none.
-fn kind(call: &Call) -> Result<BacklogQuotaType, Refusal> {
-    match call.asked("backlogQuotaType") {
+fn kind(call: &Call) -> Result<BacklogQuotaType, ApiError> {
+    match call.query_param("backlogQuotaType") {
         None | Some("") => Ok(BacklogQuotaType::DestinationStorage),
         Some(name) => BacklogQuotaType::parse(&name.to_ascii_lowercase())
-            .ok_or_else(|| Refusal::bad_value("backlogQuotaType must be destination_storage or message_age")),
+            .ok_or_else(|| ApiError::bad_value("backlogQuotaType must be destination_storage or message_age")),
     }
 }
 
 /// The one quota that a request sets.
-fn given(call: &Call) -> Result<BacklogQuotas, Refusal> {
+fn requested_quota(call: &Call) -> Result<BacklogQuotas, ApiError> {
     let (kind, quota) = (kind(call)?, call.required("BacklogQuota")?);
     warn_of_negatives(call, "backlogQuota", &call.json()?);
     warn_of_wrong_kind(call, kind, &quota);
@@ -92,17 +92,17 @@ pub(crate) fn warn_of_wrong_kind(call: &Call, kind: BacklogQuotaType, quota: &Ba
 
 /// That a new retention leaves room for the quotas.
 pub(crate) fn check_retention(
-    whose: &str,
+    level: &str,
     retention: Option<Retention>,
     quotas: &BacklogQuotas,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     retention.unwrap_or_default().check_against(quotas).map_err(|error| {
-        Refusal::bad_value(format!("Retention Quota must exceed configured backlog quota for {whose}: {error}"))
+        ApiError::bad_value(format!("Retention Quota must exceed configured backlog quota for {level}: {error}"))
     })
 }
 
-fn check_quota(whose: &str, retention: Option<Retention>, quota: &BacklogQuotas) -> Result<(), Refusal> {
+fn check_quota(level: &str, retention: Option<Retention>, quota: &BacklogQuotas) -> Result<(), ApiError> {
     retention.unwrap_or_default().check_against(quota).map_err(|error| {
-        Refusal::bad_value(format!("Backlog Quota exceeds configured retention quota for {whose}: {error}"))
+        ApiError::bad_value(format!("Backlog Quota exceeds configured retention quota for {level}: {error}"))
     })
 }

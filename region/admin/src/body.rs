@@ -31,7 +31,7 @@ type Names = &'static [&'static str];
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum UnknownFields<'a> {
     Reported(&'a Warnings),
-    Refused,
+    Rejected,
 }
 
 /// A body as text, without its byte order mark; `None` unless it is UTF-8, or UTF-16 with such a mark.
@@ -115,7 +115,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_enum<V: Visitor<'de>>(self, of: &'static str, names: Names, visitor: V) -> Result<V::Value, Error> {
-        let known = self.0.as_str().and_then(|given| spelled(given, names));
+        let known = self.0.as_str().and_then(|given| canonical_name(given, names));
         known.map_or(self.0, Value::from).deserialize_enum(of, names, visitor)
     }
 
@@ -151,7 +151,7 @@ impl<'de> MapAccess<'de> for Fields<'_> {
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Error> {
         let Some(next) = self.rest.next() else { return Ok(None) };
         self.next = next;
-        seed.deserialize(Value::from(spelled(&self.next.0, self.names).unwrap_or(&self.next.0))).map(Some)
+        seed.deserialize(Value::from(canonical_name(&self.next.0, self.names).unwrap_or(&self.next.0))).map(Some)
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Error> {
@@ -161,28 +161,28 @@ impl<'de> MapAccess<'de> for Fields<'_> {
 }
 
 /// I1
-fn spelled(given: &str, names: Names) -> Option<&'static str> {
+fn canonical_name(given: &str, names: Names) -> Option<&'static str> {
     names.iter().copied().find(|name| name.eq_ignore_ascii_case(given))
 }
 
 /// I2
 fn check_unknown(fields: &Map<String, Value>, names: Names, unknown: UnknownFields<'_>) -> Result<(), Error> {
-    let present: Vec<&str> = fields.keys().filter_map(|key| spelled(key, names)).collect();
-    let meant = |key: &str| nearest(key, names.iter().copied().filter(|name| !present.contains(name)));
-    let hint = |meant: Option<&str>| match meant {
+    let present: Vec<&str> = fields.keys().filter_map(|key| canonical_name(key, names)).collect();
+    let suggestion = |key: &str| nearest(key, names.iter().copied().filter(|name| !present.contains(name)));
+    let hint = |suggestion: Option<&str>| match suggestion {
         Some(name) => format!("did you mean {name}?"),
         None => format!("known are {}", names.join(", ")),
     };
-    for (key, value) in fields.iter().filter(|(key, _)| spelled(key, names).is_none()).take(UNKNOWN_MAX) {
+    for (key, value) in fields.iter().filter(|(key, _)| canonical_name(key, names).is_none()).take(UNKNOWN_MAX) {
         let UnknownFields::Reported(warnings) = unknown else {
-            return Err(Error::custom(format!("Unknown property {key:.64}; {}", hint(meant(key)))));
+            return Err(Error::custom(format!("Unknown property {key:.64}; {}", hint(suggestion(key)))));
         };
         if value.is_null() || warnings.is_full() {
             continue;
         }
-        let meant = meant(key);
-        if meant.is_some() || !is_empty(value) {
-            warnings.add("unknown field", format!("unknown field '{key:.64}' is ignored; {}", hint(meant)));
+        let suggestion = suggestion(key);
+        if suggestion.is_some() || !is_empty(value) {
+            warnings.add("unknown field", format!("unknown field '{key:.64}' is ignored; {}", hint(suggestion)));
         }
     }
     Ok(())

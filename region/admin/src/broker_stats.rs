@@ -9,31 +9,31 @@ pub(crate) use dump::topics;
 pub(crate) use load::load_report;
 
 use crate::ProcessUsage;
-use crate::answer::{self, Refusal};
 use crate::call::Call;
-use crate::metrics::census::{self, Census};
+use crate::metrics::snapshot::{self, MetricsSnapshot};
 use crate::report::Report;
+use crate::response::{self, ApiError};
 use crate::step::{Context, Next, Step};
-use broker::stats::{LATENCY_BOUNDS_US, RATE_WINDOW, TopicFigures};
+use broker::stats::{LATENCY_BOUNDS_US, RATE_WINDOW, TopicMetrics};
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
 
 /// Groups of numbers, each with what it is about.
 pub(crate) fn metrics(context: &Context<'_>, _call: Call) -> Next {
-    census::take(context, |_, census| {
+    snapshot::take(context, |_, snapshot| {
         Report::reply(move |measure| {
-            let namespaces = census.by_namespace().into_iter();
+            let namespaces = snapshot.by_namespace().into_iter();
             let namespaces =
                 namespaces.map(|(name, topics)| (json!({ "namespace": name.to_string() }), of_namespace(&topics)));
             let group = |(dimensions, metrics): (Value, Value)| json!({ "metrics": metrics, "dimensions": dimensions });
-            to_vec(&of_node(&census, &measure()).into_iter().chain(namespaces).map(group).collect::<Value>())
+            to_vec(&of_node(&snapshot, &measure()).into_iter().chain(namespaces).map(group).collect::<Value>())
         })
     })
 }
 
 /// There is no JVM, so there are none.
 pub(crate) fn mbeans(_context: &Context<'_>, _call: Call) -> Next {
-    Ok(Step::Reply(answer::json(&json!([]))))
+    Ok(Step::Reply(response::json(&json!([]))))
 }
 
 /// The memory that holds messages is told as direct, the rest of the process as heap. There are no arenas of Netty's kind.
@@ -44,7 +44,7 @@ pub(crate) fn allocator(context: &Context<'_>, call: Call) -> Next {
         "default" => (stats.pending_publish_bytes, true),
         "ml-cache" => (stats.cache_bytes, false),
         other => {
-            return Err(Refusal::new(406, format!("Invalid allocator name : {other}; ask for default or ml-cache")));
+            return Err(ApiError::new(406, format!("Invalid allocator name : {other}; ask for default or ml-cache")));
         }
     };
     Report::reply(move |measure| {
@@ -58,11 +58,11 @@ pub(crate) fn allocator(context: &Context<'_>, call: Call) -> Next {
 
 /// What is under way with the ledgers of each topic, by namespace.
 pub(crate) fn ledger_work(context: &Context<'_>, _call: Call) -> Next {
-    census::take(context, |_, census| {
+    snapshot::take(context, |_, snapshot| {
         Report::reply(move |_| {
             let mut all: BTreeMap<String, BTreeMap<String, Value>> = BTreeMap::new();
-            for TopicFigures { name, ledger_work: work, .. } in
-                census.topics().filter(|topic| topic.name.is_persistent())
+            for TopicMetrics { name, ledger_work: work, .. } in
+                snapshot.topics().filter(|topic| topic.name.is_persistent())
             {
                 // A log opens the ledgers of both kinds together, and deletes them in one queue.
                 let counts = json!({
@@ -81,15 +81,15 @@ pub(crate) fn ledger_work(context: &Context<'_>, _call: Call) -> Next {
 /// Pulsar's default load manager refuses this too.
 pub(crate) fn availability(_context: &Context<'_>, _call: Call) -> Next {
     let reason = "the load manager does not support this operation: it keeps no ranks of brokers; ask each node for its load-report";
-    Err(Refusal::new(409, reason))
+    Err(ApiError::new(409, reason))
 }
 
 /// Dimensions and numbers.
-fn of_node(census: &Census, usage: &ProcessUsage) -> [(Value, Value); 3] {
-    let (broker, cluster) = (&census.broker, census.options.region_name.as_str());
-    let about = |metric: &str| json!({ "broker": census.host(), "cluster": cluster, "metric": metric });
+fn of_node(snapshot: &MetricsSnapshot, usage: &ProcessUsage) -> [(Value, Value); 3] {
+    let (broker, cluster) = (&snapshot.broker, snapshot.options.region_name.as_str());
+    let about = |metric: &str| json!({ "broker": snapshot.host(), "cluster": cluster, "metric": metric });
     let cache = json!({
-        "brk_ml_count": census.topics().filter(|topic| topic.name.is_persistent()).count(),
+        "brk_ml_count": snapshot.topics().filter(|topic| topic.name.is_persistent()).count(),
         "brk_ml_cache_used_size": broker.cache_bytes,
         "brk_ml_cache_evictions": broker.cache.evictions as u64,
         "brk_ml_cache_hits_rate": broker.cache.hits_rate,
@@ -100,7 +100,7 @@ fn of_node(census: &Census, usage: &ProcessUsage) -> [(Value, Value); 3] {
     let used = [
         ("brk_lb_cpu_usage", usage.cpu),
         ("brk_lb_memory_usage", usage.memory),
-        ("brk_lb_directMemory_usage", census.message_memory()),
+        ("brk_lb_directMemory_usage", snapshot.message_memory()),
         ("brk_lb_bandwidth_in_usage", usage.network_in),
         ("brk_lb_bandwidth_out_usage", usage.network_out),
     ];
@@ -109,11 +109,11 @@ fn of_node(census: &Census, usage: &ProcessUsage) -> [(Value, Value); 3] {
     [(json!({}), cache), (about("broker_connection"), connections), (about("loadBalancing"), used)]
 }
 
-fn of_namespace(topics: &[&TopicFigures]) -> Value {
-    let rate = |of: fn(&TopicFigures) -> f64| topics.iter().copied().map(of).sum::<f64>();
-    let count = |of: &dyn Fn(&TopicFigures) -> u64| topics.iter().copied().map(of).sum::<u64>();
+fn of_namespace(topics: &[&TopicMetrics]) -> Value {
+    let rate = |of: fn(&TopicMetrics) -> f64| topics.iter().copied().map(of).sum::<f64>();
+    let count = |of: &dyn Fn(&TopicMetrics) -> u64| topics.iter().copied().map(of).sum::<u64>();
     let links = || topics.iter().flat_map(|topic| &topic.replication).map(|(_, link)| link);
-    let mut numbers = json!({
+    let mut metrics = json!({
         "brk_in_rate": rate(|own| own.traffic.msg_rate_in),
         "brk_in_tp_rate": rate(|own| own.traffic.msg_throughput_in),
         "brk_out_rate": rate(|own| own.traffic.msg_rate_out),
@@ -121,9 +121,9 @@ fn of_namespace(topics: &[&TopicFigures]) -> Value {
         "brk_storage_size": count(&|own| own.storage.storage_size),
         "brk_no_of_producers": count(&|own| own.producers),
         "brk_no_of_subscriptions": count(&|own| own.subscriptions.len() as u64),
-        "brk_no_of_consumers": count(&TopicFigures::consumers),
+        "brk_no_of_consumers": count(&TopicMetrics::consumers),
         "brk_no_of_replicators": links().count(),
-        "brk_msg_backlog": count(&TopicFigures::backlog),
+        "brk_msg_backlog": count(&TopicMetrics::backlog),
         "brk_replication_backlog": links().map(|link| link.replication_backlog).sum::<u64>(),
         "brk_max_replication_delay_second": links().map(|link| link.replication_delay_in_seconds).max().unwrap_or(0),
     });
@@ -132,7 +132,7 @@ fn of_namespace(topics: &[&TopicFigures]) -> Value {
         bounds_ms.windows(2).map(|pair| format!("{:?}_{:?}", pair[0], pair[1])).chain(["OVERFLOW".to_owned()]);
     for (class, name) in classes.enumerate() {
         let per_second = count(&|own| own.entries.write_latency[class]) as f64 / RATE_WINDOW.as_secs_f64();
-        numbers[format!("brk_AddEntryLatencyBuckets_{name}")] = per_second.into();
+        metrics[format!("brk_AddEntryLatencyBuckets_{name}")] = per_second.into();
     }
-    numbers
+    metrics
 }

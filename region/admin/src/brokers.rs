@@ -1,11 +1,11 @@
 //! Brokers of the region: who they are, what they run with.
 
-use crate::answer::{Refusal, json, no_content, text};
 use crate::call::Call;
+use crate::response::{ApiError, json, no_content, text};
 use crate::step::{Context, Next, Step};
 use crate::{HttpResponse, Scheme, clusters};
 use base::{NamespaceName, NodeId};
-use cluster::{Role, address_of};
+use cluster::{IsolationRole, address_of};
 use serde_json::json as object;
 use std::collections::BTreeMap;
 use tenancy::keys;
@@ -24,9 +24,9 @@ fn live(context: &Context<'_>) -> Vec<(NodeId, String)> {
 }
 
 /// The broker of this name, which is up.
-pub(crate) fn named(context: &Context<'_>, name: &str) -> Result<(NodeId, String), Refusal> {
+pub(crate) fn find_by_name(context: &Context<'_>, name: &str) -> Result<(NodeId, String), ApiError> {
     let found = live(context).into_iter().find(|(_, own)| own.eq_ignore_ascii_case(address_of(name)));
-    found.ok_or_else(|| Refusal::new(404, format!("Broker id '{name:.255}' not found in available brokers.")))
+    found.ok_or_else(|| ApiError::new(404, format!("Broker id '{name:.255}' not found in available brokers.")))
 }
 
 pub(crate) fn version(context: &Context<'_>, _call: Call) -> Next {
@@ -34,11 +34,11 @@ pub(crate) fn version(context: &Context<'_>, _call: Call) -> Next {
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(abroad(context, &call, "")?.unwrap_or_else(|| json(&names(context)))))
+    Ok(Step::Reply(redirect_to_cluster(context, &call, "")?.unwrap_or_else(|| json(&names(context)))))
 }
 
 /// 307 to the cluster of the path, with `rest` behind its name; `None` when that is this one.
-fn abroad(context: &Context<'_>, call: &Call, rest: &str) -> Result<Option<HttpResponse>, Refusal> {
+fn redirect_to_cluster(context: &Context<'_>, call: &Call, rest: &str) -> Result<Option<HttpResponse>, ApiError> {
     if ["", context.directory().cluster_name().as_str()].contains(&call.param("cluster")) {
         return Ok(None);
     }
@@ -51,7 +51,7 @@ fn abroad(context: &Context<'_>, call: &Call, rest: &str) -> Result<Option<HttpR
     let first = urls.as_deref().and_then(|urls| urls.split(',').next());
     let url = first.filter(|url| url.starts_with(scheme) && url.bytes().all(|byte| byte.is_ascii_graphic()));
     let url = url.ok_or_else(|| {
-        Refusal::new(404, format!("cluster {cluster} has no {scheme} address here: ask one of its brokers"))
+        ApiError::new(404, format!("cluster {cluster} has no {scheme} address here: ask one of its brokers"))
     })?;
     let location = format!("{}/admin/v2/brokers/{cluster}{rest}", url.trim_end_matches('/'));
     Ok(Some(HttpResponse { status: 307, headers: vec![("Location".to_owned(), location)], ..no_content() }))
@@ -64,7 +64,7 @@ pub(crate) fn leader(context: &Context<'_>, _call: Call) -> Next {
         (Some(view), Some(leader)) if view.node(leader).is_some() => {
             view.node(leader).map_or(&core.options.http_url, |record| &record.http_url)
         }
-        (Some(_), _) => return Err(Refusal::new(503, "the region elects its leader: try again")),
+        (Some(_), _) => return Err(ApiError::new(503, "the region elects its leader: try again")),
     };
     Ok(Step::Reply(json(&object!({ "serviceUrl": url, "brokerId": address_of(url) }))))
 }
@@ -78,15 +78,17 @@ struct Owned {
 
 /// Every node knows what each serves.
 pub(crate) fn owned_namespaces(context: &Context<'_>, call: Call) -> Next {
-    if let Some(there) = abroad(context, &call, &format!("/{}/ownedNamespaces", keys::encode(call.param("broker"))))? {
+    if let Some(there) =
+        redirect_to_cluster(context, &call, &format!("/{}/ownedNamespaces", keys::encode(call.param("broker"))))?
+    {
         return Ok(Step::Reply(there));
     }
-    let (core, (node, name)) = (context.broker.core(), named(context, call.param("broker"))?);
+    let (core, (node, name)) = (context.broker.core(), find_by_name(context, call.param("broker"))?);
     let state = |namespace: &NamespaceName, is_active: bool| {
-        let pool = core.isolation.pool_of(namespace);
+        let pool = core.isolation.policy_of(namespace);
         let broker_assignment = match pool.and_then(|(_, pool)| pool.role(&name)) {
-            Some(Role::Primary) => "primary",
-            Some(Role::Secondary) => "secondary",
+            Some(IsolationRole::Primary) => "primary",
+            Some(IsolationRole::Secondary) => "secondary",
             None => "shared",
         };
         Owned { broker_assignment, is_controlled: pool.is_some(), is_active }

@@ -2,17 +2,17 @@
 //!
 //! **Not here**  How its topics close and who may own it meanwhile (`broker`); whole namespaces (`hand_over`).
 
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
-use crate::elsewhere::{redirect, unreachable};
-use crate::namespace_work::{done, run};
+use crate::forwarding::{redirect, unreachable};
+use crate::namespace_ops::{done, run};
 use crate::namespaces::policies;
 use crate::record::require_namespace;
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::sweep::Sweep;
 use base::{Domain, NamespaceName, NodeId, TopicName};
 use broker::Broker;
-use broker::admin_command::{AdminCommand, SplitHow, TopicOp};
+use broker::admin_command::{AdminCommand, SplitStrategy, TopicOp};
 use cluster::{BundleId, Owner, View};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,16 +23,16 @@ const ALGORITHMS: [&str; 3] = ["range_equally_divide", "topic_count_equally_divi
 
 const DOMAINS: &[Domain] = &[Domain::Persistent, Domain::NonPersistent];
 
-pub(crate) fn range(text: &str) -> Result<BundleRange, Refusal> {
+pub(crate) fn range(text: &str) -> Result<BundleRange, ApiError> {
     BundleRange::parse(text)
-        .ok_or_else(|| Refusal::bad_value("Invalid bundle range: a bundle is written 0x00000000_0x40000000"))
+        .ok_or_else(|| ApiError::bad_value("Invalid bundle range: a bundle is written 0x00000000_0x40000000"))
 }
 
 /// That a range is one bundle of the namespace, or several whole ones.
-pub(crate) fn require(context: &Context<'_>, namespace: &NamespaceName, range: BundleRange) -> Result<(), Refusal> {
+pub(crate) fn require(context: &Context<'_>, namespace: &NamespaceName, range: BundleRange) -> Result<(), ApiError> {
     let boundaries = policies(context, namespace)?.bundles.boundaries();
     match [("lower", range.lower), ("upper", range.upper)].iter().find(|(_, end)| !boundaries.contains(end)) {
-        Some((end, _)) => Err(Refusal::bad_value(format!(
+        Some((end, _)) => Err(ApiError::bad_value(format!(
             "Invalid {end} boundary for bundle {namespace}/{range}: the namespace's bundles lists them"
         ))),
         None => Ok(()),
@@ -48,7 +48,7 @@ pub(crate) fn hash_positions(context: &Context<'_>, call: Call) -> Next {
         true => TopicName::parse(&text),
         false => TopicName::parse(&tenancy::keys::decode(&text.replace('+', " ")).unwrap_or(text)),
     };
-    let wanted = call.asked_all("topics").into_iter().map(name).collect::<Result<BTreeSet<_>, _>>()?;
+    let wanted = call.query_values("topics").into_iter().map(name).collect::<Result<BTreeSet<_>, _>>()?;
     let add = |(wanted, found): &mut (BTreeSet<TopicName>, BTreeMap<String, u32>), topic: TopicName| {
         if wanted.is_empty() || wanted.contains(&topic) || wanted.contains(&topic.partitioned()) {
             found.insert(topic.to_string(), topic_hash(&topic));
@@ -73,21 +73,19 @@ struct HashPositions {
 }
 
 /// The bundle that the path names: a range, or in words the one with the most topics or traffic.
-fn named(context: &Context<'_>, call: &Call) -> Result<BundleId, Refusal> {
+fn resolve(context: &Context<'_>, call: &Call) -> Result<BundleId, ApiError> {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
-    let range = match call.param("bundle") {
-        "LARGEST" => largest(context, &namespace),
-        "HOT" => Some(
-            context
-                .broker
-                .hottest_bundle(context.now, &namespace)
-                .ok_or_else(|| Refusal::new(412, format!("no bundle of namespace {namespace} carries any traffic")))?,
-        ),
-        text => BundleRange::parse(text),
-    };
+    let range =
+        match call.param("bundle") {
+            "LARGEST" => largest(context, &namespace),
+            "HOT" => Some(context.broker.hottest_bundle(context.now, &namespace).ok_or_else(|| {
+                ApiError::new(412, format!("no bundle of namespace {namespace} carries any traffic"))
+            })?),
+            text => BundleRange::parse(text),
+        };
     let range = range.ok_or_else(|| {
-        Refusal::bad_value(
+        ApiError::bad_value(
             "a bundle is written 0x00000000_0x40000000, or LARGEST or HOT for the one with the most topics or traffic",
         )
     })?;
@@ -107,17 +105,17 @@ fn largest(context: &Context<'_>, namespace: &NamespaceName) -> Option<BundleRan
 // ── Unloading
 
 pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
-    let bundle = named(context, &call)?;
+    let bundle = resolve(context, &call)?;
     require(context, &bundle.0, bundle.1)?;
     if let Some(view) = context.broker.core().cluster.view()
         && let Some(destination) = call.query.get("destinationBroker").filter(|text| !text.is_empty())
     {
-        let to = node_named(view, destination)?;
+        let to = find_node(view, destination)?;
         crate::placement::isolation::require_allowed(view, &bundle.0, to)?;
         return move_to(view, bundle, to);
     }
     let path = format!("/admin/v2/namespaces/{}/{}/unload", bundle.0, bundle.1);
-    give_up(context, call.scheme, bundle, &path)
+    release(context, call.scheme, bundle, &path)
 }
 
 /// As in Pulsar its owner gives it up: the boundaries stay, and so do the topics that `force` overlooks.
@@ -126,7 +124,7 @@ pub(crate) fn delete(context: &Context<'_>, call: &Call, range: BundleRange) -> 
     require(context, &namespace, range)?;
     let path = format!("/admin/v2/namespaces/{namespace}/{range}?force={force}");
     if force {
-        return give_up(context, scheme, (namespace, range), &path);
+        return release(context, scheme, (namespace, range), &path);
     }
     let sweep = Sweep::of(namespace.clone(), &[Domain::Persistent], range);
     sweep.fold(
@@ -134,31 +132,31 @@ pub(crate) fn delete(context: &Context<'_>, call: &Call, range: BundleRange) -> 
         None,
         |last, topic| *last = Some(topic),
         Box::new(move |context, last| match last {
-            Some(topic) => Err(Refusal::new(
+            Some(topic) => Err(ApiError::new(
                 409,
                 format!("Cannot delete non empty bundle {range}: delete its topics first, such as {topic}"),
             )),
-            None => give_up(context, scheme, (namespace, range), &path),
+            None => release(context, scheme, (namespace, range), &path),
         }),
     )
 }
 
 /// Closes the topics of a bundle; `path` asks its owner for that.
-fn give_up(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path: &str) -> Next {
+fn release(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path: &str) -> Next {
     if context.broker.core().cluster.view().is_none() {
         return Sweep::of(bundle.0, DOMAINS, bundle.1).each(context, TopicOp::Unload, done);
     }
     match context.broker.core().cluster.owner(&bundle) {
-        Owner::By(node) => {
+        Owner::Remote(node) => {
             redirect(context.broker, node, scheme, path).map(Step::Reply).ok_or_else(|| unreachable(node))
         }
-        Owner::Nobody => Ok(Step::Reply(no_content())),
-        Owner::Us { .. } => run(vec![AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 }]),
+        Owner::Unowned => Ok(Step::Reply(no_content())),
+        Owner::Local { .. } => run(vec![AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 }]),
     }
 }
 
 /// A node by Pulsar's name of a broker, `host:port` of its HTTP or binary side, or by its number.
-fn node_named(view: &View, text: &str) -> Result<NodeId, Refusal> {
+fn find_node(view: &View, text: &str) -> Result<NodeId, ApiError> {
     let bare = |url: &str| url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/').to_owned();
     let wanted = bare(text);
     let is_it = |(node, record, _): &(NodeId, &cluster::NodeRecord, u64)| {
@@ -167,10 +165,10 @@ fn node_named(view: &View, text: &str) -> Result<NodeId, Refusal> {
     let found = view.nodes().find(is_it).map(|(node, ..)| node);
     match found {
         Some(node) if view.open_nodes().any(|open| open == node) => Ok(node),
-        Some(node) => Err(Refusal::new(412, format!("node {node} is down or draining: it takes no bundles"))),
+        Some(node) => Err(ApiError::new(412, format!("node {node} is down or draining: it takes no bundles"))),
         None => {
             let shown: String = wanted.chars().take(64).collect();
-            Err(Refusal::new(404, format!("no broker {shown} in this region: `cluster status` lists them")))
+            Err(ApiError::new(404, format!("no broker {shown} in this region: `cluster status` lists them")))
         }
     }
 }
@@ -178,9 +176,9 @@ fn node_named(view: &View, text: &str) -> Result<NodeId, Refusal> {
 /// Asks the owner to hand the bundle over, whichever node this is, and answers when it has.
 fn move_to(view: &View, bundle: BundleId, to: NodeId) -> Next {
     let there = match view.owner(&bundle) {
-        Owner::By(node) => node == to,
-        Owner::Us { .. } => view.me() == to,
-        Owner::Nobody => false,
+        Owner::Remote(node) => node == to,
+        Owner::Local { .. } => view.me() == to,
+        Owner::Unowned => false,
     };
     if there {
         return Ok(Step::Reply(no_content()));
@@ -195,24 +193,24 @@ fn move_to(view: &View, bundle: BundleId, to: NodeId) -> Next {
             Step::reply_when(moved, no_content())
         }
         MetaResponse::Unavailable { reason } => {
-            Err(Refusal::new(503, format!("the metadata store gave no answer ({reason}): try again")))
+            Err(ApiError::new(503, format!("the metadata store gave no answer ({reason}): try again")))
         }
         _ => Err(busy()),
     })
 }
 
-fn busy() -> Refusal {
-    Refusal::new(409, "the bundle is moving, or no node serves it yet: look up one of its topics, then try again")
+fn busy() -> ApiError {
+    ApiError::new(409, "the bundle is moving, or no node serves it yet: look up one of its topics, then try again")
 }
 
 // ── Splitting
 
 pub(crate) fn split(context: &Context<'_>, call: Call) -> Next {
-    let bundle = named(context, &call)?;
-    let how = split_how(&call)?;
+    let bundle = resolve(context, &call)?;
+    let strategy = split_how(&call)?;
     let unload = call.flag("unload");
     let (namespace, range) = bundle.clone();
-    if let Owner::By(node) = context.broker.core().cluster.owner(&bundle) {
+    if let Owner::Remote(node) = context.broker.core().cluster.owner(&bundle) {
         let algorithm = call.query.get("splitAlgorithmName").map_or("", String::as_str);
         let path = format!(
             "/admin/v2/namespaces/{namespace}/{range}/split?unload={unload}&splitAlgorithmName={}",
@@ -220,7 +218,7 @@ pub(crate) fn split(context: &Context<'_>, call: Call) -> Next {
         );
         return redirect(context.broker, node, call.scheme, &path).map(Step::Reply).ok_or_else(|| unreachable(node));
     }
-    let command = AdminCommand::SplitBundle { namespace: namespace.clone(), bundle: range, how, unload };
+    let command = AdminCommand::SplitBundle { namespace: namespace.clone(), bundle: range, strategy, unload };
     Step::command(command, move |_, _| {
         let shown = move |broker: &Broker| {
             let policies = broker.core().directory.namespace(&namespace);
@@ -230,22 +228,22 @@ pub(crate) fn split(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-fn split_how(call: &Call) -> Result<SplitHow, Refusal> {
+fn split_how(call: &Call) -> Result<SplitStrategy, ApiError> {
     let name = call.query.get("splitAlgorithmName").map_or("", String::as_str);
     match name.to_ascii_lowercase().as_str() {
-        "" | "range_equally_divide" => Ok(SplitHow::Range),
-        "topic_count_equally_divide" => Ok(SplitHow::TopicCount),
+        "" | "range_equally_divide" => Ok(SplitStrategy::Range),
+        "topic_count_equally_divide" => Ok(SplitStrategy::TopicCount),
         "specified_positions_divide" => {
             let at: Vec<u32> = call.optional("list of boundaries")?.unwrap_or_default();
             if at.is_empty() {
                 let reason = "specified_positions_divide needs the boundaries: send a list of hashes as JSON";
-                return Err(Refusal::new(412, reason));
+                return Err(ApiError::new(412, reason));
             }
-            Ok(SplitHow::At(at))
+            Ok(SplitStrategy::At(at))
         }
         _ => {
             let known = ALGORITHMS.join(", ");
-            Err(Refusal::new(
+            Err(ApiError::new(
                 412,
                 format!("Unsupported namespace bundle split algorithm, supported algorithms are [{known}]"),
             ))

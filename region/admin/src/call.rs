@@ -1,9 +1,9 @@
 //! One request, read: names from the path, the query, the body.
 
-use crate::access::Asking;
-use crate::answer::Refusal;
+use crate::access::Identity;
 use crate::body::{Reader, UnknownFields, parse_json, text_of};
 use crate::http::Scheme;
+use crate::response::ApiError;
 use crate::warnings::Warnings;
 use base::{Domain, NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
@@ -19,7 +19,7 @@ pub(crate) type Params = BTreeMap<&'static str, String>;
 #[derive(Debug)]
 pub(crate) struct Call {
     /// Who asks; `None` where everybody may.
-    pub asking: Option<Asking>,
+    pub identity: Option<Identity>,
     pub scheme: Scheme,
     /// The host that the client asked, as [`crate::HttpRequest`] has it.
     pub host: Option<String>,
@@ -39,11 +39,11 @@ pub(crate) struct Call {
 ///
 /// # Errors
 /// 400 for a broken escape.
-pub(crate) fn segments(path: &str) -> Result<Vec<String>, Refusal> {
+pub(crate) fn segments(path: &str) -> Result<Vec<String>, ApiError> {
     let raw = path.split('/').filter(|segment| !segment.is_empty());
     raw.map(|segment| {
         keys::decode(segment)
-            .ok_or_else(|| Refusal::new(400, "the path holds a broken percent escape: encode it as UTF-8"))
+            .ok_or_else(|| ApiError::new(400, "the path holds a broken percent escape: encode it as UTF-8"))
     })
     .collect()
 }
@@ -59,20 +59,20 @@ impl Call {
         self.params.get(name).map_or("", String::as_str)
     }
 
-    pub(crate) fn cluster(&self) -> Result<RegionName, Refusal> {
+    pub(crate) fn cluster(&self) -> Result<RegionName, ApiError> {
         Ok(RegionName::parse(self.param("cluster"))?)
     }
 
-    pub(crate) fn tenant(&self) -> Result<TenantName, Refusal> {
+    pub(crate) fn tenant(&self) -> Result<TenantName, ApiError> {
         Ok(TenantName::parse(self.param("tenant"))?)
     }
 
-    pub(crate) fn namespace(&self) -> Result<NamespaceName, Refusal> {
+    pub(crate) fn namespace(&self) -> Result<NamespaceName, ApiError> {
         Ok(NamespaceName::new(self.param("tenant"), self.param("namespace"))?)
     }
 
     /// The topic of the path; without a domain there (schemas) it is persistent.
-    pub(crate) fn topic(&self) -> Result<TopicName, Refusal> {
+    pub(crate) fn topic(&self) -> Result<TopicName, ApiError> {
         let domain = Domain::parse(self.param("domain")).unwrap_or(Domain::Persistent);
         Ok(TopicName::new(domain, self.namespace()?, self.param("topic"))?)
     }
@@ -82,48 +82,48 @@ impl Call {
     }
 
     /// Subscription names are decoded a second time: Pulsar's clients encode them twice.
-    pub(crate) fn subscription(&self) -> Result<SubscriptionName, Refusal> {
+    pub(crate) fn subscription(&self) -> Result<SubscriptionName, ApiError> {
         let once = self.param("subscription");
         let twice = keys::decode(once).unwrap_or_else(|| once.to_owned());
         Ok(SubscriptionName::parse(&twice)?)
     }
 
     /// A number of the path.
-    pub(crate) fn number<N: std::str::FromStr>(&self, name: &'static str) -> Result<N, Refusal> {
+    pub(crate) fn number<N: std::str::FromStr>(&self, name: &'static str) -> Result<N, ApiError> {
         self.param(name).parse().map_err(|_| {
             let shown: String = self.param(name).chars().take(64).collect();
-            Refusal::bad_value(format!("'{shown}' is no number that this path takes"))
+            ApiError::bad_value(format!("'{shown}' is no number that this path takes"))
         })
     }
 
     /// A query parameter, whatever the case of its name.
-    pub(crate) fn asked(&self, name: &str) -> Option<&str> {
+    pub(crate) fn query_param(&self, name: &str) -> Option<&str> {
         self.query.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
     }
 
     /// All values of a query parameter that may be repeated.
-    pub(crate) fn asked_all(&self, name: &str) -> Vec<String> {
+    pub(crate) fn query_values(&self, name: &str) -> Vec<String> {
         let pairs = self.query_text.split('&').flat_map(query);
         pairs.filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value).collect()
     }
 
     /// Whether a yes-or-no query parameter says yes.
     pub(crate) fn flag(&self, name: &str) -> bool {
-        self.asked(name).is_some_and(|value| value.is_empty() || value.eq_ignore_ascii_case("true"))
+        self.query_param(name).is_some_and(|value| value.is_empty() || value.eq_ignore_ascii_case("true"))
     }
 
     /// The body as JSON; `null` when there is none. A bare word is a text, as Pulsar's tools send names so.
     ///
     /// # Errors
     /// 400 for an unknown encoding, and for an object or a list that is broken.
-    pub(crate) fn json(&self) -> Result<Value, Refusal> {
-        let text = text_of(&self.body).ok_or_else(|| Refusal::new(400, "the body is not UTF-8: encode it so"))?;
+    pub(crate) fn json(&self) -> Result<Value, ApiError> {
+        let text = text_of(&self.body).ok_or_else(|| ApiError::new(400, "the body is not UTF-8: encode it so"))?;
         let text = text.trim_ascii();
         match parse_json(text) {
             Ok(value) => Ok(value),
             Err(_) if text.is_empty() => Ok(Value::Null),
             Err(error) if text.starts_with(['{', '[']) => {
-                Err(Refusal::new(400, format!("the body is no JSON: {error}")))
+                Err(ApiError::new(400, format!("the body is no JSON: {error}")))
             }
             Err(_) => Ok(text.into()),
         }
@@ -135,16 +135,16 @@ impl Call {
     }
 
     /// Reads the body, or a part of it, as `T`.
-    pub(crate) fn read<T: DeserializeOwned>(&self, value: Value, what: &str) -> Result<T, Refusal> {
-        let unknown = if self.is_strict { UnknownFields::Refused } else { UnknownFields::Reported(&self.warnings) };
-        T::deserialize(Reader(value, unknown)).map_err(|error| unreadable(what, &error))
+    pub(crate) fn read<T: DeserializeOwned>(&self, value: Value, what: &str) -> Result<T, ApiError> {
+        let unknown = if self.is_strict { UnknownFields::Rejected } else { UnknownFields::Reported(&self.warnings) };
+        T::deserialize(Reader(value, unknown)).map_err(|error| invalid_body(what, &error))
     }
 
     /// The body as `T`; `None` for an absent or `null` body.
     ///
     /// # Errors
     /// 400 with what is wrong.
-    pub(crate) fn optional<T: DeserializeOwned>(&self, what: &str) -> Result<Option<T>, Refusal> {
+    pub(crate) fn optional<T: DeserializeOwned>(&self, what: &str) -> Result<Option<T>, ApiError> {
         match self.json()? {
             Value::Null => Ok(None),
             value => self.read(value, what).map(Some),
@@ -152,23 +152,23 @@ impl Call {
     }
 
     /// As [`Call::optional`], where something must be given.
-    pub(crate) fn required<T: DeserializeOwned>(&self, what: &str) -> Result<T, Refusal> {
-        self.optional(what)?.ok_or_else(|| Refusal::new(400, format!("the body is empty: send {what} as JSON")))
+    pub(crate) fn required<T: DeserializeOwned>(&self, what: &str) -> Result<T, ApiError> {
+        self.optional(what)?.ok_or_else(|| ApiError::new(400, format!("the body is empty: send {what} as JSON")))
     }
 }
 
 /// Reads a JSON value as `T`.
-pub(crate) fn read<T: DeserializeOwned>(value: Value, what: &str) -> Result<T, Refusal> {
-    serde_json::from_value(value).map_err(|error| unreadable(what, &error))
+pub(crate) fn read<T: DeserializeOwned>(value: Value, what: &str) -> Result<T, ApiError> {
+    serde_json::from_value(value).map_err(|error| invalid_body(what, &error))
 }
 
-fn unreadable(what: &str, error: &serde_json::Error) -> Refusal {
+fn invalid_body(what: &str, error: &serde_json::Error) -> ApiError {
     // The error may repeat all that was sent.
-    Refusal::new(400, format!("the body is no {what}: {:.2000}", error.to_string()))
+    ApiError::new(400, format!("the body is no {what}: {:.2000}", error.to_string()))
 }
 
 /// A whole number from a JSON number or text.
-pub(crate) fn whole(value: &Value) -> Option<i64> {
+pub(crate) fn integer(value: &Value) -> Option<i64> {
     match value {
         Value::Number(number) => number.as_i64(),
         Value::String(text) => text.trim().parse().ok(),

@@ -3,11 +3,11 @@
 //! **Invariants**
 //! - I1  a region number belongs to one cluster and never changes.
 
-use crate::answer::{Refusal, json, no_content, unset};
 use crate::call::Call;
 use crate::placement;
 use crate::policy::without_nulls;
 use crate::record::{Edit, decode, edit_record, put_json};
+use crate::response::{ApiError, json, no_content, unset};
 use crate::step::{Context, Next, Step};
 use base::RegionName;
 use meta_api::Write;
@@ -26,8 +26,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&without_nulls(serde_json::json!(data)))))
 }
 
-pub(crate) fn missing(name: &RegionName) -> Refusal {
-    Refusal::new(404, format!("Cluster does not exist: {name}"))
+pub(crate) fn missing(name: &RegionName) -> ApiError {
+    ApiError::new(404, format!("Cluster does not exist: {name}"))
 }
 
 pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
@@ -36,10 +36,10 @@ pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
     let key = keys::cluster_key(&name);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {
-            return Err(Refusal::new(409, format!("Cluster already exists: change {name} with POST")));
+            return Err(ApiError::new(409, format!("Cluster already exists: change {name} with POST")));
         }
         check(context, &name, &data)?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], response: no_content() })
     })
 }
 
@@ -52,12 +52,12 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
         let old: ClusterData = decode(found.ok_or_else(|| missing(&name))?, &key)?;
         let data = merge(&name, &body, new.clone(), old)?;
         check(context, &name, &data)?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], response: no_content() })
     })
 }
 
 /// Pulsar's tools send all that they know and nothing of ours: what they leave out stays.
-fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData) -> Result<ClusterData, Refusal> {
+fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData) -> Result<ClusterData, ApiError> {
     let given = |key: &str| body.as_object().is_some_and(|body| body.keys().any(|own| own.eq_ignore_ascii_case(key)));
     if !given("replicatorUrl") {
         new.replicator_url = old.replicator_url;
@@ -66,7 +66,7 @@ fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData
         new.replicator_trust = old.replicator_trust;
     }
     match (new.number, old.number) {
-        (Some(new), Some(old)) if new != old => Err(Refusal::new(
+        (Some(new), Some(old)) if new != old => Err(ApiError::new(
             409,
             format!("cluster {name} has region number {old}: a number never changes; join under a new cluster name"),
         )),
@@ -77,11 +77,11 @@ fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData
     }
 }
 
-fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result<(), Refusal> {
+fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result<(), ApiError> {
     if let Some(url) = data.replicator_url.as_deref().filter(|url| !url.starts_with("quic://")) {
         let shown: String = url.chars().take(200).collect();
         let reason = format!("replicatorUrl '{shown}' of cluster {name} must be quic://host:port[,host:port]");
-        return Err(Refusal::bad_value(reason));
+        return Err(ApiError::bad_value(reason));
     }
     let Some(number) = data.number else { return Ok(()) };
     let options = &context.broker.core().options;
@@ -90,7 +90,7 @@ fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result
     let taken =
         local.or_else(|| others.find(|(own, data)| *own != name && data.number == Some(number)).map(|(own, _)| own));
     match taken {
-        Some(owner) => Err(Refusal::new(
+        Some(owner) => Err(ApiError::new(
             409,
             format!(
                 "region number {number} belongs to cluster {owner}: give cluster {name} another regionNumber from 1 to 255"
@@ -104,14 +104,14 @@ fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result
 pub(crate) fn migration(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
-    Err(Refusal::new(404, format!("cluster {name} has no migration")))
+    Err(ApiError::new(404, format!("cluster {name} has no migration")))
 }
 
 pub(crate) fn set_migration(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
     if call.flag("migrated") {
-        return Err(Refusal::bad_value(format!(
+        return Err(ApiError::bad_value(format!(
             "migration of cluster {name} has no effect here: replicate its namespaces to the other region, and send their \
              clients there with `meridian geo switchover`"
         )));
@@ -138,10 +138,10 @@ pub(crate) fn set_peers(_context: &Context<'_>, call: Call) -> Next {
             } else {
                 format!("Peer cluster {peer} does not exist")
             };
-            return Err(Refusal::bad_value(reason));
+            return Err(ApiError::bad_value(reason));
         }
         data.peer_cluster_names = Some(peers.clone()).filter(|peers| !peers.is_empty());
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], response: no_content() })
     })
 }
 
@@ -150,7 +150,7 @@ pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
     placement::read(keys::isolation_key(&name), move |_, policies: Option<IsolationPolicies>| {
         match policies.unwrap_or_default().keys().next() {
             Some(policy) => {
-                Err(Refusal::bad_value(format!("Cluster not empty: delete isolation policy {policy} of {name} first")))
+                Err(ApiError::bad_value(format!("Cluster not empty: delete isolation policy {policy} of {name} first")))
             }
             None => delete_records(name),
         }
@@ -163,7 +163,7 @@ fn delete_records(name: RegionName) -> Next {
         found.ok_or_else(|| missing(&name))?;
         let directory = context.directory();
         if *directory.cluster_name() == name {
-            return Err(Refusal::bad_value(format!(
+            return Err(ApiError::bad_value(format!(
                 "cluster {name} is this region itself and cannot be removed from it"
             )));
         }
@@ -171,9 +171,9 @@ fn delete_records(name: RegionName) -> Next {
             directory.namespaces().find(|(_, record)| record.policies.replication_clusters.contains(&name))
         {
             let reason = format!("Cluster not empty: namespace {user} is replicated in {name}; remove it there first");
-            return Err(Refusal::bad_value(reason));
+            return Err(ApiError::bad_value(reason));
         }
         let gone = [key.clone(), keys::isolation_key(&name), keys::failure_domains_key(&name)];
-        Ok(Edit { compare: Vec::new(), writes: gone.map(|key| Write::Delete { key }).into(), answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: gone.map(|key| Write::Delete { key }).into(), response: no_content() })
     })
 }

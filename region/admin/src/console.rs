@@ -11,13 +11,13 @@
 //!
 //! **Tests**  `tests/console.rs`; `chaos/live/python/console.py`.
 
-pub(crate) mod figures;
+mod decode;
 pub(crate) mod lags;
 pub(crate) mod messages;
 pub(crate) mod names;
-mod opened;
 mod scope;
 pub(crate) mod session;
 pub(crate) mod snapshot;
+pub(crate) mod stats;
 
 use scope::Scope;

@@ -2,13 +2,13 @@
 //!
 //! **Not here**  What may be done with which master key (`broker::keyring`).
 
-use crate::answer::{Refusal, json};
 use crate::call::Call;
 use crate::record::{Edit, decode, edit_record_then, put_json, transact};
+use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
 use crate::tenants::missing;
 use base::TenantName;
-use broker::keyring::{Encrypted, KeyringError};
+use broker::keyring::{EncryptionScope, KeyringError};
 use crypt::{KeyRecord, MasterId};
 use meta_api::{Compare, Write};
 use serde_json::{Value, json};
@@ -16,17 +16,17 @@ use std::collections::BTreeMap;
 use tenancy::keys;
 
 /// Records in one transaction of a rewrap: with all their versions they stay below what one may write.
-const REWRAPPED_TOGETHER_MAX: usize = 32;
+const REWRAP_BATCH_MAX: usize = 32;
 
 /// What is asked of a tenant's key.
 #[derive(Clone, Copy)]
-enum Wish {
-    Have,
+enum KeyAction {
+    Enable,
     Rotate,
     Delete,
 }
 
-impl From<KeyringError> for Refusal {
+impl From<KeyringError> for ApiError {
     fn from(error: KeyringError) -> Self {
         Self::new(409, error.to_string())
     }
@@ -37,74 +37,74 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn enable(_context: &Context<'_>, call: Call) -> Next {
-    change(call.tenant()?, Wish::Have)
+    change(call.tenant()?, KeyAction::Enable)
 }
 
 pub(crate) fn rotate(_context: &Context<'_>, call: Call) -> Next {
-    change(call.tenant()?, Wish::Rotate)
+    change(call.tenant()?, KeyAction::Rotate)
 }
 
 pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
-    if call.asked("confirm") != Some(tenant.as_str()) {
+    if call.query_param("confirm") != Some(tenant.as_str()) {
         let reason =
             format!("no message that is encrypted under it can be read again: if that is meant, give confirm={tenant}");
-        return Err(Refusal::bad_value(format!("the key of tenant {tenant} is not deleted, because {reason}")));
+        return Err(ApiError::bad_value(format!("the key of tenant {tenant} is not deleted, because {reason}")));
     }
-    change(tenant, Wish::Delete)
+    change(tenant, KeyAction::Delete)
 }
 
 fn show(context: &Context<'_>, tenant: &TenantName) -> Next {
     context.directory().tenant(tenant).ok_or_else(missing)?;
     let keyring = &context.broker.core().keyring;
     let Some(key) = keyring.tenant(tenant) else {
-        let state = if keyring.encrypted() == Encrypted::All { "awaited" } else { "off" };
+        let state = if keyring.scope() == EncryptionScope::All { "awaited" } else { "off" };
         return Ok(Step::Reply(json(&json!({ "state": state, "versions": [] }))));
     };
     let versions = key.record.versions();
-    let state = match (key.trouble(), versions.last()) {
+    let state = match (key.error(), versions.last()) {
         (Some(_), _) => "locked",
         (None, Some(_)) => "on",
         (None, None) => "deleted",
     };
-    let mut answer = json!({
+    let mut response = json!({
         "state": state,
-        "reason": key.trouble().map(ToString::to_string),
+        "reason": key.error().map(ToString::to_string),
         "currentVersion": versions.last().map(|last| last.version),
         "versions": versions,
         "masterKey": key.record.master(),
         "deleted": key.record.deletion(),
     });
-    if let Value::Object(fields) = &mut answer {
+    if let Value::Object(fields) = &mut response {
         fields.retain(|_, value| !value.is_null());
     }
-    Ok(Step::Reply(json(&answer)))
+    Ok(Step::Reply(json(&response)))
 }
 
-fn change(tenant: TenantName, wish: Wish) -> Next {
+fn change(tenant: TenantName, action: KeyAction) -> Next {
     let (key, shown) = (keys::tenant_keys_key(&tenant), tenant.clone());
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         context.directory().tenant(&tenant).ok_or_else(missing)?;
         let (core, key) = (context.broker.core(), keys::tenant_keys_key(&tenant));
         let record: KeyRecord = found.map(|found| decode(found, &key)).transpose()?.unwrap_or_default();
         let mut compare = vec![(Compare::Exists { key: keys::tenant_key(&tenant) }, missing())];
-        let writes = match (wish, record.versions().is_empty()) {
-            (Wish::Have, false) => Vec::new(),
-            (Wish::Delete, true) if record.deletion().is_some() => Vec::new(),
-            (Wish::Rotate | Wish::Delete, true) => {
+        let writes = match (action, record.versions().is_empty()) {
+            (KeyAction::Enable, false) => Vec::new(),
+            (KeyAction::Delete, true) if record.deletion().is_some() => Vec::new(),
+            (KeyAction::Rotate | KeyAction::Delete, true) => {
                 let reason =
                     format!("tenant {tenant} has no key: make one with `meridian admin tenants encrypt {tenant}`");
-                return Err(Refusal::new(409, reason));
+                return Err(ApiError::new(409, reason));
             }
-            (Wish::Delete, false) => vec![put_json(key, &record.emptied(context.now.wall_ms))?],
-            (Wish::Have, true) | (Wish::Rotate, false) => {
+            (KeyAction::Delete, false) => vec![put_json(key, &record.with_keys_deleted(context.now.wall_ms))?],
+            (KeyAction::Enable, true) | (KeyAction::Rotate, false) => {
                 let (record, master_unchanged, first) =
                     core.keyring.rotate((&tenant, &record), core.cluster.view(), context.now.wall_ms)?;
-                compare.push((master_unchanged, changed_meanwhile()));
+                compare.push((master_unchanged, conflict()));
                 first.into_iter().chain([put_json(key, &record)?]).collect()
             }
         };
-        Ok(Edit { compare, writes, answer: crate::answer::no_content() })
+        Ok(Edit { compare, writes, response: crate::response::no_content() })
     };
     edit_record_then(key, edit, move |context, _| show(context, &shown))
 }
@@ -124,7 +124,7 @@ fn show_masters(context: &Context<'_>) -> Next {
     let nodes = keyring.masters_of_others(core.cluster.view()).chain([(core.options.node, &own[..])]);
     Ok(Step::Reply(json(&json!({
         "masterKey": keyring.region_master(),
-        "allTenants": keyring.encrypted() == Encrypted::All,
+        "allTenants": keyring.scope() == EncryptionScope::All,
         "tenantsByMasterKey": wrapped,
         "masterKeysByNode": nodes.map(|(node, masters)| (node.to_string(), masters)).collect::<BTreeMap<_, _>>(),
     }))))
@@ -134,7 +134,7 @@ fn show_masters(context: &Context<'_>) -> Next {
 pub(crate) fn rewrap(context: &Context<'_>, _call: Call) -> Next {
     let core = context.broker.core();
     let (compare, write) = core.keyring.adopt_newest(core.cluster.view())?;
-    transact(vec![compare], vec![write], changed_meanwhile(), |context| rewrap_after(context, None, None))
+    transact(vec![compare], vec![write], conflict(), |context| rewrap_after(context, None, None))
 }
 
 fn rewrap_after(context: &Context<'_>, after: Option<&TenantName>, mut failure: Option<String>) -> Next {
@@ -156,21 +156,21 @@ fn rewrap_after(context: &Context<'_>, after: Option<&TenantName>, mut failure: 
                 failure = failure.or_else(|| Some(format!("the key of tenant {tenant} is not rewrapped: {error}")))
             }
         }
-        if writes.len() == REWRAPPED_TOGETHER_MAX {
+        if writes.len() == REWRAP_BATCH_MAX {
             break;
         }
     }
     match (last, failure) {
         (Some(last), failure) => {
-            transact(compare, writes, changed_meanwhile(), move |context| rewrap_after(context, Some(&last), failure))
+            transact(compare, writes, conflict(), move |context| rewrap_after(context, Some(&last), failure))
         }
         (None, Some(first)) => {
-            Err(Refusal::new(409, format!("{first}; it was done wherever nothing stood in the way")))
+            Err(ApiError::new(409, format!("{first}; it was done wherever nothing stood in the way")))
         }
         (None, None) => show_masters(context),
     }
 }
 
-fn changed_meanwhile() -> Refusal {
-    Refusal::new(409, "Concurrent modification: a key was changed meanwhile, try again")
+fn conflict() -> ApiError {
+    ApiError::new(409, "Concurrent modification: a key was changed meanwhile, try again")
 }

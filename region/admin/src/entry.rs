@@ -2,8 +2,8 @@
 //! Pulsar's tools read them.
 
 use crate::access::is_allowed;
-use crate::answer::Refusal;
 use crate::call::Call;
+use crate::response::ApiError;
 use crate::routes::{Access, Target};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, single, unexpected};
@@ -11,9 +11,9 @@ use crate::{HttpBody, HttpResponse};
 use base::{LedgerId, Position, SubscriptionName, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use broker::admin_command::{AdminReply, FailureKind, FoundEntry, StartAt, TopicOp};
+use broker::admin_command::{AdminReply, FailureKind, LocatedEntry, StartAt, TopicOp};
 use broker::compression::decompress;
-use broker::log_command::{End, LogOp};
+use broker::log_command::{LogEnd, LogOp};
 use broker::stats::iso_time;
 use bytes::Bytes;
 use prost::Message;
@@ -25,7 +25,7 @@ use wire::pulsar::{CompressionType, MessageMetadata};
 
 /// The payload of an entry as its producer has compressed it.
 #[derive(Clone, Debug)]
-pub struct PackedPayload {
+pub struct CompressedPayload {
     position: Position,
     kind: CompressionType,
     size: u32,
@@ -34,37 +34,37 @@ pub struct PackedPayload {
 
 impl HttpResponse {
     /// The answer as it is sent. Decompressing may take long: this is not for the thread that must not wait.
-    pub fn unpacked(self) -> Self {
-        let HttpBody::Packed(packed) = &self.body else { return self };
+    pub fn decompressed(self) -> Self {
+        let HttpBody::Compressed(packed) = &self.body else { return self };
         match decompress(packed.kind, &packed.bytes, packed.size) {
             Ok(payload) => Self { body: payload.into(), ..self },
-            Err(reason) => Refusal::new(500, format!("entry {} cannot be shown: {reason}", packed.position)).into(),
+            Err(reason) => ApiError::new(500, format!("entry {} cannot be shown: {reason}", packed.position)).into(),
         }
     }
 }
 
 pub(crate) fn examine(context: &Context<'_>, call: Call) -> Next {
     let from = match call.query.get("initialPosition").map(|end| end.to_ascii_lowercase()).as_deref() {
-        Some("earliest") => End::Earliest,
-        Some("latest" | "") | None => End::Latest,
-        Some(_) => return Err(Refusal::bad_value("initialPosition is earliest or latest")),
+        Some("earliest") => LogEnd::Earliest,
+        Some("latest" | "") | None => LogEnd::Latest,
+        Some(_) => return Err(ApiError::bad_value("initialPosition is earliest or latest")),
     };
     let nth = call.query.get("messagePosition").map_or(Ok(1), |text| text.parse::<i64>());
-    let nth = nth.map_err(|_| Refusal::bad_value("messagePosition is a whole number, from 1"))?;
-    ask(context, &call, TopicOp::Log(LogOp::Examine { from, nth: nth.max(1).unsigned_abs() }))
+    let nth = nth.map_err(|_| ApiError::bad_value("messagePosition is a whole number, from 1"))?;
+    fetch(context, &call, TopicOp::Log(LogOp::Examine { from, nth: nth.max(1).unsigned_abs() }))
 }
 
 pub(crate) fn by_id(context: &Context<'_>, call: Call) -> Next {
     let ledger = u64::try_from(call.number::<i64>("ledger")?);
-    let ledger = ledger.map_err(|_| Refusal::new(404, "Message id not found: no ledger has a negative number"))?;
+    let ledger = ledger.map_err(|_| ApiError::new(404, "Message id not found: no ledger has a negative number"))?;
     let position = Position::new(LedgerId(ledger), call.number("entry")?);
-    ask(context, &call, TopicOp::Entry { position })
+    fetch(context, &call, TopicOp::Entry { position })
 }
 
 pub(crate) fn peek(context: &Context<'_>, call: Call) -> Next {
     let nth: u64 = call.number("nth")?;
     if nth == 0 {
-        return Err(Refusal::bad_value("message positions count from 1"));
+        return Err(ApiError::bad_value("message positions count from 1"));
     }
     let (topic, name) = (single(context, &call)?, call.subscription()?);
     let op = TopicOp::Peek { name: name.clone(), nth };
@@ -96,19 +96,19 @@ fn create_and_peek(call: Call, topic: TopicName, name: SubscriptionName, peek: T
             Some(AdminReply::Failed(failure)) => return Err(failure.into()),
             _ => call.warnings.add("subscription created by a peek", text),
         }
-        ask(context, &call, peek)
+        fetch(context, &call, peek)
     })
 }
 
-fn ask(context: &Context<'_>, call: &Call, op: TopicOp) -> Next {
+fn fetch(context: &Context<'_>, call: &Call, op: TopicOp) -> Next {
     Step::command(command(single(context, call)?, op), |context, reply| match reply {
         AdminReply::Entry(found) => Ok(Step::Reply(render(context, &found)?)),
         _ => Err(unexpected()),
     })
 }
 
-fn render(context: &Context<'_>, found: &FoundEntry) -> Result<HttpResponse, Refusal> {
-    let damaged = |error| Refusal::new(500, format!("entry {} cannot be read: {error}", found.position));
+fn render(context: &Context<'_>, found: &LocatedEntry) -> Result<HttpResponse, ApiError> {
+    let damaged = |error| ApiError::new(500, format!("entry {} cannot be read: {error}", found.position));
     let mut view = PayloadView::parse(&found.body).map_err(damaged)?;
     if let Some(origin) = found.head.origin {
         let region = context.directory().clusters().find(|(_, data)| data.number == Some(origin.region));
@@ -124,7 +124,7 @@ fn render(context: &Context<'_>, found: &FoundEntry) -> Result<HttpResponse, Ref
     let (kind, size) = (metadata.compression(), metadata.uncompressed_size());
     let body = match is_opaque || kind == CompressionType::None {
         true => view.payload.into(),
-        false => HttpBody::Packed(Box::new(PackedPayload { position, kind, size, bytes: view.payload })),
+        false => HttpBody::Compressed(Box::new(CompressedPayload { position, kind, size, bytes: view.payload })),
     };
     Ok(HttpResponse { status: 200, headers: headers.0, content_type: "application/octet-stream", body })
 }
@@ -135,14 +135,14 @@ struct Headers(Vec<(String, String)>);
 impl Headers {
     /// One header for each value.
     fn add(&mut self, name: &str, values: impl IntoIterator<Item = impl ToString>) {
-        self.0.extend(values.into_iter().map(|value| (format!("X-Pulsar-{name}"), plain(&value.to_string()))));
+        self.0.extend(values.into_iter().map(|value| (format!("X-Pulsar-{name}"), sanitize(&value.to_string()))));
     }
 
     fn add_bytes(&mut self, name: &str, values: impl IntoIterator<Item = impl AsRef<[u8]>>) {
         self.add(&format!("Base64-{name}"), values.into_iter().map(|value| STANDARD.encode(value)));
     }
 
-    fn of_entry(&mut self, found: &FoundEntry, metadata: &MessageMetadata) {
+    fn of_entry(&mut self, found: &LocatedEntry, metadata: &MessageMetadata) {
         self.add("Message-ID", [found.position]);
         self.add("Broker-Entry-METADATA-timestamp", [iso_time(found.head.broker_timestamp_ms)]);
         self.add("Broker-Entry-METADATA-index", [found.head.index]);
@@ -190,7 +190,7 @@ impl Headers {
 }
 
 /// Header values carry visible ASCII only; what a producer wrote must not end a header.
-fn plain(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     text.chars().map(|c| if c == ' ' || c.is_ascii_graphic() { c } else { '?' }).collect()
 }
 

@@ -6,19 +6,19 @@
 //!
 //! **Not here**  Sums, words and comparing (`parity`), what a topic knows (`broker`).
 
-use crate::answer::{Refusal, json};
 use crate::call::Call;
 use crate::record::require_namespace;
+use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, exists, require_persistent, single, unexpected};
 use base::{NamespaceName, RegionName, TopicName};
-use broker::Core;
+use broker::BrokerContext;
 use broker::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, TopicOp};
-use parity::{Connection, NodeAddress, ReplicationPolicies, ReplicationPolicy, Surveyor};
+use parity::{NodeAddress, RegionConnection, ReplicationPolicies, ReplicationPolicy, StatusBuilder};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Topics that an answer names for each region, unless the query says otherwise, and at most.
-const TOPICS: usize = 20;
+const TOPICS_DEFAULT: usize = 20;
 const TOPICS_MAX: usize = 10_000;
 /// Regions that are compared at once: as many as there are numbers.
 const REGIONS_MAX: usize = 255;
@@ -32,7 +32,7 @@ pub(crate) fn of_region(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn of_tenant(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     if context.directory().tenant(&tenant).is_none() {
-        return Err(Refusal::new(404, format!("Tenant {tenant} does not exist")));
+        return Err(ApiError::new(404, format!("Tenant {tenant} does not exist")));
     }
     status(context, &call, LagScope::Tenant(tenant))
 }
@@ -48,63 +48,66 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
     require_persistent(&topic)?;
     require_namespace(context, topic.namespace())?;
     if !exists(context, &topic) {
-        return Err(Refusal::new(404, format!("Topic {topic} not found")));
+        return Err(ApiError::new(404, format!("Topic {topic} not found")));
     }
     status(context, &call, LagScope::Topic(topic))
 }
 
 fn status(context: &Context<'_>, call: &Call, scope: LagScope) -> Next {
     let topics_max = match call.query.get("topics").map(|text| text.parse::<usize>()) {
-        None => TOPICS,
+        None => TOPICS_DEFAULT,
         Some(Ok(count)) if count <= TOPICS_MAX => count,
-        Some(_) => return Err(Refusal::bad_value(format!("topics must be a number up to {TOPICS_MAX}"))),
+        Some(_) => return Err(ApiError::bad_value(format!("topics must be a number up to {TOPICS_MAX}"))),
     };
-    let (regions, alone) = connections(context, |namespace| scope.covers_namespace(namespace));
-    let mut surveyor = Surveyor::new(context.now.wall_ms, topics_max);
+    let (regions, unreplicated) = connections(context, |namespace| scope.covers_namespace(namespace));
+    let mut surveyor = StatusBuilder::new(context.now.wall_ms, topics_max);
     regions.into_iter().for_each(|(region, connection)| surveyor.add_region(&region, connection));
-    gather(Box::new(surveyor), scope, alone, None)
+    gather(Box::new(surveyor), scope, unreplicated, None)
 }
 
 /// How the other regions are connected, and how many of the namespaces that are meant are replicated nowhere.
 pub(crate) fn connections(
     context: &Context<'_>,
-    is_meant: impl Fn(&NamespaceName) -> bool,
-) -> (Vec<(RegionName, Connection)>, u64) {
+    is_selected: impl Fn(&NamespaceName) -> bool,
+) -> (Vec<(RegionName, RegionConnection)>, u64) {
     let core = context.broker.core();
     let own = &core.options.region_name;
-    let (mut needed, mut alone) = (BTreeSet::new(), 0);
-    for (_, record) in context.directory().namespaces().filter(|(name, _)| is_meant(name)) {
+    let (mut needed, mut unreplicated) = (BTreeSet::new(), 0);
+    for (_, record) in context.directory().namespaces().filter(|(name, _)| is_selected(name)) {
         let others: Vec<&RegionName> =
             record.policies.replication_clusters.iter().filter(|region| *region != own).collect();
-        alone += u64::from(others.is_empty());
+        unreplicated += u64::from(others.is_empty());
         needed.extend(others);
     }
     let regions = context.directory().clusters().filter(|(region, data)| *region != own && data.number.is_some());
-    let connected = |region: &RegionName| Connection { is_needed: needed.contains(region), ..core.connection(region) };
-    (regions.map(|(region, _)| (region.clone(), connected(region))).collect(), alone)
+    let connected =
+        |region: &RegionName| RegionConnection { is_needed: needed.contains(region), ..core.connection(region) };
+    (regions.map(|(region, _)| (region.clone(), connected(region))).collect(), unreplicated)
 }
 
-fn gather(mut surveyor: Box<Surveyor>, scope: LagScope, alone: u64, from: Option<SurveyCursor>) -> Next {
+fn gather(mut surveyor: Box<StatusBuilder>, scope: LagScope, unreplicated: u64, from: Option<SurveyCursor>) -> Next {
     Step::command(AdminCommand::Survey { from, scope: scope.clone() }, move |context, reply| {
         let AdminReply::Survey { list, next } = reply else { return Err(unexpected()) };
         for (topic, state) in list {
             match state {
                 Ok(links) => surveyor.add_topic(&topic, links),
-                Err(why) => surveyor.add_uncounted(&topic, why),
+                Err(reason) => surveyor.add_uncounted(&topic, reason),
             }
         }
         match next {
-            Some(next) => Ok(Step::Rest { then: Box::new(move |_, ()| gather(surveyor, scope, alone, Some(next))) }),
+            Some(next) => {
+                Ok(Step::Yield { then: Box::new(move |_, ()| gather(surveyor, scope, unreplicated, Some(next))) })
+            }
             None => {
                 let core = context.broker.core();
-                let survey = surveyor.finish(&core.options.region_name, alone, other_nodes(core));
+                let survey = surveyor.finish(&core.options.region_name, unreplicated, other_nodes(core));
                 Ok(Step::Reply(json(&survey)))
             }
         }
     })
 }
 
-fn other_nodes(core: &Core) -> Vec<NodeAddress> {
+fn other_nodes(core: &BrokerContext) -> Vec<NodeAddress> {
     let Some(view) = core.cluster.view() else { return Vec::new() };
     let others = view.nodes().filter(|(node, _, _)| *node != core.options.node);
     let address = others.map(|(node, record, _)| NodeAddress {
@@ -121,7 +124,7 @@ pub(crate) fn deleted(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     let directory = context.directory();
     let is_back = |topic: &TopicName| directory.has_topic(topic) || directory.partitions(topic).is_some();
-    let gone = directory.deleted().topics_of(&namespace).filter(|(topic, _)| !is_back(topic));
+    let gone = directory.tombstones().topics_of(&namespace).filter(|(topic, _)| !is_back(topic));
     let gone: BTreeMap<String, u64> = gone.map(|(topic, mark)| (topic.to_string(), mark.deleted_ms)).collect();
     Ok(Step::Reply(json(&gone)))
 }
@@ -145,13 +148,17 @@ pub(crate) fn policies(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
     require_namespace(context, topic.namespace())?;
-    let ask: parity::DigestAsk = call.required("question for proofs")?;
-    let regions: BTreeSet<&RegionName> = ask.among.iter().collect();
-    if ask.block_entries == 0 || regions.is_empty() || ask.among.len() > REGIONS_MAX || ask.open.len() > REGIONS_MAX {
+    let request: parity::DigestRequest = call.required("question for proofs")?;
+    let regions: BTreeSet<&RegionName> = request.among.iter().collect();
+    if request.block_entries == 0
+        || regions.is_empty()
+        || request.among.len() > REGIONS_MAX
+        || request.open.len() > REGIONS_MAX
+    {
         let reason = format!("blockEntries must be 1 or more; among must name 1 to {REGIONS_MAX} regions");
-        return Err(Refusal::bad_value(reason));
+        return Err(ApiError::bad_value(reason));
     }
-    Step::command(command(topic, TopicOp::Digest(Box::new(ask))), |_, reply| match reply {
+    Step::command(command(topic, TopicOp::Digest(Box::new(request))), |_, reply| match reply {
         AdminReply::Digest(piece) => Ok(Step::Reply(json(&piece))),
         _ => Err(unexpected()),
     })
@@ -161,9 +168,9 @@ pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn acked(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
     require_namespace(context, topic.namespace())?;
-    let ask: parity::AckedAsk = call.required("question about acknowledgements")?;
-    Step::command(command(topic, TopicOp::Acked(Box::new(ask))), |_, reply| match reply {
-        AdminReply::Acked(answer) => Ok(Step::Reply(json(&answer))),
+    let request: parity::AckCheckRequest = call.required("question about acknowledgements")?;
+    Step::command(command(topic, TopicOp::Acked(Box::new(request))), |_, reply| match reply {
+        AdminReply::Acked(response) => Ok(Step::Reply(json(&response))),
         _ => Err(unexpected()),
     })
 }

@@ -5,7 +5,7 @@
 //!
 //! **Not here**  Which node gets what (`cluster::View`), closing topics (`broker`).
 
-use crate::answer::Refusal;
+use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then};
 use base::NamespaceName;
 use broker::Broker;
@@ -45,10 +45,10 @@ fn attempt(context: &Context<'_>, namespace: NamespaceName, moves: Moves, tries:
             let shown = move |broker: &Broker| broker.metadata_revision() >= revision;
             Step::wait(shown, move |context| attempt(context, namespace, moves, tries + 1, then))
         }
-        MetaResponse::Conflict { .. } => Err(Refusal::new(409, "the owners of its bundles keep changing: try again")),
+        MetaResponse::Conflict { .. } => Err(ApiError::new(409, "the owners of its bundles keep changing: try again")),
         MetaResponse::Unavailable { reason } => {
-            Err(Refusal::new(503, format!("the metadata store gave no answer ({reason}): try again")))
+            Err(ApiError::new(503, format!("the metadata store gave no answer ({reason}): try again")))
         }
-        other => Err(Refusal::new(500, format!("the metadata store answered out of turn: {other:?}"))),
+        other => Err(ApiError::new(500, format!("the metadata store answered out of turn: {other:?}"))),
     })
 }

@@ -60,7 +60,7 @@ pub struct HttpResponse {
 pub enum HttpBody {
     Whole(Bytes),
     /// A message that is yet to be decompressed, by [`HttpResponse::unpacked`].
-    Packed(Box<crate::PackedPayload>),
+    Compressed(Box<crate::CompressedPayload>),
     /// Text that is yet to be made, not on the thread that must not wait.
     Metrics(Box<MetricsPage>),
     /// JSON, likewise.
@@ -72,7 +72,7 @@ impl HttpBody {
     pub fn whole(&self) -> &[u8] {
         match self {
             Self::Whole(bytes) => bytes,
-            Self::Packed(_) | Self::Metrics(_) | Self::Report(_) => &[],
+            Self::Compressed(_) | Self::Metrics(_) | Self::Report(_) => &[],
         }
     }
 }

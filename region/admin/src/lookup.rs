@@ -3,15 +3,15 @@
 //! A lone server that found its name by itself may be known by another one outside, as in a container. Its clients stay at the host
 //! that they have reached.
 
-use crate::answer::{Refusal, json, text};
 use crate::call::Call;
 use crate::record::{no_namespace, require_namespace};
+use crate::response::{ApiError, json, text};
 use crate::step::{Context, Next, Step};
 use crate::topics::existing;
-use crate::{HttpResponse, Scheme, on_demand};
+use crate::{HttpResponse, Scheme, auto_create};
 use base::{RegionName, TopicName};
 use broker::admin_command::AdminCommand;
-use broker::{Asked, Broker};
+use broker::{Broker, HttpLookup};
 use cluster::Owner;
 use serde_json::json as object;
 use tenancy::keys;
@@ -23,33 +23,36 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
     let listener = call.query.get("listenerName").map_or("", String::as_str);
     if !listener.is_empty() && listener != "internal" {
         let listener: String = listener.chars().take(64).collect();
-        return Err(Refusal::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
+        return Err(ApiError::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
     }
     // Whoever reads this region's own copy is not sent to the home of the namespace.
-    let asked = if call.flag("local") { Asked::Here } else { context.broker.core().asked_for(&topic) };
-    match asked {
-        Asked::Here if topic.is_persistent() && on_demand::rule(context, &topic).is_none() => {
-            on_demand::catch_up(context, topic, |context| existing(context, &call).and_then(|_| here(context, call)))
+    let target = if call.flag("local") { HttpLookup::Local } else { context.broker.core().http_lookup(&topic) };
+    match target {
+        HttpLookup::Local if topic.is_persistent() && auto_create::rule(context, &topic).is_none() => {
+            auto_create::catch_up(context, topic, |context| {
+                existing(context, &call).and_then(|_| lookup_local(context, call))
+            })
         }
-        Asked::Here => here(context, call),
-        Asked::Region { name, http_url, https_url } => {
+        HttpLookup::Local => lookup_local(context, call),
+        HttpLookup::Region { name, http_url, https_url } => {
             let url = if call.scheme == Scheme::Https { https_url } else { http_url };
             let url = url.ok_or_else(|| no_url(&topic, &name))?;
-            Ok(Step::Reply(there(&url, &topic)))
+            Ok(Step::Reply(redirect_to_region(&url, &topic)))
         }
-        Asked::Later(_) => {
+        HttpLookup::Unavailable(_) => {
             let again = topic.clone();
-            let is_known = move |broker: &Broker| !matches!(broker.core().asked_for(&again), Asked::Later(_));
-            Step::wait(is_known, move |context| match context.broker.core().asked_for(&topic) {
-                Asked::Later(reason) => Err(Refusal::new(503, reason)),
-                Asked::Here | Asked::Region { .. } => broker(context, call),
+            let is_known =
+                move |broker: &Broker| !matches!(broker.core().http_lookup(&again), HttpLookup::Unavailable(_));
+            Step::wait(is_known, move |context| match context.broker.core().http_lookup(&topic) {
+                HttpLookup::Unavailable(reason) => Err(ApiError::new(503, reason)),
+                HttpLookup::Local | HttpLookup::Region { .. } => broker(context, call),
             })
         }
     }
 }
 
-fn no_url(topic: &TopicName, region: &RegionName) -> Refusal {
-    Refusal::new(
+fn no_url(topic: &TopicName, region: &RegionName) -> ApiError {
+    ApiError::new(
         503,
         format!(
             "topic {topic} is served in region {region}, and no URL of it is registered here for this port: register one with \
@@ -59,35 +62,35 @@ fn no_url(topic: &TopicName, region: &RegionName) -> Refusal {
 }
 
 /// The same question for another region.
-fn there(url: &str, topic: &TopicName) -> HttpResponse {
+fn redirect_to_region(url: &str, topic: &TopicName) -> HttpResponse {
     let (domain, namespace, local) = (topic.domain().as_str(), topic.namespace(), keys::encode(topic.local()));
     let location = format!("{}/lookup/v2/topic/{domain}/{namespace}/{local}", url.trim_end_matches('/'));
     HttpResponse { status: 307, headers: vec![("Location".to_owned(), location)], ..text("") }
 }
 
-fn here(context: &Context<'_>, call: Call) -> Next {
+fn lookup_local(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     let core = context.broker.core();
     let options = &core.options;
     match core.owner_of(&topic) {
-        Owner::Us { .. } => {
-            let host = call.host.as_deref().filter(|_| core.clients_stay).and_then(name_of);
+        Owner::Local { .. } => {
+            let host = call.host.as_deref().filter(|_| core.keep_client_address).and_then(host_name);
             let there = |url: &str| host.map_or_else(|| url.to_owned(), |host| at_host(url, host));
             let [plain, tls] = [&options.urls.plain, &options.urls.tls].map(|url| url.as_deref().map(there));
             let https = options.https_url.as_deref().map(there);
-            found(&BrokerUrls { plain, tls }, Some(&there(&options.http_url)), https.as_deref())
+            lookup_response(&BrokerUrls { plain, tls }, Some(&there(&options.http_url)), https.as_deref())
         }
-        Owner::By(node) => {
+        Owner::Remote(node) => {
             let record = core.cluster.view().and_then(|view| view.node(node));
             let http = record.map(|record| record.http_url.as_str());
-            found(&core.urls_of(node), http, record.and_then(|record| record.https_url.as_deref()))
+            lookup_response(&core.urls_of(node), http, record.and_then(|record| record.https_url.as_deref()))
         }
-        Owner::Nobody => Step::command(AdminCommand::FindOwner { topic }, move |context, _| broker(context, call)),
+        Owner::Unowned => Step::command(AdminCommand::FindOwner { topic }, move |context, _| broker(context, call)),
     }
 }
 
 /// The name in `host:port`; `None` for what can stand in no URL.
-pub(crate) fn name_of(host: &str) -> Option<&str> {
+pub(crate) fn host_name(host: &str) -> Option<&str> {
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty() => name,
         _ => host,
@@ -108,7 +111,7 @@ fn at_host(url: &str, host: &str) -> String {
 }
 
 /// Clients fail when one of the two broker keys is missing.
-fn found(urls: &BrokerUrls, http: Option<&str>, https: Option<&str>) -> Next {
+fn lookup_response(urls: &BrokerUrls, http: Option<&str>, https: Option<&str>) -> Next {
     Ok(Step::Reply(json(&object!({
         "brokerUrl": urls.plain,
         "brokerUrlTls": urls.tls,

@@ -1,7 +1,7 @@
 //! Message ids in the bodies of requests and answers.
 
-use crate::answer::Refusal;
-use crate::call::whole;
+use crate::call::integer;
+use crate::response::ApiError;
 use base::{LedgerId, Position};
 use broker::admin_command::{MessageIdView, StartAt};
 use serde_json::{Value, json as object};
@@ -10,7 +10,7 @@ use serde_json::{Value, json as object};
 const ENTRY_MAX: i64 = i64::MAX / 2;
 
 /// Reads a MessageId or ResetCursor body: −1/−1 is the earliest, the largest numbers are the latest.
-pub(crate) fn start_at(value: &Value) -> Result<StartAt, Refusal> {
+pub(crate) fn start_at(value: &Value) -> Result<StartAt, ApiError> {
     if value.is_null() || value.as_object().is_some_and(serde_json::Map::is_empty) {
         return Ok(StartAt::Latest);
     }
@@ -21,13 +21,13 @@ pub(crate) fn start_at(value: &Value) -> Result<StartAt, Refusal> {
             _ => (),
         }
     }
-    let is_told = |key: &str| value.get(key).is_some();
-    if is_told("properties") && !is_told("ledgerId") && !is_told("entryId") {
+    let has = |key: &str| value.get(key).is_some();
+    if has("properties") && !has("ledgerId") && !has("entryId") {
         return Ok(StartAt::Earliest); // As in Pulsar: what is not said is 0.
     }
-    let number = |key: &str| value.get(key).and_then(whole);
+    let number = |key: &str| value.get(key).and_then(integer);
     let (Some(ledger), Some(entry)) = (number("ledgerId"), number("entryId")) else {
-        return Err(no_id());
+        return Err(invalid_id());
     };
     let entry = entry.clamp(-1, ENTRY_MAX);
     let excluded = match value.get("isExcluded").or_else(|| value.get("excluded")) {
@@ -44,16 +44,16 @@ pub(crate) fn start_at(value: &Value) -> Result<StartAt, Refusal> {
 }
 
 /// The place that a body must name: taking none for the latest would skip a whole backlog.
-pub(crate) fn named(value: &Value) -> Result<StartAt, Refusal> {
+pub(crate) fn required_start(value: &Value) -> Result<StartAt, ApiError> {
     if !value.is_string() && value.get("ledgerId").is_none() {
-        return Err(no_id());
+        return Err(invalid_id());
     }
     start_at(value)
 }
 
 /// The place behind the message that a body must name.
-pub(crate) fn behind(value: &Value) -> Result<StartAt, Refusal> {
-    Ok(match named(value)? {
+pub(crate) fn start_after(value: &Value) -> Result<StartAt, ApiError> {
+    Ok(match required_start(value)? {
         StartAt::Position(position) => StartAt::After(position),
         other => other,
     })
@@ -61,7 +61,7 @@ pub(crate) fn behind(value: &Value) -> Result<StartAt, Refusal> {
 
 /// The entry inside of which a body names a place, and how many of its messages lie before that.
 pub(crate) fn within_batch(value: &Value, start: StartAt) -> Option<(Position, u32)> {
-    let index = u32::try_from(value.get("batchIndex").and_then(whole)?).ok()?;
+    let index = u32::try_from(value.get("batchIndex").and_then(integer)?).ok()?;
     match start {
         StartAt::Position(position) => (index > 0).then_some((position, index)),
         StartAt::After(position) => Some((position, index.saturating_add(1))),
@@ -69,8 +69,8 @@ pub(crate) fn within_batch(value: &Value, start: StartAt) -> Option<(Position, u
     }
 }
 
-fn no_id() -> Refusal {
-    Refusal::new(400, "the position must be {\"ledgerId\":…,\"entryId\":…}")
+fn invalid_id() -> ApiError {
+    ApiError::new(400, "the position must be {\"ledgerId\":…,\"entryId\":…}")
 }
 
 /// The place before the first message is −1:−1 in Pulsar's words.

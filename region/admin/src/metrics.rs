@@ -5,21 +5,21 @@
 //!
 //! **Not here**  Counting (`broker`).
 
-pub(crate) mod census;
 mod columns;
 mod latency;
+mod node;
 mod page;
+pub(crate) mod snapshot;
 #[cfg(test)]
 mod tests;
 mod text;
 mod usage;
-mod whole;
 
 pub use page::MetricsPage;
 
-use crate::access::{Asking, is_operator};
-use crate::answer::Refusal;
+use crate::access::{Identity, is_operator};
 use crate::call::Call;
+use crate::response::ApiError;
 use crate::step::{Context, Next, Step};
 use crate::{HttpBody, HttpResponse, ProcessUsage};
 use std::collections::BTreeSet;
@@ -27,20 +27,20 @@ use std::collections::BTreeSet;
 const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// The whole page names every tenant's topics, so only super users and the roles in `metrics_roles` may read it.
-pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<String>) -> Result<(), Refusal> {
-    let is_listed = |asking: &Asking| asking.caller().roles().any(|role| roles.contains(role));
-    if call.flag("nodeOnly") || call.asking.as_ref().is_some_and(is_listed) || is_operator(context, call) {
+pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<String>) -> Result<(), ApiError> {
+    let is_listed = |identity: &Identity| identity.caller().roles().any(|role| roles.contains(role));
+    if call.flag("nodeOnly") || call.identity.as_ref().is_some_and(is_listed) || is_operator(context, call) {
         return Ok(());
     }
     let reason = "/metrics names the topics of all tenants, so it needs a super user or a role in metrics_roles (metricsRoles): \
                   add this role there, or read /metrics?nodeOnly=true";
-    Err(Refusal::new(403, reason))
+    Err(ApiError::new(403, reason))
 }
 
 pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
     let node_only = call.flag("nodeOnly");
-    census::take(context, move |_, census| {
-        let page = MetricsPage { census: Some(census), node_only, usage: ProcessUsage::default() };
+    snapshot::take(context, move |_, snapshot| {
+        let page = MetricsPage { census: Some(snapshot), node_only, usage: ProcessUsage::default() };
         let body = HttpBody::Metrics(Box::new(page));
         Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: CONTENT_TYPE, body }))
     })

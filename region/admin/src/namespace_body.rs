@@ -3,19 +3,19 @@
 //! **Invariants**
 //! - I1  what the route of a policy refuses is refused here, in the same words, except a negative count or time: Pulsar accepts that here.
 
-use crate::answer::Refusal;
 use crate::body::field_mut;
-use crate::call::{Call, whole};
+use crate::call::{Call, integer};
 use crate::namespace_policies::TABLE;
 use crate::no_effect::PolicySet;
-use crate::policy::{Place, Policy, Shape};
+use crate::policy::{Location, Policy, Shape};
 use crate::policy_rules::warn_of_negatives;
+use crate::response::ApiError;
 use crate::step::Context;
 use crate::{backlog_quota, permissions, properties};
 use serde_json::{Value, json};
 use tenancy::{Bundles, Policies};
 
-pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, Refusal> {
+pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, ApiError> {
     let mut body = call.json()?;
     if body.is_null() || body == "" {
         body = json!({});
@@ -25,7 +25,7 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, Refus
         *value = Value::Null;
     }
     for policy in TABLE {
-        accept(context, call, policy, &mut body)?; // I1
+        normalize(context, call, policy, &mut body)?; // I1
     }
     for name in ["backlog_quota_map", "clusterDispatchRate"] {
         let entries = field_mut(&mut body, name).and_then(|map| map.as_object()).into_iter().flatten();
@@ -43,10 +43,10 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, Refus
 }
 
 /// Puts what is stored of one policy in the place of what was sent.
-fn accept(context: &Context<'_>, call: &Call, policy: &Policy, body: &mut Value) -> Result<(), Refusal> {
-    let values = match (policy.place, field_mut(body, policy.key)) {
-        (Place::Field, Some(value)) => vec![value],
-        (Place::PerCluster, Some(Value::Object(by_cluster))) => {
+fn normalize(context: &Context<'_>, call: &Call, policy: &Policy, body: &mut Value) -> Result<(), ApiError> {
+    let values = match (policy.location, field_mut(body, policy.key)) {
+        (Location::Field, Some(value)) => vec![value],
+        (Location::PerCluster, Some(Value::Object(by_cluster))) => {
             if let Some(name) =
                 by_cluster.keys().find(|name| !context.directory().clusters().any(|(own, _)| own.as_str() == *name))
             {
@@ -58,19 +58,19 @@ fn accept(context: &Context<'_>, call: &Call, policy: &Policy, body: &mut Value)
         _ => Vec::new(),
     };
     for value in values {
-        if let Shape::Number { least, rule } = policy.shape
-            && whole(value).is_some_and(|number| number < least)
+        if let Shape::Number { min, rule } = policy.shape
+            && integer(value).is_some_and(|number| number < min)
         {
             call.warnings.add("negative number", format!("{} is ignored: {rule}", policy.key));
             *value = Value::Null;
         }
-        *value = policy.accepted::<Policies>(context, call, value.take())?.unwrap_or_default();
+        *value = policy.validated::<Policies>(context, call, value.take())?.unwrap_or_default();
     }
     Ok(())
 }
 
 /// What has no row among the simple policies.
-fn check(call: &Call, policies: &Policies) -> Result<(), Refusal> {
+fn check(call: &Call, policies: &Policies) -> Result<(), ApiError> {
     policies.backlog_quotas.iter().for_each(|(kind, quota)| backlog_quota::warn_of_wrong_kind(call, *kind, quota));
     backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas)?;
     properties::check(&policies.properties)

@@ -1,10 +1,10 @@
 //! The simple policies of a namespace: one value each, under the last word of the path.
 
-use crate::answer::{Refusal, no_content, unset};
 use crate::applied::Inherited;
 use crate::call::Call;
-use crate::policy::{Place, Policy, Setter, Shape, fields, unknown};
+use crate::policy::{Location, Policy, Setter, Shape, fields, unknown};
 use crate::record::edit_namespace;
+use crate::response::{ApiError, no_content, unset};
 use crate::step::{Context, Next, Step};
 use crate::{backlog_quota, bundles, namespaces, resource_groups};
 use serde_json::Value;
@@ -12,12 +12,12 @@ use tenancy::{BundleRange, Policies};
 
 macro_rules! policies {
     ($($setter:ident $path:literal $place:ident $key:literal $shape:expr;)*) => {
-        &[$(Policy { path: $path, key: $key, place: Place::$place, setter: Setter::$setter, shape: $shape }),*]
+        &[$(Policy { path: $path, key: $key, location: Location::$place, setter: Setter::$setter, shape: $shape }),*]
     };
 }
 
-pub(crate) const fn at_least(least: i64, rule: &'static str) -> Shape {
-    Shape::Number { least, rule }
+pub(crate) const fn at_least(min: i64, rule: &'static str) -> Shape {
+    Shape::Number { min, rule }
 }
 
 /// Every policy that Pulsar's tools set this way. The rules are the texts that its client tests compare.
@@ -75,11 +75,11 @@ pub(crate) const TABLE: &[Policy] = policies! {
 /// Pulsar sets this policy by a query parameter of `isAllowAutoUpdateSchema`.
 const WITH_REPLICATOR: &str = "allowAutoUpdateSchemaWithReplicator";
 
-fn find(call: &Call) -> Result<&'static Policy, Refusal> {
+fn find(call: &Call) -> Result<&'static Policy, ApiError> {
     let word = call.param("policy");
     let found = TABLE.iter().find(|policy| policy.path.eq_ignore_ascii_case(word));
     found.ok_or_else(|| match word {
-        "configversion" => Refusal::new(405, "configversion is answered by no broker: read replication instead"),
+        "configversion" => ApiError::new(405, "configversion is answered by no broker: read replication instead"),
         _ => unknown("a namespace", word, TABLE.iter().map(|policy| policy.path)),
     })
 }
@@ -95,9 +95,9 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     };
     policy.warn::<Policies>(&call, value.as_ref());
     Ok(Step::Reply(match (value, policy.path) {
-        (Some(value), _) => policy.shown(value),
-        (None, "maxTopicsPerNamespace") => policy.shown(0.into()),
-        (None, "dispatcherPauseOnAckStatePersistent") => policy.shown(false.into()),
+        (Some(value), _) => policy.render(value),
+        (None, "maxTopicsPerNamespace") => policy.render(0.into()),
+        (None, "dispatcherPauseOnAckStatePersistent") => policy.render(false.into()),
         (None, "schemaAutoUpdateCompatibilityStrategy") => no_content(),
         (None, _) => unset(),
     }))
@@ -113,10 +113,10 @@ pub(crate) fn put(context: &Context<'_>, call: Call) -> Next {
 
 fn set(context: &Context<'_>, call: &Call, with: Setter) -> Next {
     let policy = find(call)?;
-    let flag = call.asked(WITH_REPLICATOR).filter(|_| policy.path == "isAllowAutoUpdateSchema");
-    let mut values = vec![(policy, policy.given::<Policies>(context, call, with)?)];
+    let flag = call.query_param(WITH_REPLICATOR).filter(|_| policy.path == "isAllowAutoUpdateSchema");
+    let mut values = vec![(policy, policy.requested::<Policies>(context, call, with)?)];
     if let Some((flag, row)) = flag.zip(TABLE.iter().find(|row| row.path == WITH_REPLICATOR)) {
-        values.push((row, row.accepted::<Policies>(context, call, flag.into())?));
+        values.push((row, row.validated::<Policies>(context, call, flag.into())?));
     }
     change(context, call, values)
 }
@@ -145,7 +145,7 @@ fn replace(
     policies: &mut Policies,
     policy: &Policy,
     value: Option<&Value>,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let cluster = context.directory().cluster_name().as_str();
     *policies = policy.replaced(policies, cluster, value)?;
     match policy.path {
@@ -161,7 +161,7 @@ fn replace(
 }
 
 /// No more regions may have to have a message than there are.
-pub(crate) fn check_durability(context: &Context<'_>, policies: &Policies) -> Result<(), Refusal> {
+pub(crate) fn check_durability(context: &Context<'_>, policies: &Policies) -> Result<(), ApiError> {
     let durability = policies.geo_durability.unwrap_or_default();
     Ok(durability.check_against(&policies.replication_clusters, context.directory().cluster_name())?)
 }

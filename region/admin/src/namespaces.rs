@@ -4,12 +4,12 @@
 //! - I1  a namespace's record goes only when no topic of it is left, checked by the store in the same transaction.
 //! - I2  a namespace is replicated only to clusters that exist and that its tenant may use.
 
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::hand_over::hand_over;
 use crate::namespace_policies::check_durability;
 use crate::policy::{fields, without_nulls};
 use crate::record::{Edit, edit_namespace, edit_record, no_namespace, purge, put_json, require_namespace, transact};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::sweep::Sweep;
 use base::{Domain, NamespaceName, RegionName, TopicName};
@@ -27,7 +27,7 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&names)))
 }
 
-pub(crate) fn policies<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Policies, Refusal> {
+pub(crate) fn policies<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Policies, ApiError> {
     context.directory().namespace(namespace).ok_or_else(|| no_namespace(context, namespace))
 }
 
@@ -55,25 +55,25 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let key = keys::namespace_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {
-            return Err(Refusal::new(409, format!("Namespace already exists: {namespace}")));
+            return Err(ApiError::new(409, format!("Namespace already exists: {namespace}")));
         }
         let directory = context.directory();
         directory.tenant(namespace.tenant()).ok_or_else(crate::tenants::missing)?;
-        let (most, own) = (directory.defaults().max_namespaces_per_tenant, directory.namespaces_of(namespace.tenant()));
-        crate::settings::check_room("maxNamespacesPerTenant", most, "namespaces in the tenant", own)?;
+        let (max, own) = (directory.defaults().max_namespaces_per_tenant, directory.namespaces_of(namespace.tenant()));
+        crate::settings::check_count_limit("maxNamespacesPerTenant", max, "namespaces in the tenant", own)?;
         let local = directory.cluster_name();
         let policies = given.clone().at_creation(local);
         check_clusters(context, &namespace, &policies.allowed_clusters)?;
         check_replication(context, &namespace, &policies.replication_clusters, &policies.allowed_clusters)?;
         check_durability(context, &policies)?;
-        let deleted = directory.deleted().namespace(&namespace);
+        let deleted = directory.tombstones().namespace(&namespace);
         let above = deleted.and_then(|deleted| deleted.version).unwrap_or_default();
         let record = PolicyRecord::created(policies, local, above);
         let tenant = Compare::Exists { key: keys::tenant_key(namespace.tenant()) };
         let compare = vec![(tenant, crate::tenants::missing())];
         let mut writes = vec![put_json(key.clone(), &record)?];
-        writes.extend(context.broker.core().unmark_namespace(&namespace));
-        Ok(Edit { compare, writes, answer: no_content() })
+        writes.extend(context.broker.core().clear_namespace_tombstone(&namespace));
+        Ok(Edit { compare, writes, response: no_content() })
     })
 }
 
@@ -83,15 +83,15 @@ pub(crate) fn check_replication(
     namespace: &NamespaceName,
     clusters: &BTreeSet<RegionName>,
     allowed: &BTreeSet<RegionName>,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     if clusters.is_empty() {
-        return Err(Refusal::bad_value("ClusterIds should not be null or empty: name at least one cluster"));
+        return Err(ApiError::bad_value("ClusterIds should not be null or empty: name at least one cluster"));
     }
     check_clusters(context, namespace, clusters)?;
     if let Some(name) = clusters.difference(allowed).next().filter(|_| !allowed.is_empty()) {
         let reason =
             format!("Cluster [{name}] is not in the allowedClusters of namespace {namespace}: add it there first");
-        return Err(Refusal::new(403, reason));
+        return Err(ApiError::new(403, reason));
     }
     Ok(())
 }
@@ -101,14 +101,14 @@ fn check_clusters(
     context: &Context<'_>,
     namespace: &NamespaceName,
     clusters: &BTreeSet<RegionName>,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let directory = context.directory();
     if let Some(unknown) = clusters.iter().find(|name| directory.cluster(name).is_none()) {
-        return Err(Refusal::new(403, format!("Invalid cluster id: {unknown}; create the cluster first")));
+        return Err(ApiError::new(403, format!("Invalid cluster id: {unknown}; create the cluster first")));
     }
     let tenant = directory.tenant(namespace.tenant()).ok_or_else(crate::tenants::missing)?;
     match clusters.iter().find(|name| !tenant.allowed_clusters.contains(*name)) {
-        Some(refused) => Err(Refusal::new(
+        Some(refused) => Err(ApiError::new(
             403,
             format!(
                 "Cluster [{refused}] is not in the list of allowed clusters list for tenant [{}]: a super user adds it to \
@@ -138,8 +138,8 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     delete_record(context, namespace, |_| Ok(Step::Reply(no_content())))
 }
 
-fn not_empty(namespace: &NamespaceName) -> Refusal {
-    Refusal::new(409, format!("Cannot delete non empty namespace {namespace}: delete its topics first or use force"))
+fn not_empty(namespace: &NamespaceName) -> ApiError {
+    ApiError::new(409, format!("Cannot delete non empty namespace {namespace}: delete its topics first or use force"))
 }
 
 /// Deletes namespaces with all their topics, one after the other.
@@ -154,7 +154,7 @@ pub(crate) fn delete_all(
             "Broker doesn't allow forced deletion of namespaces: delete the topics of {namespace} first, or set \
              forceDeleteNamespaceAllowed"
         );
-        return Err(Refusal::new(405, reason));
+        return Err(ApiError::new(405, reason));
     }
     let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
     if context.broker.core().cluster.view().is_some_and(|view| view.gather(&namespace).is_some()) {
@@ -162,16 +162,16 @@ pub(crate) fn delete_all(
         namespaces.push(namespace.clone());
         return hand_over(context, namespace, View::gather, |context| delete_all(context, namespaces, then));
     }
-    Step::command(AdminCommand::EndNamespace { namespace: namespace.clone() }, move |_, _| {
+    Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |_, _| {
         let ending = namespace.clone();
         Step::wait(
             move |broker| !broker.is_creating_in(&ending),
-            move |context| delete_whole(context, namespace, move |context| delete_all(context, namespaces, then)),
+            move |context| delete_with_topics(context, namespace, move |context| delete_all(context, namespaces, then)),
         )
     })
 }
 
-fn delete_whole(
+fn delete_with_topics(
     context: &Context<'_>,
     namespace: NamespaceName,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
@@ -183,7 +183,7 @@ fn delete_whole(
 }
 
 /// That nothing went wrong; a topic that is gone already is what was wanted.
-pub(crate) fn check_deleted(replies: Vec<AdminReply>) -> Result<(), Refusal> {
+pub(crate) fn check_deleted(replies: Vec<AdminReply>) -> Result<(), ApiError> {
     let failure = replies.into_iter().find_map(|reply| match reply {
         AdminReply::Failed(failure) if failure.kind != FailureKind::NotFound => Some(failure),
         _ => None,
@@ -202,8 +202,8 @@ fn delete_record(
         Compare::NoneWithPrefix { prefix: keys::topics_prefix(&namespace) },
         Compare::NoneWithPrefix { prefix: keys::partitioned_prefix(&namespace) },
     ];
-    let mut writes = context.broker.core().mark_namespace(context.now, &namespace);
-    let gone = [keys::namespace_key(&namespace), keys::home_key(&namespace)];
+    let mut writes = context.broker.core().tombstone_namespace(context.now, &namespace);
+    let gone = [keys::namespace_key(&namespace), keys::primary_key(&namespace)];
     writes.extend(gone.into_iter().map(|key| Write::Delete { key }));
     transact(compare, writes, not_empty(&namespace), move |_| {
         purge(keys::topic_policies_prefix(&namespace), move |_| {
@@ -234,13 +234,13 @@ pub(crate) fn set_replication(_context: &Context<'_>, call: Call) -> Next {
     let clusters: BTreeSet<RegionName> = call.required("list of clusters")?;
     edit_namespace(namespace.clone(), no_content(), move |context, record| {
         check_replication(context, &namespace, &clusters, &record.policies.allowed_clusters)?;
-        let home = context.directory().home(&namespace).and_then(|record| record.home.as_ref());
-        if let Some(home) =
-            home.filter(|home| !clusters.contains(*home) && record.policies.replication_clusters.contains(*home))
+        let primary = context.directory().primary(&namespace).and_then(|record| record.home.as_ref());
+        if let Some(primary) = primary
+            .filter(|primary| !clusters.contains(*primary) && record.policies.replication_clusters.contains(*primary))
         {
-            return Err(Refusal::bad_value(format!(
-                "cluster {home} is the home of namespace {namespace}, whose clients are served there: move the home with \
-                 `meridian geo switchover`, or keep {home}"
+            return Err(ApiError::bad_value(format!(
+                "cluster {primary} is the home of namespace {namespace}, whose clients are served there: move the home with \
+                 `meridian geo switchover`, or keep {primary}"
             )));
         }
         record.policies.replication_clusters.clone_from(&clusters);
@@ -262,7 +262,7 @@ pub(crate) fn set_allowed_clusters(_context: &Context<'_>, call: Call) -> Next {
             let reason = format!(
                 "Allowed clusters do not contain the replication cluster [{left_out}] of {namespace}: keep it or change replication"
             );
-            return Err(Refusal::new(400, reason));
+            return Err(ApiError::new(400, reason));
         }
         record.policies.allowed_clusters.clone_from(&clusters);
         Ok(())
@@ -272,7 +272,7 @@ pub(crate) fn set_allowed_clusters(_context: &Context<'_>, call: Call) -> Next {
 // ── Grants
 
 /// Takes the grants of deleted topics away, so that a later topic of the name does not inherit them.
-pub(crate) fn forget_grants(context: &Context<'_>, topics: Vec<TopicName>) -> Next {
+pub(crate) fn remove_grants(context: &Context<'_>, topics: Vec<TopicName>) -> Next {
     let Some(namespace) = topics.first().map(|topic| topic.namespace().clone()) else {
         return Ok(Step::Reply(no_content()));
     };

@@ -8,8 +8,8 @@
 //!
 //! **Not here**  Headers and the log (`warnings`); which values are refused (`policy_rules`).
 
-use crate::answer::json;
 use crate::call::Call;
+use crate::response::json;
 use crate::step::{Context, Next, Step};
 use crate::warnings::Warnings;
 use base::{NamespaceName, TopicName};
@@ -152,7 +152,7 @@ impl Scan {
             let position = self.position.take();
             let next = position.as_ref().and_then(|(name, after)| directory.next_topic_policies(name, after.as_ref()));
             if let Some((topic, record)) = next {
-                self.count(&topic, record.holding().no_effect());
+                self.count(&topic, record.effective().no_effect());
                 self.position = Some((topic.namespace().clone(), Some(topic)));
             } else if let Some(name) = directory.namespace_after(position.as_ref().map(|(name, _)| name)) {
                 self.count(name, directory.namespace(name).map(PolicySet::no_effect).unwrap_or_default());

@@ -5,15 +5,15 @@
 //! another.
 //!
 //! **Not here**  The members of the metadata (`server`), bundles of nodes that are gone (`cluster`), copies that go with it
-//! (`only_copies`).
+//! (`last_replica`).
 
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
-use crate::only_copies::require_others;
+use crate::last_replica::require_other_replicas;
 use crate::record::{Edit, edit_record};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use base::NodeId;
-use broker::Core;
+use broker::BrokerContext;
 use cluster::{NodeRecord, View};
 use meta_api::{Compare, Write};
 use serde_json::{Value, json as object};
@@ -40,7 +40,7 @@ pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": nodes }))))
 }
 
-fn describe(core: &Core, node: NodeId, record: &NodeRecord, up: bool, bundles: usize) -> Value {
+fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, bundles: usize) -> Value {
     let is_leader = core.leader == Some(node);
     let zone = core.cluster.view().and_then(|view| view.zones().find(|(own, _)| *own == node));
     let metadata = match (&core.members, is_leader) {
@@ -76,14 +76,14 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let core = context.broker.core();
     let view = core.cluster.view().filter(|view| view.node(node).is_some()).ok_or_else(|| unknown(node))?;
     check_removable(core, view, node, force)?;
-    if force { take_out(node, force) } else { require_others(node, move |_| take_out(node, force)) }
+    if force { delete_node(node, force) } else { require_other_replicas(node, move |_| delete_node(node, force)) }
 }
 
-fn unknown(node: NodeId) -> Refusal {
-    Refusal::new(404, format!("the region has no node {node}: `cluster status` lists its nodes"))
+fn unknown(node: NodeId) -> ApiError {
+    ApiError::new(404, format!("the region has no node {node}: `cluster status` lists its nodes"))
 }
 
-fn take_out(node: NodeId, force: bool) -> Next {
+fn delete_node(node: NodeId, force: bool) -> Next {
     let key = keys::node_key(node);
     edit_record(key.clone(), move |context, found| {
         found.ok_or_else(|| unknown(node))?;
@@ -99,15 +99,15 @@ fn take_out(node: NodeId, force: bool) -> Next {
             }
             None => Compare::Absent { key: alive },
         };
-        let moved = Refusal::new(409, format!("node {node} went up or down just now: look at it again"));
-        Ok(Edit { compare: vec![(condition, moved)], writes, answer: no_content() })
+        let moved = ApiError::new(409, format!("node {node} went up or down just now: look at it again"));
+        Ok(Edit { compare: vec![(condition, moved)], writes, response: no_content() })
     })
 }
 
 /// Whether the region can do without the node.
-fn check_removable(core: &Core, view: &View, node: NodeId, force: bool) -> Result<(), Refusal> {
+fn check_removable(core: &BrokerContext, view: &View, node: NodeId, force: bool) -> Result<(), ApiError> {
     if view.nodes().count() < 2 {
-        return Err(Refusal::new(412, format!("node {node} is the only one of its region")));
+        return Err(ApiError::new(412, format!("node {node} is the only one of its region")));
     }
     let drained = view.node(node).is_some_and(|record| record.draining)
         && !view.bundles().any(|(bundle, _)| view.served_by(bundle) == Some(node));
@@ -115,7 +115,7 @@ fn check_removable(core: &Core, view: &View, node: NodeId, force: bool) -> Resul
         let reason = format!(
             "node {node} is up: stop it first, so that it hands its topics over, or pass --force, which ends it at once"
         );
-        return Err(Refusal::new(412, reason));
+        return Err(ApiError::new(412, reason));
     }
     let stay = || core.members.voters.iter().filter(|voter| **voter != node);
     let up = stay().filter(|voter| view.alive(**voter).is_some()).count();
@@ -127,7 +127,7 @@ fn check_removable(core: &Core, view: &View, node: NodeId, force: bool) -> Resul
              them first, or let a new node join",
             down.join(", ")
         );
-        return Err(Refusal::new(412, reason));
+        return Err(ApiError::new(412, reason));
     }
     Ok(())
 }

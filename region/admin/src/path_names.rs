@@ -8,7 +8,7 @@
 
 use crate::HttpRequest;
 use crate::call::{Call, Params};
-use crate::routes::Found;
+use crate::routes::RouteMatch;
 use crate::step::{Context, Next, Step};
 use crate::subscriptions::parts;
 use crate::topics::{command, exists};
@@ -17,8 +17,8 @@ use broker::admin_command::{AdminReply, FailureKind, TopicOp};
 use tenancy::keys;
 
 /// Reads the names of topic and subscription again from the path as it came.
-pub(crate) fn with_spaces(found: Found, path: &str) -> Found {
-    let Found::Route(route, mut params) = found else { return found };
+pub(crate) fn with_spaces(found: RouteMatch, path: &str) -> RouteMatch {
+    let RouteMatch::Route(route, mut params) = found else { return found };
     let segments = path.split('/').filter(|segment| !segment.is_empty());
     for (word, raw) in route.pattern.split('/').zip(segments) {
         let Some(name) = word.strip_prefix(':') else { continue };
@@ -33,43 +33,47 @@ pub(crate) fn with_spaces(found: Found, path: &str) -> Found {
         };
         params.extend(keys::decode(&spaced).map(|decoded| (name, decoded)));
     }
-    Found::Route(route, params)
+    RouteMatch::Route(route, params)
 }
 
 /// A name in a request about a topic that can be read in two ways.
-pub(crate) struct Doubt {
+pub(crate) struct AmbiguousName {
     request: Box<HttpRequest>,
     name: &'static str,
     /// Which segment of the path it is.
-    place: usize,
+    index: usize,
     with_plus: String,
 }
 
-impl Doubt {
+impl AmbiguousName {
     /// The first one of a request.
     pub(crate) fn of(request: &HttpRequest, pattern: &'static str, path: &[String], params: &Params) -> Option<Self> {
         params.get("topic")?;
-        pattern.split('/').zip(path).enumerate().find_map(|(place, (word, segment))| {
+        pattern.split('/').zip(path).enumerate().find_map(|(index, (word, segment))| {
             let name = word.strip_prefix(':').filter(|name| params.get(name).is_some_and(|read| read != segment))?;
-            Some(Self { request: Box::new(request.clone()), name, place, with_plus: segment.clone() })
+            Some(Self { request: Box::new(request.clone()), name, index, with_plus: segment.clone() })
         })
     }
 
     /// Looks at the call as it reads with a plus.
-    pub(crate) fn as_plus<R>(&self, call: &mut Call, look: impl FnOnce(&Call) -> R) -> R {
+    pub(crate) fn as_plus<R>(&self, call: &mut Call, inspect: impl FnOnce(&Call) -> R) -> R {
         let with_space = call.params.insert(self.name, self.with_plus.clone());
-        let seen = look(call);
+        let seen = inspect(call);
         call.params.extend(with_space.map(|text| (self.name, text)));
         seen
     }
 
     /// Finds out which of the two is meant.
-    pub(crate) fn settle(self, context: &Context<'_>, mut call: Call) -> Next {
+    pub(crate) fn resolve(self, context: &Context<'_>, mut call: Call) -> Next {
         if self.name == "topic" {
             let (space, plus) = (call.topic()?, self.as_plus(&mut call, Call::topic)?);
-            let is_there =
+            let is_present =
                 |topic: &TopicName| exists(context, topic) || context.broker.schemas().latest(topic).is_some();
-            return Ok(self.again(if is_there(&plus) && !is_there(&space) { plus.local() } else { space.local() }));
+            return Ok(self.redispatch(if is_present(&plus) && !is_present(&space) {
+                plus.local()
+            } else {
+                space.local()
+            }));
         }
         let (space, plus) =
             (call.subscription()?.to_string(), self.as_plus(&mut call, Call::subscription)?.to_string());
@@ -83,15 +87,20 @@ impl Doubt {
                     _ => (),
                 }
             }
-            Ok(self.again(&keys::encode(if names.contains(&plus) && !names.contains(&space) { &plus } else { &space })))
+            Ok(self.redispatch(&keys::encode(if names.contains(&plus) && !names.contains(&space) {
+                &plus
+            } else {
+                &space
+            })))
         })
     }
 
-    fn again(mut self, meant: &str) -> Step {
-        let meant = keys::encode(meant);
+    fn redispatch(mut self, resolved: &str) -> Step {
+        let resolved = keys::encode(resolved);
         let segments = self.request.path.split('/').filter(|segment| !segment.is_empty()).enumerate();
-        let path = segments.flat_map(|(place, raw)| ["/", if place == self.place { meant.as_str() } else { raw }]);
+        let path =
+            segments.flat_map(|(position, raw)| ["/", if position == self.index { resolved.as_str() } else { raw }]);
         self.request.path = path.collect();
-        Step::Again(self.request)
+        Step::Redispatch(self.request)
     }
 }

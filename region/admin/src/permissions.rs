@@ -1,16 +1,16 @@
 //! Grants of namespaces, topics and subscriptions. They are stored while authorization is off, too: so it can be turned on without
 //! locking anybody out.
 
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::record::{edit_namespace, no_namespace};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use auth::{Action, Grants};
 use base::{NamespaceName, TopicName};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-fn grants<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Grants, Refusal> {
+fn grants<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Grants, ApiError> {
     let policies = context.directory().namespace(namespace);
     policies.map(|policies| &policies.grants).ok_or_else(|| no_namespace(context, namespace))
 }
@@ -18,19 +18,19 @@ fn grants<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a
 /// Grants that one request changes.
 const BATCH_MAX: usize = 1000;
 
-fn role(call: &Call) -> Result<String, Refusal> {
+fn role(call: &Call) -> Result<String, ApiError> {
     check_role(call.param("role")).map(|()| call.param("role").to_owned())
 }
 
-fn check_role(role: &str) -> Result<(), Refusal> {
+fn check_role(role: &str) -> Result<(), ApiError> {
     if role.is_empty() || role.len() > 1024 || role.chars().any(char::is_control) {
-        return Err(Refusal::bad_value("a role has 1 to 1024 bytes and no control characters"));
+        return Err(ApiError::bad_value("a role has 1 to 1024 bytes and no control characters"));
     }
     Ok(())
 }
 
 /// The grants that a namespace is created with name valid roles. Those on topics of other namespaces are never consulted.
-pub(crate) fn check_grants(call: &Call, grants: &Grants) -> Result<(), Refusal> {
+pub(crate) fn check_grants(call: &Call, grants: &Grants) -> Result<(), ApiError> {
     let namespace = &call.namespace()?;
     let roles = grants.namespace_grants().keys().chain(grants.subscription_roles().values().flatten());
     roles.map(String::as_str).try_for_each(check_role)?;
@@ -92,7 +92,7 @@ pub(crate) fn revoke_topic(_context: &Context<'_>, call: Call) -> Next {
             return Ok(());
         }
         let reason = format!("Permissions are not set at the topic level: role '{role}' has none on {topic} itself");
-        Err(Refusal::bad_value(reason))
+        Err(ApiError::bad_value(reason))
     })
 }
 
@@ -125,24 +125,24 @@ pub(crate) struct TopicGrant {
 }
 
 /// The lines of the body, and the one namespace that they are about.
-pub(crate) fn batch(call: &Call) -> Result<(NamespaceName, Vec<TopicGrant>), Refusal> {
+pub(crate) fn batch(call: &Call) -> Result<(NamespaceName, Vec<TopicGrant>), ApiError> {
     let body = call.json()?;
     if body.as_array().is_some_and(|lines| lines.len() > BATCH_MAX) {
-        return Err(Refusal::bad_value(format!("one request changes at most {BATCH_MAX} grants: send several")));
+        return Err(ApiError::bad_value(format!("one request changes at most {BATCH_MAX} grants: send several")));
     }
     let lines: Vec<TopicGrant> = call.read(body, "list of topics and roles")?;
     lines.iter().try_for_each(|line| check_role(&line.role))?;
     let first = lines.first().map(|line| line.topic.namespace().clone());
     match first.filter(|first| lines.iter().all(|line| line.topic.namespace() == first)) {
         Some(namespace) => Ok((namespace, lines)),
-        None => Err(Refusal::new(400, "The namespace should be the same: list topics of one namespace")),
+        None => Err(ApiError::new(400, "The namespace should be the same: list topics of one namespace")),
     }
 }
 
 pub(crate) fn grant_topics(_context: &Context<'_>, call: Call) -> Next {
     change_topics(&call, |grants, TopicGrant { topic, role, actions }| {
         let actions =
-            actions.clone().ok_or_else(|| Refusal::new(400, format!("the grant on {topic} lacks its actions")))?;
+            actions.clone().ok_or_else(|| ApiError::new(400, format!("the grant on {topic} lacks its actions")))?;
         grants.grant_topic(topic, role, actions);
         Ok(())
     })
@@ -155,11 +155,11 @@ pub(crate) fn revoke_topics(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-fn change_topics(call: &Call, change: fn(&mut Grants, &TopicGrant) -> Result<(), Refusal>) -> Next {
+fn change_topics(call: &Call, change: fn(&mut Grants, &TopicGrant) -> Result<(), ApiError>) -> Next {
     let (namespace, lines) = batch(call)?;
     edit_namespace(namespace, no_content(), move |context, record| {
         if let Some(line) = lines.iter().find(|line| !crate::topics::exists(context, &line.topic)) {
-            return Err(Refusal::new(404, format!("Topic {} not found", line.topic)));
+            return Err(ApiError::new(404, format!("Topic {} not found", line.topic)));
         }
         lines.iter().try_for_each(|line| change(&mut record.policies.grants, line))
     })

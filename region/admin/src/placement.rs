@@ -12,9 +12,9 @@ pub(crate) mod isolation;
 pub(crate) mod quotas;
 
 use crate::HttpResponse;
-use crate::answer::{Refusal, no_content};
 use crate::call::Call;
-use crate::record::{Edit, decode, edit_record_then, put_json, refused};
+use crate::record::{Edit, decode, edit_record_then, meta_error, put_json};
+use crate::response::{ApiError, no_content};
 use crate::step::{Context, Next, Step};
 use base::RegionName;
 use meta_api::{MetaRequest, MetaResponse, Write};
@@ -31,14 +31,14 @@ pub(crate) fn read<T: DeserializeOwned>(
 ) -> Next {
     Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
         MetaResponse::Value(found) => then(context, found.map(|found| decode(&found.value, &key)).transpose()?),
-        other => Err(refused(&key, other)),
+        other => Err(meta_error(&key, other)),
     })
 }
 
 /// Changes the record under `key`, which is empty at first; `then` gets the answer 204 once this node heeds it.
 fn change<T: DeserializeOwned + Serialize + Default>(
     key: String,
-    edit: impl Fn(&mut T) -> Result<(), Refusal> + Send + Sync + 'static,
+    edit: impl Fn(&mut T) -> Result<(), ApiError> + Send + Sync + 'static,
     then: impl FnOnce(&Context<'_>, HttpResponse) -> Next + Send + 'static,
 ) -> Next {
     let own = key.clone();
@@ -48,33 +48,33 @@ fn change<T: DeserializeOwned + Serialize + Default>(
         let write = put_json(own.clone(), &record)?;
         if matches!(&write, Write::Put { value, .. } if value.len() > RECORD_BYTES_MAX) {
             let kib = RECORD_BYTES_MAX >> 10; // I1
-            return Err(Refusal::bad_value(format!(
+            return Err(ApiError::bad_value(format!(
                 "all of this kind together would have more than {kib} KiB: delete some"
             )));
         }
-        Ok(Edit { compare: Vec::new(), writes: vec![write], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![write], response: no_content() })
     };
     edit_record_then(key, edit, then)
 }
 
-fn reply(_context: &Context<'_>, answer: HttpResponse) -> Next {
-    Ok(Step::Reply(answer))
+fn reply(_context: &Context<'_>, response: HttpResponse) -> Next {
+    Ok(Step::Reply(response))
 }
 
 /// The cluster of the path; Pulsar's 412 when there is none such.
-fn cluster_of(context: &Context<'_>, call: &Call) -> Result<RegionName, Refusal> {
+fn cluster_of(context: &Context<'_>, call: &Call) -> Result<RegionName, ApiError> {
     let name = call.cluster()?;
     match context.directory().cluster(&name) {
         Some(_) => Ok(name),
-        None => Err(Refusal::bad_value(format!("Cluster {name} does not exist."))),
+        None => Err(ApiError::bad_value(format!("Cluster {name} does not exist."))),
     }
 }
 
 /// A name that an operator has chosen for `what`.
-fn name_of(what: &str, text: &str) -> Result<String, Refusal> {
+fn parse_name(what: &str, text: &str) -> Result<String, ApiError> {
     match text.trim() {
-        "" => Err(Refusal::bad_value(format!("{what} can't be empty"))),
+        "" => Err(ApiError::bad_value(format!("{what} can't be empty"))),
         name if name.len() <= NAME_BYTES_MAX && !name.contains(char::is_control) => Ok(name.to_owned()),
-        _ => Err(Refusal::bad_value(format!("{what} must be one line of at most {NAME_BYTES_MAX} bytes"))),
+        _ => Err(ApiError::bad_value(format!("{what} must be one line of at most {NAME_BYTES_MAX} bytes"))),
     }
 }

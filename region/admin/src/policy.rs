@@ -5,9 +5,9 @@
 //!
 //! **Not here**  Which values are refused (`policy_rules`), and which have no effect (`no_effect`).
 
-use crate::answer::{Refusal, bare, json};
-use crate::call::{Call, whole};
+use crate::call::{Call, integer};
 use crate::no_effect::PolicySet;
+use crate::response::{ApiError, bare, json};
 use crate::step::Context;
 use crate::{HttpResponse, policy_rules};
 use serde::Serialize;
@@ -24,7 +24,7 @@ pub(crate) enum Setter {
 
 /// Where in the record the value stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum Location {
     Field,
     /// In a map from cluster to value, under this region's name.
     PerCluster,
@@ -35,7 +35,7 @@ pub(crate) enum Place {
 pub(crate) enum Shape {
     /// A whole number, at least `least`; `rule` is said of others.
     Number {
-        least: i64,
+        min: i64,
         rule: &'static str,
     },
     Flag,
@@ -53,24 +53,24 @@ pub(crate) struct Policy {
     pub path: &'static str,
     /// The key in the record's JSON.
     pub key: &'static str,
-    pub place: Place,
+    pub location: Location,
     pub setter: Setter,
     pub shape: Shape,
 }
 
 /// The answer to a policy that `whose` does not have. It names those that there are.
-pub(crate) fn unknown(whose: &str, word: &str, policies: impl Iterator<Item = &'static str>) -> Refusal {
+pub(crate) fn unknown(owner: &str, word: &str, policies: impl Iterator<Item = &'static str>) -> ApiError {
     let shown: String = word.chars().take(64).collect();
     let names: BTreeSet<&str> = policies.collect();
     let names = names.into_iter().collect::<Vec<_>>().join(", ");
-    Refusal::new(404, format!("{whose} has no policy '{shown}'; it has {names}"))
+    ApiError::new(404, format!("{owner} has no policy '{shown}'; it has {names}"))
 }
 
 /// The record as a JSON object.
-pub(crate) fn fields(record: &impl Serialize) -> Result<Map<String, Value>, Refusal> {
+pub(crate) fn fields(record: &impl Serialize) -> Result<Map<String, Value>, ApiError> {
     match serde_json::to_value(record) {
         Ok(Value::Object(fields)) => Ok(fields),
-        Ok(_) | Err(_) => Err(Refusal::new(500, "the policies cannot be shown as JSON")),
+        Ok(_) | Err(_) => Err(ApiError::new(500, "the policies cannot be shown as JSON")),
     }
 }
 
@@ -82,40 +82,40 @@ pub(crate) fn without_nulls(value: Value) -> Value {
 
 impl Policy {
     /// The value that a request sets in a record of type `T`; `None` removes the policy.
-    pub(crate) fn given<T: PolicySet>(
+    pub(crate) fn requested<T: PolicySet>(
         &self,
         context: &Context<'_>,
         call: &Call,
         with: Setter,
-    ) -> Result<Option<Value>, Refusal> {
+    ) -> Result<Option<Value>, ApiError> {
         if self.setter != with {
-            return Err(Refusal::new(405, format!("{} is set with the other of POST and PUT", self.path)));
+            return Err(ApiError::new(405, format!("{} is set with the other of POST and PUT", self.path)));
         }
         // Pulsar's tools switch one on without a body, and send some in the query.
-        let body = match (call.json()?, call.asked(self.path)) {
+        let body = match (call.json()?, call.query_param(self.path)) {
             (body, _) if !body.is_null() && body != "" => body,
             _ if self.path == "dispatcherPauseOnAckStatePersistent" => Value::Bool(true),
-            (body, asked) => asked.map_or(body, Value::from),
+            (body, from_query) => from_query.map_or(body, Value::from),
         };
-        self.accepted::<T>(context, call, body)
+        self.validated::<T>(context, call, body)
     }
 
     /// A value as it is stored in a `T`; `None` when it says nothing.
-    pub(crate) fn accepted<T: PolicySet>(
+    pub(crate) fn validated<T: PolicySet>(
         &self,
         context: &Context<'_>,
         call: &Call,
         body: Value,
-    ) -> Result<Option<Value>, Refusal> {
-        let Some(value) = self.shaped(body)? else { return Ok(None) };
-        let alone = match self.place {
-            Place::Field => serde_json::json!({ self.key: value }),
-            Place::PerCluster => serde_json::json!({ self.key: { "": value } }),
+    ) -> Result<Option<Value>, ApiError> {
+        let Some(value) = self.coerce(body)? else { return Ok(None) };
+        let alone = match self.location {
+            Location::Field => serde_json::json!({ self.key: value }),
+            Location::PerCluster => serde_json::json!({ self.key: { "": value } }),
         };
-        let record: T = call.read(alone, self.path).map_err(|refusal| match self.path {
+        let record: T = call.read(alone, self.path).map_err(|error| match self.path {
             // Its type checks its limits while it is read.
-            "geoDurability" => Refusal::bad_value(refusal.reason),
-            _ => refusal,
+            "geoDurability" => ApiError::bad_value(error.reason),
+            _ => error,
         })?;
         let value = self.value(&fields(&record)?, "").cloned();
         let value = value.map(|value| policy_rules::checked(context, call, self.path, value)).transpose()?;
@@ -131,7 +131,7 @@ impl Policy {
     }
 
     /// The answer that shows a value.
-    pub(crate) fn shown(&self, value: Value) -> HttpResponse {
+    pub(crate) fn render(&self, value: Value) -> HttpResponse {
         match (self.shape, value) {
             (Shape::Name, Value::String(name)) => bare(name),
             (_, value) => json(&without_nulls(value)),
@@ -141,9 +141,9 @@ impl Policy {
     /// The value that is set, `None` when there is none.
     pub(crate) fn value<'a>(&self, fields: &'a Map<String, Value>, cluster: &str) -> Option<&'a Value> {
         let value = fields.get(self.key)?;
-        let value = match self.place {
-            Place::Field => value,
-            Place::PerCluster => value.get(cluster)?,
+        let value = match self.location {
+            Location::Field => value,
+            Location::PerCluster => value.get(cluster)?,
         };
         (!value.is_null()).then_some(value)
     }
@@ -157,16 +157,16 @@ impl Policy {
         record: &T,
         cluster: &str,
         value: Option<&Value>,
-    ) -> Result<T, Refusal> {
+    ) -> Result<T, ApiError> {
         let mut fields = fields(record)?;
-        match (self.place, value) {
-            (Place::Field, Some(value)) => {
+        match (self.location, value) {
+            (Location::Field, Some(value)) => {
                 fields.insert(self.key.to_owned(), value.clone());
             }
-            (Place::Field, None) => {
+            (Location::Field, None) => {
                 fields.remove(self.key);
             }
-            (Place::PerCluster, value) => {
+            (Location::PerCluster, value) => {
                 let entry = fields.entry(self.key).or_insert_with(|| Value::Object(Map::new()));
                 if let Value::Object(by_cluster) = entry {
                     match value {
@@ -177,20 +177,20 @@ impl Policy {
             }
         }
         serde_json::from_value(Value::Object(fields))
-            .map_err(|error| Refusal::bad_value(format!("invalid value of {}: {error}", self.path)))
+            .map_err(|error| ApiError::bad_value(format!("invalid value of {}: {error}", self.path)))
     }
 
     /// Brings a body into the policy's shape; `None` removes the policy.
     ///
     /// # Errors
     /// 400 for another type, 412 with the rule.
-    fn shaped(&self, body: Value) -> Result<Option<Value>, Refusal> {
-        let wrong = |expected: &str| Refusal::new(400, format!("{} takes {expected}", self.path));
+    fn coerce(&self, body: Value) -> Result<Option<Value>, ApiError> {
+        let wrong = |expected: &str| ApiError::new(400, format!("{} takes {expected}", self.path));
         let value = match (self.shape, body) {
             (_, Value::Null) => return Ok(None),
-            (Shape::Number { least, rule }, body) => match whole(&body) {
-                Some(number) if number >= least => Value::from(number),
-                Some(_) => return Err(Refusal::bad_value(rule)),
+            (Shape::Number { min, rule }, body) => match integer(&body) {
+                Some(number) if number >= min => Value::from(number),
+                Some(_) => return Err(ApiError::bad_value(rule)),
                 None => return Err(wrong("a whole number")),
             },
             (Shape::Flag, Value::Bool(flag)) => Value::Bool(flag),

@@ -2,9 +2,9 @@
 //!
 //! **Not here**  Rules between two policies (`backlog_quota`, the handlers); what has no effect (`no_effect`).
 
-use crate::answer::Refusal;
-use crate::call::{Call, read, whole};
+use crate::call::{Call, integer, read};
 use crate::policy::without_nulls;
+use crate::response::ApiError;
 use crate::step::Context;
 use ledger::ENSEMBLE_MAX;
 use serde_json::Value;
@@ -15,10 +15,10 @@ const FREE_FORM_BYTES_MAX: usize = 64 * 1024;
 const FREE_FORM_DEPTH_MAX: usize = 8;
 
 /// The value of the policy at `path`, which its type has read already, as it is stored.
-pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Value) -> Result<Value, Refusal> {
+pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Value) -> Result<Value, ApiError> {
     match path {
         "autoTopicCreation" => return topic_creation(context, read(value, path)?),
-        "schemaAutoUpdateCompatibilityStrategy" => return older_strategy(value.as_str().unwrap_or_default()),
+        "schemaAutoUpdateCompatibilityStrategy" => return legacy_strategy(value.as_str().unwrap_or_default()),
         "offloadPolicies" => return free_form(path, without_malformed_numbers(call, without_nulls(value))),
         "scalableTopicAutoScalePolicy" => return free_form(path, without_nulls(value)),
         "persistence" => check_persistence(&read(value.clone(), path)?)?,
@@ -35,16 +35,16 @@ pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Val
 /// Pulsar accepts any negative number where it documents -1. A lower one may be a mistake, such as an overflow.
 pub(crate) fn warn_of_negatives(call: &Call, what: &str, object: &Value) {
     for (key, value) in object.as_object().into_iter().flatten() {
-        if let Some(number) = whole(value).filter(|number| *number < -1) {
+        if let Some(number) = integer(value).filter(|number| *number < -1) {
             let text = format!("{key:.64} of {what} is {number}, which is treated like -1 (not set)");
             call.warnings.add("negative number", text);
         }
     }
 }
 
-fn free_form(path: &str, mut value: Value) -> Result<Value, Refusal> {
+fn free_form(path: &str, mut value: Value) -> Result<Value, ApiError> {
     if depth(&value) > FREE_FORM_DEPTH_MAX || value.to_string().len() > FREE_FORM_BYTES_MAX {
-        return Err(Refusal::bad_value(format!(
+        return Err(ApiError::bad_value(format!(
             "{path} is limited to {FREE_FORM_BYTES_MAX} bytes and {FREE_FORM_DEPTH_MAX} levels of nesting: shorten it"
         )));
     }
@@ -78,35 +78,35 @@ fn depth(value: &Value) -> usize {
     }
 }
 
-fn malformed(error: PolicyError) -> Refusal {
-    Refusal::new(400, error.0)
+fn malformed(error: PolicyError) -> ApiError {
+    ApiError::new(400, error.0)
 }
 
-fn topic_creation(context: &Context<'_>, mut creation: AutoTopicCreation) -> Result<Value, Refusal> {
+fn topic_creation(context: &Context<'_>, mut creation: AutoTopicCreation) -> Result<Value, ApiError> {
     creation.topic_type = creation.topic_type.map(|kind| kind.to_ascii_lowercase());
     creation.check()?;
     crate::settings::check_partitions(context, creation.partitions().unwrap_or(0))?;
     Ok(serde_json::json!(creation))
 }
 
-fn older_strategy(given: &str) -> Result<Value, Refusal> {
+fn legacy_strategy(given: &str) -> Result<Value, ApiError> {
     let names = SchemaCompatibility::OLDER_NAMES.map(|(name, _)| name);
     let known = names.into_iter().find(|name| name.eq_ignore_ascii_case(given)).map(Value::from);
-    known.ok_or_else(|| Refusal::new(400, format!("there is no strategy '{given:.64}': use {}", names.join(", "))))
+    known.ok_or_else(|| ApiError::new(400, format!("there is no strategy '{given:.64}': use {}", names.join(", "))))
 }
 
-fn check_persistence(persistence: &Persistence) -> Result<(), Refusal> {
+fn check_persistence(persistence: &Persistence) -> Result<(), ApiError> {
     if !(1..=ENSEMBLE_MAX).contains(&persistence.bookkeeper_ensemble) {
-        return Err(Refusal::new(400, format!("Bookkeeper-Ensemble must be <= {ENSEMBLE_MAX} and > 0.")));
+        return Err(ApiError::new(400, format!("Bookkeeper-Ensemble must be <= {ENSEMBLE_MAX} and > 0.")));
     }
     persistence.check().map_err(malformed)
 }
 
-fn check_message_size(context: &Context<'_>, size: &Value) -> Result<(), Refusal> {
-    let most = context.directory().defaults().max_message_bytes;
-    if size.as_u64().is_some_and(|size| size > u64::from(most)) {
-        return Err(Refusal::bad_value(format!(
-            "topic-level maxMessageSize {size} exceeds the broker's limit of {most} bytes"
+fn check_message_size(context: &Context<'_>, size: &Value) -> Result<(), ApiError> {
+    let max = context.directory().defaults().max_message_bytes;
+    if size.as_u64().is_some_and(|size| size > u64::from(max)) {
+        return Err(ApiError::bad_value(format!(
+            "topic-level maxMessageSize {size} exceeds the broker's limit of {max} bytes"
         )));
     }
     Ok(())

@@ -2,9 +2,9 @@
 //!
 //! **Not here**  Which value holds, and how records of two regions meet (`tenancy::TopicPolicyRecord`).
 
-use crate::answer::Refusal;
 use crate::call::{Call, read};
 use crate::policy::fields;
+use crate::response::ApiError;
 use serde_json::Value;
 use tenancy::{TopicPolicies, TopicPolicyRecord};
 
@@ -24,14 +24,14 @@ pub(crate) enum Scope {
 }
 
 impl Scope {
-    pub(crate) fn of(call: &Call) -> Result<Self, Refusal> {
-        match call.asked("isGlobal") {
+    pub(crate) fn of(call: &Call) -> Result<Self, ApiError> {
+        match call.query_param("isGlobal") {
             // A promise between regions is the same in each.
             _ if call.param("policy").eq_ignore_ascii_case("geoDurability") => Ok(Self::Everywhere),
             None => Ok(Self::Plain),
             Some(_) if call.flag("isGlobal") => Ok(Self::Global),
             Some(text) if text.eq_ignore_ascii_case("false") => Ok(Self::Local),
-            Some(text) => Err(Refusal::new(400, format!("isGlobal is true or false, not '{text:.64}'"))),
+            Some(text) => Err(ApiError::new(400, format!("isGlobal is true or false, not '{text:.64}'"))),
         }
     }
 
@@ -55,7 +55,7 @@ impl Scope {
     }
 
     /// What is set in this scope.
-    pub(crate) fn shown(self, record: &TopicPolicyRecord) -> Result<TopicPolicies, Refusal> {
+    pub(crate) fn shown(self, record: &TopicPolicyRecord) -> Result<TopicPolicies, ApiError> {
         let Some(global) = record.global.as_ref().filter(|_| self != Self::Global) else {
             return Ok(self.applied(record));
         };
@@ -78,7 +78,7 @@ impl Scope {
     pub(crate) fn applied(self, record: &TopicPolicyRecord) -> TopicPolicies {
         match self {
             Self::Global => record.global.as_ref().map(|global| global.policies.clone()).unwrap_or_default(),
-            Self::Local | Self::Plain | Self::NotGlobal | Self::Everywhere => record.holding().into_owned(),
+            Self::Local | Self::Plain | Self::NotGlobal | Self::Everywhere => record.effective().into_owned(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Answers for load balancers and orchestrators; open to everybody, so they say nothing about names.
 
-use crate::answer::text;
 use crate::call::Call;
+use crate::response::text;
 use crate::step::{Context, Next, Step};
 
 pub(crate) fn ok(_context: &Context<'_>, _call: Call) -> Next {

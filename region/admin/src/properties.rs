@@ -1,8 +1,8 @@
 //! Free properties of namespaces.
 
-use crate::answer::{Refusal, bare, json, no_content, unset};
 use crate::call::Call;
-use crate::record::{edit_namespace, edit_namespace_answering, no_namespace};
+use crate::record::{edit_namespace, edit_namespace_with_response, no_namespace};
+use crate::response::{ApiError, bare, json, no_content, unset};
 use crate::step::{Context, Next, Step};
 use std::collections::BTreeMap;
 
@@ -12,17 +12,17 @@ type Properties = BTreeMap<String, String>;
 const COUNT_MAX: usize = 1024;
 const BYTES_MAX: usize = 64 * 1024;
 
-pub(crate) fn check(properties: &Properties) -> Result<(), Refusal> {
+pub(crate) fn check(properties: &Properties) -> Result<(), ApiError> {
     let bytes: usize = properties.iter().map(|(key, value)| key.len() + value.len()).sum();
     if properties.len() > COUNT_MAX || bytes > BYTES_MAX {
-        return Err(Refusal::bad_value(format!(
+        return Err(ApiError::bad_value(format!(
             "properties are limited to {COUNT_MAX} and {BYTES_MAX} bytes together"
         )));
     }
     Ok(())
 }
 
-fn of<'a>(context: &'a Context<'_>, call: &Call) -> Result<&'a Properties, Refusal> {
+fn of<'a>(context: &'a Context<'_>, call: &Call) -> Result<&'a Properties, ApiError> {
     let namespace = call.namespace()?;
     let policies = context.directory().namespace(&namespace).ok_or_else(|| no_namespace(context, &namespace))?;
     Ok(&policies.properties)
@@ -67,5 +67,5 @@ pub(crate) fn set_one_of_namespace(_context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn remove_one_of_namespace(_context: &Context<'_>, call: Call) -> Next {
     let key = call.param("key").to_owned();
-    edit_namespace_answering(call.namespace()?, move |_, record| Ok(shown(record.policies.properties.remove(&key))))
+    edit_namespace_with_response(call.namespace()?, move |_, record| Ok(shown(record.policies.properties.remove(&key))))
 }

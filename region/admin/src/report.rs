@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 /// How much of something is used, and how much there is; `limit` is 0 where that is not known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub struct Use {
+pub struct ResourceUsage {
     pub usage: f64,
     pub limit: f64,
 }
 
-impl Use {
+impl ResourceUsage {
     /// From 0 to 1.
     pub fn share(self) -> Option<f64> {
         (self.limit > 0.0).then(|| self.usage / self.limit)
@@ -28,12 +28,12 @@ impl Use {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ProcessUsage {
     /// Cores.
-    pub cpu: Use,
+    pub cpu: ResourceUsage,
     /// Resident bytes.
-    pub memory: Use,
+    pub memory: ResourceUsage,
     /// Bits per second, of the machine's or the container's interfaces.
-    pub network_in: Use,
-    pub network_out: Use,
+    pub network_in: ResourceUsage,
+    pub network_out: ResourceUsage,
     /// [`Self::largest_share`], smoothed over about a minute.
     pub smoothed_share: f64,
 }
@@ -43,7 +43,7 @@ impl ProcessUsage {
     pub fn largest_share(&self) -> f64 {
         [self.cpu, self.memory, self.network_in, self.network_out]
             .into_iter()
-            .filter_map(Use::share)
+            .filter_map(ResourceUsage::share)
             .fold(0.0, f64::max)
     }
 }

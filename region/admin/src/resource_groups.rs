@@ -2,9 +2,9 @@
 //!
 //! **Not here**  Attaching (the policy `resourcegroup`), keeping the rates (`broker`).
 
-use crate::answer::{Refusal, json, no_content};
-use crate::call::{Call, whole};
+use crate::call::{Call, integer};
 use crate::record::{Edit, decode, edit_record, put_json};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use meta_api::Write;
 use serde_json::{Map, Value};
@@ -14,36 +14,36 @@ const NAME_BYTES_MAX: usize = 255;
 /// Nodes tell each other of every group in use, each second.
 const GROUPS_MAX: usize = 1_000;
 
-fn name(call: &Call) -> Result<String, Refusal> {
+fn name(call: &Call) -> Result<String, ApiError> {
     let name = call.param("name");
     if name.len() > NAME_BYTES_MAX || name.chars().any(|c| c.is_control() || c == '/') {
         let rule = format!(
             "the name of a resource group has at most {NAME_BYTES_MAX} bytes, no slash and no control character"
         );
-        return Err(Refusal::bad_value(rule));
+        return Err(ApiError::bad_value(rule));
     }
     Ok(name.to_owned())
 }
 
-fn missing() -> Refusal {
-    Refusal::new(404, "ResourceGroup does not exist")
+fn missing() -> ApiError {
+    ApiError::new(404, "ResourceGroup does not exist")
 }
 
 /// That something can be attached to a group of this name.
-pub(crate) fn require(context: &Context<'_>, name: &str) -> Result<(), Refusal> {
+pub(crate) fn require(context: &Context<'_>, name: &str) -> Result<(), ApiError> {
     match context.directory().resource_group(name) {
         Some(_) => Ok(()),
-        None => Err(Refusal::bad_value(format!("ResourceGroup does not exist: create '{name:.64}' first"))),
+        None => Err(ApiError::bad_value(format!("ResourceGroup does not exist: create '{name:.64}' first"))),
     }
 }
 
 /// A group is an operator's limit on a tenant, and may belong to another tenant: only super users attach and detach.
 /// `is_operator` comes from [`crate::access::is_operator`].
-pub(crate) fn check_change<T: PartialEq>(is_operator: bool, before: &T, after: &T) -> Result<(), Refusal> {
+pub(crate) fn check_change<T: PartialEq>(is_operator: bool, before: &T, after: &T) -> Result<(), ApiError> {
     if is_operator || before == after {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(ApiError::new(
         403,
         "only a super user attaches a namespace or topic to a resource group, or detaches it: ask one",
     ))
@@ -63,7 +63,7 @@ pub(crate) fn put(_context: &Context<'_>, call: Call) -> Next {
     let given: Map<String, Value> = call.required("resource group")?;
     edit_record(key.clone(), move |context, found| {
         if found.is_none() && context.directory().resource_groups().count() >= GROUPS_MAX {
-            return Err(Refusal::bad_value(format!(
+            return Err(ApiError::bad_value(format!(
                 "a region has at most {GROUPS_MAX} resource groups: delete one first"
             )));
         }
@@ -71,11 +71,11 @@ pub(crate) fn put(_context: &Context<'_>, call: Call) -> Next {
         for (field, value) in given.iter().filter(|(_, value)| !value.is_null()) {
             set_rate(&mut group, field, value)?;
         }
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &group)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &group)?], response: no_content() })
     })
 }
 
-fn set_rate(group: &mut ResourceGroup, field: &str, value: &Value) -> Result<(), Refusal> {
+fn set_rate(group: &mut ResourceGroup, field: &str, value: &Value) -> Result<(), ApiError> {
     // Pulsar's clients read messages as 32 bits.
     let fields = [
         ("publishRateInMsgs", &mut group.publish_rate_in_msgs, i32::MAX.into()),
@@ -84,13 +84,13 @@ fn set_rate(group: &mut ResourceGroup, field: &str, value: &Value) -> Result<(),
         ("dispatchRateInBytes", &mut group.dispatch_rate_in_bytes, i64::MAX),
     ];
     let known = fields.each_ref().map(|(name, ..)| *name).join(", ");
-    let Some((name, rate, most)) = fields.into_iter().find(|(name, ..)| name.eq_ignore_ascii_case(field)) else {
+    let Some((name, rate, max)) = fields.into_iter().find(|(name, ..)| name.eq_ignore_ascii_case(field)) else {
         let shown: String = field.chars().take(64).collect();
-        return Err(Refusal::new(400, format!("a resource group has no field '{shown}': use {known}")));
+        return Err(ApiError::new(400, format!("a resource group has no field '{shown}': use {known}")));
     };
-    let rule = format!("{name} is a whole number up to {most}, or -1 for no limit");
-    *rate = whole(value).ok_or_else(|| Refusal::new(400, rule.clone()))?;
-    if (-1..=most).contains(rate) { Ok(()) } else { Err(Refusal::bad_value(rule)) }
+    let rule = format!("{name} is a whole number up to {max}, or -1 for no limit");
+    *rate = integer(value).ok_or_else(|| ApiError::new(400, rule.clone()))?;
+    if (-1..=max).contains(rate) { Ok(()) } else { Err(ApiError::bad_value(rule)) }
 }
 
 pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
@@ -99,10 +99,10 @@ pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
     edit_record(key.clone(), move |context, found| {
         found.ok_or_else(missing)?;
         if let Some(user) = context.directory().user_of_resource_group(&name) {
-            return Err(Refusal::bad_value(format!(
+            return Err(ApiError::bad_value(format!(
                 "ResourceGroup is in use: {user} is attached to {name}; detach it first"
             )));
         }
-        Ok(Edit { compare: Vec::new(), writes: vec![Write::Delete { key: key.clone() }], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![Write::Delete { key: key.clone() }], response: no_content() })
     })
 }

@@ -47,29 +47,29 @@ pub(crate) struct Route {
     pub pattern: &'static str,
     /// No row is without one (I1).
     pub access: Access,
-    pub run: Handler,
+    pub handler: Handler,
 }
 
 /// What a path leads to.
-pub(crate) enum Found {
+pub(crate) enum RouteMatch {
     Route(&'static Route, Params),
     /// The path is known, the method is not.
-    OtherMethod,
-    Nothing,
+    WrongMethod,
+    NotFound,
 }
 
 /// Finds the row for a request.
-pub(crate) fn find(method: Method, path: &[String]) -> Found {
+pub(crate) fn find(method: Method, path: &[String]) -> RouteMatch {
     let mut known = false;
     for route in all() {
-        if let Some(params) = fit(route.pattern, path) {
+        if let Some(params) = match_pattern(route.pattern, path) {
             if route.method == method {
-                return Found::Route(route, params);
+                return RouteMatch::Route(route, params);
             }
             known = true;
         }
     }
-    if known { Found::OtherMethod } else { Found::Nothing }
+    if known { RouteMatch::WrongMethod } else { RouteMatch::NotFound }
 }
 
 /// Every row, in the order in which they are tried.
@@ -77,14 +77,14 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
     table::GROUPS.iter().copied().flatten()
 }
 
-fn fit(pattern: &'static str, path: &[String]) -> Option<Params> {
+fn match_pattern(pattern: &'static str, path: &[String]) -> Option<Params> {
     let mut params = Params::new();
     let mut rest = path.iter();
     for word in pattern.split('/') {
         if word == "*" {
             return rest.next().map(|_| params);
         }
-        let segment = rest.next().filter(|segment| fits(word, segment))?;
+        let segment = rest.next().filter(|segment| matches_segment(word, segment))?;
         if let Some(name) = word.strip_prefix(':') {
             params.insert(name, segment.clone());
         }
@@ -93,7 +93,7 @@ fn fit(pattern: &'static str, path: &[String]) -> Option<Params> {
 }
 
 /// Whether a word of a pattern takes this segment.
-fn fits(word: &str, segment: &str) -> bool {
+fn matches_segment(word: &str, segment: &str) -> bool {
     match word.strip_prefix(':') {
         Some("domain") => Domain::parse(segment).is_some(),
         Some(_) => true,
@@ -105,7 +105,8 @@ fn fits(word: &str, segment: &str) -> bool {
 pub(crate) fn nearest(path: &[String]) -> (usize, BTreeSet<&'static str>) {
     let (mut known, mut next) = (0, BTreeSet::new());
     for route in all() {
-        let fitting = route.pattern.split('/').zip(path).take_while(|(word, segment)| fits(word, segment)).count();
+        let fitting =
+            route.pattern.split('/').zip(path).take_while(|(word, segment)| matches_segment(word, segment)).count();
         if fitting > known {
             (known, next) = (fitting, BTreeSet::new());
         }

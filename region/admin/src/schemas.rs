@@ -1,14 +1,14 @@
 //! Schemas of topics: read, registered, deleted. The versions live in the metadata; every broker follows them.
 
 use crate::HttpResponse;
-use crate::answer::{Refusal, bare, json, unset};
 use crate::body::parse_json;
 use crate::call::Call;
 use crate::record::{no_namespace, purge, require_namespace};
+use crate::response::{ApiError, bare, json, unset};
 use crate::step::{Context, Next, Step};
 use base::TopicName;
 use broker::admin_command::{AdminCommand, AdminReply};
-use broker::schema::{self, StoredSchema, Verdict};
+use broker::schema::{self, SchemaVerdict, StoredSchema};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use serde::Deserialize;
@@ -19,14 +19,14 @@ use wire::pulsar::schema::Type;
 use wire::pulsar::{KeyValue, Schema};
 
 /// Bytes of a list of versions that one step writes, give or take one version.
-const LISTED_BYTES_AT_ONCE: usize = 128 * 1024;
+const LIST_BYTES_PER_STEP: usize = 128 * 1024;
 /// How often a deletion is tried again because a registration came in between.
 const TRIES_MAX: u32 = 8;
 
 // ── Reading
 
-fn not_found(topic: &TopicName) -> Refusal {
-    Refusal::new(404, format!("Schema not found: topic {topic} has none such"))
+fn not_found(topic: &TopicName) -> ApiError {
+    ApiError::new(404, format!("Schema not found: topic {topic} has none such"))
 }
 
 fn shown(stored: &StoredSchema) -> Value {
@@ -71,7 +71,7 @@ fn take_part<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(part)
 }
 
-fn latest<'a>(context: &'a Context<'_>, topic: &TopicName) -> Result<&'a StoredSchema, Refusal> {
+fn latest<'a>(context: &'a Context<'_>, topic: &TopicName) -> Result<&'a StoredSchema, ApiError> {
     context.broker.schemas().latest(topic).ok_or_else(|| not_found(topic))
 }
 
@@ -118,7 +118,7 @@ impl Listing {
         for stored in
             first.map(|first| context.broker.schemas().versions_from(&self.topic, first)).into_iter().flatten()
         {
-            if self.body.len() - start >= LISTED_BYTES_AT_ONCE {
+            if self.body.len() - start >= LIST_BYTES_PER_STEP {
                 rest = Some(stored.version);
                 break;
             }
@@ -145,11 +145,11 @@ struct PostSchema {
     properties: Option<BTreeMap<String, String>>,
 }
 
-fn posted(call: &Call, topic: &TopicName) -> Result<Schema, Refusal> {
+fn posted(call: &Call, topic: &TopicName) -> Result<Schema, ApiError> {
     let given: PostSchema = call.required("PostSchemaPayload")?;
     let kind = schemas::type_named(&given.kind).ok_or_else(|| {
         let shown: String = given.kind.chars().take(64).collect();
-        Refusal::new(422, format!("unknown schema type '{shown}': use AVRO, JSON, STRING, KEY_VALUE, …"))
+        ApiError::new(422, format!("unknown schema type '{shown}': use AVRO, JSON, STRING, KEY_VALUE, …"))
     })?;
     let text = given.schema.unwrap_or_default();
     let schema_data = if kind == Type::KeyValue { key_value(&text)? } else { Bytes::from(text) };
@@ -158,13 +158,13 @@ fn posted(call: &Call, topic: &TopicName) -> Result<Schema, Refusal> {
     let name = topic.partitioned().local().to_owned();
     let schema = Schema { name, schema_data, r#type: kind as i32, properties };
     if kind == Type::AutoConsume {
-        return Err(Refusal::new(422, format!("schemas of type {} are not registered", given.kind)));
+        return Err(ApiError::new(422, format!("schemas of type {} are not registered", given.kind)));
     }
     Ok(schema)
 }
 
-fn key_value(text: &str) -> Result<Bytes, Refusal> {
-    let wrong = || Refusal::new(422, "a KEY_VALUE schema is a JSON object with key and value");
+fn key_value(text: &str) -> Result<Bytes, ApiError> {
+    let wrong = || ApiError::new(422, "a KEY_VALUE schema is a JSON object with key and value");
     let parts = parse_json(text).map_err(|_| wrong())?;
     let mut data = BytesMut::new();
     for name in ["key", "value"] {
@@ -183,20 +183,20 @@ fn submit(
     context: &Context<'_>,
     call: &Call,
     is_dry_run: bool,
-    respond: impl FnOnce(SchemaCompatibility, Verdict) -> Result<HttpResponse, Refusal> + Send + 'static,
+    respond: impl FnOnce(SchemaCompatibility, SchemaVerdict) -> Result<HttpResponse, ApiError> + Send + 'static,
 ) -> Next {
     let topic = call.topic()?;
     let schema = Box::new(posted(call, &topic)?);
     let policies = context.directory().effective(&topic).ok_or_else(|| no_namespace(context, topic.namespace()))?;
     let strategy = policies.schema_compatibility;
     Step::command(AdminCommand::RegisterSchema { topic, schema, is_dry_run }, move |_, reply| match reply {
-        AdminReply::Schema { verdict: Verdict::Invalid(reason), .. } => Err(Refusal::new(422, reason)),
-        AdminReply::Schema { verdict, warning } => {
-            let mut response = respond(strategy, verdict)?;
+        AdminReply::Schema { verdict: SchemaVerdict::Invalid(reason), .. } => Err(ApiError::new(422, reason)),
+        AdminReply::Schema { verdict: outcome, warning } => {
+            let mut response = respond(strategy, outcome)?;
             response.headers.extend(warning.as_deref().map(warning_header));
             Ok(Step::Reply(response))
         }
-        _ => Err(Refusal::new(500, "the broker gave no verdict on the schema")),
+        _ => Err(ApiError::new(500, "the broker gave no verdict on the schema")),
     })
 }
 
@@ -208,10 +208,10 @@ fn warning_header(text: &str) -> (String, String) {
 
 pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {
     require_namespace(context, call.topic()?.namespace())?;
-    submit(context, &call, false, |_, verdict| match verdict {
-        Verdict::Registered(version) => Ok(registered(version)),
-        Verdict::Invalid(reason) | Verdict::Incompatible(reason) => Err(Refusal::new(409, reason)),
-        Verdict::Compatible => Err(Refusal::new(500, "the broker did not register the schema")),
+    submit(context, &call, false, |_, outcome| match outcome {
+        SchemaVerdict::Registered(version) => Ok(registered(version)),
+        SchemaVerdict::Invalid(reason) | SchemaVerdict::Incompatible(reason) => Err(ApiError::new(409, reason)),
+        SchemaVerdict::Compatible => Err(ApiError::new(500, "the broker did not register the schema")),
     })
 }
 
@@ -220,7 +220,7 @@ fn registered(version: u64) -> HttpResponse {
 }
 
 /// No version is −1.
-fn numbered(version: Option<u64>) -> HttpResponse {
+fn version_response(version: Option<u64>) -> HttpResponse {
     json(&object!({ "version": version.map_or_else(|| Value::from(-1), Value::from) }))
 }
 
@@ -230,24 +230,24 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     require_namespace(context, topic.namespace())?;
     if call.flag("force") {
         let prefix = format!("{}/", keys::schema_key(&topic.partitioned()));
-        return purge(prefix, |_| Ok(Step::Reply(numbered(None))));
+        return purge(prefix, |_| Ok(Step::Reply(version_response(None))));
     }
     if context.broker.schemas().latest(&topic).is_none() {
-        return Ok(Step::Reply(numbered(None)));
+        return Ok(Step::Reply(version_response(None)));
     }
     mark_deleted(context, topic, 1)
 }
 
 /// Erases the schemas of a topic that was deleted, as Pulsar does: a topic made anew under its name takes any. Not where other
 /// regions have the topic too, or the other domain has its name: they go on with these schemas, and partitions go one by one.
-pub(crate) fn forget(
+pub(crate) fn purge_for_topic(
     context: &Context<'_>,
     topic: &TopicName,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     if topic.partition().is_some()
-        || context.broker.core().shares(topic).is_some()
-        || context.directory().has_twin(topic)
+        || context.broker.core().region_if_replicated(topic).is_some()
+        || context.directory().exists_in_other_domain(topic)
     {
         return then(context);
     }
@@ -256,7 +256,7 @@ pub(crate) fn forget(
 
 /// Writes a deletion, and begins again when another version took its number.
 fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
-    let version = context.broker.schemas().next_version(&topic, context.broker.core().shares(&topic));
+    let version = context.broker.schemas().next_version(&topic, context.broker.core().region_if_replicated(&topic));
     let key = keys::schema_version_key(&topic.partitioned(), version);
     let compare =
         vec![Compare::Exists { key: keys::namespace_key(topic.namespace()) }, Compare::Absent { key: key.clone() }];
@@ -264,7 +264,7 @@ fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
     let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
     Step::meta(request, move |context, response| match response {
         MetaResponse::Committed { revision } => {
-            Step::reply_when(move |broker| broker.metadata_revision() >= revision, numbered(Some(version)))
+            Step::reply_when(move |broker| broker.metadata_revision() >= revision, version_response(Some(version)))
         }
         MetaResponse::Conflict { index: 0, .. } => Err(no_namespace(context, topic.namespace())),
         // Another registration took the number: once it is seen here, ask again.
@@ -272,8 +272,8 @@ fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
             move |broker| broker.metadata_revision() >= other.version,
             move |context| mark_deleted(context, topic, tries + 1),
         ),
-        MetaResponse::Conflict { .. } => Err(Refusal::new(409, "Concurrent modification: try again")),
-        _ => Err(Refusal::new(
+        MetaResponse::Conflict { .. } => Err(ApiError::new(409, "Concurrent modification: try again")),
+        _ => Err(ApiError::new(
             503,
             "the metadata store gave no answer: look whether the schema is there, then try again",
         )),
@@ -281,14 +281,14 @@ fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
 }
 
 pub(crate) fn compatibility(context: &Context<'_>, call: Call) -> Next {
-    submit(context, &call, true, |strategy, verdict| {
-        let fits = !matches!(verdict, Verdict::Incompatible(_));
+    submit(context, &call, true, |strategy, outcome| {
+        let fits = !matches!(outcome, SchemaVerdict::Incompatible(_));
         Ok(json(&object!({ "compatibility": fits, "schemaCompatibilityStrategy": strategy })))
     })
 }
 
 pub(crate) fn version_of(context: &Context<'_>, call: Call) -> Next {
-    submit(context, &call, true, |_, verdict| {
-        Ok(numbered(if let Verdict::Registered(version) = verdict { Some(version) } else { None }))
+    submit(context, &call, true, |_, outcome| {
+        Ok(version_response(if let SchemaVerdict::Registered(version) = outcome { Some(version) } else { None }))
     })
 }

@@ -2,9 +2,9 @@
 //!
 //! **Not here**  Their names and values (`tenancy::RegionSetting`).
 
-use crate::answer::{Refusal, json, no_content, unset};
 use crate::call::Call;
 use crate::record::{Edit, edit_record};
+use crate::response::{ApiError, json, no_content, unset};
 use crate::step::{Context, Next, Step};
 use meta_api::Write;
 use std::collections::BTreeMap;
@@ -43,10 +43,10 @@ pub(crate) fn dynamic_values(context: &Context<'_>, _call: Call) -> Next {
 }
 
 pub(crate) fn runtime_values(context: &Context<'_>, _call: Call) -> Next {
-    Ok(Step::Reply(json(&in_force(context))))
+    Ok(Step::Reply(json(&effective(context))))
 }
 
-fn in_force(context: &Context<'_>) -> BTreeMap<&'static str, String> {
+fn effective(context: &Context<'_>) -> BTreeMap<&'static str, String> {
     let (options, defaults) = (&context.broker.core().options, context.directory().defaults());
     let others = [
         ("clusterName", options.region_name.to_string()),
@@ -60,17 +60,17 @@ fn in_force(context: &Context<'_>) -> BTreeMap<&'static str, String> {
     RegionSetting::all().iter().map(|setting| (setting.name, (setting.show)(defaults))).chain(others).collect()
 }
 
-fn dynamic(context: &Context<'_>, call: &Call, verb: &str) -> Result<&'static RegionSetting, Refusal> {
+fn dynamic(context: &Context<'_>, call: &Call, verb: &str) -> Result<&'static RegionSetting, ApiError> {
     let given = call.param("name");
     RegionSetting::dynamic().find(|setting| setting.name.eq_ignore_ascii_case(given)).ok_or_else(|| {
-        let reason = if in_force(context).keys().any(|name| name.eq_ignore_ascii_case(given)) {
+        let reason = if effective(context).keys().any(|name| name.eq_ignore_ascii_case(given)) {
             "set it in the configuration and restart"
         } else {
             let known = REASONS.iter().find(|(starts, _)| starts.iter().any(|start| given.starts_with(start)));
             known.map_or("nothing here would follow it", |(_, reason)| reason)
         };
         let shown: String = given.chars().take(96).collect();
-        Refusal::bad_value(format!(
+        ApiError::bad_value(format!(
             "Can't {verb} non-dynamic configuration: '{shown}' cannot be changed at run time: {reason}. \
              GET /admin/v2/brokers/configuration lists those that can"
         ))
@@ -88,12 +88,13 @@ pub(crate) fn set_dynamic(context: &Context<'_>, call: Call) -> Next {
             }
             _ => Ok(()),
         });
-    checked.map_err(|rule| Refusal::bad_value(format!("Invalid dynamic-config value for {}: {rule}", setting.name)))?;
+    checked
+        .map_err(|rule| ApiError::bad_value(format!("Invalid dynamic-config value for {}: {rule}", setting.name)))?;
     let (key, value) = (keys::dynamic_config_key(setting.name), bytes::Bytes::from(value.to_owned()));
     edit_record(key.clone(), move |_, _| {
         let writes = vec![Write::Put { key: key.clone(), value: value.clone() }];
         // The Java client waits for ever behind an empty answer that is declared as plain text.
-        Ok(Edit { compare: Vec::new(), writes, answer: unset() })
+        Ok(Edit { compare: Vec::new(), writes, response: unset() })
     })
 }
 
@@ -101,26 +102,26 @@ pub(crate) fn remove_dynamic(context: &Context<'_>, call: Call) -> Next {
     let key = keys::dynamic_config_key(dynamic(context, &call, "delete")?.name);
     edit_record(key.clone(), move |_, found| {
         let writes = found.map(|_| Write::Delete { key: key.clone() }).into_iter().collect();
-        Ok(Edit { compare: Vec::new(), writes, answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
     })
 }
 
 /// That there may be one more of what a setting counts; `most` 0 is no limit.
-pub(crate) fn check_room(setting: &str, most: u32, what: &str, those: impl Iterator) -> Result<(), Refusal> {
-    if most == 0 || those.count() < most as usize {
+pub(crate) fn check_count_limit(setting: &str, max: u32, what: &str, existing: impl Iterator) -> Result<(), ApiError> {
+    if max == 0 || existing.count() < max as usize {
         return Ok(());
     }
-    Err(Refusal::bad_value(format!("Exceed the maximum number of {what}: {setting} is {most}; delete one or raise it")))
+    Err(ApiError::bad_value(format!("Exceed the maximum number of {what}: {setting} is {max}; delete one or raise it")))
 }
 
 /// That a topic may have so many partitions.
-pub(crate) fn check_partitions(context: &Context<'_>, count: u32) -> Result<(), Refusal> {
-    let most = context.directory().defaults().partitions_max();
-    if count <= most {
+pub(crate) fn check_partitions(context: &Context<'_>, count: u32) -> Result<(), ApiError> {
+    let max = context.directory().defaults().partitions_max();
+    if count <= max {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(ApiError::new(
         406,
-        format!("Number of partitions should be less than or equal to {most} (maxNumPartitionsPerPartitionedTopic)"),
+        format!("Number of partitions should be less than or equal to {max} (maxNumPartitionsPerPartitionedTopic)"),
     ))
 }

@@ -6,8 +6,8 @@
 //!
 //! **Not here**  Who keeps the steps and matches outcomes to them (`api`).
 
-use crate::answer::Refusal;
 use crate::console::snapshot::Snapshot;
+use crate::response::ApiError;
 use crate::{HttpRequest, HttpResponse};
 use base::Now;
 use broker::Broker;
@@ -29,7 +29,7 @@ impl Context<'_> {
 }
 
 /// The next step, or the end with a refusal.
-pub(crate) type Next = Result<Step, Refusal>;
+pub(crate) type Next = Result<Step, ApiError>;
 
 /// What is done with an outcome.
 pub(crate) type Then<T> = Box<dyn FnOnce(&Context<'_>, T) -> Next + Send>;
@@ -39,9 +39,9 @@ pub(crate) type Until = Box<dyn Fn(&Broker) -> bool + Send>;
 
 /// How far the search for the nodes that serve the topics of commands has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Search {
+pub(crate) struct OwnerSearch {
     /// Owners were looked for.
-    pub found: bool,
+    pub resolved: bool,
     /// Rounds before this one, whose topics had moved.
     pub rounds: u32,
 }
@@ -49,12 +49,12 @@ pub(crate) struct Search {
 pub(crate) enum Step {
     Reply(HttpResponse),
     /// The request is looked at again once the keys of its token's issuer were fetched.
-    Keys {
+    FetchKeys {
         issuer: String,
         request: Box<HttpRequest>,
     },
     /// The request enters anew, in other words.
-    Again(Box<HttpRequest>),
+    Redispatch(Box<HttpRequest>),
     Meta {
         request: MetaRequest,
         then: Then<MetaResponse>,
@@ -63,12 +63,12 @@ pub(crate) enum Step {
     Broker {
         commands: Vec<AdminCommand>,
         then: Then<Vec<AdminReply>>,
-        search: Search,
+        search: OwnerSearch,
     },
     /// From this step on the client is not sent to another node.
-    Here(Box<Self>),
+    NoRedirect(Box<Self>),
     /// Lets others have their turn, then goes on.
-    Rest {
+    Yield {
         then: Then<()>,
     },
     /// The same for any number of requests: the oldest goes on until it is done, so the others hold little.
@@ -104,7 +104,7 @@ impl Step {
         Self::commands(vec![command], move |context, mut replies| match replies.pop() {
             Some(AdminReply::Failed(failure)) => Err(failure.into()),
             Some(reply) => then(context, reply),
-            None => Err(Refusal::new(500, "the broker gave no answer")),
+            None => Err(ApiError::new(500, "the broker gave no answer")),
         })
     }
 
@@ -113,7 +113,7 @@ impl Step {
         commands: Vec<AdminCommand>,
         then: impl FnOnce(&Context<'_>, Vec<AdminReply>) -> Next + Send + 'static,
     ) -> Next {
-        Ok(Self::Broker { commands, then: Box::new(then), search: Search::default() })
+        Ok(Self::Broker { commands, then: Box::new(then), search: OwnerSearch::default() })
     }
 
     /// Answers `response` once the condition holds.

@@ -1,9 +1,9 @@
 //! Subscriptions of a topic: listed, created, moved, deleted. On a partitioned topic most of it is done on every partition.
 
 use crate::HttpResponse;
-use crate::answer::{Refusal, json, no_content};
-use crate::call::{Call, read, whole};
-use crate::message_id::{behind, start_at, within_batch};
+use crate::call::{Call, integer, read};
+use crate::message_id::{start_after, start_at, within_batch};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, single, unexpected};
 use base::{Domain, SubscriptionName, TopicName};
@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The topic, or all its partitions.
-pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, Refusal> {
+pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {
     let topic = call.topic()?;
     crate::record::require_namespace(context, topic.namespace())?;
     Ok(match context.directory().partitions(&topic) {
@@ -53,12 +53,12 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         Some(Value::Null) | None => BTreeMap::new(),
         Some(map) => read(map.clone(), "map of properties")?,
     };
-    check_rule(&properties).map_err(|text| Refusal::new(400, text))?;
+    check_rule(&properties).map_err(|text| ApiError::new(400, text))?;
     if call.flag("replicated") {
         mark_replicated(&mut properties);
     }
     let op = TopicOp::CreateSubscription { name: call.subscription()?, start: start_at(&body)?, properties };
-    crate::on_demand::create(context, call.topic()?, move |context| create_on(parts(context, &call)?, &op))
+    crate::auto_create::create(context, call.topic()?, move |context| create_on(parts(context, &call)?, &op))
 }
 
 fn create_on(parts: Vec<TopicName>, op: &TopicOp) -> Next {
@@ -78,7 +78,7 @@ fn create_on(parts: Vec<TopicName>, op: &TopicOp) -> Next {
 }
 
 /// A subscription that new partitions get, too.
-pub(crate) struct Carried {
+pub(crate) struct InheritedSub {
     name: SubscriptionName,
     properties: BTreeMap<String, String>,
     replicated: bool,
@@ -88,7 +88,7 @@ pub(crate) struct Carried {
 pub(crate) fn of_first_partition(
     context: &Context<'_>,
     topic: &TopicName,
-    then: impl FnOnce(&Context<'_>, Vec<Carried>) -> Next + Send + 'static,
+    then: impl FnOnce(&Context<'_>, Vec<InheritedSub>) -> Next + Send + 'static,
 ) -> Next {
     let first = topic.with_partition(0);
     if !context.directory().has_topic(&first) {
@@ -97,18 +97,18 @@ pub(crate) fn of_first_partition(
     Step::command(command(first, TopicOp::Stats), move |context, reply| {
         let AdminReply::Stats(stats) = reply else { return Err(unexpected()) };
         let durable = stats.subscriptions.into_iter().filter(|(_, stats)| stats.is_durable);
-        let carried = durable.map(|(name, stats)| {
+        let inherited = durable.map(|(name, stats)| {
             let name = SubscriptionName::parse(&name)?;
-            Ok(Carried { name, properties: stats.subscription_properties, replicated: stats.is_replicated })
+            Ok(InheritedSub { name, properties: stats.subscription_properties, replicated: stats.is_replicated })
         });
-        then(context, carried.collect::<Result<_, Refusal>>()?)
+        then(context, inherited.collect::<Result<_, ApiError>>()?)
     })
 }
 
 /// Creates subscriptions at the start of topics that are new, then answers.
-pub(crate) fn carry_over(topics: Vec<TopicName>, carried: Vec<Carried>, answer: HttpResponse) -> Next {
-    let on_all = |op: &dyn Fn(&Carried) -> Option<TopicOp>| -> Vec<AdminCommand> {
-        let ops: Vec<TopicOp> = carried.iter().filter_map(op).collect();
+pub(crate) fn copy_to_partitions(topics: Vec<TopicName>, inherited: Vec<InheritedSub>, response: HttpResponse) -> Next {
+    let on_all = |op: &dyn Fn(&InheritedSub) -> Option<TopicOp>| -> Vec<AdminCommand> {
+        let ops: Vec<TopicOp> = inherited.iter().filter_map(op).collect();
         topics.iter().flat_map(|topic| ops.iter().map(|op| command(topic.clone(), op.clone()))).collect()
     };
     let creations = on_all(&|one| {
@@ -121,17 +121,17 @@ pub(crate) fn carry_over(topics: Vec<TopicName>, carried: Vec<Carried>, answer: 
         check_all(replies, Some(FailureKind::AlreadyExists))?;
         Step::commands(marks, move |_, replies| {
             check_all(replies, None)?;
-            Ok(Step::Reply(answer))
+            Ok(Step::Reply(response))
         })
     })?;
     // The number of partitions is already stored: a redirected request would find none to add.
-    Ok(Step::Here(Box::new(step)))
+    Ok(Step::NoRedirect(Box::new(step)))
 }
 
-pub(crate) fn check_all(replies: Vec<AdminReply>, forgiven: Option<FailureKind>) -> Result<(), Refusal> {
+pub(crate) fn check_all(replies: Vec<AdminReply>, tolerated: Option<FailureKind>) -> Result<(), ApiError> {
     for reply in replies {
         match reply {
-            AdminReply::Failed(failure) if Some(failure.kind) != forgiven => return Err(failure.into()),
+            AdminReply::Failed(failure) if Some(failure.kind) != tolerated => return Err(failure.into()),
             _ => (),
         }
     }
@@ -175,13 +175,13 @@ pub(crate) fn expire(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn expire_to_id(context: &Context<'_>, call: Call) -> Next {
     let (topic, body) = (single(context, &call)?, call.value());
-    let partition = body.get("partitionIndex").and_then(whole).filter(|index| *index >= 0);
+    let partition = body.get("partitionIndex").and_then(integer).filter(|index| *index >= 0);
     if let Some(index) = partition.filter(|index| topic.partition().map(i64::from) != Some(*index)) {
-        return Err(Refusal::bad_value(format!(
+        return Err(ApiError::bad_value(format!(
             "Invalid parameter for expire message by position: the id is of partition {index}, which {topic} is not"
         )));
     }
-    let op = LogOp::ExpireBefore { name: call.subscription()?, place: behind(&body)? };
+    let op = LogOp::ExpireBefore { name: call.subscription()?, place: start_after(&body)? };
     Step::command(command(topic, TopicOp::Log(op)), |_, _| Ok(Step::Reply(no_content())))
 }
 
@@ -200,7 +200,7 @@ pub(crate) fn reset_to_time(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn reset_to_id(context: &Context<'_>, call: Call) -> Next {
     let (body, name) = (call.value(), call.subscription()?);
-    let to = crate::message_id::named(&body)?;
+    let to = crate::message_id::required_start(&body)?;
     let topic = single(context, &call)?;
     let op = match within_batch(&body, to) {
         Some((position, passed)) => TopicOp::Log(LogOp::ResetInBatch { name, position, passed }),
@@ -217,7 +217,7 @@ pub(crate) fn properties(context: &Context<'_>, call: Call) -> Next {
     Step::commands(commands, move |_, replies| match replies.into_iter().next() {
         Some(AdminReply::Stats(stats)) => match stats.subscriptions.get(name.as_str()) {
             Some(subscription) => Ok(Step::Reply(json(&subscription.subscription_properties))),
-            None => Err(Refusal::new(404, format!("Subscription {name} not found for topic {topic}"))),
+            None => Err(ApiError::new(404, format!("Subscription {name} not found for topic {topic}"))),
         },
         Some(AdminReply::Failed(failure)) => Err(failure.into()),
         _ => Err(unexpected()),
@@ -226,7 +226,7 @@ pub(crate) fn properties(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn set_properties(context: &Context<'_>, call: Call) -> Next {
     let properties: BTreeMap<String, String> = call.optional("map of properties")?.unwrap_or_default();
-    check_rule(&properties).map_err(|text| Refusal::new(400, text))?;
+    check_rule(&properties).map_err(|text| ApiError::new(400, text))?;
     on_parts(context, &call, &TopicOp::SetSubscriptionProperties { name: call.subscription()?, properties })
 }
 
@@ -246,7 +246,7 @@ pub(crate) fn is_replicated(context: &Context<'_>, call: Call) -> Next {
                 AdminReply::Stats(stats) => match stats.subscriptions.get(name.as_str()) {
                     Some(subscription) => all.insert(topic.to_string(), subscription.is_replicated),
                     None => {
-                        return Err(Refusal::new(404, format!("Subscription {name} not found on topic {topic}")));
+                        return Err(ApiError::new(404, format!("Subscription {name} not found on topic {topic}")));
                     }
                 },
                 AdminReply::Failed(failure) => return Err(failure.into()),

@@ -1,12 +1,12 @@
 //! Work on all topics of a namespace or a bundle, loaded or not, whichever nodes serve them.
 //!
 //! **Invariants**
-//! - I1  at most [`PORTION`] topics are looked at before others have their turn.
+//! - I1  at most [`BATCH_TOPICS`] topics are looked at before others have their turn.
 //! - I2  a topic that fails does not keep the work from the others; the answer tells the first failure.
 //! - I3  the request is not sent on to another node, which would begin again and might send it back.
 
-use crate::answer::Refusal;
 use crate::namespaces::check_deleted;
+use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then};
 use crate::topics::command;
 use base::{Domain, NamespaceName, TopicName};
@@ -14,7 +14,7 @@ use broker::admin_command::{AdminReply, TopicOp};
 use std::sync::Arc;
 use tenancy::{BundleRange, topic_hash};
 
-pub(crate) const PORTION: usize = 256;
+pub(crate) const BATCH_TOPICS: usize = 256;
 
 /// What is done with one portion; it goes on with the replies.
 pub(crate) type Work = Arc<dyn Fn(Vec<TopicName>, Then<Vec<AdminReply>>) -> Next + Send + Sync>;
@@ -25,7 +25,7 @@ pub(crate) struct Sweep {
     domains: &'static [Domain],
     range: BundleRange,
     after: Option<TopicName>,
-    failure: Option<Refusal>,
+    failure: Option<ApiError>,
 }
 
 impl Sweep {
@@ -47,9 +47,9 @@ impl Sweep {
     }
 
     pub(crate) fn run(mut self, context: &Context<'_>, work: Work, then: Then<()>) -> Next {
-        let Some(topics) = self.next_portion(context) else {
+        let Some(topics) = self.next_batch(context) else {
             return match self.failure {
-                Some(first) => Err(Refusal {
+                Some(first) => Err(ApiError {
                     reason: format!("{}; it was done wherever nothing stood in the way", first.reason),
                     ..first
                 }),
@@ -61,10 +61,10 @@ impl Sweep {
             topics,
             Box::new(move |context, replies| {
                 self.failure = self.failure.or_else(|| check_deleted(replies).err()); // I2
-                self.go_on(context, |rest, context| rest.run(context, again, then))
+                self.advance(context, |rest, context| rest.run(context, again, then))
             }),
         )?;
-        Ok(Step::Here(Box::new(step))) // I3
+        Ok(Step::NoRedirect(Box::new(step))) // I3
     }
 
     /// Gathers something of each topic's name.
@@ -75,16 +75,16 @@ impl Sweep {
         add: fn(&mut T, TopicName),
         then: Then<T>,
     ) -> Next {
-        let Some(topics) = self.next_portion(context) else { return then(context, sum) };
+        let Some(topics) = self.next_batch(context) else { return then(context, sum) };
         topics.into_iter().for_each(|topic| add(&mut sum, topic));
-        self.go_on(context, move |rest, context| rest.fold(context, sum, add, then))
+        self.advance(context, move |rest, context| rest.fold(context, sum, add, then))
     }
 
-    fn next_portion(&mut self, context: &Context<'_>) -> Option<Vec<TopicName>> {
+    fn next_batch(&mut self, context: &Context<'_>) -> Option<Vec<TopicName>> {
         let (domain, later) = self.domains.split_first()?;
         let after = self.after.as_ref().map(TopicName::local);
-        let mut topics = context.directory().topics_of(&self.namespace, *domain, after, PORTION);
-        self.after = topics.get(PORTION - 1).cloned();
+        let mut topics = context.directory().topics_of(&self.namespace, *domain, after, BATCH_TOPICS);
+        self.after = topics.get(BATCH_TOPICS - 1).cloned();
         if self.after.is_none() {
             self.domains = later;
         }
@@ -93,9 +93,9 @@ impl Sweep {
     }
 
     /// I1
-    fn go_on(self, context: &Context<'_>, then: impl FnOnce(Self, &Context<'_>) -> Next + Send + 'static) -> Next {
+    fn advance(self, context: &Context<'_>, then: impl FnOnce(Self, &Context<'_>) -> Next + Send + 'static) -> Next {
         match self.after {
-            Some(_) => Ok(Step::Rest { then: Box::new(|context, ()| then(self, context)) }),
+            Some(_) => Ok(Step::Yield { then: Box::new(|context, ()| then(self, context)) }),
             None => then(self, context),
         }
     }

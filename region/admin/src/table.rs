@@ -3,12 +3,12 @@
 use crate::routes::Route;
 
 macro_rules! rows {
-    ($prefix:literal; $($method:ident $path:literal $access:tt $run:expr;)*) => {
+    ($prefix:literal; $($method:ident $path:literal $access:tt $handler:expr;)*) => {
         &[$(Route {
             method: crate::Method::$method,
             pattern: concat!($prefix, $path),
             access: rows!(@ $access),
-            run: $run,
+            handler: $handler,
         }),*]
     };
     (@ open) => { crate::routes::Access::Open };
@@ -17,7 +17,6 @@ macro_rules! rows {
     (@ ($target:ident $operation:ident)) => { crate::routes::Access::On(tenancy::Operation::$operation, crate::routes::Target::$target) };
 }
 
-mod absent;
 mod console;
 mod encryption;
 mod groups;
@@ -25,6 +24,7 @@ mod namespace;
 mod region;
 mod stats;
 mod topic;
+mod unsupported;
 
 /// Every group, in the order in which they are tried.
 pub(crate) const GROUPS: &[&[Route]] = &[
@@ -36,7 +36,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     region::NODES,
     region::REVOKED,
     stats::BROKER_STATS,
-    stats::INSIGHT,
+    stats::DIAGNOSTICS,
     region::GEO,
     groups::RESOURCE_GROUPS,
     console::CONSOLE,
@@ -44,10 +44,10 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     topic::SCHEMAS,
     namespace::BATCHES,
     namespace::NAMESPACES,
-    namespace::NAMESPACE_WORK,
+    namespace::NAMESPACE_OPS,
     namespace::NAMESPACE_POLICIES,
     topic::TOPICS,
     topic::SUBSCRIPTIONS,
     namespace::TOPIC_POLICIES,
-    absent::ABSENT,
+    unsupported::UNSUPPORTED,
 ];

@@ -1,10 +1,10 @@
 //! Tenants: who administers them, where they may live, what they may use.
 
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::policy::fields;
 use crate::policy_rules::warn_of_negatives;
-use crate::record::{Edit, decode, edit_record, purge, put_json, refused};
+use crate::record::{Edit, decode, edit_record, meta_error, purge, put_json};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::{Scheme, namespaces};
 use base::{NamespaceName, TenantName};
@@ -16,19 +16,19 @@ pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&names)))
 }
 
-pub(crate) fn missing() -> Refusal {
-    Refusal::new(404, "Tenant does not exist")
+pub(crate) fn missing() -> ApiError {
+    ApiError::new(404, "Tenant does not exist")
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let info = context.directory().tenant(&call.tenant()?).ok_or_else(missing)?;
-    Ok(Step::Reply(json(&info.shown())))
+    Ok(Step::Reply(json(&info.for_clients())))
 }
 
 /// What this node knows of the tenant's limits, and where the others are asked.
 pub(crate) fn throttling(context: &Context<'_>, call: Call) -> Next {
     let core = context.broker.core();
-    let mut answer = fields(&context.broker.throttling(context.now, &call.tenant()?).ok_or_else(missing)?)?;
+    let mut response = fields(&context.broker.throttling(context.now, &call.tenant()?).ok_or_else(missing)?)?;
     let others = core.cluster.view().into_iter().flat_map(|view| {
         view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
     });
@@ -36,9 +36,9 @@ pub(crate) fn throttling(context: &Context<'_>, call: Call) -> Next {
         Scheme::Http => Some(node.http_url.as_str()),
         Scheme::Https => node.https_url.as_deref(),
     });
-    answer.insert("node".to_owned(), core.options.node.0.into());
-    answer.insert("otherNodes".to_owned(), urls.collect());
-    Ok(Step::Reply(json(&answer)))
+    response.insert("node".to_owned(), core.options.node.0.into());
+    response.insert("otherNodes".to_owned(), urls.collect());
+    Ok(Step::Reply(json(&response)))
 }
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
@@ -46,7 +46,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let inherits = context.directory().tenant(&tenant).is_none() && context.broker.core().usage.of(&tenant).is_some();
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
     add_warnings(&call, &info)?;
-    let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.shown() };
+    let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.for_clients() };
     if inherits {
         check(context, &info)?;
     }
@@ -54,12 +54,17 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let (own, usage) = (key.clone(), keys::usage_prefix(&tenant));
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         if found.is_some() {
-            return Err(Refusal::new(409, format!("Tenant already exists: {tenant}; change it with POST")));
+            return Err(ApiError::new(409, format!("Tenant already exists: {tenant}; change it with POST")));
         }
         check(context, &info)?;
         let directory = context.directory();
-        crate::settings::check_room("maxTenants", directory.defaults().max_tenants, "tenants", directory.tenants())?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &info)?], answer: no_content() })
+        crate::settings::check_count_limit(
+            "maxTenants",
+            directory.defaults().max_tenants,
+            "tenants",
+            directory.tenants(),
+        )?;
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &info)?], response: no_content() })
     };
     if !inherits {
         return edit_record(own, edit);
@@ -68,7 +73,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     Step::meta(MetaRequest::Get { key: own.clone() }, move |_, response| match response {
         MetaResponse::Value(None) => purge(usage, move |_| edit_record(own, edit)),
         MetaResponse::Value(Some(_)) => edit_record(own, edit),
-        other => Err(refused(&own, other)),
+        other => Err(meta_error(&own, other)),
     })
 }
 
@@ -82,7 +87,7 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
         check(context, &info)?;
         // Pulsar's tools write the fields that they know: that is not to end a suspension.
         let suspended = info.suspended.or(old.suspended).filter(|on| *on);
-        let record = TenantInfo { suspended, ..info.clone() }.signed(&old, context.directory().cluster_name());
+        let record = TenantInfo { suspended, ..info.clone() }.versioned(&old, context.directory().cluster_name());
         let mut removed = old.allowed_clusters.difference(&info.allowed_clusters);
         let in_use = removed.find_map(|cluster| {
             let mut own = context.directory().namespaces_of(&tenant);
@@ -92,30 +97,30 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
         if let Some((cluster, namespace)) = in_use {
             let reason =
                 format!("cluster {cluster} is still used by namespace {namespace}: change its replication first");
-            return Err(Refusal::new(409, reason));
+            return Err(ApiError::new(409, reason));
         }
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })
     })
 }
 
-fn add_warnings(call: &Call, info: &TenantInfo) -> Result<(), Refusal> {
+fn add_warnings(call: &Call, info: &TenantInfo) -> Result<(), ApiError> {
     if let Some(role) = info.admin_roles.iter().find(|role| role.trim() != *role) {
         let text =
             format!("admin role '{role:.64}' begins or ends with whitespace, and matches only a role spelt that way");
         call.warnings.add("role with whitespace", text);
     }
-    fields(&info.shown())?.iter().for_each(|(name, rate)| warn_of_negatives(call, name, rate));
+    fields(&info.for_clients())?.iter().for_each(|(name, rate)| warn_of_negatives(call, name, rate));
     Ok(())
 }
 
-fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), Refusal> {
+fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), ApiError> {
     if info.allowed_clusters.is_empty() {
-        return Err(Refusal::bad_value("Clusters can not be empty: give allowedClusters"));
+        return Err(ApiError::bad_value("Clusters can not be empty: give allowedClusters"));
     }
     info.check()?;
     let unknown = info.allowed_clusters.iter().find(|name| context.directory().cluster(name).is_none());
     match unknown {
-        Some(name) => Err(Refusal::bad_value(format!("Clusters do not exist: {name}; create it first"))),
+        Some(name) => Err(ApiError::bad_value(format!("Clusters do not exist: {name}; create it first"))),
         None => Ok(()),
     }
 }
@@ -128,14 +133,14 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
             "Broker doesn't allow forced deletion of tenants: delete the namespaces of {tenant} first, or set \
              forceDeleteTenantAllowed"
         );
-        return Err(Refusal::new(405, reason));
+        return Err(ApiError::new(405, reason));
     }
     let own: Vec<NamespaceName> = context.directory().namespaces_of(&tenant).map(|(name, _)| name.clone()).collect();
     if let Some(first) = own.first()
         && !call.flag("force")
     {
         let reason = format!("The tenant still has active namespaces, such as {first}: delete them first or use force");
-        return Err(Refusal::new(409, reason));
+        return Err(ApiError::new(409, reason));
     }
     namespaces::delete_all(context, own, move |_| delete_record(tenant))
 }
@@ -146,8 +151,8 @@ fn delete_record(tenant: TenantName) -> Next {
         found.ok_or_else(missing)?;
         let none = Compare::NoneWithPrefix { prefix: keys::namespaces_prefix(&tenant) };
         let reason = format!("The tenant still has active namespaces: {tenant}");
-        let compare = vec![(none, Refusal::new(409, reason))];
+        let compare = vec![(none, ApiError::new(409, reason))];
         let writes = [key.clone(), keys::tenant_keys_key(&tenant)].map(|key| Write::Delete { key }).into();
-        Ok(Edit { compare, writes, answer: no_content() })
+        Ok(Edit { compare, writes, response: no_content() })
     })
 }

@@ -2,33 +2,33 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
-mod asks;
 mod audit;
-mod bed;
+mod authentication;
 mod console;
-mod fleeting;
-mod gather;
+mod fan_out;
+mod fixture;
 mod geo;
-mod homes;
 mod leniency;
-mod login;
 mod matrix;
+mod multi_node;
 mod namespaces;
 mod nodes;
-mod page;
+mod non_persistent;
+mod peer_requests;
+mod permissions_doc;
 mod placement;
 mod policies;
 mod policy_input;
-mod portions;
+mod primaries;
 mod quotas;
 mod region;
-mod revoked;
+mod revocations;
 mod schemas;
 mod settings;
 mod stats;
 mod sweeps;
 mod topic_routes;
 mod topics;
-mod town;
 mod usage;
 mod waiting;
+mod yielding;

@@ -2,9 +2,9 @@
 //! that exists all the while is listed once.
 
 use crate::HttpResponse;
-use crate::answer::{Refusal, unset};
 use crate::call::Call;
 use crate::record::require_namespace;
+use crate::response::{ApiError, unset};
 use crate::step::{Context, Next, Step};
 use base::{Domain, NamespaceName, TopicName};
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use tenancy::{BundleRange, Directory, topic_hash};
 
 /// Names that are handled in one step, and before others have their turn.
 const STEP_NAMES: usize = 100;
-const PORTION_NAMES: usize = 2_000;
+const BATCH_NAMES: usize = 2_000;
 
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
     let domains: &[Domain] = match call.query.get("mode").map(|mode| mode.to_ascii_uppercase()).as_deref() {
@@ -26,16 +26,16 @@ pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
             &[Domain::Persistent]
         }
     };
-    list(context, &call, one_by_one(domains), None)
+    list(context, &call, with_partitions(domains), None)
 }
 
 pub(crate) fn of_domain(context: &Context<'_>, call: Call) -> Next {
     let bundle = call.query.get("bundle").filter(|text| !text.is_empty());
-    let bundle = bundle.map(|text| bundle_of(text)).transpose().unwrap_or_else(|refusal| {
-        call.warnings.add("list bundle", format!("bundle is ignored: {}", refusal.reason));
+    let bundle = bundle.map(|text| bundle_of(text)).transpose().unwrap_or_else(|error| {
+        call.warnings.add("list bundle", format!("bundle is ignored: {}", error.reason));
         None
     });
-    list(context, &call, one_by_one(&[call.domain()]), bundle)
+    list(context, &call, with_partitions(&[call.domain()]), bundle)
 }
 
 /// The non-persistent topics of one bundle.
@@ -43,27 +43,27 @@ pub(crate) fn of_bundle(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     if call.domain() == Domain::Persistent {
         let reason = "this lists non-persistent topics; for others write ?bundle= behind the namespace";
-        return Err(Refusal::new(405, reason));
+        return Err(ApiError::new(405, reason));
     }
     require_namespace(context, &namespace)?;
     let bundle = bundle_of(call.param("bundle"))?;
     let bundles = context.directory().namespace(&namespace).map(|policies| &policies.bundles);
     if !bundles.is_some_and(|bundles| bundles.ranges().any(|own| own == bundle)) {
-        return Err(Refusal::bad_value(format!("namespace {namespace} has no bundle {bundle}")));
+        return Err(ApiError::bad_value(format!("namespace {namespace} has no bundle {bundle}")));
     }
-    list(context, &call, one_by_one(&[Domain::NonPersistent]), Some(bundle))
+    list(context, &call, with_partitions(&[Domain::NonPersistent]), Some(bundle))
 }
 
 pub(crate) fn partitioned(context: &Context<'_>, call: Call) -> Next {
     list(context, &call, vec![Source::Partitioned(call.domain(), None)], None)
 }
 
-fn bundle_of(text: &str) -> Result<BundleRange, Refusal> {
-    BundleRange::parse(text).ok_or_else(|| Refusal::bad_value("a bundle is written 0x00000000_0x40000000"))
+fn bundle_of(text: &str) -> Result<BundleRange, ApiError> {
+    BundleRange::parse(text).ok_or_else(|| ApiError::bad_value("a bundle is written 0x00000000_0x40000000"))
 }
 
 /// Topics with their partitions one by one, also those that nobody has used yet.
-fn one_by_one(domains: &[Domain]) -> Vec<Source> {
+fn with_partitions(domains: &[Domain]) -> Vec<Source> {
     domains.iter().flat_map(|domain| [Source::Topics(*domain, None), Source::AllPartitions(*domain, None)]).collect()
 }
 
@@ -71,7 +71,7 @@ fn list(context: &Context<'_>, call: &Call, sources: Vec<Source>, bundle: Option
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
     let with_system = call.flag("includeSystemTopic");
-    Listing { namespace, bundle, with_system, sources, names: BTreeSet::new(), text: vec![b'['] }.go_on(context)
+    Listing { namespace, bundle, with_system, sources, names: BTreeSet::new(), text: vec![b'['] }.advance(context)
 }
 
 /// Names that are yet to be gathered: of the directory those behind a topic.
@@ -93,9 +93,9 @@ struct Listing {
 }
 
 impl Listing {
-    fn go_on(mut self, context: &Context<'_>) -> Next {
+    fn advance(mut self, context: &Context<'_>) -> Next {
         let mut handled = 0;
-        while handled < PORTION_NAMES {
+        while handled < BATCH_NAMES {
             handled += 1 + match self.sources.pop() {
                 Some(source) => self.gather(source, context.directory()),
                 None if self.names.is_empty() => {
@@ -105,7 +105,7 @@ impl Listing {
                 None => self.write(),
             };
         }
-        Ok(Step::Queue { then: Box::new(move |context, ()| self.go_on(context)) })
+        Ok(Step::Queue { then: Box::new(move |context, ()| self.advance(context)) })
     }
 
     /// Takes the first names of a source, and keeps the rest of it for later. Answers how many they were.

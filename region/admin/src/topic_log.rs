@@ -1,14 +1,14 @@
 //! A topic's log: its ledgers and cursors, how much waits in it, and making it shorter.
 
-use crate::answer::{Refusal, json, unset};
 use crate::call::Call;
-use crate::message_id::{behind, position, start_at};
+use crate::message_id::{position, start_after, start_at};
+use crate::response::{ApiError, json, unset};
 use crate::step::{Context, Next, Step};
 use crate::subscriptions::{check_all, on_parts, parts};
 use crate::topics::{command, single, unexpected};
 use base::{LedgerId, Mono, Position, SubscriptionName, TopicName};
 use broker::admin_command::{AdminReply, StartAt, TopicOp};
-use broker::log_command::{Analysis, LedgerShape, LogOp, LogShape};
+use broker::log_command::{BacklogAnalysis, LedgerLayout, LogLayout, LogOp};
 use broker::stats::iso_time;
 use serde_json::{Map, Value, json as object};
 use std::collections::BTreeMap;
@@ -35,7 +35,7 @@ fn with_shapes(
     context: &Context<'_>,
     call: &Call,
     op: &LogOp,
-    show: impl FnOnce(&Context<'_>, BTreeMap<TopicName, LogShape>) -> Value + Send + 'static,
+    show: impl FnOnce(&Context<'_>, BTreeMap<TopicName, LogLayout>) -> Value + Send + 'static,
 ) -> Next {
     let parts = parts(context, call)?;
     let commands = parts.iter().map(|topic| command(topic.clone(), TopicOp::Log(op.clone()))).collect();
@@ -45,13 +45,13 @@ fn with_shapes(
             AdminReply::Failed(failure) => Err(failure.into()),
             _ => Err(unexpected()),
         });
-        Ok(Step::Reply(json(&show(context, shapes.collect::<Result<_, Refusal>>()?))))
+        Ok(Step::Reply(json(&show(context, shapes.collect::<Result<_, ApiError>>()?))))
     })
 }
 
 pub(crate) fn internal_info(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    let (op, show): (_, fn(&LogShape) -> Value) = match (call.flag("whole"), call.asked("page")) {
+    let (op, show): (_, fn(&LogLayout) -> Value) = match (call.flag("whole"), call.query_param("page")) {
         (true, Some(page)) => (LogOp::ShapePage(page_start(page)?), whole_info),
         (true, None) => (LogOp::WholeShape, whole_info),
         (false, _) => (LogOp::Shape, info),
@@ -65,15 +65,15 @@ pub(crate) fn internal_info(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-fn page_start(page: &str) -> Result<Position, Refusal> {
+fn page_start(page: &str) -> Result<Position, ApiError> {
     let parse =
         |(ledger, entry): (&str, &str)| Some(Position::new(LedgerId(ledger.parse().ok()?), entry.parse().ok()?));
     let reason = "page must be LEDGER:ENTRY: 0:0 for the first page, then the nextPage of the response";
-    page.split_once(':').and_then(parse).ok_or_else(|| Refusal::bad_value(reason.to_owned()))
+    page.split_once(':').and_then(parse).ok_or_else(|| ApiError::bad_value(reason.to_owned()))
 }
 
 /// As Pulsar shows it.
-fn info(shape: &LogShape) -> Value {
+fn info(shape: &LogLayout) -> Value {
     let mut info = outline(shape);
     for (name, cursor) in shape.cursors.iter().filter(|(_, cursor)| !cursor.acked.is_empty()) {
         let at = |ledger, entry| position(Position::new(ledger, entry));
@@ -85,7 +85,7 @@ fn info(shape: &LogShape) -> Value {
 }
 
 /// With every acknowledgement of the page, in rows.
-fn whole_info(shape: &LogShape) -> Value {
+fn whole_info(shape: &LogLayout) -> Value {
     let mut info = outline(shape);
     info["trimmedPosition"] = shape.trimmed.map(position).into();
     if let Some(next) = shape.next_page {
@@ -99,7 +99,7 @@ fn whole_info(shape: &LogShape) -> Value {
     info
 }
 
-fn outline(shape: &LogShape) -> Value {
+fn outline(shape: &LogLayout) -> Value {
     let mut ledgers: Vec<Value> = shape.ledgers.iter().map(ledger).collect();
     ledgers.iter_mut().for_each(|ledger| ledger["isOffloaded"] = false.into());
     let mut info = object!({ "creationDate": iso_time(shape.created_ms), "ledgers": ledgers, "cursors": {} });
@@ -116,12 +116,12 @@ fn outline(shape: &LogShape) -> Value {
     info
 }
 
-fn ledger(ledger: &LedgerShape) -> Value {
+fn ledger(ledger: &LedgerLayout) -> Value {
     let closed_ms = ledger.closed_ms.unwrap_or(0);
     object!({ "ledgerId": ledger.id.0, "entries": ledger.entries, "size": ledger.bytes, "timestamp": closed_ms })
 }
 
-fn cursor_ledger(shape: &LogShape) -> i64 {
+fn cursor_ledger(shape: &LogLayout) -> i64 {
     shape.cursor_ledger.and_then(|ledger| i64::try_from(ledger.0).ok()).unwrap_or(-1)
 }
 
@@ -141,7 +141,7 @@ pub(crate) fn backlog(context: &Context<'_>, call: Call) -> Next {
         let address = context.broker.core().options.http_url.split_once("://");
         object!({
             "topicName": format!("{}/persistent/{}", topic.namespace(), keys::encode(topic.local())),
-            "brokerName": address.and_then(|(_, address)| crate::lookup::name_of(address)),
+            "brokerName": address.and_then(|(_, address)| crate::lookup::host_name(address)),
             "storageSize": ledgers().map(|ledger| ledger.bytes).sum::<u64>(),
             "totalMessages": ledgers().map(|ledger| ledger.entries).sum::<u64>(),
             "messageBacklog": backlogs.values().sum::<u64>(),
@@ -154,7 +154,7 @@ pub(crate) fn backlog(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn backlog_size(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
-    let op = TopicOp::Log(LogOp::BytesFrom(behind(&call.value())?));
+    let op = TopicOp::Log(LogOp::BytesFrom(start_after(&call.value())?));
     Step::command(command(topic, op), |_, reply| match reply {
         AdminReply::Size(bytes) => Ok(Step::Reply(json(&bytes))),
         _ => Err(unexpected()),
@@ -163,27 +163,28 @@ pub(crate) fn backlog_size(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn analyze(context: &Context<'_>, call: Call) -> Next {
     let (topic, name, body) = (single(context, &call)?, call.subscription()?, call.value());
-    let is_unsaid = body.is_null() || body.as_object().is_some_and(Map::is_empty);
-    let from = if is_unsaid { StartAt::Earliest } else { start_at(&body)? };
-    Analyzing { topic, name, so_far: Analysis::default(), until: context.now.mono + ANALYSIS_TIME_MAX }.go_on(from)
+    let is_omitted = body.is_null() || body.as_object().is_some_and(Map::is_empty);
+    let from = if is_omitted { StartAt::Earliest } else { start_at(&body)? };
+    BacklogScan { topic, name, so_far: BacklogAnalysis::default(), until: context.now.mono + ANALYSIS_TIME_MAX }
+        .advance(from)
 }
 
 /// An analysis between two of its pieces.
-struct Analyzing {
+struct BacklogScan {
     topic: TopicName,
     name: SubscriptionName,
-    so_far: Analysis,
+    so_far: BacklogAnalysis,
     until: Mono,
 }
 
-impl Analyzing {
-    fn go_on(mut self, from: StartAt) -> Next {
+impl BacklogScan {
+    fn advance(mut self, from: StartAt) -> Next {
         let op = LogOp::Analyze { name: self.name.clone(), from, entries_max: self.entries_left() };
         Step::command(command(self.topic.clone(), TopicOp::Log(op)), move |context, reply| {
             let AdminReply::Analysis(piece) = reply else { return Err(unexpected()) };
             self.so_far = self.so_far.followed_by(*piece);
             match self.so_far.next.filter(|_| self.entries_left() > 0 && context.now.mono < self.until) {
-                Some(next) => Ok(Step::Queue { then: Box::new(move |_, ()| self.go_on(StartAt::Position(next))) }),
+                Some(next) => Ok(Step::Queue { then: Box::new(move |_, ()| self.advance(StartAt::Position(next))) }),
                 None => Ok(Step::Reply(json(&analyzed(&self.so_far)))),
             }
         })
@@ -194,7 +195,7 @@ impl Analyzing {
     }
 }
 
-fn analyzed(analysis: &Analysis) -> Value {
+fn analyzed(analysis: &BacklogAnalysis) -> Value {
     let mut shown = object!({
         "entries": analysis.total().entries,
         "messages": analysis.total().messages,

@@ -1,15 +1,15 @@
 //! The policies of one topic: overrides of what its namespace says. Partitions share those of their partitioned topic.
 
-use crate::answer::{Refusal, json, no_content, unset};
 use crate::applied::{Inherited, Source};
 use crate::backlog_quota::check_retention;
 use crate::call::Call;
 use crate::namespace_policies::at_least;
 use crate::namespaces::{self, check_replication};
-use crate::policy::{Place, Policy, Setter, Shape, fields, unknown};
+use crate::policy::{Location, Policy, Setter, Shape, fields, unknown};
 use crate::policy_rules::warn_of_negatives;
 use crate::policy_scope::Scope;
 use crate::record::{Edit, decode, edit_record, put_json, require_namespace};
+use crate::response::{ApiError, json, no_content, unset};
 use crate::step::{Context, Next, Step};
 use crate::topics::exists;
 use base::TopicName;
@@ -26,7 +26,7 @@ pub(crate) struct TopicPolicy {
 macro_rules! policies {
     ($($setter:ident $path:literal $key:literal $namespace:literal $shape:expr;)*) => {
         &[$(TopicPolicy {
-            policy: Policy { path: $path, key: $key, place: Place::Field, setter: Setter::$setter, shape: $shape },
+            policy: Policy { path: $path, key: $key, location: Location::Field, setter: Setter::$setter, shape: $shape },
             namespace: $namespace,
         }),*]
     };
@@ -68,14 +68,14 @@ pub(crate) const TABLE: &[TopicPolicy] = policies! {
     Post "resourceGroup" "resourceGroup" "resourcegroup" Shape::Name;
 };
 
-fn find(call: &Call) -> Result<&'static TopicPolicy, Refusal> {
+fn find(call: &Call) -> Result<&'static TopicPolicy, ApiError> {
     let word = call.param("policy");
     let found = TABLE.iter().find(|own| own.policy.path.eq_ignore_ascii_case(word));
     found.ok_or_else(|| unknown("a topic", word, TABLE.iter().map(|own| own.policy.path)))
 }
 
 /// Goes on once this node has heard of a topic that its owner has just created, or knows that there is none.
-fn when_heard(
+fn when_visible(
     context: &Context<'_>,
     topic: TopicName,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
@@ -90,26 +90,26 @@ fn when_heard(
 }
 
 /// The topic, if it exists: policies belong to what is there.
-fn existing(context: &Context<'_>, topic: TopicName) -> Result<TopicName, Refusal> {
+fn existing(context: &Context<'_>, topic: TopicName) -> Result<TopicName, ApiError> {
     require_namespace(context, topic.namespace())?;
-    if exists(context, &topic) { Ok(topic) } else { Err(Refusal::new(404, format!("Topic {topic} not found"))) }
+    if exists(context, &topic) { Ok(topic) } else { Err(ApiError::new(404, format!("Topic {topic} not found"))) }
 }
 
 // ── Reading
 
 impl TopicPolicy {
     /// The value that holds for a topic with the fields `own`.
-    pub(crate) fn applied(&self, own: &Map<String, Value>, above: &Inherited<'_>) -> Option<(Value, Source)> {
+    pub(crate) fn applied(&self, own: &Map<String, Value>, inherited: &Inherited<'_>) -> Option<(Value, Source)> {
         let own = self.policy.value(own, "").filter(|value| self.policy.shape != Shape::Text || **value != "UNDEFINED");
-        own.map(|value| (value.clone(), Source::Topic)).or_else(|| above.value(self.namespace))
+        own.map(|value| (value.clone(), Source::Topic)).or_else(|| inherited.value(self.namespace))
     }
 }
 
 /// The policies of the topic that a request asks about, and with `applied` the levels above it.
-pub(crate) fn asked<'a>(
+pub(crate) fn requested<'a>(
     context: &'a Context<'_>,
     call: &Call,
-) -> Result<(TopicPolicies, Option<Inherited<'a>>), Refusal> {
+) -> Result<(TopicPolicies, Option<Inherited<'a>>), ApiError> {
     let (topic, scope, nothing) = (existing(context, call.topic()?)?, Scope::of(call)?, TopicPolicyRecord::default());
     let record = context.directory().topic_policies(&topic).unwrap_or(&nothing);
     if call.flag("applied") {
@@ -119,19 +119,19 @@ pub(crate) fn asked<'a>(
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    when_heard(context, call.topic()?, move |context| show(context, &call))
+    when_visible(context, call.topic()?, move |context| show(context, &call))
 }
 
 fn show(context: &Context<'_>, call: &Call) -> Next {
-    let (row, (own, above)) = (find(call)?, asked(context, call)?);
+    let (row, (own, inherited)) = (find(call)?, requested(context, call)?);
     let own = fields(&own)?;
-    let value = match above {
-        Some(above) => row.applied(&own, &above).map(|(value, _)| value),
+    let value = match inherited {
+        Some(inherited) => row.applied(&own, &inherited).map(|(value, _)| value),
         None => row.policy.value(&own, "").cloned(),
     };
     row.policy.warn::<TopicPolicies>(call, value.as_ref());
     Ok(Step::Reply(match (value, row.policy.path) {
-        (Some(value), _) => row.policy.shown(value),
+        (Some(value), _) => row.policy.render(value),
         (None, "schemaValidationEnforced" | "dispatcherPauseOnAckStatePersistent") => json(&false),
         (None, "subscriptionTypesEnabled") if !own.is_empty() => json(&Value::Array(Vec::new())),
         (
@@ -152,7 +152,7 @@ fn show(context: &Context<'_>, call: &Call) -> Next {
 pub(crate) fn edit(
     context: &Context<'_>,
     call: &Call,
-    change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), Refusal> + Send + Sync + 'static,
+    change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), ApiError> + Send + Sync + 'static,
 ) -> Next {
     let (topic, is_operator) = (call.topic()?, crate::access::is_operator(context, call));
     let change = move |context: &Context<'_>, record: &mut TopicPolicyRecord| {
@@ -160,7 +160,7 @@ pub(crate) fn edit(
         change(context, record)?;
         crate::resource_groups::check_change(is_operator, &before, &resource_groups_of(record))
     };
-    when_heard(context, topic.clone(), |context| edit_existing(context, existing(context, topic)?, change))
+    when_visible(context, topic.clone(), |context| edit_existing(context, existing(context, topic)?, change))
 }
 
 /// The group at each level of a record: one that is hidden here may hold in other regions.
@@ -173,11 +173,11 @@ fn resource_groups_of(record: &TopicPolicyRecord) -> [Option<String>; 3] {
 fn edit_existing(
     context: &Context<'_>,
     topic: TopicName,
-    change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), Refusal> + Send + Sync + 'static,
+    change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), ApiError> + Send + Sync + 'static,
 ) -> Next {
     let base = topic.partitioned();
     let key = keys::topic_policies_key(&base);
-    let home = match context.directory().partitions(&base) {
+    let topic_key = match context.directory().partitions(&base) {
         Some(_) => keys::partitioned_key(&base),
         None => keys::topic_key(&topic),
     };
@@ -188,10 +188,10 @@ fn edit_existing(
         };
         let mut record = before.clone();
         change(context, &mut record)?;
-        let record = record.signed(&before, context.directory().cluster_name());
-        let gone = Refusal::new(404, format!("Topic {topic} not found"));
-        let compare = vec![(Compare::Exists { key: home.clone() }, gone)];
-        Ok(Edit { compare, writes: vec![put_json(key.clone(), &record)?], answer: no_content() })
+        let record = record.versioned(&before, context.directory().cluster_name());
+        let gone = ApiError::new(404, format!("Topic {topic} not found"));
+        let compare = vec![(Compare::Exists { key: topic_key.clone() }, gone)];
+        Ok(Edit { compare, writes: vec![put_json(key.clone(), &record)?], response: no_content() })
     })
 }
 
@@ -205,7 +205,7 @@ pub(crate) fn put(context: &Context<'_>, call: Call) -> Next {
 
 fn set(context: &Context<'_>, call: &Call, with: Setter) -> Next {
     let policy = &find(call)?.policy;
-    change(context, call, policy, policy.given::<TopicPolicies>(context, call, with)?)
+    change(context, call, policy, policy.requested::<TopicPolicies>(context, call, with)?)
 }
 
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
@@ -239,7 +239,7 @@ fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Op
 }
 
 /// That a changed policy fits the others.
-fn check(context: &Context<'_>, topic: &TopicName, policy: &Policy, policies: &TopicPolicies) -> Result<(), Refusal> {
+fn check(context: &Context<'_>, topic: &TopicName, policy: &Policy, policies: &TopicPolicies) -> Result<(), ApiError> {
     let namespace = namespaces::policies(context, topic.namespace())?;
     // No more regions may have to have a message of the topic than get it.
     let check_durability = |clusters| {
@@ -260,12 +260,12 @@ fn check(context: &Context<'_>, topic: &TopicName, policy: &Policy, policies: &T
 // ── The rate of one subscription
 
 pub(crate) fn subscription_rate(context: &Context<'_>, call: Call) -> Next {
-    let (own, above) = asked(context, &call)?;
+    let (own, inherited) = requested(context, &call)?;
     let rate = own.dispatch_rate_of_subscription.get(call.subscription()?.as_str());
-    Ok(Step::Reply(match (rate, own.subscription_dispatch_rate.as_ref(), above) {
+    Ok(Step::Reply(match (rate, own.subscription_dispatch_rate.as_ref(), inherited) {
         (Some(rate), ..) | (None, Some(rate), Some(_)) => json(rate),
-        (None, None, Some(above)) => {
-            above.value("subscriptionDispatchRate").map_or_else(unset, |(rate, _)| json(&rate))
+        (None, None, Some(inherited)) => {
+            inherited.value("subscriptionDispatchRate").map_or_else(unset, |(rate, _)| json(&rate))
         }
         (None, _, None) => unset(),
     }))

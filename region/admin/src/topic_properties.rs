@@ -1,10 +1,10 @@
 //! Free properties of topics. A partitioned topic has them in its record; any other keeps its record itself.
 
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
-use crate::record::{Edit, decode, edit_record, put_json, refused};
+use crate::record::{Edit, decode, edit_record, meta_error, put_json};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
-use crate::topic_unoffered::warn_of_shadow;
+use crate::topic_unsupported::warn_of_shadow;
 use crate::topics::{command, existing, not_partitioned};
 use broker::admin_command::TopicOp;
 use broker::log_command::{LogOp, PropertyChange};
@@ -31,7 +31,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
             MetaResponse::Value(Some(found)) => decode(&found.value, &key)?,
             // A partition that nobody has used yet.
             MetaResponse::Value(None) => Record::default(),
-            other => return Err(refused(&key, other)),
+            other => return Err(meta_error(&key, other)),
         };
         Ok(Step::Reply(json(&record.properties)))
     })
@@ -45,7 +45,7 @@ pub(crate) fn add(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let key = call.query.get("key").filter(|key| !key.is_empty());
-    let key = key.ok_or_else(|| Refusal::bad_value("name the property: ?key=NAME"))?;
+    let key = key.ok_or_else(|| ApiError::bad_value("name the property: ?key=NAME"))?;
     change(context, &call, PropertyChange::Remove(key.clone()))
 }
 
@@ -58,7 +58,7 @@ fn change(context: &Context<'_>, call: &Call, change: PropertyChange) -> Next {
     let key = keys::partitioned_key(&topic);
     edit_record(key.clone(), move |_, found| {
         let mut record: PartitionedRecord = decode(found.ok_or_else(|| not_partitioned(&topic))?, &key)?;
-        record.properties = change.applied_to(record.properties).map_err(Refusal::bad_value)?;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], answer: no_content() })
+        record.properties = change.applied_to(record.properties).map_err(ApiError::bad_value)?;
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })
     })
 }

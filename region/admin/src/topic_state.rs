@@ -1,10 +1,10 @@
 //! Topics as they are: what their logs hold, where those end, and ending them.
 
 use crate::HttpResponse;
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::message_id::message_id;
 use crate::record::require_namespace;
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, create_missing, existing_partitions, single, unexpected, unpartitioned};
 use base::TopicName;
@@ -14,34 +14,34 @@ use serde_json::json as object;
 use std::collections::BTreeMap;
 
 /// A topic of a namespace that exists, partitioned or not.
-fn whole_topic(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
+fn topic_in_namespace(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     Ok(topic)
 }
 
 /// Asks each topic the same and answers with what they say; one that was deleted meanwhile says nothing.
-fn ask_each(
+fn query_each(
     topics: Vec<TopicName>,
     op: TopicOp,
-    answer: impl FnOnce(Vec<(TopicName, AdminReply)>) -> Result<HttpResponse, Refusal> + Send + 'static,
+    response: impl FnOnce(Vec<(TopicName, AdminReply)>) -> Result<HttpResponse, ApiError> + Send + 'static,
 ) -> Next {
     let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
     Step::commands(commands, move |_, replies| {
-        let mut said = Vec::with_capacity(topics.len());
+        let mut results = Vec::with_capacity(topics.len());
         for (name, reply) in topics.into_iter().zip(replies) {
             match reply {
                 AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => (),
                 AdminReply::Failed(failure) => return Err(failure.into()),
-                reply => said.push((name, reply)),
+                reply => results.push((name, reply)),
             }
         }
-        Ok(Step::Reply(answer(said)?))
+        Ok(Step::Reply(response(results)?))
     })
 }
 
 /// Asks a topic for a message id.
-fn ask_message_id(topic: TopicName, op: TopicOp) -> Next {
+fn query_message_id(topic: TopicName, op: TopicOp) -> Next {
     Step::command(command(topic, op), |_, reply| match reply {
         AdminReply::MessageId(view) => Ok(Step::Reply(json(&message_id(view)))),
         _ => Err(unexpected()),
@@ -49,34 +49,34 @@ fn ask_message_id(topic: TopicName, op: TopicOp) -> Next {
 }
 
 pub(crate) fn last_message_id(context: &Context<'_>, call: Call) -> Next {
-    ask_message_id(unpartitioned(context, &call)?, TopicOp::LastMessageId)
+    query_message_id(unpartitioned(context, &call)?, TopicOp::LastMessageId)
 }
 
 pub(crate) fn message_id_at(context: &Context<'_>, call: Call) -> Next {
     let publish_time_ms = call.number("time")?;
-    ask_message_id(single(context, &call)?, TopicOp::FirstAt { publish_time_ms })
+    query_message_id(single(context, &call)?, TopicOp::FirstAt { publish_time_ms })
 }
 
 pub(crate) fn message_id_by_index(context: &Context<'_>, call: Call) -> Next {
     let index = call.query.get("index").and_then(|text| text.parse().ok());
-    let index = index.ok_or_else(|| Refusal::new(404, "Invalid message index: write ?index= and a number, from 0"))?;
-    ask_message_id(single(context, &call)?, TopicOp::Log(LogOp::FindIndex(index)))
+    let index = index.ok_or_else(|| ApiError::new(404, "Invalid message index: write ?index= and a number, from 0"))?;
+    query_message_id(single(context, &call)?, TopicOp::Log(LogOp::FindIndex(index)))
 }
 
 pub(crate) fn terminate(context: &Context<'_>, call: Call) -> Next {
-    ask_message_id(single(context, &call)?, TopicOp::Terminate)
+    query_message_id(single(context, &call)?, TopicOp::Terminate)
 }
 
 /// Ends every partition. Those that nobody has used yet are created for it: else the first producer would make them anew.
 pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
-    let topic = whole_topic(context, &call)?;
+    let topic = topic_in_namespace(context, &call)?;
     let count = context.directory().partitions(&topic).ok_or_else(|| {
         let reason = format!("{topic} is not partitioned: terminate it with POST …/{}/terminate", topic.local());
-        Refusal::new(405, reason)
+        ApiError::new(405, reason)
     })?;
     let all: Vec<TopicName> = (0..count).map(|index| topic.with_partition(index)).collect();
     create_missing(context, &topic, count, move |_| {
-        ask_each(all, TopicOp::Terminate, |replies| {
+        query_each(all, TopicOp::Terminate, |replies| {
             let mut last = BTreeMap::new();
             for (name, reply) in replies {
                 let AdminReply::MessageId(view) = reply else { return Err(unexpected()) };
@@ -89,12 +89,12 @@ pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
 
 /// Begins to compact a topic, or each of its partitions that exists.
 pub(crate) fn compact(context: &Context<'_>, call: Call) -> Next {
-    let topic = whole_topic(context, &call)?;
+    let topic = topic_in_namespace(context, &call)?;
     let topics = match context.directory().partitions(&topic) {
         Some(count) => existing_partitions(context, &topic, count),
         None => return Step::command(command(topic, TopicOp::Compact), |_, _| Ok(Step::Reply(no_content()))),
     };
-    ask_each(topics, TopicOp::Compact, |_| Ok(no_content()))
+    query_each(topics, TopicOp::Compact, |_| Ok(no_content()))
 }
 
 pub(crate) fn compaction(context: &Context<'_>, call: Call) -> Next {

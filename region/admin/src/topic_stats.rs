@@ -2,49 +2,49 @@
 //!
 //! **Not here**  Counting (`broker::stats`), the JSON as tools read it (`shown`).
 
-pub(crate) mod shown;
+pub(crate) mod render;
 
-use crate::answer::Refusal;
 use crate::call::Call;
 use crate::record::require_namespace;
 use crate::report::Report;
+use crate::response::ApiError;
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, existing_partitions, metadata, not_partitioned, unexpected};
 use base::{LedgerId, TopicName};
 use broker::admin_command::{AdminReply, FailureKind, TopicOp};
-use broker::stats::{Dated, InternalStats, TopicStats};
+use broker::stats::{BacklogAgeScope, InternalStats, TopicStats};
 use ledger::LedgerMetadata;
 use meta_api::{MetaRequest, MetaResponse};
+use render::StatsOptions;
 use serde_json::{Map, Value, json, to_vec};
-use shown::Wishes;
 use std::collections::BTreeMap;
 
 /// Ledgers whose metadata one request fetches, the newest.
 const DESCRIBED_MAX: usize = 1000;
 
 pub(crate) fn stats(context: &Context<'_>, call: Call) -> Next {
-    let wishes = Wishes::of(&call);
-    ask_stats(vec![unpartitioned(context, &call, "stats")?], wishes.dated, move |mut replies| match replies.pop() {
-        Some(AdminReply::Stats(stats)) => Report::reply(move |_| to_vec(&shown::topic(&stats, wishes))),
+    let options = StatsOptions::of(&call);
+    query_stats(vec![unpartitioned(context, &call, "stats")?], options.dated, move |mut replies| match replies.pop() {
+        Some(AdminReply::Stats(stats)) => Report::reply(move |_| to_vec(&render::topic(&stats, options))),
         Some(AdminReply::Failed(failure)) => Err(failure.into()),
         _ => Err(unexpected()),
     })
 }
 
 pub(crate) fn partitioned_stats(context: &Context<'_>, call: Call) -> Next {
-    let (wishes, (names, metadata)) = (Wishes::of(&call), partitions(context, &call)?);
+    let (options, (names, metadata)) = (StatsOptions::of(&call), partitions(context, &call)?);
     let created_ms = context.directory().partitioned(&call.topic()?).and_then(|record| record.created_ms);
-    ask_stats(names.clone(), wishes.dated, move |replies| {
+    query_stats(names.clone(), options.dated, move |replies| {
         let parts =
             by_name(&names, replies, |reply| if let AdminReply::Stats(stats) = reply { Some(stats) } else { None })?;
         Report::reply(move |_| {
             let mut sum = TopicStats::sum(parts.values().map(|stats| &**stats));
             // A partition is created at its first use, so the oldest one may be much younger than its topic.
             sum.topic_creation_time_stamp = created_ms.unwrap_or(sum.topic_creation_time_stamp);
-            let mut whole = shown::topic(&sum, wishes);
-            let each = parts.iter().filter(|_| wishes.per_partition);
+            let mut whole = render::topic(&sum, options);
+            let each = parts.iter().filter(|_| options.per_partition);
             whole["metadata"] = metadata.clone();
-            whole["partitions"] = each.map(|(name, stats)| (name.clone(), shown::topic(stats, wishes))).collect();
+            whole["partitions"] = each.map(|(name, stats)| (name.clone(), render::topic(stats, options))).collect();
             to_vec(&whole)
         })
     })
@@ -66,31 +66,31 @@ pub(crate) fn partitioned_internal_stats(context: &Context<'_>, call: Call) -> N
         let parts =
             by_name(&names, replies, |reply| if let AdminReply::Internal(stats) = reply { Some(stats) } else { None })?;
         Report::reply(move |_| {
-            let each: Map<_, _> = parts.iter().map(|(name, stats)| (name.clone(), shown::inside(stats))).collect();
+            let each: Map<_, _> = parts.iter().map(|(name, stats)| (name.clone(), render::internal(stats))).collect();
             to_vec(&json!({ "metadata": metadata, "partitions": each }))
         })
     })
 }
 
-fn unpartitioned(context: &Context<'_>, call: &Call, asked: &str) -> Result<TopicName, Refusal> {
+fn unpartitioned(context: &Context<'_>, call: &Call, endpoint: &str) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             404,
-            format!("Topic {topic} not found: it is partitioned, ask for partitioned-{asked}"),
+            format!("Topic {topic} not found: it is partitioned, ask for partitioned-{endpoint}"),
         ));
     }
     Ok(topic)
 }
 
 /// The partitions that exist, and what their topic is.
-fn partitions(context: &Context<'_>, call: &Call) -> Result<(Vec<TopicName>, Value), Refusal> {
+fn partitions(context: &Context<'_>, call: &Call) -> Result<(Vec<TopicName>, Value), ApiError> {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     if topic.partition().is_some() {
         let whole = topic.partitioned();
-        return Err(Refusal::bad_value(format!(
+        return Err(ApiError::bad_value(format!(
             "Partitioned Topic Name should not contain '-partition-': ask for {whole}"
         )));
     }
@@ -98,7 +98,11 @@ fn partitions(context: &Context<'_>, call: &Call) -> Result<(Vec<TopicName>, Val
     Ok((existing_partitions(context, &topic, record.partitions), metadata(record)))
 }
 
-fn ask_stats(names: Vec<TopicName>, dated: Dated, then: impl FnOnce(Vec<AdminReply>) -> Next + Send + 'static) -> Next {
+fn query_stats(
+    names: Vec<TopicName>,
+    dated: BacklogAgeScope,
+    then: impl FnOnce(Vec<AdminReply>) -> Next + Send + 'static,
+) -> Next {
     let commands = move |op: TopicOp| names.iter().map(|name| command(name.clone(), op.clone())).collect();
     Step::commands(commands(TopicOp::DatedStats(dated)), move |_, replies| {
         // A node of an older version does not understand the question, and has stats without times.
@@ -117,34 +121,34 @@ fn by_name<T>(
     names: &[TopicName],
     replies: Vec<AdminReply>,
     open: fn(AdminReply) -> Option<T>,
-) -> Result<BTreeMap<String, T>, Refusal> {
-    let said = names.iter().zip(replies).filter_map(|(name, reply)| match reply {
+) -> Result<BTreeMap<String, T>, ApiError> {
+    let results = names.iter().zip(replies).filter_map(|(name, reply)| match reply {
         AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => None,
         AdminReply::Failed(failure) => Some(Err(failure.into())),
-        reply => Some(open(reply).map(|said| (name.to_string(), said)).ok_or_else(unexpected)),
+        reply => Some(open(reply).map(|results| (name.to_string(), results)).ok_or_else(unexpected)),
     });
-    said.collect()
+    results.collect()
 }
 
 /// Answers once the last `left` ledgers have their metadata.
 fn describe_ledgers(mut stats: Box<InternalStats>, left: usize) -> Next {
-    let place = stats.ledgers.len() - left;
-    let Some(ledger) = stats.ledgers.get(place).map(|ledger| LedgerId(ledger.ledger_id.unsigned_abs())) else {
-        return Report::reply(move |_| to_vec(&shown::inside(&stats)));
+    let index = stats.ledgers.len() - left;
+    let Some(ledger) = stats.ledgers.get(index).map(|ledger| LedgerId(ledger.ledger_id.unsigned_abs())) else {
+        return Report::reply(move |_| to_vec(&render::internal(&stats)));
     };
     Step::meta(MetaRequest::Get { key: ledger.key() }, move |context, response| {
         let MetaResponse::Value(found) = response else {
             let reason =
                 format!("the metadata of ledger {ledger} cannot be read now: try again, or without metadata=true");
-            return Err(Refusal::new(503, reason));
+            return Err(ApiError::new(503, reason));
         };
         // One that was trimmed meanwhile has none.
         if let Some(record) = found.and_then(|found| serde_json::from_slice::<LedgerMetadata>(&found.value).ok()) {
             let view = context.broker.core().cluster.view();
-            let mut seats = record.fragments.iter().flat_map(|fragment| &fragment.bookies);
-            stats.ledgers[place].under_replicated =
-                view.is_some_and(|view| seats.any(|node| view.alive(*node).is_none()));
-            stats.ledgers[place].metadata = Some(shown::ledger(&record));
+            let mut bookies = record.fragments.iter().flat_map(|fragment| &fragment.bookies);
+            stats.ledgers[index].under_replicated =
+                view.is_some_and(|view| bookies.any(|node| view.alive(*node).is_none()));
+            stats.ledgers[index].metadata = Some(render::ledger(&record));
         }
         describe_ledgers(stats, left - 1)
     })

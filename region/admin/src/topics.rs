@@ -7,11 +7,11 @@
 //!   that is away misses nothing.
 
 use crate::HttpResponse;
-use crate::answer::{Refusal, json, no_content};
-use crate::call::{Call, whole};
-use crate::namespaces::{check_deleted, forget_grants};
-use crate::on_demand::{self, Kind};
+use crate::auto_create::{self, Kind};
+use crate::call::{Call, integer};
+use crate::namespaces::{check_deleted, remove_grants};
 use crate::record::{Edit, decode, edit_record, edit_record_then, put_json, require_namespace, transact};
+use crate::response::{ApiError, json, no_content};
 use crate::schemas;
 use crate::step::{Context, Next, Step};
 use base::{Domain, TopicName};
@@ -33,37 +33,37 @@ fn force(call: &Call) -> Force {
 }
 
 /// Whatever has to do with a log is for topics that have one.
-pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), Refusal> {
+pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), ApiError> {
     match topic.domain() {
         Domain::Persistent => Ok(()),
         Domain::NonPersistent => {
-            Err(Refusal::new(405, format!("{topic} is non-persistent: it has no log, and this needs one")))
+            Err(ApiError::new(405, format!("{topic} is non-persistent: it has no log, and this needs one")))
         }
     }
 }
 
 /// The topic that the path names, once it is known to be none with partitions.
-pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
+pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
         let reason =
             format!("{topic} is a partitioned topic: this is not supported on it, ask its partitions one by one");
-        return Err(Refusal::new(405, reason));
+        return Err(ApiError::new(405, reason));
     }
     Ok(topic)
 }
 
 /// The same where Pulsar says that it finds no such topic, upon which tools ask for a partitioned one.
-pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
+pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     match context.directory().partitions(&topic) {
-        Some(_) => Err(Refusal::new(404, format!("Topic {topic} not found: it is partitioned, ask its partitions"))),
+        Some(_) => Err(ApiError::new(404, format!("Topic {topic} not found: it is partitioned, ask its partitions"))),
         None => Ok(topic),
     }
 }
 
 /// The topic that the path names, once it is known to exist.
-pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, Refusal> {
+pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     if exists(context, &topic) { Ok(topic) } else { Err(not_found(&topic)) }
@@ -71,10 +71,10 @@ pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, 
 
 // ── Creation
 
-fn properties(call: &Call, value: Value) -> Result<BTreeMap<String, String>, Refusal> {
+fn properties(call: &Call, value: Value) -> Result<BTreeMap<String, String>, ApiError> {
     // Clients send nothing, null or any scrap where properties are optional.
     let properties = if value.is_object() { crate::call::read(value, "map of properties")? } else { BTreeMap::new() };
-    crate::topic_unoffered::warn_of_shadow(call, &properties);
+    crate::topic_unsupported::warn_of_shadow(call, &properties);
     Ok(properties)
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     if context.directory().partitions(&topic).is_some() {
-        return Err(Refusal::new(409, format!("This topic already exists: {topic} is partitioned")));
+        return Err(ApiError::new(409, format!("This topic already exists: {topic} is partitioned")));
     }
     check_limits(context, &topic, 1)?;
     if topic.partition().is_none() && context.directory().has_topic(&topic.with_partition(0)) {
@@ -99,24 +99,24 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// That `more` topics fit into the namespace and the tenant, and a partition into its topic.
-pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize) -> Result<(), Refusal> {
+pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize) -> Result<(), ApiError> {
     if context.broker.core().is_surplus_partition(topic) {
         let reason =
             format!("Can't create topic {topic}: {} has fewer partitions; raise their number", topic.partitioned());
-        return Err(Refusal::bad_value(reason));
+        return Err(ApiError::bad_value(reason));
     }
     let directory = context.directory();
     let policies = directory.effective_of_namespace(topic.namespace());
     let limit = policies.and_then(|policies| policies.limits.topics_per_namespace);
     if let Some(max) = limit.filter(|max| directory.topic_count(topic.namespace()) + more > *max as usize) {
-        return Err(Refusal::bad_value(format!(
+        return Err(ApiError::bad_value(format!(
             "Exceed maximum number of topics in namespace {}: its limit maxTopicsPerNamespace is {max}",
             topic.namespace()
         )));
     }
     let limit = directory.tenant(topic.tenant()).and_then(|tenant| tenant.limits().topics_max);
     if let Some(max) = limit.filter(|max| directory.topic_count_of_tenant(topic.tenant()) + more > *max as usize) {
-        return Err(Refusal::bad_value(format!(
+        return Err(ApiError::bad_value(format!(
             "tenant {} has reached its limit maxTopics of {max}: delete topics or raise it",
             topic.tenant()
         )));
@@ -125,31 +125,31 @@ pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize
 }
 
 /// Reads `4`, `"4"` or `{"partitions":4,"properties":{…}}`.
-fn partitions_of(call: &Call) -> Result<PartitionedRecord, Refusal> {
+fn partitions_of(call: &Call) -> Result<PartitionedRecord, ApiError> {
     let body = call.value();
     let (count, properties) = match &body {
         Value::Object(map) => (
-            map.get("partitions").and_then(whole),
+            map.get("partitions").and_then(integer),
             properties(call, map.get("properties").cloned().unwrap_or_default())?,
         ),
-        other => (whole(other), BTreeMap::new()),
+        other => (integer(other), BTreeMap::new()),
     };
-    let count = count.ok_or_else(|| Refusal::bad_value("the body must be the number of partitions"))?;
+    let count = count.ok_or_else(|| ApiError::bad_value("the body must be the number of partitions"))?;
     match u32::try_from(count) {
         Ok(partitions @ 1..=PARTITIONS_MAX) => Ok(PartitionedRecord { partitions, created_ms: None, properties }),
-        Ok(_) | Err(_) => Err(Refusal::new(
+        Ok(_) | Err(_) => Err(ApiError::new(
             406,
             format!("Number of partitions should be more than 0 and at most {PARTITIONS_MAX}, not {count}"),
         )),
     }
 }
 
-fn require_base_name(topic: &TopicName) -> Result<(), Refusal> {
+fn require_base_name(topic: &TopicName) -> Result<(), ApiError> {
     if topic.partition().is_none() {
         return Ok(());
     }
     let reason = format!("Partitioned Topic Name should not contain '-partition-': {topic}; use the name without it");
-    Err(Refusal::bad_value(reason))
+    Err(ApiError::bad_value(reason))
 }
 
 pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
@@ -161,7 +161,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
     check_limits(context, &topic, record.partitions as usize)?;
     let key = keys::partitioned_key(&topic);
     edit_record(key.clone(), move |context, found| {
-        let exists = || Refusal::new(409, format!("This topic already exists: {topic}"));
+        let exists = || ApiError::new(409, format!("This topic already exists: {topic}"));
         if found.is_some() || context.directory().has_topic(&topic) {
             return Err(exists());
         }
@@ -171,8 +171,8 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
             (Compare::Absent { key: keys::topic_key(&topic) }, exists()), // I1
         ];
         let mut writes = vec![put_json(key.clone(), &record)?];
-        writes.extend(context.broker.core().unmark_topic(&topic));
-        Ok(Edit { compare, writes, answer: no_content() })
+        writes.extend(context.broker.core().clear_topic_tombstone(&topic));
+        Ok(Edit { compare, writes, response: no_content() })
     })
 }
 
@@ -181,13 +181,16 @@ pub(crate) fn grow_partitions(context: &Context<'_>, call: Call) -> Next {
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
     let before = context.directory().partitions(&topic).ok_or_else(|| {
-        Refusal::new(409, format!("Topic {topic} is not the partitioned topic: only one that has partitions gets more"))
+        ApiError::new(
+            409,
+            format!("Topic {topic} is not the partitioned topic: only one that has partitions gets more"),
+        )
     })?;
     let wanted = partitions_of(&call)?.partitions;
     crate::settings::check_partitions(context, wanted)?;
     crate::subscriptions::of_first_partition(context, &topic.clone(), move |_, found| {
         let added = (before..wanted).map(|index| topic.with_partition(index)).collect();
-        write_growth(topic, wanted, move |_, answer| crate::subscriptions::carry_over(added, found, answer))
+        write_growth(topic, wanted, move |_, response| crate::subscriptions::copy_to_partitions(added, found, response))
     })
 }
 
@@ -206,14 +209,14 @@ fn write_growth(
                 "Desired partitions {wanted} of {topic} can't be less than the current partitions {}",
                 record.partitions
             );
-            return Err(Refusal::new(422, reason)); // I2
+            return Err(ApiError::new(422, reason)); // I2
         }
         if wanted == record.partitions {
-            return Ok(Edit { compare: Vec::new(), writes: Vec::new(), answer: no_content() });
+            return Ok(Edit { compare: Vec::new(), writes: Vec::new(), response: no_content() });
         }
         check_limits(context, &topic, (wanted - record.partitions) as usize)?;
         record.partitions = wanted;
-        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key, &record)?], answer: no_content() })
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key, &record)?], response: no_content() })
     };
     edit_record_then(key, edit, then)
 }
@@ -249,12 +252,12 @@ pub(crate) fn create_missing(
     })
 }
 
-pub(crate) fn not_partitioned(topic: &TopicName) -> Refusal {
-    Refusal::new(404, format!("Partitioned Topic not found: {topic}"))
+pub(crate) fn not_partitioned(topic: &TopicName) -> ApiError {
+    ApiError::new(404, format!("Partitioned Topic not found: {topic}"))
 }
 
-fn not_found(topic: &TopicName) -> Refusal {
-    Refusal::new(404, format!("Topic {topic} not found"))
+fn not_found(topic: &TopicName) -> ApiError {
+    ApiError::new(404, format!("Topic {topic} not found"))
 }
 
 pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
@@ -268,9 +271,9 @@ pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
         return Ok(Step::Reply(json(&metadata(&nothing))));
     }
     require_namespace(context, topic.namespace())?;
-    match on_demand::rule(context, &topic).filter(|_| call.flag("checkAllowAutoCreation")) {
+    match auto_create::rule(context, &topic).filter(|_| call.flag("checkAllowAutoCreation")) {
         Some(Kind::Partitioned(count)) => {
-            on_demand::create_partitioned(topic, count, |_, answer| Ok(Step::Reply(answer)))
+            auto_create::create_partitioned(topic, count, |_, response| Ok(Step::Reply(response)))
         }
         Some(Kind::Plain) => Ok(Step::Reply(json(&metadata(&nothing)))),
         None => Err(not_found(&topic)),
@@ -308,7 +311,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let is_partitioned = context.directory().partitions(&topic).is_some();
     if is_partitioned && !context.directory().has_topic(&topic) {
         let reason = format!("{topic} is a partitioned topic: delete it with DELETE …/{}/partitions", topic.local());
-        return Err(Refusal::new(409, reason));
+        return Err(ApiError::new(409, reason));
     }
     if !topic.is_persistent() && !exists(context, &topic) {
         // It may have gone by itself a moment ago, and there was nothing to lose.
@@ -320,7 +323,9 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
             move |broker| !broker.core().directory.has_topic(&gone),
             move |context| match is_partitioned {
                 true => Ok(Step::Reply(no_content())),
-                false => schemas::forget(context, &topic.clone(), |context| forget_grants(context, vec![topic])),
+                false => {
+                    schemas::purge_for_topic(context, &topic.clone(), |context| remove_grants(context, vec![topic]))
+                }
             },
         )
     })
@@ -336,7 +341,7 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
     let count = context.directory().partitions(&topic).ok_or_else(|| match context.directory().has_topic(&topic) {
-        true => Refusal::new(409, format!("{topic} is a non-partitioned topic: delete it without /partitions")),
+        true => ApiError::new(409, format!("{topic} is a non-partitioned topic: delete it without /partitions")),
         false => not_partitioned(&topic),
     })?;
     let existing = existing_partitions(context, &topic, count);
@@ -345,8 +350,8 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
         return delete_partitions(context, topic, existing);
     }
     // All are looked at before the first one is deleted, so that a refusal leaves nothing half done.
-    let looks = existing.iter().map(|name| command(name.clone(), TopicOp::Stats)).collect();
-    Step::commands(looks, move |context, replies| {
+    let queries = existing.iter().map(|name| command(name.clone(), TopicOp::Stats)).collect();
+    Step::commands(queries, move |context, replies| {
         let in_use = |reply: &AdminReply| match reply {
             AdminReply::Stats(stats) => {
                 !stats.publishers.is_empty() || stats.subscriptions.values().any(|sub| !sub.consumers.is_empty())
@@ -362,7 +367,7 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
         }
         if replies.iter().any(in_use) {
             let reason = format!("Topic {topic} has active producers/subscriptions; close them or use force");
-            return Err(Refusal::bad_value(reason));
+            return Err(ApiError::bad_value(reason));
         }
         for reply in &replies {
             if let AdminReply::Stats(stats) = reply
@@ -378,7 +383,7 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
 /// Marks the topic first, so that no other region brings a partition back while the others are deleted.
 fn delete_partitions(context: &Context<'_>, topic: TopicName, existing: Vec<TopicName>) -> Next {
     let count = context.directory().partitions(&topic);
-    let marks = context.broker.core().mark_topic(context.now, &topic, count);
+    let marks = context.broker.core().tombstone_topic(context.now, &topic, count);
     if marks.is_empty() {
         return delete_each(topic, existing);
     }
@@ -394,10 +399,10 @@ fn delete_each(topic: TopicName, existing: Vec<TopicName>) -> Next {
         let writes = vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::topic_policies_key(&topic) }];
         let gone = not_partitioned(&topic);
         transact(vec![Compare::Exists { key }], writes, gone, move |context| {
-            schemas::forget(context, &topic.clone(), |context| {
+            schemas::purge_for_topic(context, &topic.clone(), |context| {
                 let mut names = existing;
                 names.push(topic);
-                forget_grants(context, names)
+                remove_grants(context, names)
             })
         })
     })
@@ -418,6 +423,6 @@ pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-pub(crate) fn unexpected() -> Refusal {
-    Refusal::new(500, "the broker answered something else than it was asked")
+pub(crate) fn unexpected() -> ApiError {
+    ApiError::new(500, "the broker answered something else than it was asked")
 }

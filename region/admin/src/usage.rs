@@ -4,9 +4,9 @@
 //! - I1  the records are read from the metadata itself, not from this node's view: no node answers less than another did before.
 
 use crate::HttpResponse;
-use crate::answer::{Refusal, json, text};
 use crate::call::Call;
-use crate::record::refused;
+use crate::record::meta_error;
+use crate::response::{ApiError, json, text};
 use crate::step::{Context, Next, Step};
 use crate::tenants::missing;
 use base::{NamespaceName, TenantName};
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tenancy::keys;
 
-const RECORDS_AT_ONCE: u32 = 1_000;
+const RECORDS_PER_PAGE: u32 = 1_000;
 
 type Namespaces = BTreeMap<NamespaceName, Usage>;
 type Tenants = BTreeMap<TenantName, Namespaces>;
@@ -28,7 +28,7 @@ enum Format {
 }
 
 /// One request on its way through the records.
-struct Reading {
+struct UsageScan {
     /// `None`: all.
     tenant: Option<TenantName>,
     format: Format,
@@ -39,42 +39,42 @@ pub(crate) fn of_tenant(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     context.directory().tenant(&tenant).ok_or_else(missing)?;
     let tenants = Tenants::from([(tenant.clone(), Namespaces::new())]);
-    Reading { tenant: Some(tenant), format: format_of(&call)?, tenants }.read(None)
+    UsageScan { tenant: Some(tenant), format: format_of(&call)?, tenants }.read(None)
 }
 
 pub(crate) fn of_all(context: &Context<'_>, call: Call) -> Next {
     let tenants = context.directory().tenants().map(|(name, _)| (name.clone(), Namespaces::new())).collect();
-    Reading { tenant: None, format: format_of(&call)?, tenants }.read(None)
+    UsageScan { tenant: None, format: format_of(&call)?, tenants }.read(None)
 }
 
-fn format_of(call: &Call) -> Result<Format, Refusal> {
-    match call.asked("format").map(|word| word.trim().to_ascii_lowercase()).as_deref() {
+fn format_of(call: &Call) -> Result<Format, ApiError> {
+    match call.query_param("format").map(|word| word.trim().to_ascii_lowercase()).as_deref() {
         None | Some("" | "json") => Ok(Format::Json),
         Some("csv") => Ok(Format::Csv),
-        Some(other) => Err(Refusal::bad_value(format!("format '{other:.32}' is unknown: write json or csv"))),
+        Some(other) => Err(ApiError::bad_value(format!("format '{other:.32}' is unknown: write json or csv"))),
     }
 }
 
-impl Reading {
+impl UsageScan {
     fn read(mut self, after: Option<String>) -> Next {
         let prefix = self.tenant.as_ref().map_or_else(|| keys::USAGE.to_owned(), keys::usage_prefix);
-        let request = MetaRequest::Range { prefix: prefix.clone(), after, limit: RECORDS_AT_ONCE }; // I1
+        let request = MetaRequest::Range { prefix: prefix.clone(), after, limit: RECORDS_PER_PAGE }; // I1
         Step::meta(request, move |context, response| {
-            let MetaResponse::Range { mut items, more } = response else { return Err(unread(&prefix, response)) };
+            let MetaResponse::Range { mut items, more } = response else { return Err(read_error(&prefix, response)) };
             for (key, record) in &items {
                 let Some(((namespace, _), usage)) = keys::read_usage_key(key).zip(Usage::decode(&record.value)) else {
-                    return Err(Refusal::new(500, format!("metadata record {key} is damaged: usage is not known")));
+                    return Err(ApiError::new(500, format!("metadata record {key} is damaged: usage is not known")));
                 };
                 *self.tenants.entry(namespace.tenant().clone()).or_default().entry(namespace).or_default() += usage;
             }
             match items.pop().filter(|_| more) {
                 Some((last, _)) => self.read(Some(last)),
-                None => Ok(Step::Reply(self.answer(context))),
+                None => Ok(Step::Reply(self.respond(context))),
             }
         })
     }
 
-    fn answer(&self, context: &Context<'_>) -> HttpResponse {
+    fn respond(&self, context: &Context<'_>) -> HttpResponse {
         let mut all = self.tenants.iter().map(|(tenant, namespaces)| shown(context, tenant, namespaces));
         match (self.format, &self.tenant) {
             (Format::Json, Some(_)) => json(&all.next()),
@@ -87,12 +87,12 @@ impl Reading {
     }
 }
 
-fn unread(prefix: &str, response: MetaResponse) -> Refusal {
+fn read_error(prefix: &str, response: MetaResponse) -> ApiError {
     match response {
         MetaResponse::Unavailable { reason } => {
-            Refusal::new(503, format!("usage cannot be read, the metadata store gave no answer ({reason}): try again"))
+            ApiError::new(503, format!("usage cannot be read, the metadata store gave no answer ({reason}): try again"))
         }
-        other => refused(prefix, other),
+        other => meta_error(prefix, other),
     }
 }
 

@@ -17,13 +17,13 @@
 //! **Tests**  `topic/tests/accounts.rs`, `topic/tests/stored_quota.rs`; `chaos/sim` compares the totals with its history.
 
 pub(crate) mod accountant;
-mod book;
+mod flush;
 pub(crate) mod mark;
 pub(crate) mod outflow;
-mod stored;
+mod storage_quota;
 pub(crate) mod sweep;
 mod usage;
-mod writing;
+mod view;
 
-pub use book::Book;
 pub use usage::{Amount, Meter, Usage};
+pub use view::UsageView;

@@ -2,12 +2,12 @@
 //!
 //! **What**  The admin REST API and the command line speak these; they carry no HTTP. Authorisation happened before.
 
-use crate::insight::{Dispatching, Journey};
-use crate::log_command::{Analysis, LogOp, LogShape};
-use crate::stats::{BalanceCounts, Dated, InternalStats, TopicFigures, TopicStats};
+use crate::insight::{DispatchStatus, MessageTrace};
+use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
+use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, TopicMetrics, TopicStats};
 use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
-use parity::{AckedAnswer, AckedAsk, DigestAsk, DigestPiece, TopicLink};
+use parity::{AckCheckRequest, AckCheckResponse, DigestPage, DigestRequest, TopicLink};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tenancy::BundleRange;
@@ -25,7 +25,7 @@ pub enum AdminCommand {
         namespace: NamespaceName,
     },
     /// Its topics are about to be deleted: clients and other regions open none any more.
-    EndNamespace {
+    BeginNamespaceDeletion {
         namespace: NamespaceName,
     },
     /// Makes sure that a node serves the topic; answered once the view shows which.
@@ -41,7 +41,7 @@ pub enum AdminCommand {
     SplitBundle {
         namespace: NamespaceName,
         bundle: BundleRange,
-        how: SplitHow,
+        strategy: SplitStrategy,
         /// The parts are to be served apart, where there are nodes for that; topics close in any case.
         unload: bool,
     },
@@ -70,7 +70,7 @@ pub enum AdminCommand {
         after: Option<OwnerId>,
     },
     /// The same with their bare numbers.
-    Figures {
+    TopicMetrics {
         after: Option<OwnerId>,
     },
     /// How far other regions are behind the loaded topics that follow those of an earlier answer.
@@ -103,7 +103,7 @@ pub enum LagScope {
 
 /// Where a bundle is divided.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SplitHow {
+pub enum SplitStrategy {
     /// In the middle of its range.
     Range,
     /// So that both parts have as many topics.
@@ -126,7 +126,7 @@ pub enum TopicOp {
     Unload,
     Stats,
     /// Stats with the times of messages in the backlog, which may have to be read.
-    DatedStats(Dated),
+    DatedStats(BacklogAgeScope),
     InternalStats,
     Subscriptions,
     CreateSubscription {
@@ -181,9 +181,9 @@ pub enum TopicOp {
     LastMessageId,
     Log(LogOp),
     /// Proofs of a piece of the log.
-    Digest(Box<DigestAsk>),
+    Digest(Box<DigestRequest>),
     /// What replicated subscriptions have acknowledged, and whether that is so in another region.
-    Acked(Box<AckedAsk>),
+    Acked(Box<AckCheckRequest>),
     /// What stands between it and its leaving this region.
     Drain,
     /// How far it has the entries of other regions.
@@ -223,12 +223,12 @@ pub enum AdminReply {
     Stats(Box<TopicStats>),
     Internal(Box<InternalStats>),
     Names(Vec<String>),
-    Shape(Box<LogShape>),
-    Analysis(Box<Analysis>),
+    Shape(Box<LogLayout>),
+    Analysis(Box<BacklogAnalysis>),
     /// Bytes.
     Size(u64),
     #[serde(skip)]
-    Entry(Box<FoundEntry>),
+    Entry(Box<LocatedEntry>),
     MessageId(MessageIdView),
     /// `last`: there are more, after this one.
     #[serde(skip)]
@@ -238,8 +238,8 @@ pub enum AdminReply {
     },
     /// `last`: as for topics.
     #[serde(skip)]
-    Figures {
-        list: Vec<TopicFigures>,
+    TopicMetrics {
+        list: Vec<TopicMetrics>,
         last: Option<OwnerId>,
     },
     /// `last`: as for topics.
@@ -261,17 +261,17 @@ pub enum AdminReply {
     },
     #[serde(skip)]
     Schema {
-        verdict: crate::schema::Verdict,
+        verdict: crate::schema::SchemaVerdict,
         warning: Option<String>,
     },
-    Digest(Box<DigestPiece>),
-    Acked(Box<AckedAnswer>),
+    Digest(Box<DigestPage>),
+    Acked(Box<AckCheckResponse>),
     Drain(Box<TopicDrain>),
-    Heard(Vec<TopicHeard>),
+    Heard(Vec<OriginWatermark>),
     Failed(AdminFailure),
     Compaction(CompactionStatus),
-    Dispatching(Box<Dispatching>),
-    Journey(Box<Journey>),
+    Dispatching(Box<DispatchStatus>),
+    Journey(Box<MessageTrace>),
 }
 
 /// How the last compaction of a topic went.
@@ -305,7 +305,7 @@ pub struct TopicDrain {
 
 /// The last entry of another region that is here.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TopicHeard {
+pub struct OriginWatermark {
     pub from: RegionName,
     /// Where it stands there.
     pub up_to: Position,
@@ -315,7 +315,7 @@ pub struct TopicHeard {
 
 /// One entry as an operator sees it.
 #[derive(Clone, Debug)]
-pub struct FoundEntry {
+pub struct LocatedEntry {
     pub position: Position,
     pub head: StoredHead,
     pub body: Bytes,
@@ -343,25 +343,25 @@ pub struct BrokerStats {
     pub cache: CacheStats,
     /// Entries with too few copies, and their repair.
     pub audit: cluster::AuditStats,
-    pub homes: HomeStats,
+    pub primaries: PrimaryStats,
     pub balance: BalanceCounts,
 }
 
 /// Namespaces with a home region, and clients that are sent there.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct HomeStats {
+pub struct PrimaryStats {
     /// Namespaces whose home is here …
     pub here: u64,
     /// … or elsewhere …
     pub elsewhere: u64,
     /// … or that are moving.
-    pub moving: u64,
+    pub switching: u64,
     /// Lookups that wait for the end of a move.
     pub waiting_lookups: u64,
     /// Lookups that were answered with another region.
     pub redirected_total: u64,
     /// Consumers that were sent to another region.
-    pub sent_consumers_total: u64,
+    pub redirected_consumers_total: u64,
 }
 
 /// How the caches of all topics served reads; rates per second, throughput in bytes per second.

@@ -9,30 +9,30 @@
 //! **Not here**  What a command means (`session`), what a topic does (`topic`), who executes effects (`node`).
 
 use crate::admin_command::BrokerStats;
-use crate::closings::Closings;
-use crate::core::{BrokerOptions, Core, Members};
-use crate::endings::Endings;
-use crate::fact::Refusal;
-use crate::fleeting::Fleeting;
+use crate::close_limiter::CloseLimiter;
+use crate::context::{BrokerContext, BrokerOptions, Members};
+use crate::deleting_namespaces::DeletingNamespaces;
+use crate::event::BrokerError;
 use crate::health::Health;
-use crate::home::moves::Homes;
 use crate::ingress::Ingress;
 use crate::io::{BrokerEffect, BrokerInput, ClientInput};
 use crate::limits::Limits;
-use crate::outbox::{Note, Outbox, Speech};
+use crate::maintenance::loader::BackgroundLoader;
+use crate::maintenance::refresh::PolicyRefresh;
+use crate::non_persistent::NonPersistentTopic;
+use crate::outbox::{Outbox, Protocol, TopicEvent};
 use crate::ownership::Bundles;
 use crate::policy_sync::PolicySync;
+use crate::primary::switchover::PrimaryState;
 use crate::registrar::Registrar;
 use crate::schema::SchemaRegistry;
-use crate::schema_questions::SchemaQuestions;
+use crate::schema_queries::SchemaQueries;
 use crate::sessions::Sessions;
 use crate::topic::call::TopicCall;
 use crate::topic::open::CreateTopic;
 use crate::topic::settings::SharedSettings;
 use crate::topic::{Topic, TopicEnv};
 use crate::topics::Topics;
-use crate::upkeep::refresh::Refresh;
-use crate::upkeep::rounds::Rounds;
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
 use meta_api::MetaResponse;
 
@@ -43,7 +43,7 @@ pub(crate) const LEDGER_IDS: OwnerId = OwnerId(1);
 /// Partitioned topics that sessions create.
 pub(crate) const PARTITIONS: OwnerId = OwnerId(2);
 /// Answers that nobody waits for.
-pub(crate) const NOBODY: OwnerId = OwnerId(3);
+pub(crate) const NO_REPLY: OwnerId = OwnerId(3);
 /// Schemas that sessions register.
 pub(crate) const SCHEMAS: OwnerId = OwnerId(4);
 /// Records that came from other regions.
@@ -51,7 +51,7 @@ pub(crate) const RECORDS: OwnerId = OwnerId(5);
 /// Owners of bundles.
 pub(crate) const BUNDLES: OwnerId = OwnerId(6);
 /// Commands of clients that were perhaps sent here wrongly.
-pub(crate) const PROOFS: OwnerId = OwnerId(7);
+pub(crate) const OWNERSHIP_CHECKS: OwnerId = OwnerId(7);
 /// Usage, and how far topics are counted.
 pub(crate) const ACCOUNTS: OwnerId = OwnerId(14);
 /// The health check.
@@ -59,27 +59,27 @@ pub(crate) const HEALTH: OwnerId = OwnerId(15);
 
 /// One node's broker.
 pub struct Broker {
-    pub(crate) core: Core,
+    pub(crate) core: BrokerContext,
     pub(crate) sessions: Sessions,
     pub(crate) topics: Topics,
     pub(crate) out: Outbox,
     pub(crate) ingress: Ingress,
     pub(crate) limits: Limits,
-    closings: Closings,
-    pub(crate) endings: Endings,
+    close_limiter: CloseLimiter,
+    pub(crate) deleting_namespaces: DeletingNamespaces,
     pub(crate) settings: SharedSettings,
     pub(crate) schemas: Registrar,
     pub(crate) bundles: Bundles,
     pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
-    pub(crate) homes: Homes,
-    pub(crate) refresh: Refresh,
-    pub(crate) rounds: Rounds,
-    pub(crate) schema_questions: SchemaQuestions,
+    pub(crate) primaries: PrimaryState,
+    pub(crate) refresh: PolicyRefresh,
+    pub(crate) rounds: BackgroundLoader,
+    pub(crate) schema_queries: SchemaQueries,
 }
 
 impl Broker {
-    pub fn new(core: Core, rng: Rng) -> Self {
+    pub fn new(core: BrokerContext, rng: Rng) -> Self {
         let options: &BrokerOptions = &core.options;
         let (region, pending) = (options.region, options.pending_bytes_max);
         Self {
@@ -88,22 +88,22 @@ impl Broker {
             out: Outbox::new(),
             ingress: Ingress::new(pending),
             limits: Limits::new(),
-            closings: Closings::default(),
-            endings: Endings::default(),
+            close_limiter: CloseLimiter::default(),
+            deleting_namespaces: DeletingNamespaces::default(),
             settings: SharedSettings::default(),
             schemas: Registrar::new(),
             bundles: Bundles::default(),
             health: Health::new(),
             policy_sync: PolicySync::default(),
-            homes: Homes::default(),
-            refresh: Refresh::default(),
-            rounds: Rounds::default(),
-            schema_questions: SchemaQuestions::default(),
+            primaries: PrimaryState::default(),
+            refresh: PolicyRefresh::default(),
+            rounds: BackgroundLoader::default(),
+            schema_queries: SchemaQueries::default(),
             topics: Topics::new(region, rng),
         }
     }
 
-    pub fn core(&self) -> &Core {
+    pub fn core(&self) -> &BrokerContext {
         &self.core
     }
 
@@ -119,7 +119,7 @@ impl Broker {
 
     /// The schemas of all topics.
     pub fn schemas(&self) -> &SchemaRegistry {
-        &self.schemas.known
+        &self.schemas.registry
     }
 
     /// Handles one input; effects are taken with [`Broker::take_effects`].
@@ -128,27 +128,27 @@ impl Broker {
         self.out.wall_ms = now.wall_ms;
         self.out.work.begin_step();
         if !matches!(input, BrokerInput::MetaEvents(_)) {
-            self.begin_homes(now);
+            self.start_primary_tracking(now);
         }
         match input {
             BrokerInput::Client(ClientInput::Opened { conn, info }) => {
-                let speech = Speech::Pulsar { version: 0, tls: info.tls };
-                self.open_session(now, conn, info, speech);
+                let protocol = Protocol::Pulsar { version: 0, tls: info.tls };
+                self.open_session(now, conn, info, protocol);
             }
-            BrokerInput::Client(ClientInput::AskerOpened { conn, info }) => {
-                self.open_session(now, conn, info, Speech::Facts)
+            BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }) => {
+                self.open_session(now, conn, info, Protocol::Events)
             }
-            BrokerInput::Client(ClientInput::Ask { conn, ask }) => self.handle_asker(now, conn, ask),
+            BrokerInput::Client(ClientInput::Request { conn, request }) => self.handle_api_request(now, conn, request),
             BrokerInput::Client(ClientInput::Frames { conn, frames }) => self.handle_frames(now, conn, frames),
-            BrokerInput::Client(ClientInput::Garbage { conn, reason }) => self.handle_garbage(conn, &reason),
+            BrokerInput::Client(ClientInput::Malformed { conn, reason }) => self.handle_malformed(conn, &reason),
             BrokerInput::Client(ClientInput::Closed { conn }) => self.close_session(now, conn),
             BrokerInput::Client(ClientInput::Written { conn, bytes }) => {
                 if self.out.handle_written(conn, bytes) {
                     self.wake_connection(now, conn);
                 }
             }
-            BrokerInput::Bookie { from, response } => self.handle_answer(now, from, response),
-            BrokerInput::Bookies(answers) => self.handle_answers(now, answers),
+            BrokerInput::Bookie { from, response } => self.handle_bookie_response(now, from, response),
+            BrokerInput::Bookies(responses) => self.handle_bookie_responses(now, responses),
             BrokerInput::Meta { id, response } => self.handle_meta(now, id, response),
             BrokerInput::MetaEvents(events) => self.handle_meta_events(now, events),
             BrokerInput::Region(event) => self.handle_region(now, event),
@@ -156,7 +156,7 @@ impl Broker {
             BrokerInput::Keys { issuer, fetched } => self.handle_keys(now, &issuer, fetched),
         }
         self.settle(now);
-        self.give_turns(now);
+        self.resume_waiting_producers(now);
     }
 
     /// The members of the metadata changed.
@@ -167,11 +167,11 @@ impl Broker {
 
     /// Whether this node's bookie has no room; true when that changed and the operator is told.
     pub fn set_log_full(&mut self, full: bool) -> bool {
-        let told = self.core.set_log_full(full);
-        if let Some(text) = told {
+        let alarm = self.core.set_log_full(full);
+        if let Some(text) = alarm {
             self.out.effect(BrokerEffect::Alarm { text: text.to_owned() });
         }
-        told.is_some()
+        alarm.is_some()
     }
 
     /// Everything that is to be done, in order.
@@ -185,16 +185,16 @@ impl Broker {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let clients = earliest(self.sessions.next_deadline(), self.sessions.lanes.next_deadline());
+        let clients = earliest(self.sessions.next_deadline(), self.sessions.throttled.next_deadline());
         let clients = earliest(clients, self.limits.shares.next_deadline());
-        let clients = earliest(clients, self.sessions.refusals.next_deadline());
-        let clients = earliest(clients, self.schema_questions.next_deadline());
+        let clients = earliest(clients, self.sessions.delayed_errors.next_deadline());
+        let clients = earliest(clients, self.schema_queries.next_deadline());
         let clients = earliest(clients, self.schemas.next_deadline());
         let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
-        let rest = earliest(rest, earliest(self.upkeep_deadline(), self.accounts_deadline()));
-        earliest(earliest(clients, self.homes.next_deadline()), rest)
+        let rest = earliest(rest, earliest(self.maintenance_deadline(), self.usage_deadline()));
+        earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 
     pub fn on_deadline(&mut self, now: Now) {
@@ -202,41 +202,41 @@ impl Broker {
         self.out.work.begin_step();
         self.continue_teardown(now);
         self.out.work.begin_step(); // Each kind of job has its own budget, so that none starves another.
-        self.on_lanes_deadline(now);
-        self.tell_refusals(now);
+        self.on_throttle_deadline(now);
+        self.send_delayed_errors(now);
         if self.sessions.are_due(now) {
             self.check_sessions(now);
             self.warn_of_quotas(now);
             let (topics, mut env) = self.topics_at(now);
-            topics.refuse_overdue(&mut env);
+            topics.fail_overdue(&mut env);
         }
         self.on_schemas_deadline(now);
-        self.look_at_suspects(now);
-        self.end_silent(now);
+        self.run_rechecks(now);
+        self.close_unresponsive(now);
         self.out.work.begin_step();
-        self.tell_watchers(now);
+        self.notify_watchers(now);
         self.out.work.begin_step();
-        self.policy_sync.transfers.advance(now.mono, &self.schemas.known, &self.core, &mut self.out);
+        self.policy_sync.transfers.advance(now.mono, &self.schemas.registry, &self.core, &mut self.out);
         self.out.work.begin_step();
         self.send_due_layouts(now);
         self.out.work.begin_step();
         self.continue_listings(now);
         self.with_bundles(now, Bundles::on_deadline);
         self.with_health(now, Health::on_deadline);
-        self.on_homes_deadline(now);
-        self.on_upkeep_deadline(now);
+        self.on_primary_deadline(now);
+        self.on_maintenance_deadline(now);
         self.on_sweep_deadline(now);
         self.out.work.begin_step();
         let (topics, mut env) = self.topics_at(now);
         topics.on_deadline(&mut env);
         self.settle(now);
-        self.give_turns(now);
+        self.resume_waiting_producers(now);
     }
 
     /// The topics, and what they may use while they handle an input.
     pub(crate) fn topics_at(&mut self, now: Now) -> (&mut Topics, TopicEnv<'_>) {
-        let Self { core, out, ingress, limits, settings, closings, topics, .. } = self;
-        (topics, TopicEnv { now, core, out, ingress, limits, settings, closings })
+        let Self { core, out, ingress, limits, settings, close_limiter, topics, .. } = self;
+        (topics, TopicEnv { now, core, out, ingress, limits, settings, close_limiter })
     }
 
     /// Runs `act` on a topic and marks it for settling.
@@ -254,36 +254,36 @@ impl Broker {
     pub(crate) fn with_topics(
         &mut self,
         now: Now,
-        concerns: impl Fn(&TopicName) -> bool,
+        matches: impl Fn(&TopicName) -> bool,
         mut act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
     ) {
-        let concerned = self.topics.by_name.iter().filter(|(name, _)| concerns(name));
-        for slot in concerned.map(|(_, slot)| *slot).collect::<Vec<_>>() {
+        let matching = self.topics.by_name.iter().filter(|(name, _)| matches(name));
+        for slot in matching.map(|(_, slot)| *slot).collect::<Vec<_>>() {
             self.with_topic(slot, now, &mut act);
         }
     }
 
     /// Passes a call to a topic, loading it first when it is not loaded; a topic that another node serves refuses it.
     pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
-        if let Err((why, text)) = self.check_call(now, name, &call) {
-            return call.refuse(why, &text, &mut self.out);
+        if let Err((code, text)) = self.check_call(now, name, &call) {
+            return call.reject(code, &text, &mut self.out);
         }
         self.refresh_early(now, name);
         let (topics, mut env) = self.topics_at(now);
         let slot = topics.slot_of(name).unwrap_or_else(|| topics.open(name, create, &mut env));
         if name.is_persistent() {
-            topics.idle.note_call(slot, &call);
+            topics.idle.record_call(slot, &call);
             topics.with(slot, &mut env, |topic, env| topic.handle_call(call, env));
         } else {
-            topics.with_fleeting(slot, &mut env, |topic, env| topic.handle_call(call, env));
+            topics.with_non_persistent(slot, &mut env, |topic, env| topic.handle_call(call, env));
         }
     }
 
-    fn check_call(&self, now: Now, name: &TopicName, call: &TopicCall) -> Result<(), Refusal> {
-        self.bundles.require_ours(&self.core, name)?;
-        self.core.require_copies(name)?;
+    fn check_call(&self, now: Now, name: &TopicName, call: &TopicCall) -> Result<(), BrokerError> {
+        self.bundles.require_owned(&self.core, name)?;
+        self.core.require_bookies(name)?;
         if !matches!(call, TopicCall::Admin { .. }) {
-            self.endings.require_open(now.mono, name.namespace())?;
+            self.deleting_namespaces.require_open(now.mono, name.namespace())?;
         }
         // Others may have taken the room while a client's schema was stored.
         let is_new = || !(self.topics.has(name) || self.core.directory.has_topic(name));
@@ -298,36 +298,36 @@ impl Broker {
         loop {
             let (topics, mut env) = self.topics_at(now);
             topics.settle(&mut env);
-            let notes = self.out.take_notes();
-            if notes.is_empty() && self.topics.touched.is_empty() {
+            let events = self.out.take_topic_events();
+            if events.is_empty() && self.topics.touched.is_empty() {
                 self.with_bundles(now, Bundles::release);
                 if self.topics.touched.is_empty() {
-                    return self.write_accounts(now);
+                    return self.flush_usage(now);
                 }
             }
-            for note in notes {
-                self.deliver(now, note);
+            for event in events {
+                self.deliver_event(now, event);
             }
         }
     }
 
-    fn deliver(&mut self, now: Now, note: Note) {
-        match note {
-            Note::TopicChanged { .. } => (),
-            Note::ProducerGone { conn, producer_id } => {
+    fn deliver_event(&mut self, now: Now, event: TopicEvent) {
+        match event {
+            TopicEvent::TopicChanged { .. } => (),
+            TopicEvent::ProducerGone { conn, producer_id } => {
                 self.sessions.forget_producer(conn, producer_id, self.core.options.keep_alive);
             }
-            Note::ConsumerGone { conn, consumer_id } => self.sessions.forget_consumer(conn, consumer_id),
-            Note::ConsumerSentAway { conn, consumer_id } => {
-                self.homes.sent_consumers += 1;
-                self.sessions.note_sent_away(conn, consumer_id, self.core.options.keep_alive);
+            TopicEvent::ConsumerGone { conn, consumer_id } => self.sessions.forget_consumer(conn, consumer_id),
+            TopicEvent::ConsumerRedirected { conn, consumer_id } => {
+                self.primaries.redirected_consumers += 1;
+                self.sessions.record_redirected(conn, consumer_id, self.core.options.keep_alive);
             }
-            Note::AskLiveness { conn, slot } => self.ask_liveness(now, conn, slot),
-            Note::LinkStarted { slot, number } => self.topics.links.send_from(slot, number),
-            Note::LinkAccepted { slot, from, link } => self.topics.links.receive_at(slot, from, link),
-            Note::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
-            Note::ReplicaIsNew { topic, region } => {
-                crate::policy_sync::send_topic(&topic, &region, &self.schemas.known, &self.core, &mut self.out);
+            TopicEvent::CheckLiveness { conn, slot } => self.check_liveness(now, conn, slot),
+            TopicEvent::LinkStarted { slot, number } => self.topics.links.add_sender(slot, number),
+            TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
+            TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
+            TopicEvent::ReplicaIsNew { topic, region } => {
+                crate::policy_sync::send_topic(&topic, &region, &self.schemas.registry, &self.core, &mut self.out);
             }
         }
     }
@@ -337,14 +337,16 @@ impl Broker {
             PARTITIONS => self.handle_partitions_stored(now, id, &response),
             SCHEMAS => {
                 let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
-                self.go_on(now, registered);
+                self.resume_after_schema(now, registered);
             }
             RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
             BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
-            PROOFS => self.with_bundles(now, |bundles, env| bundles.handle_proof(id, &response, env)),
-            ACCOUNTS => self.handle_accounts_meta(now, id.seq, response),
-            NOBODY => (),
-            owner if self.health.asks_as(owner) => {
+            OWNERSHIP_CHECKS => {
+                self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env))
+            }
+            ACCOUNTS => self.handle_usage_meta(now, id.seq, response),
+            NO_REPLY => (),
+            owner if self.health.owns(owner) => {
                 self.with_health(now, |health, env| health.handle_meta(id, response, env))
             }
             _ => {
@@ -365,7 +367,7 @@ impl Broker {
             publish_latency_us_total: self.topics.totals.publishes.latency_us,
             cache: self.topics.totals.cache(now.mono),
             audit: self.core.audit,
-            homes: self.home_stats(),
+            primaries: self.primary_stats(),
             balance: self.bundles.counts,
         }
     }
@@ -378,7 +380,7 @@ impl Broker {
     /// Closes every topic in order, for a shutdown; done when [`Broker::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now) {
         self.with_topics(now, |_| true, |topic, env| topic.begin_close(env));
-        self.with_fleeting_topics(now, |_| true, Fleeting::close);
+        self.with_non_persistent_topics(now, |_| true, NonPersistentTopic::close);
         self.with_bundles(now, Bundles::drain);
         self.topics.accountant.stop();
         self.settle(now);
@@ -386,23 +388,23 @@ impl Broker {
 
     /// Whether no topic is loaded, every bundle was given up and usage is written.
     pub fn is_idle(&self) -> bool {
-        self.topics.by_name.is_empty() && !self.bundles.is_leaving() && self.topics.accountant.is_idle()
+        self.topics.by_name.is_empty() && !self.bundles.is_releasing() && self.topics.accountant.is_idle()
     }
 
     /// A connection with another node of the region exists, or has ended.
     pub fn set_peer(&mut self, now: Now, node: NodeId, connected: bool) {
         if !connected {
-            self.sessions.usage.counts.forget_node(node);
+            self.sessions.usage.remote.forget_node(node);
         }
-        self.with_bundles(now, |bundles, env| bundles.note_peer(node, connected, env));
+        self.with_bundles(now, |bundles, env| bundles.set_peer(node, connected, env));
         self.settle(now);
     }
 
     /// Whether this node has lost the majority of its region.
-    pub fn set_apart(&mut self, now: Now, apart: bool) {
-        self.with_bundles(now, |bundles, env| bundles.note_apart(apart, env));
-        if apart {
-            self.with_health(now, Health::handle_apart);
+    pub fn set_isolated(&mut self, now: Now, isolated: bool) {
+        self.with_bundles(now, |bundles, env| bundles.set_isolated(isolated, env));
+        if isolated {
+            self.with_health(now, Health::handle_isolated);
         }
         self.settle(now);
     }

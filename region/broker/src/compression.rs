@@ -1,7 +1,7 @@
 //! What producers have compressed, in all four ways that Pulsar's clients know: for readers who are no clients.
 //!
 //! **Invariants**
-//! - I1  nothing becomes larger than [`OPENED_BYTES_MAX`] or the caller's lower limit, whatever it declares.
+//! - I1  nothing becomes larger than [`DECOMPRESSED_BYTES_MAX`] or the caller's lower limit, whatever it declares.
 
 use bytes::Bytes;
 use miniz_oxide::inflate::core::inflate_flags::{
@@ -13,14 +13,14 @@ use std::io::Read;
 use wire::pulsar::CompressionType;
 
 /// Largest payload that is decompressed.
-pub const OPENED_BYTES_MAX: usize = 32 << 20;
+pub const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
 
 /// The payload as it was before; `size` is what its producer declares.
 ///
 /// # Errors
 /// What is wrong with it, in words.
 pub fn decompress(kind: CompressionType, payload: &Bytes, size: u32) -> Result<Bytes, String> {
-    decompress_within(kind, payload, size, OPENED_BYTES_MAX)
+    decompress_within(kind, payload, size, DECOMPRESSED_BYTES_MAX)
 }
 
 /// The same with a lower limit, for the node's thread.
@@ -39,8 +39,8 @@ pub(crate) fn decompress_within(
         return Err(too_large(size));
     }
     let name = kind.as_str_name();
-    let damaged = |error: String| format!("its {name} payload cannot be decompressed: {error}");
-    let opened = match kind {
+    let corrupt = |error: String| format!("its {name} payload cannot be decompressed: {error}");
+    let output = match kind {
         CompressionType::None => unreachable!("handled above"),
         CompressionType::Lz4 => lz4_flex::block::decompress(payload, size).map_err(|error| error.to_string()),
         CompressionType::Zlib => inflate(payload, size, limit).map_err(|status| format!("{status:?}")),
@@ -51,32 +51,32 @@ pub(crate) fn decompress_within(
             Err(error) => Err(error.to_string()),
         },
     };
-    let opened = opened.map_err(damaged)?;
-    assert!(opened.len() <= limit, "compression I1: {} bytes", opened.len());
-    Ok(opened.into())
+    let output = output.map_err(corrupt)?;
+    assert!(output.len() <= limit, "compression I1: {} bytes", output.len());
+    Ok(output.into())
 }
 
 /// The Java client flushes its zlib stream and never finishes it, so a stream may also end after the declared size.
 fn inflate(payload: &[u8], size: usize, limit: usize) -> Result<Vec<u8>, TINFLStatus> {
     // The extra byte shows when there is more than was declared.
-    let mut opened = vec![0; size + 1];
+    let mut output = vec![0; size + 1];
     let flags = TINFL_FLAG_PARSE_ZLIB_HEADER | TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF;
-    match inflate::core::decompress(&mut Box::default(), payload, &mut opened, 0, flags) {
+    match inflate::core::decompress(&mut Box::default(), payload, &mut output, 0, flags) {
         (_, _, written) if written > size => {
             return decompress_to_vec_zlib_with_limit(payload, limit).map_err(|error| error.status);
         }
-        (TINFLStatus::Done, _, written) => opened.truncate(written),
-        (TINFLStatus::FailedCannotMakeProgress, _, written) if written == size => opened.truncate(size),
+        (TINFLStatus::Done, _, written) => output.truncate(written),
+        (TINFLStatus::FailedCannotMakeProgress, _, written) if written == size => output.truncate(size),
         (status, ..) => return Err(status),
     }
-    Ok(opened)
+    Ok(output)
 }
 
 fn unzstd(payload: &[u8], limit: usize) -> Result<Vec<u8>, String> {
     let decoder = StreamingDecoder::new(payload).map_err(|error| error.to_string())?;
-    let mut opened = Vec::new();
-    decoder.take(limit as u64 + 1).read_to_end(&mut opened).map_err(|error| error.to_string())?;
-    if opened.len() > limit { Err("it is too large".to_owned()) } else { Ok(opened) }
+    let mut output = Vec::new();
+    decoder.take(limit as u64 + 1).read_to_end(&mut output).map_err(|error| error.to_string())?;
+    if output.len() > limit { Err("it is too large".to_owned()) } else { Ok(output) }
 }
 
 #[cfg(test)]
@@ -85,7 +85,7 @@ mod tests {
     use miniz_oxide::deflate::compress_to_vec_zlib;
     use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
-    fn packed(kind: CompressionType, data: &[u8]) -> Bytes {
+    fn compressed(kind: CompressionType, data: &[u8]) -> Bytes {
         match kind {
             CompressionType::None => data.to_vec(),
             CompressionType::Lz4 => lz4_flex::block::compress(data),
@@ -100,17 +100,17 @@ mod tests {
         [CompressionType::Lz4, CompressionType::Zlib, CompressionType::Zstd, CompressionType::Snappy];
 
     #[test]
-    fn every_kind_is_opened() {
+    fn every_codec_is_decompressed() {
         let data = b"one message after the other, ".repeat(100);
         for kind in KINDS {
-            let opened = decompress(kind, &packed(kind, &data), data.len() as u32);
-            assert_eq!(opened.unwrap(), data, "{kind:?}");
+            let output = decompress(kind, &compressed(kind, &data), data.len() as u32);
+            assert_eq!(output.unwrap(), data, "{kind:?}");
         }
     }
 
     /// `fixtures/README.md` says how these were made.
     #[test]
-    fn payloads_of_the_java_client_are_opened() {
+    fn java_client_payloads_are_decompressed() {
         let data: String = (0..500).map(|number| format!("message {number}, ")).collect();
         let payloads: [&[u8]; 4] = [
             include_bytes!("../fixtures/java.lz4"),
@@ -129,29 +129,29 @@ mod tests {
     fn a_finished_zlib_stream_needs_no_correct_size() {
         for size in [0, 4, 5, 100] {
             assert_eq!(
-                decompress(CompressionType::Zlib, &packed(CompressionType::Zlib, b"hello"), size).unwrap(),
+                decompress(CompressionType::Zlib, &compressed(CompressionType::Zlib, b"hello"), size).unwrap(),
                 "hello"
             );
         }
     }
 
     #[test]
-    fn damage_and_lies_about_the_size_are_errors() {
+    fn corruption_and_wrong_declared_sizes_are_errors() {
         let data = b"one message after the other, ".repeat(100);
         for kind in KINDS {
-            let whole = packed(kind, &data);
+            let whole = compressed(kind, &data);
             assert!(decompress(kind, &whole.slice(..whole.len() / 2), data.len() as u32).is_err(), "{kind:?}");
             assert!(decompress(kind, &Bytes::from_static(b"\xff\xff\xff\xff\xff"), 9).is_err(), "{kind:?}");
             assert!(decompress(kind, &whole, u32::MAX).is_err(), "{kind:?}");
         }
-        assert!(decompress(CompressionType::Lz4, &packed(CompressionType::Lz4, &data), 10).is_err());
+        assert!(decompress(CompressionType::Lz4, &compressed(CompressionType::Lz4, &data), 10).is_err());
     }
 
     #[test]
-    fn a_small_payload_that_becomes_huge_is_not_opened() {
-        let data = vec![0; OPENED_BYTES_MAX + 1];
+    fn a_decompression_bomb_is_rejected() {
+        let data = vec![0; DECOMPRESSED_BYTES_MAX + 1];
         for kind in KINDS {
-            assert!(decompress(kind, &packed(kind, &data), 100).is_err(), "compression I1: {kind:?}");
+            assert!(decompress(kind, &compressed(kind, &data), 100).is_err(), "compression I1: {kind:?}");
         }
     }
 }

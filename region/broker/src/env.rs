@@ -1,8 +1,8 @@
 //! What a subscription may use while it handles one input: its topic's log, the outbox, limits and fresh numbers.
 
 use crate::accounting::outflow::Outflow;
+use crate::lazy_box::LazyBox;
 use crate::outbox::Outbox;
-use crate::rare::Rare;
 use base::{Effects, FixedMap, Mono, Now, Position, RegionId, RegionName, SubscriptionName, TopicName};
 use managed::{CursorId, ManagedEffect, ManagedLedger, Read, ReadId};
 use std::collections::BTreeMap;
@@ -15,14 +15,14 @@ pub struct SubId(pub u32);
 ///
 /// A context carries the [`SubId`] in its upper 24 bits, so that the topic can route the completion.
 #[derive(Debug, Default)]
-pub struct Requests {
+pub struct StorageRequests {
     next: u64,
     reads: FixedMap<ReadId, SubId>,
 }
 
 const SEQ_BITS: u32 = 40;
 
-impl Requests {
+impl StorageRequests {
     /// A fresh context for `sub`.
     pub fn context(&mut self, sub: SubId) -> u64 {
         self.next += 1;
@@ -49,7 +49,7 @@ pub trait DispatchLimit {
     /// When dispatch may go on: `None` now, else not before this instant.
     fn blocked_until(&self, now: Mono) -> Option<Mono>;
     /// Dispatch has stopped for that.
-    fn note_held(&mut self) {}
+    fn record_throttled(&mut self) {}
     /// Records what was sent.
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64);
 }
@@ -71,14 +71,14 @@ pub struct Env<'a> {
     pub ledger: &'a mut ManagedLedger,
     pub ledger_fx: &'a mut Effects<ManagedEffect>,
     pub out: &'a mut Outbox,
-    pub requests: &'a mut Requests,
+    pub requests: &'a mut StorageRequests,
     pub limit: &'a mut dyn DispatchLimit,
     /// Counts what is sent and what is acknowledged.
-    pub(crate) outflow: &'a mut Rare<Outflow>,
+    pub(crate) outflow: &'a mut LazyBox<Outflow>,
     /// Regions that may have published entries here; consumers are told their names.
     pub regions: &'a BTreeMap<RegionId, RegionName>,
     /// Acknowledges what the topic's compaction hides from consumers that want its newest values only.
-    pub hidden: Option<CursorId>,
+    pub compaction_cursor: Option<CursorId>,
     /// `-1` for a topic that is no partition; goes into every message id.
     pub partition: i32,
     /// What spans call the topic and the subscription; `None` when none are made.

@@ -1,7 +1,7 @@
 //! Properties of selectors and topic patterns that hold for any input. The fuzz targets and the seeded property tests both call these.
 
 use crate::session::pattern::TopicPattern;
-use crate::subscription::filter_text;
+use crate::subscription::filter_parser;
 use wire::payload::Labels;
 
 /// The text before the first line break, and the text after it.
@@ -16,13 +16,13 @@ fn two_parts(data: &[u8]) -> Option<(&str, &str)> {
 pub fn selector(data: &[u8]) {
     let Some((text, value)) = two_parts(data) else { return };
     let labels = Labels { properties: vec![("a", value)], key: Some(value.as_bytes().into()), event_time_ms: None };
-    let passes = |text: &str| filter_text::parse(text).ok().map(|rule| rule.passes(&labels, None));
-    if let Some(result) = passes(text) {
+    let effects = |text: &str| filter_parser::parse(text).ok().map(|rule| rule.passes(&labels, None));
+    if let Some(result) = effects(text) {
         // The longer forms may exceed the limits on length and depth.
-        assert_ne!(passes(&format!("NOT NOT ({text})")), Some(!result), "double negation changes nothing");
-        assert_ne!(passes(&format!("({text}) AND NOT ({text})")), Some(true), "a contradiction never passes");
+        assert_ne!(effects(&format!("NOT NOT ({text})")), Some(!result), "double negation changes nothing");
+        assert_ne!(effects(&format!("({text}) AND NOT ({text})")), Some(true), "a contradiction never passes");
     }
-    if let Some(result) = passes(&format!("a LIKE '{}'", text.replace('\'', "''"))) {
+    if let Some(result) = effects(&format!("a LIKE '{}'", text.replace('\'', "''"))) {
         assert_eq!(result, is_like(text, value), "LIKE agrees with the reference");
     }
 }

@@ -7,7 +7,7 @@
 
 use crate::broker::Broker;
 use crate::io::{BrokerEffect, RegionEvent};
-use crate::limits::telling::USE_KEY;
+use crate::limits::reporting::USAGE_KEY;
 use crate::outbox::Outbox;
 use crate::policy_sync;
 use crate::topic::TopicEnv;
@@ -34,12 +34,12 @@ pub(crate) struct LinkRoutes {
 
 impl LinkRoutes {
     /// A topic sends over this link: the answers are its own.
-    pub(crate) fn send_from(&mut self, slot: OwnerId, number: u64) {
+    pub(crate) fn add_sender(&mut self, slot: OwnerId, number: u64) {
         self.sending.insert(number, slot);
     }
 
     /// A topic takes what comes over this link of a region.
-    pub(crate) fn receive_at(&mut self, slot: OwnerId, from: RegionName, link: u64) {
+    pub(crate) fn add_receiver(&mut self, slot: OwnerId, from: RegionName, link: u64) {
         self.receiving.insert((from, link), slot);
     }
 
@@ -60,21 +60,21 @@ impl Topics {
                         topic.handle_link_entry(from, link, previous, position, data, env);
                     });
                 } else {
-                    refuse_unknown(from, link, env.out);
+                    reject_unknown_link(from, link, env.out);
                 }
             }
-            RegionFrame::Told { link, said } => {
+            RegionFrame::AckSync { link, payload } => {
                 if let Some(slot) = self.links.receiving.get(&(from.clone(), link_number(link))).copied() {
-                    self.with(slot, env, |topic, env| topic.handle_region_told(from, link, &said, env));
+                    self.with(slot, env, |topic, env| topic.handle_sync(from, link, &payload, env));
                 } else {
-                    refuse_unknown(from, link, env.out);
+                    reject_unknown_link(from, link, env.out);
                 }
             }
-            RegionFrame::Heard { link, said } => {
+            RegionFrame::AckSyncReply { link, payload } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
-                    self.with(slot, env, |topic, env| match ReplicaState::decode(&said) {
+                    self.with(slot, env, |topic, env| match ReplicaState::decode(&payload) {
                         Some(state) => replicas::handle_state(topic, from, link, state),
-                        None => topic.handle_region_heard(from, link, &said, env),
+                        None => topic.handle_sync_reply(from, link, &payload, env),
                     });
                 }
             }
@@ -86,7 +86,7 @@ impl Topics {
             RegionFrame::Opened { link, .. }
             | RegionFrame::Refused { link, .. }
             | RegionFrame::Ack { link, .. }
-            | RegionFrame::Left { link, .. }
+            | RegionFrame::Dequeued { link, .. }
             | RegionFrame::Rewind { link, .. }
             | RegionFrame::Close { link, .. } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
@@ -99,11 +99,11 @@ impl Topics {
             RegionFrame::Hello { .. }
             | RegionFrame::Policy { .. }
             | RegionFrame::Open { .. }
-            | RegionFrame::Carry { .. }
-            | RegionFrame::Again { .. }
-            | RegionFrame::Ways { .. }
-            | RegionFrame::Fleeting { .. }
-            | RegionFrame::Missed { .. }
+            | RegionFrame::OpenBackfill { .. }
+            | RegionFrame::EntryRef { .. }
+            | RegionFrame::Routes { .. }
+            | RegionFrame::NonPersistent { .. }
+            | RegionFrame::Dropped { .. }
             | RegionFrame::Relay { .. } => (),
         }
     }
@@ -111,7 +111,7 @@ impl Topics {
 
 /// Nobody receives on a link: its sender opens it again. When the way between two regions changes, one of them may be the only one to
 /// notice, and end its part of their links.
-fn refuse_unknown(from: &RegionName, link: u64, out: &mut Outbox) {
+fn reject_unknown_link(from: &RegionName, link: u64, out: &mut Outbox) {
     let reason = "nobody receives on this link any more; open it again".to_owned();
     let frame = RegionFrame::Refused { link, retry: true, reason };
     out.effect(BrokerEffect::Region { to: from.clone(), group: link_number(link), frame });
@@ -121,35 +121,38 @@ impl Broker {
     pub(crate) fn handle_region(&mut self, now: Now, event: RegionEvent) {
         match event {
             RegionEvent::Up { region } => {
-                self.core.note_region_up(&region, now);
+                self.core.record_region_up(&region, now);
                 self.with_topics(now, |_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 policy_sync::send_all_records(&region, &self.core, &mut self.out);
-                let scope = policy_sync::schemas::Scope::Region(region);
-                self.policy_sync.transfers.start(now.mono, scope, &self.schemas.known, &self.core, &mut self.out);
+                let scope = policy_sync::schemas::TransferScope::Region(region);
+                self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
             }
             RegionEvent::Down { region, reason } => {
-                self.core.note_region_down(&region, reason, now);
+                self.core.record_region_down(&region, reason, now);
                 self.topics.links.receiving.retain(|(from, _), _| *from != region);
                 self.with_topics(now, |_| true, |topic, env| topic.handle_region(&region, RegionState::Down, env));
                 policy_sync::send_records_of_writer(&region, &self.core, &mut self.out);
             }
-            RegionEvent::Routed { region, by } => self.core.note_region_routed(region, by),
-            RegionEvent::Unreachable { region, reason } => self.core.note_region_unreachable(region, reason),
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } if key == USE_KEY => {
-                self.handle_far_use(now, &from, NodeId(version), &value.unwrap_or_default());
+            RegionEvent::Routed { region, via } => self.core.record_region_routed(region, via),
+            RegionEvent::Unreachable { region, reason } => self.core.record_region_unreachable(region, reason),
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } if key == USAGE_KEY => {
+                self.handle_remote_usage(now, &from, NodeId(version), &value.unwrap_or_default());
             }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {
-                self.note_home_told(now, &key, value.as_deref());
-                self.take_record(&from, key, value);
+                self.handle_remote_primary(now, &key, value.as_deref());
+                self.receive_record(&from, key, value);
             }
             RegionEvent::Frame { from, frame: RegionFrame::Open { link, topic } } => {
                 self.open_link(now, from, (link, None), &topic);
             }
-            RegionEvent::Frame { from, frame: RegionFrame::Carry { link, topic, origin } } => {
+            RegionEvent::Frame { from, frame: RegionFrame::OpenBackfill { link, topic, origin } } => {
                 self.open_link(now, from, (link, Some(origin)), &topic);
             }
-            RegionEvent::Frame { from, frame: frame @ (RegionFrame::Fleeting { .. } | RegionFrame::Missed { .. }) } => {
-                self.take_fleeting_frame(now, &from, frame);
+            RegionEvent::Frame {
+                from,
+                frame: frame @ (RegionFrame::NonPersistent { .. } | RegionFrame::Dropped { .. }),
+            } => {
+                self.handle_non_persistent_frame(now, &from, frame);
             }
             RegionEvent::Frame { from, frame } => {
                 let (topics, mut env) = self.topics_at(now);
@@ -161,12 +164,12 @@ impl Broker {
     /// A remote region wants to forward a topic to us: the topic decides, where one may be.
     fn open_link(&mut self, now: Now, from: RegionName, (link, origin): (u64, Option<RegionId>), topic: &TopicName) {
         let is_absent = !self.topics.has(topic) && self.partitioning_conflict(topic, &from).is_none();
-        if let Some(reason) = self.core.why_deleted(topic).filter(|_| is_absent) {
+        if let Some(reason) = self.core.deletion_reason(topic).filter(|_| is_absent) {
             let frame = RegionFrame::Refused { link, retry: false, reason };
             return self.out.effect(BrokerEffect::Region { to: from, group: link_number(link), frame });
         }
         let reason = match self.creation_rule_for_link(topic, &from) {
-            Ok(_) if self.core.owner_of(topic) == Owner::Nobody => {
+            Ok(_) if self.core.owner_of(topic) == Owner::Unowned => {
                 // The sender asks again, and reaches the owner that is found now.
                 let bundle = self.core.bundle_of(topic);
                 let assigned =

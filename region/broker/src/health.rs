@@ -6,7 +6,7 @@
 //! **States**  no log → listing → clearing → opening → open (adding → reading); any → no log.
 //!
 //! **Invariants**
-//! - I1  one probe is under way at a time, and its verdict holds for [`VERDICT_HOLDS`]: anybody may ask, as often as they like.
+//! - I1  one probe is under way at a time, and its verdict holds for [`RESULT_TTL`]: anybody may ask, as often as they like.
 //! - I2  at most [`WAITERS_MAX`] wait, and none for longer than [`PROBE_TIME_MAX`].
 //! - I3  the log keeps the entries of some minutes.
 //!
@@ -15,14 +15,14 @@
 //! **Tests**  `health/tests.rs`.
 
 use crate::admin_command::{AdminReply, FailureKind};
-use crate::broker::{Broker, HEALTH, NOBODY};
-use crate::core::{Core, LOG_FULL};
+use crate::broker::{Broker, HEALTH, NO_REPLY};
+use crate::context::{BrokerContext, LOG_FULL};
 use crate::io::{AdminId, BrokerEffect};
 use crate::outbox::Outbox;
+use crate::pending_meta::PendingMeta;
 use crate::topic::admin;
 use crate::topic::settings::replication_of;
 use crate::topics::Topics;
-use crate::waits::Waits;
 use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use bytes::Bytes;
 use managed::{Entry, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, ManagedRecord};
@@ -32,7 +32,7 @@ use std::time::Duration;
 use tenancy::keys;
 use wire::bookie::{BookieRequest, BookieResponse};
 
-const VERDICT_HOLDS: Duration = Duration::from_secs(1);
+const RESULT_TTL: Duration = Duration::from_secs(1);
 const PROBE_TIME_MAX: Duration = Duration::from_secs(10);
 /// A quarter of the requests that the admin API has room for.
 const WAITERS_MAX: usize = 256;
@@ -43,19 +43,19 @@ const LISTED_MAX: u32 = 1_000;
 const REQUESTS_MAX: usize = 8;
 const LEDGER_AGE_MAX: Duration = Duration::from_secs(600);
 /// Longer than a probe takes.
-const KEPT: Retention = Retention { bytes: None, time: Some(Duration::from_secs(60)) };
+const RETENTION: Retention = Retention { bytes: None, time: Some(Duration::from_secs(60)) };
 
-const APART: &str = "this node has lost the majority of its region: start the other nodes, or mend the network";
+const ISOLATED: &str = "this node has lost the majority of its region: start the other nodes, or mend the network";
 
-type Verdict = Result<(), String>;
+type ProbeResult = Result<(), String>;
 
 pub(crate) struct Health {
     log: Option<(OwnerId, Box<ManagedLedger>)>,
     fx: Effects<ManagedEffect>,
-    asked: Waits<Asked>,
+    pending: PendingMeta<HealthRequest>,
     probe: Option<Probe>,
     /// The last verdict, and when it was found.
-    last: Option<(Mono, Verdict)>,
+    last: Option<(Mono, ProbeResult)>,
 }
 
 struct Probe {
@@ -66,15 +66,15 @@ struct Probe {
 }
 
 #[derive(Debug)]
-enum Asked {
-    Listed,
-    Cleared(Vec<LedgerId>),
+enum HealthRequest {
+    List,
+    Clear(Vec<LedgerId>),
     LedgerId(RequestId),
 }
 
 pub(crate) struct HealthEnv<'a> {
     now: Now,
-    core: &'a Core,
+    core: &'a BrokerContext,
     out: &'a mut Outbox,
     /// They give the numbers under which logs ask.
     topics: &'a mut Topics,
@@ -82,16 +82,16 @@ pub(crate) struct HealthEnv<'a> {
 
 impl Broker {
     pub(crate) fn check_health(&mut self, now: Now, id: AdminId) {
-        let obstacle = if self.bundles.is_stopping() {
+        let reason = if self.bundles.is_stopping() {
             "the server is stopping"
-        } else if self.core.cluster.view().is_some_and(cluster::View::is_apart) {
-            APART
+        } else if self.core.cluster.view().is_some_and(cluster::View::is_isolated) {
+            ISOLATED
         } else if self.core.is_log_full() {
             LOG_FULL
         } else {
             return self.with_health(now, |health, env| health.check(id, env));
         };
-        answer(id, &Err(obstacle.to_owned()), &mut self.out);
+        respond(id, &Err(reason.to_owned()), &mut self.out);
     }
 
     /// Lets the health check act, and does what its log wants.
@@ -104,11 +104,11 @@ impl Broker {
 
 impl Health {
     pub(crate) fn new() -> Self {
-        Self { log: None, fx: Effects::new(), asked: Waits::new(HEALTH, REQUESTS_MAX), probe: None, last: None }
+        Self { log: None, fx: Effects::new(), pending: PendingMeta::new(HEALTH, REQUESTS_MAX), probe: None, last: None }
     }
 
     /// Whether answers to this owner are for the health check.
-    pub(crate) fn asks_as(&self, owner: OwnerId) -> bool {
+    pub(crate) fn owns(&self, owner: OwnerId) -> bool {
         owner == HEALTH || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
     }
 
@@ -117,30 +117,30 @@ impl Health {
         match (&mut self.probe, &self.last) {
             (Some(probe), _) if probe.waiters.len() < WAITERS_MAX => probe.waiters.push(id), // I1, I2
             // A crowd of askers does not make a node look ill.
-            (Some(_), Some((at, verdict))) if now < *at + PROBE_TIME_MAX => answer(id, verdict, env.out),
-            (Some(_), _) => answer(id, &Err(format!("{WAITERS_MAX} checks wait already: try again")), env.out),
-            (None, Some((at, verdict))) if now < *at + VERDICT_HOLDS => answer(id, verdict, env.out),
+            (Some(_), Some((at, result))) if now < *at + PROBE_TIME_MAX => respond(id, result, env.out),
+            (Some(_), _) => respond(id, &Err(format!("{WAITERS_MAX} checks wait already: try again")), env.out),
+            (None, Some((at, result))) if now < *at + RESULT_TTL => respond(id, result, env.out),
             (None, _) => {
                 let entry = EntryData::new(Bytes::new(), format!("health {}", now.0).into());
                 self.probe = Some(Probe { waiters: vec![id], until: now + PROBE_TIME_MAX, entry, failures: 0 });
                 if self.log.is_none() || self.publish(env).is_err() {
-                    self.begin_anew(env);
+                    self.restart(env);
                 }
             }
         }
     }
 
     /// This node has lost its majority: nobody waits for what cannot be stored.
-    pub(crate) fn handle_apart(&mut self, env: &mut HealthEnv<'_>) {
+    pub(crate) fn handle_isolated(&mut self, env: &mut HealthEnv<'_>) {
         if self.probe.is_some() {
             self.drop_log();
-            self.finish(Err(APART.to_owned()), env);
+            self.finish(Err(ISOLATED.to_owned()), env);
         }
     }
 
     pub(crate) fn handle_bookies_changed(&mut self, env: &mut HealthEnv<'_>) {
         if self.log.is_some() || self.probe.is_some() {
-            self.begin_anew(env);
+            self.restart(env);
         }
     }
 
@@ -154,18 +154,18 @@ impl Health {
         if let Some((_, log)) = self.log.as_mut().filter(|(slot, _)| *slot == id.owner) {
             return log.handle_meta(env.now, id, response, &mut self.fx);
         }
-        match (self.asked.take(id), response, &mut self.log) {
+        match (self.pending.take(id), response, &mut self.log) {
             (None, ..) => (),
-            (Some(Asked::Listed), MetaResponse::Range { items, .. }, _) => self.clear(items, env),
-            (Some(Asked::Cleared(ledgers)), MetaResponse::Committed { .. }, _) => {
-                ledgers.into_iter().for_each(|ledger| delete_copies(ledger, env));
+            (Some(HealthRequest::List), MetaResponse::Range { items, .. }, _) => self.clear(items, env),
+            (Some(HealthRequest::Clear(ledgers)), MetaResponse::Committed { .. }, _) => {
+                ledgers.into_iter().for_each(|ledger| delete_replicas(ledger, env));
                 self.open(env);
             }
-            (Some(Asked::LedgerId(id)), MetaResponse::Reserved { first }, Some((_, log))) => {
+            (Some(HealthRequest::LedgerId(id)), MetaResponse::Reserved { first }, Some((_, log))) => {
                 log.handle_ledger_id(env.now, id, LedgerId::compose(env.core.options.region, first + 1), &mut self.fx);
             }
             // Another node has cleared some of them.
-            (Some(Asked::Cleared(_)), MetaResponse::Conflict { .. }, _) => self.begin_anew(env),
+            (Some(HealthRequest::Clear(_)), MetaResponse::Conflict { .. }, _) => self.restart(env),
             (Some(_), ..) => self.fail("the metadata store takes no change: look at the nodes and their disks", env),
         }
     }
@@ -193,18 +193,18 @@ impl Health {
 
     fn drop_log(&mut self) {
         (self.log, self.fx) = (None, Effects::new());
-        self.asked.retain(|_| false);
+        self.pending.retain(|_| false);
     }
 
-    fn begin_anew(&mut self, env: &mut HealthEnv<'_>) {
+    fn restart(&mut self, env: &mut HealthEnv<'_>) {
         self.drop_log();
         let request = MetaRequest::Range { prefix: keys::HEALTH_LOGS.to_owned(), after: None, limit: LISTED_MAX };
-        self.ask(request, Asked::Listed, env);
+        self.request_meta(request, HealthRequest::List, env);
     }
 
-    fn ask(&mut self, request: MetaRequest, then: Asked, env: &mut HealthEnv<'_>) {
+    fn request_meta(&mut self, request: MetaRequest, then: HealthRequest, env: &mut HealthEnv<'_>) {
         // What finds no room is not answered, and the probe ends at its time.
-        let _ = self.asked.ask(request, then, env.out);
+        let _ = self.pending.send(request, then, env.out);
     }
 
     /// Deletes the logs of all but the other nodes that serve.
@@ -222,7 +222,7 @@ impl Health {
             return self.open(env);
         }
         writes.extend(ledgers.iter().map(|ledger| Write::Delete { key: ledger.key() }));
-        self.ask(MetaRequest::Txn { compare, writes }, Asked::Cleared(ledgers), env);
+        self.request_meta(MetaRequest::Txn { compare, writes }, HealthRequest::Clear(ledgers), env);
     }
 
     /// A node that has just started waits until it counts as alive.
@@ -235,8 +235,8 @@ impl Health {
             ledger_age_max: LEDGER_AGE_MAX, // I3
             scales_ledger_age: false,
             is_tenant_data: false,
-            retention: KEPT,
-            unsubscribed: KEPT,
+            retention: RETENTION,
+            unsubscribed: RETENTION,
             cache_bytes_max: 0,
             local_bookie: Some(node),
             ..ManagedOptions::new(core.options.region, replication_of(&core.directory.defaults().persistence, core))
@@ -256,7 +256,7 @@ impl Health {
                     ManagedEffect::NeedLedgerId { id } => {
                         // The second of two: no ledger has the number 0.
                         let request = MetaRequest::Reserve { key: keys::LEDGER_COUNTER.to_owned(), by: 2 };
-                        self.ask(request, Asked::LedgerId(id), env);
+                        self.request_meta(request, HealthRequest::LedgerId(id), env);
                     }
                     ManagedEffect::Event(event) => {
                         if let Err(reason) = self.handle_event(event, env) {
@@ -270,7 +270,7 @@ impl Health {
 
     // ---- the probe ----
 
-    fn handle_event(&mut self, event: ManagedEvent, env: &mut HealthEnv<'_>) -> Verdict {
+    fn handle_event(&mut self, event: ManagedEvent, env: &mut HealthEnv<'_>) -> ProbeResult {
         let Some((_, log)) = &mut self.log else { return Ok(()) };
         match event {
             ManagedEvent::Opened { .. } => self.publish(env),
@@ -291,12 +291,12 @@ impl Health {
         }
     }
 
-    fn publish(&mut self, env: &HealthEnv<'_>) -> Verdict {
+    fn publish(&mut self, env: &HealthEnv<'_>) -> ProbeResult {
         let (Some(probe), Some((_, log))) = (&self.probe, &mut self.log) else { return Ok(()) };
-        log.add(env.now, probe.until.0, probe.entry.clone(), &mut self.fx).map_err(|refused| refused.to_string())
+        log.add(env.now, probe.until.0, probe.entry.clone(), &mut self.fx).map_err(|error| error.to_string())
     }
 
-    fn compare(&mut self, read: &[Entry], env: &mut HealthEnv<'_>) -> Verdict {
+    fn compare(&mut self, read: &[Entry], env: &mut HealthEnv<'_>) -> ProbeResult {
         if read.first().map(|entry| &entry.data) != self.probe.as_ref().map(|probe| &probe.entry) {
             return Err("another message was read than was stored: check the disks".to_owned());
         }
@@ -308,25 +308,25 @@ impl Health {
         self.drop_log();
         let Some(probe) = &mut self.probe else { return };
         probe.failures += 1;
-        if probe.failures < FAILURES_MAX { self.begin_anew(env) } else { self.finish(Err(reason.to_owned()), env) }
+        if probe.failures < FAILURES_MAX { self.restart(env) } else { self.finish(Err(reason.to_owned()), env) }
     }
 
-    fn finish(&mut self, verdict: Verdict, env: &mut HealthEnv<'_>) {
-        self.probe.take().into_iter().flat_map(|probe| probe.waiters).for_each(|id| answer(id, &verdict, env.out));
-        self.last = Some((env.now.mono, verdict));
+    fn finish(&mut self, result: ProbeResult, env: &mut HealthEnv<'_>) {
+        self.probe.take().into_iter().flat_map(|probe| probe.waiters).for_each(|id| respond(id, &result, env.out));
+        self.last = Some((env.now.mono, result));
     }
 }
 
 /// A bookie that does not hear it finds the orphan when it starts.
-fn delete_copies(ledger: LedgerId, env: &mut HealthEnv<'_>) {
+fn delete_replicas(ledger: LedgerId, env: &mut HealthEnv<'_>) {
     for to in env.core.bookies.iter().copied() {
-        let request = BookieRequest::Delete { id: RequestId::new(NOBODY, ledger.0), ledger };
+        let request = BookieRequest::Delete { id: RequestId::new(NO_REPLY, ledger.0), ledger };
         env.out.effect(BrokerEffect::Bookie { to, request });
     }
 }
 
-fn answer(id: AdminId, verdict: &Verdict, out: &mut Outbox) {
-    match verdict {
+fn respond(id: AdminId, result: &ProbeResult, out: &mut Outbox) {
+    match result {
         Ok(()) => admin::reply(out, id, AdminReply::Done),
         Err(reason) => admin::fail(out, id, FailureKind::Unavailable, reason.clone()),
     }

@@ -7,10 +7,10 @@
 //! - I3  `receipts` holds, by tenant, all connections' receipts that wait for other regions.
 
 use crate::budget::TenantBudget;
-use crate::holdings::{Holding, Holdings};
 use crate::io::{BrokerEffect, ClientEffect, ConnId};
 use crate::outbox::Outbox;
-use crate::payers::Payer;
+use crate::scheduling::SchedulingClass;
+use crate::tenant_memory::{ConnMemory, TenantMemory};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Bytes published on one connection and not yet durable before its socket is no longer read.
@@ -24,11 +24,11 @@ const RECEIPTS_TENANT_MAX: u64 = 250_000;
 #[derive(Debug, Default)]
 struct ConnFlow {
     pending_bytes: u64,
-    holding: Holding,
+    memory: ConnMemory,
     is_full: bool,
     receipts: u64,
     /// The tenant that `receipts` count for.
-    receipts_payer: Payer,
+    receipts_class: SchedulingClass,
     paused: bool,
 }
 
@@ -38,13 +38,13 @@ pub(crate) struct Ingress {
     flows: BTreeMap<ConnId, ConnFlow>,
     total: u64,
     total_max: u64,
-    by_payer: Holdings,
+    by_class: TenantMemory,
     /// Connections paused because of the total.
     stalled: BTreeSet<ConnId>,
     /// Receipts that wait for other regions.
-    receipts: TenantBudget<Payer>,
+    receipts: TenantBudget<SchedulingClass>,
     /// Connections paused because of these.
-    held_up: BTreeSet<(Payer, ConnId)>,
+    receipt_blocked: BTreeSet<(SchedulingClass, ConnId)>,
 }
 
 impl Ingress {
@@ -54,10 +54,10 @@ impl Ingress {
             flows: BTreeMap::new(),
             total: 0,
             total_max: total_max.max(PENDING_BYTES_CONN_MAX),
-            by_payer: Holdings::default(),
+            by_class: TenantMemory::default(),
             stalled: BTreeSet::new(),
             receipts: TenantBudget::new(RECEIPTS_TENANT_MAX),
-            held_up: BTreeSet::new(),
+            receipt_blocked: BTreeSet::new(),
         }
     }
 
@@ -67,56 +67,56 @@ impl Ingress {
 
     pub(crate) fn close(&mut self, conn: ConnId, out: &mut Outbox) {
         if let Some(mut flow) = self.flows.remove(&conn) {
-            self.by_payer.set(&mut flow.holding, 0);
+            self.by_class.set(&mut flow.memory, 0);
             self.total = self.total.saturating_sub(flow.pending_bytes);
             self.stalled.remove(&conn);
-            self.receipts.release(&flow.receipts_payer, flow.receipts);
-            self.held_up.remove(&(flow.receipts_payer, conn));
-            self.resume_held_up(flow.receipts_payer, out);
+            self.receipts.release(&flow.receipts_class, flow.receipts);
+            self.receipt_blocked.remove(&(flow.receipts_class, conn));
+            self.resume_receipt_blocked(flow.receipts_class, out);
         }
     }
 
-    pub(crate) fn set_payer(&mut self, conn: ConnId, payer: Payer) {
+    pub(crate) fn set_class(&mut self, conn: ConnId, class: SchedulingClass) {
         if let Some(flow) = self.flows.get_mut(&conn) {
-            self.by_payer.hand_over(&mut flow.holding, payer);
+            self.by_class.reassign(&mut flow.memory, class);
         }
     }
 
     /// A message of the connection is durable, and its receipt waits for other regions. Its bytes are free; only whoever publishes
     /// such messages is ever paused for them.
-    pub(crate) fn keep_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
+    pub(crate) fn hold_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
-        if flow.receipts == 0 && !self.held_up.contains(&(flow.receipts_payer, conn)) {
-            flow.receipts_payer = flow.holding.payer;
+        if flow.receipts == 0 && !self.receipt_blocked.contains(&(flow.receipts_class, conn)) {
+            flow.receipts_class = flow.memory.class;
         }
         flow.receipts += 1;
-        self.receipts.take(&flow.receipts_payer, 1); // I3
-        if flow.receipts >= RECEIPTS_CONN_MAX || !self.receipts.has_room(&flow.receipts_payer, 1) {
-            self.held_up.insert((flow.receipts_payer, conn));
+        self.receipts.take(&flow.receipts_class, 1); // I3
+        if flow.receipts >= RECEIPTS_CONN_MAX || !self.receipts.has_room(&flow.receipts_class, 1) {
+            self.receipt_blocked.insert((flow.receipts_class, conn));
             self.update(conn, out);
         }
     }
 
     /// The receipt left, or nobody waits for it any more.
-    pub(crate) fn drop_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
+    pub(crate) fn release_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         flow.receipts -= 1;
-        let payer = flow.receipts_payer;
-        self.receipts.release(&payer, 1);
-        self.resume_held_up(payer, out);
+        let class = flow.receipts_class;
+        self.receipts.release(&class, 1);
+        self.resume_receipt_blocked(class, out);
     }
 
     /// Resumes a tenant's connections once it is down to half of its share, so that they do not flap at the limit.
-    fn resume_held_up(&mut self, payer: Payer, out: &mut Outbox) {
-        if self.held_up.is_empty() || !self.receipts.has_room(&payer, self.receipts.held_by(&payer)) {
+    fn resume_receipt_blocked(&mut self, class: SchedulingClass, out: &mut Outbox) {
+        if self.receipt_blocked.is_empty() || !self.receipts.has_room(&class, self.receipts.held_by(&class)) {
             return;
         }
         let flows = &self.flows;
         let is_free = |conn: &ConnId| flows.get(conn).is_none_or(|flow| flow.receipts < RECEIPTS_CONN_MAX / 2);
-        let held_up = self.held_up.range((payer, ConnId(0))..=(payer, ConnId(u64::MAX)));
-        let free: Vec<ConnId> = held_up.map(|(_, conn)| *conn).filter(is_free).collect();
+        let blocked = self.receipt_blocked.range((class, ConnId(0))..=(class, ConnId(u64::MAX)));
+        let free: Vec<ConnId> = blocked.map(|(_, conn)| *conn).filter(is_free).collect();
         for conn in free {
-            self.held_up.remove(&(payer, conn));
+            self.receipt_blocked.remove(&(class, conn));
             self.update(conn, out);
         }
     }
@@ -126,10 +126,11 @@ impl Ingress {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         flow.pending_bytes += bytes;
         self.total += bytes;
-        self.by_payer.set(&mut flow.holding, flow.pending_bytes);
+        self.by_class.set(&mut flow.memory, flow.pending_bytes);
         if self.total >= self.total_max {
             // Those below half an even share add at most half the total; who hides in small connections meets the second bound.
-            let is_modest = self.by_payer.of(flow.holding.payer) < self.total_max / 2 / self.by_payer.payers().max(1);
+            let is_modest =
+                self.by_class.of(flow.memory.class) < self.total_max / 2 / self.by_class.class_count().max(1);
             if !is_modest || self.total / 2 >= self.total_max {
                 self.stalled.insert(conn);
             }
@@ -143,7 +144,7 @@ impl Ingress {
         let released = bytes.min(flow.pending_bytes);
         flow.pending_bytes -= released;
         self.total -= released; // I2
-        self.by_payer.set(&mut flow.holding, flow.pending_bytes);
+        self.by_class.set(&mut flow.memory, flow.pending_bytes);
         if self.total < self.total_max / 2 && !self.stalled.is_empty() {
             for stalled in std::mem::take(&mut self.stalled) {
                 self.update(stalled, out);
@@ -164,8 +165,8 @@ impl Ingress {
         self.total
     }
 
-    pub(crate) fn pending_of(&self, payer: Payer) -> u64 {
-        self.by_payer.of(payer)
+    pub(crate) fn pending_of(&self, class: SchedulingClass) -> u64 {
+        self.by_class.of(class)
     }
 
     /// Whether the connection's socket is not read for now.
@@ -175,14 +176,14 @@ impl Ingress {
 
     fn update(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
-        let stalled = self.stalled.contains(&conn) || self.held_up.contains(&(flow.receipts_payer, conn));
+        let stalled = self.stalled.contains(&conn) || self.receipt_blocked.contains(&(flow.receipts_class, conn));
         // Resume at half, so that a connection does not flap at the border.
         let bound = if flow.paused { PENDING_BYTES_CONN_MAX / 2 } else { PENDING_BYTES_CONN_MAX };
         let pause = stalled || flow.is_full || flow.pending_bytes >= bound; // I1
         if pause != flow.paused {
             flow.paused = pause;
-            let told = if pause { ClientEffect::PauseReads { conn } } else { ClientEffect::ResumeReads { conn } };
-            out.effect(BrokerEffect::Client(told));
+            let effect = if pause { ClientEffect::PauseReads { conn } } else { ClientEffect::ResumeReads { conn } };
+            out.effect(BrokerEffect::Client(effect));
         }
     }
 }
@@ -215,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn the_total_pauses_whoever_passes_it_and_a_closed_connection_gives_its_share_back() {
+    fn exceeding_the_total_pauses_a_connection_and_closing_one_frees_its_bytes() {
         let (mut ingress, mut out) = (Ingress::new(PENDING_BYTES_CONN_MAX), Outbox::new());
         ingress.open(ConnId(1));
         ingress.open(ConnId(2));
@@ -231,39 +232,39 @@ mod tests {
     #[test]
     fn the_total_pauses_the_tenant_that_fills_it_and_not_a_modest_one() {
         let (mut ingress, mut out) = (Ingress::new(PENDING_BYTES_CONN_MAX), Outbox::new());
-        for (conn, payer, bytes) in [(1, 1, PENDING_BYTES_CONN_MAX - 1), (2, 1, 10), (3, 2, 1 << 20)] {
+        for (conn, class, bytes) in [(1, 1, PENDING_BYTES_CONN_MAX - 1), (2, 1, 10), (3, 2, 1 << 20)] {
             ingress.open(ConnId(conn));
-            ingress.set_payer(ConnId(conn), Payer(payer));
+            ingress.set_class(ConnId(conn), SchedulingClass(class));
             ingress.charge(ConnId(conn), bytes, &mut out);
         }
         assert_eq!([2, 3].map(|conn| ingress.is_paused(ConnId(conn))), [true, false]);
         ingress.close(ConnId(3), &mut out);
-        assert_eq!(ingress.pending_of(Payer(2)), 0);
+        assert_eq!(ingress.pending_of(SchedulingClass(2)), 0);
     }
 
     #[test]
-    fn receipts_that_wait_pause_nobody_but_who_has_too_many() {
+    fn held_receipts_pause_only_the_connection_with_too_many() {
         let (mut ingress, mut out) = (Ingress::new(u64::MAX), Outbox::new());
         ingress.open(ConnId(1));
         ingress.open(ConnId(2));
-        (0..RECEIPTS_CONN_MAX).for_each(|_| ingress.keep_receipt(ConnId(1), &mut out));
-        ingress.keep_receipt(ConnId(2), &mut out);
+        (0..RECEIPTS_CONN_MAX).for_each(|_| ingress.hold_receipt(ConnId(1), &mut out));
+        ingress.hold_receipt(ConnId(2), &mut out);
         assert_eq!((effects(&mut out), ingress.is_paused(ConnId(1))), (vec!["pause"], true));
-        (0..=RECEIPTS_CONN_MAX / 2).for_each(|_| ingress.drop_receipt(ConnId(1), &mut out));
+        (0..=RECEIPTS_CONN_MAX / 2).for_each(|_| ingress.release_receipt(ConnId(1), &mut out));
         assert_eq!(effects(&mut out), ["resume"]);
         ingress.close(ConnId(1), &mut out);
-        ingress.drop_receipt(ConnId(1), &mut out);
-        assert_eq!(ingress.receipts.held_by(&Payer::NOBODY), 1);
+        ingress.release_receipt(ConnId(1), &mut out);
+        assert_eq!(ingress.receipts.held_by(&SchedulingClass::UNASSIGNED), 1);
     }
 
     #[test]
     fn the_waiting_receipts_of_one_tenant_pause_no_other_and_closed_connections_free_them() {
         let (mut ingress, mut out) = (Ingress::new(u64::MAX), Outbox::new());
         let floods = (1..=5).map(|conn| (conn, 1, RECEIPTS_CONN_MAX));
-        for (conn, payer, receipts) in floods.chain([(6, 1, 1), (7, 2, 1_000)]) {
+        for (conn, class, receipts) in floods.chain([(6, 1, 1), (7, 2, 1_000)]) {
             ingress.open(ConnId(conn));
-            ingress.set_payer(ConnId(conn), Payer(payer));
-            (0..receipts).for_each(|_| ingress.keep_receipt(ConnId(conn), &mut out));
+            ingress.set_class(ConnId(conn), SchedulingClass(class));
+            (0..receipts).for_each(|_| ingress.hold_receipt(ConnId(conn), &mut out));
         }
         assert_eq!([6, 7].map(|conn| ingress.is_paused(ConnId(conn))), [true, false]);
         (1..=5).for_each(|conn| ingress.close(ConnId(conn), &mut out));

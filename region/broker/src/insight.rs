@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// What a subscription's dispatcher waits for. Amounts are entries.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Dispatching {
+pub struct DispatchStatus {
     /// Its namespace is served in another region, or is on its way there.
     pub paused: bool,
     pub resetting: bool,
@@ -33,13 +33,13 @@ pub struct Dispatching {
     /// That of the consumer that gets everything: names may be the same.
     pub active_address: Option<String>,
     /// The first entry that is not acknowledged.
-    pub oldest: Option<(Position, Whereabouts)>,
+    pub oldest: Option<(Position, DeliveryStatus)>,
 }
 
 /// How far an entry has come in one subscription.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Stage {
+pub enum DeliveryStage {
     #[default]
     Unread,
     Delayed,
@@ -55,8 +55,8 @@ pub enum Stage {
 /// An entry in one subscription.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Whereabouts {
-    pub stage: Stage,
+pub struct DeliveryStatus {
+    pub stage: DeliveryStage,
     /// With whom it lies.
     pub consumer: Option<String>,
     pub address: Option<String>,
@@ -68,7 +68,7 @@ pub struct Whereabouts {
 /// Whether another region has an entry, as far as this one knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Abroad {
+pub enum ReplicationStatus {
     /// It was published there.
     Origin,
     Confirmed,
@@ -82,7 +82,7 @@ pub enum Abroad {
 /// What an entry says of itself. Times are Unix milliseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Publication {
+pub struct PublishInfo {
     pub producer: String,
     pub sequence_id: u64,
     /// By the producer's clock.
@@ -100,10 +100,10 @@ pub struct Publication {
 /// Everything that one region knows of an entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Journey {
+pub struct MessageTrace {
     /// Where it stands here.
     pub position: Position,
-    pub publication: Publication,
-    pub regions: BTreeMap<String, Abroad>,
-    pub subscriptions: BTreeMap<String, Whereabouts>,
+    pub publication: PublishInfo,
+    pub regions: BTreeMap<String, ReplicationStatus>,
+    pub subscriptions: BTreeMap<String, DeliveryStatus>,
 }

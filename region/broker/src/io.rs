@@ -1,7 +1,7 @@
 //! What goes into a broker and what comes out of it.
 
-use crate::ask::Ask;
-use crate::fact::Fact;
+use crate::event::ClientEvent;
+use crate::request::ClientRequest;
 use auth::{AuditEvent, FetchedKeys};
 use base::{NodeId, RegionName, RequestId};
 use bytes::Bytes;
@@ -37,7 +37,7 @@ pub enum ClientInput {
         info: ConnInfo,
     },
     /// A client of another protocol than Pulsar's is there: it brings asks, and is told facts.
-    AskerOpened {
+    ApiClientOpened {
         conn: ConnId,
         info: ConnInfo,
     },
@@ -46,12 +46,12 @@ pub enum ClientInput {
         conn: ConnId,
         frames: Vec<RawFrame>,
     },
-    Ask {
+    Request {
         conn: ConnId,
-        ask: Ask,
+        request: ClientRequest,
     },
     /// The peer sent bytes that are no frame; the connection is told why and ends.
-    Garbage {
+    Malformed {
         conn: ConnId,
         reason: String,
     },
@@ -75,9 +75,9 @@ pub enum ClientEffect {
         bytes: Outgoing,
     },
     /// A fact for a client of another protocol than Pulsar's, in order.
-    Tell {
+    Emit {
         conn: ConnId,
-        fact: Fact,
+        event: ClientEvent,
     },
     /// The handshake succeeded: frames may have their full size from now on.
     Authenticated {
@@ -110,7 +110,7 @@ pub enum RegionEvent {
     /// A region that is up is reached by way of these, the nearest first; by none when it is connected.
     Routed {
         region: RegionName,
-        by: Vec<RegionName>,
+        via: Vec<RegionName>,
     },
     /// An attempt to connect failed, for another reason than the one before.
     Unreachable {

@@ -12,16 +12,16 @@
 //! **Not here**  Ciphers and wrapping (`crypt`), what operators ask (`admin`), what is written unasked (`chores`), topics without
 //! their key (`topic::encryption`).
 
-mod chores;
+mod maintenance;
 #[cfg(test)]
 mod tests;
 
-use crate::fact::{Refusal, Why};
+use crate::event::{BrokerError, ErrorCode};
 use base::{NodeId, TenantName};
 use bytes::Bytes;
-use chores::Chores;
 use cluster::View;
 use crypt::{Entropy, KeyError, KeyRecord, KeyVersion, LogKeys, MasterId, MasterKey, Secret};
+use maintenance::KeyMaintenance;
 use meta_api::{Compare, MetaEvent, Write};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -31,7 +31,7 @@ use tenancy::keys::{MASTER_KEY, NODE_MASTER_KEYS, TENANT_KEYS};
 
 /// Which tenants are encrypted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Encrypted {
+pub enum EncryptionScope {
     #[default]
     OnRequest,
     All,
@@ -49,24 +49,24 @@ pub enum KeyringError {
         "master key {0} is needed, which this node does not have: name its file in [encryption] master_key_file or \
          previous_master_key_files, and start the node again"
     )]
-    OtherMaster(MasterId),
+    MissingMaster(MasterId),
     #[error(
         "node {0} has not said that it has master key {1}: start it with that key and a version that encrypts, or remove it from \
          the region"
     )]
-    NodeLacks(NodeId, MasterId),
+    NodeLacksMaster(NodeId, MasterId),
     #[error("the stored key does not unwrap: restore the metadata from a backup, or delete the tenant")]
-    Damaged,
+    Corrupt,
     #[error("the key has {} versions, which is the bound: the newest stays in use", crypt::VERSIONS_MAX)]
-    Full,
+    TooManyVersions,
 }
 
 impl From<KeyError> for KeyringError {
     fn from(error: KeyError) -> Self {
         match error {
-            KeyError::NoMaster(master) => Self::OtherMaster(master),
-            KeyError::Damaged => Self::Damaged,
-            KeyError::Full => Self::Full,
+            KeyError::NoMaster(master) => Self::MissingMaster(master),
+            KeyError::Damaged => Self::Corrupt,
+            KeyError::Full => Self::TooManyVersions,
         }
     }
 }
@@ -83,7 +83,7 @@ pub struct TenantKey {
 
 impl TenantKey {
     /// Why this node cannot use it.
-    pub fn trouble(&self) -> Option<&KeyringError> {
+    pub fn error(&self) -> Option<&KeyringError> {
         self.keys.as_ref().err()
     }
 }
@@ -97,7 +97,7 @@ struct NodeKeys {
 
 /// What a node has that was given a master key.
 #[derive(Debug)]
-struct Own {
+struct LocalKeys {
     /// The newest first.
     masters: Vec<MasterKey>,
     entropy: Entropy,
@@ -108,20 +108,20 @@ struct Own {
 /// All keys of one node. The default has no master key.
 #[derive(Debug, Default)]
 pub struct Keyring {
-    own: Option<Own>,
-    encrypted: Encrypted,
+    local: Option<LocalKeys>,
+    scope: EncryptionScope,
     /// The version of the record that names the region's master key, and that name if it can be read.
     region: Option<(u64, Option<MasterId>)>,
     nodes: BTreeMap<NodeId, (u64, Option<NodeKeys>)>,
     tenants: BTreeMap<TenantName, TenantKey>,
-    chores: Chores,
+    maintenance: KeyMaintenance,
 }
 
 impl Keyring {
     /// `seed` is fresh from the system: every key that this process makes comes from it.
-    pub fn new(newest: MasterKey, previous: Vec<MasterKey>, encrypted: Encrypted, seed: Secret) -> Self {
+    pub fn new(newest: MasterKey, previous: Vec<MasterKey>, scope: EncryptionScope, seed: Secret) -> Self {
         let (masters, entropy) = (std::iter::once(newest).chain(previous).collect(), Entropy::new(seed));
-        Self { own: Some(Own { masters, salt: entropy.salt(), entropy }), encrypted, ..Self::default() }
+        Self { local: Some(LocalKeys { masters, salt: entropy.salt(), entropy }), scope, ..Self::default() }
     }
 
     /// Takes a change of the metadata; answers the tenant whose key it is.
@@ -146,9 +146,9 @@ impl Keyring {
 
     fn read(&self, tenant: &TenantName, version: u64, value: &[u8]) -> TenantKey {
         let Ok(record) = serde_json::from_slice::<KeyRecord>(value) else {
-            return TenantKey { record: KeyRecord::default(), version, keys: Err(KeyringError::Damaged) };
+            return TenantKey { record: KeyRecord::default(), version, keys: Err(KeyringError::Corrupt) };
         };
-        let keys = record.unwrapped(tenant.as_str(), self.masters(), self.own.as_ref().map_or(0, |own| own.salt));
+        let keys = record.unwrapped(tenant.as_str(), self.masters(), self.local.as_ref().map_or(0, |local| local.salt));
         TenantKey { keys: keys.map(Arc::new).map_err(KeyringError::from), record, version }
     }
 
@@ -158,16 +158,16 @@ impl Keyring {
     pub(crate) fn log_keys(&self, tenant: &TenantName) -> Option<Arc<LogKeys>> {
         match self.tenants.get(tenant) {
             Some(key) => Some(key.keys.clone().unwrap_or_default()), // I1
-            None => (self.encrypted == Encrypted::All).then(Arc::default),
+            None => (self.scope == EncryptionScope::All).then(Arc::default),
         }
     }
 
     /// Why a topic of the tenant cannot be served, whose log needs the version `missing` and was not given it.
-    pub(crate) fn obstacle(&self, tenant: &TenantName, missing: Option<KeyVersion>) -> Option<Refusal> {
+    pub(crate) fn key_error(&self, tenant: &TenantName, missing: Option<KeyVersion>) -> Option<BrokerError> {
         let key = self.tenants.get(tenant);
-        if let Some(error) = key.and_then(TenantKey::trouble) {
+        if let Some(error) = key.and_then(TenantKey::error) {
             return Some((
-                Why::NotAllowed,
+                ErrorCode::NotAllowed,
                 format!("the key of tenant {tenant} cannot be used, and nothing is lost: {error}"),
             ));
         }
@@ -178,27 +178,27 @@ impl Keyring {
                     "its messages are encrypted under version {version} of the key of tenant {tenant}, which was deleted: they \
                      cannot be read again; delete the topic, with force if it is partitioned or replicated"
                 );
-                Some((Why::NotAllowed, text))
+                Some((ErrorCode::NotAllowed, text))
             }
             // The log may be ahead of this node's view.
             Some(version) => {
                 let text =
                     format!("this node does not know version {version} of the key of tenant {tenant}; try again");
-                Some((Why::NotReady, text))
+                Some((ErrorCode::NotReady, text))
             }
             None if key.is_some_and(|key| key.record.versions().is_empty()) => {
                 let text = format!(
                     "the key of tenant {tenant} was deleted: make a new one with `meridian admin tenants encrypt {tenant}`"
                 );
-                Some((Why::NotAllowed, text))
+                Some((ErrorCode::NotAllowed, text))
             }
             None => None,
         }
     }
 
     /// Why a tenant that is to get a key unasked does not get it.
-    pub(crate) fn delay(&self, tenant: &TenantName, view: Option<&View>) -> Option<KeyringError> {
-        let is_awaited = self.encrypted == Encrypted::All && !self.tenants.contains_key(tenant);
+    pub(crate) fn auto_key_error(&self, tenant: &TenantName, view: Option<&View>) -> Option<KeyringError> {
+        let is_awaited = self.scope == EncryptionScope::All && !self.tenants.contains_key(tenant);
         is_awaited.then(|| self.master_in_use(view).err()).flatten()
     }
 
@@ -214,9 +214,9 @@ impl Keyring {
         view: Option<&View>,
         wall_ms: u64,
     ) -> Result<(KeyRecord, Compare, Option<Write>), KeyringError> {
-        let (own, under) = (self.own()?, self.master_in_use(view)?);
-        let record = record.rotated(tenant.as_str(), (&own.masters, under), &own.entropy, wall_ms)?;
-        let first = self.region_master().is_none().then(|| name_master(under.id()));
+        let (local, master) = (self.local()?, self.master_in_use(view)?);
+        let record = record.rotated(tenant.as_str(), (&local.masters, master), &local.entropy, wall_ms)?;
+        let first = self.region_master().is_none().then(|| put_region_master(master.id()));
         Ok((record, self.master_unchanged(), first)) // I3
     }
 
@@ -225,7 +225,7 @@ impl Keyring {
     /// # Errors
     /// When a node lacks it.
     pub fn adopt_newest(&self, view: Option<&View>) -> Result<(Compare, Write), KeyringError> {
-        Ok((self.master_unchanged(), name_master(self.newest_of_all(view)?.id())))
+        Ok((self.master_unchanged(), put_region_master(self.newest_shared_master(view)?.id())))
     }
 
     /// The record wrapped by the region's master key.
@@ -238,8 +238,8 @@ impl Keyring {
         record: &KeyRecord,
         view: Option<&View>,
     ) -> Result<KeyRecord, KeyringError> {
-        let (own, under) = (self.own()?, self.master_in_use(view)?);
-        Ok(record.rewrapped(tenant.as_str(), (&own.masters, under), &own.entropy)?)
+        let (local, master) = (self.local()?, self.master_in_use(view)?);
+        Ok(record.rewrapped(tenant.as_str(), (&local.masters, master), &local.entropy)?)
     }
 
     /// That the region's master key is the one that this node knows of.
@@ -247,8 +247,8 @@ impl Keyring {
         unchanged(MASTER_KEY.to_owned(), self.region.as_ref().map(|(version, _)| *version))
     }
 
-    pub fn encrypted(&self) -> Encrypted {
-        self.encrypted
+    pub fn scope(&self) -> EncryptionScope {
+        self.scope
     }
 
     /// Under which keys are made; `None` before the first.
@@ -265,9 +265,9 @@ impl Keyring {
     pub fn masters_of_others<'a>(&'a self, view: Option<&'a View>) -> impl Iterator<Item = (NodeId, &'a [MasterId])> {
         let others = view.into_iter().flat_map(|view| view.nodes().filter(|(node, ..)| *node != view.me()));
         others.map(|(node, record, _)| {
-            let said = self.nodes.get(&node).and_then(|(_, said)| said.as_ref());
-            let said = said.filter(|said| said.incarnation >= record.incarnation);
-            (node, said.map_or(&[][..], |said| &said.masters))
+            let announced = self.nodes.get(&node).and_then(|(_, announced)| announced.as_ref());
+            let announced = announced.filter(|announced| announced.incarnation >= record.incarnation);
+            (node, announced.map_or(&[][..], |announced| &announced.masters))
         })
     }
 
@@ -280,30 +280,30 @@ impl Keyring {
         self.tenants.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded))
     }
 
-    fn own(&self) -> Result<&Own, KeyringError> {
-        self.own.as_ref().ok_or(KeyringError::NoMaster)
+    fn local(&self) -> Result<&LocalKeys, KeyringError> {
+        self.local.as_ref().ok_or(KeyringError::NoMaster)
     }
 
     fn masters(&self) -> &[MasterKey] {
-        self.own.as_ref().map_or(&[], |own| &own.masters)
+        self.local.as_ref().map_or(&[], |local| &local.masters)
     }
 
     /// The region's master key, or the one that may become it.
     fn master_in_use(&self, view: Option<&View>) -> Result<&MasterKey, KeyringError> {
-        let Some(id) = self.region_master() else { return self.newest_of_all(view) };
-        self.masters().iter().find(|master| master.id() == id).ok_or_else(|| KeyringError::OtherMaster(id.clone()))
+        let Some(id) = self.region_master() else { return self.newest_shared_master(view) };
+        self.masters().iter().find(|master| master.id() == id).ok_or_else(|| KeyringError::MissingMaster(id.clone()))
     }
 
-    fn newest_of_all(&self, view: Option<&View>) -> Result<&MasterKey, KeyringError> {
+    fn newest_shared_master(&self, view: Option<&View>) -> Result<&MasterKey, KeyringError> {
         let newest = self.masters().first().ok_or(KeyringError::NoMaster)?;
         match self.masters_of_others(view).find(|(_, masters)| !masters.contains(newest.id())) {
-            Some((node, _)) => Err(KeyringError::NodeLacks(node, newest.id().clone())), // I2
+            Some((node, _)) => Err(KeyringError::NodeLacksMaster(node, newest.id().clone())), // I2
             None => Ok(newest),
         }
     }
 }
 
-fn name_master(master: &MasterId) -> Write {
+fn put_region_master(master: &MasterId) -> Write {
     Write::Put { key: MASTER_KEY.to_owned(), value: json(master) }
 }
 

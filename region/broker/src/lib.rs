@@ -7,7 +7,7 @@
 //!
 //! | part | keeps |
 //! |---|---|
-//! | `Core` | what all read: settings, the view of the metadata and of the region's nodes |
+//! | `BrokerContext` | what all read: settings, the view of the metadata and of the region's nodes |
 //! | `Sessions`, `session` | connections, what they hold, what their clients may do |
 //! | `Topics`, `topic`, `fleeting`, `subscription` | loaded topics, from their opening until they are gone |
 //! | `Bundles` (`ownership`) | which topics this node serves, who waits for an owner |
@@ -20,78 +20,78 @@
 //! | `Outbox`, `Ingress`, `Limits` | what leaves, how much is under way in, and how fast it may come |
 //!
 //! Topics, bundles, the registrar and records decide from the core and their own state, and say as data what others are to do
-//! (`Note`, `Want`, `Registered`). What waits for the metadata stays with whoever asked (`Waits`).
+//! (`Note`, `Want`, `Registered`). What waits for the metadata stays with whoever asked (`PendingMeta`).
 //!
 //! **Not here**  Sockets, files, addresses, tasks; HTTP (`admin`); the picture of nodes and owners (`cluster`).
 
 pub mod accounting;
 pub mod admin_command;
-pub mod ask;
-#[cfg(test)]
-mod bed;
+mod admin_routing;
+mod authorization;
+mod batching;
 mod broker;
 pub mod budget;
-mod cache_use;
+mod cache_usage;
 mod client_library;
-mod closings;
+mod close_limiter;
 pub mod compression;
-mod core;
-mod counts;
-mod deleted;
+mod context;
 mod deleted_claims;
-mod endings;
+mod deleting_namespaces;
 pub mod env;
-pub mod fact;
-pub mod fleeting;
+pub mod event;
+#[cfg(test)]
+mod fixture;
 #[doc(hidden)]
 pub mod fuzz;
 mod geo;
 mod health;
-mod holdings;
-mod home;
 mod ingress;
 pub mod insight;
 pub mod io;
 pub mod keyring;
+mod lazy_box;
 mod ledger_ids;
 mod limits;
 mod liveness;
 pub mod log_command;
+mod maintenance;
 mod message_size;
-mod operators;
+mod namespace_counters;
+pub mod non_persistent;
 pub mod outbox;
 mod ownership;
-pub mod payers;
+mod pending_meta;
 mod policy_sync;
-mod portion;
+mod primary;
 pub mod quotas;
-mod rare;
 mod registrar;
+mod remote_counts;
+mod replication_lag;
+pub mod request;
+mod resource_usage;
 mod retired;
-mod rights;
-mod runs;
+pub mod scheduling;
 pub mod schema;
-mod schema_questions;
+mod schema_queries;
 mod session;
 mod sessions;
 pub mod spans;
 pub mod stats;
+mod stats_paging;
 pub mod subscription;
-mod survey;
-mod tally;
+mod tenant_memory;
 mod timers;
+mod tombstones;
 mod topic;
 mod topic_limits;
 mod topics;
 mod totals;
-mod upkeep;
-mod usage;
-mod waits;
 mod watch;
 mod work;
 
 pub use broker::Broker;
-pub use core::{BrokerOptions, Core, Members, Rehearsal};
-pub use home::Asked;
+pub use context::{BrokerContext, BrokerOptions, Members, SimOverrides};
 pub use ingress::PENDING_BYTES_CONN_MAX;
-pub use limits::telling::USE_KEY;
+pub use limits::reporting::USAGE_KEY;
+pub use primary::HttpLookup;

@@ -1,24 +1,24 @@
 //! The rates of every open topic: publishing, dispatching and sending to other regions, each composed with its namespace's and
 //! tenant's; and the shares of tenants where no rate is the limit.
 
-pub(crate) mod bites;
-mod paying;
 mod pools;
+mod publish;
+pub(crate) mod reporting;
 pub(crate) mod shares;
 mod subscribes;
-pub(crate) mod telling;
+pub(crate) mod throttle_history;
 
-pub(crate) use paying::{Charge, Publish, Wait};
+pub(crate) use publish::{Charge, PublishCharge, Throttle};
 
-use crate::core::Core;
+use crate::context::BrokerContext;
 use crate::env::DispatchLimit;
-use crate::fact::{Refusal, Why};
-use crate::payers::Payers;
+use crate::event::{BrokerError, ErrorCode};
+use crate::scheduling::SchedulingClasses;
 use base::{FixedMap, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
-use bites::{Bites, Bitten, Place};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{Burst, Directory, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter, RequestRates};
+use throttle_history::{LimitScope, ThrottleHistory, ThrottleReason};
 
 /// All trees of limits.
 #[derive(Debug)]
@@ -30,15 +30,15 @@ pub(crate) struct Limits {
     links: FixedMap<OwnerId, BTreeMap<RegionName, LimitId>>,
     topics: FixedMap<OwnerId, (LimitId, LimitId)>,
     pools: pools::Pools,
-    pub(crate) subscribes: subscribes::Subscribes,
+    pub(crate) subscribes: subscribes::SubscribeLimiter,
     lookups: RequestRates,
     connections: RequestRates,
-    pub(crate) payers: Payers,
+    pub(crate) classes: SchedulingClasses,
     pub(crate) shares: shares::Shares,
-    pub(crate) bites: Bites,
+    pub(crate) throttles: ThrottleHistory,
     now: Mono,
     /// When everything that was read for proofs will have taken its time.
-    digested: Mono,
+    digest_budget_at: Mono,
 }
 
 /// What the logs of a node are read with, at most, to compare regions.
@@ -64,14 +64,14 @@ impl Limits {
             links: FixedMap::default(),
             topics: FixedMap::default(),
             pools: pools::Pools::default(),
-            subscribes: subscribes::Subscribes::default(),
+            subscribes: subscribes::SubscribeLimiter::default(),
             lookups: RequestRates::new(|tenant| tenant.lookup_rate),
             connections: RequestRates::new(|tenant| tenant.connection_rate),
-            payers: Payers::default(),
+            classes: SchedulingClasses::default(),
             shares: shares::Shares::default(),
-            bites: Bites::default(),
+            throttles: ThrottleHistory::default(),
             now: Mono::default(),
-            digested: Mono::default(),
+            digest_budget_at: Mono::default(),
         }
     }
 
@@ -81,12 +81,12 @@ impl Limits {
     }
 
     /// Gives a topic its place; its rates are those of its policies.
-    pub(crate) fn attach(&mut self, slot: OwnerId, name: &TopicName, core: &Core) {
+    pub(crate) fn attach(&mut self, slot: OwnerId, name: &TopicName, core: &BrokerContext) {
         let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
         let publish = self.publish.open(self.now, name, below_tenant(policies.rates.publish_path()));
         let dispatch = self.dispatch.open(self.now, name, below_tenant(policies.rates.dispatch_path()));
         self.topics.insert(slot, (publish, dispatch));
-        self.payers.attach(slot, name.tenant(), &core.directory);
+        self.classes.attach(slot, name.tenant(), &core.directory);
         self.pools.join(self.now, slot, name.tenant(), &policies.rates, &core.directory);
     }
 
@@ -96,7 +96,7 @@ impl Limits {
         slot: OwnerId,
         name: &TopicName,
         rates: &tenancy::EffectiveRates,
-        core: &Core,
+        core: &BrokerContext,
     ) {
         if let Some((publish, dispatch)) = self.topics.get(&slot) {
             self.publish.reconfigure(self.now, *publish, below_tenant(rates.publish_path()));
@@ -114,7 +114,7 @@ impl Limits {
 
     pub(crate) fn detach(&mut self, slot: OwnerId) {
         self.pools.leave(slot);
-        self.payers.detach(slot);
+        self.classes.detach(slot);
         if let Some((publish, dispatch)) = self.topics.remove(&slot) {
             self.publish.close(publish);
             self.dispatch.close(dispatch);
@@ -150,34 +150,45 @@ impl Limits {
     ///
     /// # Errors
     /// The tenant's rate is used up. Clients ask again after a pause; `TooMany` would make some close their connection.
-    pub(crate) fn take_lookup(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), Refusal> {
+    pub(crate) fn take_lookup(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), BrokerError> {
         let taken = self.lookups.try_take(now.mono, name.tenant(), directory);
-        taken.map_err(|rate| self.refuse_over(now, name, Bitten::Lookups, ("lookupRate", rate)))
+        taken.map_err(|rate| self.reject_over_rate(now, name, ThrottleReason::Lookups, ("lookupRate", rate)))
     }
 
     /// The same of a new connection.
-    pub(crate) fn take_connection(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), Refusal> {
+    pub(crate) fn take_connection(
+        &mut self,
+        now: Now,
+        name: &TopicName,
+        directory: &Directory,
+    ) -> Result<(), BrokerError> {
         let taken = self.connections.try_take(now.mono, name.tenant(), directory);
-        taken.map_err(|rate| self.refuse_over(now, name, Bitten::Connects, ("connectionRate", rate)))
+        taken.map_err(|rate| self.reject_over_rate(now, name, ThrottleReason::Connects, ("connectionRate", rate)))
     }
 
-    fn refuse_over(&mut self, now: Now, name: &TopicName, what: Bitten, (limit, rate): (&str, u32)) -> Refusal {
-        self.bites.note(now, name, what, now.mono);
+    fn reject_over_rate(
+        &mut self,
+        now: Now,
+        name: &TopicName,
+        reason: ThrottleReason,
+        (limit, rate): (&str, u32),
+    ) -> BrokerError {
+        self.throttles.record(now, name, reason, now.mono);
         let text = format!(
             "tenant {} has reached its limit {limit} of {rate} a second: try again, keep producers and consumers open, or have \
              a super user raise it",
             name.tenant()
         );
-        (Why::NotReady, text)
+        (ErrorCode::NotReady, text)
     }
 
     /// A subscription has messages that a rate keeps back; `own`: until when its own does.
-    pub(crate) fn note_dispatch_held(&mut self, now: Now, slot: OwnerId, name: &TopicName, own: Option<Mono>) {
+    pub(crate) fn record_dispatch_throttled(&mut self, now: Now, slot: OwnerId, name: &TopicName, own: Option<Mono>) {
         let path = self.topics.get(&slot).and_then(|(_, id)| self.dispatch.waits_for(now.mono, *id));
-        let waits = [own.map(|until| (until, Place::Client)), path.map(|(until, level)| (until, level.into()))];
+        let waits = [own.map(|until| (until, LimitScope::Client)), path.map(|(until, level)| (until, level.into()))];
         let longest = waits.into_iter().flatten().chain(self.pools.dispatch_wait(now.mono, slot)).max();
-        if let Some((until, place)) = longest.filter(|(until, _)| *until > now.mono) {
-            self.bites.note(now, name, Bitten::Dispatch(place), until);
+        if let Some((until, scope)) = longest.filter(|(until, _)| *until > now.mono) {
+            self.throttles.record(now, name, ThrottleReason::Dispatch(scope), until);
         }
     }
 
@@ -189,18 +200,18 @@ impl Limits {
     /// Takes the time that reading so many bytes for proofs may take. Answers how long to wait first, in milliseconds; then nothing
     /// was taken.
     pub(crate) fn reserve_digest(&mut self, now: Mono, bytes: u64) -> u64 {
-        let ahead = self.digested.since(now);
+        let ahead = self.digest_budget_at.since(now);
         if ahead > DIGEST_AHEAD {
             return u64::try_from((ahead - DIGEST_AHEAD).as_millis()).unwrap_or(u64::MAX).saturating_add(1);
         }
-        self.digested = self.digested.max(now) + digest_time(bytes);
+        self.digest_budget_at = self.digest_budget_at.max(now) + digest_time(bytes);
         0
     }
 
     /// So much was read instead of what was reserved.
     pub(crate) fn correct_digest(&mut self, reserved: u64, read: u64) {
         let nanos = u64::try_from(digest_time(reserved).as_nanos()).unwrap_or(0);
-        self.digested = Mono(self.digested.0.saturating_sub(nanos)) + digest_time(read);
+        self.digest_budget_at = Mono(self.digest_budget_at.0.saturating_sub(nanos)) + digest_time(read);
     }
 
     /// The dispatch side of one topic.
@@ -245,7 +256,7 @@ impl DispatchLimit for TopicDispatch<'_> {
 pub(crate) struct SubscriptionDispatch<'a> {
     pub topic: TopicDispatch<'a>,
     pub own: Option<&'a mut RateLimiter>,
-    pub was_held: bool,
+    pub was_throttled: bool,
 }
 
 impl DispatchLimit for SubscriptionDispatch<'_> {
@@ -254,8 +265,8 @@ impl DispatchLimit for SubscriptionDispatch<'_> {
         self.topic.blocked_until(now).max(own)
     }
 
-    fn note_held(&mut self) {
-        self.was_held = true;
+    fn record_throttled(&mut self) {
+        self.was_throttled = true;
     }
 
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64) {

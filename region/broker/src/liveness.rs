@@ -5,7 +5,7 @@
 //! waiting for the socket to close.
 //!
 //! **Invariants**
-//! - I1  a connection that was asked is decided about within [`ANSWER_MAX`].
+//! - I1  a connection that was asked is decided about within [`LIVENESS_TIMEOUT`].
 //! - I2  silence proves nothing while we do not read the socket, or while the ping may still wait behind a window full of messages:
 //!   such a connection counts as alive. If it is dead, the keep-alive ends it.
 //! - I3  a topic that asked hears of the end, whether the connection had anything left there or not.
@@ -13,7 +13,7 @@
 //! **Not here**  Who waits for the place (`topic::contest`), pings of idle connections (`session::connect`).
 
 use crate::broker::Broker;
-use crate::fact::Fact;
+use crate::event::ClientEvent;
 use crate::io::ConnId;
 use crate::session::Phase;
 use crate::timers::Timers;
@@ -22,63 +22,63 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Pulsar's `connectionLivenessCheckTimeoutMillis`.
-pub(crate) const ANSWER_MAX: Duration = Duration::from_secs(5);
+pub(crate) const LIVENESS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connections that have been asked and not been heard since.
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
     /// The topics that want to know.
-    asked: BTreeMap<ConnId, BTreeSet<OwnerId>>,
-    until: Timers<ConnId>,
+    waiters: BTreeMap<ConnId, BTreeSet<OwnerId>>,
+    deadlines: Timers<ConnId>,
 }
 
 impl Liveness {
     /// When the next silence has lasted long enough.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.until.next()
+        self.deadlines.next()
     }
 
     /// The connection is decided about; returns the topics that asked.
     fn take(&mut self, conn: ConnId) -> Option<BTreeSet<OwnerId>> {
-        let asked = self.asked.remove(&conn)?;
-        self.until.set(conn, None);
-        Some(asked)
+        let waiters = self.waiters.remove(&conn)?;
+        self.deadlines.set(conn, None);
+        Some(waiters)
     }
 }
 
 impl Broker {
     /// A newcomer wants a place that this connection holds on the topic.
-    pub(crate) fn ask_liveness(&mut self, now: Now, conn: ConnId, slot: OwnerId) {
+    pub(crate) fn check_liveness(&mut self, now: Now, conn: ConnId, slot: OwnerId) {
         if self.has_ended(conn) {
             self.release_handles(now, conn);
-            self.with_topic(slot, now, |topic, env| topic.handle_ended(conn, env)); // I3
-            self.with_fleeting(slot, now, |topic, env| topic.handle_ended(conn, env));
+            self.with_topic(slot, now, |topic, env| topic.handle_conn_ended(conn, env)); // I3
+            self.with_non_persistent(slot, now, |topic, env| topic.handle_conn_ended(conn, env));
             return;
         }
-        let Liveness { asked, until } = &mut self.sessions.liveness;
-        let asked = asked.entry(conn).or_insert_with(|| {
-            self.out.tell(conn, Fact::Ping);
-            until.set(conn, Some(now.mono + ANSWER_MAX));
+        let Liveness { waiters, deadlines } = &mut self.sessions.liveness;
+        let waiters = waiters.entry(conn).or_insert_with(|| {
+            self.out.emit(conn, ClientEvent::Ping);
+            deadlines.set(conn, Some(now.mono + LIVENESS_TIMEOUT));
             BTreeSet::new()
         });
-        asked.insert(slot);
+        waiters.insert(slot);
     }
 
     /// Something came from the connection.
-    pub(crate) fn note_heard(&mut self, now: Now, conn: ConnId) {
-        let Some(asked) = self.sessions.liveness.take(conn) else { return };
-        for slot in asked {
-            self.with_topic(slot, now, |topic, env| topic.handle_alive(conn, env));
-            self.with_fleeting(slot, now, |topic, env| topic.handle_alive(conn, env));
+    pub(crate) fn record_alive(&mut self, now: Now, conn: ConnId) {
+        let Some(waiters) = self.sessions.liveness.take(conn) else { return };
+        for slot in waiters {
+            self.with_topic(slot, now, |topic, env| topic.handle_conn_alive(conn, env));
+            self.with_non_persistent(slot, now, |topic, env| topic.handle_conn_alive(conn, env));
         }
     }
 
     /// The connection has ended and left its topics (I3).
-    pub(crate) fn note_ended(&mut self, now: Now, conn: ConnId) {
-        let Some(asked) = self.sessions.liveness.take(conn) else { return };
-        for slot in asked {
-            self.with_topic(slot, now, |topic, env| topic.handle_ended(conn, env));
-            self.with_fleeting(slot, now, |topic, env| topic.handle_ended(conn, env));
+    pub(crate) fn record_ended(&mut self, now: Now, conn: ConnId) {
+        let Some(waiters) = self.sessions.liveness.take(conn) else { return };
+        for slot in waiters {
+            self.with_topic(slot, now, |topic, env| topic.handle_conn_ended(conn, env));
+            self.with_non_persistent(slot, now, |topic, env| topic.handle_conn_ended(conn, env));
         }
     }
 
@@ -87,22 +87,22 @@ impl Broker {
     }
 
     /// Ends the connections that were silent for too long (I1).
-    pub(crate) fn end_silent(&mut self, now: Now) {
-        for conn in self.sessions.liveness.until.due(now.mono).collect::<Vec<_>>() {
+    pub(crate) fn close_unresponsive(&mut self, now: Now) {
+        for conn in self.sessions.liveness.deadlines.due(now.mono).collect::<Vec<_>>() {
             if !self.has_ended(conn) && (self.ingress.is_paused(conn) || !self.out.writable(conn)) {
-                self.note_heard(now, conn); // I2
+                self.record_alive(now, conn); // I2
                 continue;
             }
             self.end_connection(conn, "no answer to a ping while another client waits for its place");
             self.release_handles(now, conn);
-            self.note_ended(now, conn);
+            self.record_ended(now, conn);
         }
     }
 
     /// Takes the producers and consumers of a connection that has ended from their topics, and keeps those from joining that still
     /// wait for the metadata.
     fn release_handles(&mut self, now: Now, conn: ConnId) {
-        self.drop_coming(|handle| handle.conn() == conn);
+        self.cancel_pending(|handle| handle.conn() == conn);
         if let Some(session) = self.sessions.get_mut(&conn) {
             let (producers, consumers) =
                 (std::mem::take(&mut session.producers), std::mem::take(&mut session.consumers));

@@ -23,7 +23,7 @@ pub enum LogOp {
     BytesFrom(StartAt),
     /// The `nth` (from 1) entry from one end, or the one at the other end when there are fewer.
     Examine {
-        from: End,
+        from: LogEnd,
         nth: u64,
     },
     /// The entry that holds the message of this number.
@@ -61,7 +61,7 @@ pub enum LogOp {
 
 /// One end of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum End {
+pub enum LogEnd {
     Earliest,
     Latest,
 }
@@ -75,23 +75,23 @@ pub enum PropertyChange {
 
 /// The ledgers of a log, oldest first, and its durable cursors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogShape {
+pub struct LogLayout {
     pub created_ms: u64,
     pub properties: BTreeMap<String, String>,
     pub terminated: Option<Position>,
     /// The last entry that the log has let go of; nodes of earlier versions do not tell.
     #[serde(default)]
     pub trimmed: Option<Position>,
-    pub ledgers: Vec<LedgerShape>,
+    pub ledgers: Vec<LedgerLayout>,
     pub cursor_ledger: Option<LedgerId>,
-    pub cursors: BTreeMap<String, CursorShape>,
+    pub cursors: BTreeMap<String, CursorLayout>,
     /// Where the next page of acknowledgements starts, if there is one.
     #[serde(default)]
     pub next_page: Option<Position>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LedgerShape {
+pub struct LedgerLayout {
     pub id: LedgerId,
     pub entries: u64,
     pub bytes: u64,
@@ -100,7 +100,7 @@ pub struct LedgerShape {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CursorShape {
+pub struct CursorLayout {
     pub mark_delete: Position,
     /// Entries.
     pub backlog: u64,
@@ -113,10 +113,10 @@ pub struct CursorShape {
 
 /// What a stretch of a backlog holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Analysis {
+pub struct BacklogAnalysis {
     /// What the subscription's filter lets through.
-    pub accepted: Tally,
-    pub rejected: Tally,
+    pub accepted: EntryCounts,
+    pub rejected: EntryCounts,
     pub markers: u64,
     pub first: Option<Position>,
     pub last: Option<Position>,
@@ -125,7 +125,7 @@ pub struct Analysis {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tally {
+pub struct EntryCounts {
     pub entries: u64,
     pub messages: u64,
 }
@@ -153,7 +153,7 @@ impl PropertyChange {
     }
 }
 
-impl Analysis {
+impl BacklogAnalysis {
     /// This stretch and the one behind it as one.
     pub fn followed_by(self, later: Self) -> Self {
         Self {
@@ -167,12 +167,12 @@ impl Analysis {
     }
 
     /// All but markers.
-    pub fn total(&self) -> Tally {
+    pub fn total(&self) -> EntryCounts {
         self.accepted.plus(self.rejected)
     }
 }
 
-impl Tally {
+impl EntryCounts {
     pub(crate) fn plus(self, other: Self) -> Self {
         Self { entries: self.entries + other.entries, messages: self.messages + other.messages }
     }

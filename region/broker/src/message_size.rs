@@ -3,7 +3,7 @@
 //! **What**  Content is counted as it is stored: compressed if the producer compressed it, without metadata. The messages of a
 //! batch count one by one; where the broker cannot see them (compression, end-to-end encryption), their average counts.
 
-use crate::fact::{Refusal, Why};
+use crate::event::{BrokerError, ErrorCode};
 use bytes::Bytes;
 use wire::payload::{BatchView, PayloadHints, PayloadView};
 
@@ -13,11 +13,11 @@ const ENCRYPTION_TAG_BYTES: usize = 16;
 const BATCHED_METADATA_BYTES: usize = 256;
 
 /// Refuses an entry with a message whose content exceeds `limit`.
-pub(crate) fn check(body: &Bytes, hints: &PayloadHints, limit: u32) -> Result<(), Refusal> {
+pub(crate) fn check(body: &Bytes, hints: &PayloadHints, limit: u32) -> Result<(), BrokerError> {
     if body.len() <= limit as usize {
         return Ok(());
     }
-    let payload = PayloadView::parse(body).map_err(|error| (Why::Invalid, error.to_string()))?.payload;
+    let payload = PayloadView::parse(body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?.payload;
     let largest = largest_content(payload, hints);
     if largest <= limit as usize {
         return Ok(());
@@ -26,7 +26,7 @@ pub(crate) fn check(body: &Bytes, hints: &PayloadHints, limit: u32) -> Result<()
         "message of {largest} bytes exceeds the maximum message size: maxMessageSize of the broker, the tenant or the topic is \
          {limit}; send smaller messages or raise it"
     );
-    Err((Why::NotAllowed, text))
+    Err((ErrorCode::NotAllowed, text))
 }
 
 fn largest_content(payload: Bytes, hints: &PayloadHints) -> usize {

@@ -7,18 +7,18 @@
 //! - I3  while a tenant's connections hold [`TENANT_UNSENT_BYTES_MAX`], dispatch to each stops at [`GRAIN_BYTES`]: those that read go on.
 //!   A window opens only by what its own connection has written, which wakes its consumers.
 
-mod leaving;
+mod effect_queue;
 
 use crate::client_library::ClientLibrary;
-use crate::fact::{Delivered, Delivery, Fact, Moved, Refusal, Why};
-use crate::holdings::{GRAIN_BYTES, Holding, Holdings};
+use crate::event::{BrokerError, ClientEvent, Delivery, ErrorCode, OwnedDelivery, Redirected};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
-use crate::payers::Payer;
-use crate::session::{HANDLES_MAX, speech};
+use crate::scheduling::SchedulingClass;
+use crate::session::{HANDLES_MAX, encoder};
+use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
 use crate::work::WorkMeter;
 use base::{FixedMap, OwnerId, RegionName};
 use bytes::BytesMut;
-use leaving::Leaving;
+use effect_queue::EffectQueue;
 use std::collections::BTreeMap;
 use wire::commands::BrokerUrls;
 use wire::pulsar::BaseCommand;
@@ -30,7 +30,7 @@ pub(crate) const TENANT_UNSENT_BYTES_MAX: u64 = 256 << 20;
 
 /// What one part of the broker must tell another after the current input is handled.
 #[derive(Debug)]
-pub enum Note {
+pub enum TopicEvent {
     /// The topic finished opening, failed to, or is gone: its waiters can be served.
     TopicChanged { slot: OwnerId },
     /// A producer ended from the topic's side (unload, fencing, deletion): the session forgets it.
@@ -38,9 +38,9 @@ pub enum Note {
     /// A consumer ended from the topic's side (seek, unload, unsubscribe): the session forgets it.
     ConsumerGone { conn: ConnId, consumer_id: u64 },
     /// A consumer ended because its subscription is served in another region: what it got it may still acknowledge.
-    ConsumerSentAway { conn: ConnId, consumer_id: u64 },
+    ConsumerRedirected { conn: ConnId, consumer_id: u64 },
     /// A newcomer to this topic wants a place that this connection holds: if it does not answer a ping, it is dropped.
-    AskLiveness { conn: ConnId, slot: OwnerId },
+    CheckLiveness { conn: ConnId, slot: OwnerId },
     /// Frames that answer this link number go to the topic.
     LinkStarted { slot: OwnerId, number: u64 },
     /// Entries of this link from this region go to the topic.
@@ -53,18 +53,18 @@ pub enum Note {
 
 /// How a client hears facts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Speech {
+pub enum Protocol {
     /// As frames of this version of Pulsar's protocol, 0 until the client said which; `tls`: its connection is encrypted.
     Pulsar { version: i32, tls: bool },
     /// As they are.
-    Facts,
+    Events,
 }
 
 #[derive(Debug)]
 struct Window {
     outstanding: u64,
-    speech: Speech,
-    holding: Holding,
+    protocol: Protocol,
+    memory: ConnMemory,
     bytes_max: u64,
     library: ClientLibrary,
     /// Redirects of consumers that wait for their FLOW, by consumer id.
@@ -72,11 +72,11 @@ struct Window {
 }
 
 impl Window {
-    fn new(speech: Speech) -> Self {
+    fn new(protocol: Protocol) -> Self {
         Self {
             outstanding: 0,
-            speech,
-            holding: Holding::default(),
+            protocol,
+            memory: ConnMemory::default(),
             bytes_max: WINDOW_BYTES,
             library: ClientLibrary::Other,
             redirects: BTreeMap::new(),
@@ -87,20 +87,20 @@ impl Window {
         self.outstanding < self.bytes_max
     }
 
-    fn count(&mut self, unsent: &mut Holdings) {
-        if let Some(sum) = unsent.set(&mut self.holding, self.outstanding) {
+    fn update_memory(&mut self, unsent: &mut TenantMemory) {
+        if let Some(sum) = unsent.set(&mut self.memory, self.outstanding) {
             self.bytes_max = if sum < TENANT_UNSENT_BYTES_MAX { WINDOW_BYTES } else { GRAIN_BYTES }; // I3
         }
     }
 
-    fn send(&mut self, conn: ConnId, bytes: Outgoing, effects: &mut Leaving) {
+    fn send(&mut self, conn: ConnId, bytes: Outgoing, effects: &mut EffectQueue) {
         self.outstanding += bytes.len() as u64; // I1
         effects.push(BrokerEffect::Client(ClientEffect::Send { conn, bytes }));
     }
 
-    fn tell(&mut self, conn: ConnId, fact: Fact, effects: &mut Leaving) {
-        self.outstanding += fact.bytes(); // I1
-        effects.push(BrokerEffect::Client(ClientEffect::Tell { conn, fact }));
+    fn emit(&mut self, conn: ConnId, event: ClientEvent, effects: &mut EffectQueue) {
+        self.outstanding += event.bytes(); // I1
+        effects.push(BrokerEffect::Client(ClientEffect::Emit { conn, event }));
     }
 }
 
@@ -111,10 +111,10 @@ fn encoded(command: &BaseCommand) -> Outgoing {
 /// Effects and notes of the input being handled, and the outbound window of each connection.
 #[derive(Debug, Default)]
 pub struct Outbox {
-    effects: Leaving,
-    notes: Vec<Note>,
+    effects: EffectQueue,
+    topic_events: Vec<TopicEvent>,
     windows: FixedMap<ConnId, Window>,
-    unsent: Holdings,
+    unsent: TenantMemory,
     /// Where the beginnings of MESSAGE frames are written.
     frames: BytesMut,
     /// Kept here because every part of the broker has the outbox at hand.
@@ -129,8 +129,8 @@ impl Outbox {
     }
 
     /// A connection exists from now on, or is spoken to in another way.
-    pub fn open_window(&mut self, conn: ConnId, speech: Speech) {
-        self.windows.entry(conn).or_insert_with(|| Window::new(speech)).speech = speech;
+    pub fn open_window(&mut self, conn: ConnId, protocol: Protocol) {
+        self.windows.entry(conn).or_insert_with(|| Window::new(protocol)).protocol = protocol;
     }
 
     /// Records which client library is on a connection, from the version string in its CONNECT.
@@ -147,47 +147,50 @@ impl Outbox {
     /// A connection is gone; what is still sent to it is dropped.
     pub fn drop_window(&mut self, conn: ConnId) {
         if let Some(mut window) = self.windows.remove(&conn) {
-            self.unsent.set(&mut window.holding, 0);
+            self.unsent.set(&mut window.memory, 0);
         }
     }
 
-    pub(crate) fn set_payer(&mut self, conn: ConnId, payer: Payer) {
+    pub(crate) fn set_class(&mut self, conn: ConnId, class: SchedulingClass) {
         if let Some(window) = self.windows.get_mut(&conn) {
-            self.unsent.hand_over(&mut window.holding, payer);
+            self.unsent.reassign(&mut window.memory, class);
         }
     }
 
     /// What a tenant's consumers were sent and their sockets have not taken.
-    pub(crate) fn unsent_of(&self, payer: Payer) -> u64 {
-        self.unsent.of(payer)
+    pub(crate) fn unsent_of(&self, class: SchedulingClass) -> u64 {
+        self.unsent.of(class)
     }
 
     /// Tells a client something; dropped when its connection is gone.
-    pub fn tell(&mut self, conn: ConnId, fact: Fact) {
+    pub fn emit(&mut self, conn: ConnId, event: ClientEvent) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
-        match (window.speech, fact) {
-            (Speech::Pulsar { .. }, Fact::Stored { producer_id, sequence_id, highest_sequence_id, position }) => {
+        match (window.protocol, event) {
+            (
+                Protocol::Pulsar { .. },
+                ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position },
+            ) => {
                 let receipt = wire::commands::receipt(producer_id, sequence_id, highest_sequence_id, position);
                 window.outstanding += effects.push_receipt(conn, &receipt); // I1
             }
-            (Speech::Pulsar { version, tls }, mut fact) => {
-                if let Fact::Moved { urls, .. } = &mut fact {
+            (Protocol::Pulsar { version, tls }, mut event) => {
+                if let ClientEvent::Redirect { urls, .. } = &mut event {
                     window.library.adapt_redirect(urls, self.wall_ms);
                 }
-                let close = match fact {
-                    Fact::ConsumerRefused { consumer_id, why: Why::NotReady, .. }
+                let close = match event {
+                    ClientEvent::ConsumerRejected { consumer_id, code: ErrorCode::NotReady, .. }
                         if window.library == ClientLibrary::Cpp =>
                     {
-                        Some(Fact::ConsumerClosed { consumer_id })
+                        Some(ClientEvent::ConsumerClosed { consumer_id })
                     }
                     _ => None,
                 };
-                for fact in std::iter::once(fact).chain(close) {
-                    speech::say(fact, version, tls, |command| window.send(conn, encoded(command), effects));
+                for event in std::iter::once(event).chain(close) {
+                    encoder::encode(event, version, tls, |command| window.send(conn, encoded(command), effects));
                 }
             }
-            (Speech::Facts, fact) => window.tell(conn, fact, effects),
+            (Protocol::Events, event) => window.emit(conn, event, effects),
         }
     }
 
@@ -208,21 +211,21 @@ impl Outbox {
     }
 
     pub(crate) fn redirect_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
-        self.tell(conn, Fact::Moved { what: Moved::Consumer(consumer_id), urls });
-        self.tell(conn, Fact::ConsumerClosed { consumer_id });
+        self.emit(conn, ClientEvent::Redirect { handle: Redirected::Consumer(consumer_id), urls });
+        self.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
     }
 
     /// Whether a client can be sent to other brokers, by the URL that its kind of connection takes.
-    pub fn can_move(&self, conn: ConnId, urls: &BrokerUrls) -> bool {
-        match self.windows.get(&conn).map(|window| window.speech) {
-            Some(Speech::Pulsar { version, tls }) => speech::can_move(version, tls, urls),
-            Some(Speech::Facts) | None => false,
+    pub fn can_redirect(&self, conn: ConnId, urls: &BrokerUrls) -> bool {
+        match self.windows.get(&conn).map(|window| window.protocol) {
+            Some(Protocol::Pulsar { version, tls }) => encoder::can_redirect(version, tls, urls),
+            Some(Protocol::Events) | None => false,
         }
     }
 
     /// Refuses what a client asked for.
-    pub fn refuse(&mut self, conn: ConnId, request_id: u64, (why, text): Refusal) {
-        self.tell(conn, Fact::Refused { request_id, why, text });
+    pub fn reject(&mut self, conn: ConnId, request_id: u64, (code, text): BrokerError) {
+        self.emit(conn, ClientEvent::Rejected { request_id, code, text });
     }
 
     /// Sends an entry to a consumer.
@@ -230,11 +233,11 @@ impl Outbox {
         self.work.add(1);
         let Self { windows, effects, frames, unsent, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
-        match window.speech {
-            Speech::Pulsar { .. } => window.send(conn, speech::message(delivery, frames), effects),
-            Speech::Facts => window.tell(conn, Fact::Entry(Box::new(Delivered::from(delivery))), effects),
+        match window.protocol {
+            Protocol::Pulsar { .. } => window.send(conn, encoder::message(delivery, frames), effects),
+            Protocol::Events => window.emit(conn, ClientEvent::Entry(Box::new(OwnedDelivery::from(delivery))), effects),
         }
-        window.count(unsent);
+        window.update_memory(unsent);
     }
 
     /// Sends one command of Pulsar's protocol: for its session alone.
@@ -268,7 +271,7 @@ impl Outbox {
         let Some(window) = self.windows.get_mut(&conn) else { return false };
         let blocked = !window.is_writable();
         window.outstanding = window.outstanding.saturating_sub(bytes);
-        window.count(&mut self.unsent);
+        window.update_memory(&mut self.unsent);
         blocked && window.is_writable()
     }
 
@@ -276,12 +279,12 @@ impl Outbox {
         self.effects.push(effect);
     }
 
-    pub fn note(&mut self, note: Note) {
-        self.notes.push(note);
+    pub fn notify(&mut self, event: TopicEvent) {
+        self.topic_events.push(event);
     }
 
-    pub fn take_notes(&mut self) -> Vec<Note> {
-        std::mem::take(&mut self.notes)
+    pub fn take_topic_events(&mut self) -> Vec<TopicEvent> {
+        std::mem::take(&mut self.topic_events)
     }
 
     /// All effects so far, oldest first.

@@ -2,7 +2,7 @@
 //!
 //! **What**  The topics of a bundle that is lost end at once; a bundle that is given away is closed first
 //! and then handed over or left to whoever is asked next. [`Bundles`] decides from the shared picture of nodes and owners, and says as
-//! [`Want`]s what topics and sessions are to do about it.
+//! [`OwnershipAction`]s what topics and sessions are to do about it.
 //!
 //! **States**  A bundle: not ours → ours → leaving (its topics close) → not ours, or divided (`split`).
 //!
@@ -13,51 +13,51 @@
 //! compare-and-put holds (`cluster`); who is alive (`node`).
 
 use crate::broker::BUNDLES;
-use crate::core::Core;
-use crate::fact::{Home, Refusal, Why};
+use crate::context::BrokerContext;
+use crate::event::{BrokerError, ErrorCode, LookupResult};
 use crate::io::BrokerEffect;
-use crate::waits::Waits;
+use crate::pending_meta::PendingMeta;
+pub(crate) use actions::{BundleEnv, OwnershipAction};
 use base::{Domain, NamespaceName, NodeId, RequestId, TopicName};
 use cluster::{BundleId, Owner, Ownership, ViewChange};
 use meta_api::{Compare, MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
-pub(crate) use wants::{BundleEnv, Want};
 use wire::commands::BrokerUrls;
 
-mod leaving;
+mod actions;
+pub(crate) mod check;
 pub(crate) mod load;
 mod lookups;
-pub(crate) mod proof;
-mod rules;
+mod placement;
+mod release;
 mod split;
 mod stopping;
-mod wants;
 
 /// Requests of bundles to the metadata that may wait: a bundle has one at a time, and a node that ends gives up all it has.
 const REQUESTS_MAX: usize = 1_000_000;
 
 /// What goes on when the metadata has answered.
 #[derive(Debug)]
-enum Asked {
+enum BundleRequest {
     /// A bundle's new owner; `namespace`: the version of its namespace's record when it was asked for.
-    Assigned { bundle: BundleId, namespace: Option<u64>, request: MetaRequest },
+    Assign { bundle: BundleId, namespace: Option<u64>, request: MetaRequest },
     /// A bundle that this node gives up.
-    Released { bundle: BundleId, request: MetaRequest },
+    Release { bundle: BundleId, request: MetaRequest },
     /// The record of a namespace whose bundle is divided.
     SplitRead { bundle: BundleId },
     /// A bundle that is divided.
     Split { bundle: BundleId },
     /// This node's record says that it ends.
-    Drained { request: MetaRequest },
+    Drain { request: MetaRequest },
 }
 
 /// What a broker keeps of bundles beside the view.
 #[derive(Debug)]
 pub(crate) struct Bundles {
     /// Bundles that were ours after the last change, with the versions of their records.
-    ours: BTreeMap<BundleId, u64>,
+    owned: BTreeMap<BundleId, u64>,
     /// Bundles that we give away; true once the record's change is under way.
-    leaving: BTreeMap<BundleId, bool>,
+    releasing: BTreeMap<BundleId, bool>,
     /// Bundles that are divided.
     splitting: BTreeMap<BundleId, split::Split>,
     /// Lookups that wait for somebody to serve their bundle.
@@ -66,32 +66,32 @@ pub(crate) struct Bundles {
     draining: bool,
     /// An operator has asked for its end.
     stopping: Option<stopping::Stopping>,
-    asked: Waits<Asked>,
+    pending: PendingMeta<BundleRequest>,
     /// Commands of clients that were perhaps sent here wrongly.
-    proofs: Waits<proof::Proving>,
+    checks: PendingMeta<check::PendingCheck>,
     /// Bundles that become too large.
-    watch: load::BundleWatch,
+    watch: load::OverloadTracker,
     pub(crate) counts: crate::stats::BalanceCounts,
 }
 
 impl Default for Bundles {
     fn default() -> Self {
         Self {
-            ours: BTreeMap::new(),
-            leaving: BTreeMap::new(),
+            owned: BTreeMap::new(),
+            releasing: BTreeMap::new(),
             counts: crate::stats::BalanceCounts::default(),
             splitting: BTreeMap::new(),
             lookups: lookups::Lookups::default(),
             draining: false,
             stopping: None,
-            asked: Waits::new(BUNDLES, REQUESTS_MAX),
-            proofs: proof::waits(),
-            watch: load::BundleWatch::default(),
+            pending: PendingMeta::new(BUNDLES, REQUESTS_MAX),
+            checks: check::pending_checks(),
+            watch: load::OverloadTracker::default(),
         }
     }
 }
 
-impl Core {
+impl BrokerContext {
     /// The bundle that holds a topic; `None` when its namespace does not exist.
     pub(crate) fn bundle_of(&self, topic: &TopicName) -> Option<BundleId> {
         let policies = self.directory.namespace(topic.namespace())?;
@@ -101,9 +101,9 @@ impl Core {
     /// Which node serves a topic; topics of no namespace are nobody's, and the sole node's.
     pub fn owner_of(&self, topic: &TopicName) -> Owner {
         match (&self.cluster, self.bundle_of(topic)) {
-            (Ownership::Sole, _) => Owner::Us { version: 0, epoch: 0, moving_to: None },
+            (Ownership::Sole, _) => Owner::Local { version: 0, epoch: 0, moving_to: None },
             (Ownership::Shared(view), Some(bundle)) => view.owner(&bundle),
-            (Ownership::Shared(_), None) => Owner::Nobody,
+            (Ownership::Shared(_), None) => Owner::Unowned,
         }
     }
 
@@ -113,33 +113,41 @@ impl Core {
     }
 
     /// This node serves a topic.
-    pub(crate) fn home_here(&self) -> Home {
+    pub(crate) fn local_lookup_result(&self) -> LookupResult {
         let options = &self.options;
         let http_url = Some(options.http_url.clone()).filter(|url| url.starts_with("http://"));
         let (urls, https_url) = (options.urls.clone(), options.https_url.clone());
-        Home { is_here: true, stay: false, region: None, urls, http_url, https_url }
+        LookupResult { is_local: true, keep_address: false, region: None, urls, http_url, https_url }
     }
 
     /// Another node does.
-    pub(crate) fn home_of(&self, node: NodeId) -> Home {
+    pub(crate) fn lookup_result_for(&self, node: NodeId) -> LookupResult {
         let record = self.cluster.view().and_then(|view| view.node(node));
         let http_url = record.and_then(|record| record.plain_http_url().map(str::to_owned));
         let https_url = record.and_then(|record| record.https_url.clone());
-        Home { is_here: false, stay: false, region: None, urls: self.urls_of(node), http_url, https_url }
+        LookupResult {
+            is_local: false,
+            keep_address: false,
+            region: None,
+            urls: self.urls_of(node),
+            http_url,
+            https_url,
+        }
     }
 
     /// Whether the region has as many nodes as the namespace's policy wants copies on. Nodes that are down for now count.
     ///
     /// # Errors
     /// `Storage`, which names the policy.
-    pub(crate) fn require_copies(&self, topic: &TopicName) -> Result<(), Refusal> {
+    pub(crate) fn require_bookies(&self, topic: &TopicName) -> Result<(), BrokerError> {
         let Ownership::Shared(view) = &self.cluster else { return Ok(()) };
         if !topic.is_persistent() {
             return Ok(());
         }
         let policies = self.directory.namespace(topic.namespace());
-        let wanted =
-            policies.and_then(|policies| policies.persistence.as_ref()).map_or(0, |copies| copies.bookkeeper_ensemble);
+        let wanted = policies
+            .and_then(|policies| policies.persistence.as_ref())
+            .map_or(0, |persistence| persistence.bookkeeper_ensemble);
         let nodes = view.nodes().count();
         if usize::try_from(wanted).is_ok_and(|wanted| wanted <= nodes) {
             return Ok(());
@@ -149,7 +157,7 @@ impl Core {
              bookkeeperEnsemble or add nodes",
             topic.namespace()
         );
-        Err((Why::Storage, text))
+        Err((ErrorCode::Storage, text))
     }
 
     /// Where clients reach another node.
@@ -160,13 +168,13 @@ impl Core {
 }
 
 /// Pulsar's words for a topic that another broker serves.
-fn not_ours(topic: &TopicName) -> Refusal {
+fn not_owned(topic: &TopicName) -> BrokerError {
     let text = format!(
         "Namespace bundle for topic ({topic}) not served by this instance. Please redo the lookup. Request is denied: \
          namespace={}",
         topic.namespace()
     );
-    (Why::NotReady, text)
+    (ErrorCode::NotReady, text)
 }
 
 impl Bundles {
@@ -174,53 +182,53 @@ impl Bundles {
     ///
     /// # Errors
     /// `NotReady`: the client looks the topic up again.
-    pub(crate) fn require_ours(&self, core: &Core, topic: &TopicName) -> Result<(), Refusal> {
+    pub(crate) fn require_owned(&self, core: &BrokerContext, topic: &TopicName) -> Result<(), BrokerError> {
         let view = match &core.cluster {
             Ownership::Shared(view) => view,
             Ownership::Sole if self.draining => {
-                return Err((Why::NotReady, format!("the server is stopping; look topic {topic} up again")));
+                return Err((ErrorCode::NotReady, format!("the server is stopping; look topic {topic} up again")));
             }
             Ownership::Sole => return Ok(()),
         };
-        let Some(bundle) = core.bundle_of(topic) else { return Err(not_ours(topic)) };
+        let Some(bundle) = core.bundle_of(topic) else { return Err(not_owned(topic)) };
         match view.owner(&bundle) {
-            Owner::Us { moving_to: None, .. } if !self.leaving.contains_key(&bundle) => Ok(()),
-            Owner::Us { .. } | Owner::By(_) | Owner::Nobody => Err(not_ours(topic)),
+            Owner::Local { moving_to: None, .. } if !self.releasing.contains_key(&bundle) => Ok(()),
+            Owner::Local { .. } | Owner::Remote(_) | Owner::Unowned => Err(not_owned(topic)),
         }
     }
 
     // ---- the metadata ----
 
     /// Asks the metadata; false when too many requests wait, and it is not asked.
-    fn ask(&mut self, request: MetaRequest, asked: Asked, env: &mut BundleEnv<'_>) -> bool {
-        self.asked.ask(request, asked, env.out).is_ok()
+    fn request_meta(&mut self, request: MetaRequest, pending: BundleRequest, env: &mut BundleEnv<'_>) -> bool {
+        self.pending.send(request, pending, env.out).is_ok()
     }
 
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut BundleEnv<'_>) {
-        match self.asked.take(id) {
-            Some(Asked::Assigned { bundle, namespace, request }) => {
+        match self.pending.take(id) {
+            Some(BundleRequest::Assign { bundle, namespace, request }) => {
                 self.counts.assigned.count(&response);
                 self.handle_assigned(&bundle, namespace, &request, response, env);
             }
-            Some(Asked::Released { bundle, request }) => self.handle_released(bundle, &request, response, env),
-            Some(Asked::SplitRead { bundle }) => self.handle_split_read(&bundle, response, env),
-            Some(Asked::Split { bundle }) => self.handle_split(&bundle, response, env),
-            Some(Asked::Drained { request }) => self.handle_drained(&request, response, env),
+            Some(BundleRequest::Release { bundle, request }) => self.handle_released(bundle, &request, response, env),
+            Some(BundleRequest::SplitRead { bundle }) => self.handle_split_read(&bundle, response, env),
+            Some(BundleRequest::Split { bundle }) => self.handle_split(&bundle, response, env),
+            Some(BundleRequest::Drain { request }) => self.handle_drained(&request, response, env),
             None => (),
         }
     }
 
     /// Takes what a compare-and-put wrote, or what stood in its way, into the view; `Some`: what was wrong.
-    fn take_written(
+    fn apply_written(
         &mut self,
         request: &MetaRequest,
         response: MetaResponse,
         env: &mut BundleEnv<'_>,
     ) -> Option<String> {
         let (changes, version) = match response {
-            MetaResponse::Committed { revision } => (cluster::written(request), revision),
+            MetaResponse::Committed { revision } => (cluster::written_values(request), revision),
             MetaResponse::Conflict { index: 0, actual: Some(actual) } => {
-                let key = cluster::written(request).into_iter().map(|(key, _)| key);
+                let key = cluster::written_values(request).into_iter().map(|(key, _)| key);
                 (key.map(|key| (key, Some(actual.value.clone()))).collect(), actual.version)
             }
             // The view is behind; the change that it lacks is on its way.
@@ -245,7 +253,7 @@ impl Bundles {
         env: &mut BundleEnv<'_>,
     ) -> bool {
         if key.starts_with(tenancy::keys::PLACEMENT) {
-            if let Err(error) = rules::take(key, value, env) {
+            if let Err(error) = placement::apply(key, value, env) {
                 let text = format!("metadata record {key} cannot be read and is not heeded: {error}");
                 env.out.effect(BrokerEffect::Alarm { text });
             }
@@ -259,7 +267,7 @@ impl Bundles {
         match view.apply(key, version, value) {
             ViewChange::Owner(bundle) => {
                 self.refresh(&bundle, env);
-                self.look_again(&bundle, env);
+                self.retry_lookups(&bundle, env);
             }
             ViewChange::Node(_) => refresh_bookies(env),
             ViewChange::Alive(node) => {
@@ -267,71 +275,74 @@ impl Bundles {
                 if node == me {
                     self.refresh_all(env);
                 }
-                self.look_all_again(env);
+                self.retry_all_lookups(env);
             }
-            ViewChange::Damaged => {
+            ViewChange::Corrupt => {
                 let text = format!("metadata record {key} cannot be read and counts as absent");
                 env.out.effect(BrokerEffect::Alarm { text });
                 self.refresh_all(env);
             }
-            ViewChange::Nothing => (),
+            ViewChange::Unchanged => (),
         }
         true
     }
 
     /// This node lost the majority of its region, or has it again. Alone it serves nothing: others take its bundles over.
-    pub(crate) fn note_apart(&mut self, apart: bool, env: &mut BundleEnv<'_>) {
+    pub(crate) fn set_isolated(&mut self, isolated: bool, env: &mut BundleEnv<'_>) {
         if let Ownership::Shared(view) = &mut env.core.cluster
-            && view.set_apart(apart)
+            && view.set_isolated(isolated)
         {
             self.refresh_all(env);
-            self.look_all_again(env);
+            self.retry_all_lookups(env);
         }
     }
 
     /// The bundles of a namespace are others now; some of ours may have been known before it was.
-    pub(crate) fn load_divided(&mut self, namespace: &NamespaceName, env: &mut BundleEnv<'_>) {
-        let stays = |bundle: &&BundleId| bundle.0 == *namespace && !self.leaving.contains_key(*bundle);
-        for bundle in self.ours.keys().filter(stays) {
+    pub(crate) fn load_after_split(&mut self, namespace: &NamespaceName, env: &mut BundleEnv<'_>) {
+        let stays = |bundle: &&BundleId| bundle.0 == *namespace && !self.releasing.contains_key(*bundle);
+        for bundle in self.owned.keys().filter(stays) {
             load_replicated(bundle, env);
         }
     }
 
     fn refresh_all(&mut self, env: &mut BundleEnv<'_>) {
         let Ownership::Shared(view) = &env.core.cluster else { return };
-        let all: BTreeSet<BundleId> = view.ours().map(|(bundle, _)| bundle).chain(self.ours.keys()).cloned().collect();
+        let all: BTreeSet<BundleId> =
+            view.owned_bundles().map(|(bundle, _)| bundle).chain(self.owned.keys()).cloned().collect();
         for bundle in &all {
             self.refresh(bundle, env);
         }
     }
 
     fn refresh(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
-        let before = self.ours.get(bundle).copied();
+        let before = self.owned.get(bundle).copied();
         match env.core.cluster.owner(bundle) {
-            Owner::Us { version, moving_to, .. } => {
-                self.ours.insert(bundle.clone(), version);
+            Owner::Local { version, moving_to, .. } => {
+                self.owned.insert(bundle.clone(), version);
                 if before.is_some_and(|before| before != version) {
                     // Their guards carry the version of before (I1).
-                    env.want(Want::Close(bundle.clone()));
+                    env.push(OwnershipAction::Close(bundle.clone()));
                 }
                 if before.is_none() && self.splitting.contains_key(bundle) {
                     // It became ours while the metadata is asked to divide it: that answer decides (`split` I7).
-                    self.leaving.insert(bundle.clone(), true);
+                    self.releasing.insert(bundle.clone(), true);
                 } else if moving_to.is_some() || self.draining {
-                    self.leave(bundle, env);
+                    self.begin_release(bundle, env);
                 } else if before.is_none() {
                     load_replicated(bundle, env);
                 }
             }
-            Owner::By(_) | Owner::Nobody => {
-                if self.leaving.remove(bundle) == Some(true) {
+            Owner::Remote(_) | Owner::Unowned => {
+                if self.releasing.remove(bundle) == Some(true) {
                     // It may be ours again, and leave again, before the answer comes: that says nothing any more (`leaving` I3).
-                    self.asked.retain(|asked| !matches!(asked, Asked::Released { bundle: gone, .. } if gone == bundle));
+                    self.pending.retain(
+                        |pending| !matches!(pending, BundleRequest::Release { bundle: gone, .. } if gone == bundle),
+                    );
                 } else {
-                    self.give_up_split(bundle, env);
+                    self.abort_split(bundle, env);
                 }
-                if self.ours.remove(bundle).is_some() {
-                    env.want(Want::End(bundle.clone())); // I1
+                if self.owned.remove(bundle).is_some() {
+                    env.push(OwnershipAction::Abort(bundle.clone())); // I1
                 }
             }
         }
@@ -350,9 +361,9 @@ fn load_replicated(bundle: &BundleId, env: &mut BundleEnv<'_>) {
     let here = |name: &TopicName| core.bundle_of(name).as_ref() == Some(bundle);
     let topics = core.directory.topics_of(&bundle.0, Domain::Persistent, None, usize::MAX);
     let wanted: Vec<TopicName> = topics.into_iter().filter(|name| here(name) && forwards(name)).collect();
-    let fleeting = core.directory.topics_of(&bundle.0, Domain::NonPersistent, None, usize::MAX);
-    let wanted = wanted.into_iter().chain(fleeting.into_iter().filter(here)).collect::<Vec<_>>();
-    wanted.into_iter().for_each(|name| env.want(Want::Load(name)));
+    let non_persistent = core.directory.topics_of(&bundle.0, Domain::NonPersistent, None, usize::MAX);
+    let wanted = wanted.into_iter().chain(non_persistent.into_iter().filter(here)).collect::<Vec<_>>();
+    wanted.into_iter().for_each(|name| env.push(OwnershipAction::Load(name)));
 }
 
 /// Takes over which nodes may have new ledgers, and where they stand.
@@ -365,7 +376,7 @@ fn refresh_bookies(env: &mut BundleEnv<'_>) {
         return;
     }
     (core.bookies, core.zones, core.nodes) = (bookies, zones, nodes);
-    env.want(Want::UseBookies);
+    env.push(OwnershipAction::RefreshBookies);
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! topic has.
 //!
 //! **What**  A record that was written here is sent to every region that its namespace replicates to, and all of them when a
-//! region comes up. Of two records the newer value of each field holds (`tenancy::Fields`); of two partition counts the larger.
+//! region comes up. Of two records the newer value of each field holds (`tenancy::FieldVersions`); of two partition counts the larger.
 //! So regions agree whatever order records arrive in. Where a namespace has its home is passed on by every region that learns it: it
 //! must also reach one that its writer cannot reach.
 //!
@@ -22,11 +22,11 @@ pub(crate) mod schemas;
 mod tests;
 
 use crate::broker::RECORDS;
-use crate::core::Core;
+use crate::context::BrokerContext;
 use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
+use crate::pending_meta::PendingMeta;
 use crate::schema::SchemaRegistry;
-use crate::waits::Waits;
 use base::{NamespaceName, RegionName, RequestId, TopicName};
 use bytes::Bytes;
 use merge::{is_deleted, is_shared, merge};
@@ -34,7 +34,7 @@ use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tenancy::keys::{self, Key};
-use tenancy::{Directory, Fields, Stamp};
+use tenancy::{Directory, FieldVersion, FieldVersions};
 use wire::region::RegionFrame;
 
 /// Records that wait for something here: regions that meet send each other all they have. More are dropped, and come again when
@@ -45,7 +45,7 @@ const STORING_MAX: usize = 10_000;
 
 /// A record on its way into the metadata.
 #[derive(Clone, Debug)]
-pub(crate) struct Arrived {
+pub(crate) struct IncomingRecord {
     from: RegionName,
     key: String,
     value: Bytes,
@@ -53,15 +53,15 @@ pub(crate) struct Arrived {
     compared: Option<u64>,
 }
 
-/// Records on their way between regions. What the directory shows and at which version is the core's ([`Core::version_of`]).
+/// Records on their way between regions. What the directory shows and at which version is the core's ([`BrokerContext::version_of`]).
 #[derive(Debug)]
 pub(crate) struct PolicySync {
     /// Key → a record that waits for the directory to show what came between, or its namespace. One per key: the newest.
-    waiting: BTreeMap<String, Arrived>,
+    waiting: BTreeMap<String, IncomingRecord>,
     /// Records that are being stored.
-    storing: Waits<Arrived>,
+    storing: PendingMeta<IncomingRecord>,
     /// Those that come after them, in their order.
-    queued: VecDeque<Arrived>,
+    queued: VecDeque<IncomingRecord>,
     pub(crate) transfers: schemas::SchemaTransfers,
 }
 
@@ -69,7 +69,7 @@ impl Default for PolicySync {
     fn default() -> Self {
         Self {
             waiting: BTreeMap::new(),
-            storing: Waits::new(RECORDS, STORING_MAX),
+            storing: PendingMeta::new(RECORDS, STORING_MAX),
             queued: VecDeque::new(),
             transfers: Default::default(),
         }
@@ -78,11 +78,11 @@ impl Default for PolicySync {
 
 impl PolicySync {
     /// The directory shows another record, or none: sends what was written here, and takes up what waited.
-    pub(crate) fn handle_change(&mut self, key: &str, core: &Core, out: &mut Outbox) {
+    pub(crate) fn handle_change(&mut self, key: &str, core: &BrokerContext, out: &mut Outbox) {
         let Some(parsed) = Key::parse(key) else { return };
-        let concerned = match &parsed {
+        let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
-            Key::Tenant(_) | Key::TopicPolicies(_) | Key::Home(_) => Vec::new(),
+            Key::Tenant(_) | Key::TopicPolicies(_) | Key::Primary(_) => Vec::new(),
             Key::Partitioned(topic) => vec![keys::topic_policies_key(topic)],
             // I4
             Key::DeletedNamespace(namespace) => vec![keys::namespace_key(namespace)],
@@ -92,26 +92,26 @@ impl PolicySync {
         if core.version_of(key).is_some() {
             send_record(&parsed, None, core, out);
         }
-        for key in concerned.into_iter().chain([key.to_owned()]) {
-            if let Some(Arrived { from, key, value, .. }) = self.waiting.remove(&key) {
-                self.take_record(&from, key, Some(value), core, out);
+        for key in affected.into_iter().chain([key.to_owned()]) {
+            if let Some(IncomingRecord { from, key, value, .. }) = self.waiting.remove(&key) {
+                self.receive_record(&from, key, Some(value), core, out);
             }
         }
     }
 
-    fn wait(&mut self, arrived: Arrived) {
+    fn wait(&mut self, incoming: IncomingRecord) {
         if self.waiting.len() < WAITING_MAX {
-            self.waiting.insert(arrived.key.clone(), arrived);
+            self.waiting.insert(incoming.key.clone(), incoming);
         }
     }
 
     /// Another region has a record: stores it when it is the newer one.
-    pub(crate) fn take_record(
+    pub(crate) fn receive_record(
         &mut self,
         from: &RegionName,
         key: String,
         value: Option<Bytes>,
-        core: &Core,
+        core: &BrokerContext,
         out: &mut Outbox,
     ) {
         let (Some(parsed), Some(value)) = (Key::parse(&key), value) else { return };
@@ -124,13 +124,13 @@ impl PolicySync {
             Key::Schema(topic, _) => {
                 core.directory.namespace_record(topic.namespace()).is_none()
                     && core.directory.tenant(topic.tenant()).is_some()
-                    && core.directory.deleted().namespace(topic.namespace()).is_none()
+                    && core.directory.tombstones().namespace(topic.namespace()).is_none()
             }
-            Key::Home(namespace) => core.directory.namespace_record(namespace).is_none(),
+            Key::Primary(namespace) => core.directory.namespace_record(namespace).is_none(),
             _ => false,
         };
         if is_early || is_deleted(&parsed, core) {
-            return self.wait(Arrived { from: from.clone(), key, value, compared: None });
+            return self.wait(IncomingRecord { from: from.clone(), key, value, compared: None });
         }
         let written = match merge(from, &parsed, &value, core) {
             Ok(Some(written)) => written,
@@ -147,54 +147,62 @@ impl PolicySync {
         };
         let writes = vec![Write::Put { key: key.clone(), value: written.into() }];
         let request = MetaRequest::Txn { compare: vec![condition], writes };
-        let arrived = Arrived { from: from.clone(), key, value, compared };
-        if let Err(arrived) = self.storing.ask(request, arrived, out)
+        let incoming = IncomingRecord { from: from.clone(), key, value, compared };
+        if let Err(incoming) = self.storing.send(request, incoming, out)
             && self.queued.len() < WAITING_MAX
         {
-            self.queued.push_back(arrived);
+            self.queued.push_back(incoming);
         }
     }
 
-    pub(crate) fn handle_meta(&mut self, id: RequestId, response: &MetaResponse, core: &Core, out: &mut Outbox) {
-        let Some(arrived) = self.storing.take(id) else { return };
+    pub(crate) fn handle_meta(
+        &mut self,
+        id: RequestId,
+        response: &MetaResponse,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) {
+        let Some(incoming) = self.storing.take(id) else { return };
         match response {
             MetaResponse::Committed { .. } => (),
             // A schema's version is written once.
-            MetaResponse::Conflict { .. } if arrived.key.starts_with(keys::SCHEMAS) => (),
+            MetaResponse::Conflict { .. } if incoming.key.starts_with(keys::SCHEMAS) => (),
             // I2: when the directory shows what came between, now; otherwise as soon as it does.
             MetaResponse::Conflict { .. } => {
-                if core.version_of(&arrived.key) == arrived.compared {
-                    self.wait(arrived);
+                if core.version_of(&incoming.key) == incoming.compared {
+                    self.wait(incoming);
                 } else {
-                    self.take_record(&arrived.from, arrived.key, Some(arrived.value), core, out);
+                    self.receive_record(&incoming.from, incoming.key, Some(incoming.value), core, out);
                 }
             }
             other => {
-                let text = format!("record {} of region {} could not be stored: {other:?}", arrived.key, arrived.from);
+                let text =
+                    format!("record {} of region {} could not be stored: {other:?}", incoming.key, incoming.from);
                 out.effect(BrokerEffect::Alarm { text });
             }
         }
         while !self.storing.is_full()
-            && let Some(Arrived { from, key, value, .. }) = self.queued.pop_front()
+            && let Some(IncomingRecord { from, key, value, .. }) = self.queued.pop_front()
         {
-            self.take_record(&from, key, Some(value), core, out);
+            self.receive_record(&from, key, Some(value), core, out);
         }
     }
 }
 
 /// Sends everything that lives in this region too.
-pub(crate) fn send_all_records(region: &RegionName, core: &Core, out: &mut Outbox) {
-    for key in core.versioned().filter_map(|key| Key::parse(key)) {
+pub(crate) fn send_all_records(region: &RegionName, core: &BrokerContext, out: &mut Outbox) {
+    for key in core.versioned_keys().filter_map(|key| Key::parse(key)) {
         send_record(&key, Some(region), core, out);
     }
 }
 
 /// A region is gone: what it wrote last has perhaps not reached all others.
-pub(crate) fn send_records_of_writer(gone: &RegionName, core: &Core, out: &mut Outbox) {
-    let keys: Vec<Key> = core.versioned().filter_map(|key| Key::parse(key)).collect();
+pub(crate) fn send_records_of_writer(gone: &RegionName, core: &BrokerContext, out: &mut Outbox) {
+    let keys: Vec<Key> = core.versioned_keys().filter_map(|key| Key::parse(key)).collect();
     let written = |key: &&Key| {
         let writer = record_of(key, &core.directory).and_then(|(_, writer, ..)| writer);
-        writer.as_ref() == Some(gone) || fields_of(key, &core.directory).is_some_and(|fields| fields.are_by(gone))
+        writer.as_ref() == Some(gone)
+            || fields_of(key, &core.directory).is_some_and(|fields| fields.any_written_by(gone))
     };
     for key in keys.iter().filter(written) {
         core.regions_up.iter().for_each(|region| send_record(key, Some(region), core, out));
@@ -202,7 +210,7 @@ pub(crate) fn send_records_of_writer(gone: &RegionName, core: &Core, out: &mut O
 }
 
 /// Regions that a namespace no longer replicates to hear of it once more.
-pub(crate) fn tell_left_out(key: &Key, before: &BTreeSet<RegionName>, core: &Core, out: &mut Outbox) {
+pub(crate) fn notify_removed_regions(key: &Key, before: &BTreeSet<RegionName>, core: &BrokerContext, out: &mut Outbox) {
     let Some((now, _, version, value)) = record_of(key, &core.directory).filter(|_| core.is_gateway) else {
         return;
     };
@@ -216,7 +224,7 @@ pub(crate) fn tell_left_out(key: &Key, before: &BTreeSet<RegionName>, core: &Cor
 
 /// Sends a record that was written here to the regions that its namespace replicates to; to `only` one of them whoever wrote
 /// it.
-fn send_record(key: &Key, only: Option<&RegionName>, core: &Core, out: &mut Outbox) {
+fn send_record(key: &Key, only: Option<&RegionName>, core: &BrokerContext, out: &mut Outbox) {
     if !core.is_gateway {
         return; // It sees the same change and sends it for all.
     }
@@ -237,7 +245,13 @@ fn send_record(key: &Key, only: Option<&RegionName>, core: &Core, out: &mut Outb
 
 /// Sends a topic's metadata to a region that has no entries of it from here. The region may have discarded the metadata earlier,
 /// because it had deleted the topic, had another kind of topic under that name, or did not replicate it yet.
-pub(crate) fn send_topic(topic: &TopicName, to: &RegionName, known: &SchemaRegistry, core: &Core, out: &mut Outbox) {
+pub(crate) fn send_topic(
+    topic: &TopicName,
+    to: &RegionName,
+    known: &SchemaRegistry,
+    core: &BrokerContext,
+    out: &mut Outbox,
+) {
     let name = topic.partitioned();
     for key in [Key::Partitioned(name.clone()), Key::TopicPolicies(name.clone())] {
         if let Some((.., version, value)) = record_of(&key, &core.directory).filter(|record| record.0.contains(to)) {
@@ -255,7 +269,7 @@ pub(crate) fn send_topic(topic: &TopicName, to: &RegionName, known: &SchemaRegis
 }
 
 /// When the fields of a record were changed, where it tells.
-fn fields_of<'a>(key: &Key, directory: &'a Directory) -> Option<&'a Fields> {
+fn fields_of<'a>(key: &Key, directory: &'a Directory) -> Option<&'a FieldVersions> {
     match key {
         Key::Tenant(name) => directory.tenant(name)?.fields.as_ref(),
         Key::Namespace(name) => directory.namespace_record(name)?.fields.as_ref(),
@@ -272,7 +286,7 @@ fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>
     let (regions, writer, version, value) = match key {
         Key::Tenant(name) => {
             let record = directory.tenant(name)?;
-            let Stamp(version, writer) = record.fields.as_ref()?.newest();
+            let FieldVersion(version, writer) = record.fields.as_ref()?.newest();
             (&record.allowed_clusters, writer.clone(), *version, serde_json::to_vec(record))
         }
         Key::Namespace(name) => {
@@ -287,8 +301,8 @@ fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>
             let record = directory.partitioned(topic)?;
             (regions(topic.namespace())?, None, u64::from(record.partitions), serde_json::to_vec(record))
         }
-        Key::Home(name) => {
-            let record = directory.home(name)?;
+        Key::Primary(name) => {
+            let record = directory.primary(name)?;
             (regions(name)?, None, record.step, serde_json::to_vec(record))
         }
         _ => return None,
@@ -304,8 +318,8 @@ fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>
 }
 
 /// A namespace begins to replicate, or to more regions: its topics' records follow it there.
-pub(crate) fn send_records_of(namespace: &NamespaceName, core: &Core, out: &mut Outbox) {
-    for key in keys_of(namespace, core.versioned()) {
+pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
+    for key in keys_of(namespace, core.versioned_keys()) {
         if let Some(key) = Key::parse(&key) {
             send_record(&key, None, core, out);
         }

@@ -7,7 +7,7 @@
 
 use crate::broker::Broker;
 use crate::io::BrokerEffect;
-use crate::limits::bites::{Bite, Bitten, OVER_AFTER, Place};
+use crate::limits::throttle_history::{EVENT_ENDS_AFTER, LimitScope, ThrottleEvent, ThrottleReason};
 use base::{Now, TenantName};
 use serde::Serialize;
 use std::collections::btree_map::Entry;
@@ -33,7 +33,7 @@ pub struct Throttling {
     /// … and that wait for the sockets of its consumers.
     pub unsent_bytes: u64,
     pub quotas: Vec<Quota>,
-    pub throttles: Vec<Throttle>,
+    pub throttles: Vec<ThrottleInfo>,
 }
 
 /// One limit of the tenant's record, and how much of it is used.
@@ -50,7 +50,7 @@ pub struct Quota {
 /// A limit that has made somebody of the tenant wait, or refused them, in the last minutes.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Throttle {
+pub struct ThrottleInfo {
     pub limit: &'static str,
     pub owner: String,
     pub value: String,
@@ -73,21 +73,27 @@ impl Broker {
     /// `None` for a tenant that does not exist.
     pub fn throttling(&self, now: Now, tenant: &TenantName) -> Option<Throttling> {
         let info = self.core.directory.tenant(tenant)?;
-        let payer = self.limits.payers.named(tenant);
+        let class = self.limits.classes.of_tenant(tenant);
         Some(Throttling {
-            unstored_bytes: payer.map_or(0, |payer| self.ingress.pending_of(payer)),
-            cached_bytes: payer.map_or(0, |payer| self.topics.cache_bytes_of(payer)),
-            unsent_bytes: payer.map_or(0, |payer| self.out.unsent_of(payer)),
+            unstored_bytes: class.map_or(0, |class| self.ingress.pending_of(class)),
+            cached_bytes: class.map_or(0, |class| self.topics.cache_bytes_of(class)),
+            unsent_bytes: class.map_or(0, |class| self.out.unsent_of(class)),
             suspended: info.is_suspended(),
-            held_bytes: self.sessions.lanes.bytes_of(tenant),
+            held_bytes: self.sessions.throttled.bytes_of(tenant),
             quotas: self.quotas(tenant, info),
-            throttles: self.limits.bites.of(tenant).iter().filter_map(|bite| self.throttle(now, bite, info)).collect(), // I1
+            throttles: self
+                .limits
+                .throttles
+                .of(tenant)
+                .iter()
+                .filter_map(|event| self.throttle(now, event, info))
+                .collect(), // I1
         })
     }
 
     /// Tells the operator of tenants with clients here that are near a quota.
     pub(crate) fn warn_of_quotas(&mut self, now: Now) {
-        self.limits.bites.forget_old(now.mono);
+        self.limits.throttles.expire(now.mono);
         self.sessions.usage.warned.retain(|_, until| now.mono < *until);
         let known =
             self.sessions.usage.tenants().filter_map(|tenant| Some((tenant, self.core.directory.tenant(tenant)?)));
@@ -117,7 +123,7 @@ impl Broker {
                 quotas.extend(value.map(|value| Quota::new(limit, unit, value.div_ceil(period_s.max(1).into()), used)));
             }
         }
-        let stored = self.core.stored_quota(tenant);
+        let stored = self.core.storage_quota(tenant);
         quotas.extend(stored.map(|(value, used)| Quota::new("maxStoredBytes", "bytes", value, used)));
         for what in [Resource::Topics, Resource::Producers, Resource::Consumers, Resource::Connections] {
             let Some(value) = info.limits().of(what) else { continue };
@@ -132,78 +138,108 @@ impl Broker {
         quotas
     }
 
-    fn throttle(&self, now: Now, bite: &Bite, info: &TenantInfo) -> Option<Throttle> {
-        let (topic, tenant) = (&bite.topic, bite.topic.tenant());
+    fn throttle(&self, now: Now, event: &ThrottleEvent, info: &TenantInfo) -> Option<ThrottleInfo> {
+        let (topic, tenant) = (&event.topic, event.topic.tenant());
         let policies = self.core.directory.effective(topic)?;
-        let (limit, value) = self.limit_of(bite.what, &policies, info);
-        let owner = match bite.what.place() {
-            Place::Node => "this node".to_owned(),
-            Place::Group => format!("resource group {}", policies.rates.resource_group.as_deref()?),
-            Place::Tenant => format!("tenant {tenant}"),
-            Place::Namespace => format!("namespace {}", topic.namespace()),
-            Place::Topic | Place::Client => format!("topic {topic}"),
+        let (limit, value) = self.limit_of(event.reason, &policies, info);
+        let owner = match event.reason.scope() {
+            LimitScope::Node => "this node".to_owned(),
+            LimitScope::Group => format!("resource group {}", policies.rates.resource_group.as_deref()?),
+            LimitScope::Tenant => format!("tenant {tenant}"),
+            LimitScope::Namespace => format!("namespace {}", topic.namespace()),
+            LimitScope::Topic | LimitScope::Client => format!("topic {topic}"),
         };
         let raise = |key| format!("a super user raises it: meridian admin tenants update {tenant} --quota {key}=N");
-        let remedy = match bite.what {
-            Bitten::Publish(Place::Tenant) => raise("publish-messages=N,publish-bytes"),
-            Bitten::Dispatch(Place::Tenant) => raise("dispatch-messages=N,dispatch-bytes"),
-            Bitten::Publish(Place::Client) => raise("producer-messages=N,producer-bytes"),
-            Bitten::Lookups => raise("lookups"),
-            Bitten::Connects => raise("connects"),
-            Bitten::Share => format!("the storage of this node is the limit: add nodes, or {}", raise("weight")),
-            Bitten::Stored => format!("consume, truncate or delete topics, or {}", raise("stored-bytes")),
-            Bitten::Backlog => {
+        let remedy = match event.reason {
+            ThrottleReason::Publish(LimitScope::Tenant) => raise("publish-messages=N,publish-bytes"),
+            ThrottleReason::Dispatch(LimitScope::Tenant) => raise("dispatch-messages=N,dispatch-bytes"),
+            ThrottleReason::Publish(LimitScope::Client) => raise("producer-messages=N,producer-bytes"),
+            ThrottleReason::Lookups => raise("lookups"),
+            ThrottleReason::Connects => raise("connects"),
+            ThrottleReason::Share => {
+                format!("the storage of this node is the limit: add nodes, or {}", raise("weight"))
+            }
+            ThrottleReason::Stored => format!("consume, truncate or delete topics, or {}", raise("stored-bytes")),
+            ThrottleReason::Backlog => {
                 "consume or skip the backlog, or raise the quota of the topic or its namespace".to_owned()
             }
-            Bitten::Publish(place) | Bitten::Dispatch(place) if place < Place::Tenant => {
+            ThrottleReason::Publish(place) | ThrottleReason::Dispatch(place) if place < LimitScope::Tenant => {
                 "a super user raises it".to_owned()
             }
-            Bitten::Publish(_) | Bitten::Dispatch(_) => "an admin of the tenant raises the policy".to_owned(),
+            ThrottleReason::Publish(_) | ThrottleReason::Dispatch(_) => {
+                "an admin of the tenant raises the policy".to_owned()
+            }
         };
-        let longest_wait_ms = u64::try_from(bite.longest.as_millis()).unwrap_or(u64::MAX);
-        let active = now.mono < bite.until + OVER_AFTER;
-        Some(Throttle { limit, owner, value, active, since: bite.since_ms, times: bite.times, longest_wait_ms, remedy })
+        let longest_wait_ms = u64::try_from(event.longest.as_millis()).unwrap_or(u64::MAX);
+        let active = now.mono < event.until + EVENT_ENDS_AFTER;
+        Some(ThrottleInfo {
+            limit,
+            owner,
+            value,
+            active,
+            since: event.since_ms,
+            times: event.count,
+            longest_wait_ms,
+            remedy,
+        })
     }
 
     /// The name of a limit, and its value now.
-    fn limit_of(&self, what: Bitten, policies: &EffectivePolicies, info: &TenantInfo) -> (&'static str, String) {
+    fn limit_of(
+        &self,
+        what: ThrottleReason,
+        policies: &EffectivePolicies,
+        info: &TenantInfo,
+    ) -> (&'static str, String) {
         let (rates, defaults) = (&policies.rates, self.core.directory.defaults());
         let group = rates.resource_group.as_ref().and_then(|name| self.core.directory.resource_group(name));
         let (limit, rate) = match what {
-            Bitten::Publish(Place::Node) => ("brokerPublisherThrottlingMax…Rate", defaults.node_publish_rate.rate()),
-            Bitten::Publish(Place::Group) => ("publishRate", group.map_or(Rate::NONE, |group| group.publish())),
-            Bitten::Publish(Place::Tenant) => ("publishRate", rates.tenant_publish),
-            Bitten::Publish(Place::Namespace) => ("namespacePublishRate", rates.namespace_publish),
-            Bitten::Publish(Place::Topic) => ("publishRate", rates.topic_publish),
-            Bitten::Publish(Place::Client) => ("producerPublishRate", rates.producer_publish),
-            Bitten::Dispatch(Place::Node) => ("dispatchThrottlingRate…", defaults.node_dispatch_rate.rate()),
-            Bitten::Dispatch(Place::Group) => ("dispatchRate", group.map_or(Rate::NONE, |group| group.dispatch())),
-            Bitten::Dispatch(Place::Tenant) => ("dispatchRate", rates.tenant_dispatch),
-            Bitten::Dispatch(Place::Namespace) => ("namespaceDispatchRate", rates.namespace_dispatch),
-            Bitten::Dispatch(Place::Topic) => ("dispatchRate", rates.topic_dispatch.rate()),
-            Bitten::Dispatch(Place::Client) if rates.dispatch_of_subscription.is_empty() => {
+            ThrottleReason::Publish(LimitScope::Node) => {
+                ("brokerPublisherThrottlingMax…Rate", defaults.node_publish_rate.rate())
+            }
+            ThrottleReason::Publish(LimitScope::Group) => {
+                ("publishRate", group.map_or(Rate::NONE, |group| group.publish()))
+            }
+            ThrottleReason::Publish(LimitScope::Tenant) => ("publishRate", rates.tenant_publish),
+            ThrottleReason::Publish(LimitScope::Namespace) => ("namespacePublishRate", rates.namespace_publish),
+            ThrottleReason::Publish(LimitScope::Topic) => ("publishRate", rates.topic_publish),
+            ThrottleReason::Publish(LimitScope::Client) => ("producerPublishRate", rates.producer_publish),
+            ThrottleReason::Dispatch(LimitScope::Node) => {
+                ("dispatchThrottlingRate…", defaults.node_dispatch_rate.rate())
+            }
+            ThrottleReason::Dispatch(LimitScope::Group) => {
+                ("dispatchRate", group.map_or(Rate::NONE, |group| group.dispatch()))
+            }
+            ThrottleReason::Dispatch(LimitScope::Tenant) => ("dispatchRate", rates.tenant_dispatch),
+            ThrottleReason::Dispatch(LimitScope::Namespace) => ("namespaceDispatchRate", rates.namespace_dispatch),
+            ThrottleReason::Dispatch(LimitScope::Topic) => ("dispatchRate", rates.topic_dispatch.rate()),
+            ThrottleReason::Dispatch(LimitScope::Client) if rates.dispatch_of_subscription.is_empty() => {
                 ("subscriptionDispatchRate", rates.subscription_dispatch.rate())
             }
-            Bitten::Dispatch(Place::Client) => return ("subscriptionDispatchRate", "set by subscription".to_owned()),
-            Bitten::Share => return ("shareWeight", rates.share_weight.to_string()),
-            Bitten::Lookups => return ("lookupRate", in_words([(info.lookup_rate.map(u64::from), "lookups/s")])),
-            Bitten::Connects => {
-                return ("connectionRate", in_words([(info.connection_rate.map(u64::from), "connections/s")]));
+            ThrottleReason::Dispatch(LimitScope::Client) => {
+                return ("subscriptionDispatchRate", "set by subscription".to_owned());
             }
-            Bitten::Stored => return ("maxStoredBytes", in_words([(info.max_stored_bytes, "bytes")])),
-            Bitten::Backlog => {
+            ThrottleReason::Share => return ("shareWeight", rates.share_weight.to_string()),
+            ThrottleReason::Lookups => {
+                return ("lookupRate", format_limits([(info.lookup_rate.map(u64::from), "lookups/s")]));
+            }
+            ThrottleReason::Connects => {
+                return ("connectionRate", format_limits([(info.connection_rate.map(u64::from), "connections/s")]));
+            }
+            ThrottleReason::Stored => return ("maxStoredBytes", format_limits([(info.max_stored_bytes, "bytes")])),
+            ThrottleReason::Backlog => {
                 let limits = [(policies.backlog_by_bytes.limit_bytes, "bytes"), (policies.backlog_by_age.limit_s, "s")];
-                return ("backlogQuota", in_words(limits));
+                return ("backlogQuota", format_limits(limits));
             }
         };
         let per = if rate.period_s > 1 { format!(" in {} s", rate.period_s) } else { "/s".to_owned() };
         let (messages, bytes) = (format!("messages{per}"), format!("bytes{per}"));
-        (limit, in_words([(rate.messages, &messages), (rate.bytes, &bytes)]))
+        (limit, format_limits([(rate.messages, &messages), (rate.bytes, &bytes)]))
     }
 }
 
-fn in_words<const N: usize>(amounts: [(Option<u64>, &str); N]) -> String {
-    let words: Vec<String> =
+fn format_limits<const N: usize>(amounts: [(Option<u64>, &str); N]) -> String {
+    let parts: Vec<String> =
         amounts.into_iter().filter_map(|(amount, unit)| Some(format!("{} {unit}", amount?))).collect();
-    if words.is_empty() { "lifted since".to_owned() } else { words.join(" and ") }
+    if parts.is_empty() { "lifted since".to_owned() } else { parts.join(" and ") }
 }

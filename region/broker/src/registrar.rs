@@ -15,14 +15,14 @@
 mod queue;
 
 use crate::broker::SCHEMAS;
-use crate::core::Core;
-use crate::fact::{Refusal, Why};
+use crate::context::BrokerContext;
+use crate::event::{BrokerError, ErrorCode};
 use crate::io::{AdminId, BrokerEffect, ConnId};
 use crate::outbox::Outbox;
-use crate::schema::{self, SchemaCheck, SchemaRegistry, Verdict};
-use crate::topic::call::{Handle, TopicCall};
+use crate::pending_meta::PendingMeta;
+use crate::schema::{self, SchemaCheck, SchemaRegistry, SchemaVerdict};
+use crate::topic::call::{ClientHandle, TopicCall};
 use crate::topic::open::CreateTopic;
-use crate::waits::Waits;
 use base::{Mono, Now, RequestId, TopicName};
 use bytes::Bytes;
 use meta_api::{Compare, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
@@ -53,7 +53,7 @@ pub(crate) enum SchemaWait {
         create: CreateTopic,
         call: TopicCall,
     },
-    Answer {
+    Respond {
         conn: ConnId,
         request_id: u64,
     },
@@ -68,7 +68,7 @@ pub(crate) enum SchemaWait {
 
 impl SchemaWait {
     /// The producer or consumer that comes of it.
-    fn handle(&self) -> Option<Handle> {
+    fn handle(&self) -> Option<ClientHandle> {
         if let Self::Call { call, .. } = self { call.handle() } else { None }
     }
 
@@ -82,31 +82,34 @@ impl SchemaWait {
 pub(crate) struct Registered {
     pub topic: TopicName,
     pub then: SchemaWait,
-    /// [`Verdict::Compatible`]: nothing was written, and no version is needed.
-    pub outcome: Result<Verdict, Refusal>,
+    /// [`SchemaVerdict::Compatible`]: nothing was written, and no version is needed.
+    pub outcome: Result<SchemaVerdict, BrokerError>,
     /// Set when a version was added that Apache Pulsar would refuse.
     pub warning: Option<String>,
 }
 
 /// A schema that a client brings.
 #[derive(Debug)]
-pub(crate) struct Brought {
+pub(crate) struct SchemaSubmission {
     pub topic: TopicName,
     pub schema: Schema,
     /// Whether the client may add a version.
-    pub permission: Result<(), Refusal>,
+    pub permission: Result<(), BrokerError>,
     pub then: SchemaWait,
 }
 
-impl Brought {
-    fn ends(self, outcome: Result<Verdict, Refusal>) -> Registered {
+impl SchemaSubmission {
+    fn finish(self, outcome: Result<SchemaVerdict, BrokerError>) -> Registered {
         Registered { topic: self.topic, then: self.then, outcome, warning: None } // I1
     }
 
-    fn check_size(&self) -> Result<(), Refusal> {
+    fn check_size(&self) -> Result<(), BrokerError> {
         let bytes = self.schema.schema_data.len();
         if bytes > SCHEMA_BYTES_MAX {
-            return Err((Why::Schema, format!("a schema has at most {SCHEMA_BYTES_MAX} bytes, this one {bytes}")));
+            return Err((
+                ErrorCode::IncompatibleSchema,
+                format!("a schema has at most {SCHEMA_BYTES_MAX} bytes, this one {bytes}"),
+            ));
         }
         Ok(())
     }
@@ -114,8 +117,8 @@ impl Brought {
 
 /// An admitted request.
 #[derive(Debug)]
-struct Request {
-    new: Brought,
+struct QueuedCheck {
+    new: SchemaSubmission,
     /// The size of its schema.
     bytes: u64,
     check: SchemaCheck,
@@ -124,8 +127,8 @@ struct Request {
 
 /// A registration under way.
 #[derive(Debug)]
-struct Registering {
-    request: Request,
+struct PendingWrite {
+    request: QueuedCheck,
     version: u64,
     key: String,
     value: Bytes,
@@ -134,9 +137,9 @@ struct Registering {
 
 /// All schemas, and those that are being registered.
 pub(crate) struct Registrar {
-    pub(crate) known: SchemaRegistry,
-    queue: FairQueue<Request>,
-    writes: Waits<Registering>,
+    pub(crate) registry: SchemaRegistry,
+    queue: FairQueue<QueuedCheck>,
+    writes: PendingMeta<PendingWrite>,
     /// The time of the current step, and what is left of its budget.
     step: Mono,
     budget: Budget,
@@ -145,30 +148,36 @@ pub(crate) struct Registrar {
 impl Registrar {
     pub(crate) fn new() -> Self {
         Self {
-            known: SchemaRegistry::default(),
+            registry: SchemaRegistry::default(),
             queue: FairQueue::new(),
-            writes: Waits::new(SCHEMAS, WRITES_MAX),
+            writes: PendingMeta::new(SCHEMAS, WRITES_MAX),
             step: Mono::default(),
             budget: Budget::new(STEP_WORK),
         }
     }
 
     /// Registers a schema unless it is known.
-    pub(crate) fn register(&mut self, now: Now, new: Brought, core: &Core, out: &mut Outbox) -> Option<Registered> {
+    pub(crate) fn register(
+        &mut self,
+        now: Now,
+        new: SchemaSubmission,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) -> Option<Registered> {
         if !schema::is_registrable(&new.schema) && !matches!(new.then, SchemaWait::Admin { .. }) {
-            return Some(new.ends(Ok(Verdict::Compatible)));
+            return Some(new.finish(Ok(SchemaVerdict::Compatible)));
         }
         // A consumer may read with a larger one, up to the size of a command.
-        if let (Err(refusal), false) = (new.check_size(), new.then.is_consumer()) {
-            return Some(new.ends(Err(refusal)));
+        if let (Err(error), false) = (new.check_size(), new.then.is_consumer()) {
+            return Some(new.finish(Err(error)));
         }
         let bytes = new.schema.encoded_len() as u64;
         if !self.queue.admit(new.topic.tenant(), bytes) {
-            let refusal = too_many(&new.topic);
-            return Some(new.ends(Err(refusal)));
+            let error = too_many(&new.topic);
+            return Some(new.finish(Err(error)));
         }
         let check = SchemaCheck::new(new.then.is_consumer());
-        self.submit(now, Request { new, bytes, check, expires: now.mono + CHECK_TIME_MAX }, core, out)
+        self.submit(now, QueuedCheck { new, bytes, check, expires: now.mono + CHECK_TIME_MAX }, core, out)
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -176,7 +185,7 @@ impl Registrar {
     }
 
     /// Runs a slice of the waiting checks.
-    pub(crate) fn on_deadline(&mut self, now: Now, core: &Core, out: &mut Outbox) -> Vec<Registered> {
+    pub(crate) fn on_deadline(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> Vec<Registered> {
         (self.step, self.budget) = (now.mono, Budget::new(STEP_WORK));
         let mut finished = Vec::new();
         while !self.budget.is_spent()
@@ -188,7 +197,7 @@ impl Registrar {
     }
 
     /// Starts a check now, unless the tenant has earlier ones.
-    fn submit(&mut self, now: Now, request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
+    fn submit(&mut self, now: Now, request: QueuedCheck, core: &BrokerContext, out: &mut Outbox) -> Option<Registered> {
         if self.step != now.mono {
             (self.step, self.budget) = (now.mono, Budget::new(STEP_WORK)); // I3
         }
@@ -200,46 +209,60 @@ impl Registrar {
         self.run(now, request, core, out)
     }
 
-    fn run(&mut self, now: Now, mut request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
+    fn run(
+        &mut self,
+        now: Now,
+        mut request: QueuedCheck,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) -> Option<Registered> {
         self.budget.spend(REQUEST_WORK);
-        let Request { new, check, expires, .. } = &mut request;
+        let QueuedCheck { new, check, expires, .. } = &mut request;
         if now.mono >= *expires || matches!(new.then, SchemaWait::Cancelled) {
             let text = format!(
                 "the schema of topic {} was not checked within {} s: try again, or delete old versions",
                 new.topic,
                 CHECK_TIME_MAX.as_secs()
             );
-            return self.finish(request, Err((Why::NotReady, text)));
+            return self.finish(request, Err((ErrorCode::NotReady, text)));
         }
         let strategy = strategy_of(&new.topic, core);
-        let versions = self.known.versions(&new.topic).unwrap_or(&schema::NO_VERSIONS);
-        let Poll::Ready(verdict) = check.advance(&new.schema, versions, strategy, &mut self.budget) else {
+        let versions = self.registry.versions(&new.topic).unwrap_or(&schema::NO_VERSIONS);
+        let Poll::Ready(result) = check.advance(&new.schema, versions, strategy, &mut self.budget) else {
             let tenant = new.topic.tenant().clone();
             self.queue.push(&tenant, request, true);
             return None;
         };
         let topic = &new.topic;
         let is_dry_run = matches!(new.then, SchemaWait::Admin { is_dry_run: true, .. });
-        let verdict = match verdict {
-            Verdict::Compatible if !check.only_reads() && !is_dry_run => return self.write(now, request, core, out),
-            Verdict::Incompatible(why) if check.only_reads() => {
-                Verdict::Incompatible(format!("topic {topic} cannot be read with this schema: {why}"))
+        let result = match result {
+            SchemaVerdict::Compatible if !check.only_reads() && !is_dry_run => {
+                return self.write(now, request, core, out);
             }
-            Verdict::Incompatible(why) => Verdict::Incompatible(format!(
-                "topic {topic} does not take this schema: {why}; the topic's schema compatibility strategy is {}",
+            SchemaVerdict::Incompatible(reason) if check.only_reads() => {
+                SchemaVerdict::Incompatible(format!("topic {topic} cannot be read with this schema: {reason}"))
+            }
+            SchemaVerdict::Incompatible(reason) => SchemaVerdict::Incompatible(format!(
+                "topic {topic} does not take this schema: {reason}; the topic's schema compatibility strategy is {}",
                 schema::name_of(strategy)
             )),
             other => other,
         };
-        self.finish(request, Ok(verdict))
+        self.finish(request, Ok(result))
     }
 
-    fn finish(&mut self, request: Request, outcome: Result<Verdict, Refusal>) -> Option<Registered> {
+    fn finish(&mut self, request: QueuedCheck, outcome: Result<SchemaVerdict, BrokerError>) -> Option<Registered> {
         self.queue.release(request.new.topic.tenant(), request.bytes);
-        Some(request.new.ends(outcome))
+        Some(request.new.finish(outcome))
     }
 
-    fn write(&mut self, now: Now, mut request: Request, core: &Core, out: &mut Outbox) -> Option<Registered> {
+    fn write(
+        &mut self,
+        now: Now,
+        mut request: QueuedCheck,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) -> Option<Registered> {
         let warning = request.check.warning().map(|reason| {
             let (topic, reason) = (&request.new.topic, reason.replace(char::is_control, "?"));
             format!("topic {topic} accepted a schema that Apache Pulsar refuses and Java clients may fail to parse: {reason}")
@@ -247,23 +270,23 @@ impl Registrar {
         // Frees the parsed definition. After a conflict the check starts over.
         request.check = SchemaCheck::new(request.new.then.is_consumer());
         let new = &request.new;
-        let version = self.known.next_version(&new.topic, core.shares(&new.topic));
+        let version = self.registry.next_version(&new.topic, core.region_if_replicated(&new.topic));
         let (key, value) = (keys::schema_version_key(&new.topic, version), schema::encode(&new.schema, now.wall_ms));
         self.budget.spend(value.len() / 16);
         let bytes = schema::stored_bytes(&key, &value);
         let allowed = self.check_new(new, core).and_then(|()| check_record(value.len()));
-        if let Err(refusal) = allowed.and_then(|()| self.check_quotas(new, &key, bytes, core)) {
+        if let Err(error) = allowed.and_then(|()| self.check_quotas(new, &key, bytes, core)) {
             // A consumer that may not register reads with what is there.
-            let outcome = if new.then.is_consumer() { Ok(Verdict::Compatible) } else { Err(refusal) };
+            let outcome = if new.then.is_consumer() { Ok(SchemaVerdict::Compatible) } else { Err(error) };
             return self.finish(request, outcome);
         }
         let (tenant, namespace) = (new.topic.tenant().clone(), keys::namespace_key(new.topic.namespace()));
         let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }]; // I2
         let txn = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
-        let write = Registering { request, version, key: key.clone(), value, warning };
-        if let Err(Registering { request, .. }) = self.writes.ask_for(Some(tenant.clone()), txn, write, out) {
-            let refusal = too_many(&request.new.topic);
-            return self.finish(request, Err(refusal));
+        let write = PendingWrite { request, version, key: key.clone(), value, warning };
+        if let Err(PendingWrite { request, .. }) = self.writes.send_for(Some(tenant.clone()), txn, write, out) {
+            let error = too_many(&request.new.topic);
+            return self.finish(request, Err(error));
         }
         self.queue.reserve(&tenant, key, bytes); // I4
         None
@@ -275,53 +298,59 @@ impl Registrar {
         now: Now,
         id: RequestId,
         response: MetaResponse,
-        core: &Core,
+        core: &BrokerContext,
         out: &mut Outbox,
     ) -> Option<Registered> {
-        let Registering { request, version, key, value, warning } = self.writes.take(id)?;
+        let PendingWrite { request, version, key, value, warning } = self.writes.take(id)?;
         let topic = &request.new.topic;
         self.queue.unreserve(topic.tenant(), &key);
         let outcome = match response {
             MetaResponse::Committed { .. } => {
-                self.known.apply(&key, Some(&value));
+                self.registry.apply(&key, Some(&value));
                 if let Some(text) = warning.clone() {
                     out.effect(BrokerEffect::Alarm { text });
                 }
-                let registered = self.finish(request, Ok(Verdict::Registered(version)));
+                let registered = self.finish(request, Ok(SchemaVerdict::Registered(version)));
                 return registered.map(|registered| Registered { warning, ..registered });
             }
             // Somebody registered at the same time (I2).
             MetaResponse::Conflict { index: 1, actual } => {
-                self.known.apply(&key, actual.as_ref().map(|versioned| versioned.value.as_ref()));
+                self.registry.apply(&key, actual.as_ref().map(|versioned| versioned.value.as_ref()));
                 return self.submit(now, request, core, out);
             }
             MetaResponse::Conflict { .. } if matches!(request.new.then, SchemaWait::Admin { .. }) => {
-                Err((Why::NoTopic, format!("Namespace {} does not exist", topic.namespace())))
+                Err((ErrorCode::TopicNotFound, format!("Namespace {} does not exist", topic.namespace())))
             }
-            other => Err((Why::NotReady, format!("the schema of topic {topic} could not be stored: {other:?}"))),
+            other => Err((ErrorCode::NotReady, format!("the schema of topic {topic} could not be stored: {other:?}"))),
         };
         self.finish(request, outcome)
     }
 
     /// Whether the topic takes another version of its schema.
-    fn check_new(&self, new: &Brought, core: &Core) -> Result<(), Refusal> {
+    fn check_new(&self, new: &SchemaSubmission, core: &BrokerContext) -> Result<(), BrokerError> {
         new.permission.clone()?;
         new.check_size()?;
-        let is_update = !self.known.is_empty(&new.topic) && !matches!(new.then, SchemaWait::Admin { .. });
+        let is_update = !self.registry.is_empty(&new.topic) && !matches!(new.then, SchemaWait::Admin { .. });
         if is_update && core.directory.effective(&new.topic).is_some_and(|policies| !policies.allow_auto_update_schema)
         {
             let text = format!("Schema not found and schema auto updating is disabled on topic {}", new.topic);
-            return Err((Why::Schema, text));
+            return Err((ErrorCode::IncompatibleSchema, text));
         }
         Ok(())
     }
 
     /// Whether the tenant has room for a version of `bytes` under `key`.
-    fn check_quotas(&self, new: &Brought, key: &str, bytes: u64, core: &Core) -> Result<(), Refusal> {
+    fn check_quotas(
+        &self,
+        new: &SchemaSubmission,
+        key: &str,
+        bytes: u64,
+        core: &BrokerContext,
+    ) -> Result<(), BrokerError> {
         let (topic, tenant) = (&new.topic, new.topic.tenant());
         let Some(info) = core.directory.tenant(tenant) else { return Ok(()) };
         let (writing, writing_bytes) = self.queue.reserved_except(tenant, key);
-        let schemas = self.known.usage_of_tenant(tenant);
+        let schemas = self.registry.usage_of_tenant(tenant);
         let used = core.usage.of(tenant).map_or(0, |usage| usage.stored_bytes()) + schemas.bytes + writing_bytes;
         if let Some(limit) = info.max_stored_bytes.filter(|limit| *limit > 0 && used + bytes > *limit) {
             let text = format!(
@@ -329,12 +358,12 @@ impl Registrar {
                  maxStoredBytes of tenant {tenant}, which stores {used} of {limit} bytes: delete topics, erase schemas with \
                  --force, or have a super user raise it: meridian admin tenants update {tenant} --quota stored-bytes=N"
             );
-            return Err((Why::BacklogRefuses, text));
+            return Err((ErrorCode::BacklogQuotaExceeded, text));
         }
         // A client's topic has passed the limit on topics already; the admin API takes schemas for any name.
         let is_new_name = matches!(new.then, SchemaWait::Admin { .. })
-            && self.known.is_empty(topic)
-            && !(core.directory.has_topic(topic) || core.directory.has_twin(topic))
+            && self.registry.is_empty(topic)
+            && !(core.directory.has_topic(topic) || core.directory.exists_in_other_domain(topic))
             && core.directory.partitions(&topic.partitioned()).is_none();
         if let Some(limit) = info.max_topics.filter(|limit| is_new_name && schemas.topics + writing >= *limit as usize)
         {
@@ -342,13 +371,13 @@ impl Registrar {
                 "topic {topic} does not exist, and tenant {tenant} has schemas for as many topics as its limit maxTopics of \
                  {limit}: create the topic first, erase schemas with --force, or raise the limit"
             );
-            return Err((Why::TooMany, text));
+            return Err((ErrorCode::TooMany, text));
         }
         Ok(())
     }
 
     /// Producers and consumers that ended before their schema was registered: nothing is to come of them any more.
-    pub(crate) fn drop_coming(&mut self, has_ended: impl Fn(Handle) -> bool) {
+    pub(crate) fn cancel_pending(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
         let writing = self.writes.values_mut().map(|write| &mut write.request);
         for request in self.queue.waiting_mut().chain(writing) {
             if request.new.then.handle().is_some_and(&has_ended) {
@@ -359,19 +388,22 @@ impl Registrar {
 }
 
 /// Whether a version fits into a metadata record. The store's own refusal would look like a fault that a retry can cure.
-fn check_record(bytes: usize) -> Result<(), Refusal> {
+fn check_record(bytes: usize) -> Result<(), BrokerError> {
     if bytes > VALUE_BYTES_MAX {
         let limit = format!("a schema with its name and properties has at most {VALUE_BYTES_MAX} bytes");
-        return Err((Why::Schema, format!("{limit}, this one {bytes}: shorten the name or the properties")));
+        return Err((
+            ErrorCode::IncompatibleSchema,
+            format!("{limit}, this one {bytes}: shorten the name or the properties"),
+        ));
     }
     Ok(())
 }
 
-fn too_many(topic: &TopicName) -> Refusal {
-    (Why::NotReady, format!("too many schemas are being registered, that of topic {topic} is not; try again"))
+fn too_many(topic: &TopicName) -> BrokerError {
+    (ErrorCode::NotReady, format!("too many schemas are being registered, that of topic {topic} is not; try again"))
 }
 
-fn strategy_of(topic: &TopicName, core: &Core) -> SchemaCompatibility {
+fn strategy_of(topic: &TopicName, core: &BrokerContext) -> SchemaCompatibility {
     core.directory.effective(topic).map_or(SchemaCompatibility::Full, |policies| policies.schema_compatibility)
 }
 

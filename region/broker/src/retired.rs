@@ -8,12 +8,12 @@ use base::Mono;
 
 /// See the module.
 #[derive(Debug, Default)]
-pub(crate) struct Retired {
+pub(crate) struct RetiredSubscriptions {
     /// Each with the time at which its topic was unloaded.
     topics: Vec<(Mono, Subscriptions)>,
 }
 
-impl Retired {
+impl RetiredSubscriptions {
     /// A few subscriptions are freed at once.
     pub(crate) fn push(&mut self, now: Mono, subs: Subscriptions) {
         if subs.by_id.len() > SUBSCRIPTIONS_PER_STEP {

@@ -10,7 +10,7 @@
 mod check;
 
 pub(crate) use check::SchemaCheck;
-pub use check::Verdict;
+pub use check::SchemaVerdict;
 
 use base::{NamespaceName, RegionId, TenantName, TopicName};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -22,20 +22,22 @@ use wire::pulsar::{Schema, schema};
 
 const FORMAT: u8 = 1;
 /// What versions of a shared topic are counted in: more than there are regions.
-const SHARED: u64 = 1000;
+const VERSION_STRIDE: u64 = 1000;
 
 /// The version after `latest`; `shared`: the number of this region, when the topic lives in others too.
 fn next_version(latest: Option<u64>, shared: Option<RegionId>) -> u64 {
     match (latest, shared) {
         (None, _) => shared.map_or(0, |region| u64::from(region.0)),
-        (Some(latest), None) if latest < SHARED => latest + 1,
-        (Some(latest), _) => (latest / SHARED + 1) * SHARED + shared.map_or(0, |region| u64::from(region.0)),
+        (Some(latest), None) if latest < VERSION_STRIDE => latest + 1,
+        (Some(latest), _) => {
+            (latest / VERSION_STRIDE + 1) * VERSION_STRIDE + shared.map_or(0, |region| u64::from(region.0))
+        }
     }
 }
 
 /// The region that a version of a shared topic was registered in.
 pub(crate) fn region_of(version: u64) -> Option<RegionId> {
-    u8::try_from(version % SHARED).ok().filter(|region| *region > 0).map(RegionId)
+    u8::try_from(version % VERSION_STRIDE).ok().filter(|region| *region > 0).map(RegionId)
 }
 
 /// One registered schema.
@@ -151,7 +153,7 @@ impl SchemaRegistry {
     }
 
     /// Whether a version is known, and `Some(false)` when these bytes are another one.
-    pub(crate) fn holds(&self, topic: &TopicName, version: u64, value: &[u8]) -> Option<bool> {
+    pub(crate) fn matches_version(&self, topic: &TopicName, version: u64, value: &[u8]) -> Option<bool> {
         let ours = self.registered(topic, version)?;
         Some(decode(value).is_some_and(|(theirs, _)| same_content(&ours.schema, &theirs)))
     }

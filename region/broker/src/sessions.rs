@@ -5,23 +5,23 @@
 //!
 //! **Not here**  What one connection may do and does (`session`), bytes under way to it (`outbox`, `ingress`).
 
-use crate::core::{BrokerOptions, Core};
-use crate::fact::Refusal;
+use crate::context::{BrokerContext, BrokerOptions};
+use crate::event::BrokerError;
 use crate::io::ConnId;
 use crate::liveness::Liveness;
-use crate::session::keys::KeyWaiters;
-use crate::session::lanes::Lanes;
+use crate::pending_meta::PendingMeta;
+use crate::resource_usage::ResourceUsage;
+use crate::session::error_pacing::DelayedErrors;
+use crate::session::issuer_keys::KeyWaiters;
 use crate::session::layouts::LayoutSessions;
 use crate::session::listing::ListingJob;
 use crate::session::listing_queue::ListingQueue;
 use crate::session::lookup::{self, Creation};
-use crate::session::refusals::Refusals;
-use crate::session::revoked::Suspects;
+use crate::session::revocation::RecheckQueue;
 use crate::session::teardown::Teardown;
+use crate::session::throttle_queue::ThrottleQueues;
 use crate::session::watchers::Watchers;
-use crate::session::{HANDLES_MAX, SentAway, Session};
-use crate::usage::Usage;
-use crate::waits::Waits;
+use crate::session::{HANDLES_MAX, RedirectedConsumer, Session};
 use base::{Mono, Now, TenantName, earliest};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,15 +35,15 @@ const BOOT_DIGITS: usize = 6;
 pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
     /// What tenants hold open.
-    pub(crate) usage: Usage,
+    pub(crate) usage: ResourceUsage,
     /// Messages that are held back.
-    pub(crate) lanes: Lanes,
+    pub(crate) throttled: ThrottleQueues,
     /// Refusals that are held back.
-    pub(crate) refusals: Refusals,
+    pub(crate) delayed_errors: DelayedErrors,
     /// Credentials that wait for keys of their issuers.
     pub(crate) key_waiters: KeyWaiters,
     /// Connections that may use what was taken back.
-    pub(crate) suspects: Suspects,
+    pub(crate) rechecks: RecheckQueue,
     /// Connections that are asked whether they live.
     pub(crate) liveness: Liveness,
     /// What closed connections still hold on topics.
@@ -55,32 +55,32 @@ pub(crate) struct Sessions {
     /// Open scalable-topic lookups.
     pub(crate) layouts: LayoutSessions,
     /// Partitioned topics that are being created.
-    pub(crate) creations: Waits<Creation>,
+    pub(crate) creations: PendingMeta<Creation>,
     /// When all connections are looked at next.
     pub(crate) housekeeping: Mono,
     /// Tells names of this start from those of earlier ones.
-    boot: u64,
+    boot_id: u64,
     names_given: u64,
 }
 
 impl Sessions {
     /// `boot` is a number that no other start of this node has.
-    pub(crate) fn new(boot: u64) -> Self {
+    pub(crate) fn new(boot_id: u64) -> Self {
         Self {
             by_conn: BTreeMap::new(),
-            usage: Usage::default(),
-            lanes: Lanes::default(),
-            refusals: Refusals::default(),
+            usage: ResourceUsage::default(),
+            throttled: ThrottleQueues::default(),
+            delayed_errors: DelayedErrors::default(),
             key_waiters: KeyWaiters::default(),
-            suspects: Suspects::default(),
+            rechecks: RecheckQueue::default(),
             liveness: Liveness::default(),
             teardown: Teardown::default(),
             listings: ListingQueue::default(),
             watchers: Watchers::default(),
             layouts: LayoutSessions::default(),
-            creations: lookup::waits(),
+            creations: lookup::pending_creations(),
             housekeeping: Mono(0),
-            boot,
+            boot_id,
             names_given: 0,
         }
     }
@@ -122,10 +122,10 @@ impl Sessions {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let housekeeping = if self.by_conn.is_empty() { None } else { Some(self.housekeeping) };
-        let looks = earliest(self.suspects.next_deadline(), self.liveness.next_deadline());
-        let looks = earliest(looks, earliest(self.teardown.next_deadline(), self.listings.next_deadline()));
-        let looks = earliest(looks, self.layouts.next_deadline());
-        earliest(earliest(housekeeping, looks), self.watchers.next_deadline())
+        let next = earliest(self.rechecks.next_deadline(), self.liveness.next_deadline());
+        let next = earliest(next, earliest(self.teardown.next_deadline(), self.listings.next_deadline()));
+        let next = earliest(next, self.layouts.next_deadline());
+        earliest(earliest(housekeeping, next), self.watchers.next_deadline())
     }
 
     /// Whether it is time to look at all connections.
@@ -136,7 +136,7 @@ impl Sessions {
     /// A name for a producer that brings none (I1). It is in each message, whose largest size counts it in: so it is short.
     pub(crate) fn name_producer(&mut self, options: &BrokerOptions) -> String {
         self.names_given += 1;
-        let (boot, count) = (short(self.boot, BOOT_DIGITS), short(self.names_given, 1));
+        let (boot, count) = (base62(self.boot_id, BOOT_DIGITS), base62(self.names_given, 1));
         format!("{}-{}-{boot}{count}", options.region_name, options.node)
     }
 
@@ -144,44 +144,50 @@ impl Sessions {
     ///
     /// # Errors
     /// Who, what and which grant is missing.
-    pub(crate) fn may(&self, conn: ConnId, core: &Core, what: Operation, on: Object<'_>) -> Result<(), Denied> {
+    pub(crate) fn check_permission(
+        &self,
+        conn: ConnId,
+        core: &BrokerContext,
+        resource: Operation,
+        on: Object<'_>,
+    ) -> Result<(), Denied> {
         let caller = self.by_conn.get(&conn).and_then(Session::caller);
-        tenancy::authorize(&core.directory, caller, &core.authorization, what, on)
+        tenancy::authorize(&core.directory, caller, &core.authorization, resource, on)
     }
 
     /// Counts a producer or consumer for the tenant of its topic.
     ///
     /// # Errors
     /// The limit that stands in the way.
-    pub(crate) fn count_in(
+    pub(crate) fn admit(
         &mut self,
         conn: ConnId,
         directory: &Directory,
         tenant: &TenantName,
-        what: Resource,
-    ) -> Result<(), Refusal> {
+        resource: Resource,
+    ) -> Result<(), BrokerError> {
         let Some(session) = self.by_conn.get_mut(&conn) else { return Ok(()) };
-        self.usage.count_in(directory, &mut session.tenants, tenant, what)
+        self.usage.admit(directory, &mut session.tenants, tenant, resource)
     }
 
     /// A producer ended from the topic's side: what the client had sent to it by then is dropped for as long as `keep_alive`.
     pub(crate) fn forget_producer(&mut self, conn: ConnId, producer_id: u64, keep_alive: Duration) {
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         if let Some(handle) = session.producers.remove(&producer_id) {
-            session.closed_producers.insert(producer_id, session.last_heard + keep_alive);
+            session.closed_producers.insert(producer_id, session.last_received + keep_alive);
             self.usage.release_producer(handle.topic.tenant());
         }
     }
 
     /// A consumer was sent to another region: what it got it may acknowledge here for as long as `keep_alive`.
-    pub(crate) fn note_sent_away(&mut self, conn: ConnId, consumer_id: u64, keep_alive: Duration) {
+    pub(crate) fn record_redirected(&mut self, conn: ConnId, consumer_id: u64, keep_alive: Duration) {
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         if let Some(handle) = session.consumers.remove(&consumer_id) {
             self.usage.release_consumer(&handle);
-            let until = session.last_heard + keep_alive;
-            let sent = SentAway { slot: handle.slot, subscription: handle.subscription, until };
-            if session.sent_away.len() < HANDLES_MAX {
-                session.sent_away.insert(consumer_id, sent);
+            let until = session.last_received + keep_alive;
+            let sent = RedirectedConsumer { slot: handle.slot, subscription: handle.subscription, until };
+            if session.redirected.len() < HANDLES_MAX {
+                session.redirected.insert(consumer_id, sent);
             }
         }
     }
@@ -195,7 +201,7 @@ impl Sessions {
 }
 
 /// A number in few characters, at least `width`.
-fn short(mut number: u64, width: usize) -> String {
+fn base62(mut number: u64, width: usize) -> String {
     let mut digits = Vec::with_capacity(width);
     while number > 0 || digits.len() < width {
         digits.push(char::from(DIGITS[usize::try_from(number % 62).unwrap_or(0)]));

@@ -14,7 +14,7 @@ mod context;
 
 pub use context::TraceContext;
 
-use crate::core::Core;
+use crate::context::BrokerContext;
 use crate::env::Env;
 use crate::io::BrokerEffect;
 use crate::subscription::ConsumerSpec;
@@ -33,7 +33,7 @@ const NAME_CHARS_MAX: usize = 256;
 /// One step of one entry, with a span for each of its messages that is traced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Spans {
-    pub step: Step,
+    pub step: SpanKind,
     pub topic: TopicName,
     pub position: Position,
     /// When the entry came to this region, Unix milliseconds.
@@ -44,7 +44,7 @@ pub struct Spans {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum SpanKind {
     /// It came from a producer and is durable.
     Stored { producer: String },
     /// It came from another region and is durable.
@@ -70,13 +70,13 @@ pub(crate) struct Traced {
 }
 
 impl Traced {
-    pub(crate) fn find(core: &Core, body: &Bytes) -> Option<Box<Self>> {
+    pub(crate) fn find(core: &BrokerContext, body: &Bytes) -> Option<Box<Self>> {
         if !core.options.traces {
             return None; // I1
         }
         let hints = PayloadHints::scan(body).ok()?;
         let contexts = Some(context::of_entry(body, &hints)).filter(|contexts| !contexts.is_empty())?;
-        let producer = short(&String::from_utf8_lossy(&hints.producer_name));
+        let producer = truncated(&String::from_utf8_lossy(&hints.producer_name));
         Some(Box::new(Self { producer, bytes: body.len() as u64, contexts }))
     }
 
@@ -90,8 +90,8 @@ impl Traced {
         env: &mut TopicEnv<'_>,
     ) {
         let step = match head.origin {
-            None => Step::Stored { producer: self.producer.clone() },
-            Some(origin) => Step::Replicated { from: env.core.region_names.get(&origin.region).cloned() },
+            None => SpanKind::Stored { producer: self.producer.clone() },
+            Some(origin) => SpanKind::Replicated { from: env.core.region_names.get(&origin.region).cloned() },
         };
         let span = |context: &TraceContext| Span {
             id: stored_id(context, position),
@@ -113,11 +113,11 @@ impl Traced {
 }
 
 /// An entry goes to a consumer. `left`: those of its messages that are sent; empty for all.
-pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, left: &[i64], redeliveries: u32) {
+pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack_set: &[i64], redeliveries: u32) {
     let Some((topic, subscription)) = &env.traced else { return }; // I1
     let (body, position) = (&entry.data.body, entry.position);
     let (Ok(hints), Ok(head)) = (PayloadHints::scan(body), StoredHead::decode(&entry.data.head)) else { return };
-    let sent = (!left.is_empty()).then(|| AckSet::from_wire(left));
+    let sent = (!ack_set.is_empty()).then(|| AckSet::from_wire(ack_set));
     let is_sent =
         |context: &TraceContext| sent.as_ref().zip(context.index).is_none_or(|(sent, index)| sent.is_unacked(index));
     let span = |context: TraceContext| {
@@ -132,13 +132,13 @@ pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, lef
     if spans.is_empty() {
         return;
     }
-    let step = Step::Delivered { subscription: subscription.clone(), consumer: short(&to.name), redeliveries };
+    let step = SpanKind::Delivered { subscription: subscription.clone(), consumer: truncated(&to.name), redeliveries };
     let (topic, start_ms, bytes) = ((*topic).clone(), head.broker_timestamp_ms, body.len() as u64);
     let duration = Duration::from_millis(env.now.wall_ms.saturating_sub(start_ms));
     env.out.effect(BrokerEffect::Spans(Box::new(Spans { step, topic, position, start_ms, duration, bytes, spans })));
 }
 
-fn short(name: &str) -> String {
+fn truncated(name: &str) -> String {
     name.chars().take(NAME_CHARS_MAX).collect() // I2
 }
 
@@ -149,8 +149,8 @@ fn stored_id(context: &TraceContext, position: Position) -> u64 {
 }
 
 /// Never 0, which is no id.
-fn mixed(words: [u64; 5]) -> u64 {
-    words.into_iter().fold(0, |sum, word| Rng::new(sum ^ word).next_u64()).max(1)
+fn mixed(text: [u64; 5]) -> u64 {
+    text.into_iter().fold(0, |sum, word| Rng::new(sum ^ word).next_u64()).max(1)
 }
 
 #[cfg(test)]

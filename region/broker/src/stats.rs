@@ -6,8 +6,8 @@
 //! **Not here**  Who counts (topics, producers, subscriptions), HTTP (`admin`).
 
 mod balance;
-mod figures;
 mod internal;
+mod metrics;
 mod rate;
 mod sum;
 #[cfg(test)]
@@ -15,8 +15,8 @@ mod tests;
 mod window;
 
 pub use balance::{BalanceCounts, Outcomes};
-pub use figures::{Counters, MetricsOptions, SubscriptionFigures, TopicFigures};
 pub use internal::{CursorInternals, InternalStats, LedgerInternals};
+pub use metrics::{Counters, MetricsOptions, SubscriptionMetrics, TopicMetrics};
 pub use rate::{RATE_WINDOW, RateMeter, iso_time};
 pub use window::{LATENCY_BOUNDS_US, SIZE_BOUNDS, WindowCounts};
 
@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 
 /// Whose oldest unacknowledged message is read for its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Dated {
+pub enum BacklogAgeScope {
     /// That of the slowest durable subscription: the age of the topic's backlog.
     Slowest,
     /// Also that of every subscription, for when it was published.
@@ -63,7 +63,7 @@ pub struct TopicStats {
     pub topic_epoch: Option<u64>,
     /// What was dropped of a non-persistent topic; nothing of others.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
-    pub dropped: Option<crate::fleeting::Stats>,
+    pub dropped: Option<crate::non_persistent::DropStats>,
     /// Unix milliseconds.
     pub topic_creation_time_stamp: u64,
     /// Unix milliseconds.
@@ -168,7 +168,7 @@ pub struct PublisherStats {
     pub metadata: BTreeMap<String, String>,
     /// What was dropped of a non-persistent topic; nothing of others.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
-    pub dropped: Option<crate::fleeting::Stats>,
+    pub dropped: Option<crate::non_persistent::DropStats>,
 }
 
 /// One subscription.
@@ -204,7 +204,7 @@ pub struct SubscriptionStats {
     pub replicated: bool,
     /// What was dropped of a non-persistent topic; nothing of others.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
-    pub dropped: Option<crate::fleeting::Stats>,
+    pub dropped: Option<crate::non_persistent::DropStats>,
 }
 
 /// What a subscription sent and got acknowledged.
@@ -379,7 +379,7 @@ pub struct ReplicatorStats {
     pub watch: Option<ReplicatorWatch>,
     /// What a region missed of a non-persistent topic; nothing of others.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
-    pub dropped: Option<crate::fleeting::Stats>,
+    pub dropped: Option<crate::non_persistent::DropStats>,
 }
 
 /// How the replication of a topic to a region is. Times are Unix milliseconds, of events since the topic was loaded.

@@ -6,15 +6,15 @@
 //! **Tests**  `session/tests/storms.rs`.
 
 use crate::broker::Broker;
-use crate::fact::{Refusal, Why};
+use crate::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Topics that are being created here, until the directory shows them.
 #[derive(Debug, Default)]
-pub(crate) struct Coming(BTreeMap<NamespaceName, BTreeSet<TopicName>>);
+pub(crate) struct PendingTopics(BTreeMap<NamespaceName, BTreeSet<TopicName>>);
 
-impl Coming {
+impl PendingTopics {
     pub(crate) fn begin(&mut self, topic: &TopicName) {
         self.0.entry(topic.namespace().clone()).or_default().insert(topic.clone());
     }
@@ -41,34 +41,34 @@ impl Coming {
 impl Broker {
     /// Whether this node is creating a topic of the namespace that the directory does not show yet.
     pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
-        self.topics.coming.of_namespace(namespace) > 0
+        self.topics.creating.of_namespace(namespace) > 0
     }
 
     /// Whether there is room for a new topic, which counts as `more`.
     ///
     /// # Errors
     /// The limit that it would pass.
-    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), Refusal> {
-        let (directory, coming) = (&self.core.directory, &self.topics.coming);
+    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
+        let (directory, pending) = (&self.core.directory, &self.topics.creating);
         let (namespace, tenant) = (name.namespace(), name.tenant());
-        if coming.has(name) {
+        if pending.has(name) {
             return Ok(());
         }
         let limit =
             directory.effective_of_namespace(namespace).and_then(|policies| policies.limits.topics_per_namespace);
-        let count = || directory.topic_count(namespace) + coming.of_namespace(namespace); // I1
+        let count = || directory.topic_count(namespace) + pending.of_namespace(namespace); // I1
         if let Some(max) = limit.filter(|max| count() + more > *max as usize) {
             let text = format!(
                 "Exceed maximum number of topics in namespace {namespace}: its limit maxTopicsPerNamespace is {max}"
             );
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
         let limit = directory.tenant(tenant).and_then(|tenant| tenant.max_topics);
         // A question for partitions makes a partitioned topic and none of them.
         let count = || directory.topic_count_of_tenant(tenant).max(directory.partitioned_count_of_tenant(tenant));
-        if let Some(max) = limit.filter(|max| count() + coming.of_tenant(tenant) + more > *max as usize) {
+        if let Some(max) = limit.filter(|max| count() + pending.of_tenant(tenant) + more > *max as usize) {
             let text = format!("tenant {tenant} has reached its limit maxTopics of {max}: delete topics or raise it");
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
         Ok(())
     }

@@ -8,35 +8,35 @@
 //! - I1  a topic name is loaded at most once at a time.
 //! - I2  slots are never reused, so a late answer of storage never reaches another topic.
 //! - I3  the caches of all topics together are kept within `cache_bytes_max`.
-//! - I4  all topics but [`ROOMY_MAX`] have given their spare room back since they were last touched.
+//! - I4  all topics but [`UNSHRUNK_MAX`] have given their spare room back since they were last touched.
 //!
 //! **Not here**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
 
 use crate::accounting::accountant::Accountant;
 use crate::accounting::sweep::Sweep;
 use crate::broker::{FIRST_SLOT, LEDGER_IDS};
-use crate::cache_use::CacheUse;
-use crate::fleeting::Fleeting;
+use crate::cache_usage::CacheUsage;
 use crate::geo::LinkRoutes;
 use crate::io::BrokerEffect;
 use crate::ledger_ids::LedgerIds;
-use crate::payers::{LargestTopic, Payer, Payers};
-use crate::portion::Pace;
-use crate::retired::Retired;
-use crate::tally::Tally;
+use crate::maintenance::idle::IdleTracker;
+use crate::namespace_counters::NamespaceCounters;
+use crate::non_persistent::NonPersistentTopic;
+use crate::retired::RetiredSubscriptions;
+use crate::scheduling::{LargestTopic, SchedulingClass, SchedulingClasses};
+use crate::stats_paging::PagePacer;
 use crate::timers::Timers;
 use crate::topic::open::CreateTopic;
-use crate::topic::record::TOPIC_OWN;
+use crate::topic::record::TOPIC_RECORD_BIT;
 use crate::topic::{Topic, TopicEnv};
-use crate::topic_limits::Coming;
+use crate::topic_limits::PendingTopics;
 use crate::totals::Totals;
-use crate::upkeep::idle::Idle;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Topics that keep the room of their queues for the next message, some kilobytes each.
-pub(crate) const ROOMY_MAX: usize = 4096;
+pub(crate) const UNSHRUNK_MAX: usize = 4096;
 /// Topics whose deadlines are handled before other inputs get their turn: about a millisecond of work.
 pub(crate) const DUE_AT_ONCE_MAX: usize = 256;
 
@@ -45,24 +45,24 @@ pub(crate) struct Topics {
     /// In boxes: slots only grow, which leaves the nodes of a tree half empty.
     pub(crate) by_slot: BTreeMap<OwnerId, Box<Topic>>,
     /// Those without a log.
-    pub(crate) fleeting: BTreeMap<OwnerId, Fleeting>,
+    pub(crate) non_persistent: BTreeMap<OwnerId, NonPersistentTopic>,
     pub(crate) by_name: BTreeMap<TopicName, OwnerId>,
     /// Topics that an input touched and that must settle.
     pub(crate) touched: BTreeSet<OwnerId>,
     pub(crate) largest_touched: LargestTopic,
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
-    pub(crate) idle: Idle,
-    pub(crate) tally: Tally,
-    pub(crate) pace: Pace,
-    pub(crate) coming: Coming,
+    pub(crate) idle: IdleTracker,
+    pub(crate) namespace_counters: NamespaceCounters,
+    pub(crate) pacer: PagePacer,
+    pub(crate) creating: PendingTopics,
     pub(crate) accountant: Accountant,
     pub(crate) sweep: Sweep,
-    pub(crate) retired: Retired,
+    pub(crate) retired: RetiredSubscriptions,
     timers: Timers,
-    cache: CacheUse,
+    cache: CacheUsage,
     /// Topics that may hold spare room, in the order in which they began to.
-    roomy: VecDeque<OwnerId>,
+    unshrunk: VecDeque<OwnerId>,
     pub(crate) ledger_ids: LedgerIds,
     last_slot: u64,
     rng: Rng,
@@ -72,22 +72,22 @@ impl Topics {
     pub(crate) fn new(region: RegionId, rng: Rng) -> Self {
         Self {
             by_slot: BTreeMap::new(),
-            fleeting: BTreeMap::new(),
-            retired: Retired::default(),
+            non_persistent: BTreeMap::new(),
+            retired: RetiredSubscriptions::default(),
             by_name: BTreeMap::new(),
             touched: BTreeSet::new(),
             largest_touched: LargestTopic::default(),
             links: LinkRoutes::default(),
             totals: Totals::default(),
-            idle: Idle::default(),
-            tally: Tally::default(),
-            pace: Pace::default(),
-            coming: Coming::default(),
+            idle: IdleTracker::default(),
+            namespace_counters: NamespaceCounters::default(),
+            pacer: PagePacer::default(),
+            creating: PendingTopics::default(),
             accountant: Accountant::new(rng.fork("accountant").next_u64()),
             sweep: Sweep::default(),
             timers: Timers::default(),
-            cache: CacheUse::default(),
-            roomy: VecDeque::new(),
+            cache: CacheUsage::default(),
+            unshrunk: VecDeque::new(),
             ledger_ids: LedgerIds::new(region),
             last_slot: FIRST_SLOT,
             rng,
@@ -108,8 +108,8 @@ impl Topics {
         self.cache.total()
     }
 
-    pub(crate) fn cache_bytes_of(&self, payer: Payer) -> u64 {
-        self.cache.bytes_of(payer)
+    pub(crate) fn cache_bytes_of(&self, class: SchedulingClass) -> u64 {
+        self.cache.bytes_of(class)
     }
 
     /// Runs `act` on a topic and marks it for settling.
@@ -134,14 +134,14 @@ impl Topics {
     pub(crate) fn open(&mut self, name: &TopicName, create: CreateTopic, env: &mut TopicEnv<'_>) -> OwnerId {
         let slot = self.new_slot();
         if create != CreateTopic::Never && !env.core.directory.has_topic(name) {
-            self.coming.begin(name);
+            self.creating.begin(name);
         }
         if name.is_persistent() {
             let rng = self.rng.fork(&format!("topic {slot:?}"));
             let topic = Topic::open(slot, name.clone(), create, rng, env);
             self.by_slot.insert(slot, Box::new(topic));
         } else {
-            self.fleeting.insert(slot, Fleeting::open(slot, name.clone(), create, env));
+            self.non_persistent.insert(slot, NonPersistentTopic::open(slot, name.clone(), create, env));
         }
         let before = self.by_name.insert(name.clone(), slot);
         assert!(before.is_none(), "Topics I1: {name} was not loaded");
@@ -156,10 +156,10 @@ impl Topics {
                     self.with(slot, env, |topic, env| topic.handle_ledger_id(request, ledger, env));
                 }
             }
-            OwnerId(owner) if owner & TOPIC_OWN != 0 => {
-                let slot = OwnerId(owner & !TOPIC_OWN);
-                if self.fleeting.contains_key(&slot) {
-                    self.with_fleeting(slot, env, |topic, env| topic.handle_record(id, response, env));
+            OwnerId(owner) if owner & TOPIC_RECORD_BIT != 0 => {
+                let slot = OwnerId(owner & !TOPIC_RECORD_BIT);
+                if self.non_persistent.contains_key(&slot) {
+                    self.with_non_persistent(slot, env, |topic, env| topic.handle_record(id, response, env));
                     return;
                 }
                 self.with(slot, env, |topic, env| topic.handle_record(id, response, env));
@@ -179,7 +179,7 @@ impl Topics {
         for _ in 0..DUE_AT_ONCE_MAX {
             let Some(slot) = self.timers.pop_due(env.now.mono) else { return };
             self.with(slot, env, |topic, env| topic.on_deadline(env));
-            self.with_fleeting(slot, env, |topic, env| topic.on_deadline(env));
+            self.with_non_persistent(slot, env, |topic, env| topic.on_deadline(env));
             if env.out.work.is_spent() {
                 return;
             }
@@ -197,13 +197,13 @@ impl Topics {
     }
 
     fn settle_one(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
-        if let Some(topic) = self.fleeting.get_mut(&slot) {
+        if let Some(topic) = self.non_persistent.get_mut(&slot) {
             self.largest_touched.offer(topic.subs.len() + topic.producers.len(), &topic.name);
             topic.settle(env);
             self.accountant.add(env.now.mono, topic.name.namespace(), std::mem::take(&mut topic.usage));
             self.timers.set(slot, topic.next_deadline());
             if topic.is_gone() {
-                self.forget_fleeting(slot, env);
+                self.forget_non_persistent(slot, env);
             }
             return;
         }
@@ -215,7 +215,7 @@ impl Topics {
                 self.touched.insert(slot);
             }
         }
-        topic.notice_backlog_move(env);
+        topic.track_backlog(env);
         if self.idle.observe(topic, env) {
             self.touched.insert(slot);
         }
@@ -225,16 +225,16 @@ impl Topics {
             topic.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);
         }
         self.totals.add(env.now.mono, topic.meters.take_publishes(), reads);
-        let under_way = if topic.is_gone() { 0 } else { topic.ledger.pending_bytes() };
-        env.limits.shares.observe(env.now.mono, topic.name.tenant(), slot, under_way);
+        let in_flight = if topic.is_gone() { 0 } else { topic.ledger.pending_bytes() };
+        env.limits.shares.observe(env.now.mono, topic.name.tenant(), slot, in_flight);
         if topic.is_gone() {
             self.forget(slot, env);
         } else {
             self.timers.set(slot, topic.next_deadline());
-            let payers = &env.limits.payers;
-            self.cache.record(slot, payers.share(payers.of_topic(slot)), topic.ledger.cache_bytes());
-            if !std::mem::replace(&mut topic.is_roomy, true) {
-                self.bound_room(slot, payers);
+            let classes = &env.limits.classes;
+            self.cache.record(slot, classes.share(classes.of_topic(slot)), topic.ledger.cache_bytes());
+            if !std::mem::replace(&mut topic.has_spare_capacity, true) {
+                self.bound_spare_capacity(slot, classes);
             }
             self.bound_caches(env.core.options.cache_bytes_max);
         }
@@ -243,7 +243,7 @@ impl Topics {
     /// Over the budget of all caches together, topics of the tenants that hold the most give theirs up (I3).
     fn bound_caches(&mut self, bytes_max: u64) {
         while self.cache.total() > bytes_max
-            && let Some(slot) = self.cache.next_to_give()
+            && let Some(slot) = self.cache.next_victim()
         {
             if let Some(topic) = self.by_slot.get_mut(&slot) {
                 topic.ledger.evict_to(0);
@@ -253,24 +253,24 @@ impl Topics {
     }
 
     /// One more topic holds spare room: beyond the bound, the one that has done so the longest gives it back (I4).
-    fn bound_room(&mut self, slot: OwnerId, payers: &Payers) {
-        let longest = if self.roomy.len() < ROOMY_MAX { None } else { self.roomy.pop_front() };
-        if let Some(topic) = longest.and_then(|longest| self.by_slot.get_mut(&longest)) {
-            topic.is_roomy = false;
+    fn bound_spare_capacity(&mut self, slot: OwnerId, classes: &SchedulingClasses) {
+        let oldest = if self.unshrunk.len() < UNSHRUNK_MAX { None } else { self.unshrunk.pop_front() };
+        if let Some(topic) = oldest.and_then(|oldest| self.by_slot.get_mut(&oldest)) {
+            topic.has_spare_capacity = false;
             let cached = topic.ledger.cache_bytes();
             topic.shrink();
             if topic.ledger.cache_bytes() != cached {
-                self.cache.record(topic.slot, payers.share(payers.of_topic(topic.slot)), topic.ledger.cache_bytes());
+                self.cache.record(topic.slot, classes.share(classes.of_topic(topic.slot)), topic.ledger.cache_bytes());
             }
         }
-        self.roomy.push_back(slot);
+        self.unshrunk.push_back(slot);
     }
 
-    fn forget_fleeting(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
-        if let Some(topic) = self.fleeting.remove(&slot) {
-            self.tally.end(slot, &topic.figures(env), env.core);
+    fn forget_non_persistent(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
+        if let Some(topic) = self.non_persistent.remove(&slot) {
+            self.namespace_counters.end(slot, &topic.metrics(env), env.core);
             self.by_name.remove(&topic.name);
-            self.coming.end(&topic.name);
+            self.creating.end(&topic.name);
             self.timers.set(slot, None);
             self.touched.remove(&slot);
             env.limits.detach(slot);
@@ -279,17 +279,17 @@ impl Topics {
 
     fn forget(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
         if let Some(mut topic) = self.by_slot.remove(&slot) {
-            self.tally.end(slot, &topic.counters(env), env.core);
+            self.namespace_counters.end(slot, &topic.counters(env), env.core);
             self.retired.push(env.now.mono, std::mem::take(&mut topic.subs));
             self.by_name.remove(&topic.name);
-            self.coming.end(&topic.name);
+            self.creating.end(&topic.name);
             self.timers.set(slot, None);
             self.cache.forget(slot);
             self.touched.remove(&slot);
             self.links.forget(slot);
             env.limits.detach(slot);
-            if let Some(next) = env.closings.end(slot) {
-                self.with(next, env, Topic::handle_turn_to_close);
+            if let Some(next) = env.close_limiter.end(slot) {
+                self.with(next, env, Topic::handle_close_permit);
             }
         }
     }

@@ -4,14 +4,14 @@
 
 use crate::admin_command::CacheStats;
 use crate::stats::RateMeter;
-use crate::topic::meters::Publishes;
+use crate::topic::meters::PublishTotals;
 use base::Mono;
 use managed::ReadCounts;
 
 /// Counters since the start of the broker.
 #[derive(Debug, Default)]
 pub(crate) struct Totals {
-    pub(crate) publishes: Publishes,
+    pub(crate) publishes: PublishTotals,
     hit_entries: RateMeter,
     hit_bytes: RateMeter,
     miss_entries: RateMeter,
@@ -21,7 +21,7 @@ pub(crate) struct Totals {
 
 impl Totals {
     /// Adds what a topic counted since it was asked before.
-    pub(crate) fn add(&mut self, now: Mono, publishes: Publishes, reads: ReadCounts) {
+    pub(crate) fn add(&mut self, now: Mono, publishes: PublishTotals, reads: ReadCounts) {
         self.publishes.count += publishes.count;
         self.publishes.latency_us = self.publishes.latency_us.saturating_add(publishes.latency_us);
         if reads == ReadCounts::default() {

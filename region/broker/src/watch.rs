@@ -1,15 +1,15 @@
 //! Changes of the metadata: the view is updated, and whoever they concern reacts.
 
 use crate::broker::Broker;
-use crate::fleeting::Fleeting;
+use crate::maintenance::refresh::Scope;
+use crate::non_persistent::NonPersistentTopic;
 use crate::policy_sync;
-use crate::session::revoked::TakenBack;
-use crate::upkeep::refresh::Scope;
+use crate::session::revocation::RevocationScope;
 use base::{NamespaceName, Now, RegionName, TopicName};
 use meta_api::MetaEvent;
 use std::collections::BTreeSet;
 use tenancy::keys::{self, Key};
-use tenancy::{Bundles, Change};
+use tenancy::{Bundles, DirectoryChange};
 
 impl Broker {
     /// Metadata prefixes whose changes a broker must be fed with, after one snapshot of them.
@@ -24,87 +24,89 @@ impl Broker {
     }
 
     pub(crate) fn handle_meta_events(&mut self, now: Now, events: Vec<MetaEvent>) {
-        let (mut namespaces, mut divided) = (BTreeSet::new(), BTreeSet::new());
-        let mut taken_back = TakenBack::default();
+        let (mut namespaces, mut split) = (BTreeSet::new(), BTreeSet::new());
+        let mut revoked = RevocationScope::default();
         self.bundles.begin_batch();
-        self.topics.sweep.note_start(now.mono);
+        self.topics.sweep.ensure_started(now.mono);
         for event in events {
             let before = self.bundles_at(&event.key);
-            self.core.note_revision(event.revision);
-            if self.handle_beside_directory(now, &event) {
+            self.core.record_revision(event.revision);
+            if self.handle_non_directory_record(now, &event) {
                 continue;
             }
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
             if self.with_bundles(now, |bundles, env| bundles.handle_record(key, revision, value, env)) {
-                self.rounds.note_owners(now.mono);
-                self.topics.sweep.begin_soon(now.mono);
+                self.rounds.handle_owners_changed(now.mono);
+                self.topics.sweep.schedule(now.mono);
                 continue;
             }
             let clusters = self.clusters_at(&event.key);
-            let (gone, rights) = (event.value.is_none(), self.rights_at(&event.key));
+            let (gone, permissions) = (event.value.is_none(), self.permissions_at(&event.key));
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
-            self.note_taken_back(&event.key, &rights, &mut taken_back);
-            self.core.note_version(&event.key, (!gone).then_some(event.revision));
+            self.record_revocation(&event.key, &permissions, &mut revoked);
+            self.core.record_version(&event.key, (!gone).then_some(event.revision));
             self.policy_sync.handle_change(&event.key, &self.core, &mut self.out);
             if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
-                policy_sync::tell_left_out(&key, clusters, &self.core, &mut self.out);
+                policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
             }
             match change {
-                Change::Cluster(_) => {
+                DirectoryChange::Cluster(_) => {
                     self.core.refresh_regions();
                     self.refresh_topics(now, Scope::Region);
                 }
-                Change::Tenant(tenant) => {
-                    self.limits.payers.follow(&tenant, &self.core.directory);
-                    self.sessions.usage.counts.follow(&tenant, &self.core.directory);
-                    self.sessions.watchers.note_rights(now, &tenant);
-                    self.follow_stored_quota(now, &tenant);
+                DirectoryChange::Tenant(tenant) => {
+                    self.limits.classes.update(&tenant, &self.core.directory);
+                    self.sessions.usage.remote.track(&tenant, &self.core.directory);
+                    self.sessions.watchers.record_permission_change(now, &tenant);
+                    self.apply_storage_quota(now, &tenant);
                     self.refresh_topics(now, Scope::Tenant(tenant));
                 }
-                Change::Namespace(namespace) => {
-                    self.sessions.watchers.note_rights(now, namespace.tenant());
+                DirectoryChange::Namespace(namespace) => {
+                    self.sessions.watchers.record_permission_change(now, namespace.tenant());
                     self.place_namespace(now, &namespace);
                     self.handle_namespace_changed(now, &namespace, gone);
                     if clusters != self.clusters_at(&event.key) {
                         self.send_schemas_of(now, &namespace);
                     }
                     if before.is_some() && before != self.bundles_at(&event.key) {
-                        divided.insert(namespace.clone());
+                        split.insert(namespace.clone());
                     }
                     namespaces.insert(namespace);
                 }
-                Change::TopicPolicies(topic) => {
+                DirectoryChange::TopicPolicies(topic) => {
                     self.refresh_topics(now, Scope::Topic(topic.partitioned()));
                 }
-                Change::Damaged { key, reason } => self.report_damaged(&key, &reason),
-                Change::Partitioned(topic) => {
-                    self.topics.coming.end(&topic);
-                    self.sessions.watchers.note_partitioned(now, &topic);
-                    self.sessions.layouts.note_partitioned(now.mono, &topic, self.core.directory.partitions(&topic));
+                DirectoryChange::Damaged { key, reason } => self.report_damaged(&key, &reason),
+                DirectoryChange::Partitioned(topic) => {
+                    self.topics.creating.end(&topic);
+                    self.sessions.watchers.record_partitioned(now, &topic);
+                    self.sessions.layouts.record_partitioned(now.mono, &topic, self.core.directory.partitions(&topic));
                 }
-                Change::Topic(topic) => self.handle_topic_changed(now, &topic, gone),
-                Change::Home(namespace) => self.handle_home_changed(now, &namespace),
-                Change::DynamicConfig(_) | Change::ResourceGroup(_) => self.refresh_topics(now, Scope::Region),
-                Change::RevokedTokens(_) | Change::Unrelated => (),
+                DirectoryChange::Topic(topic) => self.handle_topic_changed(now, &topic, gone),
+                DirectoryChange::Primary(namespace) => self.handle_primary_changed(now, &namespace),
+                DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
+                    self.refresh_topics(now, Scope::Region)
+                }
+                DirectoryChange::RevokedTokens(_) | DirectoryChange::Unrelated => (),
             }
         }
-        for namespace in divided {
-            self.with_bundles(now, |bundles, env| bundles.load_divided(&namespace, env));
+        for namespace in split {
+            self.with_bundles(now, |bundles, env| bundles.load_after_split(&namespace, env));
         }
         self.with_bundles(now, |bundles, env| bundles.end_batch(&namespaces, env));
-        self.suspect_users_of(now, &taken_back);
-        self.tell_watchers(now);
+        self.recheck_affected(now, &revoked);
+        self.notify_watchers(now);
     }
 
     /// Takes a record that has a keeper of its own; false for all others.
-    fn handle_beside_directory(&mut self, now: Now, event: &MetaEvent) -> bool {
+    fn handle_non_directory_record(&mut self, now: Now, event: &MetaEvent) -> bool {
         match event.key.as_str() {
             key if key.starts_with(keys::SCHEMAS) => self.handle_schema_changed(now, event),
             key if key.starts_with(keys::ENCRYPTION) => self.handle_key_record(now, event),
             key if key.starts_with(keys::USAGE) => self.handle_usage_changed(now, event),
             key => {
                 if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
-                    self.look_at_keys(now);
+                    self.schedule_key_maintenance(now);
                 }
                 return false;
             }
@@ -113,23 +115,23 @@ impl Broker {
     }
 
     fn handle_topic_changed(&mut self, now: Now, topic: &TopicName, gone: bool) {
-        self.sessions.watchers.note_topic(now, topic);
+        self.sessions.watchers.record_topic(now, topic);
         if gone {
-            self.endings.note_progress(now.mono, topic.namespace());
+            self.deleting_namespaces.record_progress(now.mono, topic.namespace());
             self.handle_topic_gone(now, topic);
             // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
             if topic.is_persistent() && self.core.cluster.view().is_some() && self.core.is_replicated(topic) {
                 self.topics.ledger_ids.discard_block();
             }
         } else {
-            self.topics.coming.end(topic);
+            self.topics.creating.end(topic);
         }
     }
 
     fn report_damaged(&mut self, key: &str, reason: &str) {
-        let counts =
+        let consequence =
             if key.starts_with(keys::REVOKED_TOKENS) { "all these tokens are refused" } else { "it counts as absent" };
-        let text = format!("metadata record {key} cannot be read, {counts}: {reason}");
+        let text = format!("metadata record {key} cannot be read, {consequence}: {reason}");
         self.out.effect(crate::io::BrokerEffect::Alarm { text });
     }
 
@@ -143,18 +145,18 @@ impl Broker {
     }
 
     fn handle_schema_changed(&mut self, now: Now, event: &MetaEvent) {
-        if let Some(tenant) = self.schemas.known.apply(&event.key, event.value.as_deref()) {
-            self.core.usage.set_schema_bytes(&tenant, self.schemas.known.usage_of_tenant(&tenant).bytes);
-            self.follow_stored_quota(now, &tenant);
+        if let Some(tenant) = self.schemas.registry.apply(&event.key, event.value.as_deref()) {
+            self.core.usage.set_schema_bytes(&tenant, self.schemas.registry.usage_of_tenant(&tenant).bytes);
+            self.apply_storage_quota(now, &tenant);
         }
-        policy_sync::schemas::send_registered(&event.key, &self.schemas.known, &self.core, &mut self.out);
-        self.answer_schema_questions(now, Some(&event.key));
+        policy_sync::schemas::send_registered(&event.key, &self.schemas.registry, &self.core, &mut self.out);
+        self.finish_schema_queries(now, Some(&event.key));
     }
 
     /// The namespace lives in other regions than before.
     fn send_schemas_of(&mut self, now: Now, namespace: &NamespaceName) {
-        let scope = policy_sync::schemas::Scope::Namespace(namespace.clone());
-        self.policy_sync.transfers.start(now.mono, scope, &self.schemas.known, &self.core, &mut self.out);
+        let scope = policy_sync::schemas::TransferScope::Namespace(namespace.clone());
+        self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
     }
 
     /// The regions of the namespace whose record has this key.
@@ -167,9 +169,9 @@ impl Broker {
 
     fn handle_namespace_changed(&mut self, now: Now, namespace: &NamespaceName, gone: bool) {
         if gone {
-            self.endings.end(namespace);
+            self.deleting_namespaces.end(namespace);
             self.settings.forget(namespace);
-            self.with_fleeting_topics(now, |name| name.namespace() == namespace, Fleeting::close);
+            self.with_non_persistent_topics(now, |name| name.namespace() == namespace, NonPersistentTopic::close);
             return self.close_namespace(now, namespace);
         }
         policy_sync::send_records_of(namespace, &self.core, &mut self.out);

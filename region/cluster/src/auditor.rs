@@ -17,7 +17,7 @@
 //! - I3  one ledger is repaired at a time, and the next one begins only when the bytes of the one before are paid for, so
 //!   that the rate holds over any number of ledgers.
 //! - I4  at most [`LEDGERS_MAX`] ledgers are remembered; the others are found by the next look.
-//! - I5  a ledger is ended only when it has lacked copies in its last fragment for [`UNWRITTEN_AFTER`] although others could take
+//! - I5  a ledger is ended only when it has lacked copies in its last fragment for [`ABANDONED_AFTER`] although others could take
 //!   them: a writer that lives would have changed its ensemble long before.
 //! - I6  nothing is copied to a node whose disk is full, as it says; when it has space again, it is looked at at once.
 //! - I7  a ledger whose repair failed waits, longer each time, while the others go on.
@@ -27,47 +27,47 @@
 //!
 //! **Tests**  `auditor/tests.rs`.
 
+mod backoff;
 mod limbo;
 mod options;
-mod page;
 mod refill;
+mod scan;
+mod task;
 #[cfg(test)]
 mod tests;
-mod tries;
 mod unchecked;
-mod work;
 
 use crate::View;
+use backoff::RepairBackoff;
 use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng, earliest};
 use ledger::{Placement, RepairError, RepairWork, RequestIds, VACANT};
 use limbo::Limbo;
 use meta_api::{MetaRequest, MetaResponse};
 pub use options::{AuditStats, AuditorOptions};
-use page::{Found, Lacking, read_page};
-use refill::{Refill, Subject, Verdict};
+use refill::{ProbeResult, Refill, RefillTarget};
+use scan::{DegradedLedger, ScanResult, read_page};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
+use task::{LedgerTask, TaskOutcome};
 use tenancy::keys;
-use tries::Tries;
 use unchecked::Unchecked;
 use wire::bookie::{BookieRequest, BookieResponse};
-use work::{Ended, Work};
 
 /// Ledgers remembered between a look and their repair.
 const LEDGERS_MAX: usize = 10_000;
 /// Ledgers asked for at once.
-const PAGE: u32 = 512;
+const PAGE_SIZE: u32 = 512;
 /// Pause between a change of the nodes and the look at the ledgers: changes come in groups.
-const SETTLE: Duration = Duration::from_millis(200);
+const DEBOUNCE: Duration = Duration::from_millis(200);
 /// How soon the auditor looks again while something lacks copies; doubled each time that nothing could be done about it …
-const AGAIN: Duration = Duration::from_secs(2);
+const RESCAN: Duration = Duration::from_secs(2);
 /// … so often at most.
-const AGAIN_DOUBLED_MAX: u32 = 5;
+const RESCAN_DOUBLINGS_MAX: u32 = 5;
 /// How long a ledger's last fragment may lack copies that others could take before it counts as written by nobody: a writer
 /// changes its ensemble within 10 s.
-const UNWRITTEN_AFTER: Duration = Duration::from_secs(20);
+const ABANDONED_AFTER: Duration = Duration::from_secs(20);
 /// How long a page may take.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One thing to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,14 +94,14 @@ enum Phase {
     Listing {
         id: RequestId,
         deadline: Mono,
-        found: Box<Found>,
+        scan: Box<ScanResult>,
     },
     /// A bookie is asked what it lacks of a ledger.
-    Asking {
+    Probing {
         refill: Box<Refill>,
     },
     Repairing {
-        work: Option<Box<Work>>,
+        work: Option<Box<LedgerTask>>,
         resume: Mono,
     },
 }
@@ -113,29 +113,29 @@ pub struct Auditor {
     options: AuditorOptions,
     leading: bool,
     /// There are no other nodes, so no copies elsewhere to look for.
-    alone: bool,
+    single_node: bool,
     /// Since when nodes are down, as this leader knows it.
     down: BTreeMap<NodeId, Mono>,
     /// The nodes that were alive at the last change, and those of them that take copies.
     alive: BTreeSet<NodeId>,
-    takers: BTreeSet<NodeId>,
+    writable: BTreeSet<NodeId>,
     phase: Phase,
     /// When the next look is due; not known before what the last one found is repaired.
-    look_at: Option<Mono>,
+    scan_at: Option<Mono>,
     /// What is to be repaired, in this order.
-    queue: VecDeque<Lacking>,
-    tries: Tries,
+    queue: VecDeque<DegradedLedger>,
+    backoff: RepairBackoff,
     limbo: Limbo,
     unchecked: Unchecked,
     /// The bookie that is asked, or gets what it lacks.
-    refilled: Option<Subject>,
+    refill_target: Option<RefillTarget>,
     /// Since when ledgers that are not closed lack copies that others could take.
     unsettled: BTreeMap<LedgerId, Mono>,
     /// Something was repaired since the last look.
     progressed: bool,
     /// Looks in a row that found nothing that can be repaired now.
-    looks: u32,
-    machines: u32,
+    idle_scans: u32,
+    machine_seq: u32,
     seq: u64,
     stats: AuditStats,
 }
@@ -147,21 +147,21 @@ impl Auditor {
             owner,
             options,
             leading: false,
-            alone: false,
+            single_node: false,
             down: BTreeMap::new(),
             alive: BTreeSet::new(),
-            takers: BTreeSet::new(),
+            writable: BTreeSet::new(),
             phase: Phase::Waiting { due: Mono::default() },
-            look_at: None,
+            scan_at: None,
             queue: VecDeque::new(),
-            tries: Tries::default(),
+            backoff: RepairBackoff::default(),
             limbo: Limbo::default(),
             unchecked: Unchecked::default(),
-            refilled: None,
+            refill_target: None,
             unsettled: BTreeMap::new(),
             progressed: false,
-            looks: 0,
-            machines: 0,
+            idle_scans: 0,
+            machine_seq: 0,
             seq: 0,
             stats: AuditStats::default(),
         }
@@ -172,8 +172,8 @@ impl Auditor {
     }
 
     /// The region has this node only: it leads from now on, and only asks its own bookie.
-    pub fn set_alone(&mut self, now: Now, view: &View) {
-        self.alone = true;
+    pub fn set_single_node(&mut self, now: Now, view: &View) {
+        self.single_node = true;
         self.set_leading(now, true, view);
     }
 
@@ -186,14 +186,15 @@ impl Auditor {
         self.queue.clear();
         self.down.clear();
         self.alive.clear();
-        self.takers.clear();
+        self.writable.clear();
         self.unsettled.clear();
-        self.tries = Tries::default();
-        self.looks = 0;
-        (self.limbo, self.unchecked, self.refilled) = (Limbo::new(now.mono + SETTLE), Unchecked::default(), None);
-        self.wait_until(now.mono + SETTLE); // I1
+        self.backoff = RepairBackoff::default();
+        self.idle_scans = 0;
+        (self.limbo, self.unchecked, self.refill_target) =
+            (Limbo::new(now.mono + DEBOUNCE), Unchecked::default(), None);
+        self.wait_until(now.mono + DEBOUNCE); // I1
         (self.stats.ledgers, self.stats.entries, self.stats.entries_below_ack_quorum) = (0, 0, 0);
-        self.count_limbo();
+        self.update_limbo_stats();
         self.handle_view(now, view);
     }
 
@@ -211,15 +212,15 @@ impl Auditor {
             }
         }
         self.down.retain(|node, _| view.node(*node).is_some());
-        let takers: BTreeSet<NodeId> = takers(view).collect();
-        if alive != self.alive || takers != self.takers {
-            (self.alive, self.takers, self.looks) = (alive, takers, 0);
+        let writable: BTreeSet<NodeId> = writable_nodes(view).collect();
+        if alive != self.alive || writable != self.writable {
+            (self.alive, self.writable, self.idle_scans) = (alive, writable, 0);
             self.limbo.handle_alive(now, &self.alive);
-            self.unchecked.handle_takers(now, &self.takers);
-            self.tries.forget();
-            self.count_limbo();
-            let soon = earliest(self.look_at, Some(now.mono + SETTLE));
-            self.look_at = soon;
+            self.unchecked.handle_writable(now, &self.writable);
+            self.backoff.reset();
+            self.update_limbo_stats();
+            let soon = earliest(self.scan_at, Some(now.mono + DEBOUNCE));
+            self.scan_at = soon;
             if let (Phase::Waiting { due }, Some(soon)) = (&mut self.phase, soon) {
                 *due = (*due).min(soon);
             }
@@ -238,14 +239,14 @@ impl Auditor {
         match &mut self.phase {
             Phase::Listing { id: asked, .. } if *asked == id => self.handle_page(now, response, view, fx),
             Phase::Repairing { work: Some(work), .. } if work.owns(id) => {
-                let ended = work.handle_meta(now, id, page::outcome(response), fx);
-                self.go_on(now, ended, fx);
+                let outcome = work.handle_meta(now, id, scan::outcome(response), fx);
+                self.finish_work(now, outcome, fx);
             }
-            Phase::Asking { refill } if refill.owns(id) => {
-                let verdict = refill.handle_meta(now, id, response, fx);
-                self.refill(now, verdict, view, fx);
+            Phase::Probing { refill } if refill.owns(id) => {
+                let result = refill.handle_meta(now, id, response, fx);
+                self.refill(now, result, view, fx);
             }
-            Phase::Waiting { .. } | Phase::Listing { .. } | Phase::Asking { .. } | Phase::Repairing { .. } => (),
+            Phase::Waiting { .. } | Phase::Listing { .. } | Phase::Probing { .. } | Phase::Repairing { .. } => (),
         }
     }
 
@@ -259,20 +260,20 @@ impl Auditor {
         fx: &mut Effects<AuditorEffect>,
     ) {
         match (&mut self.phase, response) {
-            (_, BookieResponse::Limbo { id, found }) => {
+            (_, BookieResponse::Limbo { id, status }) => {
                 let Self { limbo, seq, owner, .. } = self;
-                limbo.handle(now, id, found, || next_id(*owner, seq), fx);
-                self.count_limbo();
+                limbo.handle(now, id, status, || next_id(*owner, seq), fx);
+                self.update_limbo_stats();
             }
-            (Phase::Asking { refill }, response) if refill.owns(response.id()) => {
-                let verdict = refill.handle_bookie(now, response, fx);
-                self.refill(now, verdict, view, fx);
+            (Phase::Probing { refill }, response) if refill.owns(response.id()) => {
+                let result = refill.handle_bookie(now, response, fx);
+                self.refill(now, result, view, fx);
             }
             (Phase::Repairing { work: Some(work), .. }, response) => {
-                let ended = work.handle_bookie(now, from, response, fx);
-                self.go_on(now, ended, fx);
+                let outcome = work.handle_bookie(now, from, response, fx);
+                self.finish_work(now, outcome, fx);
             }
-            (Phase::Waiting { .. } | Phase::Listing { .. } | Phase::Asking { .. } | Phase::Repairing { .. }, _) => (),
+            (Phase::Waiting { .. } | Phase::Listing { .. } | Phase::Probing { .. } | Phase::Repairing { .. }, _) => (),
         }
     }
 
@@ -287,7 +288,7 @@ impl Auditor {
         match &self.phase {
             Phase::Waiting { due } => earliest(Some(*due), earliest(self.limbo.due(), self.unchecked.due())),
             Phase::Listing { deadline, .. } => Some(*deadline),
-            Phase::Asking { refill } => Some(refill.deadline),
+            Phase::Probing { refill } => Some(refill.deadline),
             Phase::Repairing { work: Some(work), .. } => work.next_deadline(),
             Phase::Repairing { work: None, resume } => Some(*resume),
         }
@@ -304,11 +305,11 @@ impl Auditor {
         }
         match &mut self.phase {
             Phase::Waiting { .. } => self.repair_next(now, view, fx),
-            Phase::Asking { .. } => self.refill(now, Some(Verdict::Silent), view, fx),
-            Phase::Listing { .. } => self.wait(now, AGAIN),
+            Phase::Probing { .. } => self.refill(now, Some(ProbeResult::NoResponse), view, fx),
+            Phase::Listing { .. } => self.wait(now, RESCAN),
             Phase::Repairing { work: Some(work), .. } => {
-                let ended = work.on_deadline(now, fx);
-                self.go_on(now, ended, fx);
+                let outcome = work.on_deadline(now, fx);
+                self.finish_work(now, outcome, fx);
             }
             Phase::Repairing { work: None, .. } => self.repair_next(now, view, fx),
         }
@@ -321,80 +322,81 @@ impl Auditor {
     // ---- looking ----
 
     fn wait(&mut self, now: Now, pause: Duration) {
-        self.wait_until(self.next_look(now, pause));
+        self.wait_until(self.next_scan(now, pause));
     }
 
     fn wait_until(&mut self, due: Mono) {
-        (self.look_at, self.phase) = (Some(due), Phase::Waiting { due });
+        (self.scan_at, self.phase) = (Some(due), Phase::Waiting { due });
     }
 
-    fn next_look(&self, now: Now, pause: Duration) -> Mono {
+    fn next_scan(&self, now: Now, pause: Duration) -> Mono {
         // The end of a grace period is a reason to look.
-        let ripe = self.down.values().map(|since| *since + self.options.grace).filter(|at| *at > now.mono);
-        let due = ripe.fold(self.tries.next(now), |first, at| earliest(first, Some(at)));
+        let expired = self.down.values().map(|since| *since + self.options.grace).filter(|at| *at > now.mono);
+        let due = expired.fold(self.backoff.next(now), |first, at| earliest(first, Some(at)));
         earliest(due, Some(now.mono + pause)).unwrap_or(now.mono + pause)
     }
 
-    fn ask_page(&mut self, now: Now, found: Box<Found>, fx: &mut Effects<AuditorEffect>) {
+    fn request_page(&mut self, now: Now, scan: Box<ScanResult>, fx: &mut Effects<AuditorEffect>) {
         assert!(self.leading, "Auditor I1: only a leader lists");
-        self.look_at = None;
+        self.scan_at = None;
         let id = next_id(self.owner, &mut self.seq);
-        let request = MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after: found.after.clone(), limit: PAGE };
+        let request =
+            MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after: scan.after.clone(), limit: PAGE_SIZE };
         fx.push(AuditorEffect::Meta { id, request });
-        self.phase = Phase::Listing { id, deadline: now.mono + ANSWER_TIMEOUT, found };
+        self.phase = Phase::Listing { id, deadline: now.mono + REQUEST_TIMEOUT, scan };
     }
 
     fn handle_page(&mut self, now: Now, response: MetaResponse, view: &View, fx: &mut Effects<AuditorEffect>) {
-        let MetaResponse::Range { items, more } = response else { return self.wait(now, AGAIN) };
-        let Phase::Listing { found, .. } = &mut self.phase else { return };
-        let mut found = std::mem::take(found);
-        read_page(&items, &self.alive, LEDGERS_MAX, &mut found); // I4
-        found.after = items.into_iter().next_back().map(|(key, _)| key);
-        if more && found.after.is_some() {
-            return self.ask_page(now, found, fx);
+        let MetaResponse::Range { items, more } = response else { return self.wait(now, RESCAN) };
+        let Phase::Listing { scan, .. } = &mut self.phase else { return };
+        let mut scan = std::mem::take(scan);
+        read_page(&items, &self.alive, LEDGERS_MAX, &mut scan); // I4
+        scan.after = items.into_iter().next_back().map(|(key, _)| key);
+        if more && scan.after.is_some() {
+            return self.request_page(now, scan, fx);
         }
         let stats = &mut self.stats;
-        (stats.ledgers, stats.entries) = (found.ledgers, found.entries);
-        stats.entries_below_ack_quorum = found.entries_below_ack_quorum;
-        self.unchecked.look(now, found.unchecked);
+        (stats.ledgers, stats.entries) = (scan.ledgers, scan.entries);
+        stats.entries_below_ack_quorum = scan.entries_below_ack_quorum;
+        self.unchecked.apply_scan(now, scan.unchecked);
         let lost = self.lost(now, view);
-        let open: Vec<NodeId> = takers(view).collect(); // I6
-        let mut lacking = found.lacking;
-        self.tries.retain(&lacking.iter().map(|one| one.ledger).collect());
-        self.count_limbo();
-        lacking.retain_mut(|one| {
-            one.ends = one.is_unsettled(&lost, &open);
-            one.ends || one.is_repairable(&lost, &open)
+        let open: Vec<NodeId> = writable_nodes(view).collect(); // I6
+        let mut degraded = scan.degraded;
+        self.backoff.retain(&degraded.iter().map(|one| one.ledger).collect());
+        self.update_limbo_stats();
+        degraded.retain_mut(|one| {
+            one.needs_recovery = one.is_unsettled(&lost, &open);
+            one.needs_recovery || one.is_repairable(&lost, &open)
         });
-        self.leave_to_writers(now, &mut lacking, &lost, &open);
-        lacking.retain(|one| one.ends || self.tries.is_due(now, one.ledger)); // I7
-        lacking.sort_by_key(|one| (one.copies_left, one.ledger));
-        assert!(lacking.len() <= LEDGERS_MAX, "Auditor I4: {} ledgers", lacking.len());
-        self.looks = if lacking.is_empty() { (self.looks + 1).min(AGAIN_DOUBLED_MAX) } else { 0 };
-        (self.queue, self.progressed) = (lacking.into(), false);
+        self.defer_to_writers(now, &mut degraded, &lost, &open);
+        degraded.retain(|one| one.needs_recovery || self.backoff.is_due(now, one.ledger)); // I7
+        degraded.sort_by_key(|one| (one.replicas_left, one.ledger));
+        assert!(degraded.len() <= LEDGERS_MAX, "Auditor I4: {} ledgers", degraded.len());
+        self.idle_scans = if degraded.is_empty() { (self.idle_scans + 1).min(RESCAN_DOUBLINGS_MAX) } else { 0 };
+        (self.queue, self.progressed) = (degraded.into(), false);
         self.repair_next(now, view, fx);
     }
 
     /// Takes the ledgers out whose writers may still change their ensembles themselves (I5).
-    fn leave_to_writers(&mut self, now: Now, lacking: &mut Vec<Lacking>, lost: &Lost, open: &[NodeId]) {
-        let seen: BTreeSet<LedgerId> = lacking.iter().filter(|one| one.ends).map(|one| one.ledger).collect();
+    fn defer_to_writers(&mut self, now: Now, degraded: &mut Vec<DegradedLedger>, lost: &LostBookies, open: &[NodeId]) {
+        let seen: BTreeSet<LedgerId> = degraded.iter().filter(|one| one.needs_recovery).map(|one| one.ledger).collect();
         self.unsettled.retain(|ledger, _| seen.contains(ledger));
-        lacking.retain_mut(|one| {
-            if !one.ends {
+        degraded.retain_mut(|one| {
+            if !one.needs_recovery {
                 return true;
             }
             let since = *self.unsettled.entry(one.ledger).or_insert(now.mono);
-            one.ends = since + UNWRITTEN_AFTER <= now.mono;
-            one.ends || one.is_repairable(lost, open)
+            one.needs_recovery = since + ABANDONED_AFTER <= now.mono;
+            one.needs_recovery || one.is_repairable(lost, open)
         });
     }
 
     /// The bookies whose places others take: down for the grace period (I2), or no longer of the region, as this leader
     /// sees it.
-    fn lost(&self, now: Now, view: &View) -> Lost {
-        let ripe = |since: &Mono| *since + self.options.grace <= now.mono;
-        let kept = view.nodes().map(|(node, ..)| node).filter(|node| !self.down.get(node).is_some_and(ripe));
-        Lost { kept: kept.collect() }
+    fn lost(&self, now: Now, view: &View) -> LostBookies {
+        let expired = |since: &Mono| *since + self.options.grace <= now.mono;
+        let kept = view.nodes().map(|(node, ..)| node).filter(|node| !self.down.get(node).is_some_and(expired));
+        LostBookies { kept: kept.collect() }
     }
 
     // ---- repairing ----
@@ -406,56 +408,56 @@ impl Auditor {
         };
         let kept = self.lost(now, view);
         let lost = next.bookies.iter().filter(|node| kept.is_lost(**node)).copied().collect();
-        let ids = self.new_machine();
-        let zones = view.zones_beside(next.metadata.metadata.bookies());
+        let ids = self.new_request_ids();
+        let zones = view.zones_for_repair(next.metadata.metadata.bookies());
         let subject = (next.key, next.ledger, next.metadata);
-        let (work, ended) = if next.ends {
-            Work::end(ids, subject, placement(now, next.ledger, view).with_zones(zones), now, fx)
+        let (work, outcome) = if next.needs_recovery {
+            LedgerTask::recover(ids, subject, placement(now, next.ledger, view).with_zones(zones), now, fx)
         } else {
             // The same choice until it fails: who has got a part of it already gets the rest.
-            let rng = Rng::new(next.ledger.0 ^ u64::from(self.tries.times(next.ledger)));
-            let placement = Placement::new(takers(view).collect(), rng).with_zones(zones); // I6
-            Work::repair(ids, subject, RepairWork::Replace { lost, placement }, self.options.repair, now, fx)
+            let rng = Rng::new(next.ledger.0 ^ u64::from(self.backoff.failures(next.ledger)));
+            let placement = Placement::new(writable_nodes(view).collect(), rng).with_zones(zones); // I6
+            LedgerTask::repair(ids, subject, RepairWork::Replace { lost, placement }, self.options.repair, now, fx)
         };
         self.phase = Phase::Repairing { work: Some(Box::new(work)), resume: now.mono };
-        self.go_on(now, ended, fx);
+        self.finish_work(now, outcome, fx);
     }
 
-    fn new_machine(&mut self) -> RequestIds {
-        self.machines = self.machines % 0x00ff_ffff + 1;
-        RequestIds::new(self.owner, self.machines)
+    fn new_request_ids(&mut self) -> RequestIds {
+        self.machine_seq = self.machine_seq % 0x00ff_ffff + 1;
+        RequestIds::new(self.owner, self.machine_seq)
     }
 
     /// Goes on with the next ledger when the work on this one has ended.
-    fn go_on(&mut self, now: Now, ended: Option<Ended>, fx: &mut Effects<AuditorEffect>) {
-        let (Phase::Repairing { work: Some(work), .. }, Some(ended)) = (&self.phase, ended) else { return };
+    fn finish_work(&mut self, now: Now, outcome: Option<TaskOutcome>, fx: &mut Effects<AuditorEffect>) {
+        let (Phase::Repairing { work: Some(work), .. }, Some(outcome)) = (&self.phase, outcome) else { return };
         let ((entries, bytes), ledger) = (work.copied(), work.ledger);
-        let resume = work.paid_at().max(now.mono); // I3
+        let resume = work.throttled_until().max(now.mono); // I3
         let stats = &mut self.stats;
         stats.repaired_entries_total += entries;
         stats.repaired_bytes_total += bytes;
-        match ended {
-            Ended::Closed => (),
-            Ended::Repaired => stats.repaired_ledgers_total += 1,
-            Ended::Failed(_) => stats.failed_repairs_total += 1,
+        match outcome {
+            TaskOutcome::Closed => (),
+            TaskOutcome::Repaired => stats.repaired_ledgers_total += 1,
+            TaskOutcome::Failed(_) => stats.failed_repairs_total += 1,
         }
-        match (ended, self.refilled) {
-            (Ended::Failed(Some(error)), None) => self.repair_failed(now, ledger, error, fx),
-            (Ended::Repaired, None) => self.tries.done(ledger),
-            (Ended::Failed(_) | Ended::Repaired | Ended::Closed, _) => (),
+        match (outcome, self.refill_target) {
+            (TaskOutcome::Failed(Some(error)), None) => self.repair_failed(now, ledger, error, fx),
+            (TaskOutcome::Repaired, None) => self.backoff.done(ledger),
+            (TaskOutcome::Failed(_) | TaskOutcome::Repaired | TaskOutcome::Closed, _) => (),
         }
-        self.progressed |= !matches!(ended, Ended::Failed(_));
+        self.progressed |= !matches!(outcome, TaskOutcome::Failed(_));
         self.phase = Phase::Repairing { work: None, resume };
-        self.end_refill(now, ended, fx);
+        self.end_refill(now, outcome, fx);
     }
 
     /// I7. What no bookie has is said once.
     fn repair_failed(&mut self, now: Now, ledger: LedgerId, error: RepairError, fx: &mut Effects<AuditorEffect>) {
         let unreadable = matches!(error, RepairError::Unreadable { .. });
-        if self.tries.failed(now, ledger, unreadable) {
+        if self.backoff.failed(now, ledger, unreadable) {
             fx.push(AuditorEffect::Alarm { text: format!("lost copies cannot be made again: {error}") });
         }
-        self.count_limbo();
+        self.update_limbo_stats();
     }
 }
 
@@ -466,7 +468,7 @@ fn next_id(owner: OwnerId, seq: &mut u64) -> RequestId {
 }
 
 /// The nodes that take copies: alive, not draining, and not known to have a full disk.
-fn takers(view: &View) -> impl Iterator<Item = NodeId> {
+fn writable_nodes(view: &View) -> impl Iterator<Item = NodeId> {
     view.open_nodes().filter(|node| !view.is_full(*node))
 }
 
@@ -475,11 +477,11 @@ fn placement(now: Now, ledger: LedgerId, view: &View) -> Placement {
 }
 
 /// Who keeps a place in ledgers.
-struct Lost {
+struct LostBookies {
     kept: BTreeSet<NodeId>,
 }
 
-impl Lost {
+impl LostBookies {
     fn is_lost(&self, node: NodeId) -> bool {
         node != VACANT && !self.kept.contains(&node)
     }

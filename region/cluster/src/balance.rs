@@ -16,7 +16,7 @@
 //!   owner record has changed under it, could open no topic until there is space.
 //! - I3  a node sheds for heat only after [`SAMPLES`] beats in a row above [`HOT_PERCENT`] of the mean and [`HOT_MIN`], and only a
 //!   bundle whose move makes the hotter of the two nodes cooler.
-//! - I4  a bundle that moved rests for [`BalanceOptions::rest`], unless a rule wants it elsewhere.
+//! - I4  a bundle that moved rests for [`BalanceOptions::cooldown`], unless a rule wants it elsewhere.
 //! - I5  bundles of excluded namespaces stay where they are; they count as what their nodes serve.
 //! - I6  a bundle moves only to a node that the rules like best (`view::Chooser`). Bundles on other nodes move before anything else
 //!   does, once there have been some for [`SAMPLES`] beats.
@@ -43,7 +43,7 @@ const WARM_PERCENT: u64 = 110;
 /// How much cooler the hotter node is after a move, in percent of what it was.
 const GAIN_PERCENT: u64 = 5;
 /// Bundles of which a node says how much they carry, the heaviest.
-pub const BUNDLES_SAID_MAX: usize = 64;
+pub const REPORTED_BUNDLES_MAX: usize = 64;
 
 /// What a node serves. Traffic is counted in units: a message is one, and a KiB is one, in and out, per second.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,7 +52,7 @@ pub struct NodeLoad {
     pub units: u64,
     /// Its bookie has no room.
     pub read_only: bool,
-    /// Its bundles with the most traffic, at most [`BUNDLES_SAID_MAX`], heaviest first; bundles without traffic are left out.
+    /// Its bundles with the most traffic, at most [`REPORTED_BUNDLES_MAX`], heaviest first; bundles without traffic are left out.
     pub bundles: Vec<(BundleId, u64)>,
 }
 
@@ -65,9 +65,9 @@ pub struct BalanceOptions {
     /// `loadBalancerEnabled`, `loadBalancerSheddingEnabled`: off, bundles move for dead owners and by hand only.
     pub enabled: bool,
     /// How often nodes say what they serve, and at most how often something moves.
-    pub every: Duration,
+    pub interval: Duration,
     /// How long a bundle stays where it was moved to.
-    pub rest: Duration,
+    pub cooldown: Duration,
     /// `loadBalancerSheddingExcludedNamespaces`: their bundles move for dead owners and by hand only.
     pub excluded: BTreeSet<NamespaceName>,
 }
@@ -75,18 +75,18 @@ pub struct BalanceOptions {
 impl BalanceOptions {
     /// A beat each 10 s, and 5 min of rest.
     pub fn standard() -> Self {
-        Self::every(Duration::from_secs(10))
+        Self::interval(Duration::from_secs(10))
     }
 
     /// A beat each so often, and thirty of them of rest.
-    pub fn every(every: Duration) -> Self {
+    pub fn interval(every: Duration) -> Self {
         let every = every.max(Duration::from_millis(1));
-        Self { enabled: true, every, rest: every * 30, excluded: BTreeSet::new() }
+        Self { enabled: true, interval: every, cooldown: every * 30, excluded: BTreeSet::new() }
     }
 }
 
 /// Reads a list of namespaces, `tenant/name` each, with commas between them.
-pub fn namespaces(text: &str) -> impl Iterator<Item = Result<NamespaceName, NameError>> {
+pub fn parse_namespaces(text: &str) -> impl Iterator<Item = Result<NamespaceName, NameError>> {
     text.split(',').map(str::trim).filter(|name| !name.is_empty()).map(NamespaceName::parse)
 }
 
@@ -94,7 +94,7 @@ pub fn namespaces(text: &str) -> impl Iterator<Item = Result<NamespaceName, Name
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BalanceEffect {
     /// Tell every other node.
-    Say(NodeLoad),
+    Report(NodeLoad),
     Meta {
         id: RequestId,
         request: MetaRequest,
@@ -103,13 +103,13 @@ pub enum BalanceEffect {
 
 /// One node as the balancer compares it with others.
 #[derive(Clone, Copy, Debug)]
-struct Seat {
+struct NodeUsage {
     node: NodeId,
     units: u64,
     /// Its bundles, by their weights.
     count: usize,
     /// Whether it takes bundles and gives them.
-    moves: bool,
+    writable: bool,
 }
 
 /// The machine of one node.
@@ -128,16 +128,16 @@ pub struct Balancer {
     /// For how many beats in a row some bundle was not where the rules want it.
     misplaced: u32,
     /// Bundles that moved, and until when they rest.
-    resting: BTreeMap<BundleId, Mono>,
+    cooldowns: BTreeMap<BundleId, Mono>,
     /// A move is being written.
-    asked: Option<u64>,
+    pending: Option<u64>,
     seq: u64,
 }
 
 impl Balancer {
     /// `owner` names its metadata requests.
     pub fn new(owner: OwnerId, options: BalanceOptions) -> Self {
-        let (hot, resting) = (BTreeMap::new(), BTreeMap::new());
+        let (hot, cooldowns) = (BTreeMap::new(), BTreeMap::new());
         let excluded = options.excluded.clone();
         Self {
             owner,
@@ -148,8 +148,8 @@ impl Balancer {
             hot,
             uneven: 0,
             misplaced: 0,
-            resting,
-            asked: None,
+            cooldowns,
+            pending: None,
             seq: 0,
         }
     }
@@ -166,9 +166,11 @@ impl Balancer {
 
     /// What an operator excluded at run time, in place of what the options exclude; `None`: nothing was said. What is no
     /// name of a namespace is left out.
-    pub fn set_excluded(&mut self, said: Option<&str>) {
-        self.excluded = said
-            .map_or_else(|| self.options.excluded.clone(), |said| namespaces(said).filter_map(Result::ok).collect());
+    pub fn set_excluded(&mut self, value: Option<&str>) {
+        self.excluded = value.map_or_else(
+            || self.options.excluded.clone(),
+            |value| parse_namespaces(value).filter_map(Result::ok).collect(),
+        );
     }
 
     /// Whether this node leads the metadata. The first beat of a node comes as soon as it knows that.
@@ -176,17 +178,17 @@ impl Balancer {
         self.due = self.due.or(Some(now.mono));
         if std::mem::replace(&mut self.leading, leading) != leading {
             self.hot.clear();
-            (self.uneven, self.misplaced, self.asked) = (0, 0, None);
+            (self.uneven, self.misplaced, self.pending) = (0, 0, None);
         }
     }
 
     /// The answer to a request of this machine. What it changed is seen in the view.
     pub fn handle_meta(&mut self, id: RequestId, _response: &MetaResponse) {
-        self.asked = self.asked.filter(|seq| *seq != id.seq);
+        self.pending = self.pending.filter(|seq| *seq != id.seq);
     }
 
     /// What this node serves has changed in a way that the others are to know now.
-    pub fn speak_up(&mut self) {
+    pub fn report_now(&mut self) {
         self.due = self.due.and(Some(Mono(0)));
     }
 
@@ -195,27 +197,27 @@ impl Balancer {
     }
 
     /// A beat: `own` is what this node serves now.
-    pub fn on_beat(&mut self, now: Now, own: NodeLoad, view: &View, fx: &mut Effects<BalanceEffect>) {
-        self.due = Some(now.mono + self.options.every);
-        fx.push(BalanceEffect::Say(own));
-        self.resting.retain(|_, until| now.mono < *until);
-        if !self.leading || !self.options.enabled || view.is_apart() || self.asked.is_some() {
+    pub fn on_tick(&mut self, now: Now, own: NodeLoad, view: &View, fx: &mut Effects<BalanceEffect>) {
+        self.due = Some(now.mono + self.options.interval);
+        fx.push(BalanceEffect::Report(own));
+        self.cooldowns.retain(|_, until| now.mono < *until);
+        if !self.leading || !self.options.enabled || view.is_isolated() || self.pending.is_some() {
             return; // I1
         }
         let moves = view.bundles().any(|(bundle, _)| view.is_moving(bundle));
         let chooser = Chooser::new(view);
-        let Some(seats) = seats(view, &chooser).filter(|seats| seats.len() > 1 && !moves) else { return };
+        let Some(nodes) = node_usages(view, &chooser).filter(|nodes| nodes.len() > 1 && !moves) else { return };
         let misplaced = self.find_misplaced(view, &chooser);
         self.misplaced = if misplaced.is_some() { self.misplaced.saturating_add(1) } else { 0 };
-        let wish = match misplaced {
-            Some(wish) => (self.misplaced >= SAMPLES).then_some(wish), // I6
-            None => self.shed(&seats, view, &chooser).or_else(|| self.even_out(&seats, view, &chooser)),
+        let choice = match misplaced {
+            Some(choice) => (self.misplaced >= SAMPLES).then_some(choice), // I6
+            None => self.shed(&nodes, view, &chooser).or_else(|| self.even_out(&nodes, view, &chooser)),
         };
-        let Some((bundle, to)) = wish else { return };
+        let Some((bundle, to)) = choice else { return };
         let Some(request) = view.move_bundle(&bundle, to) else { return };
-        self.resting.insert(bundle, now.mono + self.options.rest); // I4
+        self.cooldowns.insert(bundle, now.mono + self.options.cooldown); // I4
         self.seq += 1;
-        self.asked = Some(self.seq);
+        self.pending = Some(self.seq);
         fx.push(BalanceEffect::Meta { id: RequestId::new(self.owner, self.seq), request });
     }
 
@@ -228,39 +230,48 @@ impl Balancer {
         let mut seen = BTreeSet::new();
         view.bundles().filter(|(bundle, _)| !self.excluded.contains(&bundle.0)).find_map(|(bundle, _)| {
             let from = view.served_by(bundle).filter(|from| gives(from) && seen.insert((&bundle.0, *from)))?;
-            let fitting = chooser.fitting(&bundle.0, Some(from));
-            let lingers = || view.may_linger(&bundle.0, from) && !view.allowed(&bundle.0).contains(&from);
-            if fitting.contains(&from) || lingers() {
+            let candidates = chooser.candidates(&bundle.0, Some(from));
+            let lingers = || view.may_stay(&bundle.0, from) && !view.allowed(&bundle.0).contains(&from);
+            if candidates.contains(&from) || lingers() {
                 return None;
             }
-            Some((bundle.clone(), chooser.least_loaded(fitting).filter(|to| !view.is_full(*to))?)) // I2
+            Some((bundle.clone(), chooser.least_loaded(candidates).filter(|to| !view.is_full(*to))?)) // I2
         })
     }
 
     /// The bundle to take from a node that stays hot (I3), and where it goes.
-    fn shed(&mut self, seats: &[Seat], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
-        let mean = seats.iter().map(|seat| seat.units).sum::<u64>() / seats.len().max(1) as u64;
-        let mut hot: Vec<&Seat> =
-            seats.iter().filter(|seat| seat.moves && seat.units > (mean * HOT_PERCENT / 100).max(HOT_MIN)).collect();
-        hot.sort_by_key(|seat| std::cmp::Reverse((seat.units, seat.node)));
+    fn shed(&mut self, nodes: &[NodeUsage], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
+        let mean = nodes.iter().map(|usage| usage.units).sum::<u64>() / nodes.len().max(1) as u64;
+        let mut hot: Vec<&NodeUsage> = nodes
+            .iter()
+            .filter(|usage| usage.writable && usage.units > (mean * HOT_PERCENT / 100).max(HOT_MIN))
+            .collect();
+        hot.sort_by_key(|usage| std::cmp::Reverse((usage.units, usage.node)));
         let before = std::mem::take(&mut self.hot);
-        let beats = |seat: &&Seat| (seat.node, before.get(&seat.node).copied().unwrap_or(0) + 1);
-        self.hot = hot.iter().map(beats).collect();
-        let stays = |seat: &&Seat| self.hot.get(&seat.node).is_some_and(|beats| *beats >= SAMPLES);
-        let wish = hot
+        let ticks = |usage: &&NodeUsage| (usage.node, before.get(&usage.node).copied().unwrap_or(0) + 1);
+        self.hot = hot.iter().map(ticks).collect();
+        let stays = |usage: &&NodeUsage| self.hot.get(&usage.node).is_some_and(|ticks| *ticks >= SAMPLES);
+        let choice = hot
             .into_iter()
             .filter(stays)
-            .find_map(|seat| Some((seat.node, self.take_from(seat, seats, view, chooser)?)));
-        let (from, wish) = wish?;
+            .find_map(|usage| Some((usage.node, self.best_move_from(usage, nodes, view, chooser)?)));
+        let (from, choice) = choice?;
         self.hot.remove(&from); // What is left is looked at anew.
-        Some(wish)
+        Some(choice)
     }
 
     /// The bundle of a hot node whose move to the coolest makes the hotter of the two the coolest.
-    fn take_from(&self, hot: &Seat, seats: &[Seat], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
+    fn best_move_from(
+        &self,
+        hot: &NodeUsage,
+        nodes: &[NodeUsage],
+        view: &View,
+        chooser: &Chooser<'_>,
+    ) -> Option<(BundleId, NodeId)> {
         let able = view.load(hot.node)?.bundles.iter().filter(|(bundle, _)| self.may_move(bundle, hot.node, view));
         let moves = able.filter_map(|(bundle, units)| {
-            let coolest = takers(seats, chooser, &bundle.0, hot.node).min_by_key(|to| (to.units, to.count, to.node))?;
+            let coolest =
+                targets(nodes, chooser, &bundle.0, hot.node).min_by_key(|to| (to.units, to.count, to.node))?;
             Some((hot.units.saturating_sub(*units).max(coolest.units + units), bundle, coolest.node))
         });
         let (after, bundle, to) = moves.min().filter(|(after, ..)| after * 100 <= hot.units * (100 - GAIN_PERCENT))?;
@@ -270,74 +281,75 @@ impl Balancer {
 
     /// A bundle to take from the node that serves the most to the one that serves the fewest, where traffic allows it. When
     /// nothing of the one may move, the next is looked at.
-    fn even_out(&mut self, seats: &[Seat], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
-        let fewest = seats.iter().filter(|seat| seat.moves).map(|seat| seat.count).min()?;
-        let mut full: Vec<&Seat> = seats.iter().filter(|seat| seat.moves && seat.count >= fewest + 2).collect();
-        full.sort_by_key(|seat| std::cmp::Reverse((seat.count, seat.units, seat.node)));
-        let found = full.into_iter().find_map(|seat| self.lightest(seat, seats, view, chooser));
+    fn even_out(&mut self, nodes: &[NodeUsage], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
+        let fewest = nodes.iter().filter(|usage| usage.writable).map(|usage| usage.count).min()?;
+        let mut full: Vec<&NodeUsage> =
+            nodes.iter().filter(|usage| usage.writable && usage.count >= fewest + 2).collect();
+        full.sort_by_key(|usage| std::cmp::Reverse((usage.count, usage.units, usage.node)));
+        let found = full.into_iter().find_map(|usage| self.lightest(usage, nodes, view, chooser));
         self.uneven = if found.is_some() { self.uneven.saturating_add(1) } else { 0 };
         let (units, bundle, to) = found.filter(|_| self.uneven >= SAMPLES)?;
-        (to.units + units <= warm(seats)).then(|| (bundle.clone(), to.node))
+        (to.units + units <= warm_limit(nodes)).then(|| (bundle.clone(), to.node))
     }
 
     /// The bundle of a node that carries the least of those whose move brings two counts closer, and where it goes.
     fn lightest<'a>(
         &self,
-        from: &Seat,
-        seats: &[Seat],
+        from: &NodeUsage,
+        nodes: &[NodeUsage],
         view: &'a View,
         chooser: &Chooser<'_>,
-    ) -> Option<(u64, &'a BundleId, Seat)> {
+    ) -> Option<(u64, &'a BundleId, NodeUsage)> {
         let node = from.node;
         let load = view.load(node)?;
-        let units = |bundle: &BundleId| load.bundles.iter().find(|(said, _)| said == bundle).map(|(_, units)| *units);
+        let units = |bundle: &BundleId| load.bundles.iter().find(|(value, _)| value == bundle).map(|(_, units)| *units);
         // What is not said is at most as heavy as the lightest that is, and nothing when there was room to say it.
-        let full = load.bundles.len() >= BUNDLES_SAID_MAX;
-        let unsaid = load.bundles.last().map_or(0, |(_, units)| if full { *units } else { 0 });
+        let full = load.bundles.len() >= REPORTED_BUNDLES_MAX;
+        let unreported = load.bundles.last().map_or(0, |(_, units)| if full { *units } else { 0 });
         let theirs = view.bundles().map(|(bundle, _)| bundle).filter(|bundle| self.may_move(bundle, node, view));
         let mut fewest = BTreeMap::new();
         let moves = theirs.filter_map(|bundle| {
-            let find = || takers(seats, chooser, &bundle.0, node).min_by_key(|to| (to.count, to.units, to.node));
+            let find = || targets(nodes, chooser, &bundle.0, node).min_by_key(|to| (to.count, to.units, to.node));
             let to = fewest
                 .entry(&bundle.0)
                 .or_insert_with(find)
                 .filter(|to| to.count + view.weight(bundle) < from.count)?;
-            Some((units(bundle).unwrap_or(unsaid), bundle, to))
+            Some((units(bundle).unwrap_or(unreported), bundle, to))
         });
         moves.min_by_key(|(units, bundle, _)| (*units, *bundle))
     }
 
     fn may_move(&self, bundle: &BundleId, from: NodeId, view: &View) -> bool {
-        let stays = self.resting.contains_key(bundle) || self.excluded.contains(&bundle.0); // I4, I5
+        let stays = self.cooldowns.contains_key(bundle) || self.excluded.contains(&bundle.0); // I4, I5
         !stays && view.served_by(bundle) == Some(from)
     }
 }
 
 /// The traffic up to which a node may be filled for the sake of counts.
-fn warm(seats: &[Seat]) -> u64 {
-    let mean = seats.iter().map(|seat| seat.units).sum::<u64>() / seats.len().max(1) as u64;
+fn warm_limit(nodes: &[NodeUsage]) -> u64 {
+    let mean = nodes.iter().map(|usage| usage.units).sum::<u64>() / nodes.len().max(1) as u64;
     (mean * WARM_PERCENT / 100).max(HOT_MIN)
 }
 
 /// The nodes to which a bundle of this namespace may move (I2, I6).
-fn takers(
-    seats: &[Seat],
+fn targets(
+    nodes: &[NodeUsage],
     chooser: &Chooser<'_>,
     namespace: &NamespaceName,
     from: NodeId,
-) -> impl Iterator<Item = Seat> {
-    let fitting = chooser.fitting(namespace, Some(from));
-    seats.iter().copied().filter(move |seat| seat.moves && seat.node != from && fitting.contains(&seat.node))
+) -> impl Iterator<Item = NodeUsage> {
+    let candidates = chooser.candidates(namespace, Some(from));
+    nodes.iter().copied().filter(move |usage| usage.writable && usage.node != from && candidates.contains(&usage.node))
 }
 
 /// The nodes that serve; `None` until all of them have said what they do (I2).
-fn seats(view: &View, chooser: &Chooser<'_>) -> Option<Vec<Seat>> {
-    let seat = |node: NodeId| {
+fn node_usages(view: &View, chooser: &Chooser<'_>) -> Option<Vec<NodeUsage>> {
+    let usage = |node: NodeId| {
         let load = view.load(node)?;
         let count = chooser.weight_of(node);
-        Some(Seat { node, units: load.units, count, moves: !load.read_only })
+        Some(NodeUsage { node, units: load.units, count, writable: !load.read_only })
     };
-    view.open_nodes().map(seat).collect()
+    view.open_nodes().map(usage).collect()
 }
 
 #[cfg(test)]

@@ -20,12 +20,12 @@ const COMPILED_BYTES_MAX: usize = 256 << 10;
 /// The policies of one cluster; cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Isolation {
-    pools: BTreeMap<String, Arc<Pool>>,
+    policies: BTreeMap<String, Arc<CompiledPolicy>>,
 }
 
 /// One policy: some namespaces and their nodes.
 #[derive(Debug)]
-pub struct Pool {
+pub struct CompiledPolicy {
     pub policy: IsolationPolicy,
     namespaces: RegexSet,
     primary: RegexSet,
@@ -34,7 +34,7 @@ pub struct Pool {
 
 /// What a node is to a policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum IsolationRole {
     Primary,
     Secondary,
 }
@@ -44,25 +44,25 @@ impl Isolation {
     #[must_use]
     pub fn updated(&self, policies: IsolationPolicies) -> Self {
         let pool = |(name, policy): (String, IsolationPolicy)| {
-            let known = self.pools.get(&name).filter(|pool| pool.policy == policy).cloned();
-            Some((name, known.or_else(|| Pool::new(policy).ok().map(Arc::new))?))
+            let known = self.policies.get(&name).filter(|pool| pool.policy == policy).cloned();
+            Some((name, known.or_else(|| CompiledPolicy::new(policy).ok().map(Arc::new))?))
         };
-        Self { pools: policies.into_iter().filter_map(pool).collect() }
+        Self { policies: policies.into_iter().filter_map(pool).collect() }
     }
 
     /// All policies, by their names.
-    pub fn pools(&self) -> impl Iterator<Item = (&str, &Pool)> {
-        self.pools.iter().map(|(name, pool)| (name.as_str(), pool.as_ref()))
+    pub fn policies(&self) -> impl Iterator<Item = (&str, &CompiledPolicy)> {
+        self.policies.iter().map(|(name, pool)| (name.as_str(), pool.as_ref()))
     }
 
     /// The policy of a namespace: of those that match, the first by name.
-    pub fn pool_of(&self, namespace: &NamespaceName) -> Option<(&str, &Pool)> {
-        let text = (!self.pools.is_empty()).then(|| namespace.to_string())?;
-        self.pools().find(|(_, pool)| pool.namespaces.is_match(text.as_bytes()))
+    pub fn policy_of(&self, namespace: &NamespaceName) -> Option<(&str, &CompiledPolicy)> {
+        let text = (!self.policies.is_empty()).then(|| namespace.to_string())?;
+        self.policies().find(|(_, pool)| pool.namespaces.is_match(text.as_bytes()))
     }
 }
 
-impl Pool {
+impl CompiledPolicy {
     /// # Errors
     /// Which pattern is none, or which list is too large.
     pub fn new(policy: IsolationPolicy) -> Result<Self, String> {
@@ -75,7 +75,7 @@ impl Pool {
     }
 
     /// What the broker `host:port` is to this policy.
-    pub fn role(&self, broker: &str) -> Option<Role> {
+    pub fn role(&self, broker: &str) -> Option<IsolationRole> {
         let host = broker.rsplit_once(':').map_or(broker, |(host, _)| host);
         let names = |set: &RegexSet, patterns: &[String]| {
             // Without this `node-.*0` would match every node whose port is 8080.
@@ -83,9 +83,9 @@ impl Pool {
             set.is_match(host.as_bytes()) || set.matches(broker.as_bytes()).into_iter().any(has_port)
         };
         if names(&self.primary, &self.policy.primary) {
-            return Some(Role::Primary);
+            return Some(IsolationRole::Primary);
         }
-        names(&self.secondary, &self.policy.secondary).then_some(Role::Secondary)
+        names(&self.secondary, &self.policy.secondary).then_some(IsolationRole::Secondary)
     }
 }
 

@@ -15,9 +15,11 @@ mod records;
 mod view;
 
 pub use auditor::{AuditStats, Auditor, AuditorEffect, AuditorOptions};
-pub use balance::{BUNDLES_SAID_MAX, BalanceEffect, BalanceOptions, Balancer, HOT_MIN, NodeLoad};
-pub use balance::{SHEDDING_EXCLUDED, namespaces};
-pub use controller::{Controller, ControllerEffect, ControllerInput, SILENCE_MAX};
-pub use isolation::{Isolation, Pool, Role};
+pub use balance::{BalanceEffect, BalanceOptions, Balancer, HOT_MIN, NodeLoad, REPORTED_BUNDLES_MAX};
+pub use balance::{SHEDDING_EXCLUDED, parse_namespaces};
+pub use controller::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT};
+pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
 pub use records::{AliveRecord, NodeRecord, OwnerRecord, VERSION, address_of};
-pub use view::{Assignment, BundleId, Owner, OwnerChange, Ownership, Rule, VIEW_PREFIXES, View, ViewChange, written};
+pub use view::{
+    Assignment, BundleId, Owner, OwnerChange, Ownership, PlacementRule, VIEW_PREFIXES, View, ViewChange, written_values,
+};

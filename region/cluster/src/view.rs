@@ -23,13 +23,13 @@ use tenancy::BundleRange;
 use tenancy::keys::{self, Key};
 
 mod chooser;
-mod copies;
 mod moves;
+mod replicas;
 mod rules;
 
 pub(crate) use chooser::Chooser;
 pub use moves::OwnerChange;
-pub use rules::Rule;
+pub use rules::PlacementRule;
 
 /// The metadata prefixes that a view must be fed with.
 pub const VIEW_PREFIXES: [&str; 3] = [keys::NODES, keys::ALIVE, keys::OWNERS];
@@ -39,7 +39,7 @@ pub type BundleId = (NamespaceName, BundleRange);
 
 /// A record and the revision that wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Held<R> {
+struct VersionedRecord<R> {
     record: R,
     version: u64,
 }
@@ -48,11 +48,11 @@ struct Held<R> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Owner {
     /// This node; `moving_to` says to whom it is giving the bundle.
-    Us { version: u64, epoch: u64, moving_to: Option<NodeId> },
+    Local { version: u64, epoch: u64, moving_to: Option<NodeId> },
     /// Another node that is alive.
-    By(NodeId),
+    Remote(NodeId),
     /// No node that is alive.
-    Nobody,
+    Unowned,
 }
 
 /// Which part of the picture a change concerned.
@@ -62,9 +62,9 @@ pub enum ViewChange {
     Alive(NodeId),
     Owner(BundleId),
     /// The record cannot be read; it counts as absent.
-    Damaged,
+    Corrupt,
     /// Nothing that the view holds, or older than what it holds.
-    Nothing,
+    Unchanged,
 }
 
 /// A compare-and-put of an owner record, and what it writes.
@@ -80,13 +80,13 @@ pub struct Assignment {
 pub struct View {
     me: NodeId,
     incarnation: u64,
-    nodes: BTreeMap<NodeId, Held<NodeRecord>>,
-    alive: BTreeMap<NodeId, Held<AliveRecord>>,
-    owners: BTreeMap<BundleId, Held<OwnerRecord>>,
+    nodes: BTreeMap<NodeId, VersionedRecord<NodeRecord>>,
+    alive: BTreeMap<NodeId, VersionedRecord<AliveRecord>>,
+    owners: BTreeMap<BundleId, VersionedRecord<OwnerRecord>>,
     /// The newest change taken over.
     revision: u64,
     /// This node has lost the majority of its region: what it sees of others is old.
-    apart: bool,
+    isolated: bool,
     /// What nodes that are alive said last of what they serve.
     loads: BTreeMap<NodeId, NodeLoad>,
     /// Where operators want bundles and copies.
@@ -106,7 +106,7 @@ impl View {
             alive: BTreeMap::new(),
             owners: BTreeMap::new(),
             revision: 0,
-            apart: false,
+            isolated: false,
             loads: BTreeMap::new(),
             rules: Box::default(),
         }
@@ -122,13 +122,13 @@ impl View {
     }
 
     /// Whether this node has lost the majority of its region (I4).
-    pub fn is_apart(&self) -> bool {
-        self.apart
+    pub fn is_isolated(&self) -> bool {
+        self.isolated
     }
 
     /// Takes over whether it has; true when that is new.
-    pub fn set_apart(&mut self, apart: bool) -> bool {
-        std::mem::replace(&mut self.apart, apart) != apart
+    pub fn set_isolated(&mut self, isolated: bool) -> bool {
+        std::mem::replace(&mut self.isolated, isolated) != isolated
     }
 
     /// Takes a change over: an event, or the node's own committed write (I2).
@@ -137,21 +137,21 @@ impl View {
         match Key::parse(key) {
             Some(Key::Node(node)) => {
                 let read = value.map(NodeRecord::decode);
-                let change = take(&mut self.nodes, node, version, read, ViewChange::Node(node));
-                self.find_site(node);
+                let change = apply_record(&mut self.nodes, node, version, read, ViewChange::Node(node));
+                self.update_placement(node);
                 change
             }
             Some(Key::Alive(node)) => {
                 let read = value.map(AliveRecord::decode);
                 self.loads.remove(&node); // It starts or ends.
-                take(&mut self.alive, node, version, read, ViewChange::Alive(node))
+                apply_record(&mut self.alive, node, version, read, ViewChange::Alive(node))
             }
             Some(Key::Owner(namespace, range)) => {
                 let bundle = (namespace, range);
                 let read = value.map(OwnerRecord::decode);
-                take(&mut self.owners, bundle.clone(), version, read, ViewChange::Owner(bundle))
+                apply_record(&mut self.owners, bundle.clone(), version, read, ViewChange::Owner(bundle))
             }
-            _ => ViewChange::Nothing,
+            _ => ViewChange::Unchanged,
         }
     }
 
@@ -163,17 +163,17 @@ impl View {
     // ---- nodes ----
 
     pub fn node(&self, node: NodeId) -> Option<&NodeRecord> {
-        self.nodes.get(&node).map(|held| &held.record)
+        self.nodes.get(&node).map(|stored| &stored.record)
     }
 
     /// All registered nodes with the versions of their records.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &NodeRecord, u64)> {
-        self.nodes.iter().map(|(node, held)| (*node, &held.record, held.version))
+        self.nodes.iter().map(|(node, stored)| (*node, &stored.record, stored.version))
     }
 
     /// Which incarnation counts as alive, and the version of that record.
     pub fn alive(&self, node: NodeId) -> Option<(u64, u64)> {
-        self.alive.get(&node).map(|held| (held.record.incarnation, held.version))
+        self.alive.get(&node).map(|stored| (stored.record.incarnation, stored.version))
     }
 
     /// Nodes that count as alive, ascending.
@@ -190,44 +190,44 @@ impl View {
 
     /// Who serves a bundle (I1).
     pub fn owner(&self, bundle: &BundleId) -> Owner {
-        let Some(Held { record, version }) = self.owners.get(bundle) else { return Owner::Nobody };
+        let Some(VersionedRecord { record, version }) = self.owners.get(bundle) else { return Owner::Unowned };
         if self.alive(record.node).map(|(incarnation, _)| incarnation) != Some(record.incarnation) {
-            return Owner::Nobody;
+            return Owner::Unowned;
         }
         if record.node != self.me {
-            return Owner::By(record.node);
+            return Owner::Remote(record.node);
         }
-        if record.incarnation != self.incarnation || self.apart {
-            return Owner::Nobody; // I4
+        if record.incarnation != self.incarnation || self.isolated {
+            return Owner::Unowned; // I4
         }
-        Owner::Us { version: *version, epoch: record.epoch, moving_to: record.moving_to }
+        Owner::Local { version: *version, epoch: record.epoch, moving_to: record.moving_to }
     }
 
     /// The node that serves a bundle, this one or another.
     pub fn served_by(&self, bundle: &BundleId) -> Option<NodeId> {
         match self.owner(bundle) {
-            Owner::Us { .. } => Some(self.me),
-            Owner::By(node) => Some(node),
-            Owner::Nobody => None,
+            Owner::Local { .. } => Some(self.me),
+            Owner::Remote(node) => Some(node),
+            Owner::Unowned => None,
         }
     }
 
     /// All bundles that have an owner record, whoever it names.
     pub fn bundles(&self) -> impl Iterator<Item = (&BundleId, &OwnerRecord)> {
-        self.owners.iter().map(|(bundle, held)| (bundle, &held.record))
+        self.owners.iter().map(|(bundle, stored)| (bundle, &stored.record))
     }
 
     /// The bundles that this node serves, with the versions of their records.
-    pub fn ours(&self) -> impl Iterator<Item = (&BundleId, u64)> {
+    pub fn owned_bundles(&self) -> impl Iterator<Item = (&BundleId, u64)> {
         self.owners.keys().filter_map(|bundle| match self.owner(bundle) {
-            Owner::Us { version, .. } => Some((bundle, version)),
-            Owner::By(_) | Owner::Nobody => None,
+            Owner::Local { version, .. } => Some((bundle, version)),
+            Owner::Remote(_) | Owner::Unowned => None,
         })
     }
 
     /// Bundles whose record names a node that does not count as alive.
     pub fn orphans(&self) -> impl Iterator<Item = &BundleId> {
-        self.owners.keys().filter(|bundle| self.owner(bundle) == Owner::Nobody)
+        self.owners.keys().filter(|bundle| self.owner(bundle) == Owner::Unowned)
     }
 
     /// A node said what it serves; what is not alive any more is not listened to.
@@ -262,35 +262,35 @@ impl View {
 
     /// Gives a bundle that nobody serves to the node that fits it best; `promised` is what was given out and is not
     /// in the picture yet. `None` when the bundle has an owner or no node can take it.
-    pub fn assign(&self, bundle: &BundleId, promised: &BTreeMap<BundleId, NodeId>) -> Option<Assignment> {
-        if self.apart || self.owner(bundle) != Owner::Nobody {
+    pub fn assign(&self, bundle: &BundleId, in_flight: &BTreeMap<BundleId, NodeId>) -> Option<Assignment> {
+        if self.isolated || self.owner(bundle) != Owner::Unowned {
             return None; // I4
         }
         let mut chooser = Chooser::new(self);
-        promised.iter().for_each(|(bundle, node)| chooser.add(bundle, *node));
-        self.give(bundle, chooser.choose(&bundle.0)?)
+        in_flight.iter().for_each(|(bundle, node)| chooser.add(bundle, *node));
+        self.assign_to(bundle, chooser.choose(&bundle.0)?)
     }
 
     /// Gives a bundle to a node that is alive (I3). `None` when it is not.
-    pub fn give(&self, bundle: &BundleId, node: NodeId) -> Option<Assignment> {
+    pub fn assign_to(&self, bundle: &BundleId, node: NodeId) -> Option<Assignment> {
         let (incarnation, alive_version) = self.alive(node)?;
         if self.node(node)?.draining {
             return None;
         }
         let key = keys::owner_key(&bundle.0, bundle.1);
         let (condition, epoch) = match self.owners.get(bundle) {
-            Some(held) => (Compare::Version { key: key.clone(), version: held.version }, held.record.epoch),
+            Some(stored) => (Compare::Version { key: key.clone(), version: stored.version }, stored.record.epoch),
             None => (Compare::Absent { key: key.clone() }, 0),
         };
         let record = OwnerRecord { node, incarnation, epoch: epoch + 1, moving_to: None };
-        let lives = Compare::Version { key: keys::alive_key(node), version: alive_version };
+        let is_alive = Compare::Version { key: keys::alive_key(node), version: alive_version };
         let writes = vec![Write::Put { key, value: record.encode() }];
-        Some(Assignment { record, request: MetaRequest::Txn { compare: vec![condition, lives], writes } })
+        Some(Assignment { record, request: MetaRequest::Txn { compare: vec![condition, is_alive], writes } })
     }
 
     /// Gives up a bundle that this node serves: deletes its owner record. `None` when it is not ours.
     pub fn release(&self, bundle: &BundleId) -> Option<MetaRequest> {
-        let Owner::Us { version, .. } = self.owner(bundle) else { return None };
+        let Owner::Local { version, .. } = self.owner(bundle) else { return None };
         let key = keys::owner_key(&bundle.0, bundle.1);
         let compare = vec![Compare::Version { key: key.clone(), version }];
         Some(MetaRequest::Txn { compare, writes: vec![Write::Delete { key }] })
@@ -298,39 +298,39 @@ impl View {
 
     /// Marks this node as draining. `None` when its record is unknown or says so already.
     pub fn drain(&self) -> Option<MetaRequest> {
-        let held = self.nodes.get(&self.me).filter(|held| !held.record.draining)?;
+        let stored = self.nodes.get(&self.me).filter(|stored| !stored.record.draining)?;
         let key = keys::node_key(self.me);
-        let record = NodeRecord { draining: true, ..held.record.clone() };
-        let compare = vec![Compare::Version { key: key.clone(), version: held.version }];
+        let record = NodeRecord { draining: true, ..stored.record.clone() };
+        let compare = vec![Compare::Version { key: key.clone(), version: stored.version }];
         Some(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: record.encode() }] })
     }
 
     /// The condition that a bundle is still ours as now; for every change of its topics' logs.
     pub fn guard(&self, bundle: &BundleId) -> Option<Compare> {
-        let Owner::Us { version, .. } = self.owner(bundle) else { return None };
+        let Owner::Local { version, .. } = self.owner(bundle) else { return None };
         Some(Compare::Version { key: keys::owner_key(&bundle.0, bundle.1), version })
     }
 }
 
-fn take<K: Ord, R>(
-    map: &mut BTreeMap<K, Held<R>>,
+fn apply_record<K: Ord, R>(
+    map: &mut BTreeMap<K, VersionedRecord<R>>,
     key: K,
     version: u64,
     read: Option<Option<R>>,
     change: ViewChange,
 ) -> ViewChange {
-    if map.get(&key).is_some_and(|held| held.version >= version) {
-        return ViewChange::Nothing; // I2
+    if map.get(&key).is_some_and(|stored| stored.version >= version) {
+        return ViewChange::Unchanged; // I2
     }
     match read {
         Some(Some(record)) => {
-            map.insert(key, Held { record, version });
+            map.insert(key, VersionedRecord { record, version });
         }
         Some(None) => {
             map.remove(&key);
-            return ViewChange::Damaged;
+            return ViewChange::Corrupt;
         }
-        None if map.remove(&key).is_none() => return ViewChange::Nothing,
+        None if map.remove(&key).is_none() => return ViewChange::Unchanged,
         None => (),
     }
     change
@@ -355,7 +355,7 @@ impl Ownership {
 
     pub fn owner(&self, bundle: &BundleId) -> Owner {
         match self {
-            Self::Sole => Owner::Us { version: 0, epoch: 0, moving_to: None },
+            Self::Sole => Owner::Local { version: 0, epoch: 0, moving_to: None },
             Self::Shared(view) => view.owner(bundle),
         }
     }
@@ -367,7 +367,7 @@ impl Ownership {
 }
 
 /// The value of a committed write, as an event would carry it.
-pub fn written(request: &MetaRequest) -> Vec<(String, Option<Bytes>)> {
+pub fn written_values(request: &MetaRequest) -> Vec<(String, Option<Bytes>)> {
     let MetaRequest::Txn { writes, .. } = request else { return Vec::new() };
     let change = |write: &Write| match write {
         Write::Put { key, value } => (key.clone(), Some(value.clone())),

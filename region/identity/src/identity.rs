@@ -6,7 +6,7 @@
 //! client use. Nodes of one region share one identity: the directory is copied to each of them.
 //!
 //! **Invariants**
-//! - I1  clones show the same certificate, that of the last [`Identity::read_again`]: whoever holds one needs no news of it.
+//! - I1  clones show the same certificate, that of the last [`Identity::reload`]: whoever holds one needs no news of it.
 //! - I2  the authority is fixed at the start: peers were told of it.
 
 use crate::trust::{Trust, certificates, fingerprint, hex, region_host};
@@ -42,7 +42,7 @@ pub struct Identity {
     ca_pem: Arc<str>,
     fingerprint: [u8; 32],
     /// I1. Leaf first, then the CA, so that a peer that knows only the CA's fingerprint finds it.
-    shown: Arc<RwLock<Arc<CertifiedKey>>>,
+    certified_key: Arc<RwLock<Arc<CertifiedKey>>>,
 }
 
 impl std::fmt::Debug for Identity {
@@ -77,7 +77,7 @@ impl Identity {
         let ca = read(dir, CA)?;
         let shown = shown(dir, &ca, region)?;
         let fingerprint = certificates(&ca).and_then(|list| list.first().map(fingerprint)).unwrap_or_default();
-        Ok(Self { ca_pem: ca.into(), fingerprint, shown: Arc::new(RwLock::new(Arc::new(shown))) })
+        Ok(Self { ca_pem: ca.into(), fingerprint, certified_key: Arc::new(RwLock::new(Arc::new(shown))) })
     }
 
     /// Takes certificate and key from `dir` again: every handshake from now on shows them (I1). Nothing changes when they cannot
@@ -85,13 +85,13 @@ impl Identity {
     ///
     /// # Errors
     /// [`IdentityError`] as at the start; a certificate of another authority than at the start is one of them (I2).
-    pub fn read_again(&self, dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
+    pub fn reload(&self, dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
         let fresh = Arc::new(shown(dir, &self.ca_pem, region)?);
-        *self.shown.write().unwrap_or_else(PoisonError::into_inner) = fresh;
+        *self.certified_key.write().unwrap_or_else(PoisonError::into_inner) = fresh;
         Ok(())
     }
 
-    /// The files that [`Self::read_again`] reads.
+    /// The files that [`Self::reload`] reads.
     pub fn files(dir: &Path) -> [PathBuf; 2] {
         [CERT, KEY].map(|name| dir.join(name))
     }
@@ -104,9 +104,9 @@ impl Identity {
         let invalid = |rule: String| IdentityError::Invalid { path: dir.to_owned(), rule };
         let (ca, ca_key) = (read(dir, CA)?, read(dir, CA_KEY)?);
         let ca_key = KeyPair::from_pem(&ca_key).map_err(|error| invalid(format!("{CA_KEY}: {error}")))?;
-        let made = ca_params(region).and_then(|params| issue(region, &Issuer::new(params, ca_key)));
-        let (cert, key) = made.map_err(|error| invalid(format!("a certificate cannot be made: {error}")))?;
-        certified(&ca, &cert, &key, region).map_err(|_| {
+        let generated = ca_params(region).and_then(|params| issue(region, &Issuer::new(params, ca_key)));
+        let (cert, key) = generated.map_err(|error| invalid(format!("a certificate cannot be made: {error}")))?;
+        validate(&ca, &cert, &key, region).map_err(|_| {
             invalid(format!("{CA_KEY} is not the key of {CA}: ask the authority that issued {CERT} for a new one"))
         })?;
         for (name, text) in [(KEY, key), (CERT, cert)] {
@@ -129,23 +129,23 @@ impl Identity {
 
     /// The certificate that peers are shown now.
     pub fn certificate(&self) -> CertificateDer<'static> {
-        self.shown().cert.first().cloned().unwrap_or_else(|| CertificateDer::from(Vec::new()))
+        self.certified_key().cert.first().cloned().unwrap_or_else(|| CertificateDer::from(Vec::new()))
     }
 
-    fn shown(&self) -> Arc<CertifiedKey> {
-        Arc::clone(&self.shown.read().unwrap_or_else(PoisonError::into_inner))
+    fn certified_key(&self) -> Arc<CertifiedKey> {
+        Arc::clone(&self.certified_key.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
 impl ResolvesServerCert for Identity {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(self.shown())
+        Some(self.certified_key())
     }
 }
 
 impl ResolvesClientCert for Identity {
     fn resolve(&self, _hints: &[&[u8]], _schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
-        Some(self.shown())
+        Some(self.certified_key())
     }
 
     fn has_certs(&self) -> bool {
@@ -160,12 +160,12 @@ fn read(dir: &Path, name: &str) -> Result<String, IdentityError> {
 }
 
 fn shown(dir: &Path, ca: &str, region: &RegionName) -> Result<CertifiedKey, IdentityError> {
-    certified(ca, &read(dir, CERT)?, &read(dir, KEY)?, region)
+    validate(ca, &read(dir, CERT)?, &read(dir, KEY)?, region)
         .map_err(|rule| IdentityError::Invalid { path: dir.to_owned(), rule })
 }
 
 /// Checks that the parts fit together and name the region.
-fn certified(ca: &str, cert: &str, key: &str, region: &RegionName) -> Result<CertifiedKey, String> {
+fn validate(ca: &str, cert: &str, key: &str, region: &RegionName) -> Result<CertifiedKey, String> {
     let authorities = certificates(ca).filter(|list| !list.is_empty()).ok_or("ca.pem holds no certificate")?;
     let mut chain = certificates(cert).filter(|list| !list.is_empty()).ok_or("cert.pem holds no certificate")?;
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|error| format!("key.pem: {error}"))?;
@@ -188,18 +188,18 @@ fn certified(ca: &str, cert: &str, key: &str, region: &RegionName) -> Result<Cer
 }
 
 /// The four files' contents.
-struct Made {
+struct GeneratedFiles {
     ca: String,
     ca_key: String,
     cert: String,
     key: String,
 }
 
-fn make(region: &RegionName) -> Result<Made, rcgen::Error> {
+fn generate(region: &RegionName) -> Result<GeneratedFiles, rcgen::Error> {
     let (ca_params, ca_key) = (ca_params(region)?, KeyPair::generate()?);
     let (ca, ca_key_pem) = (ca_params.self_signed(&ca_key)?.pem(), ca_key.serialize_pem());
     let (cert, key) = issue(region, &Issuer::new(ca_params, ca_key))?;
-    Ok(Made { ca, ca_key: ca_key_pem, cert, key })
+    Ok(GeneratedFiles { ca, ca_key: ca_key_pem, cert, key })
 }
 
 /// The same for a region at any time, but for the dates: what is issued later still names this authority.
@@ -236,7 +236,7 @@ fn common_name(prefix: &str, region: &RegionName) -> String {
 }
 
 fn create(dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
-    let made = make(region).map_err(|error| IdentityError::Invalid {
+    let generated = generate(region).map_err(|error| IdentityError::Invalid {
         path: dir.to_owned(),
         rule: format!("certificates cannot be made: {error}"),
     })?;
@@ -248,17 +248,17 @@ fn create(dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
     if fresh.exists() {
         fs::remove_dir_all(&fresh).map_err(at(&fresh))?;
     }
-    files::create_folder(&fresh).map_err(at(&fresh))?;
-    for (name, text) in [(CA, made.ca), (CA_KEY, made.ca_key), (CERT, made.cert), (KEY, made.key)] {
+    files::create_dir_durable(&fresh).map_err(at(&fresh))?;
+    for (name, text) in [(CA, generated.ca), (CA_KEY, generated.ca_key), (CERT, generated.cert), (KEY, generated.key)] {
         let path = fresh.join(name);
         write_private(&path, &text).map_err(at(&path))?;
     }
     // Before it is renamed: a power cut must not leave an identity without some of its files.
-    files::sync_folder(&fresh).map_err(at(&fresh))?;
+    files::sync_dir(&fresh).map_err(at(&fresh))?;
     // Renaming replaces an empty directory and refuses one that holds anything.
     fs::rename(&fresh, dir).map_err(at(dir))?;
     let parent = dir.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
-    files::sync_folder(parent).map_err(at(parent))
+    files::sync_dir(parent).map_err(at(parent))
 }
 
 fn remove(path: &Path) -> io::Result<()> {
@@ -287,11 +287,11 @@ mod tests {
     fn an_identity_is_made_once_and_loaded_afterwards() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("geo");
-        let made = Identity::load_or_create(&path, &region("eu")).unwrap();
+        let generated = Identity::load_or_create(&path, &region("eu")).unwrap();
         let loaded = Identity::load_or_create(&path, &region("eu")).unwrap();
-        assert_eq!(made.fingerprint(), loaded.fingerprint());
-        assert_eq!(made.fingerprint().len(), 64);
-        assert!(matches!(Trust::parse(made.ca_pem()), Ok(Trust::Pem(_))));
+        assert_eq!(generated.fingerprint(), loaded.fingerprint());
+        assert_eq!(generated.fingerprint().len(), 64);
+        assert!(matches!(Trust::parse(generated.ca_pem()), Ok(Trust::Pem(_))));
         for name in [CA_KEY, KEY] {
             let mode = fs::metadata(path.join(name)).unwrap().permissions().mode();
             assert_eq!(mode & 0o777, 0o600, "{name}");
@@ -315,14 +315,14 @@ mod tests {
     }
 
     #[test]
-    fn a_renewed_certificate_is_shown_by_everybody_who_holds_the_identity() {
+    fn all_clones_present_a_renewed_certificate() {
         let dir = tempfile::tempdir().unwrap();
         let (path, eu) = (dir.path().join("geo"), region("eu"));
         let identity = Identity::load_or_create(&path, &eu).unwrap();
         let (held, first) = (identity.clone(), identity.certificate());
         Identity::renew(&path, &eu).unwrap();
         assert_eq!(held.certificate(), first);
-        identity.read_again(&path, &eu).unwrap();
+        identity.reload(&path, &eu).unwrap();
         assert_ne!(held.certificate(), first, "Identity I1");
         assert_eq!(Identity::load_or_create(&path, &eu).unwrap().fingerprint(), identity.fingerprint());
     }
@@ -335,9 +335,9 @@ mod tests {
         Identity::load_or_create(&other, &region("eu")).unwrap();
         let shown = identity.certificate();
         fs::copy(other.join(KEY), path.join(KEY)).unwrap();
-        let error = identity.read_again(&path, &region("eu")).unwrap_err();
+        let error = identity.reload(&path, &region("eu")).unwrap_err();
         assert!(error.to_string().contains("key.pem does not fit cert.pem"), "{error}");
-        assert!(identity.read_again(&other, &region("eu")).is_err(), "Identity I2");
+        assert!(identity.reload(&other, &region("eu")).is_err(), "Identity I2");
         fs::remove_file(path.join(CA_KEY)).unwrap();
         assert!(Identity::renew(&path, &region("eu")).is_err());
         assert_eq!(identity.certificate(), shown);

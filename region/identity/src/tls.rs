@@ -65,7 +65,7 @@ pub fn client_config(
 }
 
 /// Whom one side of a handshake accepts.
-pub trait Accept: fmt::Debug + Send + Sync {
+pub trait CertificatePolicy: fmt::Debug + Send + Sync {
     /// Whether the other side may be who its certificate says.
     ///
     /// # Errors
@@ -73,17 +73,17 @@ pub trait Accept: fmt::Debug + Send + Sync {
     fn check(&self, chain: PresentedChain<'_>, provider: &Arc<CryptoProvider>) -> Result<(), rustls::Error>;
 }
 
-/// An [`Accept`] as rustls wants it on either side: who is accepted is decided there, that they hold the certificate's key is
+/// An [`CertificatePolicy`] as rustls wants it on either side: who is accepted is decided there, that they hold the certificate's key is
 /// proved here.
 #[derive(Clone, Debug)]
 pub struct Verifier<A> {
-    accept: A,
+    policy: A,
     provider: Arc<CryptoProvider>,
 }
 
-impl<A: Accept> Verifier<A> {
-    pub fn of(accept: A) -> Self {
-        Self { accept, provider: provider() }
+impl<A: CertificatePolicy> Verifier<A> {
+    pub fn of(policy: A) -> Self {
+        Self { policy, provider: provider() }
     }
 
     fn verify(
@@ -92,33 +92,33 @@ impl<A: Accept> Verifier<A> {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), rustls::Error> {
-        self.accept.check(PresentedChain { leaf, intermediates, now }, &self.provider)
+        self.policy.check(PresentedChain { leaf, intermediates, now }, &self.provider)
     }
 }
 
 /// Accepts the certificate of one region, whichever side presents it.
-pub type RegionVerifier = Verifier<OneRegion>;
+pub type RegionVerifier = Verifier<SingleRegionPolicy>;
 
 /// One region and its trust.
 #[derive(Clone, Debug)]
-pub struct OneRegion {
+pub struct SingleRegionPolicy {
     region: RegionName,
     trust: Trust,
 }
 
 impl RegionVerifier {
     pub fn new(region: RegionName, trust: Trust) -> Self {
-        Self::of(OneRegion { region, trust })
+        Self::of(SingleRegionPolicy { region, trust })
     }
 }
 
-impl Accept for OneRegion {
+impl CertificatePolicy for SingleRegionPolicy {
     fn check(&self, chain: PresentedChain<'_>, provider: &Arc<CryptoProvider>) -> Result<(), rustls::Error> {
         self.trust.verify(&self.region, chain, provider)
     }
 }
 
-impl<A: Accept> ServerCertVerifier for Verifier<A> {
+impl<A: CertificatePolicy> ServerCertVerifier for Verifier<A> {
     fn verify_server_cert(
         &self,
         leaf: &CertificateDer<'_>,
@@ -154,7 +154,7 @@ impl<A: Accept> ServerCertVerifier for Verifier<A> {
     }
 }
 
-impl<A: Accept> ClientCertVerifier for Verifier<A> {
+impl<A: CertificatePolicy> ClientCertVerifier for Verifier<A> {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }

@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_neither_pem_nor_fingerprint_is_refused_with_the_rule() {
+    fn invalid_trust_is_rejected_with_the_rule() {
         for (text, rule) in [
             ("", "it is neither PEM nor 64 hexadecimal digits"),
             ("abcd", "it is neither PEM nor 64 hexadecimal digits"),

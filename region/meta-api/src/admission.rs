@@ -46,7 +46,7 @@ pub struct Admission {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct AdmissionPlan {
     /// The reason for each request that is refused, by its index.
-    pub refusals: BTreeMap<usize, String>,
+    pub rejections: BTreeMap<usize, String>,
     /// Without [`MetaRequest::admitted_marker`] the state machine would refuse one of the others.
     pub needs_marker: bool,
 }
@@ -98,7 +98,7 @@ impl Admission {
                     "the region's metadata store is full ({size} bytes, the limit is {limit}): shorten retention, consume \
                      backlogs or delete topics"
                 );
-                plan.refusals.insert(index, reason);
+                plan.rejections.insert(index, reason);
                 continue;
             }
             let puts = gross_bytes(request);
@@ -172,7 +172,7 @@ mod tests {
 
     fn plan(state: &MetaState, requests: &[MetaRequest]) -> (Vec<usize>, bool) {
         let plan = Admission { growth_prefixes: &["/topics/"], ..Admission::default() }.plan(state, requests);
-        (plan.refusals.into_keys().collect(), plan.needs_marker)
+        (plan.rejections.into_keys().collect(), plan.needs_marker)
     }
 
     fn trim() -> MetaRequest {

@@ -79,7 +79,7 @@ impl MetaRequest {
     /// # Errors
     /// [`DecodeError`] when the bytes are cut, of another format, or hold more than one request.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let mut fields = Fields::new("metadata request", bytes);
+        let mut fields = FieldReader::new("metadata request", bytes);
         fields.take_format(FORMAT)?;
         let request = match fields.take_tag(3)? {
             0 => Self::Get { key: fields.take_text()? },
@@ -135,7 +135,7 @@ fn encode_compare(condition: &Compare, out: &mut BytesMut) {
     }
 }
 
-fn decode_compare(fields: &mut Fields<'_>) -> Result<Compare, DecodeError> {
+fn decode_compare(fields: &mut FieldReader<'_>) -> Result<Compare, DecodeError> {
     let tag = fields.take_tag(4)?;
     if tag == 4 {
         return Ok(Compare::Admitted);
@@ -163,7 +163,7 @@ fn encode_write(write: &Write, out: &mut BytesMut) {
     }
 }
 
-fn decode_write(fields: &mut Fields<'_>) -> Result<Write, DecodeError> {
+fn decode_write(fields: &mut FieldReader<'_>) -> Result<Write, DecodeError> {
     let tag = fields.take_tag(1)?;
     let key = fields.take_text()?;
     Ok(match tag {
@@ -173,8 +173,8 @@ fn decode_write(fields: &mut Fields<'_>) -> Result<Write, DecodeError> {
 }
 
 fn take_list<'a, T>(
-    fields: &mut Fields<'a>,
-    decode: impl Fn(&mut Fields<'a>) -> Result<T, DecodeError>,
+    fields: &mut FieldReader<'a>,
+    decode: impl Fn(&mut FieldReader<'a>) -> Result<T, DecodeError>,
 ) -> Result<Vec<T>, DecodeError> {
     let count = fields.take_u32()?;
     // Grown by what really arrives: a damaged count must not reserve memory.
@@ -197,13 +197,13 @@ fn put_count(out: &mut BytesMut, count: usize) {
 }
 
 /// Takes fields off the front of encoded bytes; every read is checked.
-pub(crate) struct Fields<'a> {
+pub(crate) struct FieldReader<'a> {
     what: &'static str,
     bytes: &'a [u8],
     offset: usize,
 }
 
-impl<'a> Fields<'a> {
+impl<'a> FieldReader<'a> {
     pub(crate) fn new(what: &'static str, bytes: &'a [u8]) -> Self {
         Self { what, bytes, offset: 0 }
     }

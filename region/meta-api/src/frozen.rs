@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 /// A piece ends with the item that makes it so large.
-const PIECE_BYTES: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 
 /// See the module.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub struct FrozenView {
     read: usize,
     crc: u32,
     end: Option<String>,
-    is_read: bool,
+    is_done: bool,
     /// What changed behind `end`, as it was; `None` for a key that did not exist.
     before: BTreeMap<String, Option<Versioned>>,
 }
@@ -48,26 +48,26 @@ impl FrozenView {
             read: 0,
             crc: 0,
             end: None,
-            is_read: false,
+            is_done: false,
             before: BTreeMap::new(),
         }
     }
 
     /// Keeps what the request may change. To be called before the state applies it.
-    pub fn keep(&mut self, state: &MetaState, request: &MetaRequest) {
+    pub fn preserve(&mut self, state: &MetaState, request: &MetaRequest) {
         match request {
             MetaRequest::Get { .. } | MetaRequest::Range { .. } => (),
-            MetaRequest::Reserve { key, by: _ } => self.keep_key(state, key),
+            MetaRequest::Reserve { key, by: _ } => self.preserve_key(state, key),
             MetaRequest::Txn { compare: _, writes } => {
                 for Write::Put { key, .. } | Write::Delete { key } in writes {
-                    self.keep_key(state, key);
+                    self.preserve_key(state, key);
                 }
             }
         }
     }
 
-    fn keep_key(&mut self, state: &MetaState, key: &str) {
-        let is_read = self.is_read || self.end.as_deref().is_some_and(|end| key <= end);
+    fn preserve_key(&mut self, state: &MetaState, key: &str) {
+        let is_read = self.is_done || self.end.as_deref().is_some_and(|end| key <= end);
         if !is_read && !self.before.contains_key(key) {
             self.before.insert(key.to_owned(), state.get(key).cloned());
         }
@@ -75,48 +75,48 @@ impl FrozenView {
 
     /// Appends about `items_max` more items to `out`, fewer of large ones; `true` when all are read.
     /// All that was appended is then what [`MetaState::to_snapshot`] would have given when the view was made.
-    pub fn read_on(&mut self, state: &MetaState, items_max: usize, out: &mut BytesMut) -> bool {
-        if self.is_read {
+    pub fn read_next(&mut self, state: &MetaState, items_max: usize, out: &mut BytesMut) -> bool {
+        if self.is_done {
             return true;
         }
         let start = self.end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
-        let mut stands = state.items.range::<str, _>((start, Bound::Unbounded));
-        let (mut piece, mut bytes) = (Vec::new(), 0);
-        while piece.len() < items_max.max(1)
-            && bytes < PIECE_BYTES
-            && let Some((key, item)) = stands.next()
+        let mut live = state.items.range::<str, _>((start, Bound::Unbounded));
+        let (mut chunk, mut bytes) = (Vec::new(), 0);
+        while chunk.len() < items_max.max(1)
+            && bytes < CHUNK_BYTES
+            && let Some((key, item)) = live.next()
         {
             bytes += key.len() + item.value.len();
-            piece.push((key.as_str(), item));
+            chunk.push((key.as_str(), item));
         }
-        let mut piece: BTreeMap<&str, &Versioned> = piece.into_iter().collect();
-        let end = piece.last_key_value().map(|(key, _)| (*key).to_owned());
-        self.is_read = stands.next().is_none();
+        let mut chunk: BTreeMap<&str, &Versioned> = chunk.into_iter().collect();
+        let end = chunk.last_key_value().map(|(key, _)| (*key).to_owned());
+        self.is_done = live.next().is_none();
         let before = self.take_before(end.as_deref());
         for (key, item) in &before {
             match item {
-                Some(item) => piece.insert(key, item),
-                None => piece.remove(key.as_str()),
+                Some(item) => chunk.insert(key, item),
+                None => chunk.remove(key.as_str()),
             };
         }
         let from = out.len();
         if self.end.is_none() {
             put_head(out, self.revision, self.len);
         }
-        self.read += piece.len();
-        piece.into_iter().for_each(|(key, item)| put_item(out, key, item));
+        self.read += chunk.len();
+        chunk.into_iter().for_each(|(key, item)| put_item(out, key, item));
         self.crc = crc32c::crc32c_append(self.crc, &out[from..]);
-        if self.is_read {
+        if self.is_done {
             out.put_u32_le(self.crc);
         }
         self.end = end;
-        assert!(!self.is_read || self.read == self.len, "FrozenView I1: what was read is what stood");
-        self.is_read
+        assert!(!self.is_done || self.read == self.len, "FrozenView I1: what was read is what stood");
+        self.is_done
     }
 
     /// What was kept up to `end`, or all of it at the end of the state.
     fn take_before(&mut self, end: Option<&str>) -> BTreeMap<String, Option<Versioned>> {
-        let Some(end) = end.filter(|_| !self.is_read) else { return std::mem::take(&mut self.before) };
+        let Some(end) = end.filter(|_| !self.is_done) else { return std::mem::take(&mut self.before) };
         let mut rest = self.before.split_off(end);
         let at_end = rest.remove_entry(end);
         let mut taken = std::mem::replace(&mut self.before, rest);
@@ -124,7 +124,7 @@ impl FrozenView {
         taken
     }
 
-    /// Length of all that [`Self::read_on`] gives, in bytes.
+    /// Length of all that [`Self::read_next`] gives, in bytes.
     pub fn snapshot_bytes(&self) -> u64 {
         encoded_bytes(self.len, self.bytes)
     }

@@ -101,7 +101,7 @@ impl MetaRequest {
     }
 
     /// Why the store would refuse the request whatever its state, so that it need not be replicated to learn it.
-    pub fn refusal(&self) -> Option<String> {
+    pub fn limit_violation(&self) -> Option<String> {
         limits::check_limits(self)
     }
 }

@@ -7,7 +7,7 @@
 //!
 //! **Tests**  `codec/tests.rs`.
 
-use crate::codec::{DecodeError, Fields, put_bytes};
+use crate::codec::{DecodeError, FieldReader, put_bytes};
 use crate::{MetaState, Versioned};
 use bytes::{BufMut, Bytes, BytesMut};
 use std::collections::BTreeMap;
@@ -55,7 +55,7 @@ impl MetaState {
         if actual != computed {
             return Err(SnapshotError::Checksum { actual, computed });
         }
-        let mut fields = Fields::new("metadata snapshot", rest);
+        let mut fields = FieldReader::new("metadata snapshot", rest);
         fields.take_format(FORMAT)?;
         let revision = fields.take_u64()?;
         let state = take_items(&mut fields, revision)?;
@@ -84,7 +84,7 @@ pub(crate) fn encoded_bytes(items: usize, bytes: u64) -> u64 {
     bytes + u64::try_from(around).unwrap_or(u64::MAX)
 }
 
-fn take_items(fields: &mut Fields<'_>, revision: u64) -> Result<MetaState, SnapshotError> {
+fn take_items(fields: &mut FieldReader<'_>, revision: u64) -> Result<MetaState, SnapshotError> {
     let count = fields.take_u64()?;
     let mut items: Vec<(String, Versioned)> = Vec::new();
     let mut bytes = 0u64;

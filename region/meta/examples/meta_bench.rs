@@ -139,8 +139,8 @@ async fn reads(handle: &MetaHandle) -> Result<f64> {
     let start = Instant::now();
     for index in 0..WRITES * 100 {
         let key = format!("/seq/{}", index % WRITES);
-        let answer = handle.request(MetaRequest::Get { key }).await;
-        ensure!(matches!(answer, MetaResponse::Value(Some(_))), "{answer:?}");
+        let response = handle.request(MetaRequest::Get { key }).await;
+        ensure!(matches!(response, MetaResponse::Value(Some(_))), "{response:?}");
     }
     Ok(per_second(WRITES * 100, start.elapsed()))
 }
@@ -157,7 +157,7 @@ async fn fill(handle: &MetaHandle) -> Result<()> {
     Ok(())
 }
 
-fn expect_committed(answer: MetaResponse) -> Result<()> {
-    ensure!(matches!(answer, MetaResponse::Committed { .. }), "{answer:?}");
+fn expect_committed(response: MetaResponse) -> Result<()> {
+    ensure!(matches!(response, MetaResponse::Committed { .. }), "{response:?}");
     Ok(())
 }

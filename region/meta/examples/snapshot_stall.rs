@@ -28,14 +28,14 @@ async fn main() -> anyhow::Result<()> {
     }
     let mut quiet = Vec::new();
     while quiet.len() < 5000 {
-        quiet.push(ask(&handle).await?);
+        quiet.push(probe(&handle).await?);
     }
     report("quiet", quiet);
     let (mut busy, mut made, mut last) = (Vec::new(), 0, written_at(dir.path()));
     while made < 3 {
         put(&handle, std::iter::once("/filler".to_owned()), FILLER_BYTES).await?;
         for _ in 0..20 {
-            busy.push(ask(&handle).await?);
+            busy.push(probe(&handle).await?);
         }
         let now = written_at(dir.path());
         made += u32::from(now != last);
@@ -49,14 +49,14 @@ async fn main() -> anyhow::Result<()> {
 async fn put(handle: &MetaHandle, keys: impl Iterator<Item = String>, bytes: usize) -> anyhow::Result<()> {
     let value = Bytes::from(vec![b'r'; bytes]);
     let writes = keys.map(|key| Write::Put { key, value: value.clone() }).collect();
-    let answer = handle.request(MetaRequest::Txn { compare: vec![], writes }).await;
-    anyhow::ensure!(matches!(answer, MetaResponse::Committed { .. }), "{answer:?}");
+    let response = handle.request(MetaRequest::Txn { compare: vec![], writes }).await;
+    anyhow::ensure!(matches!(response, MetaResponse::Committed { .. }), "{response:?}");
     Ok(())
 }
 
 /// Node 1 has its vote already: the answer needs raft's thread and nothing else.
 #[expect(clippy::disallowed_methods, reason = "it measures")]
-async fn ask(handle: &MetaHandle) -> anyhow::Result<Duration> {
+async fn probe(handle: &MetaHandle) -> anyhow::Result<Duration> {
     let asked = Instant::now();
     handle.promote(NodeId(1)).await?;
     Ok(asked.elapsed())

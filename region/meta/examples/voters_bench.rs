@@ -25,7 +25,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const SYNCS: u32 = 2_000;
 /// Creates, and how many of them are unanswered at a time.
-const LEGS: [(u32, u32); 4] = [(300, 1), (20_000, 64), (100_000, 1_024), (400_000, 16_384)];
+const RUNS: [(u32, u32); 4] = [(300, 1), (20_000, 64), (100_000, 1_024), (400_000, 16_384)];
 const VALUE: &[u8] = &[7; 200];
 
 /// Hands requests over in memory: what is measured is the store.
@@ -37,7 +37,7 @@ impl PeerTransport for Memory {
         let node = self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&to).cloned();
         Box::pin(async move {
             match node {
-                Some(node) => node.answer_peer(request).await,
+                Some(node) => node.handle_peer_request(request).await,
                 None => Err(PeerError::not_sent(to, "it was stopped")),
             }
         })
@@ -57,7 +57,7 @@ async fn main() -> Result<()> {
     ensure!(leader.status().is_leader, "the founder lost its leadership while nothing happened");
 
     for (who, handle) in [("leader", &leader), ("follower", &follower)] {
-        for (count, in_flight) in LEGS {
+        for (count, in_flight) in RUNS {
             let (batches, mut raw) = (leader.metrics().batches_total, raw_syncs(&dir)?);
             let creates = creates(handle, who, count, in_flight).await?;
             raw = f64::midpoint(raw, raw_syncs(&dir)?);
@@ -79,16 +79,16 @@ async fn main() -> Result<()> {
 async fn open_three(dir: &Path, memory: &Arc<Memory>) -> Result<Vec<MetaStore>> {
     let mut stores = Vec::new();
     for node in (1..=3).map(NodeId) {
-        let start = if node == NodeId(1) { Start::Found } else { Start::Join };
+        let start = if node == NodeId(1) { Start::Bootstrap } else { Start::Join };
         let transport: Arc<dyn PeerTransport> = Arc::<Memory>::clone(memory);
         let options = MetaOptions { start, transport: Some(transport), ..MetaOptions::single(node) };
         let store = MetaStore::open(&dir.join(node.to_string()), options, |cause| panic!("{cause}")).await?;
         memory.0.lock().unwrap_or_else(PoisonError::into_inner).insert(node, store.handle());
         stores.push(store);
         if node != NodeId(1) {
-            let founder = stores[0].handle();
-            founder.add_learner(node).await?;
-            founder.promote(node).await?;
+            let seed = stores[0].handle();
+            seed.add_learner(node).await?;
+            seed.promote(node).await?;
         }
     }
     Ok(stores)
@@ -128,8 +128,8 @@ async fn creates(handle: &MetaHandle, who: &str, count: u32, lanes: u32) -> Resu
 async fn create(handle: &MetaHandle, key: String) -> Result<()> {
     let compare = vec![Compare::Absent { key: key.clone() }];
     let writes = vec![Write::Put { key, value: Bytes::from_static(VALUE) }];
-    let answer = handle.request(MetaRequest::Txn { compare, writes }).await;
-    ensure!(matches!(answer, MetaResponse::Committed { .. }), "{answer:?}");
+    let response = handle.request(MetaRequest::Txn { compare, writes }).await;
+    ensure!(matches!(response, MetaResponse::Committed { .. }), "{response:?}");
     Ok(())
 }
 

@@ -9,7 +9,7 @@
 //! **Tests**  `tests/admission.rs`.
 
 use crate::applied::SharedApplied;
-use crate::compass::Compass;
+use crate::leader_tracker::LeaderTracker;
 use crate::peer_messages::{PeerRequest, PeerResponse};
 use base::NodeId;
 use futures_util::future::join_all;
@@ -24,13 +24,13 @@ const WARN_EVERY: Duration = Duration::from_secs(60);
 pub(crate) struct AdmissionControl {
     rules: Admission,
     applied: SharedApplied,
-    compass: Compass,
+    leader_tracker: LeaderTracker,
     warned_at: Mutex<Option<Instant>>,
 }
 
 impl AdmissionControl {
-    pub(crate) fn new(rules: Admission, applied: SharedApplied, compass: Compass) -> Self {
-        Self { rules, applied, compass, warned_at: Mutex::default() }
+    pub(crate) fn new(rules: Admission, applied: SharedApplied, leader_tracker: LeaderTracker) -> Self {
+        Self { rules, applied, leader_tracker, warned_at: Mutex::default() }
     }
 
     /// Which of these requests to refuse, and whether to put the marker before the others.
@@ -44,7 +44,7 @@ impl AdmissionControl {
                 "the metadata store is full and cannot shrink until node {node} is upgraded or stopped"
             ));
         }
-        if let Some(reason) = plan.refusals.values().next() {
+        if let Some(reason) = plan.rejections.values().next() {
             self.warn(reason);
         }
         plan
@@ -53,13 +53,13 @@ impl AdmissionControl {
     async fn unsupporting_member(&self) -> Option<NodeId> {
         let members: Vec<NodeId> = self.applied.read().membership.nodes().map(|(node, _)| NodeId(*node)).collect();
         let probe = |node: NodeId| async move {
-            match self.compass.ask(node, PeerRequest::SupportsAdmitted).await {
+            match self.leader_tracker.call(node, PeerRequest::SupportsAdmitted).await {
                 Ok(PeerResponse::SupportsAdmitted) => None,
                 Err(error) if !error.sent => None,
                 Ok(_) | Err(_) => Some(node),
             }
         };
-        let others = members.into_iter().filter(|node| *node != self.compass.node());
+        let others = members.into_iter().filter(|node| *node != self.leader_tracker.node());
         join_all(others.map(probe)).await.into_iter().flatten().next()
     }
 

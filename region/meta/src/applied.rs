@@ -6,7 +6,7 @@
 //!
 //! **Tests**  `applied/tests.rs`, and `tests/` through the whole store.
 
-use crate::raft_types::{Entry, LogId, StoredMembership, WriteAnswers};
+use crate::raft_types::{Entry, LogId, StoredMembership, WriteResponses};
 use crate::watch::{Watch, WatchClosed, Watchers};
 use bytes::BytesMut;
 use meta_api::{FrozenView, MetaEvent, MetaRequest, MetaState, Versioned};
@@ -28,7 +28,7 @@ pub(crate) struct Applied {
     /// A change of voters may have been proposed that is not applied here.
     expects_other_voters: bool,
     /// The last entry that this node knew of when it started: what is applied before that is the past.
-    known: Option<LogId>,
+    last_at_start: Option<LogId>,
     membership_changed: Arc<Notify>,
 }
 
@@ -38,33 +38,33 @@ pub(crate) struct SharedApplied(Arc<RwLock<Applied>>);
 
 impl Applied {
     /// Applies one committed entry.
-    pub(crate) fn apply(&mut self, entry: &Entry) -> WriteAnswers {
+    pub(crate) fn apply(&mut self, entry: &Entry) -> WriteResponses {
         assert!(
             self.last.is_none_or(|last| last.index < entry.log_id.index),
             "Applied I1: each entry is applied once, in log order"
         );
         self.last = Some(entry.log_id);
         match &entry.payload {
-            EntryPayload::Blank => WriteAnswers::default(),
+            EntryPayload::Blank => WriteResponses::default(),
             EntryPayload::Membership(membership) => {
                 self.set_membership(StoredMembership::new(Some(entry.log_id), membership.clone()));
-                WriteAnswers::default()
+                WriteResponses::default()
             }
             EntryPayload::Normal(batch) => {
                 let mut all_events = Vec::new();
-                let mut answers = Vec::with_capacity(batch.requests().len());
+                let mut responses = Vec::with_capacity(batch.requests().len());
                 let is_admitted = batch.requests().first().is_some_and(MetaRequest::is_admitted_marker);
                 let apply = if is_admitted { MetaState::apply_admitted } else { MetaState::apply };
                 for request in batch.requests() {
                     if let Some((_, view)) = &mut self.frozen {
-                        view.keep(&self.state, request);
+                        view.preserve(&self.state, request);
                     }
-                    let (answer, events) = apply(&mut self.state, request);
-                    answers.push(answer);
+                    let (response, events) = apply(&mut self.state, request);
+                    responses.push(response);
                     all_events.extend(events);
                 }
                 self.watchers.deliver(&all_events);
-                WriteAnswers(answers)
+                WriteResponses(responses)
             }
         }
     }
@@ -109,7 +109,7 @@ impl Applied {
     /// Reads on in a view, and tells whether that was all; `None` when it has ended.
     pub(crate) fn read_frozen(&mut self, number: u64, items_max: usize, out: &mut BytesMut) -> Option<bool> {
         let (_, view) = self.frozen.as_mut().filter(|(own, _)| *own == number)?;
-        Some(view.read_on(&self.state, items_max, out))
+        Some(view.read_next(&self.state, items_max, out))
     }
 
     /// Ends a view and gives it, if it has not ended.
@@ -130,8 +130,8 @@ impl Applied {
     }
 
     /// Called at a start with the last entry that this node has, or had.
-    pub(crate) fn know(&mut self, last: Option<LogId>) {
-        self.known = self.known.max(last);
+    pub(crate) fn set_last_at_start(&mut self, last: Option<LogId>) {
+        self.last_at_start = self.last_at_start.max(last);
     }
 
     /// Begins a watch at the present revision.
@@ -160,11 +160,11 @@ impl Applied {
     /// It is the only voter, its log holds no other set of voters that is not applied yet, it has led long enough
     /// to apply an entry of its own: what an earlier leader had committed lies before that; and it has applied again what it
     /// knew when it started.
-    pub(crate) fn decides_alone(&self, node: u64) -> bool {
+    pub(crate) fn is_sole_leader(&self, node: u64) -> bool {
         let voters = self.membership.membership().get_joint_config();
         let is_sole_voter = matches!(voters.as_slice(), [only] if only.len() == 1 && only.contains(&node));
         let has_led = self.last.is_some_and(|last| last.leader_id.node_id == node);
-        is_sole_voter && has_led && !self.expects_other_voters && self.last >= self.known
+        is_sole_voter && has_led && !self.expects_other_voters && self.last >= self.last_at_start
     }
 }
 

@@ -25,43 +25,43 @@ pub(crate) struct Compaction {
     applied: SharedApplied,
     snapshots: Arc<Snapshots>,
     /// Where the log ended when the last snapshot was asked for.
-    asked_at: AtomicU64,
+    triggered_at: AtomicU64,
     /// When it was put off.
-    put_off: Mutex<Option<Instant>>,
+    deferred_at: Mutex<Option<Instant>>,
 }
 
 impl Compaction {
     pub(crate) fn new(raft: Raft, wal: Arc<WalCounters>, applied: SharedApplied, snapshots: Arc<Snapshots>) -> Self {
-        Self { raft, wal, applied, snapshots, asked_at: AtomicU64::new(0), put_off: Mutex::default() }
+        Self { raft, wal, applied, snapshots, triggered_at: AtomicU64::new(0), deferred_at: Mutex::default() }
     }
 
-    pub(crate) async fn ask_when_due(&self) {
+    pub(crate) async fn snapshot_if_due(&self) {
         let used = self.wal.used_bytes.load(Ordering::Relaxed);
-        let mut asked_at = self.asked_at.load(Ordering::Relaxed);
-        if used < asked_at {
+        let mut triggered_at = self.triggered_at.load(Ordering::Relaxed);
+        if used < triggered_at {
             // The log was rewritten.
-            asked_at = 0;
-            self.asked_at.store(0, Ordering::Relaxed);
+            triggered_at = 0;
+            self.triggered_at.store(0, Ordering::Relaxed);
         }
         let due = SNAPSHOT_LOG_BYTES.max(self.applied.read().state.bytes() / 2);
-        if used - asked_at < due && !self.is_worth_a_retry() {
+        if used - triggered_at < due && !self.is_retry_due() {
             return;
         }
-        self.asked_at.store(used, Ordering::Relaxed);
+        self.triggered_at.store(used, Ordering::Relaxed);
         // An error means that raft has stopped; the next write meets it.
         let _ = self.raft.trigger().snapshot().await;
     }
     /// Whether there was no space for the last snapshot, and some time has passed.
-    fn is_worth_a_retry(&self) -> bool {
-        let mut put_off = self.put_off.lock().unwrap_or_else(PoisonError::into_inner);
+    fn is_retry_due(&self) -> bool {
+        let mut deferred_at = self.deferred_at.lock().unwrap_or_else(PoisonError::into_inner);
         if !self.snapshots.lacks_space() {
-            *put_off = None;
+            *deferred_at = None;
             return false;
         }
-        let since = *put_off.get_or_insert_with(Instant::now);
+        let since = *deferred_at.get_or_insert_with(Instant::now);
         let is_due = since.elapsed() >= RETRY_AFTER;
         if is_due {
-            *put_off = None;
+            *deferred_at = None;
         }
         is_due
     }

@@ -11,8 +11,8 @@
 
 use crate::error::{IoFailure, OpenError};
 use crate::fatal::FatalSwitch;
-use crate::found_log::{FoundLog, Others, Unfit};
 use crate::identity::Identity;
+use crate::log_recovery::{AlignError, Peers, RecoveredLog};
 use crate::log_store::LogStore;
 use crate::snapshots::{DRAFTS, Snapshots};
 use crate::state_machine::StateMachine;
@@ -33,7 +33,7 @@ pub(crate) fn open_directory(
     dir: &Path,
     node: u64,
     options: FileOptions,
-    others: Others,
+    peers: Peers,
     fatal: &FatalSwitch,
 ) -> Result<(LogStore, StateMachine), OpenError> {
     create_dir(dir)?;
@@ -50,12 +50,12 @@ pub(crate) fn open_directory(
         }
         LogFile::create(&log_path, node, new_stream(), options)?;
     }
-    let mut log = FoundLog::read(&log_path, options)?;
+    let mut log = RecoveredLog::read(&log_path, options)?;
     check_owner(dir, node, identity, &log.file)?;
     let covered = snapshots.current().and_then(|meta| meta.last_log_id);
-    log.follow(covered, others).map_err(|unfit| match unfit {
-        Unfit::Io(failure) => failure.into(),
-        Unfit::Behind(what) => OpenError::Damaged { path: snapshots.path().to_owned(), offset: 0, what },
+    log.align_with_snapshot(covered, peers).map_err(|error| match error {
+        AlignError::Io(failure) => failure.into(),
+        AlignError::Gap(what) => OpenError::Damaged { path: snapshots.path().to_owned(), offset: 0, what },
     })?;
     if identity.is_none() {
         Identity::new(node, log.file.stream()).write(&identity_path)?;
@@ -68,15 +68,15 @@ pub(crate) fn open_directory(
 fn create_dir(dir: &Path) -> Result<(), OpenError> {
     let failed = |source| IoFailure { what: "create the directory", path: dir.to_owned(), source };
     let mut missing = Vec::new();
-    for place in dir.ancestors().filter(|place| !place.as_os_str().is_empty()) {
-        if place.try_exists().map_err(failed)? {
+    for dir_path in dir.ancestors().filter(|dir_path| !dir_path.as_os_str().is_empty()) {
+        if dir_path.try_exists().map_err(failed)? {
             break;
         }
-        missing.push(place);
+        missing.push(dir_path);
     }
     std::fs::create_dir_all(dir).map_err(failed)?;
-    for place in missing {
-        let parent = place.parent().filter(|parent| !parent.as_os_str().is_empty());
+    for dir_path in missing {
+        let parent = dir_path.parent().filter(|parent| !parent.as_os_str().is_empty());
         sync_dir(parent.unwrap_or_else(|| Path::new(".")))?;
     }
     Ok(())

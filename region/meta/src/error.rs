@@ -16,7 +16,7 @@ pub struct IoFailure {
 impl IoFailure {
     /// A sync that failed. Whatever the reason, also a full disk: the system forgets the bytes that it could not write, and
     /// the next sync would succeed without them.
-    pub(crate) fn unsynced(what: &'static str, path: PathBuf, source: io::Error) -> Self {
+    pub(crate) fn fsync_failed(what: &'static str, path: PathBuf, source: io::Error) -> Self {
         Self { what, path, source: io::Error::other(source) }
     }
 
@@ -82,12 +82,12 @@ mod tests {
     use std::io;
 
     #[test]
-    fn a_quota_and_a_want_of_descriptors_pass_as_a_full_disk_does_and_a_failed_sync_never() {
+    fn quota_and_descriptor_limits_count_as_full_and_a_failed_fsync_never_does() {
         let failure = |errno: Errno| IoFailure { what: "create", path: "snapshot.new".into(), source: errno.into() };
         for errno in [Errno::NOSPC, Errno::DQUOT, Errno::FBIG, Errno::MFILE, Errno::NFILE] {
             assert!(failure(errno).is_full(), "{errno}");
             let source: io::Error = errno.into();
-            assert!(!IoFailure::unsynced("sync", "log".into(), source).is_full(), "{errno}");
+            assert!(!IoFailure::fsync_failed("sync", "log".into(), source).is_full(), "{errno}");
         }
         assert!(!failure(Errno::IO).is_full());
         assert!(failure(Errno::MFILE).to_string().contains("ulimit -n"));

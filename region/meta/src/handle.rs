@@ -1,22 +1,22 @@
 //! What the rest of the process holds of the metadata store.
 
-use crate::answers::answer;
 use crate::applied::SharedApplied;
-use crate::compass::{Compass, LeaderAt};
-use crate::debt::Debt;
-use crate::members::{MemberChange, MemberDoor, MemberError};
-use crate::office::Office;
-use crate::parcels::Parcels;
+use crate::chunking::Reassembler;
+use crate::leader_tracker::{LeaderAt, LeaderTracker};
+use crate::leadership_transfer::LeadershipTransfer;
+use crate::members::{MemberChange, MemberError, MemberSender};
+use crate::peer_handler::handle_request;
 use crate::peer_messages::{PeerRequest, PeerResponse};
 use crate::peers::PeerError;
 use crate::raft_types::Raft;
-use crate::read_queue::{NotProven, ReadDoor};
+use crate::read_queue::{ReadIndexError, ReadSender};
+use crate::role::{Connectivity, Leadership, MetaRole};
 use crate::snapshots::Snapshots;
-use crate::standing::{Leadership, Reached, Standing};
 use crate::status::{MetaStatus, status};
+use crate::vote_floor::VoteFloor;
 use crate::wal::WalCounters;
 use crate::watch::{Watch, WatchClosed};
-use crate::write_queue::{WriteCounters, WriteDoor};
+use crate::write_queue::{WriteCounters, WriteSender};
 use base::NodeId;
 use meta_api::{MetaRequest, MetaResponse};
 use std::sync::Arc;
@@ -34,21 +34,21 @@ pub(crate) struct HandleParts {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,
     pub(crate) applied: SharedApplied,
-    pub(crate) compass: Compass,
-    pub(crate) writes_door: WriteDoor,
-    pub(crate) reads: ReadDoor,
-    pub(crate) members: MemberDoor,
-    pub(crate) standing: watch::Receiver<Standing>,
+    pub(crate) leader_tracker: LeaderTracker,
+    pub(crate) write_sender: WriteSender,
+    pub(crate) reads: ReadSender,
+    pub(crate) members: MemberSender,
+    pub(crate) role: watch::Receiver<MetaRole>,
     pub(crate) leadership: watch::Receiver<Leadership>,
-    pub(crate) reached: watch::Sender<Option<Reached>>,
+    pub(crate) connectivity: watch::Sender<Option<Connectivity>>,
     /// See `arrival`.
-    pub(crate) has_arrived: watch::Sender<bool>,
+    pub(crate) has_rejoined: watch::Sender<bool>,
     pub(crate) writes: Arc<WriteCounters>,
     pub(crate) wal: Arc<WalCounters>,
-    pub(crate) office: Arc<Office>,
+    pub(crate) transfer: Arc<LeadershipTransfer>,
     pub(crate) snapshots: Arc<Snapshots>,
-    pub(crate) debt: Debt,
-    pub(crate) parcels: Parcels,
+    pub(crate) vote_floor: VoteFloor,
+    pub(crate) reassembler: Reassembler,
 }
 
 /// Counters and sizes of the store at one moment.
@@ -61,7 +61,7 @@ pub struct MetaMetrics {
     /// Bytes of the log file that hold records, live or not.
     pub log_bytes: u64,
     /// Bytes that the log can still take without asking the disk for space.
-    pub log_room_bytes: u64,
+    pub log_free_bytes: u64,
     pub writes_total: u64,
     pub batches_total: u64,
     pub fsyncs_total: u64,
@@ -79,37 +79,39 @@ impl MetaHandle {
     ///
     /// A future that is dropped does not take its write back.
     pub async fn request(&self, request: MetaRequest) -> MetaResponse {
-        if let Some(reason) = request.refusal() {
+        if let Some(reason) = request.limit_violation() {
             return MetaResponse::Refused { reason };
         }
         if request.is_write() {
-            return self.parts.writes_door.write(request).await;
+            return self.parts.write_sender.write(request).await;
         }
         match self.ensure_current().await {
             Ok(()) => self.parts.read(&request),
-            Err(NotProven::Behind) => self.read_at_leader(request).await,
-            Err(why) => MetaResponse::Unavailable { reason: why.to_string() },
+            Err(ReadIndexError::Behind) => self.read_at_leader(request).await,
+            Err(cause) => MetaResponse::Unavailable { reason: cause.to_string() },
         }
     }
 
     /// Makes a write that only the leader may make, while this node is the leader: it is not passed on, and does not wait
     /// behind this node's writes that are. `Unavailable` where it does not lead.
-    pub async fn decide(&self, request: MetaRequest) -> MetaResponse {
-        match request.refusal() {
+    pub async fn write_as_leader(&self, request: MetaRequest) -> MetaResponse {
+        match request.limit_violation() {
             Some(reason) => MetaResponse::Refused { reason },
-            None => self.parts.writes_door.decide(request).await,
+            None => self.parts.write_sender.write_as_leader(request).await,
         }
     }
 
     async fn read_at_leader(&self, request: MetaRequest) -> MetaResponse {
-        let compass = &self.parts.compass;
-        let answered = match compass.leader() {
-            LeaderAt::Peer(leader) => compass.ask(leader, PeerRequest::Read(request)).await.map_err(|e| e.to_string()),
-            LeaderAt::Here | LeaderAt::Nowhere => Ok(PeerResponse::NotLeader),
+        let leader_tracker = &self.parts.leader_tracker;
+        let result = match leader_tracker.leader() {
+            LeaderAt::Peer(leader) => {
+                leader_tracker.call(leader, PeerRequest::Read(request)).await.map_err(|e| e.to_string())
+            }
+            LeaderAt::Local | LeaderAt::Unknown => Ok(PeerResponse::NotLeader),
         };
-        match answered {
+        match result {
             Ok(PeerResponse::Read(response)) => response,
-            Ok(_) => MetaResponse::Unavailable { reason: NotProven::NotLeader.to_string() },
+            Ok(_) => MetaResponse::Unavailable { reason: ReadIndexError::NotLeader.to_string() },
             Err(reason) => MetaResponse::Unavailable { reason },
         }
     }
@@ -120,9 +122,9 @@ impl MetaHandle {
     /// [`WatchClosed`] when the store has stopped, cannot prove that it is current, is behind as long as its log has no room, or has
     /// too many watchers.
     pub async fn watch(&self, prefixes: &[&str]) -> Result<Watch, WatchClosed> {
-        self.ensure_current().await.map_err(|why| match why {
-            NotProven::Behind => WatchClosed::Behind,
-            NotProven::NotLeader | NotProven::Unavailable(_) => WatchClosed::Stopped,
+        self.ensure_current().await.map_err(|reason| match reason {
+            ReadIndexError::Behind => WatchClosed::Behind,
+            ReadIndexError::NotLeader | ReadIndexError::Unavailable(_) => WatchClosed::Stopped,
         })?;
         self.parts.applied.write().watch(prefixes)
     }
@@ -131,15 +133,15 @@ impl MetaHandle {
     ///
     /// # Errors
     /// [`PeerError`] when this node cannot answer; what became of the request is unknown then.
-    pub async fn answer_peer(&self, request: PeerRequest) -> Result<PeerResponse, PeerError> {
-        answer(&self.parts, request).await
+    pub async fn handle_peer_request(&self, request: PeerRequest) -> Result<PeerResponse, PeerError> {
+        handle_request(&self.parts, request).await
     }
 
     /// Says which other nodes this process is connected with now, and which are gone. A voter that reaches no majority does
     /// not stand for election, and [`Leadership::apart`] tells it; one whose leader is gone stands as soon as it may. A
     /// process that never says is held back by nothing.
-    pub fn set_reached(&self, nodes: Reached) {
-        self.parts.reached.send_if_modified(|known| known.replace(nodes.clone()).as_ref() != Some(&nodes));
+    pub fn set_connectivity(&self, nodes: Connectivity) {
+        self.parts.connectivity.send_if_modified(|known| known.replace(nodes.clone()).as_ref() != Some(&nodes));
     }
 
     /// Adds a node without a vote: the leader begins to send it everything. Nothing to do when it is in the region.
@@ -184,8 +186,8 @@ impl MetaHandle {
     }
 
     /// What this node is to its region, as it changes. The sender is gone when the store has stopped.
-    pub fn standing(&self) -> watch::Receiver<Standing> {
-        self.parts.standing.clone()
+    pub fn role(&self) -> watch::Receiver<MetaRole> {
+        self.parts.role.clone()
     }
 
     pub fn metrics(&self) -> MetaMetrics {
@@ -196,7 +198,7 @@ impl MetaHandle {
             keys: u64::try_from(applied.state.len()).unwrap_or(u64::MAX),
             state_bytes: applied.state.bytes(),
             log_bytes: wal.used_bytes.load(Ordering::Relaxed),
-            log_room_bytes: wal.room_bytes.load(Ordering::Relaxed),
+            log_free_bytes: wal.free_bytes.load(Ordering::Relaxed),
             writes_total: writes.writes.load(Ordering::Relaxed),
             batches_total: writes.batches.load(Ordering::Relaxed),
             fsyncs_total: wal.fsyncs.load(Ordering::Relaxed),
@@ -205,8 +207,8 @@ impl MetaHandle {
     }
 
     /// Makes sure that the applied state holds every write that has been answered, here or by any other node.
-    async fn ensure_current(&self) -> Result<(), NotProven> {
-        if self.parts.compass.decides_alone() {
+    async fn ensure_current(&self) -> Result<(), ReadIndexError> {
+        if self.parts.leader_tracker.is_sole_leader() {
             return Ok(());
         }
         self.parts.reads.ensure_current().await
@@ -216,8 +218,8 @@ impl MetaHandle {
 impl HandleParts {
     /// Answers a read from what is applied.
     pub(crate) fn read(&self, request: &MetaRequest) -> MetaResponse {
-        let answer = self.applied.read().state.read(request);
-        answer.unwrap_or_else(|| MetaResponse::Refused { reason: "not a read".to_owned() })
+        let response = self.applied.read().state.read(request);
+        response.unwrap_or_else(|| MetaResponse::Refused { reason: "not a read".to_owned() })
     }
 }
 

@@ -5,18 +5,18 @@
 //! - I2  entries are purged only once a snapshot on disk covers them. Openraft asks for the purge while it installs the
 //!   snapshot of another voter: until that is durable the purge waits, and a start finds the old snapshot and the whole log.
 //!
-//! **Not here**  The file format (`wal`), what a start makes of the file (`found_log`), the applied state (`state_machine`).
+//! **Not here**  The file format (`wal`), what a start makes of the file (`log_recovery`), the applied state (`state_machine`).
 //!
 //! **Tests**  `log_store/tests.rs`: openraft's own suite, also with a reopened file around each call; every kill point.
 
-use crate::debt::Debt;
 use crate::error::OpenError;
 use crate::fatal::FatalSwitch;
-use crate::found_log::FoundLog;
-use crate::mem_log::{MemLog, OutOfPlace};
+use crate::log_recovery::RecoveredLog;
+use crate::mem_log::{MemLog, NonContiguous};
 use crate::raft_types::{Entry, LogId, RaftTypes, StorageError, Vote};
-use crate::snapshots::Covered;
-use crate::wal::{BODY_BYTES, FileOptions, LogRecord, WalCounters, WalRoom, WalWriter};
+use crate::snapshots::SnapshotCoverage;
+use crate::vote_floor::VoteFloor;
+use crate::wal::{BODY_BYTES, FileOptions, LogRecord, WalCounters, WalSpace, WalWriter};
 use bytes::{Bytes, BytesMut};
 use openraft::storage::{LogFlushed, LogState, RaftLogStorage};
 use openraft::{AnyError, EntryPayload, OptionalSend, RaftLogReader, StorageIOError};
@@ -36,10 +36,10 @@ pub(crate) struct LogStore {
     options: FileOptions,
     /// The newest commit mark, to be written with the next record: it only spares work after a restart.
     committed_unwritten: Option<LogRecord>,
-    covered: Covered,
+    covered: SnapshotCoverage,
     /// A purge that waits for its snapshot (I2).
-    purge_waiting: Option<LogId>,
-    debt: Debt,
+    purge_pending: Option<LogId>,
+    vote_floor: VoteFloor,
 }
 
 /// Reads entries while the store goes on writing.
@@ -51,38 +51,42 @@ impl LogStore {
     ///
     /// # Errors
     /// [`OpenError`] when the system refuses a thread.
-    pub(crate) fn start(found: FoundLog, covered: Covered, fatal: FatalSwitch) -> Result<Self, OpenError> {
-        let FoundLog { file, memory, options } = found;
-        let promised = memory.promised();
+    pub(crate) fn start(
+        recovered: RecoveredLog,
+        covered: SnapshotCoverage,
+        fatal: FatalSwitch,
+    ) -> Result<Self, OpenError> {
+        let RecoveredLog { file, memory, options } = recovered;
+        let floor = memory.vote_floor();
         let writer = WalWriter::start(file, fatal);
         let writer = writer.map_err(|error| OpenError::Raft { reason: format!("no thread for the log: {error}") })?;
         let memory = SharedLog(Arc::new(Mutex::new(memory)));
-        let debt = Debt::new(promised, memory.clone(), covered.clone());
-        let (committed_unwritten, purge_waiting) = (None, None);
-        Ok(Self { memory, writer, options, committed_unwritten, covered, purge_waiting, debt })
+        let vote_floor = VoteFloor::new(floor, memory.clone(), covered.clone());
+        let (committed_unwritten, purge_pending) = (None, None);
+        Ok(Self { memory, writer, options, committed_unwritten, covered, purge_pending, vote_floor })
     }
 
     pub(crate) fn counters(&self) -> Arc<WalCounters> {
         self.writer.counters()
     }
 
-    pub(crate) fn room(&self) -> WalRoom {
-        self.writer.room()
+    pub(crate) fn room(&self) -> WalSpace {
+        self.writer.space()
     }
 
-    pub(crate) fn debt(&self) -> Debt {
-        self.debt.clone()
+    pub(crate) fn vote_floor(&self) -> VoteFloor {
+        self.vote_floor.clone()
     }
 
     /// Makes the purge that has waited for its snapshot (I2).
     fn purge_when_covered(&mut self) {
-        let Some(upto) = self.purge_waiting.filter(|upto| self.covered.reaches(*upto)) else { return };
-        self.purge_waiting = None;
+        let Some(upto) = self.purge_pending.filter(|upto| self.covered.reaches(*upto)) else { return };
+        self.purge_pending = None;
         let purged = self.memory.lock().purge(upto);
         // A purge that is lost only leaves entries that a snapshot holds too, so nobody waits for it.
         let mut body = BytesMut::new();
         LogRecord::Purged(upto).encode(&mut body);
-        self.writer.append_note(body.freeze());
+        self.writer.append_unsynced(body.freeze());
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             drop(runtime.spawn_blocking(move || drop(purged)));
         }
@@ -90,7 +94,7 @@ impl LogStore {
     }
 
     /// Applies records to memory and gives the bodies that hold them.
-    fn record(&mut self, records: impl Iterator<Item = LogRecord>) -> Result<Vec<Bytes>, OutOfPlace> {
+    fn record(&mut self, records: impl Iterator<Item = LogRecord>) -> Result<Vec<Bytes>, NonContiguous> {
         let committed = self.committed_unwritten.take();
         let mut memory = self.memory.lock();
         let (mut bodies, mut body) = (Vec::new(), BytesMut::new());
@@ -114,7 +118,7 @@ impl LogStore {
     /// Records something and waits until it is durable.
     async fn record_durably(&mut self, record: LogRecord) -> Result<(), StorageError> {
         self.purge_when_covered();
-        let bodies = self.record(std::iter::once(record)).map_err(refused)?;
+        let bodies = self.record(std::iter::once(record)).map_err(storage_error)?;
         let (done, durable) = oneshot::channel();
         let done = move || {
             let _ = done.send(());
@@ -142,7 +146,7 @@ impl RaftLogStorage<RaftTypes> for LogStore {
     async fn get_log_state(&mut self) -> Result<LogState<RaftTypes>, StorageError> {
         let memory = self.memory.lock();
         let (purged, last) = (memory.purged(), memory.last());
-        Ok(LogState { last_purged_log_id: purged.max(self.purge_waiting), last_log_id: last.max(self.purge_waiting) })
+        Ok(LogState { last_purged_log_id: purged.max(self.purge_pending), last_log_id: last.max(self.purge_pending) })
     }
 
     async fn get_log_reader(&mut self) -> SharedLog {
@@ -158,17 +162,17 @@ impl RaftLogStorage<RaftTypes> for LogStore {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
-        if self.debt.is_open() {
+        if self.vote_floor.is_active() {
             return Ok(()); // The mark says how much is owed.
         }
         let mark = LogRecord::Committed(committed);
         self.committed_unwritten = Some(mark.clone());
         let kept = self.memory.lock().apply(mark, 0);
-        kept.map_err(refused)
+        kept.map_err(storage_error)
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
-        if self.debt.is_open() { Ok(None) } else { Ok(self.memory.lock().committed()) }
+        if self.vote_floor.is_active() { Ok(None) } else { Ok(self.memory.lock().committed()) }
     }
 
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<RaftTypes>) -> Result<(), StorageError>
@@ -182,7 +186,7 @@ impl RaftLogStorage<RaftTypes> for LogStore {
                 batch.mark_logged();
             }
         });
-        let bodies = self.record(marked.map(LogRecord::Entry)).map_err(refused)?;
+        let bodies = self.record(marked.map(LogRecord::Entry)).map_err(storage_error)?;
         let bytes: usize = bodies.iter().map(Bytes::len).sum();
         self.writer.append(bodies, Box::new(move || callback.log_io_completed(Ok(()))));
         // While the disk works, and more than came, so that packing catches up.
@@ -195,7 +199,7 @@ impl RaftLogStorage<RaftTypes> for LogStore {
     }
 
     async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.purge_waiting = self.purge_waiting.max(Some(log_id));
+        self.purge_pending = self.purge_pending.max(Some(log_id));
         self.purge_when_covered();
         Ok(())
     }
@@ -228,7 +232,7 @@ impl Drop for LogStore {
         // Not needed for safety; they spare the next start the question what had been committed, and a purge.
         self.purge_when_covered();
         if let Ok(bodies) = self.record(std::iter::empty()) {
-            bodies.into_iter().for_each(|body| self.writer.append_note(body));
+            bodies.into_iter().for_each(|body| self.writer.append_unsynced(body));
         }
     }
 }
@@ -245,7 +249,7 @@ impl SharedLog {
 }
 
 /// Openraft broke a rule of its own; it stops when it is told so.
-fn refused(error: OutOfPlace) -> StorageError {
+fn storage_error(error: NonContiguous) -> StorageError {
     StorageIOError::write_logs(AnyError::new(&error)).into()
 }
 

@@ -43,7 +43,7 @@ struct StoredEntry {
 
 #[derive(Clone, Debug, PartialEq)]
 enum Form {
-    Whole(Entry),
+    Decoded(Entry),
     /// The bytes of its record.
     Packed(Box<[u8]>),
 }
@@ -51,7 +51,7 @@ enum Form {
 impl StoredEntry {
     fn entry(&self) -> Entry {
         match &self.form {
-            Form::Whole(entry) => entry.clone(),
+            Form::Decoded(entry) => entry.clone(),
             Form::Packed(bytes) => match LogRecord::decode_all(bytes).map(|mut records| records.pop()) {
                 Ok(Some((LogRecord::Entry(entry), _))) => entry,
                 other => panic!("MemLog: entry {} was packed here, and reads as {other:?}", self.log_id),
@@ -68,14 +68,14 @@ pub(crate) struct Purged(BTreeMap<u64, StoredEntry>);
 /// A record that cannot follow the ones before it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct OutOfPlace(String);
+pub(crate) struct NonContiguous(String);
 
 impl MemLog {
     /// Applies one record; `bytes` is what it takes in the file.
     ///
     /// # Errors
-    /// [`OutOfPlace`] when it would leave a hole; the state is unchanged then.
-    pub(crate) fn apply(&mut self, record: LogRecord, bytes: u64) -> Result<(), OutOfPlace> {
+    /// [`NonContiguous`] when it would leave a hole; the state is unchanged then.
+    pub(crate) fn apply(&mut self, record: LogRecord, bytes: u64) -> Result<(), NonContiguous> {
         match record {
             LogRecord::Vote(vote) => self.vote = Some(vote),
             LogRecord::Committed(log_id) => self.committed = log_id,
@@ -104,7 +104,7 @@ impl MemLog {
     }
 
     /// What this node once had and has no more: a commit mark behind the last entry is written for nothing else.
-    pub(crate) fn promised(&self) -> Option<LogId> {
+    pub(crate) fn vote_floor(&self) -> Option<LogId> {
         self.committed.filter(|committed| Some(*committed) > self.last())
     }
 
@@ -192,7 +192,7 @@ impl MemLog {
         self.live_bytes -= removed.values().map(|stored| stored.bytes).sum::<u64>();
     }
 
-    fn push(&mut self, entry: Entry, bytes: u64) -> Result<(), OutOfPlace> {
+    fn push(&mut self, entry: Entry, bytes: u64) -> Result<(), NonContiguous> {
         let index = entry.log_id.index;
         if self.purged.is_some_and(|purged| index <= purged.index) {
             return Ok(()); // MemLog I2: a snapshot holds it already.
@@ -204,10 +204,11 @@ impl MemLog {
         };
         if !fits {
             let last = self.last().map_or_else(|| "none".to_owned(), |last| last.index.to_string());
-            return Err(OutOfPlace(format!("entry {index} does not follow the last entry, {last}")));
+            return Err(NonContiguous(format!("entry {index} does not follow the last entry, {last}")));
         }
         self.live_bytes += bytes;
-        let before = self.entries.insert(index, StoredEntry { log_id: entry.log_id, form: Form::Whole(entry), bytes });
+        let before =
+            self.entries.insert(index, StoredEntry { log_id: entry.log_id, form: Form::Decoded(entry), bytes });
         assert!(before.is_none(), "MemLog I1: an index is used once");
         Ok(())
     }

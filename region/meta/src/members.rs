@@ -12,7 +12,7 @@
 //! **Tests**  `tests/membership.rs`.
 
 use crate::applied::SharedApplied;
-use crate::compass::{Compass, LEADER_WAIT_MAX, LeaderAt};
+use crate::leader_tracker::{LEADER_WAIT_MAX, LeaderAt, LeaderTracker};
 use crate::peer_messages::{PeerRequest, PeerResponse};
 use crate::raft_types::{Membership, Raft};
 use base::{ErrorClass, NodeId};
@@ -26,7 +26,7 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::Instant;
 
 /// Changes that wait for their turn; more wait at the door.
-const WAITING_MAX: usize = 64;
+const PENDING_MAX: usize = 64;
 /// How long a change is tried: it may have to outlive an election.
 const CHANGE_WAIT_MAX: Duration = Duration::from_secs(10);
 /// How long the leader waits for the quorums of one change.
@@ -66,116 +66,116 @@ impl MemberError {
         }
     }
 
-    fn is_worth_waiting(&self) -> bool {
+    fn is_retryable(&self) -> bool {
         matches!(self, Self::Behind { .. } | Self::Unavailable { .. })
     }
 }
 
-type Changed = Result<(), MemberError>;
+type ChangeResult = Result<(), MemberError>;
 
 /// The door for changes. Those of other nodes have a queue of their own: two nodes that take each other for the leader
 /// would wait for each other otherwise.
 #[derive(Clone, Debug)]
-pub(crate) struct MemberDoor {
-    own: mpsc::Sender<WaitingChange>,
-    peers: mpsc::Sender<WaitingChange>,
+pub(crate) struct MemberSender {
+    own: mpsc::Sender<PendingChange>,
+    peers: mpsc::Sender<PendingChange>,
 }
 
 #[derive(Debug)]
-struct WaitingChange {
+struct PendingChange {
     change: MemberChange,
-    done: oneshot::Sender<Changed>,
+    done: oneshot::Sender<ChangeResult>,
 }
 
 /// Makes the changes.
-pub(crate) struct MemberDesk {
-    parts: Arc<DeskParts>,
-    own: mpsc::Receiver<WaitingChange>,
-    peers: mpsc::Receiver<WaitingChange>,
+pub(crate) struct MemberWorker {
+    parts: Arc<WorkerParts>,
+    own: mpsc::Receiver<PendingChange>,
+    peers: mpsc::Receiver<PendingChange>,
 }
 
-struct DeskParts {
+struct WorkerParts {
     raft: Raft,
-    compass: Compass,
+    leader_tracker: LeaderTracker,
     applied: SharedApplied,
     /// Held by whoever changes something.
-    turn: Mutex<()>,
+    change_lock: Mutex<()>,
 }
 
-impl MemberDoor {
+impl MemberSender {
     /// Makes a change, here or at the leader.
     ///
     /// # Errors
     /// [`MemberError`].
-    pub(crate) async fn change(&self, change: MemberChange) -> Changed {
-        ask(&self.own, change).await
+    pub(crate) async fn change(&self, change: MemberChange) -> ChangeResult {
+        submit(&self.own, change).await
     }
 
     /// Makes the change of another node, if this one leads.
     ///
     /// # Errors
     /// [`MemberError`].
-    pub(crate) async fn change_for_peer(&self, change: MemberChange) -> Changed {
-        ask(&self.peers, change).await
+    pub(crate) async fn change_for_peer(&self, change: MemberChange) -> ChangeResult {
+        submit(&self.peers, change).await
     }
 }
 
-async fn ask(door: &mpsc::Sender<WaitingChange>, change: MemberChange) -> Changed {
+async fn submit(sender: &mpsc::Sender<PendingChange>, change: MemberChange) -> ChangeResult {
     let stopped = || unavailable("the metadata store has stopped");
     let (done, received) = oneshot::channel();
-    door.send(WaitingChange { change, done }).await.map_err(|_| stopped())?;
+    sender.send(PendingChange { change, done }).await.map_err(|_| stopped())?;
     received.await.unwrap_or_else(|_| Err(stopped()))
 }
 
-impl MemberDesk {
-    pub(crate) fn new(raft: Raft, compass: Compass, applied: SharedApplied) -> (MemberDoor, Self) {
-        let ((own_door, own), (peers_door, peers)) = (mpsc::channel(WAITING_MAX), mpsc::channel(WAITING_MAX));
-        let parts = Arc::new(DeskParts { raft, compass, applied, turn: Mutex::new(()) });
-        (MemberDoor { own: own_door, peers: peers_door }, Self { parts, own, peers })
+impl MemberWorker {
+    pub(crate) fn new(raft: Raft, leader_tracker: LeaderTracker, applied: SharedApplied) -> (MemberSender, Self) {
+        let ((own_sender, own), (peers_sender, peers)) = (mpsc::channel(PENDING_MAX), mpsc::channel(PENDING_MAX));
+        let parts = Arc::new(WorkerParts { raft, leader_tracker, applied, change_lock: Mutex::new(()) });
+        (MemberSender { own: own_sender, peers: peers_sender }, Self { parts, own, peers })
     }
 
     /// Serves until every door is gone.
     pub(crate) async fn run(self) {
         let Self { parts, mut own, mut peers } = self;
         let serve_own = async {
-            while let Some(WaitingChange { change, done }) = own.recv().await {
-                let _ = done.send(parts.bring_about(change).await);
+            while let Some(PendingChange { change, done }) = own.recv().await {
+                let _ = done.send(parts.change_with_retry(change).await);
             }
         };
         let serve_peers = async {
-            while let Some(WaitingChange { change, done }) = peers.recv().await {
-                let _ = done.send(parts.make(change).await);
+            while let Some(PendingChange { change, done }) = peers.recv().await {
+                let _ = done.send(parts.apply(change).await);
             }
         };
         tokio::join!(serve_own, serve_peers);
     }
 }
 
-impl DeskParts {
+impl WorkerParts {
     /// Tries until it is done, or refused, or too late.
-    async fn bring_about(&self, change: MemberChange) -> Changed {
+    async fn change_with_retry(&self, change: MemberChange) -> ChangeResult {
         let since = Instant::now();
         loop {
-            if let Some(reason) = self.compass.refusal() {
+            if let Some(reason) = self.leader_tracker.removal_reason() {
                 // Its own removal is what it may have asked for.
-                let is_done = change == MemberChange::Remove(self.compass.node());
+                let is_done = change == MemberChange::Remove(self.leader_tracker.node());
                 return if is_done { Ok(()) } else { Err(unavailable(&reason)) };
             }
-            let outcome = match self.compass.leader() {
-                LeaderAt::Here => self.make(change).await,
+            let outcome = match self.leader_tracker.leader() {
+                LeaderAt::Local => self.apply(change).await,
                 LeaderAt::Peer(leader) => self.send(leader, change).await,
-                LeaderAt::Nowhere => Err(unavailable("the metadata voters have no leader")),
+                LeaderAt::Unknown => Err(unavailable("the metadata voters have no leader")),
             };
             match outcome {
-                Err(error) if error.is_worth_waiting() && since.elapsed() < CHANGE_WAIT_MAX => (),
+                Err(error) if error.is_retryable() && since.elapsed() < CHANGE_WAIT_MAX => (),
                 outcome => return outcome,
             }
-            self.compass.wait_for_news().await;
+            self.leader_tracker.wait_for_change().await;
         }
     }
 
-    async fn send(&self, leader: NodeId, change: MemberChange) -> Changed {
-        match self.compass.ask(leader, PeerRequest::Change(change)).await {
+    async fn send(&self, leader: NodeId, change: MemberChange) -> ChangeResult {
+        match self.leader_tracker.call(leader, PeerRequest::Change(change)).await {
             Ok(PeerResponse::Change(outcome)) => outcome,
             Ok(PeerResponse::NotLeader) => Err(unavailable("the metadata voters have no leader")),
             Ok(_) => Err(unavailable(&format!("node {leader} answered something else"))),
@@ -184,25 +184,25 @@ impl DeskParts {
     }
 
     /// Makes the change as the leader.
-    async fn make(&self, change: MemberChange) -> Changed {
-        let _turn = self.turn.lock().await;
-        let made = tokio::time::timeout(QUORUM_WAIT_MAX, self.make_in_turn(change)).await;
+    async fn apply(&self, change: MemberChange) -> ChangeResult {
+        let _guard = self.change_lock.lock().await;
+        let made = tokio::time::timeout(QUORUM_WAIT_MAX, self.apply_locked(change)).await;
         made.unwrap_or_else(|_elapsed| Err(unavailable("no quorum of the metadata voters answered in time")))
     }
 
-    async fn make_in_turn(&self, change: MemberChange) -> Changed {
-        let mut membership = self.settled().await?;
+    async fn apply_locked(&self, change: MemberChange) -> ChangeResult {
+        let mut membership = self.committed_membership().await?;
         if membership.get_joint_config().len() > 1 {
             // An earlier leader did not get to the end: its newer set of voters it is.
             self.propose_voters(ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
-            membership = self.settled().await?;
+            membership = self.committed_membership().await?;
         }
         assert!(membership.get_joint_config().len() <= 1, "Members I1: a change starts from no joint membership");
         match change {
             MemberChange::AddLearner(node) if membership.get_node(&node.0).is_some() => Ok(()),
             MemberChange::AddLearner(node) => {
                 let added = self.raft.add_learner(node.0, openraft::EmptyNode {}, false).await;
-                added.map(|_| ()).map_err(refused)
+                added.map(|_| ()).map_err(member_error)
             }
             MemberChange::Promote(node) => self.promote(node, &membership).await,
             MemberChange::Remove(node) => self.remove(node, &membership).await,
@@ -211,13 +211,13 @@ impl DeskParts {
     }
 
     /// The membership that is committed and applied (I1).
-    async fn settled(&self) -> Result<Membership, MemberError> {
+    async fn committed_membership(&self) -> Result<Membership, MemberError> {
         let ensured = self.raft.ensure_linearizable().await;
         ensured.map_err(|error| unavailable(&error.to_string()))?;
         Ok(self.applied.read().membership.membership().clone())
     }
 
-    async fn promote(&self, node: NodeId, membership: &Membership) -> Changed {
+    async fn promote(&self, node: NodeId, membership: &Membership) -> ChangeResult {
         if membership.voter_ids().any(|voter| voter == node.0) {
             return Ok(());
         }
@@ -241,16 +241,16 @@ impl DeskParts {
         known.map_or(u64::MAX, |known| end.saturating_sub(known.index + 1))
     }
 
-    async fn remove(&self, node: NodeId, membership: &Membership) -> Changed {
+    async fn remove(&self, node: NodeId, membership: &Membership) -> ChangeResult {
         if membership.get_node(&node.0).is_none() {
             return Ok(());
         }
         self.demote(node, membership).await?; // Members I2
         let removed = self.raft.change_membership(ChangeMembers::RemoveNodes(BTreeSet::from([node.0])), true).await;
-        removed.map(|_| ()).map_err(refused)
+        removed.map(|_| ()).map_err(member_error)
     }
 
-    async fn demote(&self, node: NodeId, membership: &Membership) -> Changed {
+    async fn demote(&self, node: NodeId, membership: &Membership) -> ChangeResult {
         let voters: BTreeSet<u64> = membership.voter_ids().collect();
         if voters == BTreeSet::from([node.0]) {
             return Err(MemberError::LastVoter { node });
@@ -261,15 +261,15 @@ impl DeskParts {
         self.propose_voters(ChangeMembers::RemoveVoters(BTreeSet::from([node.0]))).await
     }
 
-    async fn propose_voters(&self, change: ChangeMembers<u64, openraft::EmptyNode>) -> Changed {
+    async fn propose_voters(&self, change: ChangeMembers<u64, openraft::EmptyNode>) -> ChangeResult {
         // From here until the change is applied, this node may be outvoted without having noticed.
         self.applied.write().expect_other_voters();
         let changed = self.raft.change_membership(change, true).await;
-        changed.map(|_| ()).map_err(refused)
+        changed.map(|_| ()).map_err(member_error)
     }
 }
 
-fn refused(error: RaftError<u64, ClientWriteError<u64, openraft::EmptyNode>>) -> MemberError {
+fn member_error(error: RaftError<u64, ClientWriteError<u64, openraft::EmptyNode>>) -> MemberError {
     match error {
         RaftError::APIError(ClientWriteError::ChangeMembershipError(ChangeMembershipError::LearnerNotFound(lost))) => {
             MemberError::NotLearner { node: NodeId(lost.node_id) }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 pub enum Start {
     /// Found the metadata of a region, with this node as its only voter. At most one node of a region ever does so: two
     /// founders make two regions.
-    Found,
+    Bootstrap,
     /// Wait until a voter adds this node. Until then nothing is answered.
     Join,
 }
@@ -30,6 +30,6 @@ pub struct MetaOptions {
 impl MetaOptions {
     /// A region whose metadata lives on this node alone.
     pub fn single(node: NodeId) -> Self {
-        Self { node, start: Start::Found, transport: None, admission: Admission::default() }
+        Self { node, start: Start::Bootstrap, transport: None, admission: Admission::default() }
     }
 }

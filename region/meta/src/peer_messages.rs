@@ -12,9 +12,9 @@
 //!
 //! **Tests**  `peer_messages/tests.rs`: golden bytes, round trips, every damaged byte refused.
 
-use crate::heir::Testimony;
+use crate::chunking::RequestChunk;
+use crate::fast_election::PreVoteResponse;
 use crate::members::{MemberChange, MemberError};
-use crate::parcels::Piece;
 use crate::raft_types::{LogId, RaftTypes, StoredMembership, WriteBatch};
 use meta_api::{MetaRequest, MetaResponse, STATE_BYTES_MAX};
 use openraft::error::InstallSnapshotError;
@@ -34,12 +34,12 @@ pub(crate) const FRAME_BYTES_MAX: usize = 15 << 20;
 /// State in one message of a snapshot, in bytes.
 pub(crate) const SNAPSHOT_CHUNK_BYTES: u64 = 256 << 10;
 /// How long the answer to a message may take that is not a snapshot's last. A leader gives up a write a second earlier.
-const ANSWER_WAIT_MAX: Duration = Duration::from_secs(6);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 /// A snapshot is decoded, written and synced before its last message is answered: at this pace at least.
 const INSTALL_BYTES_PER_SECOND: u64 = 8 << 20;
 /// How long that takes with the largest state.
 pub(crate) const INSTALL_WAIT_MAX: Duration =
-    Duration::from_secs(ANSWER_WAIT_MAX.as_secs() + 2 * STATE_BYTES_MAX / INSTALL_BYTES_PER_SECOND);
+    Duration::from_secs(RESPONSE_TIMEOUT.as_secs() + 2 * STATE_BYTES_MAX / INSTALL_BYTES_PER_SECOND);
 /// The format that this version writes and reads.
 const FORMAT: u8 = 1;
 const CRC_LEN: usize = 4;
@@ -59,13 +59,13 @@ pub enum PeerRequest {
     /// Who is in the region, as far as this node has applied it.
     Membership,
     /// Whether this node's log has room for what a leader writes.
-    HasRoom,
+    HasSpace,
     /// A read, for a node that cannot apply what the leader has.
     Read(MetaRequest),
     /// A part of a larger request. The last one is answered like the whole.
-    Piece(Piece),
+    Chunk(RequestChunk),
     /// Whether this node misses its leader, and how far its log goes.
-    Testimony,
+    PreVote,
     /// Whether this node can decode [`MetaRequest::admitted_marker`]. An older one cannot decode the question.
     SupportsAdmitted,
 }
@@ -85,18 +85,18 @@ pub enum PeerResponse {
     Membership(StoredMembership),
     /// To `ReadIndex`, `Change` and `Read`: this node does not lead, and nothing was done.
     NotLeader,
-    HasRoom(bool),
+    HasSpace(bool),
     Read(MetaResponse),
     /// To a piece that is not the last one.
-    PieceTaken,
-    Testimony(Testimony),
+    ChunkAck,
+    PreVote(PreVoteResponse),
     SupportsAdmitted,
 }
 
 /// What became of one write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WriteOutcome {
-    Answered(MetaResponse),
+    Completed(MetaResponse),
     /// It is in no log and never will be: whoever holds it may try again.
     NotProposed,
 }
@@ -116,13 +116,13 @@ pub enum PeerCodecError {
 
 impl PeerRequest {
     /// How long its answer may take. Whoever carries it need not wait longer.
-    pub fn answer_wait_max(&self) -> Duration {
+    pub fn response_timeout(&self) -> Duration {
         match self {
             Self::Snapshot(request) if request.done => {
                 let bytes = request.offset + u64::try_from(request.data.len()).unwrap_or(u64::MAX);
-                (ANSWER_WAIT_MAX + Duration::from_secs(bytes / INSTALL_BYTES_PER_SECOND)).min(INSTALL_WAIT_MAX)
+                (RESPONSE_TIMEOUT + Duration::from_secs(bytes / INSTALL_BYTES_PER_SECOND)).min(INSTALL_WAIT_MAX)
             }
-            _ => ANSWER_WAIT_MAX,
+            _ => RESPONSE_TIMEOUT,
         }
     }
 

@@ -1,13 +1,13 @@
 //! The way between metadata nodes: what openraft wants sent, behind a trait that some transport fills in.
 //!
 //! **What**  [`PeerTransport`] carries one [`PeerRequest`] to another node and brings its answer; the other side hands
-//! the request to [`crate::MetaHandle::answer_peer`]. How both are put on a wire is the transport's business.
+//! the request to [`crate::MetaHandle::handle_peer_request`]. How both are put on a wire is the transport's business.
 
-use crate::office::log_bytes;
-use crate::parcels::Courier;
+use crate::chunk_size::ChunkSize;
+use crate::chunking::PeerClient;
+use crate::leadership_transfer::log_bytes;
 use crate::peer_messages::{PeerRequest, PeerResponse};
 use crate::raft_types::{LogId, RaftTypes, Vote};
-use crate::stride::Stride;
 use base::NodeId;
 use openraft::error::{InstallSnapshotError, RPCError, RaftError, RemoteError, Unreachable};
 use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
@@ -69,7 +69,7 @@ pub trait PeerTransport: Send + Sync + 'static {
 }
 
 /// Makes openraft's connections out of the transport; without one nobody is reachable.
-pub(crate) struct PeerNetwork(pub(crate) Option<Courier>);
+pub(crate) struct PeerNetwork(pub(crate) Option<PeerClient>);
 
 /// openraft's connection to one node.
 ///
@@ -77,20 +77,20 @@ pub(crate) struct PeerNetwork(pub(crate) Option<Courier>);
 /// what is under way stays so, and the next call goes on waiting for it.
 pub(crate) struct PeerConnection {
     to: NodeId,
-    courier: Option<Courier>,
-    stride: Stride,
+    client: Option<PeerClient>,
+    chunk_size: ChunkSize,
     /// The lock is for the compiler: only the owner looks.
-    under_way: Mutex<Option<UnderWay>>,
+    in_flight: Mutex<Option<InFlightAppend>>,
 }
 
 /// Entries that were sent and not yet answered.
-struct UnderWay {
+struct InFlightAppend {
     vote: Vote,
-    before: Option<LogId>,
+    prev_log_id: Option<LogId>,
     last: Option<LogId>,
     bytes: usize,
     since: Instant,
-    answer: PeerFuture<'static>,
+    response: PeerFuture<'static>,
 }
 
 type CallError<E> = RPCError<u64, openraft::EmptyNode, E>;
@@ -99,45 +99,45 @@ impl RaftNetworkFactory<RaftTypes> for PeerNetwork {
     type Network = PeerConnection;
 
     async fn new_client(&mut self, target: u64, _node: &openraft::EmptyNode) -> PeerConnection {
-        let (stride, under_way) = (Stride::default(), Mutex::default());
-        PeerConnection { to: NodeId(target), courier: self.0.clone(), stride, under_way }
+        let (chunk_size, in_flight) = (ChunkSize::default(), Mutex::default());
+        PeerConnection { to: NodeId(target), client: self.0.clone(), chunk_size, in_flight }
     }
 }
 
-impl UnderWay {
+impl InFlightAppend {
     /// Sends as many of the entries as the line takes, at least one.
-    fn begin(courier: Courier, to: NodeId, mut request: AppendEntriesRequest<RaftTypes>, stride: usize) -> Self {
+    fn begin(client: PeerClient, to: NodeId, mut request: AppendEntriesRequest<RaftTypes>, chunk_size: usize) -> Self {
         let (mut bytes, mut count) = (0, 0);
         for entry in &request.entries {
             let more = usize::try_from(log_bytes(std::slice::from_ref(entry))).unwrap_or(usize::MAX);
-            if count > 0 && bytes + more > stride {
+            if count > 0 && bytes + more > chunk_size {
                 break;
             }
             (bytes, count) = (bytes + more, count + 1);
         }
         request.entries.truncate(count);
-        let (vote, before) = (request.vote, request.prev_log_id);
+        let (vote, prev_log_id) = (request.vote, request.prev_log_id);
         let last = request.entries.last().map(|entry| entry.log_id);
-        let answer = async move {
+        let response = async move {
             let request = PeerRequest::Append(request);
-            if bytes > stride {
-                courier.carry_in_pieces(to, request, Some(vote), stride).await
+            if bytes > chunk_size {
+                client.call_chunked(to, request, Some(vote), chunk_size).await
             } else {
-                courier.carry(to, request).await
+                client.call(to, request).await
             }
         };
-        Self { vote, before, last, bytes, since: Instant::now(), answer: Box::pin(answer) }
+        Self { vote, prev_log_id, last, bytes, since: Instant::now(), response: Box::pin(response) }
     }
 }
 
 impl PeerConnection {
     async fn exchange<E: std::error::Error>(&self, request: PeerRequest) -> Result<PeerResponse, CallError<E>> {
-        let Some(courier) = &self.courier else { return Err(self.unreachable(NO_TRANSPORT)) };
-        let response = courier.carry(self.to, request).await;
+        let Some(client) = &self.client else { return Err(self.unreachable(NO_TRANSPORT)) };
+        let response = client.call(self.to, request).await;
         response.map_err(|error| RPCError::Unreachable(Unreachable::new(&error)))
     }
 
-    fn wrong_answer<E: std::error::Error>(&self) -> CallError<E> {
+    fn unexpected_response<E: std::error::Error>(&self) -> CallError<E> {
         self.unreachable("its answer belongs to another request")
     }
 
@@ -150,26 +150,26 @@ impl PeerConnection {
         &mut self,
         request: AppendEntriesRequest<RaftTypes>,
     ) -> Result<(AppendEntriesResponse<u64>, Option<LogId>), CallError<RaftError<u64>>> {
-        let Some(courier) = self.courier.clone() else { return Err(self.unreachable(NO_TRANSPORT)) };
-        let (to, stride) = (self.to, self.stride.bytes());
-        let under_way = self.under_way.get_mut().unwrap_or_else(PoisonError::into_inner);
-        let is_same = |sent: &UnderWay| (sent.vote, sent.before) == (request.vote, request.prev_log_id);
-        if !under_way.as_ref().is_some_and(is_same) {
-            *under_way = None;
+        let Some(client) = self.client.clone() else { return Err(self.unreachable(NO_TRANSPORT)) };
+        let (to, chunk_size) = (self.to, self.chunk_size.bytes());
+        let in_flight = self.in_flight.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let is_same = |sent: &InFlightAppend| (sent.vote, sent.prev_log_id) == (request.vote, request.prev_log_id);
+        if !in_flight.as_ref().is_some_and(is_same) {
+            *in_flight = None;
         }
-        let sent = under_way.get_or_insert_with(|| UnderWay::begin(courier, to, request, stride));
-        let answer = sent.answer.as_mut().await;
+        let sent = in_flight.get_or_insert_with(|| InFlightAppend::begin(client, to, request, chunk_size));
+        let reply = sent.response.as_mut().await;
         let (bytes, last, took) = (sent.bytes, sent.last, sent.since.elapsed());
-        *under_way = None;
-        match answer {
+        *in_flight = None;
+        match reply {
             Ok(PeerResponse::Append(response)) => {
-                let pieces = u32::try_from(bytes.div_ceil(stride)).unwrap_or(u32::MAX).max(1);
-                self.stride.note_answer(bytes.min(stride), took / pieces);
+                let chunks = u32::try_from(bytes.div_ceil(chunk_size)).unwrap_or(u32::MAX).max(1);
+                self.chunk_size.record_response(bytes.min(chunk_size), took / chunks);
                 Ok((response, last))
             }
-            Ok(_) => Err(self.wrong_answer()),
+            Ok(_) => Err(self.unexpected_response()),
             Err(error) => {
-                self.stride.note_silence(bytes.min(stride));
+                self.chunk_size.record_timeout(bytes.min(chunk_size));
                 Err(RPCError::Unreachable(Unreachable::new(&error)))
             }
         }
@@ -184,7 +184,11 @@ impl RaftNetwork<RaftTypes> for PeerConnection {
     ) -> Result<AppendEntriesResponse<u64>, CallError<RaftError<u64>>> {
         let Some(wanted) = request.entries.last().map(|entry| entry.log_id) else {
             let response = self.exchange(PeerRequest::Append(request)).await?;
-            return if let PeerResponse::Append(response) = response { Ok(response) } else { Err(self.wrong_answer()) };
+            return if let PeerResponse::Append(response) = response {
+                Ok(response)
+            } else {
+                Err(self.unexpected_response())
+            };
         };
         match self.replicate(request).await? {
             (AppendEntriesResponse::Success, last) if last < Some(wanted) => {
@@ -209,7 +213,7 @@ impl RaftNetwork<RaftTypes> for PeerConnection {
             PeerResponse::SnapshotRefused(error) => {
                 Err(RPCError::RemoteError(RemoteError::new(self.to.0, RaftError::APIError(error))))
             }
-            _ => Err(self.wrong_answer()),
+            _ => Err(self.unexpected_response()),
         }
     }
 
@@ -219,7 +223,7 @@ impl RaftNetwork<RaftTypes> for PeerConnection {
         _option: RPCOption,
     ) -> Result<VoteResponse<u64>, CallError<RaftError<u64>>> {
         let response = self.exchange(PeerRequest::Vote(request)).await?;
-        if let PeerResponse::Vote(response) = response { Ok(response) } else { Err(self.wrong_answer()) }
+        if let PeerResponse::Vote(response) = response { Ok(response) } else { Err(self.unexpected_response()) }
     }
 
     fn backoff(&self) -> Backoff {

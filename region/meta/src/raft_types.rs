@@ -64,13 +64,13 @@ impl WriteBatch {
 
 /// One answer per write of the batch, in its order; none for entries that carry no batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WriteAnswers(pub(crate) Vec<MetaResponse>);
+pub struct WriteResponses(pub(crate) Vec<MetaResponse>);
 
 openraft::declare_raft_types!(
     /// Voters are numbered; where they live is the transport's business.
     pub RaftTypes:
         D = WriteBatch,
-        R = WriteAnswers,
+        R = WriteResponses,
         NodeId = u64,
         Node = openraft::EmptyNode,
         SnapshotData = Cursor<Vec<u8>>,

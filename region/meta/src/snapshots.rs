@@ -9,7 +9,7 @@
 //!
 //! **Invariants**
 //! - I1  the file has its name only once it is whole and durable, so that a start finds the old one or the new one.
-//! - I2  [`Covered`] never says more than the file with the name holds.
+//! - I2  [`SnapshotCoverage`] never says more than the file with the name holds.
 //! - I3  while a received snapshot is written no other is expected: its draft would empty the same file.
 //!
 //! **Not here**  When to take a snapshot (`compaction`), what the state's bytes mean (`meta-api`).
@@ -38,11 +38,11 @@ pub(crate) struct Snapshots {
     path: PathBuf,
     options: FileOptions,
     /// Held while a draft takes the name.
-    turn: Mutex<()>,
+    rename_lock: Mutex<()>,
     current: Mutex<Current>,
-    covered: Covered,
+    covered: SnapshotCoverage,
     /// Space for the snapshot that another voter is sending.
-    expected: Mutex<Expected>,
+    incoming: Mutex<Incoming>,
     /// The last one was put off because the disk is full.
     lacks_space: AtomicBool,
 }
@@ -56,12 +56,12 @@ struct Current {
 }
 
 #[derive(Debug, Default)]
-struct Expected {
+struct Incoming {
     draft: Option<Draft>,
     /// I3
-    is_written: bool,
+    is_writing: bool,
     /// Bytes of the one that had no room.
-    refused: Option<u64>,
+    rejected_bytes: Option<u64>,
 }
 
 /// A snapshot as read from disk.
@@ -74,9 +74,9 @@ pub(crate) struct StoredSnapshot {
 
 /// How far the snapshot on disk reaches, for those who must not wait while one is written.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Covered(Arc<AtomicU64>);
+pub(crate) struct SnapshotCoverage(Arc<AtomicU64>);
 
-impl Covered {
+impl SnapshotCoverage {
     pub(crate) fn reaches(&self, log_id: LogId) -> bool {
         log_id.index < self.0.load(Ordering::Acquire)
     }
@@ -102,7 +102,7 @@ pub(crate) struct Draft {
     crc: u32,
     /// Where the state ends, as the head says.
     state_end: u64,
-    is_named: bool,
+    is_renamed: bool,
 }
 
 impl Draft {
@@ -111,7 +111,7 @@ impl Draft {
     /// # Errors
     /// The failed write.
     pub(crate) fn begin(&mut self, meta: &SnapshotMeta, state_bytes: u64) -> Result<(), IoFailure> {
-        let head = head(meta, state_bytes).map_err(|source| self.unwritten(source))?;
+        let head = head(meta, state_bytes).map_err(|source| self.write_error(source))?;
         self.state_end = head.len() as u64 + state_bytes;
         self.append(&head)
     }
@@ -123,23 +123,23 @@ impl Draft {
     pub(crate) fn append(&mut self, bytes: &[u8]) -> Result<(), IoFailure> {
         self.crc = crc32c::crc32c_append(self.crc, bytes);
         self.written += bytes.len() as u64;
-        self.file.write_all(bytes).map_err(|source| self.unwritten(source))
+        self.file.write_all(bytes).map_err(|source| self.write_error(source))
     }
 
     fn end(&mut self) -> Result<(), IoFailure> {
         assert!(self.written == self.state_end, "Snapshots I1: a draft is whole before it gets the name");
         self.append(&self.crc.to_le_bytes())?;
-        self.file.set_len(self.written).map_err(|source| self.unwritten(source))
+        self.file.set_len(self.written).map_err(|source| self.write_error(source))
     }
 
-    fn unwritten(&self, source: io::Error) -> IoFailure {
+    fn write_error(&self, source: io::Error) -> IoFailure {
         IoFailure { what: "write", path: self.path.clone(), source }
     }
 }
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        if !self.is_named {
+        if !self.is_renamed {
             // It holds space that the log may need; a start removes what is left here.
             let _ = std::fs::remove_file(&self.path);
         }
@@ -148,17 +148,17 @@ impl Drop for Draft {
 
 /// What is said of the snapshot that another voter sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Room {
-    Enough,
-    Lacking,
+pub(crate) enum Reservation {
+    Granted,
+    NoSpace,
     /// The one that came before is still written (I3): the sender comes again.
-    Taken,
+    Busy,
 }
 
 /// Whose snapshot it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Origin {
-    Own,
+    Local,
     Received,
 }
 
@@ -181,15 +181,15 @@ impl Snapshots {
             found = Some((stored.meta.clone(), state));
             current = Current { meta: Some(stored.meta.clone()), unread: Some(stored) };
         }
-        let covered = Covered::default();
+        let covered = SnapshotCoverage::default();
         covered.advance(current.meta.as_ref().and_then(|meta| meta.last_log_id));
         let snapshots = Self {
             path: path.to_owned(),
             options,
-            turn: Mutex::default(),
+            rename_lock: Mutex::default(),
             current: Mutex::new(current),
             covered,
-            expected: Mutex::default(),
+            incoming: Mutex::default(),
             lacks_space: AtomicBool::new(false),
         };
         Ok((snapshots, found))
@@ -203,7 +203,7 @@ impl Snapshots {
         let path = self.path.with_extension(DRAFTS[usize::from(origin == Origin::Received)]);
         let failed = |source| IoFailure { what: "write", path: path.clone(), source };
         let file = File::create(&path).map_err(failed)?;
-        let draft = Draft { path: path.clone(), file, written: 0, crc: 0, state_end: 0, is_named: false };
+        let draft = Draft { path: path.clone(), file, written: 0, crc: 0, state_end: 0, is_renamed: false };
         (self.options.allocate)(&draft.file, bytes + HEAD_BYTES).map_err(failed)?;
         Ok(draft)
     }
@@ -220,15 +220,15 @@ impl Snapshots {
     /// # Errors
     /// The failed file operation; the old snapshot is untouched then, unless its directory could not be synced.
     pub(crate) fn finish(&self, mut draft: Draft, meta: &SnapshotMeta) -> Result<(), IoFailure> {
-        let _turn = lock(&self.turn);
+        let _guard = lock(&self.rename_lock);
         if self.current().is_some_and(|current| current.last_log_id > meta.last_log_id) {
             return Ok(()); // A newer one was installed while this one was built.
         }
         draft.end()?;
-        draft.file.sync_all().map_err(|source| IoFailure::unsynced("write", draft.path.clone(), source))?;
+        draft.file.sync_all().map_err(|source| IoFailure::fsync_failed("write", draft.path.clone(), source))?;
         let renamed = std::fs::rename(&draft.path, &self.path); // I1: it is whole and synced.
         renamed.map_err(|source| IoFailure { what: "rename", path: draft.path.clone(), source })?;
-        draft.is_named = true;
+        draft.is_renamed = true;
         sync_dir(dir_of(&self.path))?;
         *lock(&self.current) = Current { meta: Some(meta.clone()), unread: None };
         self.covered.advance(meta.last_log_id); // I2
@@ -237,30 +237,30 @@ impl Snapshots {
 
     /// Whether there is room for the snapshot whose chunk this is, of which `bytes` have come with it. The space is taken with
     /// the last chunk, and until [`Self::release`]; after a refusal the next try is refused at its first chunk already. Blocks.
-    pub(crate) fn expect(&self, bytes: u64, is_first: bool, is_last: bool) -> Room {
-        let mut expected = lock(&self.expected);
-        if expected.is_written {
-            return Room::Taken;
+    pub(crate) fn reserve(&self, bytes: u64, is_first: bool, is_last: bool) -> Reservation {
+        let mut incoming = lock(&self.incoming);
+        if incoming.is_writing {
+            return Reservation::Busy;
         }
-        let wanted = match expected.refused.filter(|_| is_first) {
+        let wanted = match incoming.rejected_bytes.filter(|_| is_first) {
             _ if is_last => bytes,
             Some(refused) => refused,
-            None => return Room::Enough,
+            None => return Reservation::Granted,
         };
-        expected.draft = None;
+        incoming.draft = None;
         match self.draft(Origin::Received, wanted) {
             Ok(draft) => {
-                expected.refused = None;
-                expected.draft = is_last.then_some(draft);
-                Room::Enough
+                incoming.rejected_bytes = None;
+                incoming.draft = is_last.then_some(draft);
+                Reservation::Granted
             }
             Err(failure) if failure.is_full() => {
-                expected.refused = Some(wanted);
-                self.put_off(&failure);
-                Room::Lacking
+                incoming.rejected_bytes = Some(wanted);
+                self.record_deferred(&failure);
+                Reservation::NoSpace
             }
             // Whoever writes the snapshot meets it again, and ends the process.
-            Err(_) => Room::Enough,
+            Err(_) => Reservation::Granted,
         }
     }
 
@@ -273,30 +273,30 @@ impl Snapshots {
         let bytes = u64::try_from(state.len()).unwrap_or(u64::MAX);
         let draft = draft.map_or_else(|| self.draft(Origin::Received, bytes), Ok);
         let saved = draft.and_then(|draft| self.save(draft, meta, state));
-        lock(&self.expected).is_written = false;
+        lock(&self.incoming).is_writing = false;
         saved
     }
 
     fn begin_install(&self) -> Option<Draft> {
-        let mut expected = lock(&self.expected);
-        expected.is_written = true; // I3
-        expected.draft.take()
+        let mut incoming = lock(&self.incoming);
+        incoming.is_writing = true; // I3
+        incoming.draft.take()
     }
 
     /// Gives back the space that a snapshot did not need, for it was not installed.
     pub(crate) fn release(&self) {
-        lock(&self.expected).draft = None;
+        lock(&self.incoming).draft = None;
     }
 
     /// Says once that snapshots wait for space.
-    pub(crate) fn put_off(&self, failure: &IoFailure) {
+    pub(crate) fn record_deferred(&self, failure: &IoFailure) {
         if !self.lacks_space.swap(true, Ordering::Relaxed) {
             tracing::warn!("{failure}; the metadata's snapshot waits, and its log grows, until there is space again");
         }
     }
 
     /// There was space.
-    pub(crate) fn note_space(&self) {
+    pub(crate) fn record_success(&self) {
         if self.lacks_space.swap(false, Ordering::Relaxed) {
             tracing::info!("there is space for the metadata's snapshot again");
         }
@@ -311,7 +311,7 @@ impl Snapshots {
         lock(&self.current).meta.clone()
     }
 
-    pub(crate) fn covered(&self) -> Covered {
+    pub(crate) fn covered(&self) -> SnapshotCoverage {
         self.covered.clone()
     }
 
@@ -349,7 +349,7 @@ fn dir_of(path: &Path) -> &Path {
 }
 
 fn read_file(path: &Path) -> Result<Option<Vec<u8>>, IoFailure> {
-    match files::patiently(|| std::fs::read(path)) {
+    match files::retry_open(|| std::fs::read(path)) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(source) => Err(IoFailure { what: "read", path: path.to_owned(), source }),
@@ -403,13 +403,13 @@ mod tests {
         let bytes = u64::try_from(state.len()).unwrap();
         let last_log_id = Some(LogId::new(CommittedLeaderId::new(1, 1), 7));
         let meta = SnapshotMeta { last_log_id, ..SnapshotMeta::default() };
-        assert_eq!(snapshots.expect(bytes, true, true), Room::Enough);
+        assert_eq!(snapshots.reserve(bytes, true, true), Reservation::Granted);
         let draft = snapshots.begin_install().unwrap();
-        assert_eq!(snapshots.expect(bytes, true, true), Room::Taken, "I3");
+        assert_eq!(snapshots.reserve(bytes, true, true), Reservation::Busy, "I3");
         snapshots.release();
         snapshots.save(draft, &meta, &state).unwrap();
         assert_eq!(snapshots.reopened().0.current(), Some(meta.clone()));
         snapshots.install(&meta, &state).unwrap();
-        assert_eq!(snapshots.expect(bytes, true, true), Room::Enough);
+        assert_eq!(snapshots.reserve(bytes, true, true), Reservation::Granted);
     }
 }

@@ -11,7 +11,7 @@
 use crate::applied::SharedApplied;
 use crate::error::{IoFailure, MetaFatal, OpenError};
 use crate::fatal::FatalSwitch;
-use crate::raft_types::{Entry, LogId, RaftTypes, SnapshotMeta, StorageError, StoredMembership, WriteAnswers};
+use crate::raft_types::{Entry, LogId, RaftTypes, SnapshotMeta, StorageError, StoredMembership, WriteResponses};
 use crate::snapshots::{Origin, Snapshots};
 use bytes::BytesMut;
 use meta_api::{MetaState, SnapshotError};
@@ -21,7 +21,7 @@ use std::io::Cursor;
 use std::sync::Arc;
 
 /// Items of the state that are read at a time for a snapshot: some hundred microseconds.
-const PIECE_ITEMS: usize = 512;
+const STEP_ITEMS: usize = 512;
 /// Bytes of a snapshot that are gathered for one write.
 const PART_BYTES: usize = 1 << 20;
 
@@ -95,7 +95,7 @@ impl StateMachine {
         match self.on_disk(work).await? {
             Ok(done) => Ok(Some(done)),
             Err(failure) if failure.is_full() => {
-                self.snapshots.put_off(&failure);
+                self.snapshots.record_deferred(&failure);
                 Ok(None)
             }
             Err(failure) => Err(self.fail(failure)),
@@ -130,7 +130,7 @@ impl RaftStateMachine<RaftTypes> for StateMachine {
         Ok((applied.last, applied.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<WriteAnswers>, StorageError>
+    async fn apply<I>(&mut self, entries: I) -> Result<Vec<WriteResponses>, StorageError>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -197,7 +197,7 @@ impl SnapshotBuilder {
         let (machine, meta) = (&self.machine, self.meta.clone());
         let Some(bytes) = machine.applied.read().frozen_bytes(self.view) else { return Ok(false) };
         let draft = machine.on_disk_unless_full(move |snapshots| {
-            let mut draft = snapshots.draft(Origin::Own, bytes)?;
+            let mut draft = snapshots.draft(Origin::Local, bytes)?;
             draft.begin(&meta, bytes).map(|()| draft)
         });
         let Some(mut draft) = draft.await? else { return Ok(false) };
@@ -206,7 +206,7 @@ impl SnapshotBuilder {
             part.clear();
             while !is_read && part.len() < PART_BYTES {
                 tokio::task::yield_now().await;
-                let Some(was_all) = machine.applied.write().read_frozen(self.view, PIECE_ITEMS, &mut part) else {
+                let Some(was_all) = machine.applied.write().read_frozen(self.view, STEP_ITEMS, &mut part) else {
                     return Ok(false);
                 };
                 is_read = was_all;
@@ -219,7 +219,7 @@ impl SnapshotBuilder {
         let saved = machine.on_disk_unless_full(move |snapshots| snapshots.finish(draft, &meta));
         let is_saved = saved.await?.is_some();
         if is_saved {
-            machine.snapshots.note_space();
+            machine.snapshots.record_success();
         }
         Ok(is_saved)
     }

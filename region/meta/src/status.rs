@@ -1,15 +1,15 @@
 //! What a node tells about the metadata of its region.
 
-use crate::compass::{LeaderAt, leader_of};
 use crate::handle::HandleParts;
-use crate::standing::Standing;
+use crate::leader_tracker::{LeaderAt, leader_of};
+use crate::role::MetaRole;
 use base::NodeId;
 
 /// The metadata of the region as one node sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetaStatus {
     pub node: NodeId,
-    pub standing: Standing,
+    pub role: MetaRole,
     pub leader: Option<NodeId>,
     pub term: u64,
     pub voters: Vec<NodeId>,
@@ -31,18 +31,18 @@ pub(crate) fn status(parts: &HandleParts) -> MetaStatus {
     let members = metrics.membership_config.membership();
     MetaStatus {
         node: parts.node,
-        standing: *parts.standing.borrow(),
+        role: *parts.role.borrow(),
         leader: match leader {
-            LeaderAt::Here => Some(parts.node),
+            LeaderAt::Local => Some(parts.node),
             LeaderAt::Peer(leader) => Some(leader),
-            LeaderAt::Nowhere => None,
+            LeaderAt::Unknown => None,
         },
         term: metrics.current_term,
         voters: members.voter_ids().map(NodeId).collect(),
         learners: members.learner_ids().map(NodeId).collect(),
         last_log: metrics.last_log_index,
         last_applied: metrics.last_applied.map(|last| last.index),
-        is_leader: leader == LeaderAt::Here,
+        is_leader: leader == LeaderAt::Local,
         millis_since_quorum_ack: metrics.millis_since_quorum_ack,
     }
 }

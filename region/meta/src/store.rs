@@ -4,22 +4,22 @@
 //! writes the log. Callers keep their own runtime, and a busy one does not delay raft's timers.
 
 use crate::admission::AdmissionControl;
+use crate::chunking::{PeerClient, Reassembler};
 use crate::compaction::Compaction;
-use crate::compass::Compass;
 use crate::directory::open_directory;
 use crate::error::{MetaFatal, OpenError};
 use crate::fatal::FatalSwitch;
-use crate::found_log::Others;
 use crate::handle::{HandleParts, MetaHandle};
-use crate::members::MemberDesk;
-use crate::office::Office;
+use crate::leader_tracker::LeaderTracker;
+use crate::leadership_transfer::LeadershipTransfer;
+use crate::log_recovery::Peers;
+use crate::members::MemberWorker;
 use crate::options::{MetaOptions, Start};
-use crate::parcels::{Courier, Parcels};
 use crate::peer_messages::{INSTALL_WAIT_MAX, SNAPSHOT_CHUNK_BYTES};
 use crate::peers::PeerNetwork;
 use crate::raft_types::Raft;
 use crate::read_queue::ReadQueue;
-use crate::standing::{Beside, Leadership, Standing, StandingTask};
+use crate::role::{Leadership, MetaRole, RoleTask, RoleTaskParts};
 use crate::wal::FileOptions;
 use crate::write_queue::{WriteCounters, WriteQueue, WriteQueueParts};
 use openraft::{RaftMetrics, ServerState, SnapshotPolicy};
@@ -77,15 +77,15 @@ impl MetaStore {
         let (stop, stopped) = oneshot::channel();
         let (end, ended) = oneshot::channel();
         let files = Files { dir: dir.to_owned(), options: file_options, fatal: FatalSwitch::new(fatal) };
-        let life = move || {
+        let run = move || {
             // A failure to start is told through `opened`, which is dropped with the closure.
             let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
             if let Ok(runtime) = runtime {
-                runtime.block_on(live(files, options, opened, stopped));
+                runtime.block_on(run_node(files, options, opened, stopped));
             }
             drop(end);
         };
-        let thread = std::thread::Builder::new().name("meta-raft".to_owned()).spawn(life);
+        let thread = std::thread::Builder::new().name("meta-raft".to_owned()).spawn(run);
         thread.map_err(|error| OpenError::Raft { reason: format!("no thread: {error}") })?;
         let lost = |_| OpenError::Raft { reason: "its thread ended while it started".to_owned() };
         let handle = outcome.await.map_err(lost)??;
@@ -112,7 +112,7 @@ struct Files {
 }
 
 /// The node's life, from its files to its last answer.
-async fn live(
+async fn run_node(
     files: Files,
     options: MetaOptions,
     opened: oneshot::Sender<Result<MetaHandle, OpenError>>,
@@ -123,15 +123,15 @@ async fn live(
         Ok(started) => started,
         Err(error) => return drop(opened.send(Err(error))),
     };
-    let Tasks { writes, reads, members, standing } = tasks;
+    let Tasks { writes, reads, members, role } = tasks;
     let (raft, applied) = (handle.parts.raft.clone(), handle.parts.applied.clone());
     // They end with this set, whoever still waits for them.
-    let mut beside = JoinSet::new();
-    beside.spawn(reads.run());
-    beside.spawn(members.run());
-    beside.spawn(standing.run());
-    beside.spawn(crate::arrival::run(Arc::clone(&handle.parts)));
-    beside.spawn(crate::canvass::run(Arc::clone(&handle.parts)));
+    let mut background = JoinSet::new();
+    background.spawn(reads.run());
+    background.spawn(members.run());
+    background.spawn(role.run());
+    background.spawn(crate::rejoin::run(Arc::clone(&handle.parts)));
+    background.spawn(crate::pre_vote::run(Arc::clone(&handle.parts)));
     if opened.send(Ok(handle)).is_ok() {
         tokio::select! {
             () = writes.run() => (),
@@ -139,7 +139,7 @@ async fn live(
             cause = failure(&raft) => fatal.trip(cause),
         }
     }
-    drop(beside);
+    drop(background);
     // The error would say that raft's task has panicked, which is no reason to stay.
     let _ = raft.shutdown().await;
     applied.write().close_watchers();
@@ -159,21 +159,21 @@ async fn failure(raft: &Raft) -> MetaFatal {
 struct Tasks {
     writes: WriteQueue,
     reads: ReadQueue,
-    members: MemberDesk,
-    standing: StandingTask,
+    members: MemberWorker,
+    role: RoleTask,
 }
 
 async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks), OpenError> {
     let Files { dir, options: file_options, fatal } = files;
     let MetaOptions { node, start, transport, admission } = options;
-    let others = if transport.is_some() { Others::Reachable } else { Others::None };
-    let (log, machine) = open_directory(&dir, node.0, file_options, others, &fatal)?;
-    let (wal, room, debt) = (log.counters(), log.room(), log.debt());
+    let peers = if transport.is_some() { Peers::Reachable } else { Peers::None };
+    let (log, machine) = open_directory(&dir, node.0, file_options, peers, &fatal)?;
+    let (wal, space, vote_floor) = (log.counters(), log.room(), log.vote_floor());
     let (applied, snapshots) = (machine.applied(), machine.snapshots());
     let config = Arc::new(raft_config(transport.is_some()));
-    let courier = transport.clone().map(|transport| Courier::new(node, transport));
-    let raft = Raft::new(node.0, config, PeerNetwork(courier.clone()), log, machine).await.map_err(raft_error)?;
-    let is_sole = !debt.is_open() && take_office(&raft, node.0, start).await?;
+    let client = transport.clone().map(|transport| PeerClient::new(node, transport));
+    let raft = Raft::new(node.0, config, PeerNetwork(client.clone()), log, machine).await.map_err(raft_error)?;
+    let is_sole = !vote_floor.is_active() && bootstrap(&raft, node.0, start).await?;
     if !is_sole {
         if transport.is_none() {
             return Err(OpenError::NoTransport);
@@ -181,51 +181,57 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         let last = raft.data_metrics().borrow().last_log;
         let mut applied = applied.write();
         applied.expect_other_voters();
-        applied.know(last.max(debt.promised()));
+        applied.set_last_at_start(last.max(vote_floor.floor()));
     }
     let counters = Arc::new(WriteCounters::default());
-    let (stands, standing) = watch::channel(Standing::Joining);
+    let (role_tx, role) = watch::channel(MetaRole::Joining);
     let (leads, leadership) = watch::channel(Leadership::default());
-    let compass = Compass::new(node, &raft, courier, standing.clone(), applied.clone());
-    let office = Arc::new(Office::new(raft.clone(), compass.clone(), room.clone()));
+    let leader_tracker = LeaderTracker::new(node, &raft, client, role.clone(), applied.clone());
+    let transfer = Arc::new(LeadershipTransfer::new(raft.clone(), leader_tracker.clone(), space.clone()));
     let compaction = Arc::new(Compaction::new(raft.clone(), Arc::clone(&wal), applied.clone(), Arc::clone(&snapshots)));
-    let (writes_door, writes) = WriteQueue::new(WriteQueueParts {
+    let (write_sender, writes) = WriteQueue::new(WriteQueueParts {
         raft: raft.clone(),
-        compass: compass.clone(),
-        office: Arc::clone(&office),
+        leader_tracker: leader_tracker.clone(),
+        transfer: Arc::clone(&transfer),
         compaction: Arc::clone(&compaction),
         counters: Arc::clone(&counters),
-        admission: AdmissionControl::new(admission, applied.clone(), compass.clone()),
+        admission: AdmissionControl::new(admission, applied.clone(), leader_tracker.clone()),
         fatal,
     });
-    let (reads_door, reads) = ReadQueue::new(raft.clone(), compass.clone(), Arc::clone(&office));
-    let (members_door, members) = MemberDesk::new(raft.clone(), compass.clone(), applied.clone());
-    let (reached, reaches) = watch::channel(None);
-    let publish = (stands, leads);
-    let has_arrived = watch::Sender::new(is_sole);
-    let beside = Beside { transport, compaction, room, debt: debt.clone(), has_arrived: has_arrived.subscribe() };
-    let mut stands = StandingTask::new(node, raft.clone(), applied.clone(), beside, publish, reaches);
-    stands.publish();
+    let (read_sender, reads) = ReadQueue::new(raft.clone(), leader_tracker.clone(), Arc::clone(&transfer));
+    let (member_sender, members) = MemberWorker::new(raft.clone(), leader_tracker.clone(), applied.clone());
+    let (connectivity, connectivity_rx) = watch::channel(None);
+    let publish = (role_tx, leads);
+    let has_rejoined = watch::Sender::new(is_sole);
+    let background = RoleTaskParts {
+        transport,
+        compaction,
+        space,
+        vote_floor: vote_floor.clone(),
+        has_rejoined: has_rejoined.subscribe(),
+    };
+    let mut role_tx = RoleTask::new(node, raft.clone(), applied.clone(), background, publish, connectivity_rx);
+    role_tx.publish();
     let parts = HandleParts {
         node,
         raft,
         applied,
-        compass,
-        writes_door,
-        reads: reads_door,
-        members: members_door,
-        standing,
+        leader_tracker,
+        write_sender,
+        reads: read_sender,
+        members: member_sender,
+        role,
         leadership,
-        reached,
-        has_arrived,
+        connectivity,
+        has_rejoined,
         writes: counters,
         wal,
-        office,
+        transfer,
         snapshots,
-        debt,
-        parcels: Parcels::default(),
+        vote_floor,
+        reassembler: Reassembler::default(),
     };
-    Ok((MetaHandle { parts: Arc::new(parts) }, Tasks { writes, reads, members, standing: stands }))
+    Ok((MetaHandle { parts: Arc::new(parts) }, Tasks { writes, reads, members, role: role_tx }))
 }
 
 fn raft_config(has_peers: bool) -> openraft::Config {
@@ -234,7 +240,7 @@ fn raft_config(has_peers: bool) -> openraft::Config {
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS_MIN,
         election_timeout_max: ELECTION_MS_MAX,
-        // `StandingTask` allows them.
+        // `RoleTask` allows them.
         enable_elect: false,
         // Shorter ones are `PeerConnection`'s business.
         install_snapshot_timeout: u64::try_from(INSTALL_WAIT_MAX.as_millis()).unwrap_or(u64::MAX),
@@ -248,7 +254,7 @@ fn raft_config(has_peers: bool) -> openraft::Config {
 
 /// Founds the region's metadata when that is asked of an empty directory; a sole voter then waits until it leads itself
 /// and has applied its whole log. Tells whether it is one.
-async fn take_office(raft: &Raft, me: u64, start: Start) -> Result<bool, OpenError> {
+async fn bootstrap(raft: &Raft, me: u64, start: Start) -> Result<bool, OpenError> {
     let is_sole = if raft.is_initialized().await.map_err(raft_error)? {
         let is_sole = is_sole_voter(&raft.metrics().borrow(), me);
         let was_leader = raft.with_raft_state(|state| state.vote_ref().is_committed()).await.map_err(raft_error)?;
@@ -257,7 +263,7 @@ async fn take_office(raft: &Raft, me: u64, start: Start) -> Result<bool, OpenErr
             raft.trigger().elect().await.map_err(raft_error)?;
         }
         is_sole
-    } else if start == Start::Found {
+    } else if start == Start::Bootstrap {
         raft.initialize(BTreeSet::from([me])).await.map_err(raft_error)?;
         true
     } else {

@@ -32,9 +32,9 @@ mod record;
 mod scan;
 mod writer;
 
-pub(crate) use file::{FileOptions, FoundRecord, LogFile, NEW, Opened, sync_dir};
+pub(crate) use file::{FileOptions, LogFile, NEW, OpenedLog, StoredRecord, sync_dir};
 pub(crate) use record::LogRecord;
-pub(crate) use writer::{BODY_BYTES, WalCounters, WalRoom, WalWriter};
+pub(crate) use writer::{BODY_BYTES, WalCounters, WalSpace, WalWriter};
 
 #[cfg(test)]
 pub(crate) use {group::FILE_HEADER_LEN, scan::scan};

@@ -104,7 +104,7 @@ impl Watchers {
     /// Hands the events to everybody whom they concern, and closes who cannot take them.
     pub(crate) fn deliver(&mut self, events: &[MetaEvent]) {
         if !events.is_empty() {
-            self.list.retain(|watcher| watcher.take(events));
+            self.list.retain(|watcher| watcher.send(events));
         }
     }
 
@@ -122,7 +122,7 @@ impl Watchers {
 
 impl Watcher {
     /// Whether the watcher goes on.
-    fn take(&self, events: &[MetaEvent]) -> bool {
+    fn send(&self, events: &[MetaEvent]) -> bool {
         let concerns = |event: &&MetaEvent| self.prefixes.iter().any(|prefix| event.key.starts_with(prefix.as_str()));
         let events: Vec<MetaEvent> = events.iter().filter(concerns).cloned().collect();
         if events.is_empty() {

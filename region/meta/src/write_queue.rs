@@ -6,7 +6,7 @@
 //!
 //! **Invariants**
 //! - I1  the writes of one node are proposed in the order in which it sent them, its decisions apart; each gets its own answer.
-//! - I2  what waits is bounded by [`WAITING_MAX`] writes and [`WAITING_KIB_MAX`] KiB of this node, and as many of others and
+//! - I2  what waits is bounded by [`PENDING_MAX`] writes and [`PENDING_KIB_MAX`] KiB of this node, and as many of others and
 //!   decisions; more wait at the door.
 //! - I3  nothing is proposed that the log has no room for: then another node leads (`office`) or the write is refused, and the
 //!   process goes on.
@@ -23,10 +23,10 @@
 
 use crate::admission::AdmissionControl;
 use crate::compaction::Compaction;
-use crate::compass::{Compass, LEADER_WAIT_MAX, LeaderAt};
 use crate::error::MetaFatal;
 use crate::fatal::FatalSwitch;
-use crate::office::{ENTRY_OVERHEAD, Office};
+use crate::leader_tracker::{LEADER_WAIT_MAX, LeaderAt, LeaderTracker};
+use crate::leadership_transfer::{ENTRY_OVERHEAD, LeadershipTransfer};
 use crate::peer_messages::{PeerRequest, PeerResponse, WriteOutcome};
 use crate::raft_types::{Raft, WriteBatch};
 use base::NodeId;
@@ -40,11 +40,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 
 /// Writes that wait for their turn.
-const WAITING_MAX: usize = 16384;
+const PENDING_MAX: usize = 16384;
 /// KiB of writes that wait for their turn; the largest legal write takes half of it.
-const WAITING_KIB_MAX: u32 = 32 << 10;
+const PENDING_KIB_MAX: u32 = 32 << 10;
 /// Writes of one entry: half of those that may wait, so that the next entry gathers while this one is on its way.
-const BATCH_WRITES_MAX: usize = WAITING_MAX / 2;
+const BATCH_WRITES_MAX: usize = PENDING_MAX / 2;
 /// An entry is closed when it has this many bytes.
 const BATCH_BYTES_MAX: u64 = 4 << 20;
 /// How long a proposed write waits for a quorum. One voter never waits; several may have lost each other.
@@ -52,40 +52,40 @@ const QUORUM_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The door for writers.
 #[derive(Clone, Debug)]
-pub(crate) struct WriteDoor {
-    own: Line,
+pub(crate) struct WriteSender {
+    own: BoundedSender,
     /// Other nodes' writes and this node's decisions: made here or not at all.
-    local: Line,
+    local: BoundedSender,
 }
 
 /// One way in.
 #[derive(Clone, Debug)]
-struct Line {
-    queue: mpsc::Sender<WaitingWrite>,
+struct BoundedSender {
+    queue: mpsc::Sender<PendingWrite>,
     space: Arc<Semaphore>,
 }
 
 #[derive(Debug)]
-struct WaitingWrite {
+struct PendingWrite {
     request: MetaRequest,
     bytes: u64,
-    writer: Writer,
+    waiter: Waiter,
     _space: OwnedSemaphorePermit,
 }
 
 /// Who waits for the outcome of a write.
 #[derive(Debug)]
-struct Writer {
+struct Waiter {
     outcome: oneshot::Sender<WriteOutcome>,
     /// It is made here or not at all (I5).
-    stays: bool,
+    local_only: bool,
     since: Instant,
 }
 
 /// Writes on their way, and who waits for each.
 struct Batch {
     requests: Vec<MetaRequest>,
-    writers: Vec<Writer>,
+    waiters: Vec<Waiter>,
 }
 
 /// What the queue has done.
@@ -97,44 +97,44 @@ pub(crate) struct WriteCounters {
 
 /// Takes writes off the queues, one entry of each at a time.
 pub(crate) struct WriteQueue {
-    own: mpsc::Receiver<WaitingWrite>,
-    local: mpsc::Receiver<WaitingWrite>,
+    own: mpsc::Receiver<PendingWrite>,
+    local: mpsc::Receiver<PendingWrite>,
     parts: WriteQueueParts,
 }
 
 /// What the queue works with.
 pub(crate) struct WriteQueueParts {
     pub(crate) raft: Raft,
-    pub(crate) compass: Compass,
-    pub(crate) office: Arc<Office>,
+    pub(crate) leader_tracker: LeaderTracker,
+    pub(crate) transfer: Arc<LeadershipTransfer>,
     pub(crate) compaction: Arc<Compaction>,
     pub(crate) counters: Arc<WriteCounters>,
     pub(crate) admission: AdmissionControl,
     pub(crate) fatal: FatalSwitch,
 }
 
-impl WriteDoor {
+impl WriteSender {
     /// Queues a write and waits for its answer.
     pub(crate) async fn write(&self, request: MetaRequest) -> MetaResponse {
         let Some(outcome) = self.own.queue(request, false).await else {
             return unavailable("nothing was written: the metadata store has stopped");
         };
         match outcome.await {
-            Ok(WriteOutcome::Answered(answer)) => answer,
+            Ok(WriteOutcome::Completed(response)) => response,
             Ok(WriteOutcome::NotProposed) => unavailable("nothing was written: no leader took it"),
             Err(_) => stopped(),
         }
     }
 
     /// Queues a write that is made here or not at all, and waits for its answer.
-    pub(crate) async fn decide(&self, request: MetaRequest) -> MetaResponse {
+    pub(crate) async fn write_as_leader(&self, request: MetaRequest) -> MetaResponse {
         let outcome = self.local.queue(request, true).await;
         let outcome = match outcome {
-            Some(outcome) => outcome.await.unwrap_or_else(|_| WriteOutcome::Answered(stopped())),
+            Some(outcome) => outcome.await.unwrap_or_else(|_| WriteOutcome::Completed(stopped())),
             None => WriteOutcome::NotProposed,
         };
         match outcome {
-            WriteOutcome::Answered(answer) => answer,
+            WriteOutcome::Completed(response) => response,
             WriteOutcome::NotProposed => unavailable("nothing was written: this node does not lead the metadata"),
         }
     }
@@ -149,7 +149,7 @@ impl WriteDoor {
         for outcome in queued {
             outcomes.push(match outcome {
                 // The store stopped before the write was taken off the queue, or while it was proposed.
-                Some(outcome) => outcome.await.unwrap_or_else(|_| WriteOutcome::Answered(stopped())),
+                Some(outcome) => outcome.await.unwrap_or_else(|_| WriteOutcome::Completed(stopped())),
                 None => WriteOutcome::NotProposed,
             });
         }
@@ -157,29 +157,29 @@ impl WriteDoor {
     }
 }
 
-impl Line {
-    fn new() -> (Self, mpsc::Receiver<WaitingWrite>) {
-        let (queue, received) = mpsc::channel(WAITING_MAX); // I2
-        let space = Arc::new(Semaphore::new(usize::try_from(WAITING_KIB_MAX).unwrap_or(usize::MAX)));
+impl BoundedSender {
+    fn new() -> (Self, mpsc::Receiver<PendingWrite>) {
+        let (queue, received) = mpsc::channel(PENDING_MAX); // I2
+        let space = Arc::new(Semaphore::new(usize::try_from(PENDING_KIB_MAX).unwrap_or(usize::MAX)));
         (Self { queue, space }, received)
     }
 
     /// `None` when the store has stopped.
-    async fn queue(&self, request: MetaRequest, stays: bool) -> Option<oneshot::Receiver<WriteOutcome>> {
+    async fn queue(&self, request: MetaRequest, local_only: bool) -> Option<oneshot::Receiver<WriteOutcome>> {
         let bytes = u64::try_from(request.encoded_len()).unwrap_or(u64::MAX);
-        let kib = u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX).clamp(1, WAITING_KIB_MAX);
+        let kib = u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX).clamp(1, PENDING_KIB_MAX);
         let space = Arc::clone(&self.space).acquire_many_owned(kib).await.ok()?;
         let (outcome, received) = oneshot::channel();
-        let writer = Writer { outcome, stays, since: Instant::now() };
-        self.queue.send(WaitingWrite { request, bytes, writer, _space: space }).await.ok()?;
+        let waiter = Waiter { outcome, local_only, since: Instant::now() };
+        self.queue.send(PendingWrite { request, bytes, waiter, _space: space }).await.ok()?;
         Some(received)
     }
 }
 
 impl WriteQueue {
-    pub(crate) fn new(parts: WriteQueueParts) -> (WriteDoor, Self) {
-        let ((own_line, own), (local_line, local)) = (Line::new(), Line::new());
-        (WriteDoor { own: own_line, local: local_line }, Self { own, local, parts })
+    pub(crate) fn new(parts: WriteQueueParts) -> (WriteSender, Self) {
+        let ((own_sender, own), (local_sender, local)) = (BoundedSender::new(), BoundedSender::new());
+        (WriteSender { own: own_sender, local: local_sender }, Self { own, local, parts })
     }
 
     /// Serves until every door is gone or raft has stopped.
@@ -193,104 +193,104 @@ impl WriteQueue {
 }
 
 impl WriteQueueParts {
-    async fn run(&self, mut queue: mpsc::Receiver<WaitingWrite>) {
+    async fn run(&self, mut queue: mpsc::Receiver<PendingWrite>) {
         while let Some(first) = queue.recv().await {
             let batch = Batch::take(first, &mut queue);
             if let Err(stopped) = self.serve(batch).await {
                 self.fatal.trip(stopped);
                 return;
             }
-            self.compaction.ask_when_due().await;
+            self.compaction.snapshot_if_due().await;
         }
     }
 
     /// Brings the batch to the leader, wherever it is, and answers everybody in it.
     async fn serve(&self, mut batch: Batch) -> Result<(), MetaFatal> {
         loop {
-            batch = match self.compass.leader() {
-                _ if self.compass.refusal().is_some() => batch,
-                LeaderAt::Here => self.propose(batch).await?,
-                LeaderAt::Peer(leader) => self.forward(leader, batch.mobile()).await,
-                LeaderAt::Nowhere => batch,
+            batch = match self.leader_tracker.leader() {
+                _ if self.leader_tracker.removal_reason().is_some() => batch,
+                LeaderAt::Local => self.propose(batch).await?,
+                LeaderAt::Peer(leader) => self.forward(leader, batch.forwardable()).await,
+                LeaderAt::Unknown => batch,
             };
-            batch = batch.patient(self.compass.refusal());
-            if batch.writers.is_empty() {
+            batch = batch.without_expired(self.leader_tracker.removal_reason());
+            if batch.waiters.is_empty() {
                 return Ok(());
             }
-            self.compass.wait_for_news().await;
+            self.leader_tracker.wait_for_change().await;
         }
     }
 
     /// Makes one entry of the batch; what comes back was certainly not proposed (I4).
     async fn propose(&self, batch: Batch) -> Result<Batch, MetaFatal> {
         let plan = self.admission.plan(&batch.requests).await;
-        let Batch { mut requests, writers } = batch.without_refused(plan.refusals);
-        if writers.is_empty() {
-            return Ok(Batch::nothing());
+        let Batch { mut requests, waiters } = batch.without_rejected(plan.rejections);
+        if waiters.is_empty() {
+            return Ok(Batch::empty());
         }
         let bytes: u64 = requests.iter().map(|request| len_u64(request.encoded_len()) + 4).sum();
-        if !self.office.room().ensure(bytes + ENTRY_OVERHEAD).await {
+        if !self.transfer.space().ensure(bytes + ENTRY_OVERHEAD).await {
             // I3
-            if self.office.resign().await {
-                return Ok(Batch { requests, writers });
+            if self.transfer.resign().await {
+                return Ok(Batch { requests, waiters });
             }
-            answer_all(writers, "the disk is full: nothing was written, free some space");
-            return Ok(Batch::nothing());
+            fail_all(waiters, "the disk is full: nothing was written, free some space");
+            return Ok(Batch::empty());
         }
-        let Some(_lead) = self.office.keep_lead().await else { return Ok(Batch { requests, writers }) };
+        let Some(_lead) = self.transfer.hold_leadership().await else { return Ok(Batch { requests, waiters }) };
         self.counters.batches.fetch_add(1, Ordering::Relaxed);
-        self.counters.writes.fetch_add(len_u64(writers.len()), Ordering::Relaxed);
+        self.counters.writes.fetch_add(len_u64(waiters.len()), Ordering::Relaxed);
         let markers = usize::from(plan.needs_marker);
         requests.splice(..0, plan.needs_marker.then(MetaRequest::admitted_marker));
         let entry = WriteBatch::new(requests);
         let proposed = self.raft.client_write(entry.clone());
         match tokio::time::timeout(QUORUM_WAIT_MAX, proposed).await {
             Ok(Ok(response)) => {
-                answer_each(writers, response.data.0.into_iter().skip(markers).map(WriteOutcome::Answered));
-                Ok(Batch::nothing())
+                complete_each(waiters, response.data.0.into_iter().skip(markers).map(WriteOutcome::Completed));
+                Ok(Batch::empty())
             }
             Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) if !entry.is_logged() => {
-                Ok(Batch { requests: entry.into_requests().split_off(markers), writers })
+                Ok(Batch { requests: entry.into_requests().split_off(markers), waiters })
             }
             Ok(Err(RaftError::APIError(_))) => {
-                answer_all(writers, "the outcome is unknown: this node lost its leadership while it wrote");
-                Ok(Batch::nothing())
+                fail_all(waiters, "the outcome is unknown: this node lost its leadership while it wrote");
+                Ok(Batch::empty())
             }
             Ok(Err(RaftError::Fatal(error))) => Err(MetaFatal::Raft { reason: error.to_string() }),
             Err(_elapsed) => {
-                answer_all(writers, "the outcome is unknown: no quorum of the metadata voters answered in time");
-                Ok(Batch::nothing())
+                fail_all(waiters, "the outcome is unknown: no quorum of the metadata voters answered in time");
+                Ok(Batch::empty())
             }
         }
     }
 
     /// Sends the batch to the leader, once; what comes back was certainly not proposed (I4).
     async fn forward(&self, leader: NodeId, batch: Batch) -> Batch {
-        let Batch { requests, writers } = batch;
-        if writers.is_empty() {
-            return Batch::nothing();
+        let Batch { requests, waiters } = batch;
+        if waiters.is_empty() {
+            return Batch::empty();
         }
         let sent = WriteBatch::new(requests);
-        match self.compass.ask(leader, PeerRequest::Write(sent.clone())).await {
-            Ok(PeerResponse::Write(outcomes)) if outcomes.len() == writers.len() => {
-                let outcomes = outcomes.into_iter().zip(sent.into_requests()).zip(writers);
-                let mut rest = Batch::nothing();
-                for ((outcome, request), writer) in outcomes {
+        match self.leader_tracker.call(leader, PeerRequest::Write(sent.clone())).await {
+            Ok(PeerResponse::Write(outcomes)) if outcomes.len() == waiters.len() => {
+                let outcomes = outcomes.into_iter().zip(sent.into_requests()).zip(waiters);
+                let mut rest = Batch::empty();
+                for ((outcome, request), waiter) in outcomes {
                     match outcome {
-                        WriteOutcome::Answered(_) => drop(writer.outcome.send(outcome)),
-                        WriteOutcome::NotProposed => rest.put(request, writer),
+                        WriteOutcome::Completed(_) => drop(waiter.outcome.send(outcome)),
+                        WriteOutcome::NotProposed => rest.put(request, waiter),
                     }
                 }
                 rest
             }
-            Err(error) if !error.sent => Batch { requests: sent.into_requests(), writers },
+            Err(error) if !error.sent => Batch { requests: sent.into_requests(), waiters },
             Ok(_) => {
-                answer_all(writers, &format!("the outcome is unknown: node {leader} answered something else"));
-                Batch::nothing()
+                fail_all(waiters, &format!("the outcome is unknown: node {leader} answered something else"));
+                Batch::empty()
             }
             Err(error) => {
-                answer_all(writers, &format!("the outcome is unknown: {error}"));
-                Batch::nothing()
+                fail_all(waiters, &format!("the outcome is unknown: {error}"));
+                Batch::empty()
             }
         }
     }
@@ -298,9 +298,9 @@ impl WriteQueueParts {
 
 impl Batch {
     /// The first write and what waits behind it, in order (I1).
-    fn take(first: WaitingWrite, queue: &mut mpsc::Receiver<WaitingWrite>) -> Self {
+    fn take(first: PendingWrite, queue: &mut mpsc::Receiver<PendingWrite>) -> Self {
         let mut bytes = first.bytes;
-        let mut batch = Self::nothing();
+        let mut batch = Self::empty();
         batch.push(first);
         while batch.requests.len() < BATCH_WRITES_MAX && bytes < BATCH_BYTES_MAX {
             let Ok(next) = queue.try_recv() else { break };
@@ -310,69 +310,69 @@ impl Batch {
         batch
     }
 
-    fn nothing() -> Self {
-        Self { requests: Vec::new(), writers: Vec::new() }
+    fn empty() -> Self {
+        Self { requests: Vec::new(), waiters: Vec::new() }
     }
 
     /// The space at the door is given back here: from now on the batch's own bound holds.
-    fn push(&mut self, write: WaitingWrite) {
-        self.put(write.request, write.writer);
+    fn push(&mut self, write: PendingWrite) {
+        self.put(write.request, write.waiter);
     }
 
-    fn put(&mut self, request: MetaRequest, writer: Writer) {
+    fn put(&mut self, request: MetaRequest, waiter: Waiter) {
         self.requests.push(request);
-        self.writers.push(writer);
+        self.waiters.push(waiter);
     }
 
     /// Without the writes that stay here, which are told so (I5).
-    fn mobile(self) -> Self {
-        self.without(|writer| if writer.stays { Some(WriteOutcome::NotProposed) } else { None })
+    fn forwardable(self) -> Self {
+        self.without(|waiter| if waiter.local_only { Some(WriteOutcome::NotProposed) } else { None })
     }
 
     /// Without those who need not wait for a leader any longer, which are told why.
-    fn patient(self, refusal: Option<String>) -> Self {
-        self.without(|writer| match &refusal {
-            _ if writer.stays => Some(WriteOutcome::NotProposed),
-            Some(reason) => Some(WriteOutcome::Answered(unavailable(&format!("nothing was written: {reason}")))),
-            None if writer.since.elapsed() < LEADER_WAIT_MAX => None,
+    fn without_expired(self, removal: Option<String>) -> Self {
+        self.without(|waiter| match &removal {
+            _ if waiter.local_only => Some(WriteOutcome::NotProposed),
+            Some(reason) => Some(WriteOutcome::Completed(unavailable(&format!("nothing was written: {reason}")))),
+            None if waiter.since.elapsed() < LEADER_WAIT_MAX => None,
             None => {
-                Some(WriteOutcome::Answered(unavailable("nothing was written: the metadata voters have no leader")))
+                Some(WriteOutcome::Completed(unavailable("nothing was written: the metadata voters have no leader")))
             }
         })
     }
 
     /// Answers the writes that admission control has refused, and returns the others.
-    fn without_refused(self, mut refusals: BTreeMap<usize, String>) -> Self {
-        if refusals.is_empty() {
+    fn without_rejected(self, mut rejections: BTreeMap<usize, String>) -> Self {
+        if rejections.is_empty() {
             return self;
         }
-        let mut reasons = (0..).map(|index| refusals.remove(&index));
+        let mut reasons = (0..).map(|index| rejections.remove(&index));
         self.without(|_| {
-            reasons.next().flatten().map(|reason| WriteOutcome::Answered(MetaResponse::Refused { reason }))
+            reasons.next().flatten().map(|reason| WriteOutcome::Completed(MetaResponse::Refused { reason }))
         })
     }
 
-    fn without(self, mut outcome: impl FnMut(&Writer) -> Option<WriteOutcome>) -> Self {
-        let mut rest = Self::nothing();
-        for (request, writer) in self.requests.into_iter().zip(self.writers) {
-            match outcome(&writer) {
+    fn without(self, mut outcome: impl FnMut(&Waiter) -> Option<WriteOutcome>) -> Self {
+        let mut rest = Self::empty();
+        for (request, waiter) in self.requests.into_iter().zip(self.waiters) {
+            match outcome(&waiter) {
                 // Whoever does not listen any more does not want to know.
-                Some(outcome) => drop(writer.outcome.send(outcome)),
-                None => rest.put(request, writer),
+                Some(outcome) => drop(waiter.outcome.send(outcome)),
+                None => rest.put(request, waiter),
             }
         }
         rest
     }
 }
 
-fn answer_each(writers: Vec<Writer>, outcomes: impl ExactSizeIterator<Item = WriteOutcome>) {
-    assert!(outcomes.len() == writers.len(), "WriteQueue I1: each write gets its own answer");
-    writers.into_iter().zip(outcomes).for_each(|(writer, outcome)| drop(writer.outcome.send(outcome)));
+fn complete_each(waiters: Vec<Waiter>, outcomes: impl ExactSizeIterator<Item = WriteOutcome>) {
+    assert!(outcomes.len() == waiters.len(), "WriteQueue I1: each write gets its own answer");
+    waiters.into_iter().zip(outcomes).for_each(|(waiter, outcome)| drop(waiter.outcome.send(outcome)));
 }
 
-fn answer_all(writers: Vec<Writer>, reason: &str) {
-    for writer in writers {
-        let _ = writer.outcome.send(WriteOutcome::Answered(unavailable(reason)));
+fn fail_all(waiters: Vec<Waiter>, reason: &str) {
+    for waiter in waiters {
+        let _ = waiter.outcome.send(WriteOutcome::Completed(unavailable(reason)));
     }
 }
 

@@ -10,7 +10,7 @@ use meta::Start;
 use meta_api::{Admission, MetaResponse};
 
 async fn region() -> Cluster {
-    let mut cluster = Cluster::found().await;
+    let mut cluster = Cluster::bootstrap().await;
     cluster.admission = Admission {
         growth_prefixes: &["/topics/"],
         growth_bytes_max: 1_000,
@@ -18,7 +18,7 @@ async fn region() -> Cluster {
         bytes_max: 3_000,
     };
     cluster.stop(NodeId(1)).await;
-    cluster.start(1, Start::Found).await;
+    cluster.start(1, Start::Bootstrap).await;
     for node in [2, 3] {
         cluster.start(node, Start::Join).await;
         cluster.node(1).add_learner(NodeId(node)).await.unwrap();
@@ -42,9 +42,9 @@ async fn the_leader_refuses_new_data_and_answers_the_rest_of_its_batch() {
     let follower = cluster.node(cluster.followers().await[0]);
     must_put(&follower, "/topics/a", &"x".repeat(900)).await;
     let text = "x".repeat(200);
-    let answers = tokio::join!(follower.request(put("/topics/b", &text)), follower.request(put("/owner", &text)));
-    assert!(matches!(&answers.0, MetaResponse::Refused { reason } if reason.contains("is full")), "{answers:?}");
-    assert!(matches!(answers.1, MetaResponse::Committed { .. }), "{answers:?}");
+    let responses = tokio::join!(follower.request(put("/topics/b", &text)), follower.request(put("/owner", &text)));
+    assert!(matches!(&responses.0, MetaResponse::Refused { reason } if reason.contains("is full")), "{responses:?}");
+    assert!(matches!(responses.1, MetaResponse::Committed { .. }), "{responses:?}");
     must_put(&follower, "/topics/a", "short").await;
     must_put(&follower, "/topics/b", &text).await;
     assert!((1..=3).all(|node| !has_marker(&cluster, node)), "older versions can read all of this");
@@ -54,10 +54,10 @@ async fn the_leader_refuses_new_data_and_answers_the_rest_of_its_batch() {
 async fn the_marker_waits_for_every_connected_node_and_is_replayed_after_a_restart() {
     let mut cluster = region().await;
     let (leader, [older, other]) = (cluster.leader(1, None).await.0, cluster.followers().await);
-    *cluster.board.older.lock().unwrap() = Some(NodeId(older));
+    *cluster.network.older.lock().unwrap() = Some(NodeId(older));
     must_put(&cluster.node(leader), "/list", &"x".repeat(2_500)).await;
     assert!(!has_marker(&cluster, leader), "AdmissionControl I1");
-    *cluster.board.older.lock().unwrap() = None;
+    *cluster.network.older.lock().unwrap() = None;
     must_put(&cluster.node(other), "/list", "trimmed").await;
     assert!(has_marker(&cluster, leader));
     cluster.stop(NodeId(other)).await;

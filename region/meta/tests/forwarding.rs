@@ -15,24 +15,24 @@ const WRITES: u64 = 300;
 async fn a_forwarded_write_is_never_made_twice_though_answers_get_lost() {
     let cluster = Cluster::of_three().await;
     let follower = cluster.node(cluster.followers().await[0]);
-    cluster.board.lose_answers_of_writes(3);
+    cluster.network.drop_write_responses(3);
     let mut writers = JoinSet::new();
     for _lane in 0..8 {
         let follower = follower.clone();
         writers.spawn(async move {
-            let mut answers = Vec::new();
+            let mut responses = Vec::new();
             for _ in 0..WRITES / 8 {
-                answers.push(follower.request(MetaRequest::Reserve { key: "/counter".to_owned(), by: 1 }).await);
+                responses.push(follower.request(MetaRequest::Reserve { key: "/counter".to_owned(), by: 1 }).await);
             }
-            answers
+            responses
         });
     }
-    let answers: Vec<MetaResponse> = writers.join_all().await.into_iter().flatten().collect();
-    assert!(cluster.board.answers_lost() > 0);
+    let responses: Vec<MetaResponse> = writers.join_all().await.into_iter().flatten().collect();
+    assert!(cluster.network.responses_lost() > 0);
     let mut numbers = BTreeSet::new();
     let mut unknown = 0;
-    for answer in &answers {
-        match answer {
+    for response in &responses {
+        match response {
             MetaResponse::Reserved { first } => assert!(numbers.insert(*first), "{first} was given twice"),
             MetaResponse::Unavailable { reason } => {
                 assert!(reason.contains("the outcome is unknown"), "{reason}");
@@ -60,22 +60,22 @@ async fn numbers_stay_unique_while_leaders_are_lost() {
     for _lane in 0..4 {
         let follower = follower.clone();
         writers.spawn(async move {
-            let mut answers = Vec::new();
+            let mut responses = Vec::new();
             for _ in 0..50 {
-                answers.push(follower.request(reserve()).await);
+                responses.push(follower.request(reserve()).await);
             }
-            answers
+            responses
         });
     }
     cluster.stop(first).await;
-    let answers: Vec<MetaResponse> = writers.join_all().await.into_iter().flatten().collect();
-    let numbers: Vec<u64> = answers
+    let responses: Vec<MetaResponse> = writers.join_all().await.into_iter().flatten().collect();
+    let numbers: Vec<u64> = responses
         .iter()
-        .filter_map(|answer| if let MetaResponse::Reserved { first } = answer { Some(*first) } else { None })
+        .filter_map(|response| if let MetaResponse::Reserved { first } = response { Some(*first) } else { None })
         .collect();
     let unique: BTreeSet<u64> = numbers.iter().copied().collect();
     assert_eq!(unique.len(), numbers.len());
-    let unknown = (answers.len() - numbers.len()) as u64;
+    let unknown = (responses.len() - numbers.len()) as u64;
     let counter: u64 = value(&follower, "/counter").await.unwrap().parse().unwrap();
     assert!(counter >= unique.len() as u64 && counter <= unique.len() as u64 + unknown, "WriteQueue I4");
 }

@@ -4,7 +4,7 @@
 
 use base::NodeId;
 use bytes::Bytes;
-use meta::{MetaHandle, MetaOptions, MetaStore, OpenError, Standing, Start, WatchClosed};
+use meta::{MetaHandle, MetaOptions, MetaRole, MetaStore, OpenError, Start, WatchClosed};
 use meta_api::{Compare, MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use std::path::Path;
 use std::sync::mpsc::sync_channel;
@@ -57,7 +57,7 @@ async fn a_sole_voter_leads_and_says_so() {
     let status = handle.status();
     assert_eq!((status.leader, status.voters), (Some(NodeId(1)), vec![NodeId(1)]));
     assert!(status.is_leader && status.learners.is_empty() && status.last_applied == status.last_log);
-    assert_eq!(*handle.standing().borrow(), Standing::Voter);
+    assert_eq!(*handle.role().borrow(), MetaRole::Voter);
     assert_eq!(handle.leadership().borrow().leader, Some(NodeId(1)));
     store.close().await;
 }
@@ -102,8 +102,8 @@ async fn concurrent_writes_share_fsyncs_and_each_gets_its_own_answer() {
     for index in 0..500u64 {
         let handle = handle.clone();
         tasks.spawn(async move {
-            let answer = handle.request(put(&format!("/k/{index}"), &index.to_string())).await;
-            let MetaResponse::Committed { revision } = answer else { panic!("{answer:?}") };
+            let response = handle.request(put(&format!("/k/{index}"), &index.to_string())).await;
+            let MetaResponse::Committed { revision } = response else { panic!("{response:?}") };
             let (text, version) = value(&handle, &format!("/k/{index}")).await.expect("read your writes");
             assert_eq!((text, version), (index.to_string(), revision));
             revision
@@ -137,7 +137,7 @@ async fn reads_and_refused_requests_cost_no_fsync() {
 }
 
 #[tokio::test]
-async fn a_watch_starts_with_what_stands_and_misses_nothing_after() {
+async fn a_watch_starts_with_the_current_items_and_misses_no_change() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path()).await;
     let handle = store.handle();
@@ -182,8 +182,8 @@ async fn closing_ends_watches_and_requests_with_a_reason() {
     let mut watch = handle.watch(&["/"]).await.unwrap();
     store.close().await;
     assert_eq!(watch.events.next().await, Err(WatchClosed::Stopped));
-    let answer = handle.request(put("/a", "1")).await;
-    assert!(matches!(answer, MetaResponse::Unavailable { .. }), "{answer:?}");
+    let response = handle.request(put("/a", "1")).await;
+    assert!(matches!(response, MetaResponse::Unavailable { .. }), "{response:?}");
 }
 
 #[tokio::test]
@@ -249,17 +249,17 @@ fn a_handle_works_from_threads_without_a_runtime_of_the_store() {
     let dir = tempfile::tempdir().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let store = runtime.block_on(open(dir.path()));
-    let (answers, received) = sync_channel(4);
+    let (responses, received) = sync_channel(4);
     let threads: Vec<_> = (0..4)
         .map(|index| {
-            let (handle, answers) = (store.handle(), answers.clone());
+            let (handle, responses) = (store.handle(), responses.clone());
             std::thread::spawn(move || {
                 let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-                answers.send(runtime.block_on(handle.request(put(&format!("/{index}"), "v")))).unwrap();
+                responses.send(runtime.block_on(handle.request(put(&format!("/{index}"), "v")))).unwrap();
             })
         })
         .collect();
     threads.into_iter().for_each(|thread| thread.join().unwrap());
-    assert!(received.try_iter().all(|answer| matches!(answer, MetaResponse::Committed { .. })));
+    assert!(received.try_iter().all(|response| matches!(response, MetaResponse::Committed { .. })));
     runtime.block_on(store.close());
 }

@@ -6,7 +6,7 @@ mod cluster;
 
 use base::NodeId;
 use cluster::{Cluster, must_put, put, value};
-use meta::{Reached, Start};
+use meta::{Connectivity, Start};
 use meta_api::{MetaRequest, MetaResponse};
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -48,17 +48,17 @@ async fn a_write_that_meets_an_election_waits_for_its_end() {
     cluster.stop(leader).await;
     let follower = cluster.node(if leader.0 == 1 { 2 } else { 1 });
     // No connection to the old leader: it was certainly not proposed there.
-    let answer = follower.request(put("/key", "v")).await;
-    assert!(matches!(answer, MetaResponse::Committed { .. }), "{answer:?}");
+    let response = follower.request(put("/key", "v")).await;
+    assert!(matches!(response, MetaResponse::Committed { .. }), "{response:?}");
 }
 
 /// What a follower's process says that reaches the other follower and takes the leader for dead.
-fn without(leader: NodeId, other: u64) -> Reached {
-    Reached { here: [NodeId(other)].into(), gone: [leader].into() }
+fn without(leader: NodeId, other: u64) -> Connectivity {
+    Connectivity { connected: [NodeId(other)].into(), exited: [leader].into() }
 }
 
 #[tokio::test]
-async fn a_leader_that_most_voters_miss_is_replaced_within_its_lease_and_nothing_is_lost_if_it_lives() {
+async fn a_leader_reported_exited_by_a_majority_is_replaced_within_its_lease_without_loss() {
     let cluster = Cluster::of_three().await;
     let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
     must_put(&cluster.node(leader.0), "/before", "v").await;
@@ -66,8 +66,8 @@ async fn a_leader_that_most_voters_miss_is_replaced_within_its_lease_and_nothing
         assert_eq!(value(&cluster.node(node), "/before").await.as_deref(), Some("v"));
     }
     // Its heartbeats go on, so that its lease never runs out.
-    cluster.node(one).set_reached(without(leader, two));
-    cluster.node(two).set_reached(without(leader, one));
+    cluster.node(one).set_connectivity(without(leader, two));
+    cluster.node(two).set_connectivity(without(leader, one));
     let replaced = tokio::time::timeout(Duration::from_secs(30), cluster.leader(one, Some(leader))).await;
     must_put(&cluster.node(replaced.unwrap().0), "/after", "v").await;
     for key in ["/before", "/after"] {
@@ -76,11 +76,11 @@ async fn a_leader_that_most_voters_miss_is_replaced_within_its_lease_and_nothing
 }
 
 #[tokio::test]
-async fn a_leader_that_one_voter_misses_stays() {
+async fn a_leader_reported_exited_by_one_voter_stays() {
     let cluster = Cluster::of_three().await;
     let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
     let before = *cluster.node(leader.0).leadership().borrow();
-    cluster.node(two).set_reached(without(leader, one));
+    cluster.node(two).set_connectivity(without(leader, one));
     for round in 0..20 {
         must_put(&cluster.node(two), "/key", &round.to_string()).await;
     }
@@ -88,7 +88,7 @@ async fn a_leader_that_one_voter_misses_stays() {
 }
 
 #[tokio::test]
-async fn a_voter_that_comes_back_where_nobody_reaches_it_yet_deposes_no_leader() {
+async fn a_restarted_voter_that_is_still_unreachable_deposes_no_leader() {
     for was_leader in [false, true] {
         let mut cluster = Cluster::of_three().await;
         let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
@@ -97,15 +97,16 @@ async fn a_voter_that_comes_back_where_nobody_reaches_it_yet_deposes_no_leader()
         let leader = cluster.leader(one, Some(moved)).await;
         must_put(&cluster.node(one), "/key", "v").await;
         let before = *cluster.node(leader.0).leadership().borrow();
-        cluster.board.deafen(Some(moved));
+        cluster.network.set_unreachable(Some(moved));
         cluster.start(moved.0, Start::Join).await;
-        let (mut own, mut asked) = (cluster.node(moved.0).leadership(), cluster.board.asked_by_deaf.subscribe());
+        let (mut own, mut asked) =
+            (cluster.node(moved.0).leadership(), cluster.network.sent_by_unreachable.subscribe());
         tokio::select! {
             known = own.wait_for(|known| known.term > before.term) => panic!("it stood: {:?}", *known.unwrap()),
             // That takes it several times as long as raft waits for a leader.
             _ = asked.wait_for(|asked| *asked >= 100) => (),
         }
-        cluster.board.deafen(None);
+        cluster.network.set_unreachable(None);
         assert_eq!(value(&cluster.node(moved.0), "/key").await.as_deref(), Some("v"));
         assert_eq!(*cluster.node(moved.0).leadership().borrow(), before);
     }
@@ -127,7 +128,7 @@ async fn without_a_quorum_requests_end_as_unavailable_and_say_what_they_know() {
 }
 
 #[tokio::test]
-async fn writes_at_a_follower_travel_together() {
+async fn forwarded_writes_are_batched() {
     let cluster = Cluster::of_three().await;
     let leader = cluster.leader(1, None).await;
     let follower = cluster.node(cluster.followers().await[0]);

@@ -18,7 +18,7 @@ use base::{NodeId, RegionName, TopicName};
 use broker::io::RegionEvent;
 use link::link_number;
 use std::collections::{BTreeMap, BTreeSet};
-use tenancy::keys::HOMES;
+use tenancy::keys::PRIMARIES;
 use wire::cluster::ClusterFrame;
 use wire::region::RegionFrame;
 
@@ -27,7 +27,7 @@ const ROUTES_MAX: usize = 1_000_000;
 
 /// What is to be done.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Pass {
+pub(crate) enum GatewayEffect {
     /// For this node's broker.
     Broker(RegionEvent),
     /// For another region, over this node's own connection.
@@ -40,12 +40,12 @@ pub(crate) enum Pass {
 
 /// A link as the gateway knows it: whose it is, and its last `link` field.
 #[derive(Clone, Copy, Debug)]
-struct Route {
+struct LinkRoute {
     node: NodeId,
     link: u64,
 }
 
-type Routes = BTreeMap<(RegionName, u64), Route>;
+type Routes = BTreeMap<(RegionName, u64), LinkRoute>;
 
 /// The machine.
 #[derive(Debug)]
@@ -57,7 +57,7 @@ pub(crate) struct Gateway {
     /// Other nodes that could be reached once and cannot now.
     lost: BTreeSet<NodeId>,
     /// Which regions are connected, by the node that says so.
-    said: BTreeMap<NodeId, BTreeSet<RegionName>>,
+    reported: BTreeMap<NodeId, BTreeSet<RegionName>>,
     /// What the broker believes.
     up: BTreeSet<RegionName>,
     /// Links on which nodes of this region send.
@@ -74,7 +74,7 @@ impl Gateway {
             gateway: None,
             nodes: BTreeSet::new(),
             lost: BTreeSet::new(),
-            said: BTreeMap::new(),
+            reported: BTreeMap::new(),
             up: BTreeSet::new(),
             sending: BTreeMap::new(),
             receiving: BTreeMap::new(),
@@ -86,14 +86,14 @@ impl Gateway {
     }
 
     /// Another node is the gateway, or nobody.
-    pub(crate) fn set_gateway(&mut self, gateway: Option<NodeId>, out: &mut Vec<Pass>) {
+    pub(crate) fn set_gateway(&mut self, gateway: Option<NodeId>, out: &mut Vec<GatewayEffect>) {
         if self.gateway == gateway {
             return;
         }
         let (was, is) = (self.is_gateway(), gateway == Some(self.me));
         if was {
-            for region in self.said.remove(&self.me).unwrap_or_default() {
-                self.tell_nodes(&ClusterFrame::RegionDown { region, reason: MOVED.to_owned() }, out);
+            for region in self.reported.remove(&self.me).unwrap_or_default() {
+                self.broadcast(&ClusterFrame::RegionDown { region, reason: MOVED.to_owned() }, out);
             }
         }
         self.sending.clear();
@@ -101,29 +101,29 @@ impl Gateway {
         self.gateway = gateway;
         // Even a region that both gateways hold: the links of the old one are gone.
         for region in std::mem::take(&mut self.up) {
-            out.push(Pass::Broker(RegionEvent::Down { region, reason: MOVED.to_owned() }));
+            out.push(GatewayEffect::Broker(RegionEvent::Down { region, reason: MOVED.to_owned() }));
         }
         if was != is {
-            out.push(Pass::Connect { active: is });
+            out.push(GatewayEffect::Connect { active: is });
         }
         self.refresh(MOVED, out);
     }
 
     /// Brings the broker's view in line with what the gateway says (I1).
-    fn refresh(&mut self, reason: &str, out: &mut Vec<Pass>) {
+    fn refresh(&mut self, reason: &str, out: &mut Vec<GatewayEffect>) {
         let gateway = self.gateway.filter(|gateway| !self.lost.contains(gateway));
-        let said = gateway.and_then(|gateway| self.said.get(&gateway)).cloned().unwrap_or_default();
-        for region in self.up.difference(&said) {
-            out.push(Pass::Broker(RegionEvent::Down { region: region.clone(), reason: reason.to_owned() }));
+        let reported = gateway.and_then(|gateway| self.reported.get(&gateway)).cloned().unwrap_or_default();
+        for region in self.up.difference(&reported) {
+            out.push(GatewayEffect::Broker(RegionEvent::Down { region: region.clone(), reason: reason.to_owned() }));
         }
-        for region in said.difference(&self.up) {
-            out.push(Pass::Broker(RegionEvent::Up { region: region.clone() }));
+        for region in reported.difference(&self.up) {
+            out.push(GatewayEffect::Broker(RegionEvent::Up { region: region.clone() }));
         }
-        self.up = said;
+        self.up = reported;
     }
 
-    pub(crate) fn tell_nodes(&self, frame: &ClusterFrame, out: &mut Vec<Pass>) {
-        out.extend(self.nodes.iter().map(|to| Pass::Node { to: *to, frame: frame.clone() }));
+    pub(crate) fn broadcast(&self, frame: &ClusterFrame, out: &mut Vec<GatewayEffect>) {
+        out.extend(self.nodes.iter().map(|to| GatewayEffect::Node { to: *to, frame: frame.clone() }));
     }
 
     // ---- this node's own connections to regions ----
@@ -133,33 +133,35 @@ impl Gateway {
         &mut self,
         event: RegionEvent,
         owner: impl FnOnce(&TopicName) -> Option<NodeId>,
-        out: &mut Vec<Pass>,
+        out: &mut Vec<GatewayEffect>,
     ) {
         match event {
             RegionEvent::Up { region } => self.handle_region_up(region, out),
             RegionEvent::Down { region, reason } => self.handle_region_down(&region, &reason, out),
-            event @ (RegionEvent::Unreachable { .. } | RegionEvent::Routed { .. }) => out.push(Pass::Broker(event)),
+            event @ (RegionEvent::Unreachable { .. } | RegionEvent::Routed { .. }) => {
+                out.push(GatewayEffect::Broker(event))
+            }
             RegionEvent::Frame { from, frame } => self.handle_region_frame(from, frame, owner, out),
         }
     }
 
-    pub(crate) fn handle_region_up(&mut self, region: RegionName, out: &mut Vec<Pass>) {
-        self.said.entry(self.me).or_default().insert(region.clone());
+    pub(crate) fn handle_region_up(&mut self, region: RegionName, out: &mut Vec<GatewayEffect>) {
+        self.reported.entry(self.me).or_default().insert(region.clone());
         if self.is_gateway() {
-            self.tell_nodes(&ClusterFrame::RegionUp { region }, out);
+            self.broadcast(&ClusterFrame::RegionUp { region }, out);
         }
         self.refresh("", out);
     }
 
-    fn handle_region_down(&mut self, region: &RegionName, reason: &str, out: &mut Vec<Pass>) {
-        if let Some(regions) = self.said.get_mut(&self.me) {
+    fn handle_region_down(&mut self, region: &RegionName, reason: &str, out: &mut Vec<GatewayEffect>) {
+        if let Some(regions) = self.reported.get_mut(&self.me) {
             regions.remove(region);
         }
         self.sending.retain(|(other, _), _| other != region);
         self.receiving.retain(|(other, _), _| other != region);
         if self.is_gateway() {
             let frame = ClusterFrame::RegionDown { region: region.clone(), reason: reason.to_owned() };
-            self.tell_nodes(&frame, out);
+            self.broadcast(&frame, out);
         }
         self.refresh(reason, out);
     }
@@ -170,30 +172,30 @@ impl Gateway {
         from: RegionName,
         frame: RegionFrame,
         owner: impl FnOnce(&TopicName) -> Option<NodeId>,
-        out: &mut Vec<Pass>,
+        out: &mut Vec<GatewayEffect>,
     ) {
         let to = match &frame {
             // Only `transit` reads the last three.
             RegionFrame::Hello { .. }
-            | RegionFrame::Again { .. }
-            | RegionFrame::Ways { .. }
+            | RegionFrame::EntryRef { .. }
+            | RegionFrame::Routes { .. }
             | RegionFrame::Relay { .. } => return,
             // Records go into the metadata, which every node sees.
             RegionFrame::Policy { key, .. } => {
                 // A node that has just started serves no namespace as its home before another region has spoken.
-                if key.starts_with(HOMES) || key == broker::USE_KEY {
-                    self.tell_nodes(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
+                if key.starts_with(PRIMARIES) || key == broker::USAGE_KEY {
+                    self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
                 Some(self.me)
             }
             // Where nobody serves the topic nobody waits for its messages.
-            RegionFrame::Fleeting { topic, .. } | RegionFrame::Missed { topic, .. } => owner(topic),
-            RegionFrame::Open { link, topic } | RegionFrame::Carry { link, topic, .. } => {
+            RegionFrame::NonPersistent { topic, .. } | RegionFrame::Dropped { topic, .. } => owner(topic),
+            RegionFrame::Open { link, topic } | RegionFrame::OpenBackfill { link, topic, .. } => {
                 // Nobody's topic is for this node's broker: it finds an owner, and the sender asks again.
                 let node = owner(topic).unwrap_or(self.me);
                 self.accept(&from, *link, node)
             }
-            RegionFrame::Entry { link, .. } | RegionFrame::Told { link, .. } => {
+            RegionFrame::Entry { link, .. } | RegionFrame::AckSync { link, .. } => {
                 self.receiving.get(&(from.clone(), link_number(*link))).map(|r| r.node)
             }
             RegionFrame::Close { link, .. } => {
@@ -202,9 +204,9 @@ impl Gateway {
             RegionFrame::Opened { link, .. }
             | RegionFrame::Refused { link, .. }
             | RegionFrame::Ack { link, .. }
-            | RegionFrame::Left { link, .. }
+            | RegionFrame::Dequeued { link, .. }
             | RegionFrame::Rewind { link, .. }
-            | RegionFrame::Heard { link, .. } => {
+            | RegionFrame::AckSyncReply { link, .. } => {
                 self.sending.get(&(from.clone(), link_number(*link))).map(|route| route.node)
             }
         };
@@ -213,11 +215,11 @@ impl Gateway {
             (
                 None,
                 RegionFrame::Open { link, .. }
-                | RegionFrame::Carry { link, .. }
+                | RegionFrame::OpenBackfill { link, .. }
                 | RegionFrame::Entry { link, .. }
-                | RegionFrame::Told { link, .. },
+                | RegionFrame::AckSync { link, .. },
             ) => {
-                refuse(&from, *link, "nobody receives on this link any more; open it again", out);
+                reject_link(&from, *link, "nobody receives on this link any more; open it again", out);
             }
             (None, _) => (),
         }
@@ -228,98 +230,105 @@ impl Gateway {
         if self.receiving.len() >= ROUTES_MAX && !self.receiving.contains_key(&key) {
             return None;
         }
-        self.receiving.insert(key, Route { node, link });
+        self.receiving.insert(key, LinkRoute { node, link });
         Some(node)
     }
 
-    fn deliver(&self, node: NodeId, from: RegionName, frame: RegionFrame, out: &mut Vec<Pass>) {
+    fn deliver(&self, node: NodeId, from: RegionName, frame: RegionFrame, out: &mut Vec<GatewayEffect>) {
         if node == self.me {
-            out.push(Pass::Broker(RegionEvent::Frame { from, frame }));
+            out.push(GatewayEffect::Broker(RegionEvent::Frame { from, frame }));
         } else {
-            out.push(Pass::Node { to: node, frame: ClusterFrame::Inbound { from, frame } });
+            out.push(GatewayEffect::Node { to: node, frame: ClusterFrame::Inbound { from, frame } });
         }
     }
 
     // ---- nodes ----
 
     /// This node's broker wants a frame sent.
-    pub(crate) fn send(&mut self, to: RegionName, group: u64, frame: RegionFrame, out: &mut Vec<Pass>) {
+    pub(crate) fn send(&mut self, to: RegionName, group: u64, frame: RegionFrame, out: &mut Vec<GatewayEffect>) {
         self.send_for(self.me, to, group, frame, out);
     }
 
-    fn send_for(&mut self, node: NodeId, to: RegionName, group: u64, frame: RegionFrame, out: &mut Vec<Pass>) {
+    fn send_for(&mut self, node: NodeId, to: RegionName, group: u64, frame: RegionFrame, out: &mut Vec<GatewayEffect>) {
         if !self.is_gateway() {
             // Without a gateway no region is connected, and links wait for one.
             if let (Some(gateway), true) = (self.gateway, node == self.me) {
-                out.push(Pass::Node { to: gateway, frame: ClusterFrame::Outbound { to, group, frame } });
+                out.push(GatewayEffect::Node { to: gateway, frame: ClusterFrame::Outbound { to, group, frame } });
             }
             return;
         }
         match &frame {
-            RegionFrame::Open { link, .. } | RegionFrame::Carry { link, .. } if self.sending.len() < ROUTES_MAX => {
-                self.sending.insert((to.clone(), link_number(*link)), Route { node, link: *link });
+            RegionFrame::Open { link, .. } | RegionFrame::OpenBackfill { link, .. }
+                if self.sending.len() < ROUTES_MAX =>
+            {
+                self.sending.insert((to.clone(), link_number(*link)), LinkRoute { node, link: *link });
             }
             RegionFrame::Close { link, .. } => {
                 self.sending.remove(&(to.clone(), link_number(*link)));
             }
             _ => (),
         }
-        out.push(Pass::Region { to, group, frame });
+        out.push(GatewayEffect::Region { to, group, frame });
     }
 
     /// A frame came from another node.
-    pub(crate) fn handle_node_frame(&mut self, from: NodeId, frame: ClusterFrame, out: &mut Vec<Pass>) {
+    pub(crate) fn handle_node_frame(&mut self, from: NodeId, frame: ClusterFrame, out: &mut Vec<GatewayEffect>) {
         match frame {
             ClusterFrame::RegionUp { region } => {
                 if self.gateway == Some(from) && self.up.remove(&region) {
                     // Its way here ended meanwhile, and with it the routes of this node's links.
-                    out.push(Pass::Broker(RegionEvent::Down { region: region.clone(), reason: LOST.to_owned() }));
+                    out.push(GatewayEffect::Broker(RegionEvent::Down {
+                        region: region.clone(),
+                        reason: LOST.to_owned(),
+                    }));
                 }
-                self.said.entry(from).or_default().insert(region);
+                self.reported.entry(from).or_default().insert(region);
                 self.refresh("", out);
             }
             ClusterFrame::RegionDown { region, reason } => {
-                if let Some(regions) = self.said.get_mut(&from) {
+                if let Some(regions) = self.reported.get_mut(&from) {
                     regions.remove(&region);
                 }
                 self.refresh(&reason, out);
             }
             ClusterFrame::Outbound { to, group, frame } => self.send_for(from, to, group, frame, out),
             ClusterFrame::Inbound { from: region, frame } if self.gateway == Some(from) => {
-                out.push(Pass::Broker(RegionEvent::Frame { from: region, frame }));
+                out.push(GatewayEffect::Broker(RegionEvent::Frame { from: region, frame }));
             }
             // Loads and operators' questions are not the gateway's business.
             ClusterFrame::Inbound { .. }
             | ClusterFrame::Load { .. }
-            | ClusterFrame::Use { .. }
-            | ClusterFrame::Ask { .. }
-            | ClusterFrame::Answer { .. } => (),
+            | ClusterFrame::QuotaUsage { .. }
+            | ClusterFrame::AdminRequest { .. }
+            | ClusterFrame::AdminResponse { .. } => (),
         }
     }
 
-    pub(crate) fn handle_node_up(&mut self, node: NodeId, out: &mut Vec<Pass>) {
+    pub(crate) fn handle_node_up(&mut self, node: NodeId, out: &mut Vec<GatewayEffect>) {
         self.nodes.insert(node);
         if self.lost.remove(&node) {
             self.refresh("", out);
         }
         if self.is_gateway() {
-            let regions = self.said.get(&self.me).cloned().unwrap_or_default();
+            let regions = self.reported.get(&self.me).cloned().unwrap_or_default();
             out.extend(
-                regions.into_iter().map(|region| Pass::Node { to: node, frame: ClusterFrame::RegionUp { region } }),
+                regions
+                    .into_iter()
+                    .map(|region| GatewayEffect::Node { to: node, frame: ClusterFrame::RegionUp { region } }),
             );
         }
     }
 
     /// The node cannot be reached: its links end on both sides (I2).
-    pub(crate) fn handle_node_down(&mut self, node: NodeId, out: &mut Vec<Pass>) {
+    pub(crate) fn handle_node_down(&mut self, node: NodeId, out: &mut Vec<GatewayEffect>) {
         self.nodes.remove(&node);
         self.lost.insert(node);
         for ((region, number), route) in self.sending.extract_if(.., |_, route| route.node == node) {
             let frame = RegionFrame::Close { link: route.link, reason: LOST.to_owned() };
-            out.push(Pass::Region { to: region, group: number, frame });
+            out.push(GatewayEffect::Region { to: region, group: number, frame });
         }
         for ((region, _), route) in self.receiving.extract_if(.., |_, route| route.node == node) {
-            refuse(&region, route.link, LOST, out);
+            reject_link(&region, route.link, LOST, out);
         }
         self.refresh(LOST, out);
     }
@@ -328,9 +337,9 @@ impl Gateway {
 const MOVED: &str = "the region's gateway has moved to another node";
 const LOST: &str = "the node that served this link is gone";
 
-fn refuse(to: &RegionName, link: u64, reason: &str, out: &mut Vec<Pass>) {
+fn reject_link(to: &RegionName, link: u64, reason: &str, out: &mut Vec<GatewayEffect>) {
     let frame = RegionFrame::Refused { link, retry: true, reason: reason.to_owned() };
-    out.push(Pass::Region { to: to.clone(), group: link_number(link), frame });
+    out.push(GatewayEffect::Region { to: to.clone(), group: link_number(link), frame });
 }
 
 #[cfg(test)]

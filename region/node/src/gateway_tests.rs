@@ -1,6 +1,6 @@
 //! Two and three nodes of a region, told what happens, and what each passes on.
 
-use super::{Gateway, Pass};
+use super::{Gateway, GatewayEffect};
 use base::{NodeId, Position, RegionName, TopicName};
 use broker::io::RegionEvent;
 use link::ATTEMPT_BITS;
@@ -31,7 +31,7 @@ fn ack(number: u64) -> RegionFrame {
     RegionFrame::Ack { link: link(number), position: Position::EARLIEST, credit_bytes: 1 }
 }
 
-fn passes(gateway: &mut Gateway, act: impl FnOnce(&mut Gateway, &mut Vec<Pass>)) -> Vec<Pass> {
+fn effects_of(gateway: &mut Gateway, act: impl FnOnce(&mut Gateway, &mut Vec<GatewayEffect>)) -> Vec<GatewayEffect> {
     let mut out = Vec::new();
     act(gateway, &mut out);
     out
@@ -40,7 +40,7 @@ fn passes(gateway: &mut Gateway, act: impl FnOnce(&mut Gateway, &mut Vec<Pass>))
 /// Node 1 is the gateway of two nodes, and west is connected.
 fn gateway() -> Gateway {
     let mut one = Gateway::new(ONE);
-    passes(&mut one, |g, out| {
+    effects_of(&mut one, |g, out| {
         g.set_gateway(Some(ONE), out);
         g.handle_node_up(TWO, out);
         g.handle_region_up(west(), out);
@@ -49,49 +49,55 @@ fn gateway() -> Gateway {
 }
 
 #[test]
-fn the_gateway_tells_every_node_and_those_that_come_later() {
+fn the_gateway_notifies_current_and_later_nodes() {
     let mut one = Gateway::new(ONE);
-    assert_eq!(passes(&mut one, |g, out| g.set_gateway(Some(ONE), out)), [Pass::Connect { active: true }]);
-    passes(&mut one, |g, out| g.handle_node_up(TWO, out));
+    assert_eq!(effects_of(&mut one, |g, out| g.set_gateway(Some(ONE), out)), [GatewayEffect::Connect { active: true }]);
+    effects_of(&mut one, |g, out| g.handle_node_up(TWO, out));
     let up = || ClusterFrame::RegionUp { region: west() };
-    let told = passes(&mut one, |g, out| g.handle_region_up(west(), out));
-    assert_eq!(told, [Pass::Node { to: TWO, frame: up() }, Pass::Broker(RegionEvent::Up { region: west() })]);
-    let later = passes(&mut one, |g, out| g.handle_node_up(NodeId(3), out));
-    assert_eq!(later, [Pass::Node { to: NodeId(3), frame: up() }]);
+    let effects = effects_of(&mut one, |g, out| g.handle_region_up(west(), out));
+    assert_eq!(
+        effects,
+        [GatewayEffect::Node { to: TWO, frame: up() }, GatewayEffect::Broker(RegionEvent::Up { region: west() })]
+    );
+    let later = effects_of(&mut one, |g, out| g.handle_node_up(NodeId(3), out));
+    assert_eq!(later, [GatewayEffect::Node { to: NodeId(3), frame: up() }]);
 }
 
 #[test]
-fn i1_a_node_believes_its_gateway_whichever_news_comes_first() {
+fn i1_a_gateways_report_counts_even_if_it_arrives_before_its_election() {
     let mut two = Gateway::new(TWO);
-    let early = passes(&mut two, |g, out| {
+    let early = effects_of(&mut two, |g, out| {
         g.handle_node_frame(ONE, ClusterFrame::RegionUp { region: west() }, out);
     });
     assert_eq!(early, [], "I1: node 1 is not its gateway yet");
     assert_eq!(
-        passes(&mut two, |g, out| g.set_gateway(Some(ONE), out)),
-        [Pass::Broker(RegionEvent::Up { region: west() })]
+        effects_of(&mut two, |g, out| g.set_gateway(Some(ONE), out)),
+        [GatewayEffect::Broker(RegionEvent::Up { region: west() })]
     );
-    let lost = passes(&mut two, |g, out| g.handle_node_down(ONE, out));
-    assert!(matches!(lost.as_slice(), [Pass::Broker(RegionEvent::Down { .. })]), "{lost:?}");
+    let lost = effects_of(&mut two, |g, out| g.handle_node_down(ONE, out));
+    assert!(matches!(lost.as_slice(), [GatewayEffect::Broker(RegionEvent::Down { .. })]), "{lost:?}");
 }
 
 #[test]
-fn i1_a_gateway_that_never_lost_this_node_is_believed_again_without_a_word() {
+fn i1_a_gateways_old_report_counts_again_after_a_reconnect() {
     let mut two = Gateway::new(TWO);
     let up = || ClusterFrame::RegionUp { region: west() };
-    passes(&mut two, |g, out| {
+    effects_of(&mut two, |g, out| {
         g.set_gateway(Some(ONE), out);
         g.handle_node_up(ONE, out);
         g.handle_node_frame(ONE, up(), out);
     });
-    let lost = passes(&mut two, |g, out| g.handle_node_down(ONE, out));
-    assert!(matches!(lost.as_slice(), [Pass::Broker(RegionEvent::Down { .. })]), "{lost:?}");
-    let back = passes(&mut two, |g, out| g.handle_node_up(ONE, out));
-    assert_eq!(back, [Pass::Broker(RegionEvent::Up { region: west() })], "I1");
+    let lost = effects_of(&mut two, |g, out| g.handle_node_down(ONE, out));
+    assert!(matches!(lost.as_slice(), [GatewayEffect::Broker(RegionEvent::Down { .. })]), "{lost:?}");
+    let back = effects_of(&mut two, |g, out| g.handle_node_up(ONE, out));
+    assert_eq!(back, [GatewayEffect::Broker(RegionEvent::Up { region: west() })], "I1");
     // When the gateway did lose this node it says so again, and the links begin anew.
-    let again = passes(&mut two, |g, out| g.handle_node_frame(ONE, up(), out));
+    let again = effects_of(&mut two, |g, out| g.handle_node_frame(ONE, up(), out));
     assert!(
-        matches!(again.as_slice(), [Pass::Broker(RegionEvent::Down { .. }), Pass::Broker(RegionEvent::Up { .. })]),
+        matches!(
+            again.as_slice(),
+            [GatewayEffect::Broker(RegionEvent::Down { .. }), GatewayEffect::Broker(RegionEvent::Up { .. })]
+        ),
         "{again:?}"
     );
 }
@@ -100,84 +106,92 @@ fn i1_a_gateway_that_never_lost_this_node_is_believed_again_without_a_word() {
 fn links_are_routed_to_the_nodes_that_hold_their_ends() {
     let mut one = gateway();
     let open = RegionFrame::Open { link: link(7), topic: topic() };
-    let inbound = |frame: RegionFrame| Pass::Node { to: TWO, frame: ClusterFrame::Inbound { from: west(), frame } };
-    let opened = passes(&mut one, |g, out| g.handle_region_frame(west(), open.clone(), |_| Some(TWO), out));
+    let inbound =
+        |frame: RegionFrame| GatewayEffect::Node { to: TWO, frame: ClusterFrame::Inbound { from: west(), frame } };
+    let opened = effects_of(&mut one, |g, out| g.handle_region_frame(west(), open.clone(), |_| Some(TWO), out));
     assert_eq!(opened, [inbound(open)]);
-    let came = passes(&mut one, |g, out| g.handle_region_frame(west(), entry(7), |_| None, out));
+    let came = effects_of(&mut one, |g, out| g.handle_region_frame(west(), entry(7), |_| None, out));
     assert_eq!(came, [inbound(entry(7))]);
     // Node 2 sends on its own link, and the answers find it.
     let own = RegionFrame::Open { link: link(9), topic: topic() };
     let outbound = ClusterFrame::Outbound { to: west(), group: 9, frame: own.clone() };
-    let sent = passes(&mut one, |g, out| g.handle_node_frame(TWO, outbound, out));
-    assert_eq!(sent, [Pass::Region { to: west(), group: 9, frame: own }]);
-    assert_eq!(passes(&mut one, |g, out| g.handle_region_frame(west(), ack(9), |_| None, out)), [inbound(ack(9))]);
+    let sent = effects_of(&mut one, |g, out| g.handle_node_frame(TWO, outbound, out));
+    assert_eq!(sent, [GatewayEffect::Region { to: west(), group: 9, frame: own }]);
+    assert_eq!(effects_of(&mut one, |g, out| g.handle_region_frame(west(), ack(9), |_| None, out)), [inbound(ack(9))]);
 }
 
 #[test]
-fn an_open_for_nobodys_topic_reaches_the_gateways_own_broker() {
+fn an_open_for_an_unowned_topic_reaches_the_gateways_own_broker() {
     let mut one = gateway();
     let open = RegionFrame::Open { link: link(7), topic: topic() };
-    let passed = passes(&mut one, |g, out| g.handle_region_frame(west(), open.clone(), |_| None, out));
-    assert_eq!(passed, [Pass::Broker(RegionEvent::Frame { from: west(), frame: open })]);
+    let passed = effects_of(&mut one, |g, out| g.handle_region_frame(west(), open.clone(), |_| None, out));
+    assert_eq!(passed, [GatewayEffect::Broker(RegionEvent::Frame { from: west(), frame: open })]);
 }
 
 #[test]
 fn i2_the_links_of_a_lost_node_end_on_the_other_side() {
     let mut one = gateway();
-    passes(&mut one, |g, out| {
+    effects_of(&mut one, |g, out| {
         g.handle_region_frame(west(), RegionFrame::Open { link: link(7), topic: topic() }, |_| Some(TWO), out);
         let frame = RegionFrame::Open { link: link(9), topic: topic() };
         g.handle_node_frame(TWO, ClusterFrame::Outbound { to: west(), group: 9, frame }, out);
     });
-    let ended = passes(&mut one, |g, out| g.handle_node_down(TWO, out));
-    let [Pass::Region { frame: closed, .. }, Pass::Region { frame: refused, .. }] = ended.as_slice() else {
+    let ended = effects_of(&mut one, |g, out| g.handle_node_down(TWO, out));
+    let [GatewayEffect::Region { frame: closed, .. }, GatewayEffect::Region { frame: refused, .. }] = ended.as_slice()
+    else {
         panic!("I2: both sides are told, not {ended:?}")
     };
     assert!(matches!(closed, RegionFrame::Close { link: ended, .. } if *ended == link(9)));
     assert!(matches!(refused, RegionFrame::Refused { link: ended, retry: true, .. } if *ended == link(7)));
-    let late = passes(&mut one, |g, out| g.handle_region_frame(west(), entry(7), |_| None, out));
-    assert!(matches!(late.as_slice(), [Pass::Region { frame: RegionFrame::Refused { .. }, .. }]), "{late:?}");
+    let late = effects_of(&mut one, |g, out| g.handle_region_frame(west(), entry(7), |_| None, out));
+    assert!(matches!(late.as_slice(), [GatewayEffect::Region { frame: RegionFrame::Refused { .. }, .. }]), "{late:?}");
 }
 
 #[test]
-fn a_gateway_that_loses_its_office_lets_go_of_everything() {
+fn a_former_gateway_drops_its_connections_and_routes() {
     let mut one = gateway();
-    let moved = passes(&mut one, |g, out| g.set_gateway(Some(TWO), out));
-    assert!(matches!(moved.first(), Some(Pass::Node { to: TWO, frame: ClusterFrame::RegionDown { .. } })), "{moved:?}");
-    assert!(moved.contains(&Pass::Connect { active: false }), "{moved:?}");
-    assert!(moved.iter().any(|pass| matches!(pass, Pass::Broker(RegionEvent::Down { .. }))), "{moved:?}");
-    let sent = passes(&mut one, |g, out| g.send(west(), 3, ack(3), out));
-    assert!(matches!(sent.as_slice(), [Pass::Node { to: TWO, frame: ClusterFrame::Outbound { .. } }]), "{sent:?}");
+    let moved = effects_of(&mut one, |g, out| g.set_gateway(Some(TWO), out));
+    assert!(
+        matches!(moved.first(), Some(GatewayEffect::Node { to: TWO, frame: ClusterFrame::RegionDown { .. } })),
+        "{moved:?}"
+    );
+    assert!(moved.contains(&GatewayEffect::Connect { active: false }), "{moved:?}");
+    assert!(moved.iter().any(|effect| matches!(effect, GatewayEffect::Broker(RegionEvent::Down { .. }))), "{moved:?}");
+    let sent = effects_of(&mut one, |g, out| g.send(west(), 3, ack(3), out));
+    assert!(
+        matches!(sent.as_slice(), [GatewayEffect::Node { to: TWO, frame: ClusterFrame::Outbound { .. } }]),
+        "{sent:?}"
+    );
 }
 
 #[test]
-fn what_another_region_says_of_homes_reaches_every_node() {
+fn primary_records_from_another_region_reach_every_node() {
     let mut one = gateway();
     let record = |key: &str| {
         let (key, writer) = (key.to_owned(), base::RegionId(2));
         RegionFrame::Policy { key, version: 1, writer, value: None }
     };
     for (key, count) in [("/homes/acme/orders", 2), ("/namespaces/acme/orders", 1)] {
-        let out = passes(&mut one, |g, out| g.handle_region_frame(west(), record(key), |_| None, out));
+        let out = effects_of(&mut one, |g, out| g.handle_region_frame(west(), record(key), |_| None, out));
         assert_eq!(out.len(), count, "{out:?}");
-        assert_eq!(out.last(), Some(&Pass::Broker(RegionEvent::Frame { from: west(), frame: record(key) })));
+        assert_eq!(out.last(), Some(&GatewayEffect::Broker(RegionEvent::Frame { from: west(), frame: record(key) })));
     }
 }
 
 #[test]
-fn messages_without_a_log_go_to_the_node_that_serves_their_topic_and_to_nobody_else() {
+fn non_persistent_messages_go_only_to_the_topics_owner() {
     let mut one = gateway();
     let topic = TopicName::parse("non-persistent://acme/orders/t").unwrap();
     let frames = [
-        RegionFrame::Fleeting { topic: topic.clone(), messages: 1, body: bytes::Bytes::new() },
-        RegionFrame::Missed { topic, messages: 1 },
+        RegionFrame::NonPersistent { topic: topic.clone(), messages: 1, body: bytes::Bytes::new() },
+        RegionFrame::Dropped { topic, messages: 1 },
     ];
     for frame in frames {
-        let passed = passes(&mut one, |g, out| g.handle_region_frame(west(), frame.clone(), |_| Some(TWO), out));
+        let passed = effects_of(&mut one, |g, out| g.handle_region_frame(west(), frame.clone(), |_| Some(TWO), out));
         assert_eq!(
             passed,
-            [Pass::Node { to: TWO, frame: ClusterFrame::Inbound { from: west(), frame: frame.clone() } }]
+            [GatewayEffect::Node { to: TWO, frame: ClusterFrame::Inbound { from: west(), frame: frame.clone() } }]
         );
-        assert_eq!(passes(&mut one, |g, out| g.handle_region_frame(west(), frame, |_| None, out)), []);
+        assert_eq!(effects_of(&mut one, |g, out| g.handle_region_frame(west(), frame, |_| None, out)), []);
     }
 }

@@ -6,9 +6,9 @@
 //!
 //! **Not here**  Decisions of any protocol; sockets, files, clocks.
 
-mod gate;
+mod fair_limiter;
 mod gateway;
-mod requests;
+mod peer_requests;
 mod route;
 
 pub use route::{ADMIN_OWNER, CONTROLLER_OWNER, Input, Node, Output};

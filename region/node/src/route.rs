@@ -4,15 +4,15 @@
 //! - I1  after each input every machine's effects are routed: nothing waits inside.
 //! - I2  outputs leave in the order in which the machines gave them.
 
+mod admin_api;
 mod balance;
 mod bookies;
-mod gates;
-mod operators;
-mod others;
+mod limiters;
+mod peers;
 mod transit;
 
-use crate::gateway::{Gateway, Pass};
-use crate::requests::Requests;
+use crate::gateway::{Gateway, GatewayEffect};
+use crate::peer_requests::PeerRequests;
 use admin::{AdminApi, AdminEffect, HttpId, HttpRequest, HttpResponse};
 use auth::{AuditEvent, FetchedKeys};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RegionName, RequestId, earliest};
@@ -22,7 +22,7 @@ use broker::Broker;
 use broker::io::{BrokerEffect, BrokerInput, ClientEffect, ClientInput, RegionEvent};
 use cluster::{Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer};
 use cluster::{Controller, ControllerEffect, ControllerInput, View};
-use link::Transit;
+use link::RelayRouter;
 use meta_api::{MetaEvent, MetaRequest, MetaResponse};
 use std::collections::VecDeque;
 use wire::bookie::{BookieRequest, BookieResponse};
@@ -84,7 +84,7 @@ pub enum Input {
     Leadership {
         leader: Option<NodeId>,
         term: u64,
-        apart: bool,
+        isolated: bool,
     },
     /// Who votes on the metadata, and who only has it.
     Members {
@@ -102,7 +102,7 @@ pub enum Input {
         refused: bool,
     },
     /// The other node sent something.
-    PeerHeard {
+    PeerActivity {
         node: NodeId,
     },
     /// The answer to [`Output::FetchKeys`].
@@ -127,7 +127,7 @@ pub enum Output {
         request: MetaRequest,
     },
     /// A write of the metadata's leader, which is not made while this node does not lead.
-    Decide {
+    LeaderWrite {
         id: RequestId,
         request: MetaRequest,
     },
@@ -180,7 +180,7 @@ enum Step {
     Admin(AdminEffect),
     Controller(ControllerEffect),
     Auditor(AuditorEffect),
-    Pass(Pass),
+    Gateway(GatewayEffect),
 }
 
 /// The machines of one process.
@@ -193,12 +193,12 @@ pub struct Node {
     auditor: Auditor,
     balancer: Balancer,
     gateway: Gateway,
-    transit: Transit,
+    transit: RelayRouter,
     /// What the auditor of a region's only node sees.
-    alone: Option<View>,
+    sole_view: Option<View>,
     /// What other nodes' bookies were asked.
-    requests: Requests,
-    gates: gates::Gates,
+    requests: PeerRequests,
+    limiters: limiters::Limiters,
     steps: VecDeque<Step>,
     /// Empty between calls; kept for its memory.
     bookie_fx: Effects<BookieEffect>,
@@ -225,17 +225,17 @@ impl Node {
             auditor: Auditor::new(AUDITOR_OWNER, AuditorOptions::standard()),
             balancer: Balancer::new(BALANCER_OWNER, BalanceOptions::standard()),
             gateway: Gateway::new(id),
-            transit: Transit::new(region),
-            alone: None,
-            requests: Requests::default(),
-            gates: gates::Gates::new(),
+            transit: RelayRouter::new(region),
+            sole_view: None,
+            requests: PeerRequests::default(),
+            limiters: limiters::Limiters::new(),
             steps: VecDeque::new(),
             bookie_fx: Effects::new(),
         };
         if node.view().is_none() {
-            node.with_gateway(|gateway, passes| gateway.set_gateway(Some(id), passes));
-            node.alone = Some(bookies::view_of_one(id));
-            node.audit(|auditor, view, _| auditor.set_alone(now, view));
+            node.with_gateway(|gateway, effects| gateway.set_gateway(Some(id), effects));
+            node.sole_view = Some(bookies::single_node_view(id));
+            node.audit(|auditor, view, _| auditor.set_single_node(now, view));
         }
         let mut fx = Effects::new();
         node.bookie.retain_ledgers(now, listing, &mut fx);
@@ -265,8 +265,8 @@ impl Node {
     /// Handles one input to its end.
     pub fn handle(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
-            Input::Client(input) => self.tell(now, BrokerInput::Client(input)),
-            Input::Disk(DiskEvent::Appended { done }) => self.take_appended(now, &done, out),
+            Input::Client(input) => self.send_to_broker(now, BrokerInput::Client(input)),
+            Input::Disk(DiskEvent::Appended { done }) => self.handle_appended(now, &done, out),
             Input::Disk(event) => self.with_bookie(|bookie, fx| bookie.handle_disk(now, event, fx)),
             Input::Meta { id, response } => match id.owner {
                 ADMIN_OWNER => {
@@ -274,15 +274,15 @@ impl Node {
                 }
                 CONTROLLER_OWNER => self.control(now, ControllerInput::Meta { id, response }),
                 AUDITOR_OWNER => self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx)),
-                BOOKIE_OWNER => self.take_proof(id, &response),
-                BALANCER_OWNER => self.take_move(id, &response),
+                BOOKIE_OWNER => self.handle_ledger_check(id, &response),
+                BALANCER_OWNER => self.handle_balancer_meta(id, &response),
                 _ => {
-                    self.gates.writes.leave(id);
-                    self.tell(now, BrokerInput::Meta { id, response });
+                    self.limiters.writes.complete(id);
+                    self.send_to_broker(now, BrokerInput::Meta { id, response });
                 }
             },
             Input::MetaEvents(events) => {
-                self.tell(now, BrokerInput::MetaEvents(events));
+                self.send_to_broker(now, BrokerInput::MetaEvents(events));
                 self.with_admin(|admin, broker, fx| admin.poll(now, broker, fx));
                 self.control(now, ControllerInput::ViewChanged);
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));
@@ -292,18 +292,18 @@ impl Node {
             Input::Http { id, request } => {
                 self.with_admin(|admin, broker, fx| admin.handle_http(now, id, request, broker, fx));
             }
-            Input::Keys { issuer, fetched } => self.tell(now, BrokerInput::Keys { issuer, fetched }),
+            Input::Keys { issuer, fetched } => self.send_to_broker(now, BrokerInput::Keys { issuer, fetched }),
             Input::PeerRequest { from, request } => {
                 self.with_bookie(|bookie, fx| bookie.handle_request(now, from, request, fx));
             }
-            Input::PeerResponse { from, response } => self.take_peer_answers(now, vec![(from, response)]),
-            Input::PeerResponses(answers) => self.take_peer_answers(now, answers),
+            Input::PeerResponse { from, response } => self.handle_peer_responses(now, vec![(from, response)]),
+            Input::PeerResponses(responses) => self.handle_peer_responses(now, responses),
             Input::PeerUnsent { .. }
             | Input::Leadership { .. }
             | Input::Members { .. }
             | Input::PeerUp { .. }
             | Input::PeerDown { .. }
-            | Input::PeerHeard { .. }
+            | Input::PeerActivity { .. }
             | Input::ClusterFrame { .. } => self.handle_peer(now, input),
         }
         self.route(now, out);
@@ -312,8 +312,8 @@ impl Node {
     pub fn next_deadline(&self) -> Option<Mono> {
         let leader = earliest(self.controller.next_deadline(), self.auditor.next_deadline());
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
-        let broker = earliest(self.broker.next_deadline(), self.broker.use_due());
-        let broker = earliest(broker, self.gates.next_deadline());
+        let broker = earliest(self.broker.next_deadline(), self.broker.usage_report_due());
+        let broker = earliest(broker, self.limiters.next_deadline());
         earliest(leader, earliest(broker, self.bookie.next_deadline()))
     }
 
@@ -329,9 +329,9 @@ impl Node {
             self.with_admin(|admin, broker, fx| admin.on_deadline(now, broker, fx));
         }
         self.control_deadline(now);
-        self.beat(now, out);
-        self.say_use(now);
-        self.on_gates_deadline(now, out);
+        self.report_load(now, out);
+        self.report_usage(now);
+        self.on_limiters_deadline(now, out);
         if self.auditor.next_deadline().is_some_and(|at| at <= now.mono) {
             self.audit(|auditor, view, fx| auditor.on_deadline(now, view, fx));
         }
@@ -349,7 +349,7 @@ impl Node {
         self.broker.is_idle()
     }
 
-    fn tell(&mut self, now: Now, input: BrokerInput) {
+    fn send_to_broker(&mut self, now: Now, input: BrokerInput) {
         self.broker.handle(now, input);
         self.collect();
     }
@@ -362,15 +362,15 @@ impl Node {
         act(&mut self.bookie, &mut self.bookie_fx);
         self.steps.extend(self.bookie_fx.drain().map(Step::Bookie));
         if self.broker.set_log_full(self.bookie.is_read_only()) {
-            self.balancer.speak_up();
+            self.balancer.report_now();
             self.collect();
         }
     }
 
-    fn with_gateway(&mut self, act: impl FnOnce(&mut Gateway, &mut Vec<Pass>)) {
-        let mut passes = Vec::new();
-        act(&mut self.gateway, &mut passes);
-        self.steps.extend(passes.into_iter().map(Step::Pass));
+    fn with_gateway(&mut self, act: impl FnOnce(&mut Gateway, &mut Vec<GatewayEffect>)) {
+        let mut effects = Vec::new();
+        act(&mut self.gateway, &mut effects);
+        self.steps.extend(effects.into_iter().map(Step::Gateway));
     }
 
     /// What this node knows of the others; `None` when it is the only one of its region.
@@ -381,7 +381,7 @@ impl Node {
     /// Passes effects on, first come first served, until only outputs are left (I1, I2).
     fn route(&mut self, now: Now, out: &mut Vec<Output>) {
         self.route_steps(now, out);
-        while self.open_gates(now, out) {
+        while self.drain_limiters(now, out) {
             self.route_steps(now, out);
         }
     }
@@ -391,11 +391,11 @@ impl Node {
             match step {
                 Step::Broker(effect) => self.route_broker(now, effect, out),
                 Step::Bookie(effect) => self.route_bookie(now, effect, out),
-                Step::Controller(ControllerEffect { id, request }) => out.push(Output::Decide { id, request }),
+                Step::Controller(ControllerEffect { id, request }) => out.push(Output::LeaderWrite { id, request }),
                 Step::Auditor(AuditorEffect::Meta { id, request }) => out.push(Output::Meta { id, request }),
                 Step::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
-                Step::Auditor(AuditorEffect::Bookie { to, request }) => self.ask_bookie(now, to, request, out),
-                Step::Pass(pass) => self.route_pass(now, pass, out),
+                Step::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
+                Step::Gateway(pass) => self.route_gateway(now, pass, out),
                 Step::Admin(effect) => self.route_admin(now, effect, out),
             }
         }
@@ -404,13 +404,13 @@ impl Node {
     fn route_broker(&mut self, now: Now, effect: BrokerEffect, out: &mut Vec<Output>) {
         match effect {
             BrokerEffect::Client(effect) => out.push(Output::Client(effect)),
-            BrokerEffect::Bookie { to, request } => self.ask_bookie_in_turn(now, to, request, out),
-            BrokerEffect::Meta { id, request } => self.ask_meta_in_turn(now, id, request, out),
+            BrokerEffect::Bookie { to, request } => self.schedule_bookie(now, to, request, out),
+            BrokerEffect::Meta { id, request } => self.schedule_meta(now, id, request, out),
             BrokerEffect::Region { to, group, frame } if self.view().is_none() => {
                 self.send_region(now, (to, group), frame, out);
             }
             BrokerEffect::Region { to, group, frame } => {
-                self.with_gateway(|gateway, passes| gateway.send(to, group, frame, passes));
+                self.with_gateway(|gateway, effects| gateway.send(to, group, frame, effects));
             }
             BrokerEffect::Admin { id, reply } => {
                 self.with_admin(|admin, broker, fx| admin.handle_broker(now, id, reply, broker, fx));

@@ -8,7 +8,7 @@
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use identity::Identity;
-use peer::{Answer, Answerer, FrameKind, Hello, PeerConfig, PeerEndpoint, PeerEvent, PeerLimits, Sent};
+use peer::{CallFuture, CallHandler, FrameKind, Hello, PeerConfig, PeerEndpoint, PeerEvent, PeerLimits, SendOutcome};
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::sync::Arc;
@@ -23,8 +23,8 @@ const FULL_PAUSE: Duration = Duration::from_millis(1);
 
 struct Echo;
 
-impl Answerer for Echo {
-    fn answer(&self, _from: Option<NodeId>, bytes: Bytes) -> Answer<'_> {
+impl CallHandler for Echo {
+    fn handle_call(&self, _from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
         Box::pin(async { Ok(bytes) })
     }
 }
@@ -82,9 +82,9 @@ async fn main() -> Result<(), Failure> {
             // A head and a body, as bookie frames have them.
             let body = vec![Bytes::from_static(&[1; 60]), frame.clone()];
             match a.send(NodeId(2), FrameKind::BookieRequest, body) {
-                Sent::Queued => sent += 1,
-                Sent::Full => tokio::time::sleep(FULL_PAUSE).await,
-                Sent::Down | Sent::TooLarge => break,
+                SendOutcome::Queued => sent += 1,
+                SendOutcome::Full => tokio::time::sleep(FULL_PAUSE).await,
+                SendOutcome::Down | SendOutcome::TooLarge => break,
             }
         }
     };

@@ -7,12 +7,12 @@
 //!   newer one (Face I2).
 
 use crate::event::PeerEvent;
-use crate::face::Face;
-use crate::frame::Head;
-use crate::greeting::refusal;
-use crate::reader::{FrameReader, ReadEnd};
+use crate::frame::Header;
+use crate::handshake::rejection_reason;
+use crate::peer_state::PeerState;
+use crate::reader::{FrameReader, ReadError};
 use crate::shared::Shared;
-use base::{Flow, NodeId};
+use base::{NodeId, TrafficMeter};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,99 +20,103 @@ use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinSet;
 
 /// See the module.
-pub(crate) struct Bulk {
+pub(crate) struct BulkReader {
     shared: Arc<Shared>,
     node: NodeId,
-    face: Arc<Face>,
+    peer: Arc<PeerState>,
     reader: FrameReader,
-    flow: Flow,
+    flow: TrafficMeter,
     #[expect(dead_code, reason = "I1: holding it is its use")]
-    turn: OwnedMutexGuard<()>,
+    read_guard: OwnedMutexGuard<()>,
 }
 
 /// Why reading stopped.
-enum Stop {
+enum StopReason {
     /// It is to go on at the other place.
-    Elsewhere,
+    Migrate,
     /// The connection is over.
-    Ended,
+    Closed,
     /// This side ends it, with a sentence.
-    Refused(String),
+    Rejected(String),
 }
 
-impl Bulk {
+impl BulkReader {
     pub(crate) fn new(
         shared: Arc<Shared>,
         node: NodeId,
-        face: Arc<Face>,
+        peer: Arc<PeerState>,
         reader: FrameReader,
-        turn: OwnedMutexGuard<()>,
+        read_guard: OwnedMutexGuard<()>,
     ) -> Self {
-        Self { shared, node, face, reader, flow: Flow::default(), turn }
+        Self { shared, node, peer, reader, flow: TrafficMeter::default(), read_guard }
     }
 
     /// Reads until the connection ends; a sentence when this side ends it, and the way to say it.
     pub(crate) async fn serve(mut self) -> Option<(FrameReader, String)> {
-        let mut visit = JoinSet::new();
+        let mut task = JoinSet::new();
         loop {
             match self.read(false).await {
-                Stop::Elsewhere => (),
-                Stop::Ended => return None,
-                Stop::Refused(reason) => return Some((self.reader, reason)),
+                StopReason::Migrate => (),
+                StopReason::Closed => return None,
+                StopReason::Rejected(reason) => return Some((self.reader, reason)),
             }
             let shared = Arc::clone(&self.shared);
-            let near = shared.near.get()?;
-            visit.spawn_on(self.visit(), &near.thread);
+            let owner = shared.owner_thread.get()?;
+            task.spawn_on(self.read_on_owner_thread(), &owner.thread);
             // If the owner's thread ends the reader goes with it, and the dialler comes again.
-            let (back, stop) = visit.join_next().await?.ok()?.ok()?;
-            self = back.move_here().ok()?;
+            let (back, stop) = task.join_next().await?.ok()?.ok()?;
+            self = back.migrate().ok()?;
             match stop {
-                Stop::Elsewhere => (),
-                Stop::Ended => return None,
-                Stop::Refused(reason) => return Some((self.reader, reason)),
+                StopReason::Migrate => (),
+                StopReason::Closed => return None,
+                StopReason::Rejected(reason) => return Some((self.reader, reason)),
             }
         }
     }
 
     /// Reads on the owner's thread.
-    async fn visit(self) -> io::Result<(Self, Stop)> {
-        let mut here = self.move_here()?;
-        let stop = here.read(true).await;
-        Ok((here, stop))
+    async fn read_on_owner_thread(self) -> io::Result<(Self, StopReason)> {
+        let mut migrated = self.migrate()?;
+        let stop = migrated.read(true).await;
+        Ok((migrated, stop))
     }
 
-    fn move_here(self) -> io::Result<Self> {
-        Ok(Self { reader: self.reader.move_here()?, ..self })
+    fn migrate(self) -> io::Result<Self> {
+        Ok(Self { reader: self.reader.migrate()?, ..self })
     }
 
-    async fn read(&mut self, is_near: bool) -> Stop {
+    async fn read(&mut self, on_owner_thread: bool) -> StopReason {
         loop {
             match self.reader.next().await {
-                Ok((Head::Data(kind), bytes)) => {
-                    self.face.received_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
-                    self.shared.heard(self.node, &self.face);
-                    self.flow.note(bytes.len());
+                Ok((Header::Data(kind), bytes)) => {
+                    self.peer.received_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+                    self.shared.record_activity(self.node, &self.peer);
+                    self.flow.record_read(bytes.len());
                     // The owner has to let go of enough others first. The budget is never closed.
-                    let Some(permit) = self.face.bulk.wait(bytes.len()).await else { return Stop::Ended };
+                    let Some(permit) = self.peer.bulk.acquire(bytes.len()).await else { return StopReason::Closed };
                     self.shared.emit(PeerEvent::Frame { from: self.node, kind, bytes, permit });
                 }
-                Ok((Head::Refused, body)) => {
+                Ok((Header::Rejected, body)) => {
                     // The dialler left with a sentence: this node's log has it too.
-                    tracing::warn!(node = self.node.0, reason = refusal(&body), "peer: node left");
-                    return Stop::Ended;
+                    tracing::warn!(node = self.node.0, reason = rejection_reason(&body), "peer: node left");
+                    return StopReason::Closed;
                 }
-                Ok(_) => return Stop::Refused("only frames belong on bulk".to_owned()),
-                Err(ReadEnd::Garbage(reason)) => return Stop::Refused(reason),
-                Err(ReadEnd::Closed | ReadEnd::Socket(_)) => return Stop::Ended,
+                Ok(_) => return StopReason::Rejected("only frames belong on bulk".to_owned()),
+                Err(ReadError::Protocol(reason)) => return StopReason::Rejected(reason),
+                Err(ReadError::Closed | ReadError::Socket(_)) => return StopReason::Closed,
             }
-            if self.is_to_move(is_near) {
-                return Stop::Elsewhere;
+            if self.should_migrate(on_owner_thread) {
+                return StopReason::Migrate;
             }
         }
     }
 
-    fn is_to_move(&self, is_near: bool) -> bool {
-        let Some(near) = self.shared.near.get() else { return false };
-        if is_near { self.flow.is_much() || !near.has_time() } else { self.flow.is_little() && near.has_time() }
+    fn should_migrate(&self, on_owner_thread: bool) -> bool {
+        let Some(owner) = self.shared.owner_thread.get() else { return false };
+        if on_owner_thread {
+            self.flow.is_heavy() || !owner.is_available()
+        } else {
+            self.flow.is_light() && owner.is_available()
+        }
     }
 }

@@ -10,13 +10,13 @@ type Outcome = Result<Bytes, CallError>;
 
 /// The calls of one connection, at most `calls_max` at a time.
 #[derive(Debug)]
-pub(crate) struct Calls {
-    waiting: Mutex<Waiting>,
+pub(crate) struct PendingCalls {
+    table: Mutex<CallTable>,
     calls_max: usize,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct CallTable {
     next: u64,
     calls: BTreeMap<u64, oneshot::Sender<Outcome>>,
     closed: bool,
@@ -25,34 +25,34 @@ struct Waiting {
 /// A call under way; dropping it gives it up.
 #[derive(Debug)]
 pub(crate) struct Call {
-    calls: Arc<Calls>,
+    calls: Arc<PendingCalls>,
     pub(crate) id: u64,
-    answer: oneshot::Receiver<Outcome>,
+    receiver: oneshot::Receiver<Outcome>,
 }
 
-impl Calls {
+impl PendingCalls {
     pub(crate) fn new(calls_max: usize) -> Arc<Self> {
-        Arc::new(Self { waiting: Mutex::default(), calls_max })
+        Arc::new(Self { table: Mutex::default(), calls_max })
     }
 
     /// Registers a call; whoever begins one then sends it.
-    pub(crate) fn begin(self: &Arc<Self>) -> Result<Call, CallError> {
-        let mut waiting = self.lock();
-        if waiting.closed {
+    pub(crate) fn register(self: &Arc<Self>) -> Result<Call, CallError> {
+        let mut table = self.lock();
+        if table.closed {
             return Err(CallError::Down);
         }
-        if waiting.calls.len() >= self.calls_max {
+        if table.calls.len() >= self.calls_max {
             return Err(CallError::Full);
         }
-        let id = waiting.next;
-        waiting.next += 1;
-        let (tx, answer) = oneshot::channel();
-        waiting.calls.insert(id, tx);
-        Ok(Call { calls: Arc::clone(self), id, answer })
+        let id = table.next;
+        table.next += 1;
+        let (tx, receiver) = oneshot::channel();
+        table.calls.insert(id, tx);
+        Ok(Call { calls: Arc::clone(self), id, receiver })
     }
 
     /// Brings an answer to its call, if that still waits.
-    pub(crate) fn end(&self, id: u64, outcome: Outcome) {
+    pub(crate) fn complete(&self, id: u64, outcome: Outcome) {
         let call = self.lock().calls.remove(&id);
         if let Some(call) = call {
             // The caller may have given up in this moment.
@@ -62,21 +62,21 @@ impl Calls {
 
     /// The connection is gone: no call will be answered.
     pub(crate) fn close(&self) {
-        let mut waiting = self.lock();
-        waiting.closed = true;
-        let calls = std::mem::take(&mut waiting.calls);
-        drop(waiting);
+        let mut table = self.lock();
+        table.closed = true;
+        let calls = std::mem::take(&mut table.calls);
+        drop(table);
         calls.into_values().for_each(|call| drop(call.send(Err(CallError::Lost))));
     }
 
-    fn lock(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, CallTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Call {
-    pub(crate) async fn answered(&mut self) -> Outcome {
-        (&mut self.answer).await.unwrap_or(Err(CallError::Lost))
+    pub(crate) async fn response(&mut self) -> Outcome {
+        (&mut self.receiver).await.unwrap_or(Err(CallError::Lost))
     }
 }
 
@@ -88,21 +88,21 @@ impl Drop for Call {
 
 #[cfg(test)]
 mod tests {
-    use super::Calls;
+    use super::PendingCalls;
     use crate::event::CallError;
     use bytes::Bytes;
 
     #[tokio::test]
-    async fn an_answer_finds_its_call_and_a_call_given_up_makes_room() {
-        let calls = Calls::new(2);
-        let (mut first, second) = (calls.begin().unwrap(), calls.begin().unwrap());
-        assert_eq!(calls.begin().unwrap_err(), CallError::Full);
-        calls.end(first.id, Ok(Bytes::from_static(b"yes")));
-        assert_eq!(first.answered().await, Ok(Bytes::from_static(b"yes")));
+    async fn a_response_completes_its_call_and_a_canceled_call_frees_its_slot() {
+        let calls = PendingCalls::new(2);
+        let (mut first, second) = (calls.register().unwrap(), calls.register().unwrap());
+        assert_eq!(calls.register().unwrap_err(), CallError::Full);
+        calls.complete(first.id, Ok(Bytes::from_static(b"yes")));
+        assert_eq!(first.response().await, Ok(Bytes::from_static(b"yes")));
         drop(second);
-        let (mut third, _fourth) = (calls.begin().unwrap(), calls.begin().unwrap());
+        let (mut third, _fourth) = (calls.register().unwrap(), calls.register().unwrap());
         calls.close();
-        assert_eq!(third.answered().await, Err(CallError::Lost));
-        assert_eq!(calls.begin().unwrap_err(), CallError::Down);
+        assert_eq!(third.response().await, Err(CallError::Lost));
+        assert_eq!(calls.register().unwrap_err(), CallError::Down);
     }
 }

@@ -50,11 +50,11 @@ pub struct PeerLimits {
     /// Calls of ours to one node that wait for their answers.
     pub calls_max: usize,
     /// Calls of one node that are being answered here; more are told to come again.
-    pub answers_max: usize,
+    pub inbound_calls_max: usize,
     /// Connections whose certificate or hello is not yet known.
-    pub strangers_max: usize,
+    pub handshakes_max: usize,
     /// Connections of nodes that ask before they have a number.
-    pub askers_max: usize,
+    pub single_calls_max: usize,
     /// Nodes that may be connected.
     pub nodes_max: usize,
     /// TCP, TLS and hello of one attempt take at most this long.
@@ -76,9 +76,9 @@ impl PeerLimits {
             inbound_bytes_max: 64 << 20,
             control_inbound_bytes_max: 32 << 20,
             calls_max: 1024,
-            answers_max: 256,
-            strangers_max: 64,
-            askers_max: 64,
+            inbound_calls_max: 256,
+            handshakes_max: 64,
+            single_calls_max: 64,
             nodes_max: 256,
             handshake_timeout: Duration::from_secs(3),
             ping_interval: Duration::from_millis(200),
@@ -98,8 +98,8 @@ impl PeerLimits {
             (self.control_inbound_bytes_max >= frame, "control_inbound_bytes_max holds one frame"),
             (self.inbound_bytes_max <= 1 << 30, "inbound_bytes_max is at most 1 GiB"),
             (self.control_inbound_bytes_max <= 1 << 30, "control_inbound_bytes_max is at most 1 GiB"),
-            (self.strangers_max > 0 && self.askers_max > 0 && self.nodes_max > 0, "somebody may connect"),
-            (self.calls_max > 0 && self.answers_max > 0, "at least one call is allowed"),
+            (self.handshakes_max > 0 && self.single_calls_max > 0 && self.nodes_max > 0, "somebody may connect"),
+            (self.calls_max > 0 && self.inbound_calls_max > 0, "at least one call is allowed"),
             (self.ping_interval > Duration::ZERO, "pings have a pace"),
             (self.ping_interval < self.silence_max, "pings come more often than silence_max"),
             (self.backoff_min <= Duration::from_millis(250), "backoff_min is at most 250 ms"),
@@ -125,8 +125,8 @@ pub enum OpenError {
     Identity { rule: String },
     #[error("peer limits: {rule}")]
     Limits { rule: &'static str },
-    #[error("the endpoint is of region {region} and its hello says {said}")]
-    Region { region: RegionName, said: RegionName },
+    #[error("the endpoint is of region {region} and its hello says {hello_region}")]
+    Region { region: RegionName, hello_region: RegionName },
     #[error("no tokio runtime to run in")]
     NoRuntime,
 }

@@ -23,7 +23,7 @@ pub enum PeerEvent {
         refused: bool,
     },
     /// Something came from it; told at most every 50 ms.
-    Heard { node: NodeId },
+    Activity { node: NodeId },
     /// One frame, in order per sender and kind. Keep `permit` until the bytes are let go: it is what bounds them.
     Frame { from: NodeId, kind: FrameKind, bytes: Bytes, permit: FramePermit },
 }
@@ -73,7 +73,7 @@ impl From<Vec<Bytes>> for Chunks {
 
 /// What became of a frame that was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sent {
+pub enum SendOutcome {
     /// It will be written, unless the connection ends before.
     Queued,
     /// Not taken: the queue is full.
@@ -85,12 +85,12 @@ pub enum Sent {
 }
 
 /// The future of an answer.
-pub type Answer<'a> = Pin<Box<dyn Future<Output = Result<Bytes, String>> + Send + 'a>>;
+pub type CallFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, String>> + Send + 'a>>;
 
 /// Answers the calls of other nodes.
-pub trait Answerer: Send + Sync + 'static {
+pub trait CallHandler: Send + Sync + 'static {
     /// `from` is `None` for a node that has not joined. An error is a sentence that the caller is told.
-    fn answer(&self, from: Option<NodeId>, bytes: Bytes) -> Answer<'_>;
+    fn handle_call(&self, from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_>;
 }
 
 /// Why a call has no answer. Only after `Down`, `Full` and `TooLarge` is it certain that it was not carried out.
@@ -115,7 +115,7 @@ pub enum CallError {
         reason: String,
         refused: bool,
         /// The certificates of the two are not of one authority: trying again changes nothing.
-        foreign: bool,
+        untrusted: bool,
     },
 }
 

@@ -8,13 +8,13 @@ use bytes::{Buf, Bytes};
 
 /// Kinds on the wire; numbers are never given twice.
 mod kind {
-    pub(super) const OPENING: u8 = 1;
-    pub(super) const WELCOME: u8 = 2;
-    pub(super) const REFUSED: u8 = 3;
+    pub(super) const HANDSHAKE: u8 = 1;
+    pub(super) const ACCEPTED: u8 = 2;
+    pub(super) const REJECTED: u8 = 3;
     pub(super) const PING: u8 = 4;
     pub(super) const PONG: u8 = 5;
     pub(super) const CALL: u8 = 6;
-    pub(super) const ANSWER: u8 = 7;
+    pub(super) const RESPONSE: u8 = 7;
     pub(super) const FAILED: u8 = 8;
     pub(super) const BOOKIE_REQUEST: u8 = 16;
     pub(super) const BOOKIE_RESPONSE: u8 = 17;
@@ -26,36 +26,36 @@ pub(crate) const LENGTH_BYTES: usize = 4;
 /// Kind and number.
 const FIELDS_BYTES: usize = 9;
 /// What stands in front of the bytes, at most.
-pub(crate) const HEAD_BYTES_MAX: usize = LENGTH_BYTES + FIELDS_BYTES;
+pub(crate) const HEADER_BYTES_MAX: usize = LENGTH_BYTES + FIELDS_BYTES;
 
 /// What a frame says beside its bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Head {
+pub(crate) enum Header {
     /// The first frame of a connection, by the dialler: who it is.
-    Opening,
+    Handshake,
     /// The answer: who listens.
-    Welcome,
+    Accepted,
     /// A sentence; the connection ends.
-    Refused,
+    Rejected,
     Ping(u64),
     Pong(u64),
     Call(u64),
-    Answer(u64),
+    Response(u64),
     /// The answer is a sentence that says why there is none.
     Failed(u64),
     Data(FrameKind),
 }
 
-impl Head {
+impl Header {
     fn parts(self) -> (u8, Option<u64>) {
         match self {
-            Self::Opening => (kind::OPENING, None),
-            Self::Welcome => (kind::WELCOME, None),
-            Self::Refused => (kind::REFUSED, None),
+            Self::Handshake => (kind::HANDSHAKE, None),
+            Self::Accepted => (kind::ACCEPTED, None),
+            Self::Rejected => (kind::REJECTED, None),
             Self::Ping(number) => (kind::PING, Some(number)),
             Self::Pong(number) => (kind::PONG, Some(number)),
             Self::Call(number) => (kind::CALL, Some(number)),
-            Self::Answer(number) => (kind::ANSWER, Some(number)),
+            Self::Response(number) => (kind::RESPONSE, Some(number)),
             Self::Failed(number) => (kind::FAILED, Some(number)),
             Self::Data(FrameKind::BookieRequest) => (kind::BOOKIE_REQUEST, None),
             Self::Data(FrameKind::BookieResponse) => (kind::BOOKIE_RESPONSE, None),
@@ -80,17 +80,17 @@ impl Head {
     /// # Errors
     /// A sentence: the frame is none of this build.
     pub(crate) fn decode(mut frame: Bytes) -> Result<(Self, Bytes), String> {
-        let cut = |_| "a frame ends inside its head".to_owned();
-        let kind = frame.try_get_u8().map_err(cut)?;
-        let mut number = || frame.try_get_u64().map_err(cut);
+        let truncated = |_| "a frame ends inside its head".to_owned();
+        let kind = frame.try_get_u8().map_err(truncated)?;
+        let mut number = || frame.try_get_u64().map_err(truncated);
         let head = match kind {
-            kind::OPENING => Self::Opening,
-            kind::WELCOME => Self::Welcome,
-            kind::REFUSED => Self::Refused,
+            kind::HANDSHAKE => Self::Handshake,
+            kind::ACCEPTED => Self::Accepted,
+            kind::REJECTED => Self::Rejected,
             kind::PING => Self::Ping(number()?),
             kind::PONG => Self::Pong(number()?),
             kind::CALL => Self::Call(number()?),
-            kind::ANSWER => Self::Answer(number()?),
+            kind::RESPONSE => Self::Response(number()?),
             kind::FAILED => Self::Failed(number()?),
             kind::BOOKIE_REQUEST => Self::Data(FrameKind::BookieRequest),
             kind::BOOKIE_RESPONSE => Self::Data(FrameKind::BookieResponse),
@@ -103,30 +103,32 @@ impl Head {
 
 #[cfg(test)]
 mod tests {
-    use super::{Head, LENGTH_BYTES};
+    use super::{Header, LENGTH_BYTES};
     use crate::event::FrameKind;
     use bytes::{Bytes, BytesMut};
 
     #[test]
-    fn every_head_is_read_as_it_was_written() {
-        let data = [FrameKind::BookieRequest, FrameKind::BookieResponse, FrameKind::Cluster].map(Head::Data);
-        let numbered = [Head::Ping(1), Head::Pong(2), Head::Call(u64::MAX), Head::Answer(4), Head::Failed(5)];
-        for head in [Head::Opening, Head::Welcome, Head::Refused].into_iter().chain(data).chain(numbered) {
+    fn every_header_round_trips() {
+        let data = [FrameKind::BookieRequest, FrameKind::BookieResponse, FrameKind::Cluster].map(Header::Data);
+        let numbered =
+            [Header::Ping(1), Header::Pong(2), Header::Call(u64::MAX), Header::Response(4), Header::Failed(5)];
+        for head in [Header::Handshake, Header::Accepted, Header::Rejected].into_iter().chain(data).chain(numbered) {
             let mut out = BytesMut::new();
             head.encode(3, &mut out);
             out.extend_from_slice(b"abc");
             let length = out.split_to(LENGTH_BYTES);
             assert_eq!(u32::from_be_bytes(length[..].try_into().unwrap()) as usize, out.len());
-            assert_eq!(Head::decode(out.freeze()), Ok((head, Bytes::from_static(b"abc"))));
+            assert_eq!(Header::decode(out.freeze()), Ok((head, Bytes::from_static(b"abc"))));
         }
     }
 
     #[test]
-    fn frames_that_are_cut_or_of_another_build_are_refused_with_words() {
-        for (bytes, said) in [(&b""[..], "ends inside"), (b"\x06\x00", "ends inside"), (b"\xff", "kind 255 is unknown")]
+    fn truncated_and_unknown_frames_are_rejected_with_a_reason() {
+        for (bytes, expected) in
+            [(&b""[..], "ends inside"), (b"\x06\x00", "ends inside"), (b"\xff", "kind 255 is unknown")]
         {
-            let error = Head::decode(Bytes::copy_from_slice(bytes)).unwrap_err();
-            assert!(error.contains(said), "{error}");
+            let error = Header::decode(Bytes::copy_from_slice(bytes)).unwrap_err();
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

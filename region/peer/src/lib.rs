@@ -2,7 +2,7 @@
 //!
 //! **What**  [`PeerEndpoint`] dials every other node and keeps two connections to each: control for pings and calls,
 //! bulk for frames. A node sends on what it dialled and takes frames from what the others dialled. What is little the owner's
-//! thread may write and read itself ([`Near`]). Silence, refusals and lost connections become events; what they mean is
+//! thread may write and read itself ([`OwnerThread`]). Silence, refusals and lost connections become events; what they mean is
 //! decided elsewhere.
 //!
 //! **Bounds**  What is sent waits in a queue of so many bytes per connection and is refused beyond. What is received holds a
@@ -18,22 +18,24 @@ mod config;
 mod endpoint;
 mod event;
 
-mod arrival;
-mod buffers;
+mod buffer_pool;
 mod bulk;
 mod calls;
 mod dial;
-mod face;
 mod frame;
-mod greeting;
+mod handshake;
+mod inbound;
 mod link;
 mod listen;
-mod near;
-mod outbox;
+mod owner_thread;
+mod peer_state;
 mod reader;
+mod send_queue;
 mod shared;
 
 pub use config::{Hello, OpenError, PeerConfig, PeerLimits};
 pub use endpoint::PeerEndpoint;
-pub use event::{Answer, Answerer, CallError, Chunks, FrameKind, FramePermit, PeerEvent, PeerStatus, Sent};
-pub use near::Near;
+pub use event::{
+    CallError, CallFuture, CallHandler, Chunks, FrameKind, FramePermit, PeerEvent, PeerStatus, SendOutcome,
+};
+pub use owner_thread::OwnerThread;

@@ -9,15 +9,15 @@
 //! **Invariants**
 //! - I3  `Up` and `Down` of a node alternate, but for a `Down` that adds a refusal to a silence.
 
-use crate::calls::Calls;
+use crate::calls::PendingCalls;
 use crate::config::Hello;
-use crate::dial::{DialError, Dialled, dial, opening};
-use crate::event::{CallError, Chunks, FrameKind, PeerEvent, PeerStatus, Sent};
-use crate::face::Face;
-use crate::frame::Head;
-use crate::greeting::{Lane, refusal};
-use crate::outbox::Outbox;
-use crate::reader::{FrameReader, Pulse, ReadEnd};
+use crate::dial::{DialError, Dialled, dial, handshake_request};
+use crate::event::{CallError, Chunks, FrameKind, PeerEvent, PeerStatus, SendOutcome};
+use crate::frame::Header;
+use crate::handshake::{ConnectionKind, rejection_reason};
+use crate::peer_state::PeerState;
+use crate::reader::{ActivityTracker, FrameReader, ReadError};
+use crate::send_queue::SendQueue;
 use crate::shared::Shared;
 use base::NodeId;
 use bytes::Bytes;
@@ -30,28 +30,28 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
 /// The connections in use.
-pub(crate) struct Current {
+pub(crate) struct ActiveConnection {
     hello: Hello,
-    control: Outbox,
-    bulk: Outbox,
-    calls: Arc<Calls>,
-    pulse: Arc<Pulse>,
+    control: SendQueue,
+    bulk: SendQueue,
+    calls: Arc<PendingCalls>,
+    activity: Arc<ActivityTracker>,
     rtt_us: AtomicU64,
     frame_bytes_max: u32,
 }
 
-impl Current {
+impl ActiveConnection {
     /// Queues a frame, which leaves with the next [`Self::flush`] at the latest.
-    pub(crate) fn queue(&self, kind: FrameKind, body: Chunks) -> Sent {
+    pub(crate) fn queue(&self, kind: FrameKind, body: Chunks) -> SendOutcome {
         if body.len() > self.frame_bytes_max as usize {
-            return Sent::TooLarge;
+            return SendOutcome::TooLarge;
         }
-        self.bulk.queue(Head::Data(kind), body)
+        self.bulk.queue(Header::Data(kind), body)
     }
 
-    /// See [`Outbox::flush`].
-    pub(crate) fn flush(&self, here: bool) {
-        self.bulk.flush(here);
+    /// See [`SendQueue::flush`].
+    pub(crate) fn flush(&self, inline: bool) {
+        self.bulk.flush(inline);
     }
 
     pub(crate) async fn call(&self, bytes: Bytes, timeout: Duration) -> Result<Bytes, CallError> {
@@ -59,13 +59,13 @@ impl Current {
         if size > max as usize {
             return Err(CallError::TooLarge { size, max });
         }
-        let mut call = self.calls.begin()?;
-        match self.control.push(Head::Call(call.id), bytes.into()) {
-            Sent::Queued => (),
-            Sent::Full | Sent::TooLarge => return Err(CallError::Full),
-            Sent::Down => return Err(CallError::Down),
+        let mut call = self.calls.register()?;
+        match self.control.push(Header::Call(call.id), bytes.into()) {
+            SendOutcome::Queued => (),
+            SendOutcome::Full | SendOutcome::TooLarge => return Err(CallError::Full),
+            SendOutcome::Down => return Err(CallError::Down),
         }
-        tokio::time::timeout(timeout, call.answered()).await.unwrap_or(Err(CallError::Timeout(timeout)))
+        tokio::time::timeout(timeout, call.response()).await.unwrap_or(Err(CallError::Timeout(timeout)))
     }
 
     fn close(&self) {
@@ -76,22 +76,22 @@ impl Current {
 }
 
 /// What others see of one node. The locks guard single assignments and are never held across an await.
-pub(crate) struct Slot {
+pub(crate) struct LinkState {
     pub(crate) node: NodeId,
-    face: Arc<Face>,
+    peer: Arc<PeerState>,
     /// Where to dial; the link ends when the slot is given up.
     pub(crate) address: watch::Sender<String>,
-    current: Mutex<Option<Arc<Current>>>,
+    current: Mutex<Option<Arc<ActiveConnection>>>,
     /// Why there is none.
     reason: Mutex<Option<String>>,
 }
 
-impl Slot {
-    pub(crate) fn new(node: NodeId, face: Arc<Face>, address: watch::Sender<String>) -> Self {
-        Self { node, face, address, current: Mutex::default(), reason: Mutex::default() }
+impl LinkState {
+    pub(crate) fn new(node: NodeId, peer: Arc<PeerState>, address: watch::Sender<String>) -> Self {
+        Self { node, peer, address, current: Mutex::default(), reason: Mutex::default() }
     }
 
-    pub(crate) fn current(&self) -> Option<Arc<Current>> {
+    pub(crate) fn current(&self) -> Option<Arc<ActiveConnection>> {
         lock(&self.current).clone()
     }
 
@@ -104,20 +104,20 @@ impl Slot {
             reason: lock(&self.reason).clone(),
             rtt_us: current.as_ref().map_or(0, |current| current.rtt_us.load(Ordering::Relaxed)),
             queued_bytes: current.map_or(0, |current| current.control.queued_bytes() + current.bulk.queued_bytes()),
-            sent_bytes: self.face.sent_bytes.load(Ordering::Relaxed),
-            received_bytes: self.face.received_bytes.load(Ordering::Relaxed),
+            sent_bytes: self.peer.sent_bytes.load(Ordering::Relaxed),
+            received_bytes: self.peer.received_bytes.load(Ordering::Relaxed),
         }
     }
 }
 
 /// Why the connections ended.
-struct Ending {
+struct Disconnect {
     reason: String,
     refused: bool,
 }
 
-impl Ending {
-    fn said(reason: impl Into<String>) -> Self {
+impl Disconnect {
+    fn other(reason: impl Into<String>) -> Self {
         Self { reason: reason.into(), refused: false }
     }
 
@@ -132,12 +132,12 @@ impl Ending {
     }
 }
 
-impl From<ReadEnd> for Ending {
-    fn from(end: ReadEnd) -> Self {
+impl From<ReadError> for Disconnect {
+    fn from(end: ReadError) -> Self {
         match end {
-            ReadEnd::Closed => Self::said("the other node closed the connection"),
-            ReadEnd::Socket(error) => Self::socket(&error),
-            ReadEnd::Garbage(reason) => Self::said(reason),
+            ReadError::Closed => Self::other("the other node closed the connection"),
+            ReadError::Socket(error) => Self::socket(&error),
+            ReadError::Protocol(reason) => Self::other(reason),
         }
     }
 }
@@ -145,52 +145,52 @@ impl From<ReadEnd> for Ending {
 /// The task of one node.
 pub(crate) struct Link {
     shared: Arc<Shared>,
-    slot: Arc<Slot>,
+    state: Arc<LinkState>,
     address: watch::Receiver<String>,
     hello: watch::Receiver<Arc<Hello>>,
     /// Attempts that failed since the last connection.
     failures: u32,
     /// I3: what `Down` was told since the last `Up`: nothing, silence, refusal.
-    told: Option<bool>,
+    reported_down: Option<bool>,
 }
 
 impl Link {
-    pub(crate) fn new(shared: Arc<Shared>, slot: Arc<Slot>, address: watch::Receiver<String>) -> Self {
+    pub(crate) fn new(shared: Arc<Shared>, state: Arc<LinkState>, address: watch::Receiver<String>) -> Self {
         let hello = shared.hello.subscribe();
-        Self { shared, slot, address, hello, failures: 0, told: None }
+        Self { shared, state, address, hello, failures: 0, reported_down: None }
     }
 
     /// Runs until the node is given up: until `given_up` has changed.
-    pub(crate) async fn run(mut self, mut given_up: watch::Receiver<bool>) {
+    pub(crate) async fn run(mut self, mut canceled: watch::Receiver<bool>) {
         tokio::select! {
-            () = self.keep() => (),
-            _ = given_up.wait_for(|given_up| *given_up) => (),
+            () = self.reconnect_loop() => (),
+            _ = canceled.wait_for(|canceled| *canceled) => (),
         }
-        let current = lock(&self.slot.current).take();
+        let current = lock(&self.state.current).take();
         if let Some(current) = current {
             current.close();
-            self.tell_down(Ending::said("the node is no longer of this region"));
+            self.emit_down(Disconnect::other("the node is no longer of this region"));
         }
     }
 
-    async fn keep(&mut self) {
+    async fn reconnect_loop(&mut self) {
         loop {
             let address = self.address.borrow_and_update().clone();
             let hello = Arc::clone(&self.hello.borrow_and_update());
             if hello.node.is_none() {
-                lock(&self.slot.reason).replace("this node has not joined yet".to_owned());
+                lock(&self.state.reason).replace("this node has not joined yet".to_owned());
                 let _ = self.hello.changed().await;
                 continue;
             }
             match self.connect(&address).await {
                 Ok((control, bulk)) => {
                     self.failures = 0;
-                    let ending = self.serve(control, bulk).await;
-                    self.tell_down(ending);
+                    let disconnect = self.serve(control, bulk).await;
+                    self.emit_down(disconnect);
                 }
                 Err(DialError { reason, refused, .. }) => {
-                    self.tell_down(Ending { reason, refused });
-                    self.pause().await;
+                    self.emit_down(Disconnect { reason, refused });
+                    self.back_off().await;
                 }
             }
         }
@@ -199,90 +199,90 @@ impl Link {
     /// Both connections of a new session.
     async fn connect(&self, address: &str) -> Result<(Dialled, Dialled), DialError> {
         let session = self.shared.next_session();
-        let opening = |lane| opening(&self.shared, lane, session, Some(self.slot.node));
-        let control = dial(&self.shared, address, &opening(Lane::Control)).await?;
-        let bulk = dial(&self.shared, address, &opening(Lane::Bulk)).await?;
+        let opening = |kind| handshake_request(&self.shared, kind, session, Some(self.state.node));
+        let control = dial(&self.shared, address, &opening(ConnectionKind::Control)).await?;
+        let bulk = dial(&self.shared, address, &opening(ConnectionKind::Bulk)).await?;
         Ok((control, bulk))
     }
 
     /// Waits before the next attempt, unless there is news.
-    async fn pause(&mut self) {
+    async fn back_off(&mut self) {
         let limits = &self.shared.limits;
         let pause = limits.backoff_min.saturating_mul(1 << self.failures.min(16)).min(limits.backoff_max);
         self.failures = self.failures.saturating_add(1);
         tokio::select! {
             () = tokio::time::sleep(pause) => (),
-            () = self.slot.face.started_anew.notified() => self.failures = 0,
+            () = self.state.peer.restarted.notified() => self.failures = 0,
             _ = self.address.changed() => self.failures = 0,
             _ = self.hello.changed() => self.failures = 0,
         }
     }
 
     /// Uses two connections until one of them ends.
-    async fn serve(&mut self, control: Dialled, bulk: Dialled) -> Ending {
+    async fn serve(&mut self, control: Dialled, bulk: Dialled) -> Disconnect {
         let limits = &self.shared.limits;
         let Dialled { reader, hello } = control;
-        let outbox = || Outbox::new(limits.queue_bytes_max, Arc::clone(&self.slot.face.sent_bytes));
-        let current = Arc::new(Current {
+        let outbox = || SendQueue::new(limits.queue_bytes_max, Arc::clone(&self.state.peer.sent_bytes));
+        let current = Arc::new(ActiveConnection {
             hello: hello.clone(),
             control: outbox(),
             bulk: outbox(),
-            calls: Calls::new(limits.calls_max),
-            pulse: Arc::clone(reader.pulse()),
+            calls: PendingCalls::new(limits.calls_max),
+            activity: Arc::clone(reader.activity()),
             rtt_us: AtomicU64::new(0),
             frame_bytes_max: limits.frame_bytes_max,
         });
-        current.pulse.beat();
+        current.activity.record();
         let sockets = [Arc::clone(reader.socket()), Arc::clone(bulk.reader.socket())];
         let mut tasks = JoinSet::new();
-        for (lane, socket) in [Lane::Control, Lane::Bulk].into_iter().zip(&sockets) {
+        for (kind, socket) in [ConnectionKind::Control, ConnectionKind::Bulk].into_iter().zip(&sockets) {
             let (current, socket) = (Arc::clone(&current), Arc::clone(socket));
             tasks.spawn(async move {
-                let outbox = if lane == Lane::Control { &current.control } else { &current.bulk };
-                Ending::socket(&outbox.write_to(&socket).await)
+                let outbox = if kind == ConnectionKind::Control { &current.control } else { &current.bulk };
+                Disconnect::socket(&outbox.write_to(&socket).await)
             });
         }
-        tasks.spawn(read_control(Arc::clone(&self.shared), Arc::clone(&self.slot), Arc::clone(&current), reader));
+        tasks.spawn(read_control(Arc::clone(&self.shared), Arc::clone(&self.state), Arc::clone(&current), reader));
         tasks.spawn(read_bulk(bulk.reader));
         // Whoever hears of the node can send to it at once.
-        lock(&self.slot.current).replace(Arc::clone(&current));
-        lock(&self.slot.reason).take();
-        self.told = None;
-        let node = self.slot.node;
+        lock(&self.state.current).replace(Arc::clone(&current));
+        lock(&self.state.reason).take();
+        self.reported_down = None;
+        let node = self.state.node;
         tracing::info!(node = node.0, address = %hello.address, incarnation = hello.incarnation, "node connected");
         self.shared.emit(PeerEvent::Up { node, hello });
-        let ending = tokio::select! {
+        let disconnect = tokio::select! {
             Some(ended) = tasks.join_next() => {
-                ended.unwrap_or_else(|error| Ending::said(format!("a task of the connection failed: {error}")))
+                ended.unwrap_or_else(|error| Disconnect::other(format!("a task of the connection failed: {error}")))
             }
-            ending = watch_over(&self.shared, node, &current) => ending,
-            _ = self.address.changed() => Ending::said("its address changed"),
-            _ = self.hello.changed() => Ending::said("this node says other things of itself now"),
+            disconnect = ping_loop(&self.shared, node, &current) => disconnect,
+            _ = self.address.changed() => Disconnect::other("its address changed"),
+            _ = self.hello.changed() => Disconnect::other("this node says other things of itself now"),
         };
-        lock(&self.slot.current).take();
+        lock(&self.state.current).take();
         current.close();
         tasks.shutdown().await;
-        sockets.iter().for_each(|socket| socket.say_goodbye());
-        ending
+        sockets.iter().for_each(|socket| socket.send_close_notify());
+        disconnect
     }
 
-    fn tell_down(&mut self, ending: Ending) {
-        let Ending { reason, refused } = ending;
-        let news = lock(&self.slot.reason).replace(reason.clone()).is_none_or(|before| before != reason);
-        let node = self.slot.node;
-        if news {
+    fn emit_down(&mut self, disconnect: Disconnect) {
+        let Disconnect { reason, refused } = disconnect;
+        let changed = lock(&self.state.reason).replace(reason.clone()).is_none_or(|before| before != reason);
+        let node = self.state.node;
+        if changed {
             tracing::warn!(node = node.0, refused, reason, "node disconnected");
         }
         // I3
-        if self.told.is_none_or(|told| refused && !told) {
-            self.told = Some(refused);
+        if self.reported_down.is_none_or(|was_refused| refused && !was_refused) {
+            self.reported_down = Some(refused);
             self.shared.emit(PeerEvent::Down { node, reason, refused });
         }
     }
 }
 
 /// Pings, and ends when nothing comes back or the node turns out to be another one.
-async fn watch_over(shared: &Shared, node: NodeId, current: &Current) -> Ending {
+async fn ping_loop(shared: &Shared, node: NodeId, current: &ActiveConnection) -> Disconnect {
     let limits = &shared.limits;
     let mut ticks = tokio::time::interval(limits.ping_interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -291,50 +291,55 @@ async fn watch_over(shared: &Shared, node: NodeId, current: &Current) -> Ending 
         ticks.tick().await;
         // A process that was stopped itself has not heard anybody: it must not blame the others.
         if ticked.elapsed() > limits.silence_max / 2 + limits.ping_interval {
-            current.pulse.beat();
+            current.activity.record();
         }
         ticked = Instant::now();
-        if current.pulse.silence() > limits.silence_max {
-            return Ending::said(format!("node {} was silent for {:?}", node.0, limits.silence_max));
+        if current.activity.idle_time() > limits.silence_max {
+            return Disconnect::other(format!("node {} was silent for {:?}", node.0, limits.silence_max));
         }
-        if let Err(reason) = shared.admit(&current.hello) {
-            return Ending::said(reason);
+        if let Err(reason) = shared.validate_hello(&current.hello) {
+            return Disconnect::other(reason);
         }
         // A full queue is pinged by what it holds.
-        let _ = current.control.push(Head::Ping(current.pulse.now_us()), Bytes::new().into());
+        let _ = current.control.push(Header::Ping(current.activity.now_us()), Bytes::new().into());
     }
 }
 
-async fn read_control(shared: Arc<Shared>, slot: Arc<Slot>, current: Arc<Current>, mut reader: FrameReader) -> Ending {
+async fn read_control(
+    shared: Arc<Shared>,
+    state: Arc<LinkState>,
+    current: Arc<ActiveConnection>,
+    mut reader: FrameReader,
+) -> Disconnect {
     loop {
         let (head, body) = match reader.next().await {
             Ok(frame) => frame,
             Err(end) => return end.into(),
         };
-        slot.face.received_bytes.fetch_add(body.len() as u64, Ordering::Relaxed);
+        state.peer.received_bytes.fetch_add(body.len() as u64, Ordering::Relaxed);
         match head {
-            Head::Pong(sent_us) => {
-                let rtt_us = current.pulse.now_us().saturating_sub(sent_us);
+            Header::Pong(sent_us) => {
+                let rtt_us = current.activity.now_us().saturating_sub(sent_us);
                 current.rtt_us.store(rtt_us, Ordering::Relaxed);
             }
-            Head::Answer(id) => current.calls.end(id, Ok(body)),
-            Head::Failed(id) => {
-                current.calls.end(id, Err(CallError::Failed(String::from_utf8_lossy(&body).into_owned())));
+            Header::Response(id) => current.calls.complete(id, Ok(body)),
+            Header::Failed(id) => {
+                current.calls.complete(id, Err(CallError::Failed(String::from_utf8_lossy(&body).into_owned())));
             }
-            Head::Refused => return Ending::said(refusal(&body)),
-            Head::Opening | Head::Welcome | Head::Ping(_) | Head::Call(_) | Head::Data(_) => {
-                return Ending::said("the other node sent what belongs on a connection that it dials");
+            Header::Rejected => return Disconnect::other(rejection_reason(&body)),
+            Header::Handshake | Header::Accepted | Header::Ping(_) | Header::Call(_) | Header::Data(_) => {
+                return Disconnect::other("the other node sent what belongs on a connection that it dials");
             }
         }
-        shared.heard(slot.node, &slot.face);
+        shared.record_activity(state.node, &state.peer);
     }
 }
 
 /// Nothing comes on bulk but its end.
-async fn read_bulk(mut reader: FrameReader) -> Ending {
+async fn read_bulk(mut reader: FrameReader) -> Disconnect {
     match reader.next().await {
-        Ok((Head::Refused, body)) => Ending::said(refusal(&body)),
-        Ok(_) => Ending::said("the other node sent something on a connection that it only reads"),
+        Ok((Header::Rejected, body)) => Disconnect::other(rejection_reason(&body)),
+        Ok(_) => Disconnect::other("the other node sent something on a connection that it only reads"),
         Err(end) => end.into(),
     }
 }

@@ -1,6 +1,6 @@
 //! Takes connections, so many strangers at a time.
 
-use crate::arrival;
+use crate::inbound;
 use crate::shared::Shared;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ const EXHAUSTED_PAUSE: Duration = Duration::from_millis(50);
 
 /// Serves until dropped; every connection ends with it.
 pub(crate) async fn run(shared: Arc<Shared>, listener: TcpListener) {
-    let strangers = Arc::new(Semaphore::new(shared.limits.strangers_max));
+    let handshakes = Arc::new(Semaphore::new(shared.limits.handshakes_max));
     let mut connections = JoinSet::new();
     let mut exhausted = false;
     loop {
@@ -26,9 +26,9 @@ pub(crate) async fn run(shared: Arc<Shared>, listener: TcpListener) {
             accepted = listener.accept() => match accepted {
                 Ok((tcp, from)) => {
                     exhausted = false;
-                    match Arc::clone(&strangers).try_acquire_owned() {
-                        Ok(stranger) => drop(connections.spawn(arrival::serve(Arc::clone(&shared), tcp, from, stranger))),
-                        Err(_) => shared.complain(from, "too many connections have not said who they are"),
+                    match Arc::clone(&handshakes).try_acquire_owned() {
+                        Ok(permit) => drop(connections.spawn(inbound::serve(Arc::clone(&shared), tcp, from, permit))),
+                        Err(_) => shared.log_rejection(from, "too many connections have not said who they are"),
                     }
                 }
                 Err(error) => {

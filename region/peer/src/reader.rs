@@ -4,8 +4,8 @@
 //! soon as its length is known, and exactly the rest of it is read to there (`buffers`). Other frames are copied out, so
 //! that one that is kept does not keep a whole buffer.
 
-use crate::buffers::Buffers;
-use crate::frame::{HEAD_BYTES_MAX, Head, LENGTH_BYTES};
+use crate::buffer_pool::BufferPool;
+use crate::frame::{HEADER_BYTES_MAX, Header, LENGTH_BYTES};
 use bytes::{Buf, Bytes, BytesMut};
 use std::io;
 use std::sync::Arc;
@@ -22,18 +22,18 @@ const READ_BYTES_LARGE: usize = LENGTH_BYTES;
 const LARGE_BYTES: usize = 32 * 1024;
 
 /// After this many bytes other tasks have their turn: a socket that always has more would keep its thread for long.
-const TURN_BYTES_MAX: usize = 512 * 1024;
+const YIELD_AFTER_BYTES: usize = 512 * 1024;
 
 /// When something was last heard on a connection.
 #[derive(Debug)]
-pub(crate) struct Pulse {
+pub(crate) struct ActivityTracker {
     started: Instant,
-    heard_us: AtomicU64,
+    last_received_us: AtomicU64,
 }
 
-impl Pulse {
+impl ActivityTracker {
     pub(crate) fn new() -> Arc<Self> {
-        Arc::new(Self { started: Instant::now(), heard_us: AtomicU64::new(0) })
+        Arc::new(Self { started: Instant::now(), last_received_us: AtomicU64::new(0) })
     }
 
     /// Microseconds since the pulse was made.
@@ -41,23 +41,23 @@ impl Pulse {
         u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
-    pub(crate) fn beat(&self) {
-        self.heard_us.store(self.now_us(), Ordering::Relaxed);
+    pub(crate) fn record(&self) {
+        self.last_received_us.store(self.now_us(), Ordering::Relaxed);
     }
 
-    pub(crate) fn silence(&self) -> Duration {
-        Duration::from_micros(self.now_us().saturating_sub(self.heard_us.load(Ordering::Relaxed)))
+    pub(crate) fn idle_time(&self) -> Duration {
+        Duration::from_micros(self.now_us().saturating_sub(self.last_received_us.load(Ordering::Relaxed)))
     }
 }
 
 /// Why no more frames come.
 #[derive(Debug)]
-pub(crate) enum ReadEnd {
+pub(crate) enum ReadError {
     /// The other side ended the connection in order.
     Closed,
     Socket(io::Error),
     /// The other side speaks otherwise than this build; a sentence.
-    Garbage(String),
+    Protocol(String),
 }
 
 /// The frames of one connection.
@@ -66,60 +66,60 @@ pub(crate) struct FrameReader {
     buffer: BytesMut,
     /// Of `buffer` when a large frame lies alone in it, else 0.
     size: usize,
-    buffers: Buffers,
+    buffers: BufferPool,
     read_bytes: usize,
     /// Read since other tasks had their turn.
-    turn_bytes: usize,
+    bytes_since_yield: usize,
     frame_bytes_max: u32,
-    pulse: Arc<Pulse>,
+    activity: Arc<ActivityTracker>,
 }
 
 impl FrameReader {
     pub(crate) fn new(socket: SocketReader, frame_bytes_max: u32) -> Self {
-        let (buffer, buffers, pulse) = (BytesMut::new(), Buffers::default(), Pulse::new());
+        let (buffer, buffers, activity) = (BytesMut::new(), BufferPool::default(), ActivityTracker::new());
         let read_bytes = READ_BYTES_LARGE;
-        Self { socket, buffer, size: 0, buffers, read_bytes, turn_bytes: 0, frame_bytes_max, pulse }
+        Self { socket, buffer, size: 0, buffers, read_bytes, bytes_since_yield: 0, frame_bytes_max, activity }
     }
 
     pub(crate) fn socket(&self) -> &Arc<Socket> {
         self.socket.socket()
     }
 
-    /// Goes on in the runtime of the caller; see [`SocketReader::move_here`].
+    /// Goes on in the runtime of the caller; see [`SocketReader::migrate`].
     ///
     /// # Errors
     /// Those of the system, which end the connection.
-    pub(crate) fn move_here(self) -> io::Result<Self> {
-        Ok(Self { socket: self.socket.move_here()?, ..self })
+    pub(crate) fn migrate(self) -> io::Result<Self> {
+        Ok(Self { socket: self.socket.migrate()?, ..self })
     }
 
     /// From now on what comes is not encrypted; `false` if some of that is here already, and it is too late.
-    pub(crate) fn read_in_clear(&mut self) -> bool {
-        self.buffer.is_empty() && self.socket.read_in_clear()
+    pub(crate) fn switch_to_plaintext(&mut self) -> bool {
+        self.buffer.is_empty() && self.socket.switch_to_plaintext()
     }
 
-    pub(crate) fn pulse(&self) -> &Arc<Pulse> {
-        &self.pulse
+    pub(crate) fn activity(&self) -> &Arc<ActivityTracker> {
+        &self.activity
     }
 
     /// The next frame. May be cancelled and called again.
-    pub(crate) async fn next(&mut self) -> Result<(Head, Bytes), ReadEnd> {
+    pub(crate) async fn next(&mut self) -> Result<(Header, Bytes), ReadError> {
         loop {
             let missing = match self.length()? {
-                Some(length) if self.buffer.len() >= LENGTH_BYTES + length => return self.cut(length),
-                Some(length) if length >= LARGE_BYTES => self.set_apart(LENGTH_BYTES + length),
+                Some(length) if self.buffer.len() >= LENGTH_BYTES + length => return self.take_frame(length),
+                Some(length) if length >= LARGE_BYTES => self.use_dedicated_buffer(LENGTH_BYTES + length),
                 Some(_) => READ_BYTES,
                 None => self.read_bytes,
             };
             self.buffer.reserve(missing);
-            let read = self.socket.read(&mut self.buffer, missing).await.map_err(ReadEnd::Socket)?;
+            let read = self.socket.read(&mut self.buffer, missing).await.map_err(ReadError::Socket)?;
             if read == 0 {
-                return Err(ReadEnd::Closed);
+                return Err(ReadError::Closed);
             }
-            self.pulse.beat();
-            self.turn_bytes += read;
-            if self.turn_bytes >= TURN_BYTES_MAX {
-                self.turn_bytes = 0;
+            self.activity.record();
+            self.bytes_since_yield += read;
+            if self.bytes_since_yield >= YIELD_AFTER_BYTES {
+                self.bytes_since_yield = 0;
                 tokio::task::yield_now().await;
             }
         }
@@ -138,19 +138,19 @@ impl FrameReader {
     }
 
     /// The length of the frame that has begun.
-    fn length(&self) -> Result<Option<usize>, ReadEnd> {
+    fn length(&self) -> Result<Option<usize>, ReadError> {
         let Some(field) = self.buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         let length = u32::from_be_bytes(*field) as usize;
-        let max = self.frame_bytes_max as usize + HEAD_BYTES_MAX - LENGTH_BYTES;
+        let max = self.frame_bytes_max as usize + HEADER_BYTES_MAX - LENGTH_BYTES;
         if length > max {
-            return Err(ReadEnd::Garbage(format!("a frame has {length} bytes, more than the {max} allowed here")));
+            return Err(ReadError::Protocol(format!("a frame has {length} bytes, more than the {max} allowed here")));
         }
         Ok(Some(length))
     }
 
     /// Gives a large frame of `bytes` bytes, of which at least the length is there, a buffer of its own. Returns what is
     /// missing of it.
-    fn set_apart(&mut self, bytes: usize) -> usize {
+    fn use_dedicated_buffer(&mut self, bytes: usize) -> usize {
         if self.size == 0 {
             let (mut own, size) = self.buffers.take(bytes);
             own.extend_from_slice(&self.buffer);
@@ -159,7 +159,7 @@ impl FrameReader {
         bytes - self.buffer.len()
     }
 
-    fn cut(&mut self, length: usize) -> Result<(Head, Bytes), ReadEnd> {
+    fn take_frame(&mut self, length: usize) -> Result<(Header, Bytes), ReadError> {
         self.read_bytes = if length >= LARGE_BYTES { READ_BYTES_LARGE } else { READ_BYTES };
         self.buffer.advance(LENGTH_BYTES);
         let frame = if self.size == 0 {
@@ -170,8 +170,8 @@ impl FrameReader {
             self.buffer.split_to(length).freeze()
         };
         if self.size > 0 {
-            self.buffers.keep(std::mem::take(&mut self.buffer), std::mem::take(&mut self.size));
+            self.buffers.put(std::mem::take(&mut self.buffer), std::mem::take(&mut self.size));
         }
-        Head::decode(frame).map_err(ReadEnd::Garbage)
+        Header::decode(frame).map_err(ReadError::Protocol)
     }
 }

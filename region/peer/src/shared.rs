@@ -1,10 +1,10 @@
 //! What all tasks of an endpoint share.
 
 use crate::config::{Hello, PeerConfig, PeerLimits};
-use crate::event::{Answerer, PeerEvent};
-use crate::face::Face;
-use crate::near::Near;
-use crate::{OpenError, greeting};
+use crate::event::{CallHandler, PeerEvent};
+use crate::owner_thread::OwnerThread;
+use crate::peer_state::PeerState;
+use crate::{OpenError, handshake};
 use base::{NodeId, RegionName};
 use identity::{Identity, RegionVerifier, Trust};
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ use tokio::time::Instant;
 /// Chosen by both sides in the handshake; anything else is no node of a region.
 const PROTOCOL: &[u8] = b"meridian-peer/1";
 /// Refused strangers are logged at most this often; the others are counted.
-const COMPLAINT_INTERVAL: Duration = Duration::from_secs(1);
+const REJECTION_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct Shared {
     pub(crate) region: RegionName,
@@ -29,34 +29,34 @@ pub(crate) struct Shared {
     pub(crate) fingerprint: String,
     pub(crate) encrypt_bulk: bool,
     pub(crate) hello: watch::Sender<Arc<Hello>>,
-    pub(crate) answerer: Arc<dyn Answerer>,
-    pub(crate) askers: Arc<Semaphore>,
+    pub(crate) handler: Arc<dyn CallHandler>,
+    pub(crate) inbound_single_calls: Arc<Semaphore>,
     /// Calls of ours to addresses.
-    pub(crate) asking: Semaphore,
-    pub(crate) near: OnceLock<Near>,
+    pub(crate) outbound_single_calls: Semaphore,
+    pub(crate) owner_thread: OnceLock<OwnerThread>,
     events: Box<dyn Fn(PeerEvent) + Send + Sync>,
     expected: Mutex<BTreeMap<NodeId, u64>>,
-    faces: Mutex<BTreeMap<NodeId, Arc<Face>>>,
+    peers: Mutex<BTreeMap<NodeId, Arc<PeerState>>>,
     sessions: AtomicU64,
-    complaints: Mutex<Complaints>,
+    rejection_log: Mutex<RejectionLog>,
 }
 
 #[derive(Default)]
-struct Complaints {
+struct RejectionLog {
     last: Option<Instant>,
-    unsaid: u64,
+    suppressed: u64,
 }
 
 impl Shared {
     pub(crate) fn new(
         config: PeerConfig,
-        answerer: Arc<dyn Answerer>,
+        handler: Arc<dyn CallHandler>,
         events: Box<dyn Fn(PeerEvent) + Send + Sync>,
     ) -> Result<Self, OpenError> {
         let PeerConfig { bind: _, region, identity, encrypt_bulk, limits, hello } = config;
         limits.check()?;
         if hello.region != region {
-            return Err(OpenError::Region { region, said: hello.region });
+            return Err(OpenError::Region { region, hello_region: hello.region });
         }
         let unusable = |rule| OpenError::Identity { rule };
         let (client, server) = tls_configs(&identity, &region).map_err(unusable)?;
@@ -67,15 +67,15 @@ impl Shared {
             fingerprint: identity.fingerprint(),
             encrypt_bulk,
             hello: watch::Sender::new(Arc::new(hello)),
-            answerer,
-            askers: Arc::new(Semaphore::new(limits.askers_max)),
-            asking: Semaphore::new(limits.askers_max),
-            near: OnceLock::new(),
+            handler,
+            inbound_single_calls: Arc::new(Semaphore::new(limits.single_calls_max)),
+            outbound_single_calls: Semaphore::new(limits.single_calls_max),
+            owner_thread: OnceLock::new(),
             events,
             expected: Mutex::default(),
-            faces: Mutex::default(),
+            peers: Mutex::default(),
             sessions: AtomicU64::new(1),
-            complaints: Mutex::default(),
+            rejection_log: Mutex::default(),
             limits,
         })
     }
@@ -85,9 +85,9 @@ impl Shared {
     }
 
     /// Tells that a node was heard, unless that was just told.
-    pub(crate) fn heard(&self, node: NodeId, face: &Face) {
-        if face.is_news() {
-            self.emit(PeerEvent::Heard { node });
+    pub(crate) fn record_activity(&self, node: NodeId, peer: &PeerState) {
+        if peer.should_report() {
+            self.emit(PeerEvent::Activity { node });
         }
     }
 
@@ -101,33 +101,33 @@ impl Shared {
     }
 
     /// What is kept of a node; `None` when there are too many.
-    pub(crate) fn face(&self, node: NodeId) -> Option<Arc<Face>> {
-        let mut faces = lock(&self.faces);
-        if let Some(face) = faces.get(&node) {
+    pub(crate) fn peer(&self, node: NodeId) -> Option<Arc<PeerState>> {
+        let mut peers = lock(&self.peers);
+        if let Some(face) = peers.get(&node) {
             return Some(Arc::clone(face));
         }
-        if faces.len() >= self.limits.nodes_max {
+        if peers.len() >= self.limits.nodes_max {
             // Of nodes that nobody dials and that are not connected nothing has to be kept.
-            faces.retain(|_, face| Arc::strong_count(face) > 1);
+            peers.retain(|_, face| Arc::strong_count(face) > 1);
         }
-        if faces.len() >= self.limits.nodes_max {
+        if peers.len() >= self.limits.nodes_max {
             return None;
         }
-        let face = Arc::new(Face::new(&self.limits));
-        faces.insert(node, Arc::clone(&face));
+        let face = Arc::new(PeerState::new(&self.limits));
+        peers.insert(node, Arc::clone(&face));
         Some(face)
     }
 
     /// The nodes that have dialled this one and are still there, and where they say that they listen.
-    pub(crate) fn callers(&self) -> BTreeMap<NodeId, String> {
-        lock(&self.faces).iter().filter_map(|(node, face)| Some((*node, face.caller()?))).collect()
+    pub(crate) fn inbound_peers(&self) -> BTreeMap<NodeId, String> {
+        lock(&self.peers).iter().filter_map(|(node, peer)| Some((*node, peer.inbound_address()?))).collect()
     }
 
-    pub(crate) fn expect(&self, node: NodeId, cookie: u64) {
+    pub(crate) fn expect_cookie(&self, node: NodeId, cookie: u64) {
         lock(&self.expected).insert(node, cookie);
-        let face = lock(&self.faces).get(&node).cloned();
-        if let Some(face) = face {
-            face.expel(cookie);
+        let peer = lock(&self.peers).get(&node).cloned();
+        if let Some(peer) = peer {
+            peer.require_cookie(cookie);
         }
     }
 
@@ -135,23 +135,23 @@ impl Shared {
     ///
     /// # Errors
     /// A sentence with rule and remedy.
-    pub(crate) fn admit(&self, hello: &Hello) -> Result<(), String> {
+    pub(crate) fn validate_hello(&self, hello: &Hello) -> Result<(), String> {
         let expected = hello.node.and_then(|node| lock(&self.expected).get(&node).copied());
-        greeting::admit(&self.hello(), hello, expected)
+        handshake::validate_hello(&self.hello(), hello, expected)
     }
 
     /// Logs why somebody was refused.
-    pub(crate) fn complain(&self, from: SocketAddr, reason: &str) {
+    pub(crate) fn log_rejection(&self, from: SocketAddr, reason: &str) {
         let now = Instant::now();
-        let mut complaints = lock(&self.complaints);
-        if complaints.last.is_some_and(|last| now - last < COMPLAINT_INTERVAL) {
-            complaints.unsaid += 1;
+        let mut log = lock(&self.rejection_log);
+        if log.last.is_some_and(|last| now - last < REJECTION_LOG_INTERVAL) {
+            log.suppressed += 1;
             return;
         }
-        complaints.last = Some(now);
-        let unsaid = std::mem::take(&mut complaints.unsaid);
-        drop(complaints);
-        tracing::warn!(%from, unsaid, reason, "peer: a connection was refused");
+        log.last = Some(now);
+        let suppressed = std::mem::take(&mut log.suppressed);
+        drop(log);
+        tracing::warn!(%from, suppressed, reason, "peer: a connection was refused");
     }
 }
 

@@ -5,39 +5,39 @@ mod node;
 
 use base::NodeId;
 use bytes::Bytes;
-use node::{Echo, PATIENCE, Region, limits};
-use peer::{Answer, Answerer, CallError, FrameKind, Hello, PeerEvent, PeerLimits, Sent};
+use node::{Echo, Region, TIMEOUT, limits};
+use peer::{CallError, CallFuture, CallHandler, FrameKind, Hello, PeerEvent, PeerLimits, SendOutcome};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
 #[tokio::test]
-async fn a_call_is_answered_and_the_answerer_knows_who_asks() {
+async fn a_call_gets_a_response_and_the_handler_knows_the_caller() {
     let (a, b) = Region::new("eu").pair().await;
     for size in [0, 1, 100_000, 5 << 20] {
         let question = Bytes::from(vec![7; size]);
-        assert_eq!(a.endpoint.call(NodeId(2), question.clone(), PATIENCE).await, Ok(question));
+        assert_eq!(a.endpoint.call(NodeId(2), question.clone(), TIMEOUT).await, Ok(question));
     }
-    assert_eq!(b.endpoint.call(NodeId(1), Bytes::from_static(b"who"), PATIENCE).await.unwrap(), "Some(NodeId(2))");
-    let refused = a.endpoint.call(NodeId(2), Bytes::from_static(b"fail"), PATIENCE).await;
+    assert_eq!(b.endpoint.call(NodeId(1), Bytes::from_static(b"who"), TIMEOUT).await.unwrap(), "Some(NodeId(2))");
+    let refused = a.endpoint.call(NodeId(2), Bytes::from_static(b"fail"), TIMEOUT).await;
     assert_eq!(refused, Err(CallError::Failed("this node does not want to".to_owned())));
-    assert_eq!(a.endpoint.call(NodeId(9), Bytes::new(), PATIENCE).await, Err(CallError::Down));
+    assert_eq!(a.endpoint.call(NodeId(9), Bytes::new(), TIMEOUT).await, Err(CallError::Down));
     let large = Bytes::from(vec![0; (16 << 20) + 1]);
-    assert!(matches!(a.endpoint.call(NodeId(2), large, PATIENCE).await, Err(CallError::TooLarge { .. })));
+    assert!(matches!(a.endpoint.call(NodeId(2), large, TIMEOUT).await, Err(CallError::TooLarge { .. })));
 }
 
 #[tokio::test]
-async fn a_node_without_a_number_may_ask_an_address_and_is_dialled_once_it_has_joined() {
+async fn a_node_without_an_id_may_call_an_address_and_is_dialled_once_it_has_joined() {
     let region = Region::new("eu");
     let mut member = region.start(1);
     let newcomer = Hello { node: None, ..region.hello(0) };
     let mut joining = region.start_with(newcomer, "127.0.0.1:0".parse().unwrap(), limits(), Arc::new(Echo));
     let at = member.address().to_string();
-    let asked = joining.endpoint.call_address(&at, Bytes::from_static(b"who"), PATIENCE).await;
-    assert_eq!(asked, Ok((region.hello(1), Bytes::from_static(b"None"))));
+    let result = joining.endpoint.call_address(&at, Bytes::from_static(b"who"), TIMEOUT).await;
+    assert_eq!(result, Ok((region.hello(1), Bytes::from_static(b"None"))));
     joining.dial(&[(1, member.address())]);
-    assert_eq!(joining.endpoint.send(NodeId(1), FrameKind::Cluster, Bytes::new()), Sent::Down);
+    assert_eq!(joining.endpoint.send(NodeId(1), FrameKind::Cluster, Bytes::new()), SendOutcome::Down);
     joining.endpoint.set_hello(region.hello(2));
     joining.until_up(1).await;
     member.dial(&[(2, joining.address())]);
@@ -45,23 +45,23 @@ async fn a_node_without_a_number_may_ask_an_address_and_is_dialled_once_it_has_j
 }
 
 #[tokio::test]
-async fn a_node_that_knows_nobody_knows_where_those_are_who_dialled_it() {
+async fn inbound_peers_are_known_without_a_node_list() {
     let region = Region::new("eu");
     let (a, mut b) = (region.start(1), region.start(2));
-    assert_eq!(a.endpoint.callers(), BTreeMap::new());
+    assert_eq!(a.endpoint.inbound_peers(), BTreeMap::new());
     b.dial(&[(1, a.address())]);
     b.until_up(1).await;
-    assert_eq!(a.endpoint.callers(), BTreeMap::from([(NodeId(2), region.hello(2).address)]));
-    assert_eq!(b.endpoint.callers(), BTreeMap::new(), "nobody has dialled it");
+    assert_eq!(a.endpoint.inbound_peers(), BTreeMap::from([(NodeId(2), region.hello(2).address)]));
+    assert_eq!(b.endpoint.inbound_peers(), BTreeMap::new(), "nobody has dialled it");
 }
 
 #[tokio::test]
-async fn an_address_where_nobody_listens_refuses_the_call() {
+async fn a_call_to_a_closed_port_is_refused() {
     let region = Region::new("eu");
     let a = region.start(1);
-    let at = node::nobody().to_string();
-    let asked = a.endpoint.call_address(&at, Bytes::new(), PATIENCE).await.unwrap_err();
-    assert!(matches!(asked, CallError::Unreachable { refused: true, .. }), "{asked:?}");
+    let at = node::closed_port().to_string();
+    let result = a.endpoint.call_address(&at, Bytes::new(), TIMEOUT).await.unwrap_err();
+    assert!(matches!(result, CallError::Unreachable { refused: true, .. }), "{result:?}");
 }
 
 #[tokio::test]
@@ -74,7 +74,7 @@ async fn frames_of_a_kind_arrive_whole_and_in_order_with_who_sent_them() {
     let body = |number: usize| Bytes::from(vec![number as u8; sizes[number % sizes.len()]]);
     let numbered = |number: usize| vec![Bytes::from(number.to_be_bytes().to_vec()), body(number), body(number)];
     for number in 0..count {
-        assert_eq!(a.endpoint.send(NodeId(2), kinds[number % 3], numbered(number)), Sent::Queued);
+        assert_eq!(a.endpoint.send(NodeId(2), kinds[number % 3], numbered(number)), SendOutcome::Queued);
     }
     let mut next = [0, 1, 2];
     for _ in 0..count {
@@ -93,23 +93,23 @@ async fn frames_of_a_kind_arrive_whole_and_in_order_with_who_sent_them() {
 async fn a_frame_above_the_bound_is_not_taken() {
     let (a, _b) = Region::new("eu").pair().await;
     let large = Bytes::from(vec![0; (16 << 20) + 1]);
-    assert_eq!(a.endpoint.send(NodeId(2), FrameKind::BookieRequest, large), Sent::TooLarge);
+    assert_eq!(a.endpoint.send(NodeId(2), FrameKind::BookieRequest, large), SendOutcome::TooLarge);
 }
 
 #[tokio::test]
-async fn a_node_is_heard_while_it_says_nothing() {
+async fn an_idle_node_still_causes_activity_events() {
     let (mut a, _b) = Region::new("eu").pair().await;
     for _ in 0..3 {
-        let heard = a.until(|event| matches!(event, PeerEvent::Heard { .. }).then_some(event)).await;
-        assert!(matches!(heard, PeerEvent::Heard { node: NodeId(2) }));
+        let heard = a.until(|event| matches!(event, PeerEvent::Activity { .. }).then_some(event)).await;
+        assert!(matches!(heard, PeerEvent::Activity { node: NodeId(2) }));
     }
 }
 
 /// Answers nothing until told.
-struct Waiting(Arc<Semaphore>);
+struct BlockingHandler(Arc<Semaphore>);
 
-impl Answerer for Waiting {
-    fn answer(&self, _from: Option<NodeId>, bytes: Bytes) -> Answer<'_> {
+impl CallHandler for BlockingHandler {
+    fn handle_call(&self, _from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
         Box::pin(async move {
             self.0.acquire().await.map_err(|error| error.to_string())?.forget();
             Ok(bytes)
@@ -121,15 +121,15 @@ impl Answerer for Waiting {
 async fn calls_are_bounded_on_both_sides_and_end_at_their_deadline() {
     let region = Region::new("eu");
     let go = Arc::new(Semaphore::new(0));
-    let (few, bind) = (PeerLimits { calls_max: 3, answers_max: 2, ..limits() }, "127.0.0.1:0".parse().unwrap());
+    let (few, bind) = (PeerLimits { calls_max: 3, inbound_calls_max: 2, ..limits() }, "127.0.0.1:0".parse().unwrap());
     let mut a = region.start_with(region.hello(1), bind, few, Arc::new(Echo));
-    let b = region.start_with(region.hello(2), bind, few, Arc::new(Waiting(Arc::clone(&go))));
+    let b = region.start_with(region.hello(2), bind, few, Arc::new(BlockingHandler(Arc::clone(&go))));
     a.dial(&[(2, b.address())]);
     a.until_up(2).await;
     let call = |timeout| a.endpoint.call(NodeId(2), Bytes::from_static(b"x"), timeout);
     let brief = Duration::from_millis(200);
-    let (first, second, third, fourth) = tokio::join!(call(brief), call(PATIENCE), call(PATIENCE), async {
-        let full = call(PATIENCE).await;
+    let (first, second, third, fourth) = tokio::join!(call(brief), call(TIMEOUT), call(TIMEOUT), async {
+        let full = call(TIMEOUT).await;
         go.add_permits(2);
         full
     });
@@ -140,7 +140,7 @@ async fn calls_are_bounded_on_both_sides_and_end_at_their_deadline() {
 }
 
 #[tokio::test]
-async fn bulk_that_nobody_takes_is_bounded_and_delays_neither_calls_nor_cluster_frames() {
+async fn unconsumed_bulk_frames_are_bounded_and_do_not_delay_calls() {
     let region = Region::new("eu");
     let bind = "127.0.0.1:0".parse().unwrap();
     let small = PeerLimits {
@@ -161,10 +161,10 @@ async fn bulk_that_nobody_takes_is_bounded_and_delays_neither_calls_nor_cluster_
     let mut fulls = 0;
     while fulls < 20 {
         match a.endpoint.send(NodeId(2), FrameKind::BookieRequest, frame.clone()) {
-            Sent::Queued => (sent, fulls) = (sent + 1, 0),
-            Sent::Full => {
+            SendOutcome::Queued => (sent, fulls) = (sent + 1, 0),
+            SendOutcome::Full => {
                 // Bulk stands still: a call still comes through, and gives the rest time to move.
-                let answer = a.endpoint.call(NodeId(2), Bytes::from_static(b"x"), PATIENCE).await;
+                let answer = a.endpoint.call(NodeId(2), Bytes::from_static(b"x"), TIMEOUT).await;
                 assert_eq!(answer, Ok(Bytes::from_static(b"x")));
                 fulls += 1;
             }

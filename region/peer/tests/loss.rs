@@ -5,14 +5,14 @@ mod node;
 
 use base::NodeId;
 use bytes::Bytes;
-use node::{Echo, PATIENCE, Region, Relay, limits};
-use peer::{Answer, Answerer, CallError, FrameKind, Hello, PeerLimits, Sent};
+use node::{Echo, Region, Relay, TIMEOUT, limits};
+use peer::{CallError, CallFuture, CallHandler, FrameKind, Hello, PeerLimits, SendOutcome};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
 #[tokio::test]
-async fn a_node_that_is_gone_is_reported_as_refused_long_before_silence_would_tell() {
+async fn an_exited_node_is_reported_as_refused_long_before_the_timeout() {
     let (mut a, b) = Region::new("eu").pair().await;
     let began = Instant::now();
     drop(b);
@@ -23,8 +23,8 @@ async fn a_node_that_is_gone_is_reported_as_refused_long_before_silence_would_te
     }
     assert!(refused, "{reason}");
     assert!(began.elapsed() < limits().silence_max);
-    assert_eq!(a.endpoint.send(NodeId(2), FrameKind::BookieRequest, Bytes::new()), Sent::Down);
-    assert_eq!(a.endpoint.call(NodeId(2), Bytes::new(), PATIENCE).await, Err(CallError::Down));
+    assert_eq!(a.endpoint.send(NodeId(2), FrameKind::BookieRequest, Bytes::new()), SendOutcome::Down);
+    assert_eq!(a.endpoint.call(NodeId(2), Bytes::new(), TIMEOUT).await, Err(CallError::Down));
     assert!(a.endpoint.status()[0].reason.is_some());
 }
 
@@ -32,7 +32,7 @@ async fn a_node_that_is_gone_is_reported_as_refused_long_before_silence_would_te
 async fn a_node_that_never_was_there_is_reported_once_as_refused() {
     let region = Region::new("eu");
     let mut a = region.start(1);
-    a.dial(&[(2, node::nobody())]);
+    a.dial(&[(2, node::closed_port())]);
     let (reason, refused) = a.until_down(2).await;
     assert!(refused && reason.contains("is the node running?"), "{reason}");
 }
@@ -50,13 +50,16 @@ async fn a_node_that_starts_again_on_its_port_is_connected_again() {
         assert_eq!(a.until_up(2).await, hello);
         b.dial(&[(1, a.address())]);
         b.until_up(1).await;
-        assert_eq!(b.endpoint.send(NodeId(1), FrameKind::BookieResponse, Bytes::from_static(b"back")), Sent::Queued);
+        assert_eq!(
+            b.endpoint.send(NodeId(1), FrameKind::BookieResponse, Bytes::from_static(b"back")),
+            SendOutcome::Queued
+        );
         assert_eq!(a.until_frame().await, (NodeId(2), FrameKind::BookieResponse, Bytes::from_static(b"back")));
     }
 }
 
 #[tokio::test]
-async fn a_silent_node_is_reported_after_silence_max_and_taken_back_when_it_speaks() {
+async fn a_silent_node_is_down_after_silence_max_and_up_when_it_responds() {
     let region = Region::new("eu");
     let silence = Duration::from_secs(1);
     let quick = PeerLimits { silence_max: silence, handshake_timeout: silence, ..limits() };
@@ -94,32 +97,32 @@ async fn a_node_with_another_address_is_dialled_there_at_once() {
 }
 
 #[tokio::test]
-async fn a_node_that_left_the_region_is_given_up() {
+async fn a_node_that_left_the_region_is_disconnected() {
     let (mut a, _b) = Region::new("eu").pair().await;
     a.dial(&[]);
     let (reason, refused) = a.until_down(2).await;
     assert!(!refused && reason.contains("no longer of this region"), "{reason}");
     assert_eq!(a.endpoint.status(), []);
-    assert_eq!(a.endpoint.send(NodeId(2), FrameKind::Cluster, Bytes::new()), Sent::Down);
+    assert_eq!(a.endpoint.send(NodeId(2), FrameKind::Cluster, Bytes::new()), SendOutcome::Down);
 }
 
 /// Never answers.
-struct Mute;
+struct HangingHandler;
 
-impl Answerer for Mute {
-    fn answer(&self, _from: Option<NodeId>, _bytes: Bytes) -> Answer<'_> {
+impl CallHandler for HangingHandler {
+    fn handle_call(&self, _from: Option<NodeId>, _bytes: Bytes) -> CallFuture<'_> {
         Box::pin(std::future::pending())
     }
 }
 
 #[tokio::test]
-async fn calls_under_way_end_with_the_connection() {
+async fn in_flight_calls_fail_when_the_connection_closes() {
     let region = Region::new("eu");
     let mut a = region.start(1);
-    let b = region.start_with(region.hello(2), "127.0.0.1:0".parse().unwrap(), limits(), Arc::new(Mute));
+    let b = region.start_with(region.hello(2), "127.0.0.1:0".parse().unwrap(), limits(), Arc::new(HangingHandler));
     a.dial(&[(2, b.address())]);
     a.until_up(2).await;
-    let call = a.endpoint.call(NodeId(2), Bytes::from_static(b"x"), PATIENCE);
+    let call = a.endpoint.call(NodeId(2), Bytes::from_static(b"x"), TIMEOUT);
     let gone = async {
         // The call has been sent when a later one has timed out.
         let brief = Duration::from_millis(100);

@@ -6,7 +6,7 @@ mod node;
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use identity::Identity;
-use node::{Echo, PATIENCE, Region, limits};
+use node::{Echo, Region, TIMEOUT, limits};
 use peer::{CallError, Hello, OpenError, PeerConfig, PeerEndpoint, PeerLimits};
 use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose};
 use std::path::Path;
@@ -23,8 +23,8 @@ async fn a_certificate_of_another_authority_is_refused_with_the_remedy() {
     assert!(reason.contains("comes from another authority than that of region eu"), "{reason}");
     assert!(reason.contains("copy the directory of a member"), "{reason}");
     assert!(!refused, "somebody is there");
-    let asked = b.endpoint.call_address(&a.address().to_string(), Bytes::new(), PATIENCE).await;
-    assert!(matches!(asked, Err(CallError::Unreachable { refused: false, foreign: true, .. })), "{asked:?}");
+    let asked = b.endpoint.call_address(&a.address().to_string(), Bytes::new(), TIMEOUT).await;
+    assert!(matches!(asked, Err(CallError::Unreachable { refused: false, untrusted: true, .. })), "{asked:?}");
 }
 
 /// Writes the certificate of a region under an authority that several regions share.
@@ -73,11 +73,11 @@ async fn another_region_under_the_same_authority_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn a_number_with_another_cookie_is_refused_on_both_sides() {
+async fn a_node_id_with_another_cookie_is_rejected_in_both_directions() {
     let region = Region::new("eu");
     let (mut a, mut b) = (region.start(1), region.start(2));
     // Node 1 does not believe whoever listens.
-    a.endpoint.expect(NodeId(2), 7);
+    a.endpoint.expect_cookie(NodeId(2), 7);
     a.dial(&[(2, b.address())]);
     let (reason, _) = a.until_down(2).await;
     assert!(reason.contains("node 2 joined with cookie"), "{reason}");
@@ -87,11 +87,11 @@ async fn a_number_with_another_cookie_is_refused_on_both_sides() {
     let (reason, _) = b.until_down(1).await;
     assert!(reason.contains("the other node refused: node 2 joined with cookie"), "{reason}");
     // The expectation was wrong: the next attempts succeed.
-    a.endpoint.expect(NodeId(2), region.hello(2).cookie);
+    a.endpoint.expect_cookie(NodeId(2), region.hello(2).cookie);
     a.until_up(2).await;
     b.until_up(1).await;
     // And it counts for connections in use.
-    a.endpoint.expect(NodeId(2), 8);
+    a.endpoint.expect_cookie(NodeId(2), 8);
     assert!(a.until_down(2).await.0.contains("node 2 joined with cookie"));
     b.until_down(1).await;
 }
@@ -107,9 +107,9 @@ async fn a_node_that_is_not_the_one_dialled_is_refused() {
 }
 
 #[tokio::test]
-async fn strangers_are_bounded_in_number_and_time() {
+async fn pending_handshakes_are_limited_in_number_and_time() {
     let region = Region::new("eu");
-    let few = PeerLimits { strangers_max: 2, handshake_timeout: std::time::Duration::from_millis(500), ..limits() };
+    let few = PeerLimits { handshakes_max: 2, handshake_timeout: std::time::Duration::from_millis(500), ..limits() };
     let b = region.start_with(region.hello(2), "127.0.0.1:0".parse().unwrap(), few, Arc::new(Echo));
     let mut silent = Vec::new();
     for _ in 0..3 {
@@ -117,7 +117,7 @@ async fn strangers_are_bounded_in_number_and_time() {
     }
     // The third is closed because the first two say nothing, and those when their time is over.
     for stream in silent.iter_mut().rev() {
-        let ended = tokio::time::timeout(PATIENCE, stream.read(&mut [0; 1])).await.unwrap();
+        let ended = tokio::time::timeout(TIMEOUT, stream.read(&mut [0; 1])).await.unwrap();
         assert!(matches!(ended, Ok(0) | Err(_)));
     }
     let mut a = region.start(1);

@@ -1,6 +1,6 @@
 //! Compares our verdicts with those that `Verdicts.java` recorded. Shared by the example and the test; see README.md.
 
-use schemas::{Parsed, check};
+use schemas::{ParsedSchema, check};
 use serde_json::Value;
 use tenancy::SchemaCompatibility::{Backward, Forward};
 use wire::pulsar::Schema;
@@ -16,7 +16,7 @@ pub(crate) fn schema(definition: &Value) -> Schema {
 pub(crate) fn differences(row: &Value) -> Vec<Option<String>> {
     let (old, new) = (schema(&row["old"]), schema(&row["new"]));
     let validity = |schema: &Schema| {
-        let parsed = Parsed::new(schema);
+        let parsed = ParsedSchema::new(schema);
         parsed.validate().map_err(|invalid| invalid.to_string())?;
         parsed.warning().map_or(Ok(()), |warning| Err(warning.to_owned()))
     };

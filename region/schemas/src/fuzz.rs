@@ -1,6 +1,6 @@
 //! Properties that hold for any input. The fuzz target and the seeded property tests both call this.
 
-use crate::{Budget, Comparison, Parsed, check};
+use crate::{Budget, Comparison, ParsedSchema, check};
 use bytes::Bytes;
 use std::task::Poll;
 use tenancy::SchemaCompatibility::{Backward, Forward, Full};
@@ -22,7 +22,7 @@ pub fn schema_pair(data: &[u8]) {
         let schema_data = Bytes::copy_from_slice(definitions.next().unwrap_or_default());
         Schema { schema_data, r#type: kind as i32, ..Schema::default() }
     });
-    let (before, after) = (Parsed::new(&old), Parsed::new(&new));
+    let (before, after) = (ParsedSchema::new(&old), ParsedSchema::new(&new));
     if let Err(invalid) = before.validate() {
         assert!(invalid.to_string().len() <= MESSAGE_BYTES_MAX);
     }

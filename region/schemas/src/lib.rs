@@ -5,7 +5,7 @@
 //! first two are compared by Avro's rules of schema resolution. Of PROTOBUF_NATIVE the root message must stay; of KEY_VALUE each half
 //! is judged by itself; the other types are not compared.
 //!
-//! A server parses each schema once ([`Parsed`]) and runs a [`Comparison`] in slices of a [`Budget`].
+//! A server parses each schema once ([`ParsedSchema`]) and runs a [`Comparison`] in slices of a [`Budget`].
 //!
 //! **Why not a library**  The verdicts must be those of Java Avro, which departs from the specification, and the work must be
 //! bounded and resumable.
@@ -16,19 +16,19 @@
 //! Pulsar's verdicts.
 
 mod avro;
+mod compatibility;
 #[doc(hidden)]
 pub mod fuzz;
 mod json;
-mod judge;
 mod key_value;
 mod names;
 mod native;
 mod parsed;
 
-pub use judge::{Comparison, Incompatible, check, same, versions_checked};
+pub use compatibility::{Comparison, Incompatible, check, same, versions_checked};
 pub use key_value::KeyValueSchema;
 pub use names::{name_of, type_named};
-pub use parsed::Parsed;
+pub use parsed::ParsedSchema;
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use wire::pulsar::Schema;
@@ -37,12 +37,12 @@ use wire::pulsar::schema::Type;
 /// Why a schema is none.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the definition of this {kind} schema is not valid: {reason}")]
-pub struct Invalid {
+pub struct InvalidSchema {
     kind: &'static str,
     reason: String,
 }
 
-impl Invalid {
+impl InvalidSchema {
     pub(crate) fn new(kind: Type, reason: impl Into<String>) -> Self {
         Self { kind: kind.as_str_name(), reason: reason.into() }
     }
@@ -56,9 +56,9 @@ pub(crate) fn is_avro(kind: Type) -> bool {
 /// Whether a schema is what its type says.
 ///
 /// # Errors
-/// [`Invalid`] with what is wrong in the definition.
-pub fn validate(schema: &Schema) -> Result<(), Invalid> {
-    Parsed::new(schema).validate()
+/// [`InvalidSchema`] with what is wrong in the definition.
+pub fn validate(schema: &Schema) -> Result<(), InvalidSchema> {
+    ParsedSchema::new(schema).validate()
 }
 
 /// The work that a caller allows before it wants control back. One unit is about the cost of parsing one byte.

@@ -3,7 +3,7 @@
 use crate::avro::{self, Definition};
 use crate::json::{BYTE_ORDER_MARK, Json};
 use crate::key_value::KeyValueSchema;
-use crate::{Invalid, hash, is_avro, native};
+use crate::{InvalidSchema, hash, is_avro, native};
 use bytes::Bytes;
 use std::sync::Arc;
 use wire::pulsar::Schema;
@@ -11,7 +11,7 @@ use wire::pulsar::schema::Type;
 
 /// A parsed schema, valid or not. Parsing takes time and memory in proportion to the definition.
 #[derive(Debug)]
-pub struct Parsed {
+pub struct ParsedSchema {
     pub(crate) kind: Type,
     pub(crate) data: Bytes,
     /// The error says why the definition is not valid.
@@ -28,12 +28,12 @@ pub(crate) enum Body {
     /// The name of the root message.
     Native(String),
     /// Key and value, neither of which is a pair itself.
-    Pair(Box<[Parsed; 2]>),
+    Pair(Box<[ParsedSchema; 2]>),
     /// The type has no definition.
     Primitive,
 }
 
-impl Parsed {
+impl ParsedSchema {
     pub fn new(schema: &Schema) -> Self {
         let (kind, data) = (schema.r#type(), schema.schema_data.clone());
         let (mut json_schema_id, mut normalized) = (None, None);
@@ -56,17 +56,17 @@ impl Parsed {
     /// Whether the schema is what its type says.
     ///
     /// # Errors
-    /// [`Invalid`] with what is wrong in the definition.
-    pub fn validate(&self) -> Result<(), Invalid> {
+    /// [`InvalidSchema`] with what is wrong in the definition.
+    pub fn validate(&self) -> Result<(), InvalidSchema> {
         match &self.body {
             Ok(Body::Avro(definition)) if self.kind == Type::Avro && definition.is_union() => {
-                Err(Invalid::new(self.kind, "a union cannot be the whole schema; put it into a record"))
+                Err(InvalidSchema::new(self.kind, "a union cannot be the whole schema; put it into a record"))
             }
             Ok(Body::Pair(halves)) => halves.iter().try_for_each(Self::validate),
             Ok(_) => Ok(()),
             // Old Java clients describe JSON by JSON Schema.
             Err(_) if self.kind == Type::Json && self.json_schema_id.is_some() => Ok(()),
-            Err(reason) => Err(Invalid::new(self.kind, reason)),
+            Err(reason) => Err(InvalidSchema::new(self.kind, reason)),
         }
     }
 

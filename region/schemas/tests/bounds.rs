@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use schemas::{Budget, Comparison, Parsed, check, validate};
+use schemas::{Budget, Comparison, ParsedSchema, check, validate};
 use serde_json::{Value, json};
 use std::task::Poll;
 use tenancy::SchemaCompatibility::{Backward, Full};
@@ -39,7 +39,7 @@ fn wide_union(prefix: &str, width: usize, kind: &str) -> Schema {
 
 /// The BACKWARD verdict, and the work that it took, in thousands.
 fn compare(old: &Schema, new: &Schema) -> (Result<(), String>, usize) {
-    let mut comparison = Comparison::new(Backward, &Parsed::new(old), &Parsed::new(new));
+    let mut comparison = Comparison::new(Backward, &ParsedSchema::new(old), &ParsedSchema::new(new));
     let mut slices = 1;
     loop {
         match comparison.advance(&mut Budget::new(1_000)) {
@@ -114,8 +114,8 @@ fn the_deepest_definitions_fit_into_half_of_a_threads_stack() {
         ] {
             let (old, new) = (nest(open, close, depth, "int"), nest(open, close, depth, "long"));
             assert_eq!((compare(&old, &new).0, compare(&new, &old).0.is_ok()), (Ok(()), false));
-            let spaced = Parsed::new(&nest(open, &format!(" {close}"), depth, "int"));
-            assert!(spaced.is_same(&Parsed::new(&old)) && spaced.fingerprint().is_some());
+            let spaced = ParsedSchema::new(&nest(open, &format!(" {close}"), depth, "int"));
+            assert!(spaced.is_same(&ParsedSchema::new(&old)) && spaced.fingerprint().is_some());
             assert!(validate(&nest(open, close, depth + 1, "int")).is_err());
         }
     };

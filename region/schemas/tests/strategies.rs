@@ -6,7 +6,7 @@ mod compare;
 use bytes::{BufMut, Bytes, BytesMut};
 use proptest::prelude::*;
 use proptest::strategy::Strategy as _;
-use schemas::{Parsed, check, same, validate};
+use schemas::{ParsedSchema, check, same, validate};
 use serde_json::{Value, json};
 use tenancy::SchemaCompatibility as Strategy;
 use wire::pulsar::schema::Type;
@@ -63,7 +63,7 @@ fn what_only_javas_parser_refuses_is_accepted_with_a_warning_and_can_evolve() {
         is_json_error.iter().chain(&is_avro_error).any(|word| what.contains(word))
     };
     for row in java_verdicts().iter().filter(|row| row["old_valid"] == false) {
-        let parsed = Parsed::new(&compare::schema(&row["old"]));
+        let parsed = ParsedSchema::new(&compare::schema(&row["old"]));
         let is_tolerated = parsed.validate().is_ok() && parsed.warning().is_some();
         assert_eq!(is_tolerated, !is_error(row["what"].as_str().unwrap()), "{row}");
     }
@@ -120,7 +120,7 @@ fn always_means_always() {
 }
 
 #[test]
-fn a_refusal_names_the_field_and_the_way_to_it() {
+fn an_error_names_the_path_to_the_field() {
     let inner = |kind: &str| json!({ "type": "record", "name": "I", "fields": [{ "name": "zip", "type": kind }] });
     let (old, new) = (inner("string"), inner("int"));
     let (old, new) =
@@ -131,7 +131,7 @@ fn a_refusal_names_the_field_and_the_way_to_it() {
 }
 
 #[test]
-fn halves_of_key_and_value_are_judged_by_themselves() {
+fn key_and_value_are_checked_separately() {
     let pair = |value: &Value| {
         let mut data = BytesMut::new();
         for half in [String::new(), value.to_string()] {
@@ -200,7 +200,7 @@ fn definitions_that_name_themselves_in_many_ways_are_compared_in_good_time() {
 }
 
 #[test]
-fn a_type_does_not_fit_because_another_one_was_supposed_to() {
+fn a_failed_assumption_about_a_recursive_type_propagates() {
     let chain = |name: &str, next: Value, more: Value| -> Value {
         let next = json!({ "name": "next", "type": ["null", next] });
         let fields: Vec<Value> = std::iter::once(next).chain(more.as_array().unwrap().clone()).collect();
@@ -240,7 +240,7 @@ proptest! {
 
     /// No text makes it panic, whatever it is.
     #[test]
-    fn any_text_has_an_answer(old in "\\PC{0,60}", new in "\\PC{0,60}") {
+    fn arbitrary_text_never_panics(old in "\\PC{0,60}", new in "\\PC{0,60}") {
         let of = |text: &str| Schema { schema_data: Bytes::from(text.to_owned()), ..schema(Type::Json, &json!(0)) };
         prop_assert_eq!(check(Strategy::Full, [&of(&old)].into_iter(), &of(&new)).is_ok(), old == new);
     }

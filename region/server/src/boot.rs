@@ -1,6 +1,6 @@
 //! Starting a server, in the order in which its parts need each other, and stopping it.
 
-pub(crate) mod folders;
+pub(crate) mod data_dir;
 pub(crate) mod format;
 pub(crate) mod listeners;
 mod records;
@@ -11,16 +11,16 @@ pub use listeners::Ports;
 use crate::audit::{AuditLog, AuditThread};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
-use crate::cluster::entry::{Entry, Me};
+use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::{ConfigError, DeduplicationConfig, ServerConfig};
 use crate::conn::ConnContext;
 use crate::geo::{self, GeoHandle};
 use crate::http::pages::Pages;
 use crate::issuers::{IssuerClient, Issuers};
 use crate::lock::DataLock;
-use crate::numbers::{ShellNumbers, metadata, volume};
+use crate::metrics::{ServerMetrics, metadata, volume};
 use crate::shard::{Executors, NodeHandle, Shard, ShardInput};
-use crate::spans::{self, LastSpans};
+use crate::spans::{self, ExporterHandle};
 use crate::watch::{feed_snapshot, watch};
 use crate::{cluster, stop, task};
 use admin::{AdminApi, AdminOptions};
@@ -28,13 +28,13 @@ use auth::Authenticator;
 use base::{NodeId, RegionId, RegionName, Rng};
 use bookie::{Bookie, BookieOptions, LedgerListing};
 use broker::keyring::Keyring;
-use broker::{Broker, BrokerOptions, Core};
+use broker::{Broker, BrokerContext, BrokerOptions};
+use data_dir::DataDirState;
 use disk::{DiskOptions, LogDevice};
-use folders::Folders;
 use listeners::Listeners;
 use meta::{MetaHandle, MetaOptions, MetaStore, Watch};
 use node::{ADMIN_OWNER, Input, Node, Output};
-use peer::Near;
+use peer::OwnerThread;
 use quic::{Identity, QuicConfig, QuicLimits};
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
@@ -47,11 +47,11 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use urls::Urls;
 
 /// A node that is alone in its region.
-const SOLE: NodeId = NodeId(1);
+const STANDALONE_NODE: NodeId = NodeId(1);
 /// How long an orphaned ledger stays on the disk of a node that has others beside it.
 const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 /// Turns that connections get on the node's thread when the node has ended.
-const LAST_TURNS: u32 = 64;
+const SHUTDOWN_YIELDS: u32 = 64;
 
 /// Why a server did not start.
 #[derive(Debug, thiserror::Error)]
@@ -98,7 +98,7 @@ pub struct Server {
     meta: MetaStore,
     pool: Runtime,
     audit: AuditThread,
-    last_spans: LastSpans,
+    last_spans: ExporterHandle,
     _lock: DataLock,
 }
 
@@ -126,46 +126,47 @@ impl Server {
         config.check()?;
         let secrets = (config.authenticator()?, crate::master_key::keyring(&config)?);
         let issuer_client = IssuerClient::of(&config)?;
-        let (lock, folders) = take_folder(&config)?;
+        let (lock, dir_state) = lock_data_dir(&config)?;
         let pool = io_threads().map_err(io_error("start threads"))?;
-        config.bound_message_size();
-        let named_itself = config.find_name(&pool);
+        config.clamp_message_size();
+        let name_detected = config.detect_host(&pool);
         config.check()?; // The founders' list names this node, too.
         // It names this server as it was just found.
         let mut certificates = Certificates::open(&config)?;
         let clock = Clock::start();
         let listeners = pool.block_on(Listeners::open(&config, pages))?;
         let (node, inputs) = NodeHandle::channel();
-        let (device, log) = open_log(&config, folders, node.clone())?;
+        let (device, log) = open_log(&config, dir_state, node.clone())?;
         let identity = load_identity(&config)?;
-        certificates.add_region(identity.clone(), config.region.clone(), identity_folder(&config));
+        certificates.add_region(identity.clone(), config.region.clone(), identity_dir(&config));
         let seed = seed_of(clock.now().wall_ms, std::process::id());
-        let mut entry = match config.node.is_of_several() {
-            true => Some(pool.block_on(Entry::find(&config, &identity, cookie(), folders))?),
+        let mut startup = match config.node.is_multi_node() {
+            true => Some(pool.block_on(ClusterStartup::start(&config, &identity, random_cookie(), dir_state))?),
             false => None,
         };
-        let mut storage = pool.block_on(open_metadata(&config, &identity, entry.as_mut()))?;
-        if entry.is_none() {
-            folders.check_entries(&config, storage.ledgers.known.len())?;
+        let mut storage = pool.block_on(open_metadata(&config, &identity, startup.as_mut()))?;
+        if startup.is_none() {
+            dir_state.check_log_present(&config, storage.ledgers.known.len())?;
         }
         let (geo, geo_events) = pool.block_on(async { open_quic(&config, storage.number, identity, seed) })?;
         let urls = Urls::of(&config, listeners.ports, geo.local_addr());
         let meta = storage.meta.handle();
-        let me = match &mut entry {
-            Some(entry) => pool.block_on(entry.take_office(&meta, &config, &urls))?,
-            None => Me { node: SOLE, incarnation: 0, shared: false },
+        let me = match &mut startup {
+            Some(startup) => pool.block_on(startup.register(&meta, &config, &urls))?,
+            None => LocalNode { node: STANDALONE_NODE, incarnation: 0, shared: false },
         };
         pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared, &mut storage.watch.items))?;
 
         let options = broker_options(&config, &urls, storage.number, me);
-        let broker = Broker::new(core(&config, options, secrets, named_itself), Rng::new(seed).fork("broker"));
+        let broker =
+            Broker::new(broker_context(&config, options, secrets, name_detected), Rng::new(seed).fork("broker"));
         let bookie = Bookie::new(me.node, bookie_options(me), log);
-        let (mut machines, mut first) = assemble(&config, clock, me.node, (broker, bookie), &storage.ledgers);
+        let (mut machines, mut first) = build_node(&config, clock, me.node, (broker, bookie), &storage.ledgers);
         let clusters = feed_snapshot(&mut machines, clock, &storage.watch, &mut first);
         geo.set_peers(&config.region, &clusters);
 
-        let (numbers, log, audit) = open_audit(&config, clock)?;
-        let (spans, last_spans) = spans::start(&config, me.node, &numbers, pool.handle());
+        let (metrics, log, audit) = open_audit(&config, clock)?;
+        let (spans, last_spans) = spans::start(&config, me.node, &metrics, pool.handle());
         let executors = Executors {
             clock,
             device,
@@ -176,24 +177,24 @@ impl Server {
             issuers: Issuers::start(issuer_client, &config, pool.handle(), &node),
             audit: log,
             spans,
-            peers: entry.as_ref().map(|entry| Arc::clone(&entry.endpoint)),
+            peers: startup.as_ref().map(|startup| Arc::clone(&startup.endpoint)),
         };
-        let shard = Shard::new(machines, executors, first, numbers.clone());
+        let shard = Shard::new(machines, executors, first, metrics.clone());
         let (thread, connections) = spawn_node(shard, inputs, node.clone(), config.message_bytes_max)?;
         let server_pool = pool.handle();
-        task::spawn(server_pool, "quic-events", geo::pump(geo_events, node.clone(), numbers.clone()));
-        let contacts = entry.as_ref().map(|entry| (entry.contacts.clone(), me));
+        task::spawn(server_pool, "quic-events", geo::forward_events(geo_events, node.clone(), metrics.clone()));
+        let contacts = startup.as_ref().map(|startup| (startup.address_book.clone(), me));
         let view = watch(storage.watch, node.clone(), geo, config.region.clone(), clusters, contacts);
         task::spawn(server_pool, "meta-watch", view);
-        if let Some(entry) = entry {
-            take_part(entry, &config, &meta, &connections, server_pool);
-            pool.block_on(cluster::voters::until_founded(&meta, config.node.founders.len()));
+        if let Some(startup) = startup {
+            spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);
+            pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
         let (ports, quic) = (listeners.ports, urls.quic);
-        listeners.serve(certificates.ports().as_ref(), connections, numbers.clone(), server_pool);
-        task::spawn(server_pool, "metadata-size", metadata::watch(meta.clone(), numbers.clone()));
-        task::spawn(server_pool, "volume", volume::watch(config.data.clone(), numbers.clone()));
-        task::spawn(server_pool, "certificates", certificates.watch(clock, numbers));
+        listeners.serve(certificates.ports().as_ref(), connections, metrics.clone(), server_pool);
+        task::spawn(server_pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
+        task::spawn(server_pool, "volume", volume::watch(config.data.clone(), metrics.clone()));
+        task::spawn(server_pool, "certificates", certificates.watch(clock, metrics));
         let (region, data) = (config.region, config.data);
         Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, last_spans, _lock: lock })
     }
@@ -226,23 +227,33 @@ impl Server {
 }
 
 /// The numbers of the shell, and the audit log, which counts with them.
-fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ShellNumbers, AuditLog, AuditThread), BootError> {
-    let numbers = ShellNumbers::new(&config.region).with_process(clock, config.network_gbps);
-    let started = AuditLog::start(config, clock, &numbers);
+fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ServerMetrics, AuditLog, AuditThread), BootError> {
+    let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
+    let started = AuditLog::start(config, clock, &metrics);
     let (log, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
-    Ok((numbers, log, thread))
+    Ok((metrics, log, thread))
 }
 
 /// What runs for the region beside the machines.
-fn take_part(entry: Entry, config: &ServerConfig, meta: &MetaHandle, near: &ConnContext, pool: &Handle) {
-    let (node, load) = (&near.node, near.load.clone());
-    entry.endpoint.set_near(Near::new(near.thread.clone(), move || load.is_busy()));
-    task::spawn(&near.thread, "peer-events", cluster::pump::pump(entry.events, node.clone(), meta.clone()));
-    task::spawn(pool, "leadership", cluster::pump::leadership(meta.clone(), node.clone()));
+fn spawn_cluster_tasks(
+    startup: ClusterStartup,
+    config: &ServerConfig,
+    meta: &MetaHandle,
+    connections: &ConnContext,
+    pool: &Handle,
+) {
+    let (node, load) = (&connections.node, connections.load.clone());
+    startup.endpoint.set_owner_thread(OwnerThread::new(connections.thread.clone(), move || load.is_busy()));
+    task::spawn(
+        &connections.thread,
+        "peer-events",
+        cluster::events::forward(startup.events, node.clone(), meta.clone()),
+    );
+    task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), node.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
-    task::spawn(pool, "voters", cluster::voters::keep_voters(meta.clone(), node.clone(), grace));
-    let (data, passport) = (config.data.clone(), entry.place.passport);
-    task::spawn(pool, "stamps", cluster::stamps::keep_stamping(meta.clone(), data, entry.contacts, passport));
+    task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), node.clone(), grace));
+    let (data, identity) = (config.data.clone(), startup.membership.identity);
+    task::spawn(pool, "stamps", cluster::stamps::run(meta.clone(), data, startup.address_book, identity));
 }
 
 fn io_threads() -> std::io::Result<Runtime> {
@@ -250,21 +261,21 @@ fn io_threads() -> std::io::Result<Runtime> {
 }
 
 /// Makes the data folder, takes it for this process alone, and sees whether what it holds belongs together.
-fn take_folder(config: &ServerConfig) -> Result<(DataLock, Folders), BootError> {
+fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirState), BootError> {
     let data = config.data.display();
-    files::create_folder(&config.data).map_err(io_error(format!("create the data folder {data}")))?;
-    let lock = DataLock::take(&config.data).map_err(io_error(format!("lock the data folder {data}")))?;
+    files::create_dir_durable(&config.data).map_err(io_error(format!("create the data folder {data}")))?;
+    let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data folder {data}")))?;
     let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
     format::check(&config.data)?;
-    let folders = Folders::look(&config.data)?;
-    folders.check(config)?;
-    format::mark(&config.data)?;
-    Ok((lock, folders))
+    let dir_state = DataDirState::inspect(&config.data)?;
+    dir_state.check(config)?;
+    format::update(&config.data)?;
+    Ok((lock, dir_state))
 }
 
 fn open_log(
     config: &ServerConfig,
-    folders: Folders,
+    dir_state: DataDirState,
     node: NodeHandle,
 ) -> Result<(LogDevice, bookie::RecoveredLog), BootError> {
     let opened = LogDevice::open(
@@ -274,33 +285,33 @@ fn open_log(
         |error| stop::storage_failed("the message log", &error),
     );
     let (device, log) = opened.map_err(|error| BootError::Storage(error.to_string()))?;
-    if !config.node.is_of_several() {
-        folders.check_names(config, folders::kept_ledgers(&log))?; // Folders I3
+    if !config.node.is_multi_node() {
+        dir_state.check_meta_present(config, data_dir::count_ledgers(&log))?; // Folders I3
     }
     Ok((device, log))
 }
 
 /// Where the region's identity is: in this data folder, or in one that all of its nodes share.
-pub(crate) fn identity_folder(config: &ServerConfig) -> PathBuf {
+pub(crate) fn identity_dir(config: &ServerConfig) -> PathBuf {
     config.node.identity.clone().unwrap_or_else(|| config.data.join("identity"))
 }
 
 pub(crate) fn load_identity(config: &ServerConfig) -> Result<Identity, BootError> {
-    let folder = identity_folder(config);
-    if config.node.is_of_several() && !folder.join("key.pem").exists() {
+    let dir = identity_dir(config);
+    if config.node.is_multi_node() && !dir.join("key.pem").exists() {
         let rule = format!(
             "{} holds no identity: all nodes of a region share one. Make it once with `meridian identity create \
              --region {} --out DIR` and copy it to every node",
-            folder.display(),
+            dir.display(),
             config.region
         );
         return Err(ConfigError::new("[node] identity", rule).into());
     }
-    Identity::load_or_create(&folder, &config.region).map_err(|error| BootError::Storage(error.to_string()))
+    Identity::load_or_create(&dir, &config.region).map_err(|error| BootError::Storage(error.to_string()))
 }
 
 /// A number that no other node draws: the standard library keys its hashers with the system's entropy.
-fn cookie() -> u64 {
+fn random_cookie() -> u64 {
     RandomState::new().hash_one(0) | 1
 }
 
@@ -331,17 +342,22 @@ fn open_quic(
 }
 
 /// What all parts of the broker know.
-fn core(config: &ServerConfig, options: BrokerOptions, secrets: (Authenticator, Keyring), named_itself: bool) -> Core {
+fn broker_context(
+    config: &ServerConfig,
+    options: BrokerOptions,
+    secrets: (Authenticator, Keyring),
+    name_detected: bool,
+) -> BrokerContext {
     let (authenticator, keyring) = secrets;
-    let clients_stay = named_itself && !options.shared;
-    let mut core = Core::new(options, defaults(config), authenticator, config.authorization());
+    let clients_stay = name_detected && !options.shared;
+    let mut core = BrokerContext::new(options, defaults(config), authenticator, config.authorization());
     core.proxies = config.auth.proxies.clone();
     core.keyring = keyring;
-    core.clients_stay = clients_stay;
+    core.keep_client_address = clients_stay;
     core
 }
 
-fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Me) -> BrokerOptions {
+fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: LocalNode) -> BrokerOptions {
     BrokerOptions {
         node: me.node,
         incarnation: me.incarnation,
@@ -362,13 +378,13 @@ fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Me) 
 }
 
 /// With others beside it a bookie is slower to forget: a ledger that nobody lists may be in the hands of a slow node.
-fn bookie_options(me: Me) -> BookieOptions {
+fn bookie_options(me: LocalNode) -> BookieOptions {
     let standard = BookieOptions::standard();
     if me.shared { BookieOptions { orphan_grace: ORPHAN_GRACE, ..standard } } else { standard }
 }
 
 /// All machines of the process, and what they want first.
-fn assemble(
+fn build_node(
     config: &ServerConfig,
     clock: Clock,
     node: NodeId,
@@ -385,15 +401,15 @@ fn assemble(
     let options = AdminOptions { owner: ADMIN_OWNER, metrics_roles };
     let mut first = Vec::new();
     let mut machines = Node::new(clock.now(), node, broker, bookie, AdminApi::new(options), ledgers, &mut first);
-    set_options(&mut machines, config);
+    set_cluster_options(&mut machines, config);
     (machines, first)
 }
 
 /// How a region of several nodes looks after itself.
-fn set_options(machines: &mut Node, config: &ServerConfig) {
+fn set_cluster_options(machines: &mut Node, config: &ServerConfig) {
     let (lost_after, rate) = (Duration::from_secs(config.node.lost_after_s), config.node.repair_bytes_per_s);
     machines.set_auditor_options(::cluster::AuditorOptions::new(lost_after, rate));
-    let every = ::cluster::BalanceOptions::every(Duration::from_secs(config.node.balance_interval_s.max(1)));
+    let every = ::cluster::BalanceOptions::interval(Duration::from_secs(config.node.balance_interval_s.max(1)));
     let excluded = config.topics.balancing.excluded.clone();
     machines.set_balance_options(::cluster::BalanceOptions { excluded, ..every });
 }
@@ -423,7 +439,7 @@ fn spawn_node(
     let run = async move {
         let device = Box::pin(shard.run(inputs)).await;
         // Connections that are read here go back to the pool with what their peers have not taken yet.
-        for _ in 0..LAST_TURNS {
+        for _ in 0..SHUTDOWN_YIELDS {
             tokio::task::yield_now().await;
         }
         device
@@ -438,19 +454,20 @@ fn spawn_node(
 async fn open_metadata(
     config: &ServerConfig,
     identity: &Identity,
-    mut entry: Option<&mut Entry>,
+    mut startup: Option<&mut ClusterStartup>,
 ) -> Result<Storage, BootError> {
     let fatal = |error: meta::MetaFatal| stop::storage_failed("the metadata log", &error);
-    let mut options = entry.as_ref().map_or_else(|| MetaOptions::single(SOLE), |entry| entry.meta_options());
+    let mut options =
+        startup.as_ref().map_or_else(|| MetaOptions::single(STANDALONE_NODE), |startup| startup.meta_options());
     options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
     let meta = MetaStore::open(&config.data.join("meta"), options, fatal)
         .await
         .map_err(|error| BootError::Storage(error.to_string()))?;
     let handle = meta.handle();
-    if let Some(entry) = &mut entry {
-        entry.reach_metadata(config, &handle).await?;
+    if let Some(startup) = &mut startup {
+        startup.wait_for_metadata(config, &handle).await?;
     }
-    let number = records::own_number(&handle, config, identity).await?;
+    let number = records::region_number(&handle, config, identity).await?;
     if config.create_defaults {
         records::create_defaults(&handle, &config.region).await?;
     }

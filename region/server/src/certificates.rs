@@ -5,78 +5,84 @@
 //!
 //! **Not here**  What the files hold and mean (`tls`, `identity`), who presents them (`transport`, `peer`, `quic`).
 
-mod reminder;
+mod expiry;
 
 use crate::clock::Clock;
 use crate::config::{ConfigError, ServerConfig};
-use crate::numbers::ShellNumbers;
+use crate::metrics::ServerMetrics;
 use crate::signals;
 use base::RegionName;
+use expiry::ExpiryWarning;
 use quic::Identity;
-use reminder::Reminder;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
-use tls::{FileError, Seen, ServerTls, ServerTlsOptions, Validity, Watched, own_certificates};
+use tls::{FileError, FileWatcher, ReloadOutcome, ServerTls, ServerTlsOptions, Validity, ensure_certificates};
 
 /// How often file times are looked at, unless Pulsar's setting asks for more: a change counts within twice this.
-const LOOK_EVERY_MAX: Duration = Duration::from_secs(4);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(4);
 /// How often a certificate that this server made for itself is checked.
-const OWN_EVERY_S: u64 = 3600;
+const RENEWAL_CHECK_INTERVAL_S: u64 = 3600;
 
 /// Everything that ends one day.
 #[derive(Debug)]
 pub(crate) struct Certificates {
-    ports: Option<Ports>,
-    own: Option<Own>,
-    region: Option<Region>,
-    every: Duration,
+    ports: Option<ListenerCertificate>,
+    generated: Option<GeneratedCertificate>,
+    region: Option<RegionCertificate>,
+    poll_interval: Duration,
 }
 
 /// What the encrypted ports present.
 #[derive(Debug)]
-struct Ports {
+struct ListenerCertificate {
     tls: ServerTls,
-    reminder: Reminder,
+    expiry: ExpiryWarning,
     /// Where lookups send clients.
     host: String,
 }
 
 /// Certificates that this server makes for itself.
 #[derive(Debug)]
-struct Own {
-    folder: PathBuf,
-    names: BTreeSet<String>,
+struct GeneratedCertificate {
+    dir: PathBuf,
+    subject_names: BTreeSet<String>,
     next_check_s: u64,
 }
 
 /// The region's identity.
 #[derive(Debug)]
-struct Region {
+struct RegionCertificate {
     identity: Identity,
     name: RegionName,
-    folder: PathBuf,
-    files: Watched,
-    reminder: Reminder,
+    dir: PathBuf,
+    files: FileWatcher,
+    expiry: ExpiryWarning,
 }
 
 impl Certificates {
     /// Reads what the encrypted ports need, after making it if that is wanted.
     pub(crate) fn open(config: &ServerConfig) -> Result<Self, ConfigError> {
-        config.doubts().iter().for_each(|doubt| tracing::warn!("{doubt}"));
+        config.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
         let mut tls = config.tls.clone();
-        let own = config.own_certificates().map(|folder| Own { folder, names: names(config), next_check_s: 0 });
-        if let Some(own) = &own {
-            let made = own_certificates(&own.folder, &own.names);
+        let generated = config.generated_certificate_dir().map(|dir| GeneratedCertificate {
+            dir,
+            subject_names: subject_names(config),
+            next_check_s: 0,
+        });
+        if let Some(generated) = &generated {
+            let made = ensure_certificates(&generated.dir, &generated.subject_names);
             tls.certificate = Some(made.map_err(|error| ConfigError::new("--tls", error.to_string()))?.server);
         }
         let ports = match tls.options() {
-            Some(options) => Some(Ports::open(options, config.host()).map_err(|error| tls.name(&error))?),
+            Some(options) => {
+                Some(ListenerCertificate::open(options, config.host()).map_err(|error| tls.config_error(&error))?)
+            }
             None => None,
         };
-        let every = Duration::from_secs(tls.refresh_check_s.max(1)).min(LOOK_EVERY_MAX);
-        Ok(Self { ports, own, region: None, every })
+        let poll_interval = Duration::from_secs(tls.refresh_check_s.max(1)).min(POLL_INTERVAL_MAX);
+        Ok(Self { ports, generated, region: None, poll_interval })
     }
 
     /// For the listeners; `None` when none speaks TLS.
@@ -85,97 +91,97 @@ impl Certificates {
     }
 
     /// Looks after the region's identity too, which was just read from `folder`.
-    pub(crate) fn add_region(&mut self, identity: Identity, name: RegionName, folder: PathBuf) {
+    pub(crate) fn add_region(&mut self, identity: Identity, name: RegionName, dir: PathBuf) {
         let remedy = format!(
             "`meridian identity renew --region {name} --out {}` makes a new one, which the region's other nodes need too",
-            folder.display()
+            dir.display()
         );
-        let reminder = Reminder::new("region", "the certificate by which nodes and regions know each other", remedy);
-        let files = Watched::new(Identity::files(&folder).into());
-        self.region = Some(Region { identity, name, folder, files, reminder });
+        let expiry = ExpiryWarning::new("region", "the certificate by which nodes and regions know each other", remedy);
+        let files = FileWatcher::new(Identity::files(&dir).into());
+        self.region = Some(RegionCertificate { identity, name, dir, files, expiry });
     }
 
     /// Looks after all certificates as long as the server runs, and tells `numbers` when they end.
-    pub(crate) async fn watch(mut self, clock: Clock, numbers: ShellNumbers) {
+    pub(crate) async fn watch(mut self, clock: Clock, metrics: ServerMetrics) {
         let mut reloads = signals::reloads();
         loop {
-            let (every, now_s, numbers) = (self.every, clock.now().wall_ms / 1000, numbers.clone());
+            let (every, now_s, metrics) = (self.poll_interval, clock.now().wall_ms / 1000, metrics.clone());
             // Files may lie on a disk that does not answer: sockets must not wait for it.
-            let looked = tokio::task::spawn_blocking(move || {
-                self.look(now_s, &numbers);
+            let polled = tokio::task::spawn_blocking(move || {
+                self.poll(now_s, &metrics);
                 self
             });
-            let Ok(back) = looked.await else { return }; // The process is ending.
+            let Ok(back) = polled.await else { return }; // The process is ending.
             self = back;
             // SIGHUP asks for a look at once.
             let _ = tokio::time::timeout(every, reloads.next()).await;
         }
     }
 
-    fn look(&mut self, now_s: u64, numbers: &ShellNumbers) {
-        if let Some(own) = &mut self.own {
+    fn poll(&mut self, now_s: u64, metrics: &ServerMetrics) {
+        if let Some(own) = &mut self.generated {
             own.renew(now_s);
         }
         if let Some(ports) = &mut self.ports {
-            ports.look();
-            ports.reminder.tell(ports.tls.ends_s(), now_s, numbers);
+            ports.poll();
+            ports.expiry.report(ports.tls.expires_s(), now_s, metrics);
         }
         if let Some(region) = &mut self.region {
-            region.look();
-            let ends_s = Validity::of(&region.identity.certificate()).map(|validity| validity.ends_s);
-            ends_s.into_iter().for_each(|ends_s| region.reminder.tell(ends_s, now_s, numbers));
+            region.poll();
+            let ends_s = Validity::of(&region.identity.certificate()).map(|validity| validity.not_after_s);
+            ends_s.into_iter().for_each(|ends_s| region.expiry.report(ends_s, now_s, metrics));
         }
     }
 }
 
-impl Reminder {
-    fn tell(&mut self, ends_s: u64, now_s: u64, numbers: &ShellNumbers) {
+impl ExpiryWarning {
+    fn report(&mut self, ends_s: u64, now_s: u64, metrics: &ServerMetrics) {
         let help = "When the certificate ends, in Unix time.";
-        numbers.gauge("meridian_certificate_end_seconds", help, &[("certificate", self.certificate)], ends_s as f64);
-        if let Some(words) = self.due(ends_s, now_s) {
-            tracing::warn!("{words}");
+        metrics.gauge("meridian_certificate_end_seconds", help, &[("certificate", self.certificate)], ends_s as f64);
+        if let Some(warning) = self.due(ends_s, now_s) {
+            tracing::warn!("{warning}");
         }
     }
 }
 
-impl Own {
+impl GeneratedCertificate {
     fn renew(&mut self, now_s: u64) {
         if now_s < self.next_check_s {
             return;
         }
-        self.next_check_s = now_s + OWN_EVERY_S;
-        if let Err(error) = own_certificates(&self.folder, &self.names) {
+        self.next_check_s = now_s + RENEWAL_CHECK_INTERVAL_S;
+        if let Err(error) = ensure_certificates(&self.dir, &self.subject_names) {
             tracing::warn!("the certificate of --tls cannot be renewed: {error}");
         }
     }
 }
 
-impl Ports {
+impl ListenerCertificate {
     fn open(options: ServerTlsOptions, host: String) -> Result<Self, FileError> {
         let mut warnings = Vec::new();
         let tls = ServerTls::load(options, &mut warnings)?;
         let remedy = "put a new one in its place, it is used without a restart".to_owned();
-        let reminder = Reminder::new("client-port", "the certificate of the ports for TLS", remedy);
-        let ports = Self { tls, reminder, host };
+        let expiry = ExpiryWarning::new("client-port", "the certificate of the ports for TLS", remedy);
+        let ports = Self { tls, expiry, host };
         ports.warn(warnings);
         Ok(ports)
     }
 
-    fn look(&self) {
-        match self.tls.look_again() {
-            Seen::Same => (),
-            Seen::Changed(renewed) => {
-                tracing::info!("new connections get the new certificate, valid until {}", tls::date(renewed.ends_s));
+    fn poll(&self) {
+        match self.tls.reload_if_changed() {
+            ReloadOutcome::Unchanged => (),
+            ReloadOutcome::Changed(renewed) => {
+                tracing::info!("new connections get the new certificate, valid until {}", tls::date(renewed.expires_s));
                 self.warn(renewed.warnings);
             }
-            Seen::Refused(error) => {
+            ReloadOutcome::Failed(error) => {
                 tracing::error!("the certificate read before stays in use, the new files cannot be used: {error}");
             }
         }
     }
 
     fn warn(&self, mut warnings: Vec<String>) {
-        warnings.extend(self.tls.misnamed(&self.host).map(|names| {
+        warnings.extend(self.tls.host_mismatch(&self.host).map(|names| {
             let has = if names.is_empty() { "no name at all (subjectAltName)".to_owned() } else { names };
             format!(
                 "clients are sent to {}, and the certificate has {has}: those that verify host names refuse it. Set \
@@ -187,18 +193,22 @@ impl Ports {
     }
 }
 
-impl Region {
-    fn look(&mut self) {
-        match self.files.look(|| self.identity.read_again(&self.folder, &self.name)) {
-            Seen::Same => (),
-            Seen::Changed(()) => tracing::info!("other nodes and regions are shown the region's new certificate"),
-            Seen::Refused(error) => tracing::error!("the region's certificate read before stays in use: {error}"),
+impl RegionCertificate {
+    fn poll(&mut self) {
+        match self.files.poll(|| self.identity.reload(&self.dir, &self.name)) {
+            ReloadOutcome::Unchanged => (),
+            ReloadOutcome::Changed(()) => {
+                tracing::info!("other nodes and regions are shown the region's new certificate")
+            }
+            ReloadOutcome::Failed(error) => {
+                tracing::error!("the region's certificate read before stays in use: {error}")
+            }
         }
     }
 }
 
 /// What clients may call this server.
-fn names(config: &ServerConfig) -> BTreeSet<String> {
+fn subject_names(config: &ServerConfig) -> BTreeSet<String> {
     let mut names: BTreeSet<String> = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).into();
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let bind = (!config.bind.is_unspecified()).then(|| config.bind.to_string());
@@ -217,43 +227,43 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_certificate_is_told_with_its_end_and_a_new_one_with_the_new_end() {
+    fn every_expiry_time_is_reported_and_a_renewal_is_loaded() {
         let dir = tempfile::tempdir().unwrap();
         let region = RegionName::parse("east").unwrap();
         let mut config = ServerConfig::standalone(dir.path().to_owned(), region.clone());
         (config.tls.automatic, config.tls.pulsar_port) = (true, Some(0));
         let mut certificates = Certificates::open(&config).unwrap();
-        let folder = dir.path().join("identity");
-        let identity = Identity::load_or_create(&folder, &region).unwrap();
-        certificates.add_region(identity.clone(), region.clone(), folder.clone());
+        let directory = dir.path().join("identity");
+        let identity = Identity::load_or_create(&directory, &region).unwrap();
+        certificates.add_region(identity.clone(), region.clone(), directory.clone());
 
-        let numbers = ShellNumbers::new(&region);
-        certificates.look(0, &numbers);
-        let told = numbers.text();
-        let ends_s = certificates.ports().unwrap().ends_s();
+        let metrics = ServerMetrics::new(&region);
+        certificates.poll(0, &metrics);
+        let text = metrics.text();
+        let ends_s = certificates.ports().unwrap().expires_s();
         for (name, ends_s) in
-            [("client-port", ends_s), ("region", Validity::of(&identity.certificate()).unwrap().ends_s)]
+            [("client-port", ends_s), ("region", Validity::of(&identity.certificate()).unwrap().not_after_s)]
         {
             let line =
                 format!("meridian_certificate_end_seconds{{cluster=\"east\",certificate=\"{name}\"}} {ends_s}\n");
-            assert!(told.contains(&line), "{told}");
+            assert!(text.contains(&line), "{text}");
         }
         let before = identity.certificate();
-        Identity::renew(&folder, &region).unwrap();
-        certificates.look(0, &numbers);
+        Identity::renew(&directory, &region).unwrap();
+        certificates.poll(0, &metrics);
         assert_ne!(identity.certificate(), before);
     }
 
     #[test]
-    fn a_server_is_called_by_every_name_that_it_is_known_to_have() {
+    fn subject_names_include_every_known_name_of_the_server() {
         let mut config = ServerConfig::standalone("data".into(), RegionName::parse("east").unwrap());
         config.bind = "10.0.0.7".parse().unwrap();
         config.advertised = Some("broker.example.com".to_owned());
-        let names = names(&config);
+        let names = subject_names(&config);
         for name in ["localhost", "127.0.0.1", "::1", "10.0.0.7", "broker.example.com"] {
             assert!(names.contains(name), "{name}");
         }
         config.advertised = Some("brücke".to_owned());
-        assert!(super::names(&config).iter().all(|name| name.is_ascii()));
+        assert!(super::subject_names(&config).iter().all(|name| name.is_ascii()));
     }
 }

@@ -39,26 +39,26 @@ impl Clock {
 }
 
 /// A timer for deadlines that change with every message. Setting a timer wakes its thread, so it is set only to ring sooner.
-pub(crate) struct Alarm {
+pub(crate) struct DeadlineTimer {
     clock: Clock,
     timer: Pin<Box<Sleep>>,
-    set: Option<Mono>,
+    armed_for: Option<Mono>,
 }
 
-impl Alarm {
+impl DeadlineTimer {
     pub(crate) fn new(clock: Clock) -> Self {
-        Self { clock, timer: Box::pin(tokio::time::sleep_until(clock.instant(Mono::MAX))), set: None }
+        Self { clock, timer: Box::pin(tokio::time::sleep_until(clock.instant(Mono::MAX))), armed_for: None }
     }
 
     /// Ends at the deadline, or at one that was asked for before and is earlier. May be cancelled.
-    pub(crate) async fn ring_by(&mut self, deadline: Option<Mono>) {
+    pub(crate) async fn wait(&mut self, deadline: Option<Mono>) {
         let Some(at) = deadline else { return std::future::pending().await };
-        if self.set.is_none_or(|set| at < set) {
+        if self.armed_for.is_none_or(|set| at < set) {
             self.timer.as_mut().reset(self.clock.instant(at));
-            self.set = Some(at);
+            self.armed_for = Some(at);
         }
         self.timer.as_mut().await;
-        self.set = None;
+        self.armed_for = None;
     }
 }
 
@@ -69,13 +69,13 @@ mod tests {
     use std::time::Duration;
 
     #[tokio::test]
-    async fn an_alarm_rings_by_the_earliest_deadline_that_it_was_given_and_once() {
+    async fn the_timer_fires_once_at_the_earliest_deadline() {
         let clock = Clock::start();
-        let mut alarm = Alarm::new(clock);
+        let mut timer = DeadlineTimer::new(clock);
         let (soon, late) = (Mono(5_000_000), Mono(0) + Duration::from_secs(3600));
-        assert_eq!(alarm.ring_by(Some(late)).now_or_never(), None);
-        tokio::time::timeout(Duration::from_secs(60), alarm.ring_by(Some(soon))).await.unwrap();
+        assert_eq!(timer.wait(Some(late)).now_or_never(), None);
+        tokio::time::timeout(Duration::from_secs(60), timer.wait(Some(soon))).await.unwrap();
         assert!(clock.now().mono >= soon);
-        assert_eq!([None, Some(late)].map(|deadline| alarm.ring_by(deadline).now_or_never()), [None, None]);
+        assert_eq!([None, Some(late)].map(|deadline| timer.wait(deadline).now_or_never()), [None, None]);
     }
 }

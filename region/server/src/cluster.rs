@@ -6,13 +6,13 @@
 //!
 //! **Not here**  Who is alive and who owns what (`cluster`, `broker`), connections (`peer`).
 
-pub(crate) mod answers;
+mod bootstrap;
 mod calls;
-pub(crate) mod entry;
-mod founding;
+pub(crate) mod events;
+pub(crate) mod handler;
 pub(crate) mod joining;
-pub(crate) mod passport;
-pub(crate) mod pump;
+pub(crate) mod node_identity;
 pub(crate) mod stamps;
+pub(crate) mod startup;
 pub(crate) mod transport;
 pub(crate) mod voters;

@@ -10,14 +10,14 @@
 mod inbound;
 mod outbound;
 
-use crate::door::{Door, Visitor};
-use crate::entrance::Guest;
+use crate::acceptor::{AcceptedConn, Acceptor};
+use crate::handshake_limiter::UnauthenticatedConn;
 use crate::load::Load;
-use crate::outlet::Outlet;
 use crate::shard::{NodeHandle, ShardInput};
 use crate::task;
+use crate::write_buffer::WriteBuffer;
 use broker::io::{ConnId, ConnInfo};
-use inbound::{Inbound, Turn};
+use inbound::{Inbound, StopReason};
 use outbound::Outbound;
 use std::io;
 use std::net::SocketAddr;
@@ -29,7 +29,7 @@ use tokio::task::JoinSet;
 use transport::SocketReader;
 
 /// How long a peer may take for its last bytes once the connection is to end.
-const LAST_BYTES_TIME_MAX: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What all connections share.
 #[derive(Clone, Debug)]
@@ -43,38 +43,38 @@ pub(crate) struct ConnContext {
 
 /// Which connection this is, and where it came in.
 #[derive(Clone, Debug)]
-pub(crate) struct Arrival {
+pub(crate) struct NewConn {
     pub conn: ConnId,
     pub from: SocketAddr,
-    pub door: Arc<Door>,
+    pub acceptor: Arc<Acceptor>,
 }
 
 /// Serves a connection to its end.
-pub(crate) async fn serve(stream: TcpStream, arrival: Arrival, guest: Guest, context: ConnContext) {
-    let (conn, peer) = (arrival.conn, arrival.from);
-    let leave = guest.leave();
-    let visitor = tokio::select! {
-        visitor = arrival.door.let_in(stream, peer) => visitor,
-        () = leave.notified() => return,
+pub(crate) async fn serve(stream: TcpStream, new_conn: NewConn, pending: UnauthenticatedConn, context: ConnContext) {
+    let (conn, peer) = (new_conn.conn, new_conn.from);
+    let evicted = pending.evicted();
+    let accepted = tokio::select! {
+        accepted = new_conn.acceptor.accept(stream, peer) => accepted,
+        () = evicted.notified() => return,
     };
-    let Some(Visitor { reader, tls, tls_common_name }) = visitor else { return };
-    let outlet = Outlet::new(guest);
+    let Some(AcceptedConn { reader, tls, tls_common_name }) = accepted else { return };
+    let write_buffer = WriteBuffer::new(pending);
     let info = ConnInfo { peer: peer.to_string(), tls_common_name, tls };
     let opened = tokio::select! {
-        opened = context.node.send(ShardInput::ConnOpened { conn, info, outlet: Arc::clone(&outlet) }) => opened,
-        () = leave.notified() => return,
+        opened = context.node.send(ShardInput::ConnOpened { conn, info, write_buffer: Arc::clone(&write_buffer) }) => opened,
+        () = evicted.notified() => return,
     };
     if opened.is_err() {
         return;
     }
-    let mut visit = JoinSet::new();
+    let mut node_task = JoinSet::new();
     let outcome = tokio::select! {
-        outcome = carry(reader, arrival, &outlet, &context, &mut visit) => outcome,
-        outcome = give_up(&outlet) => outcome,
-        () = leave.notified() => Err(io::Error::other("too many connections before the handshake, and this is the oldest")),
+        outcome = run_io(reader, new_conn, &write_buffer, &context, &mut node_task) => outcome,
+        outcome = close_timeout(&write_buffer) => outcome,
+        () = evicted.notified() => Err(io::Error::other("too many connections before the handshake, and this is the oldest")),
     };
-    outlet.take_back();
-    visit.shutdown().await; // Nothing of this connection may follow its end.
+    write_buffer.reclaim();
+    node_task.shutdown().await; // Nothing of this connection may follow its end.
     if let Err(error) = outcome {
         tracing::debug!(%peer, "connection ended: {error}");
     }
@@ -83,54 +83,54 @@ pub(crate) async fn serve(stream: TcpStream, arrival: Arrival, guest: Guest, con
 }
 
 /// The reader, and why it stopped.
-type Visit = io::Result<(Inbound, Turn)>;
+type NodeThreadResult = io::Result<(Inbound, StopReason)>;
 
 /// Carries bytes in both directions until either ends.
-async fn carry(
+async fn run_io(
     reader: SocketReader,
-    arrival: Arrival,
-    outlet: &Arc<Outlet>,
+    new_conn: NewConn,
+    write_buffer: &Arc<WriteBuffer>,
     context: &ConnContext,
-    visit: &mut JoinSet<Visit>,
+    node_task: &mut JoinSet<NodeThreadResult>,
 ) -> io::Result<()> {
-    let mut outbound = Outbound::new(arrival.conn, Arc::clone(outlet), context.node.clone());
-    let mut inbound = Inbound::new(arrival, reader, Arc::clone(outlet), context);
+    let mut outbound = Outbound::new(new_conn.conn, Arc::clone(write_buffer), context.node.clone());
+    let mut inbound = Inbound::new(new_conn, reader, Arc::clone(write_buffer), context);
     loop {
         let socket = Arc::clone(inbound.socket());
         // Whichever is dropped here goes on where it stopped.
-        let turn = tokio::select! {
-            turn = inbound.read() => turn?,
+        let stop = tokio::select! {
+            stop = inbound.read() => stop?,
             outcome = outbound.write(&socket) => return outcome,
         };
-        outlet.take_back();
-        if turn == Turn::Ended {
-            socket.say_goodbye();
+        write_buffer.reclaim();
+        if stop == StopReason::Closed {
+            socket.send_close_notify();
             return Ok(());
         }
         drop(socket);
-        task::join_on(visit, &context.thread, "connection", inbound.read_on_node());
-        let Some(Ok(visited)) = visit.join_next().await else {
+        task::spawn_in_set(node_task, &context.thread, "connection", inbound.read_on_node());
+        let Some(Ok(result)) = node_task.join_next().await else {
             return Err(io::Error::other("the node's thread has ended"));
         };
-        let (back, turn) = visited?;
-        if turn == Turn::Ended {
-            back.socket().say_goodbye();
+        let (back, stop) = result?;
+        if stop == StopReason::Closed {
+            back.socket().send_close_notify();
             return Ok(());
         }
-        inbound = back.move_here()?;
+        inbound = back.migrate()?;
     }
 }
 
 /// Ends a connection that is to end and cannot: its writer waits for a peer that takes nothing, its reader for one that
 /// sends nothing.
-async fn give_up(outlet: &Outlet) -> io::Result<()> {
-    outlet.wait_ended().await;
-    if !outlet.is_cut() {
-        tokio::time::sleep(LAST_BYTES_TIME_MAX).await;
+async fn close_timeout(write_buffer: &WriteBuffer) -> io::Result<()> {
+    write_buffer.wait_ended().await;
+    if !write_buffer.is_aborted() {
+        tokio::time::sleep(CLOSE_TIMEOUT).await;
     }
-    Err(not_taken())
+    Err(peer_not_reading())
 }
 
-fn not_taken() -> io::Error {
+fn peer_not_reading() -> io::Error {
     io::Error::other("the peer does not take what it is sent")
 }

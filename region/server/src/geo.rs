@@ -3,12 +3,12 @@
 //! **Invariants**
 //! - I1  nothing waits here: the endpoint puts frames in their order, and the links of a region send no more than it has room for.
 
-use crate::numbers::ShellNumbers;
+use crate::metrics::ServerMetrics;
 use crate::shard::{NodeHandle, ShardInput};
 use base::RegionName;
 use broker::io::RegionEvent;
 use node::Input;
-use quic::{Peer, PeerAddress, QuicConfig, QuicEndpoint, QuicEvent, SendRefusal, Trust};
+use quic::{Peer, PeerAddress, QuicConfig, QuicEndpoint, QuicEvent, SendErrorKind, Trust};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tenancy::ClusterData;
@@ -57,8 +57,8 @@ impl GeoHandle {
     /// The frame, when nobody sends it again.
     pub(crate) fn send(&self, to: &RegionName, group: u64, frame: RegionFrame) -> Result<(), Box<RegionFrame>> {
         match self.endpoint.send(to, group, frame) {
-            Err(refused) if refused.frame.is_fleeting() => return Err(refused.frame),
-            Err(refused) if refused.refusal == SendRefusal::Overflow => {
+            Err(refused) if refused.frame.is_non_persistent() => return Err(refused.frame),
+            Err(refused) if refused.kind == SendErrorKind::Overflow => {
                 // The other side notices the gap and asks for what is missing.
                 tracing::debug!("a frame to region {to} is dropped: too much waits for it");
             }
@@ -105,7 +105,7 @@ fn peer(name: &RegionName, data: &ClusterData) -> Option<Peer> {
 }
 
 /// Passes the endpoint's events to the node.
-pub(crate) async fn pump(mut events: mpsc::Receiver<QuicEvent>, node: NodeHandle, numbers: ShellNumbers) {
+pub(crate) async fn forward_events(mut events: mpsc::Receiver<QuicEvent>, node: NodeHandle, metrics: ServerMetrics) {
     let mut repairs = BTreeMap::new();
     while let Some(event) = events.recv().await {
         let input = match event {
@@ -120,17 +120,17 @@ pub(crate) async fn pump(mut events: mpsc::Receiver<QuicEvent>, node: NodeHandle
             QuicEvent::Frame { region, frame, permit } => {
                 ShardInput::Region(Input::Region(RegionEvent::Frame { from: region, frame }), permit)
             }
-            QuicEvent::Left { region, link, bytes } => {
-                let frame = RegionFrame::Left { link, bytes };
+            QuicEvent::Dequeued { region, link, bytes } => {
+                let frame = RegionFrame::Dequeued { link, bytes };
                 ShardInput::Node(Input::Region(RegionEvent::Frame { from: region, frame }))
             }
             QuicEvent::Writable { .. } => continue, // I1
-            QuicEvent::Repaired { region } => {
+            QuicEvent::HungReset { region } => {
                 let repairs = repairs.entry(region.clone()).or_insert(0_u32);
                 *repairs += 1;
                 let labels = [("remote_cluster", region.as_str())];
                 let help = "Connections to the region that were made anew because nothing moved.";
-                numbers.counter("meridian_replication_connection_repairs_total", help, &labels, f64::from(*repairs));
+                metrics.counter("meridian_replication_connection_repairs_total", help, &labels, f64::from(*repairs));
                 continue;
             }
             QuicEvent::Unreachable { region, reason } => {

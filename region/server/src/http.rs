@@ -1,24 +1,24 @@
 //! HTTP and HTTPS: every request becomes plain data, for the admin API or for a session that publishes or reads.
 
 mod client;
-mod desk;
-mod ending;
+mod dead_peers;
+mod deferred_eof;
+mod header_case;
 pub(crate) mod inbox;
 mod keep_alive;
-mod lines;
+mod ndjson;
 pub(crate) mod pages;
 mod relay;
+mod sessions;
 mod shares;
-mod socket;
-mod spelling;
-mod vanished;
+mod websocket;
 
+use crate::acceptor::{AcceptedConn, Acceptor};
 use crate::boot::listeners::accept;
 use crate::conn::ConnContext;
-use crate::door::{Door, Visitor};
-use crate::entrance::{Entrance, EntranceLimits, Guest};
-use crate::limits::Places;
-use crate::numbers::{Encoding, ShellNumbers};
+use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits, UnauthenticatedConn};
+use crate::limits::FdBudget;
+use crate::metrics::{Encoding, ServerMetrics};
 use crate::shard::{NodeHandle, ShardInput};
 use crate::task;
 use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme};
@@ -28,13 +28,13 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::map_response;
 use axum::response::Response;
-use desk::Desk;
-use ending::Ending;
+use deferred_eof::DeferredEof;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
 use keep_alive::HeadTimer;
-use pages::{Pages, Visit};
+use pages::{PageRequest, Pages};
+use sessions::SessionRegistry;
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -55,30 +55,38 @@ const BODY_TIME_MAX: Duration = Duration::from_secs(10);
 /// For whom a proxy asks, as Pulsar's proxy writes it.
 const ORIGINAL_PRINCIPAL: &str = "x-original-principal";
 /// Longest that an answer may take.
-const ANSWER_MAX: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Connections served at once; further ones wait to be accepted.
 const CONNECTIONS_MAX: usize = 8192;
 /// Connections without a whole request yet: they never take all places.
-const HTTP_GUESTS: EntranceLimits = EntranceLimits { guests_max: CONNECTIONS_MAX / 4, per_address_max: 512 };
+const HTTP_HANDSHAKE_LIMITS: HandshakeLimits = HandshakeLimits { total_max: CONNECTIONS_MAX / 4, per_address_max: 512 };
 
 /// What both ports share.
 #[derive(Clone)]
-pub(crate) struct Web {
+pub(crate) struct HttpContext {
     node: NodeHandle,
-    numbers: ShellNumbers,
+    metrics: ServerMetrics,
     pool: Handle,
-    entrance: Arc<Entrance>,
-    room: Arc<Semaphore>,
-    desk: Desk,
+    limiter: Arc<HandshakeLimiter>,
+    free_connections: Arc<Semaphore>,
+    sessions: SessionRegistry,
     pages: Option<Arc<dyn Pages>>,
 }
 
-impl Web {
+impl HttpContext {
     /// `conns` numbers the clients of all ports.
-    pub(crate) fn new(context: &ConnContext, conns: Arc<AtomicU64>, numbers: ShellNumbers, pool: Handle) -> Self {
-        let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-        let (node, desk) = (context.node.clone(), Desk::new(context, conns, pool.clone()));
-        Self { node, numbers, pool, entrance: Entrance::new("http", HTTP_GUESTS), room, desk, pages: None }
+    pub(crate) fn new(context: &ConnContext, conns: Arc<AtomicU64>, metrics: ServerMetrics, pool: Handle) -> Self {
+        let free_connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        let (node, sessions) = (context.node.clone(), SessionRegistry::new(context, conns, pool.clone()));
+        Self {
+            node,
+            metrics,
+            pool,
+            limiter: HandshakeLimiter::new("http", HTTP_HANDSHAKE_LIMITS),
+            free_connections,
+            sessions,
+            pages: None,
+        }
     }
 
     /// The same, with somebody who answers under `/ui`.
@@ -89,78 +97,96 @@ impl Web {
 
 /// What the requests of one connection share.
 #[derive(Clone)]
-struct Peer {
+struct ConnState {
     node: NodeHandle,
-    numbers: ShellNumbers,
+    metrics: ServerMetrics,
     /// Where it is connected here.
-    here: SocketAddr,
+    local: SocketAddr,
     address: SocketAddr,
     /// Until the first request is here.
-    guest: Arc<Mutex<Option<Guest>>>,
+    pending: Arc<Mutex<Option<UnauthenticatedConn>>>,
     scheme: Scheme,
     tls_common_name: Option<String>,
-    desk: Desk,
+    sessions: SessionRegistry,
     pages: Option<Arc<dyn Pages>>,
 }
 
 /// Serves one port as long as the server runs.
-pub(crate) async fn serve(listener: TcpListener, door: Arc<Door>, places: Places, web: Web) {
+pub(crate) async fn serve(listener: TcpListener, acceptor: Arc<Acceptor>, budget: FdBudget, web: HttpContext) {
     loop {
-        let Ok(permit) = Arc::clone(&web.room).acquire_owned().await else { return };
-        let (stream, from) = accept(&listener, &places).await;
-        let (guest, door, own) = (web.entrance.admit(from.ip()), Arc::clone(&door), web.clone());
+        let Ok(permit) = Arc::clone(&web.free_connections).acquire_owned().await else { return };
+        let (stream, from) = accept(&listener, &budget).await;
+        let (pending, acceptor, own) = (web.limiter.admit(from.ip()), Arc::clone(&acceptor), web.clone());
         task::spawn(&web.pool, "http-connection", async move {
-            let leave = guest.leave();
+            let evicted = pending.evicted();
             tokio::select! {
-                () = serve_connection(stream, from, &door, own, guest) => (),
-                () = leave.notified() => tracing::debug!("HTTP connection closed: the oldest of too many without a request"),
+                () = serve_connection(stream, from, &acceptor, own, pending) => (),
+                () = evicted.notified() => tracing::debug!("HTTP connection closed: the oldest of too many without a request"),
             }
             drop(permit);
         });
     }
 }
 
-async fn serve_connection(stream: TcpStream, from: SocketAddr, door: &Door, web: Web, guest: Guest) {
-    if let Err(error) = desk::watch_peer(&stream) {
+async fn serve_connection(
+    stream: TcpStream,
+    from: SocketAddr,
+    acceptor: &Acceptor,
+    web: HttpContext,
+    pending: UnauthenticatedConn,
+) {
+    if let Err(error) = sessions::enable_keepalive(&stream) {
         tracing::debug!("an HTTP client that dies may not be noticed: {error}");
     }
-    let Ok(here) = stream.local_addr() else { return };
-    let Some(Visitor { reader, tls, tls_common_name }) = door.let_in(stream, from).await else { return };
+    let Ok(local) = stream.local_addr() else { return };
+    let Some(AcceptedConn { reader, tls, tls_common_name }) = acceptor.accept(stream, from).await else { return };
     let scheme = if tls { Scheme::Https } else { Scheme::Http };
-    let (node, numbers, guest) = (web.node, web.numbers, Arc::new(Mutex::new(Some(guest))));
-    let peer =
-        Peer { node, numbers, here, address: from, guest, scheme, tls_common_name, desk: web.desk, pages: web.pages };
-    let app = Router::new().fallback(handle).layer(map_response(keep_alive::announce)).with_state(peer);
+    let (node, metrics, pending) = (web.node, web.metrics, Arc::new(Mutex::new(Some(pending))));
+    let state = ConnState {
+        node,
+        metrics,
+        local,
+        address: from,
+        pending,
+        scheme,
+        tls_common_name,
+        sessions: web.sessions,
+        pages: web.pages,
+    };
+    let app = Router::new().fallback(handle).layer(map_response(keep_alive::announce)).with_state(state);
     let mut builder = Builder::new(TokioExecutor::new()).http1_only();
-    let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, web.room);
+    let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, web.free_connections);
     builder.http1().timer(timer).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
     let service = TowerToHyperService::new(app);
     if let Err(error) =
-        builder.serve_connection_with_upgrades(TokioIo::new(Ending::new(Stream::new(reader))), service).await
+        builder.serve_connection_with_upgrades(TokioIo::new(DeferredEof::new(Stream::new(reader))), service).await
     {
         tracing::debug!("HTTP connection ended: {error}");
     }
 }
 
-async fn handle(State(peer): State<Peer>, request: Request) -> Response {
-    let request = match peer.desk.take(&peer, request).await {
+async fn handle(State(state): State<ConnState>, request: Request) -> Response {
+    let request = match state.sessions.try_handle(&state, request).await {
         Ok(response) => return response,
         Err(request) => request,
     };
-    let Peer { node, numbers, address, guest, scheme, tls_common_name, pages, .. } = peer;
+    let ConnState { node, metrics, address, pending, scheme, tls_common_name, pages, .. } = state;
     let (parts, body) = request.into_parts();
     let Some(method) = method_of(&parts.method) else {
-        return plain(StatusCode::METHOD_NOT_ALLOWED, "use GET, PUT, POST or DELETE");
+        return error_response(StatusCode::METHOD_NOT_ALLOWED, "use GET, PUT, POST or DELETE");
     };
     let body = match tokio::time::timeout(BODY_TIME_MAX, to_bytes(body, BODY_BYTES_MAX)).await {
         Ok(Ok(body)) => body,
-        Ok(Err(_)) => return plain(StatusCode::PAYLOAD_TOO_LARGE, "a request body has at most 1 MiB"),
-        Err(_) => return plain(StatusCode::REQUEST_TIMEOUT, "the request body did not arrive within 10 s"),
+        Ok(Err(_)) => return error_response(StatusCode::PAYLOAD_TOO_LARGE, "a request body has at most 1 MiB"),
+        Err(_) => return error_response(StatusCode::REQUEST_TIMEOUT, "the request body did not arrive within 10 s"),
     };
-    drop(guest.lock().unwrap_or_else(PoisonError::into_inner).take());
+    drop(pending.lock().unwrap_or_else(PoisonError::into_inner).take());
     // Pulsar's proxy adds its header behind one that its client made up.
     if parts.headers.get_all(ORIGINAL_PRINCIPAL).iter().nth(1).is_some() {
-        return plain(StatusCode::BAD_REQUEST, "X-Original-Principal is there twice: only the proxy may send it");
+        return error_response(
+            StatusCode::BAD_REQUEST,
+            "X-Original-Principal is there twice: only the proxy may send it",
+        );
     }
     let text = |name: &str| text_of(&parts.headers, name);
     let (authorization, original_principal) = (text(header::AUTHORIZATION.as_str()), text(ORIGINAL_PRINCIPAL));
@@ -177,22 +203,22 @@ async fn handle(State(peer): State<Peer>, request: Request) -> Response {
         tls_common_name,
         body,
     };
-    match pages.filter(|_| pages::is_theirs(&request.path)) {
-        Some(pages) => pages.answer(Visit::new(request, parts.headers, node, numbers)).await,
-        None => ask(&node, &numbers, request, Encoding::accepted_by(&parts.headers)).await,
+    match pages.filter(|_| pages::is_console_path(&request.path)) {
+        Some(pages) => pages.handle(PageRequest::new(request, parts.headers, node, metrics)).await,
+        None => call_admin(&node, &metrics, request, Encoding::accepted_by(&parts.headers)).await,
     }
 }
 
 /// Has the admin API answer.
-async fn ask(node: &NodeHandle, numbers: &ShellNumbers, request: HttpRequest, encoding: Encoding) -> Response {
-    let (reply, answer) = oneshot::channel();
+async fn call_admin(node: &NodeHandle, metrics: &ServerMetrics, request: HttpRequest, encoding: Encoding) -> Response {
+    let (reply, admin_response) = oneshot::channel();
     if node.send(ShardInput::Http { request, reply }).await.is_err() {
-        return plain(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping");
+        return error_response(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping");
     }
-    match tokio::time::timeout(ANSWER_MAX, answer).await {
-        Ok(Ok(response)) => spelling::as_pulsar(render(response.unpacked(), numbers, encoding).await).await,
-        Ok(Err(_)) => plain(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
-        Err(_) => plain(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),
+    match tokio::time::timeout(RESPONSE_TIMEOUT, admin_response).await {
+        Ok(Ok(response)) => header_case::apply(render(response.decompressed(), metrics, encoding).await).await,
+        Ok(Err(_)) => error_response(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
+        Err(_) => error_response(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),
     }
 }
 
@@ -210,7 +236,7 @@ fn method_of(method: &axum::http::Method) -> Option<Method> {
     }
 }
 
-fn plain(status: StatusCode, reason: &str) -> Response {
+fn error_response(status: StatusCode, reason: &str) -> Response {
     let body = serde_json::json!({ "reason": reason }).to_string();
     let mut response = Response::new(Body::from(body));
     *response.status_mut() = status;
@@ -218,21 +244,25 @@ fn plain(status: StatusCode, reason: &str) -> Response {
     response
 }
 
-async fn render(answer: HttpResponse, numbers: &ShellNumbers, encoding: Encoding) -> Response {
-    let mut response = Response::builder().status(answer.status).header(header::CONTENT_TYPE, answer.content_type);
-    for (name, value) in &answer.headers {
+async fn render(admin_response: HttpResponse, metrics: &ServerMetrics, encoding: Encoding) -> Response {
+    let mut response =
+        Response::builder().status(admin_response.status).header(header::CONTENT_TYPE, admin_response.content_type);
+    for (name, value) in &admin_response.headers {
         response = response.header(name, value);
     }
-    if matches!(answer.body, HttpBody::Metrics(_)) {
+    if matches!(admin_response.body, HttpBody::Metrics(_)) {
         response = response.header(header::VARY, "Accept-Encoding");
         if encoding == Encoding::Gzip {
             response = response.header(header::CONTENT_ENCODING, "gzip");
         }
     }
-    let Some(body) = numbers.body(answer.body, encoding).await else {
-        return plain(StatusCode::SERVICE_UNAVAILABLE, "too many are reading the metrics: try again in a moment");
+    let Some(body) = metrics.body(admin_response.body, encoding).await else {
+        return error_response(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "too many are reading the metrics: try again in a moment",
+        );
     };
     response.body(body).unwrap_or_else(|_| {
-        plain(StatusCode::INTERNAL_SERVER_ERROR, "the answer holds a header that HTTP cannot carry")
+        error_response(StatusCode::INTERNAL_SERVER_ERROR, "the answer holds a header that HTTP cannot carry")
     })
 }

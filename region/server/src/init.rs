@@ -16,7 +16,7 @@ use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// What is passed on to the server, which decides what it means.
-const PASSED_ON: [(SignalKind, Signal); 6] = [
+const FORWARDED_SIGNALS: [(SignalKind, Signal); 6] = [
     (SignalKind::terminate(), Signal::TERM),
     (SignalKind::interrupt(), Signal::INT),
     (SignalKind::hangup(), Signal::HUP),
@@ -29,7 +29,7 @@ const PASSED_ON: [(SignalKind, Signal); 6] = [
 ///
 /// # Errors
 /// When the child cannot be started or waited for.
-pub fn step_aside() -> io::Result<()> {
+pub fn supervise_if_pid1() -> io::Result<()> {
     if std::process::id() != 1 {
         return Ok(());
     }
@@ -37,7 +37,7 @@ pub fn step_aside() -> io::Result<()> {
     // Caught before there is a child, so that none is lost.
     let caught = runtime.block_on(async {
         let catch = |(kind, passed)| Ok::<_, io::Error>((signal(kind)?, passed));
-        PASSED_ON.into_iter().map(catch).collect::<Result<Vec<_>, _>>()
+        FORWARDED_SIGNALS.into_iter().map(catch).collect::<Result<Vec<_>, _>>()
     })?;
     let child = Command::new(std::env::current_exe()?).args(std::env::args_os().skip(1)).spawn()?;
     let server = i32::try_from(child.id()).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidData)?;
@@ -58,7 +58,7 @@ pub fn step_aside() -> io::Result<()> {
     })?;
     loop {
         match wait(WaitOptions::empty()) {
-            Ok(Some((process, status))) if process == server => stop::end(code_of(status)),
+            Ok(Some((process, status))) if process == server => stop::exit_now(exit_code(status)),
             Ok(_) | Err(Errno::INTR) => (),
             Err(error) => return Err(error.into()),
         }
@@ -66,7 +66,7 @@ pub fn step_aside() -> io::Result<()> {
 }
 
 /// As a shell says it: 128 and the signal for whoever was killed.
-fn code_of(status: WaitStatus) -> i32 {
+fn exit_code(status: WaitStatus) -> i32 {
     let killed = status.terminating_signal().map(|signal| 128 + signal);
     status.exit_status().or(killed).unwrap_or(stop::EXIT_IO)
 }

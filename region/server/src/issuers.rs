@@ -47,7 +47,7 @@ impl IssuerClient {
     /// # Errors
     /// [`ConfigError`] when nobody vouches for issuers that are reached over https.
     pub(crate) fn of(config: &ServerConfig) -> Result<Option<Self>, ConfigError> {
-        let wanted = config.auth.authentication_enabled && config.auth.offers_open_id()?;
+        let wanted = config.auth.authentication_enabled && config.auth.is_open_id_enabled()?;
         wanted.then(|| Self::new(&config.auth.issuers)).transpose()
     }
 
@@ -115,7 +115,7 @@ async fn fetch(client: &IssuerClient, issuer: &str) -> FetchedKeys {
 /// The issuers that are looked after.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Issuers {
-    wanted: Arc<BTreeMap<String, Arc<Notify>>>,
+    triggers: Arc<BTreeMap<String, Arc<Notify>>>,
 }
 
 impl Issuers {
@@ -123,7 +123,7 @@ impl Issuers {
     pub(crate) fn start(client: Option<IssuerClient>, config: &ServerConfig, pool: &Handle, node: &NodeHandle) -> Self {
         let Some(client) = client else { return Self::default() };
         let node = node.clone();
-        Self::look_after(pool, client, &config.auth.issuers, move |issuer, fetched| {
+        Self::spawn_all(pool, client, &config.auth.issuers, move |issuer, fetched| {
             let node = node.clone();
             async move {
                 // An error means that the process is ending.
@@ -133,97 +133,97 @@ impl Issuers {
     }
 
     /// Starts a task for each issuer and returns at once (F1). `deliver` is given whatever comes of a request.
-    fn look_after<D, F>(pool: &Handle, client: IssuerClient, config: &IssuersConfig, deliver: D) -> Self
+    fn spawn_all<D, F>(pool: &Handle, client: IssuerClient, config: &IssuersConfig, deliver: D) -> Self
     where
         D: Fn(String, FetchedKeys) -> F + Clone + Send + Sync + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
         let client = Arc::new(client);
         // Keys that end sooner are fetched sooner.
-        let refresh_s = config.refresh_s.min(config.rules.keys_good_s / 4 * 3).max(1);
+        let refresh_s = config.refresh_s.min(config.rules.keys_ttl_s / 4 * 3).max(1);
         let mut wanted = BTreeMap::new();
         for issuer in &config.rules.issuers {
-            let call = Arc::new(Notify::new());
-            let keeper = Keeper {
+            let trigger = Arc::new(Notify::new());
+            let refresher = KeyRefresher {
                 issuer: issuer.clone(),
                 client: Arc::clone(&client),
                 refresh: Duration::from_secs(refresh_s),
-                keys_good: Duration::from_secs(config.rules.keys_good_s),
-                wanted: Arc::clone(&call),
+                key_ttl: Duration::from_secs(config.rules.keys_ttl_s),
+                trigger: Arc::clone(&trigger),
             };
-            task::spawn(pool, "issuer", keeper.run(deliver.clone()));
-            wanted.insert(issuer.clone(), call);
+            task::spawn(pool, "issuer", refresher.run(deliver.clone()));
+            wanted.insert(issuer.clone(), trigger);
         }
-        Self { wanted: Arc::new(wanted) }
+        Self { triggers: Arc::new(wanted) }
     }
 
     /// Somebody wants the keys of an issuer now. Several calls become one request (F3).
-    pub(crate) fn ask(&self, issuer: &str) {
-        if let Some(call) = self.wanted.get(issuer) {
-            call.notify_one();
+    pub(crate) fn refresh(&self, issuer: &str) {
+        if let Some(trigger) = self.triggers.get(issuer) {
+            trigger.notify_one();
         }
     }
 }
 
 /// Looks after one issuer.
-struct Keeper {
+struct KeyRefresher {
     issuer: String,
     client: Arc<IssuerClient>,
     refresh: Duration,
-    keys_good: Duration,
-    wanted: Arc<Notify>,
+    key_ttl: Duration,
+    trigger: Arc<Notify>,
 }
 
 /// How an issuer stands; the log tells of each change once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Standing {
-    Answers,
+enum IssuerHealth {
+    Healthy,
     /// It does not answer, and its keys are still good.
-    Silent,
+    Stale,
     /// It does not answer, and there are no keys.
-    Lost,
+    NoKeys,
 }
 
-impl Keeper {
+impl KeyRefresher {
     async fn run<D, F>(self, deliver: D)
     where
         D: Fn(String, FetchedKeys) -> F + Send + Sync,
         F: Future<Output = ()> + Send,
     {
-        let (mut failures, mut good_until, mut told) = (0u32, None, Standing::Answers);
+        let (mut failures, mut good_until, mut logged) = (0u32, None, IssuerHealth::Healthy);
         loop {
             let fetched = fetch(&self.client, &self.issuer).await;
             let now = Instant::now();
             failures = if fetched.is_ok() { 0 } else { failures.saturating_add(1) };
             if fetched.is_ok() {
-                good_until = Some(now + self.keys_good);
+                good_until = Some(now + self.key_ttl);
             }
-            let standing = match &fetched {
-                Ok(_) => Standing::Answers,
-                Err(_) if good_until.is_some_and(|until| until > now) => Standing::Silent,
-                Err(_) => Standing::Lost,
+            let health = match &fetched {
+                Ok(_) => IssuerHealth::Healthy,
+                Err(_) if good_until.is_some_and(|until| until > now) => IssuerHealth::Stale,
+                Err(_) => IssuerHealth::NoKeys,
             };
-            if standing != told {
-                self.tell(standing, &fetched);
+            if health != logged {
+                self.log_health(health, &fetched);
             }
-            told = standing;
+            logged = health;
             // Whoever asked meanwhile is answered by this.
-            let _ = timeout(Duration::ZERO, self.wanted.notified()).await;
+            let _ = timeout(Duration::ZERO, self.trigger.notified()).await;
             deliver(self.issuer.clone(), fetched).await;
             let pause = match failures {
                 0 => self.refresh,
                 _ => RETRY_MIN.saturating_mul(1 << (failures - 1).min(16)).min(RETRY_MAX),
             };
-            let _ = timeout(pause, self.wanted.notified()).await;
+            let _ = timeout(pause, self.trigger.notified()).await;
         }
     }
 
-    fn tell(&self, standing: Standing, fetched: &FetchedKeys) {
+    fn log_health(&self, health: IssuerHealth, fetched: &FetchedKeys) {
         let cause = fetched.as_ref().map_or_else(ToString::to_string, |keys| format!("{} keys", keys.count()));
-        let until = match standing {
-            Standing::Answers => return tracing::info!("the issuer {} answers again: {cause}", self.issuer),
-            Standing::Silent => "those known so far stay good until they end",
-            Standing::Lost => "nobody can log in with its tokens until it answers",
+        let until = match health {
+            IssuerHealth::Healthy => return tracing::info!("the issuer {} answers again: {cause}", self.issuer),
+            IssuerHealth::Stale => "those known so far stay good until they end",
+            IssuerHealth::NoKeys => "nobody can log in with its tokens until it answers",
         };
         tracing::warn!(
             "the keys of the issuer {} cannot be fetched: {cause}; {until}. Look at openIDAllowedTokenIssuers, at \

@@ -6,27 +6,26 @@
 //! **Threads**  One for the node (all machines of the process), one writer and readers of the log device, one of the metadata
 //! store, and a small pool for sockets, HTTP and QUIC.
 
+mod acceptor;
 mod audit;
 mod boot;
 mod certificates;
 mod clock;
 mod cluster;
-mod complaints;
 pub mod config;
 mod conn;
-mod door;
-mod entrance;
 mod geo;
+mod handshake_limiter;
 mod http;
 pub mod init;
 mod issuers;
 pub mod limits;
 mod load;
 mod lock;
+mod log_limiter;
 pub mod master_key;
+mod metrics;
 pub mod notify;
-mod numbers;
-mod outlet;
 pub mod preflight;
 mod shard;
 pub mod signals;
@@ -35,10 +34,11 @@ pub mod stop;
 mod task;
 mod watch;
 pub mod watchdog;
+mod write_buffer;
 
 pub use boot::{BootError, Ports, Server};
 pub use config::ServerConfig;
-pub use http::pages::{Pages, Visit};
+pub use http::pages::{PageRequest, Pages};
 
 /// Makes the identity of a region in `dir`, unless it is there: all of its nodes share it.
 ///

@@ -1,7 +1,7 @@
 //! The limits that the system sets to this process: open files, and the size of a file.
 //!
 //! **What**  [`prepare`] raises the limit of open files as far as this process may. When there are too many all the same,
-//! connections are refused first ([`Places`]), so that storage and the other nodes always find a descriptor.
+//! connections are refused first ([`FdBudget`]), so that storage and the other nodes always find a descriptor.
 //!
 //! **Invariants**
 //! - I1  a connection stays only while [`reserve_of`] descriptors are free beside it.
@@ -19,7 +19,7 @@ use std::time::Duration;
 /// Descriptors that connections of clients never take: for log files, metadata, other nodes and regions.
 const RESERVE_MAX: u64 = 256;
 /// Between two log lines about the same want.
-const TELL_EVERY: Duration = Duration::from_secs(10);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// Between two attempts to accept a connection for which there is no descriptor: others must close first.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
@@ -31,7 +31,7 @@ const REMEDY: &str = "raise LimitNOFILE= of its systemd unit, --ulimit nofile= o
     "this process may make files of at most {limit} bytes, and the message log has files of {needed}: raise ulimit -f, or \
      LimitFSIZE= of its systemd unit"
 )]
-pub struct FilesTooSmall {
+pub struct FileSizeLimitError {
     limit: u64,
     needed: u64,
 }
@@ -40,7 +40,7 @@ pub struct FilesTooSmall {
 ///
 /// # Errors
 /// When files may not be as large as the server's.
-pub fn prepare() -> Result<(), FilesTooSmall> {
+pub fn prepare() -> Result<(), FileSizeLimitError> {
     let files = getrlimit(Resource::Nofile);
     let raised = Rlimit { current: files.maximum, maximum: files.maximum };
     match setrlimit(Resource::Nofile, raised) {
@@ -49,7 +49,7 @@ pub fn prepare() -> Result<(), FilesTooSmall> {
     }
     let needed = DiskOptions::standard().file_bytes;
     match getrlimit(Resource::Fsize).current {
-        Some(limit) if limit < needed => Err(FilesTooSmall { limit, needed }),
+        Some(limit) if limit < needed => Err(FileSizeLimitError { limit, needed }),
         Some(_) | None => Ok(()),
     }
 }
@@ -66,39 +66,39 @@ fn fits(number: u64, limit: u64) -> bool {
 
 /// The connections of one listener, as far as there are descriptors for them.
 #[derive(Debug)]
-pub(crate) struct Places {
+pub(crate) struct FdBudget {
     listener: &'static str,
     clock: Clock,
-    told: Mutex<Told>,
+    log_throttle: Mutex<LogThrottle>,
 }
 
 /// What the log was told, and what it was not.
 #[derive(Debug, Default)]
-struct Told {
+struct LogThrottle {
     last: Option<Mono>,
-    untold: u64,
+    unlogged: u64,
 }
 
-impl Told {
+impl LogThrottle {
     /// Counts one more; the number to tell, when it is time to.
     fn count(&mut self, now: Mono) -> Option<u64> {
-        self.untold += 1;
-        let wait = u64::try_from(TELL_EVERY.as_nanos()).unwrap_or(u64::MAX);
+        self.unlogged += 1;
+        let wait = u64::try_from(LOG_INTERVAL.as_nanos()).unwrap_or(u64::MAX);
         if self.last.is_some_and(|last| now.0.saturating_sub(last.0) < wait) {
             return None;
         }
         self.last = Some(now);
-        Some(std::mem::take(&mut self.untold))
+        Some(std::mem::take(&mut self.unlogged))
     }
 }
 
-impl Places {
+impl FdBudget {
     pub(crate) fn new(listener: &'static str) -> Self {
-        Self { listener, clock: Clock::start(), told: Mutex::default() }
+        Self { listener, clock: Clock::start(), log_throttle: Mutex::default() }
     }
 
     /// Whether a connection that was accepted just now may stay (I1). Otherwise drop it: the log says why.
-    pub(crate) fn fit(&self, connection: &impl AsRawFd) -> bool {
+    pub(crate) fn admits(&self, connection: &impl AsRawFd) -> bool {
         // Asked anew each time, because it can be changed from outside while the server runs.
         let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         let fits = fits(u64::try_from(connection.as_raw_fd()).unwrap_or(0), limit);
@@ -115,19 +115,19 @@ impl Places {
     }
 
     /// After a connection could not be accepted: waits as long as that helps.
-    pub(crate) async fn wait_after(&self, error: &io::Error) {
+    pub(crate) async fn back_off(&self, error: &io::Error) {
         if error.raw_os_error() == Some(Errno::CONNABORTED.raw_os_error()) {
             return; // Its peer has gone; the next one may be there.
         }
         if let Some(failed) = self.count() {
-            let (listener, why) = (self.listener, files::explain(error));
-            tracing::warn!(listener, failed, "connections cannot be accepted and wait: {why}");
+            let (listener, reason) = (self.listener, files::explain(error));
+            tracing::warn!(listener, failed, "connections cannot be accepted and wait: {reason}");
         }
         tokio::time::sleep(ACCEPT_PAUSE).await;
     }
 
     fn count(&self) -> Option<u64> {
-        self.told.lock().unwrap_or_else(PoisonError::into_inner).count(self.clock.now().mono)
+        self.log_throttle.lock().unwrap_or_else(PoisonError::into_inner).count(self.clock.now().mono)
     }
 }
 
@@ -144,10 +144,10 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_refusals_is_told_now_and_then_with_its_number() {
-        let (mut told, second) = (Told::default(), 1_000_000_000);
-        assert_eq!(told.count(Mono(second)), Some(1));
-        assert!((0..99).all(|_| told.count(Mono(2 * second)).is_none()));
-        assert_eq!(told.count(Mono(11 * second)), Some(100));
+    fn a_flood_of_rejections_is_logged_periodically_with_its_count() {
+        let (mut throttle, second) = (LogThrottle::default(), 1_000_000_000);
+        assert_eq!(throttle.count(Mono(second)), Some(1));
+        assert!((0..99).all(|_| throttle.count(Mono(2 * second)).is_none()));
+        assert_eq!(throttle.count(Mono(11 * second)), Some(100));
     }
 }

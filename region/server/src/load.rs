@@ -44,7 +44,7 @@ impl LoadMeter {
     }
 
     /// At `now`, the thread has worked for `worked` in all; both since the process began.
-    pub(crate) fn note(&mut self, now: Duration, worked: Duration) {
+    pub(crate) fn record(&mut self, now: Duration, worked: Duration) {
         let busy = self.load.is_busy();
         let window = now.saturating_sub(self.since);
         if window < if busy { IDLE_WINDOW } else { BUSY_WINDOW } {
@@ -68,15 +68,15 @@ mod tests {
     fn busy_is_noticed_within_a_tenth_of_a_second_and_idleness_after_one() {
         let mut meter = LoadMeter::default();
         let load = meter.load();
-        meter.note(ms(50), ms(50));
+        meter.record(ms(50), ms(50));
         assert!(!load.is_busy(), "too early to tell");
-        meter.note(ms(100), ms(60));
+        meter.record(ms(100), ms(60));
         assert!(load.is_busy());
-        meter.note(ms(1_000), ms(70));
+        meter.record(ms(1_000), ms(70));
         assert!(load.is_busy(), "LoadMeter I1: idle, but not for long");
-        meter.note(ms(1_100), ms(360));
+        meter.record(ms(1_100), ms(360));
         assert!(load.is_busy(), "LoadMeter I1: less than busy is not yet idle");
-        meter.note(ms(2_200), ms(500));
+        meter.record(ms(2_200), ms(500));
         assert!(!load.is_busy());
     }
 }

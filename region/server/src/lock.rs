@@ -16,7 +16,7 @@ impl DataLock {
     ///
     /// # Errors
     /// When the lock file cannot be created.
-    pub(crate) fn take(dir: &Path) -> io::Result<Option<Self>> {
+    pub(crate) fn try_acquire(dir: &Path) -> io::Result<Option<Self>> {
         let file = File::options().create(true).truncate(false).write(true).open(dir.join("LOCK"))?;
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => Ok(Some(Self { _file: file })),
@@ -31,12 +31,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_taker_gets_nothing_until_the_first_lets_go() {
+    fn the_lock_is_exclusive_until_released() {
         let dir = tempfile::tempdir().unwrap();
-        let first = DataLock::take(dir.path()).unwrap();
+        let first = DataLock::try_acquire(dir.path()).unwrap();
         assert!(first.is_some());
-        assert!(DataLock::take(dir.path()).unwrap().is_none());
+        assert!(DataLock::try_acquire(dir.path()).unwrap().is_none());
         drop(first);
-        assert!(DataLock::take(dir.path()).unwrap().is_some());
+        assert!(DataLock::try_acquire(dir.path()).unwrap().is_some());
     }
 }

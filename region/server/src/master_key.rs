@@ -1,7 +1,7 @@
 //! The files of master keys, and the system's entropy for all keys at rest.
 
 use crate::config::{ConfigError, ServerConfig};
-use broker::keyring::{Encrypted, Keyring};
+use broker::keyring::{EncryptionScope, Keyring};
 use crypt::{MasterKey, Secret};
 use ring::rand::{SecureRandom, SystemRandom};
 use std::fs::File;
@@ -34,7 +34,7 @@ pub fn create(path: &Path) -> io::Result<String> {
     let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
     file.write_all(key.text().as_bytes())?;
     file.sync_all()?;
-    files::sync_folder(path.parent().filter(|folder| *folder != Path::new("")).unwrap_or_else(|| Path::new(".")))?;
+    files::sync_dir(path.parent().filter(|dir| *dir != Path::new("")).unwrap_or_else(|| Path::new(".")))?;
     Ok(key.id().to_string())
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn keyring(config: &ServerConfig) -> Result<Keyring, ConfigError> {
     let previous =
         previous_files.iter().map(|path| read(path, &config.data).map_err(|rule| ConfigError::new(PREVIOUS, rule)));
     let seed = fresh_secret().map_err(|error| ConfigError::new(NEWEST, error.to_string()))?;
-    let encrypted = if *all_tenants { Encrypted::All } else { Encrypted::OnRequest };
+    let encrypted = if *all_tenants { EncryptionScope::All } else { EncryptionScope::OnRequest };
     Ok(Keyring::new(newest, previous.collect::<Result<_, _>>()?, encrypted, seed))
 }
 
@@ -93,7 +93,7 @@ mod tests {
     use std::fs::{self, Permissions};
 
     #[test]
-    fn a_key_is_made_once_read_as_editors_leave_it_and_refused_where_it_protects_nothing() {
+    fn a_key_is_created_once_tolerates_editors_and_is_rejected_if_exposed() {
         let dir = tempfile::tempdir().unwrap();
         let (path, data) = (dir.path().join("master.key"), dir.path().join("data"));
         let id = create(&path).unwrap();
@@ -104,9 +104,9 @@ mod tests {
         fs::write(&path, format!("\u{feff}{}", text.replace('\n', "\r\n"))).unwrap();
         assert_eq!(read(&path, &data).unwrap().id().to_string(), id);
 
-        let refused = |path: &Path, data: &Path, words: &str| {
+        let refused = |path: &Path, data: &Path, expected: &str| {
             let rule = read(path, data).unwrap_err();
-            assert!(rule.contains(words) && !rule.contains(&digits[2..]), "{rule}");
+            assert!(rule.contains(expected) && !rule.contains(&digits[2..]), "{rule}");
         };
         refused(&path, dir.path(), "in the data folder");
         refused(Path::new(digits), &data, "name the file");

@@ -1,7 +1,7 @@
 //! Tells a service manager how the server stands, as systemd's `Type=notify` wants it.
 //!
 //! **What**  One datagram for each change, to the socket that `NOTIFY_SOCKET` names: a path, or `@` and an abstract name. Without the
-//! variable nothing is sent. A manager that cannot be told is a warning, and holds the server up for [`SENDING_MAX`] at most.
+//! variable nothing is sent. A manager that cannot be told is a warning, and holds the server up for [`SEND_TIMEOUT`] at most.
 
 use std::ffi::OsStr;
 use std::io;
@@ -10,23 +10,23 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
-const SENDING_MAX: Duration = Duration::from_secs(1);
+const SEND_TIMEOUT: Duration = Duration::from_secs(1);
 /// Of a status: systemd drops a datagram of more than 4096 bytes.
 const STATUS_CHARS_MAX: usize = 1000;
 
 /// The server answers.
 pub fn ready(status: &str) {
-    tell(&message("READY=1\n", status));
+    notify(&message("READY=1\n", status));
 }
 
 /// The server has begun to stop in order.
 pub fn stopping() {
-    tell(&message("STOPPING=1\n", "closing topics"));
+    notify(&message("STOPPING=1\n", "closing topics"));
 }
 
 /// What a start waits for, for `systemctl status`.
 pub(crate) fn waiting(status: &str) {
-    tell(&message("", status));
+    notify(&message("", status));
 }
 
 /// A status may quote other nodes: it stays one line, so that it says nothing else to the manager.
@@ -35,7 +35,7 @@ fn message(state: &str, status: &str) -> String {
     format!("{state}STATUS={}\n", line.collect::<String>())
 }
 
-fn tell(message: &str) {
+fn notify(message: &str) {
     let Some(name) = std::env::var_os("NOTIFY_SOCKET").filter(|name| !name.is_empty()) else { return };
     if let Err(error) = send(&name, message) {
         let name = name.display();
@@ -49,7 +49,7 @@ fn send(name: &OsStr, message: &str) -> io::Result<()> {
         None => SocketAddr::from_pathname(name)?,
     };
     let socket = UnixDatagram::unbound()?;
-    socket.set_write_timeout(Some(SENDING_MAX))?;
+    socket.set_write_timeout(Some(SEND_TIMEOUT))?;
     socket.send_to_addr(message.as_bytes(), &address).map(drop)
 }
 

@@ -2,8 +2,8 @@
 //!
 //! **Not here**  The machine's disk, limits and clock, and what all of it means (`meridian doctor`).
 
-use crate::boot::folders::Folders;
-use crate::boot::{format, identity_folder, load_identity};
+use crate::boot::data_dir::DataDirState;
+use crate::boot::{format, identity_dir, load_identity};
 use crate::config::ServerConfig;
 use crate::issuers::IssuerClient;
 use crate::lock::DataLock;
@@ -28,8 +28,8 @@ pub struct Certificate {
     /// Its label in the metrics.
     pub name: &'static str,
     /// When it ends, Unix seconds, or why it cannot be used.
-    pub ends_s: Result<u64, String>,
-    pub doubts: Vec<String>,
+    pub expires_s: Result<u64, String>,
+    pub warnings: Vec<String>,
 }
 
 /// Free bytes below which publishing is refused.
@@ -53,16 +53,16 @@ pub fn check_keys(config: &ServerConfig) -> Result<(), String> {
 
 /// Whether a server runs on the data folder.
 pub fn is_running(config: &ServerConfig) -> bool {
-    config.data.join("LOCK").exists() && matches!(DataLock::take(&config.data), Ok(None))
+    config.data.join("LOCK").exists() && matches!(DataLock::try_acquire(&config.data), Ok(None))
 }
 
 /// Whether what the data folder holds belongs together, and is of a format that this version reads.
 ///
 /// # Errors
 /// What a start would say.
-pub fn check_folders(config: &ServerConfig) -> Result<(), String> {
-    let folders = format::check(&config.data).and_then(|()| Folders::look(&config.data));
-    folders.and_then(|folders| folders.check(config)).map_err(|error| error.to_string())
+pub fn check_data_dir(config: &ServerConfig) -> Result<(), String> {
+    let state = format::check(&config.data).and_then(|()| DataDirState::inspect(&config.data));
+    state.and_then(|state| state.check(config)).map_err(|error| error.to_string())
 }
 
 /// Opens all ports at once, so that two settings with one number meet, and closes them.
@@ -72,7 +72,7 @@ pub fn ports(config: &ServerConfig) -> Vec<Port> {
         ("--http-port", config.http_port),
         ("--pulsar-tls-port", config.tls.pulsar_port),
         ("--https-port", config.tls.https_port),
-        ("[node] peer_port", config.node.is_of_several().then_some(config.node.peer_port)),
+        ("[node] peer_port", config.node.is_multi_node().then_some(config.node.peer_port)),
     ];
     let (mut ports, mut held) = (Vec::new(), Vec::new());
     for (setting, port) in wanted {
@@ -88,25 +88,28 @@ pub fn ports(config: &ServerConfig) -> Vec<Port> {
 pub fn certificates(config: &ServerConfig) -> Vec<Certificate> {
     let mut found = Vec::new();
     if let Some(options) = config.tls.options() {
-        let mut doubts = Vec::new();
-        let loaded = ServerTls::load(options, &mut doubts).map_err(|error| config.tls.name(&error).to_string());
+        let mut warnings = Vec::new();
+        let loaded =
+            ServerTls::load(options, &mut warnings).map_err(|error| config.tls.config_error(&error).to_string());
         let host = (config.advertised.is_some() || !config.bind.is_unspecified()).then(|| config.host());
         if let (Ok(tls), Some(host)) = (&loaded, host)
-            && let Some(names) = tls.misnamed(&host)
+            && let Some(names) = tls.host_mismatch(&host)
         {
-            doubts.push(format!(
+            warnings.push(format!(
                 "clients are sent to {host}, which is not among its names ({names}): set --advertised to one of them"
             ));
         }
-        found.push(Certificate { name: "client-port", ends_s: loaded.map(|tls| tls.ends_s()), doubts });
+        found.push(Certificate { name: "client-port", expires_s: loaded.map(|tls| tls.expires_s()), warnings });
     }
     // Without a key a node that is alone would make an identity here.
-    if config.node.is_of_several() || identity_folder(config).join("key.pem").exists() {
-        let ends_s = load_identity(config).map_err(|error| error.to_string()).and_then(|identity| {
+    if config.node.is_multi_node() || identity_dir(config).join("key.pem").exists() {
+        let expires_s = load_identity(config).map_err(|error| error.to_string()).and_then(|identity| {
             let validity = Validity::of(&identity.certificate());
-            validity.map(|validity| validity.ends_s).ok_or_else(|| "its time of validity cannot be read".to_owned())
+            validity
+                .map(|validity| validity.not_after_s)
+                .ok_or_else(|| "its time of validity cannot be read".to_owned())
         });
-        found.push(Certificate { name: "region", ends_s, doubts: Vec::new() });
+        found.push(Certificate { name: "region", expires_s, warnings: Vec::new() });
     }
     found
 }

@@ -5,29 +5,30 @@
 //! is not busy, the thread also reads the connections that bring little (`conn`, `peer::bulk`): they get their turn between two
 //! batches. Several tenants take turns (`waiting`), and every step is timed (`steps`).
 
+mod fair_queue;
 mod steps;
-mod waiting;
 
 use crate::audit::AuditLog;
-use crate::clock::{Alarm, Clock};
+use crate::clock::{Clock, DeadlineTimer};
 use crate::geo::GeoHandle;
-use crate::http::inbox::{Inbox, Told};
+use crate::http::inbox::{Inbox, InboxItem};
 use crate::issuers::Issuers;
 use crate::load::{Load, LoadMeter};
-use crate::numbers::ShellNumbers;
-use crate::outlet::Outlet;
+use crate::metrics::ServerMetrics;
 use crate::task;
+use crate::write_buffer::WriteBuffer;
 use admin::{HttpId, HttpRequest, HttpResponse};
 use base::{FixedMap, NodeId, Now, RequestId};
 use bookie::disk::DiskOp;
-use broker::ask::Ask;
 use broker::io::{ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
+use broker::request::ClientRequest;
 use bytes::Bytes;
 use disk::LogDevice;
+use fair_queue::FairQueue;
 use meta::MetaHandle;
 use meta_api::MetaResponse;
 use node::{ADMIN_OWNER, Input, Node, Output};
-use peer::{FrameKind, FramePermit as PeerPermit, PeerEndpoint, Sent};
+use peer::{FrameKind, FramePermit as PeerPermit, PeerEndpoint, SendOutcome};
 use quic::FramePermit;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,7 +36,6 @@ use std::time::Duration;
 use steps::{Step, StepMonitor};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
-use waiting::Waiting;
 use wire::bookie::BookieResponse;
 use wire::cluster::ClusterFrame;
 use wire::frame::RawFrame;
@@ -59,7 +59,7 @@ pub(crate) enum ShardInput {
     ConnOpened {
         conn: ConnId,
         info: ConnInfo,
-        outlet: Arc<Outlet>,
+        write_buffer: Arc<WriteBuffer>,
     },
     Frames {
         conn: ConnId,
@@ -67,14 +67,14 @@ pub(crate) enum ShardInput {
         /// Goes when the node has taken them in: a reader is only so far ahead of a pause.
         permit: OwnedSemaphorePermit,
     },
-    AskerOpened {
+    ApiClientOpened {
         conn: ConnId,
         info: ConnInfo,
         inbox: Arc<Inbox>,
     },
-    Asks {
+    Requests {
         conn: ConnId,
-        asks: Vec<Ask>,
+        requests: Vec<ClientRequest>,
     },
     ConnClosed {
         conn: ConnId,
@@ -138,7 +138,7 @@ pub(crate) struct Executors {
 pub(crate) struct Shard {
     node: Node,
     executors: Executors,
-    outlets: FixedMap<ConnId, Arc<Outlet>>,
+    write_buffers: FixedMap<ConnId, Arc<WriteBuffer>>,
     inboxes: FixedMap<ConnId, Arc<Inbox>>,
     replies: FixedMap<HttpId, oneshot::Sender<HttpResponse>>,
     http_ids: u64,
@@ -151,23 +151,23 @@ pub(crate) struct Shard {
     /// For the log device, of the batch being handled.
     disk_ops: Vec<DiskOp>,
     /// Answers of other nodes' bookies that follow each other in the batch.
-    answers: Vec<(NodeId, BookieResponse)>,
+    bookie_responses: Vec<(NodeId, BookieResponse)>,
     meter: LoadMeter,
     /// Nodes that frames were queued for in this batch.
-    addressed: BTreeSet<NodeId>,
+    peers_to_flush: BTreeSet<NodeId>,
     /// What could not be handed over, of what the node is to hear of that.
     unsent: Vec<Input>,
-    waiting: Waiting,
+    fair_queue: FairQueue,
     steps: StepMonitor,
     stopping: bool,
 }
 
 impl Shard {
-    pub(crate) fn new(node: Node, executors: Executors, first: Vec<Output>, numbers: ShellNumbers) -> Self {
+    pub(crate) fn new(node: Node, executors: Executors, first: Vec<Output>, metrics: ServerMetrics) -> Self {
         Self {
             node,
             executors,
-            outlets: FixedMap::default(),
+            write_buffers: FixedMap::default(),
             inboxes: FixedMap::default(),
             replies: FixedMap::default(),
             http_ids: 0,
@@ -176,12 +176,12 @@ impl Shard {
             touched: Vec::new(),
             written: Vec::new(),
             disk_ops: Vec::new(),
-            answers: Vec::new(),
+            bookie_responses: Vec::new(),
             meter: LoadMeter::default(),
-            addressed: BTreeSet::new(),
+            peers_to_flush: BTreeSet::new(),
             unsent: Vec::new(),
-            waiting: Waiting::new(),
-            steps: StepMonitor::new(numbers, steps::thread_cpu_time),
+            fair_queue: FairQueue::new(),
+            steps: StepMonitor::new(metrics, steps::thread_cpu_time),
             stopping: false,
         }
     }
@@ -195,30 +195,30 @@ impl Shard {
     pub(crate) async fn run(mut self, mut inputs: mpsc::Receiver<ShardInput>) -> LogDevice {
         let mut batch = Vec::with_capacity(BATCH_MAX);
         let threads = Handle::current().metrics();
-        let mut alarm = Alarm::new(self.executors.clock);
+        let mut timer = DeadlineTimer::new(self.executors.clock);
         self.execute();
         loop {
             self.switch_step(None);
             let deadline = self.node.next_deadline();
-            let has_work = !self.written.is_empty() || !self.waiting.is_empty();
+            let has_work = !self.written.is_empty() || !self.fair_queue.is_empty();
             let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
             if is_due || !inputs.is_empty() {
                 tokio::task::yield_now().await; // Connections that are read here have their turn.
             }
             tokio::select! {
                 biased;
-                count = inputs.recv_many(&mut batch, BATCH_MAX), if !self.waiting.is_full() => {
+                count = inputs.recv_many(&mut batch, BATCH_MAX), if !self.fair_queue.is_full() => {
                     if count == 0 {
                         return self.executors.device;
                     }
                 }
                 () = std::future::ready(()), if is_due => (),
-                () = alarm.ring_by(deadline) => (),
+                () = timer.wait(deadline) => (),
             }
-            self.take_batch(&mut batch);
+            self.handle_batch(&mut batch);
             let now = self.switch_step(Some(Step::internal("timers")));
             let worked = threads.worker_total_busy_duration(0);
-            self.meter.note(Duration::from_nanos(now.mono.0), worked);
+            self.meter.record(Duration::from_nanos(now.mono.0), worked);
             if self.node.next_deadline().is_some_and(|at| at <= now.mono) {
                 self.node.on_deadline(now, &mut self.outputs);
             }
@@ -230,7 +230,7 @@ impl Shard {
             self.execute();
             if self.stopping && self.node.is_idle() {
                 for inbox in self.inboxes.values() {
-                    inbox.push(Told::Closed("the server is stopping: connect again".to_owned()));
+                    inbox.push(InboxItem::Closed("the server is stopping: connect again".to_owned()));
                 }
                 return self.executors.device;
             }
@@ -246,67 +246,71 @@ impl Shard {
         now
     }
 
-    fn take_batch(&mut self, batch: &mut Vec<ShardInput>) {
-        let in_turns = !self.waiting.is_empty() || self.node.broker().is_shared(self.executors.clock.now().mono);
+    fn handle_batch(&mut self, batch: &mut Vec<ShardInput>) {
+        let is_fair = !self.fair_queue.is_empty() || self.node.broker().is_shared(self.executors.clock.now().mono);
         for input in batch.drain(..) {
             let share_of = |conn| self.node.broker().share_of_connection(conn);
-            if let Some(input) = if in_turns { self.waiting.offer(input, share_of) } else { Some(input) } {
-                self.take(input);
+            if let Some(input) = if is_fair { self.fair_queue.offer(input, share_of) } else { Some(input) } {
+                self.handle_input(input);
             }
         }
-        self.take_answers();
-        if in_turns {
-            self.take_turns();
+        self.handle_bookie_responses();
+        if is_fair {
+            self.run_time_slice();
         }
     }
 
-    fn take_turns(&mut self) {
+    fn run_time_slice(&mut self) {
         let mut before = self.executors.clock.now().mono;
         let end = before + SLICE;
         while before < end
-            && let Some((payer, input)) = self.waiting.pop()
+            && let Some((class, input)) = self.fair_queue.pop()
         {
-            self.take(input);
+            self.handle_input(input);
             let after = self.executors.clock.now().mono;
-            self.waiting.charge(payer, after.since(std::mem::replace(&mut before, after)));
+            self.fair_queue.charge(class, after.since(std::mem::replace(&mut before, after)));
         }
     }
 
-    fn take_answers(&mut self) {
-        if !self.answers.is_empty() {
-            let answers = Input::PeerResponses(std::mem::take(&mut self.answers));
+    fn handle_bookie_responses(&mut self) {
+        if !self.bookie_responses.is_empty() {
+            let responses = Input::PeerResponses(std::mem::take(&mut self.bookie_responses));
             let now = self.switch_step(Some(Step::internal("peer")));
-            self.node.handle(now, answers, &mut self.outputs);
+            self.node.handle(now, responses, &mut self.outputs);
         }
     }
 
-    fn take(&mut self, input: ShardInput) {
+    fn handle_input(&mut self, input: ShardInput) {
         if let ShardInput::Peer(Input::PeerResponse { from, response }, _) = input {
-            return self.answers.push((from, response));
+            return self.bookie_responses.push((from, response));
         }
-        self.take_answers();
+        self.handle_bookie_responses();
         let now = self.switch_step(Some(Step::of(&input, self.node.broker())));
         let input = match input {
             ShardInput::Node(input) => input,
             ShardInput::Region(input, _permit) => return self.node.handle(now, input, &mut self.outputs),
             ShardInput::Peer(input, _permit) => return self.node.handle(now, input, &mut self.outputs),
-            ShardInput::ConnOpened { conn, info, outlet } => {
-                self.outlets.insert(conn, outlet);
+            ShardInput::ConnOpened { conn, info, write_buffer } => {
+                self.write_buffers.insert(conn, write_buffer);
                 Input::Client(ClientInput::Opened { conn, info })
             }
             ShardInput::Frames { conn, frames, permit: _permit } => Input::Client(ClientInput::Frames { conn, frames }),
-            ShardInput::AskerOpened { conn, info, inbox } => {
+            ShardInput::ApiClientOpened { conn, info, inbox } => {
                 self.inboxes.insert(conn, inbox);
-                Input::Client(ClientInput::AskerOpened { conn, info })
+                Input::Client(ClientInput::ApiClientOpened { conn, info })
             }
-            ShardInput::Asks { conn, asks } => {
-                for ask in asks {
-                    self.node.handle(now, Input::Client(ClientInput::Ask { conn, ask }), &mut self.outputs);
+            ShardInput::Requests { conn, requests } => {
+                for ask in requests {
+                    self.node.handle(
+                        now,
+                        Input::Client(ClientInput::Request { conn, request: ask }),
+                        &mut self.outputs,
+                    );
                 }
                 return;
             }
             ShardInput::ConnClosed { conn } => {
-                self.outlets.remove(&conn);
+                self.write_buffers.remove(&conn);
                 self.inboxes.remove(&conn);
                 Input::Client(ClientInput::Closed { conn })
             }
@@ -318,8 +322,8 @@ impl Shard {
             }
             ShardInput::Shutdown => {
                 // Acknowledgements that came before are to find their topics open.
-                while let Some((_, input)) = self.waiting.pop() {
-                    self.take(input);
+                while let Some((_, input)) = self.fair_queue.pop() {
+                    self.handle_input(input);
                 }
                 self.stopping = true;
                 return self.node.begin_shutdown(self.executors.clock.now(), &mut self.outputs);
@@ -353,10 +357,14 @@ impl Shard {
 
     fn execute_one(&mut self, output: Output) {
         match output {
-            Output::Client(effect) => self.serve_client(effect),
+            Output::Client(effect) => self.execute_client_effect(effect),
             Output::Disk(op) => self.disk_ops.push(op),
-            Output::Meta { id, request } => self.ask_meta(id, |meta| async move { meta.request(request).await }),
-            Output::Decide { id, request } => self.ask_meta(id, |meta| async move { meta.decide(request).await }),
+            Output::Meta { id, request } => {
+                self.spawn_meta_request(id, |meta| async move { meta.request(request).await })
+            }
+            Output::LeaderWrite { id, request } => {
+                self.spawn_meta_request(id, |meta| async move { meta.write_as_leader(request).await })
+            }
             Output::Region { to, group, frame } => {
                 if let Err(frame) = self.executors.geo.send(&to, group, frame) {
                     self.unsent.push(Input::RegionUnsent { to, frame: *frame });
@@ -370,25 +378,25 @@ impl Shard {
             }
             Output::ConnectRegions { active } => self.executors.geo.set_active(active),
             Output::PeerRequest { to, request } => {
-                let mut pieces = Vec::new();
-                wire::bookie::encode_request(&request, &mut pieces);
-                if !self.send_to_node(to, FrameKind::BookieRequest, pieces) {
+                let mut chunks = Vec::new();
+                wire::bookie::encode_request(&request, &mut chunks);
+                if !self.send_to_node(to, FrameKind::BookieRequest, chunks) {
                     self.unsent.push(Input::PeerUnsent { to, id: request.id() });
                 }
             }
             Output::PeerResponse { to, response } => {
-                let mut pieces = Vec::new();
-                wire::bookie::encode_response(&response, &mut pieces);
+                let mut chunks = Vec::new();
+                wire::bookie::encode_response(&response, &mut chunks);
                 // Whoever asked asks again, or another copy.
-                self.send_to_node(to, FrameKind::BookieResponse, pieces);
+                self.send_to_node(to, FrameKind::BookieResponse, chunks);
             }
             Output::ClusterFrame { to, frame } => {
-                let mut pieces = Vec::new();
-                wire::cluster::encode(&frame, &mut pieces);
+                let mut chunks = Vec::new();
+                wire::cluster::encode(&frame, &mut chunks);
                 // Links notice the gap and go back; operators' questions are answered here then, and their answers are missed.
-                if !self.send_to_node(to, FrameKind::Cluster, pieces) {
+                if !self.send_to_node(to, FrameKind::Cluster, chunks) {
                     match frame {
-                        ClusterFrame::Ask { id, .. } => {
+                        ClusterFrame::AdminRequest { id, .. } => {
                             self.unsent.push(Input::PeerUnsent { to, id: RequestId::new(ADMIN_OWNER, id) });
                         }
                         ClusterFrame::Outbound { to, frame, .. } => self.unsent.push(Input::RegionUnsent { to, frame }),
@@ -396,15 +404,15 @@ impl Shard {
                     }
                 }
             }
-            Output::FetchKeys { issuer } => self.executors.issuers.ask(&issuer),
+            Output::FetchKeys { issuer } => self.executors.issuers.refresh(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Audit(event) => self.executors.audit.write(event),
             Output::Spans(spans) => self.executors.spans.as_ref().map_or((), |queue| queue.offer(spans)),
-            Output::Stop => crate::signals::ask_to_stop(),
+            Output::Stop => crate::signals::request_shutdown(),
         }
     }
 
-    fn serve_client(&mut self, effect: ClientEffect) {
+    fn execute_client_effect(&mut self, effect: ClientEffect) {
         match effect {
             ClientEffect::Send { conn, bytes } => {
                 let items = self.sends.entry(conn).or_default();
@@ -413,60 +421,60 @@ impl Shard {
                 }
                 items.push(bytes);
             }
-            ClientEffect::Tell { conn, fact } => self.tell(conn, Told::Fact(web::HERE, fact)),
-            ClientEffect::Authenticated { conn } => self.with_outlet(conn, Outlet::set_authenticated),
+            ClientEffect::Emit { conn, event } => self.push_to_inbox(conn, InboxItem::Event(web::LOCAL_NODE, event)),
+            ClientEffect::Authenticated { conn } => self.with_write_buffer(conn, WriteBuffer::set_authenticated),
             ClientEffect::Close { conn, reason } => {
                 tracing::debug!(conn = conn.0, "closing connection: {reason}");
                 self.flush(conn);
-                self.with_outlet(conn, Outlet::close);
-                self.tell(conn, Told::Closed(reason));
+                self.with_write_buffer(conn, WriteBuffer::close);
+                self.push_to_inbox(conn, InboxItem::Closed(reason));
             }
             ClientEffect::PauseReads { conn } => {
-                self.with_outlet(conn, Outlet::pause);
-                self.tell(conn, Told::Paused);
+                self.with_write_buffer(conn, WriteBuffer::pause);
+                self.push_to_inbox(conn, InboxItem::Paused);
             }
             ClientEffect::ResumeReads { conn } => {
-                self.with_outlet(conn, Outlet::resume);
-                self.tell(conn, Told::Resumed);
+                self.with_write_buffer(conn, WriteBuffer::resume);
+                self.push_to_inbox(conn, InboxItem::Resumed);
             }
         }
     }
 
     /// Has a request answered, and brings the answer back.
-    fn ask_meta<A>(&self, id: RequestId, ask: impl FnOnce(MetaHandle) -> A)
+    fn spawn_meta_request<A>(&self, id: RequestId, ask: impl FnOnce(MetaHandle) -> A)
     where
         A: Future<Output = MetaResponse> + Send + 'static,
     {
-        let (answer, node) = (ask(self.executors.meta.clone()), self.executors.node.clone());
+        let (pending, node) = (ask(self.executors.meta.clone()), self.executors.node.clone());
         task::spawn(&self.executors.pool, "meta-request", async move {
-            let response = answer.await;
+            let response = pending.await;
             let _ = node.send(ShardInput::Node(Input::Meta { id, response })).await;
         });
     }
 
     /// Whether the frame is on its way.
-    fn send_to_node(&mut self, to: NodeId, kind: FrameKind, pieces: Vec<Bytes>) -> bool {
+    fn send_to_node(&mut self, to: NodeId, kind: FrameKind, chunks: Vec<Bytes>) -> bool {
         let Some(peers) = &self.executors.peers else { return false };
-        self.addressed.insert(to);
-        peers.queue(to, kind, pieces) == Sent::Queued
+        self.peers_to_flush.insert(to);
+        peers.queue(to, kind, chunks) == SendOutcome::Queued
     }
 
     /// Has the frames of this batch written: a few by this thread, while it has time to spare.
     fn flush_peers(&mut self) {
-        let here = !self.meter.load().is_busy();
-        while let Some(to) = self.addressed.pop_first() {
+        let inline = !self.meter.load().is_busy();
+        while let Some(to) = self.peers_to_flush.pop_first() {
             if let Some(peers) = &self.executors.peers {
-                peers.flush(to, here);
+                peers.flush(to, inline);
             }
         }
     }
 
     fn flush(&mut self, conn: ConnId) {
-        if let (Some(items), Some(outlet)) = (self.sends.get_mut(&conn), self.outlets.get(&conn)) {
+        if let (Some(items), Some(write_buffer)) = (self.sends.get_mut(&conn), self.write_buffers.get(&conn)) {
             if self.meter.load().is_busy() {
-                outlet.take_back();
+                write_buffer.reclaim();
             }
-            let bytes = outlet.push_all(items.drain(..));
+            let bytes = write_buffer.push_all(items.drain(..));
             if bytes > 0 {
                 self.written.push((conn, bytes));
             }
@@ -474,15 +482,15 @@ impl Shard {
     }
 
     /// For a client over HTTP; dropped when this is none.
-    fn tell(&self, conn: ConnId, told: Told) {
+    fn push_to_inbox(&self, conn: ConnId, item: InboxItem) {
         if let Some(inbox) = self.inboxes.get(&conn) {
-            inbox.push(told);
+            inbox.push(item);
         }
     }
 
-    fn with_outlet(&self, conn: ConnId, act: impl FnOnce(&Outlet)) {
-        if let Some(outlet) = self.outlets.get(&conn) {
-            act(outlet);
+    fn with_write_buffer(&self, conn: ConnId, act: impl FnOnce(&WriteBuffer)) {
+        if let Some(write_buffer) = self.write_buffers.get(&conn) {
+            act(write_buffer);
         }
     }
 }

@@ -26,28 +26,28 @@ const FILE_TOO_LARGE: SignalKind = SignalKind::from_raw(25);
 static RELOADS: LazyLock<watch::Sender<()>> = LazyLock::new(watch::Sender::default);
 static STOP: Notify = Notify::const_new();
 /// What the log names in place of a signal.
-const ASKED: &str = "a request of the admin API";
+const ADMIN_REQUEST: &str = "a request of the admin API";
 
 /// Does what SIGTERM does.
-pub(crate) fn ask_to_stop() {
+pub(crate) fn request_shutdown() {
     STOP.notify_one();
 }
 
 /// Tells when SIGHUP asks for files to be read again; requests that come before the next call count as one.
 #[derive(Debug)]
 pub struct Reloads {
-    asked: watch::Receiver<()>,
+    receiver: watch::Receiver<()>,
 }
 
 /// Requests to read files again, from now on.
 pub fn reloads() -> Reloads {
-    Reloads { asked: RELOADS.subscribe() }
+    Reloads { receiver: RELOADS.subscribe() }
 }
 
 impl Reloads {
     /// Resolves when somebody asks. May be dropped and called again.
     pub async fn next(&mut self) {
-        if self.asked.changed().await.is_err() {
+        if self.receiver.changed().await.is_err() {
             std::future::pending::<()>().await; // Never: the sender lives as long as the process.
         }
     }
@@ -71,19 +71,19 @@ impl Signals {
     ///
     /// # Errors
     /// When the system gives no thread, or refuses to have a signal caught.
-    pub fn catch() -> io::Result<Self> {
+    pub fn install() -> io::Result<Self> {
         let signals = Self { phase: Arc::new((Mutex::new(Phase::Starting), Condvar::new())) };
         let runtime = Builder::new_current_thread().enable_io().build()?;
-        let caught = runtime.block_on(async { Caught::all() })?;
+        let streams = runtime.block_on(async { SignalStreams::all() })?;
         let own = signals.clone();
         let had_terminal = io::stderr().is_terminal();
-        let run = async move { own.run(caught, had_terminal).await };
+        let run = async move { own.run(streams, had_terminal).await };
         std::thread::Builder::new().name("signals".to_owned()).spawn(move || runtime.block_on(run))?;
         Ok(signals)
     }
 
     /// The server answers; to be called before anybody is told so, who may stop it at once.
-    pub fn serving(&self) {
+    pub fn set_serving(&self) {
         let mut phase = self.lock();
         if *phase == Phase::Starting {
             *phase = Phase::Serving;
@@ -95,29 +95,29 @@ impl Signals {
         drop(self.phase.1.wait_while(self.lock(), |phase| *phase != Phase::Stopping));
     }
 
-    async fn run(self, mut caught: Caught, had_terminal: bool) {
+    async fn run(self, mut streams: SignalStreams, had_terminal: bool) {
         loop {
-            match caught.next().await {
+            match streams.next().await {
                 "SIGHUP" if had_terminal && !io::stderr().is_terminal() => self.stop("SIGHUP: the terminal is gone"),
                 "SIGHUP" => {
                     // Whoever does not listen yet begins with a look.
                     RELOADS.send_replace(());
                     tracing::info!("SIGHUP: certificates are read if they changed");
                 }
-                name @ ("SIGTERM" | "SIGINT" | ASKED) => self.stop(name),
+                name @ ("SIGTERM" | "SIGINT" | ADMIN_REQUEST) => self.stop(name),
                 name => tracing::info!("{name}: nothing to do; SIGTERM stops the server"),
             }
         }
     }
 
-    fn stop(&self, why: &str) {
+    fn stop(&self, reason: &str) {
         let mut phase = self.lock();
         match *phase {
             Phase::Starting => {
-                tracing::info!("{why}: stopped before the server was ready");
-                stop::end(0);
+                tracing::info!("{reason}: stopped before the server was ready");
+                stop::exit_now(0);
             }
-            Phase::Serving => tracing::info!("{why}: stopping"),
+            Phase::Serving => tracing::info!("{reason}: stopping"),
             Phase::Stopping => (),
         }
         *phase = Phase::Stopping;
@@ -129,7 +129,7 @@ impl Signals {
     }
 }
 
-struct Caught {
+struct SignalStreams {
     terminate: Signal,
     interrupt: Signal,
     hang_up: Signal,
@@ -139,7 +139,7 @@ struct Caught {
     _file_too_large: Signal,
 }
 
-impl Caught {
+impl SignalStreams {
     fn all() -> io::Result<Self> {
         Ok(Self {
             terminate: signal(SignalKind::terminate())?,
@@ -158,7 +158,7 @@ impl Caught {
             _ = self.hang_up.recv() => "SIGHUP",
             _ = self.user_1.recv() => "SIGUSR1",
             _ = self.user_2.recv() => "SIGUSR2",
-            () = STOP.notified() => ASKED,
+            () = STOP.notified() => ADMIN_REQUEST,
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Spans on their way from the node's thread to a collector of OpenTelemetry.
 //!
 //! **Invariants**
-//! - I1  the node's thread never waits: beyond [`WAITING_MAX`] spans new ones are dropped, and counted.
-//! - I2  a stop waits for the collector at most [`LAST_WAIT`].
+//! - I1  the node's thread never waits: beyond [`QUEUED_SPANS_MAX`] spans new ones are dropped, and counted.
+//! - I2  a stop waits for the collector at most [`FLUSH_TIMEOUT`].
 //!
 //! **Not here**  Which spans there are (`broker::spans`), their bytes (`otlp`), the connection (`collector`).
 
@@ -10,11 +10,11 @@ mod collector;
 mod otlp;
 
 use crate::config::ServerConfig;
-use crate::numbers::ShellNumbers;
+use crate::metrics::ServerMetrics;
 use crate::task;
 use base::NodeId;
 use broker::spans::Spans;
-use collector::{Collector, Refusal};
+use collector::{Collector, ExportError};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -22,38 +22,38 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 
-const WAITING_MAX: usize = 16_384;
+const QUEUED_SPANS_MAX: usize = 16_384;
 /// A request leaves with so many spans, or so long after its first one.
 const BATCH_SPANS: usize = 512;
 const BATCH_WAIT: Duration = Duration::from_millis(200);
 /// Between the tries of one request.
-const PAUSES: [Duration; 3] = [Duration::from_millis(500), Duration::from_secs(2), Duration::from_secs(5)];
-const LAST_WAIT: Duration = Duration::from_secs(1);
+const RETRY_DELAYS: [Duration; 3] = [Duration::from_millis(500), Duration::from_secs(2), Duration::from_secs(5)];
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// Between two log lines about partial successes.
 const PARTIAL_SUCCESS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Spans with their places in the queue.
-type Waiting = (Box<Spans>, OwnedSemaphorePermit);
+type QueuedSpans = (Box<Spans>, OwnedSemaphorePermit);
 
 /// The node thread's end. When it is dropped, what waits is still sent.
 #[derive(Debug)]
 pub(crate) struct SpanQueue {
-    waiting: mpsc::Sender<Waiting>,
-    room: Arc<Semaphore>,
-    crowded_out: Arc<AtomicU64>,
+    sender: mpsc::Sender<QueuedSpans>,
+    capacity: Arc<Semaphore>,
+    overflowed: Arc<AtomicU64>,
 }
 
 /// Ends when the last spans have left.
 #[derive(Debug)]
-pub(crate) struct LastSpans(std::sync::mpsc::Receiver<()>);
+pub(crate) struct ExporterHandle(std::sync::mpsc::Receiver<()>);
 
 struct Exporter {
     collector: Collector,
     resource: otlp::Resource,
-    numbers: ShellNumbers,
-    crowded_out: Arc<AtomicU64>,
+    metrics: ServerMetrics,
+    overflowed: Arc<AtomicU64>,
     exported: u64,
-    refused: u64,
+    rejected: u64,
     is_failing: bool,
     /// When the next partial success may be logged.
     quiet_until: Instant,
@@ -63,68 +63,68 @@ struct Exporter {
 pub(crate) fn start(
     config: &ServerConfig,
     node: NodeId,
-    numbers: &ShellNumbers,
+    metrics: &ServerMetrics,
     pool: &Handle,
-) -> (Option<SpanQueue>, LastSpans) {
+) -> (Option<SpanQueue>, ExporterHandle) {
     let (running, ended) = std::sync::mpsc::sync_channel(0);
-    let Some(traces) = &config.traces else { return (None, LastSpans(ended)) };
-    let (queue, waiting) = SpanQueue::new();
+    let Some(traces) = &config.traces else { return (None, ExporterHandle(ended)) };
+    let (queue, queued) = SpanQueue::new();
     let exporter = Exporter {
         collector: Collector::new(traces.clone()),
         resource: otlp::resource(traces, &config.region, node),
-        numbers: numbers.clone(),
-        crowded_out: Arc::clone(&queue.crowded_out),
+        metrics: metrics.clone(),
+        overflowed: Arc::clone(&queue.overflowed),
         exported: 0,
-        refused: 0,
+        rejected: 0,
         is_failing: false,
         quiet_until: Instant::now(),
     };
     tracing::info!("spans of traced messages go to {}", exporter.collector.name());
     task::spawn(pool, "spans", async move {
-        Box::pin(exporter.run(waiting)).await;
+        Box::pin(exporter.run(queued)).await;
         drop(running);
     });
-    (Some(queue), LastSpans(ended))
+    (Some(queue), ExporterHandle(ended))
 }
 
 impl SpanQueue {
-    fn new() -> (Self, mpsc::Receiver<Waiting>) {
-        let (waiting, receiver) = mpsc::channel(WAITING_MAX);
-        (Self { waiting, room: Arc::new(Semaphore::new(WAITING_MAX)), crowded_out: Arc::default() }, receiver)
+    fn new() -> (Self, mpsc::Receiver<QueuedSpans>) {
+        let (sender, receiver) = mpsc::channel(QUEUED_SPANS_MAX);
+        (Self { sender, capacity: Arc::new(Semaphore::new(QUEUED_SPANS_MAX)), overflowed: Arc::default() }, receiver)
     }
 
     pub(crate) fn offer(&self, spans: Box<Spans>) {
         let count = u32::try_from(spans.spans.len()).unwrap_or(u32::MAX);
-        let places = Arc::clone(&self.room).try_acquire_many_owned(count).ok();
-        if places.is_none_or(|places| self.waiting.try_send((spans, places)).is_err()) {
-            self.crowded_out.fetch_add(count.into(), Ordering::Relaxed); // I1
+        let permits = Arc::clone(&self.capacity).try_acquire_many_owned(count).ok();
+        if permits.is_none_or(|permits| self.sender.try_send((spans, permits)).is_err()) {
+            self.overflowed.fetch_add(count.into(), Ordering::Relaxed); // I1
         }
     }
 }
 
-impl LastSpans {
+impl ExporterHandle {
     /// For when the queue is gone.
     pub(crate) fn wait(self) {
         // Nothing is ever sent: it ends with the exporter, or with the time (I2).
-        let _ = self.0.recv_timeout(LAST_WAIT);
+        let _ = self.0.recv_timeout(FLUSH_TIMEOUT);
     }
 }
 
 impl Exporter {
-    async fn run(mut self, mut waiting: mpsc::Receiver<Waiting>) {
-        self.count();
-        while let Some((first, _)) = waiting.recv().await {
+    async fn run(mut self, mut queued: mpsc::Receiver<QueuedSpans>) {
+        self.update_metrics();
+        while let Some((first, _)) = queued.recv().await {
             let (mut count, mut batch, until) = (first.spans.len(), vec![*first], Instant::now() + BATCH_WAIT);
             while count < BATCH_SPANS
-                && let Ok(Some((more, _))) = timeout_at(until, waiting.recv()).await
+                && let Ok(Some((more, _))) = timeout_at(until, queued.recv()).await
             {
                 count += more.spans.len();
                 batch.push(*more);
             }
-            let taken = self.export(batch, count as u64).await;
-            self.exported += taken;
-            self.refused += count as u64 - taken;
-            self.count();
+            let accepted = self.export(batch, count as u64).await;
+            self.exported += accepted;
+            self.rejected += count as u64 - accepted;
+            self.update_metrics();
             tokio::task::yield_now().await; // Sockets of this thread have their turn.
         }
     }
@@ -132,22 +132,22 @@ impl Exporter {
     /// How many of them the collector has taken.
     async fn export(&mut self, batch: Vec<Spans>, count: u64) -> u64 {
         let request = otlp::request(&self.resource, batch);
-        let mut pauses = PAUSES.into_iter();
+        let mut pauses = RETRY_DELAYS.into_iter();
         loop {
-            let refusal = match self.collector.post(request.clone()).await {
-                Ok(answer) => {
+            let error = match self.collector.post(request.clone()).await {
+                Ok(response) => {
                     if std::mem::take(&mut self.is_failing) {
                         tracing::info!("the collector {} takes spans again", self.collector.name());
                     }
-                    let (rejected, message) = otlp::partial_success(&answer);
+                    let (rejected, message) = otlp::partial_success(&response);
                     self.log_partial_success(rejected, &message);
                     return count.saturating_sub(rejected);
                 }
-                Err(refusal) => refusal,
+                Err(error) => error,
             };
-            self.tell(&refusal);
-            match pauses.next().filter(|_| refusal.may_pass) {
-                Some(pause) => tokio::time::sleep(pause.max(refusal.after)).await,
+            self.log_failure(&error);
+            match pauses.next().filter(|_| error.retryable) {
+                Some(pause) => tokio::time::sleep(pause.max(error.retry_after)).await,
                 None => return 0,
             }
         }
@@ -164,28 +164,28 @@ impl Exporter {
     }
 
     /// Once, until it takes spans again.
-    fn tell(&mut self, refusal: &Refusal) {
-        self.count();
+    fn log_failure(&mut self, error: &ExportError) {
+        self.update_metrics();
         if !std::mem::replace(&mut self.is_failing, true) {
             tracing::warn!(
                 "the collector {} takes no spans: {}. They are dropped meanwhile, and no message waits for that; look at \
                  [tracing] endpoint, which is one for OTLP over HTTP, and at the collector",
                 self.collector.name(),
-                refusal.why
+                error.reason
             );
         }
     }
 
-    fn count(&self) {
-        self.numbers.counter(
+    fn update_metrics(&self) {
+        self.metrics.counter(
             "meridian_spans_exported_total",
             "Spans that the collector took.",
             &[],
             self.exported as f64,
         );
-        for (reason, count) in [("queue", self.crowded_out.load(Ordering::Relaxed)), ("collector", self.refused)] {
+        for (reason, count) in [("queue", self.overflowed.load(Ordering::Relaxed)), ("collector", self.rejected)] {
             let help = "Spans that found the queue full, or that the collector did not take.";
-            self.numbers.counter("meridian_spans_dropped_total", help, &[("reason", reason)], count as f64);
+            self.metrics.counter("meridian_spans_dropped_total", help, &[("reason", reason)], count as f64);
         }
     }
 }

@@ -11,7 +11,7 @@ pub(crate) fn spawn(pool: &Handle, name: &'static str, future: impl Future<Outpu
 }
 
 /// The same on another runtime, for somebody who waits for it, or ends it by dropping `set`.
-pub(crate) fn join_on<T: Send + 'static>(
+pub(crate) fn spawn_in_set<T: Send + 'static>(
     set: &mut JoinSet<T>,
     runtime: &Handle,
     name: &'static str,
@@ -21,6 +21,6 @@ pub(crate) fn join_on<T: Send + 'static>(
 }
 
 /// Does long work on a thread that serves no sockets; `None` when the server ends first.
-pub(crate) async fn aside<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     tokio::task::spawn_blocking(work).await.ok()
 }

@@ -1,7 +1,7 @@
 //! The view of the metadata: one snapshot for the node, then every change, and the peers that follow from the clusters.
 
 use crate::clock::Clock;
-use crate::cluster::entry::{Contacts, Me};
+use crate::cluster::startup::{AddressBook, LocalNode};
 use crate::geo::GeoHandle;
 use crate::shard::{NodeHandle, ShardInput};
 use crate::stop;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use tenancy::ClusterData;
 use tenancy::keys::Key;
 
-fn note_cluster(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &str, value: Option<&[u8]>) -> bool {
+fn apply_cluster_change(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &str, value: Option<&[u8]>) -> bool {
     let Some(Key::Cluster(name)) = Key::parse(key) else { return false };
     match value.and_then(|value| serde_json::from_slice(value).ok()) {
         Some(data) => clusters.insert(name, data),
@@ -24,7 +24,7 @@ fn note_cluster(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &str, val
 }
 
 /// A node came, moved or went; this process ends when its own number was given to another start, or taken away.
-fn note_node(contacts: &Contacts, me: Me, key: &str, value: Option<&[u8]>) {
+fn apply_node_change(address_book: &AddressBook, me: LocalNode, key: &str, value: Option<&[u8]>) {
     let node = match Key::parse(key) {
         Some(Key::Node(node)) => node,
         Some(Key::Alive(node)) if value.is_none() => {
@@ -35,19 +35,19 @@ fn note_node(contacts: &Contacts, me: Me, key: &str, value: Option<&[u8]>) {
     let record = value.and_then(NodeRecord::decode);
     if node == me.node {
         match record {
-            Some(record) if record.incarnation > me.incarnation => stop::not_this_node(&format!(
+            Some(record) if record.incarnation > me.incarnation => stop::identity_lost(&format!(
                 "another process has started as node {} of this region: two processes share one identity",
                 me.node.0
             )),
             Some(_) => (),
-            None => stop::not_this_node(&format!("node {} was removed from this region", me.node.0)),
+            None => stop::identity_lost(&format!("node {} was removed from this region", me.node.0)),
         }
         return;
     }
     if let Some(record) = &record {
-        contacts.expect(node, record.cookie);
+        address_book.expect_cookie(node, record.cookie);
     }
-    contacts.set(node, record.map(|record| record.peer_address));
+    address_book.set(node, record.map(|record| record.peer_address));
 }
 
 pub(crate) fn feed_snapshot(
@@ -59,7 +59,7 @@ pub(crate) fn feed_snapshot(
     let mut clusters = BTreeMap::new();
     let mut events = Vec::with_capacity(watch.items.len());
     for (key, versioned) in &watch.items {
-        note_cluster(&mut clusters, key, Some(&versioned.value));
+        apply_cluster_change(&mut clusters, key, Some(&versioned.value));
         let value = Some(versioned.value.clone());
         events.push(MetaEvent { revision: versioned.version, key: key.clone(), value });
     }
@@ -73,22 +73,24 @@ pub(crate) async fn watch(
     geo: GeoHandle,
     own: RegionName,
     mut clusters: BTreeMap<RegionName, ClusterData>,
-    contacts: Option<(Contacts, Me)>,
+    address_book: Option<(AddressBook, LocalNode)>,
 ) {
-    if let Some((contacts, me)) = &contacts {
+    if let Some((address_book, me)) = &address_book {
         // Nodes that joined while this one was starting are in no event any more.
         let known = watch.items.iter();
-        known.for_each(|(key, found)| note_node(contacts, *me, key, Some(&found.value)));
+        known.for_each(|(key, found)| apply_node_change(address_book, *me, key, Some(&found.value)));
     }
     watch.items = Vec::new(); // A record of every topic, and of no use any more.
     loop {
         match watch.events.next().await {
             Ok(events) => {
                 let changed = events.iter().fold(false, |changed, event| {
-                    note_cluster(&mut clusters, &event.key, event.value.as_deref()) | changed
+                    apply_cluster_change(&mut clusters, &event.key, event.value.as_deref()) | changed
                 });
-                if let Some((contacts, me)) = &contacts {
-                    events.iter().for_each(|event| note_node(contacts, *me, &event.key, event.value.as_deref()));
+                if let Some((address_book, me)) = &address_book {
+                    events
+                        .iter()
+                        .for_each(|event| apply_node_change(address_book, *me, &event.key, event.value.as_deref()));
                 }
                 if changed {
                     geo.set_peers(&own, &clusters);

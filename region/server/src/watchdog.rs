@@ -2,19 +2,19 @@
 //!
 //! **What**  A process that stands still keeps its connections open, and nobody else can close them: clients wait for it although
 //! another node serves their topics. So a thread writes a beat into a pipe, and a child process kills this one when beats fail to
-//! come ([`Judge`]); the system then closes the connections, as after any `kill -9`. The child ends when the pipe ends.
+//! come ([`StallDetector`]); the system then closes the connections, as after any `kill -9`. The child ends when the pipe ends.
 //!
 //! **Not here**  Machines or groups of processes that stand still as a whole: the child stands still with them, and its judge
 //! takes its own pauses into account. Starting the process again: what started it does that.
 
-mod judge;
+mod stall_detector;
 
 use crate::ServerConfig;
 use crate::clock::Clock;
-use judge::{Judge, Verdict};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
+use stall_detector::{Liveness, StallDetector};
 use std::io::{self, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -30,21 +30,21 @@ const STEPS: u32 = 10;
 ///
 /// # Errors
 /// When there can be no child or thread.
-pub fn guard(config: &ServerConfig) -> io::Result<()> {
+pub fn start(config: &ServerConfig) -> io::Result<()> {
     let limit = Duration::from_millis(config.node.watchdog_ms);
-    if limit.is_zero() || !(config.node.is_of_several() || config.node.watchdog_single_node) {
+    if limit.is_zero() || !(config.node.is_multi_node() || config.node.watchdog_single_node) {
         return Ok(());
     }
     let mut command = Command::new(std::env::current_exe()?);
     command.arg(SUBCOMMAND).arg(std::process::id().to_string()).arg(limit.as_millis().to_string());
     // A group of its own: a terminal's Ctrl-C is for the server.
     let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).process_group(0).spawn()?;
-    std::thread::Builder::new().name("watchdog".to_owned()).spawn(move || beat(child, limit / STEPS))?;
+    std::thread::Builder::new().name("watchdog".to_owned()).spawn(move || send_heartbeats(child, limit / STEPS))?;
     Ok(())
 }
 
 #[expect(clippy::disallowed_methods, reason = "it waits for nothing: to beat in time is all that it does")]
-fn beat(mut child: Child, every: Duration) {
+fn send_heartbeats(mut child: Child, every: Duration) {
     let Some(mut pipe) = child.stdin.take() else { return };
     while pipe.write_all(&[0]).is_ok() {
         std::thread::sleep(every);
@@ -65,16 +65,16 @@ pub fn watch(process: i32, limit: Duration) -> io::Result<()> {
         opened => opened?,
     };
     let clock = Clock::start();
-    let mut judge = Judge::new(clock.now().mono, limit);
+    let mut detector = StallDetector::new(clock.now().mono, limit);
     let step = limit / STEPS;
     let mut stdin = io::stdin().lock();
     loop {
-        let heard = is_ready(&stdin, PollFlags::IN, step)?;
-        if heard && stdin.read(&mut [0; 64])? == 0 {
+        let got_heartbeat = is_ready(&stdin, PollFlags::IN, step)?;
+        if got_heartbeat && stdin.read(&mut [0; 64])? == 0 {
             return Ok(());
         }
-        if judge.look(clock.now().mono, heard) == Verdict::StandsStill {
-            say(&format!(
+        if detector.check(clock.now().mono, got_heartbeat) == Liveness::Stalled {
+            log(&format!(
                 "meridian watchdog: process {process} stood still: it is killed, so that its clients find the other nodes \
                  (limit {limit:?})"
             ));
@@ -84,7 +84,7 @@ pub fn watch(process: i32, limit: Duration) -> io::Result<()> {
 }
 
 /// Says it on standard error, unless that would have to wait for somebody who reads.
-fn say(text: &str) {
+fn log(text: &str) {
     if is_ready(&io::stderr(), PollFlags::OUT, Duration::ZERO).unwrap_or(false) {
         // Nobody reads any more: then nobody misses it.
         let _ = io::stderr().write_all(format!("{text}\n").as_bytes());

@@ -8,20 +8,21 @@ use server::{Server, ServerConfig};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::path::Path;
-use tls::{ClientTlsOptions, Rules, client_config};
+use tls::{ClientTlsOptions, ProtocolSettings, client_config};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use transport::{End, Socket, SocketReader, Staging, Stream};
+use transport::{BufferLimits, Socket, SocketReader, Stream, TlsSide};
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_command, encode_send};
 use wire::payload::build_body;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{BaseCommand, CommandConnect, CommandProducer, CommandSend, MessageMetadata};
 
-const STAGING: Staging = Staging { handshake_bytes_max: 65_536, read_bytes_max: 65_536, sealed_bytes_max: 65_536 };
+const BUFFER_LIMITS: BufferLimits =
+    BufferLimits { handshake_bytes_max: 65_536, read_bytes_max: 65_536, ciphertext_bytes_max: 65_536 };
 
 /// Any free ports, none in clear for Pulsar clients.
 fn start(data: &Path, version: &str) -> Server {
-    let mut rules = Rules::default();
+    let mut rules = ProtocolSettings::default();
     rules.set_versions(&[version.to_owned()], &mut Vec::new()).unwrap();
     let mut config = ServerConfig::standalone(data.to_owned(), RegionName::parse("here").unwrap());
     (config.pulsar_port, config.http_port, config.quic_port) = (None, Some(0), 0);
@@ -40,8 +41,8 @@ fn start(data: &Path, version: &str) -> Server {
 async fn dial(data: &Path, port: SocketAddr) -> SocketReader {
     let options = ClientTlsOptions { trust: Some(data.join("tls/ca.pem")), ..ClientTlsOptions::default() };
     let config = client_config(&options, &mut Vec::new()).unwrap();
-    let end = End::client(config, "localhost".try_into().unwrap()).unwrap();
-    Socket::open(TcpStream::connect(port).await.unwrap(), end, STAGING).await.unwrap()
+    let end = TlsSide::client(config, "localhost".try_into().unwrap()).unwrap();
+    Socket::open(TcpStream::connect(port).await.unwrap(), end, BUFFER_LIMITS).await.unwrap()
 }
 
 /// A client that publishes.
@@ -52,16 +53,16 @@ struct Client {
 }
 
 impl Client {
-    async fn say(&mut self, command: impl Into<BaseCommand>) {
+    async fn send(&mut self, command: impl Into<BaseCommand>) {
         self.reader.socket().write(&mut VecDeque::from([encode_command(&command.into())])).await.unwrap();
     }
 
     /// The next command, but for the server's pings.
-    async fn hear(&mut self) -> Command {
+    async fn receive(&mut self) -> Command {
         loop {
             if let Some(frame) = self.splitter.next(&mut self.buffer).unwrap() {
                 match decode_command(&frame.command).unwrap().command.unwrap() {
-                    Command::Ping(_) => self.say(wire::commands::pong()).await,
+                    Command::Ping(_) => self.send(wire::commands::pong()).await,
                     command => return command,
                 }
                 continue;
@@ -84,8 +85,8 @@ impl Client {
         let pieces: &mut VecDeque<Bytes> = &mut pieces.into();
         self.reader.socket().write(pieces).await.unwrap();
         for sequence_id in sequence_ids {
-            let heard = self.hear().await;
-            assert!(matches!(&heard, Command::SendReceipt(r) if r.sequence_id == sequence_id), "{heard:?}");
+            let received = self.receive().await;
+            assert!(matches!(&received, Command::SendReceipt(r) if r.sequence_id == sequence_id), "{received:?}");
         }
     }
 }
@@ -93,12 +94,12 @@ impl Client {
 async fn publish_to(data: &Path, port: SocketAddr) {
     let (reader, buffer) = (dial(data, port).await, BytesMut::new());
     let mut client = Client { reader, splitter: FrameSplitter::new(FrameLimits::connected(5 << 20)), buffer };
-    client.say(CommandConnect { protocol_version: Some(21), ..CommandConnect::default() }).await;
-    assert!(matches!(client.hear().await, Command::Connected(_)));
+    client.send(CommandConnect { protocol_version: Some(21), ..CommandConnect::default() }).await;
+    assert!(matches!(client.receive().await, Command::Connected(_)));
     let topic = "persistent://public/default/encrypted".to_owned();
-    client.say(CommandProducer { topic, producer_id: 1, request_id: 1, ..CommandProducer::default() }).await;
-    let heard = client.hear().await;
-    assert!(matches!(heard, Command::ProducerSuccess(_)), "{heard:?}");
+    client.send(CommandProducer { topic, producer_id: 1, request_id: 1, ..CommandProducer::default() }).await;
+    let received = client.receive().await;
+    assert!(matches!(received, Command::ProducerSuccess(_)), "{received:?}");
     // One by one, so that the node's thread reads and answers; then much at once, which goes back to the pool.
     for sequence_id in 0..100 {
         client.publish(sequence_id..sequence_id + 1, 100).await;
@@ -110,7 +111,7 @@ async fn publish_to(data: &Path, port: SocketAddr) {
     assert_eq!(client.reader.read(&mut BytesMut::with_capacity(100), 100).await.unwrap(), 0, "both ends part in order");
 }
 
-async fn ask_health(mut stream: impl AsyncReadExt + AsyncWriteExt + Unpin) -> String {
+async fn get_health(mut stream: impl AsyncReadExt + AsyncWriteExt + Unpin) -> String {
     stream.write_all(b"GET /admin/v2/brokers/health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.unwrap();
@@ -120,8 +121,8 @@ async fn ask_health(mut stream: impl AsyncReadExt + AsyncWriteExt + Unpin) -> St
 #[test]
 fn clients_of_both_versions_publish_and_ask_through_encrypted_ports() {
     for version in ["TLSv1.2", "TLSv1.3"] {
-        let folder = tempfile::tempdir().unwrap();
-        let (data, server) = (folder.path(), start(folder.path(), version));
+        let dir = tempfile::tempdir().unwrap();
+        let (data, server) = (dir.path(), start(dir.path(), version));
         let ports = server.ports;
         assert_eq!(ports.pulsar, None);
         let line = server.ready_line();
@@ -129,9 +130,9 @@ fn clients_of_both_versions_publish_and_ask_through_encrypted_ports() {
         assert!(line.starts_with("ready region=here http=") && line.contains(&expected), "{line}");
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             publish_to(data, ports.pulsar_tls.unwrap()).await;
-            let health = ask_health(Stream::new(dial(data, ports.https.unwrap()).await)).await;
+            let health = get_health(Stream::new(dial(data, ports.https.unwrap()).await)).await;
             assert!(health.starts_with("HTTP/1.1 200") && health.ends_with("ok"), "{health}");
-            let health = ask_health(TcpStream::connect(ports.http.unwrap()).await.unwrap()).await;
+            let health = get_health(TcpStream::connect(ports.http.unwrap()).await.unwrap()).await;
             assert!(health.starts_with("HTTP/1.1 200") && health.ends_with("ok"), "{health}");
         });
         server.stop();

@@ -26,8 +26,8 @@ pub fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
 /// From when until when a certificate is valid, Unix seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Validity {
-    pub begins_s: u64,
-    pub ends_s: u64,
+    pub not_before_s: u64,
+    pub not_after_s: u64,
 }
 
 impl Validity {
@@ -37,13 +37,13 @@ impl Validity {
         Some(Self::read(&parsed))
     }
 
-    pub fn holds_at(self, unix_s: u64) -> bool {
-        (self.begins_s..=self.ends_s).contains(&unix_s)
+    pub fn contains(self, unix_s: u64) -> bool {
+        (self.not_before_s..=self.not_after_s).contains(&unix_s)
     }
 
     pub(crate) fn read(parsed: &X509Certificate<'_>) -> Self {
         let second = |time: x509_parser::time::ASN1Time| u64::try_from(time.timestamp()).unwrap_or(0);
-        Self { begins_s: second(parsed.validity().not_before), ends_s: second(parsed.validity().not_after) }
+        Self { not_before_s: second(parsed.validity().not_before), not_after_s: second(parsed.validity().not_after) }
     }
 }
 

@@ -4,9 +4,9 @@
 //! - I1  a server is taken for who it says only if somebody trusted vouches for its certificate and the certificate names the
 //!   host, unless the user said otherwise.
 
-use crate::material::FileError;
-use crate::pair::Pair;
-use crate::trust::{Trust, check_handshake};
+use crate::cert_file::FileError;
+use crate::pair::CertificateAndKey;
+use crate::trust::{TrustStore, verify_handshake_signature};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
@@ -45,65 +45,71 @@ pub fn client_config(
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     let provider = Arc::new(provider);
     let trust = match &options.trust {
-        _ if options.allow_insecure => Trust::of(Vec::new(), &provider),
-        Some(path) => Trust::read(path, &provider)?,
+        _ if options.allow_insecure => TrustStore::of(Vec::new(), &provider),
+        Some(path) => TrustStore::read(path, &provider)?,
         None => system_trust(&provider)?,
     };
     warnings.extend(trust.damaged_crl.iter().cloned());
     let algorithms = provider.signature_verification_algorithms;
-    let servers = Servers { trust, algorithms, any: options.allow_insecure, any_host: options.any_host };
+    let verifier =
+        ServerVerifier { trust, algorithms, allow_insecure: options.allow_insecure, any_host: options.any_host };
     let builder = rustls::ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_protocol_versions(rustls::ALL_VERSIONS)
         .map_err(|error| FileError::new(Path::new("TLS"), error.to_string()))?
         .dangerous() // The verifier knows the same rules and two more kinds of certificates.
-        .with_custom_certificate_verifier(Arc::new(servers));
+        .with_custom_certificate_verifier(Arc::new(verifier));
     let Some(certificate) = &options.certificate else { return Ok(Arc::new(builder.with_no_client_auth())) };
-    let pair = Pair::read(certificate, options.key.as_ref().unwrap_or(certificate), &provider)?;
+    let pair = CertificateAndKey::read(certificate, options.key.as_ref().unwrap_or(certificate), &provider)?;
     warnings.extend(pair.warnings);
     Ok(Arc::new(builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(pair.certified)))))
 }
 
-fn system_trust(provider: &CryptoProvider) -> Result<Trust, FileError> {
+fn system_trust(provider: &CryptoProvider) -> Result<TrustStore, FileError> {
     let found = rustls_native_certs::load_native_certs();
     if found.certs.is_empty() {
         let cause = "this machine has no list of authorities: install its package ca-certificates, or name the file of the \
                      server's authority";
         return Err(FileError::new(Path::new("/etc/ssl/certs"), cause));
     }
-    Ok(Trust::of(found.certs, provider))
+    Ok(TrustStore::of(found.certs, provider))
 }
 
 /// Judges certificates of servers.
 #[derive(Debug)]
-struct Servers {
-    trust: Trust,
+struct ServerVerifier {
+    trust: TrustStore,
     algorithms: WebPkiSupportedAlgorithms,
-    any: bool,
+    allow_insecure: bool,
     any_host: bool,
 }
 
-impl Servers {
-    fn vouch(&self, leaf: &CertificateDer<'_>, others: &[CertificateDer<'_>], now: UnixTime) -> Result<(), Error> {
-        self.trust.judge(leaf, others, now, |others| {
+impl ServerVerifier {
+    fn verify_chain(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        self.trust.verify(leaf, intermediates, now, |intermediates| {
             let (parsed, authorities) = (ParsedCertificate::try_from(leaf)?, &self.trust.authorities);
-            verify_server_cert_signed_by_trust_anchor(&parsed, authorities, others, now, self.algorithms.all)
+            verify_server_cert_signed_by_trust_anchor(&parsed, authorities, intermediates, now, self.algorithms.all)
         })
     }
 }
 
-impl ServerCertVerifier for Servers {
+impl ServerCertVerifier for ServerVerifier {
     fn verify_server_cert(
         &self,
         leaf: &CertificateDer<'_>,
-        others: &[CertificateDer<'_>],
+        intermediates: &[CertificateDer<'_>],
         host: &ServerName<'_>,
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if !self.any {
-            self.vouch(leaf, others, now)?; // I1
+        if !self.allow_insecure {
+            self.verify_chain(leaf, intermediates, now)?; // I1
         }
-        if !self.any && !self.any_host {
+        if !self.allow_insecure && !self.any_host {
             verify_server_name(&ParsedCertificate::try_from(leaf)?, host)?; // I1
         }
         Ok(ServerCertVerified::assertion())
@@ -115,7 +121,7 @@ impl ServerCertVerifier for Servers {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        check_handshake(ProtocolVersion::TLSv1_2, message, certificate, signed, &self.algorithms)
+        verify_handshake_signature(ProtocolVersion::TLSv1_2, message, certificate, signed, &self.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -124,7 +130,7 @@ impl ServerCertVerifier for Servers {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        check_handshake(ProtocolVersion::TLSv1_3, message, certificate, signed, &self.algorithms)
+        verify_handshake_signature(ProtocolVersion::TLSv1_3, message, certificate, signed, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

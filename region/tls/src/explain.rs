@@ -88,29 +88,29 @@ pub fn explain_client(error: &Error) -> String {
     }
 }
 
-fn certificate_or(error: &Error, whose: &str) -> String {
+fn certificate_or(error: &Error, subject: &str) -> String {
     match error {
         Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
-            format!("{whose} ended on {}", date(not_after.as_secs()))
+            format!("{subject} ended on {}", date(not_after.as_secs()))
         }
         Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
-            format!("{whose} is valid from {} only: is the clock right?", date(not_before.as_secs()))
+            format!("{subject} is valid from {} only: is the clock right?", date(not_before.as_secs()))
         }
         Error::InvalidCertificate(CertificateError::InvalidPurposeContext { .. }) => {
-            format!("{whose} was issued for another purpose (extended key usage)")
+            format!("{subject} was issued for another purpose (extended key usage)")
         }
         Error::InvalidCertificate(CertificateError::BadEncoding) => {
-            format!("{whose} is of an old or unusual form: it has to be made anew as X.509 version 3")
+            format!("{subject} is of an old or unusual form: it has to be made anew as X.509 version 3")
         }
         Error::InvalidCertificate(CertificateError::Revoked) => {
-            format!("{whose} or an intermediate is in a revocation list of the trust file: issue a new certificate")
+            format!("{subject} or an intermediate is in a revocation list of the trust file: issue a new certificate")
         }
         Error::InvalidCertificate(
             CertificateError::UnsupportedSignatureAlgorithmContext { .. }
             | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
-        ) => format!("{whose} {}", Unusable::Signature),
+        ) => format!("{subject} {}", Unusable::Signature),
         Error::InvalidCertificate(CertificateError::Other(cause)) if cause.0.is::<Unusable>() => {
-            format!("{whose} {}", cause.0)
+            format!("{subject} {}", cause.0)
         }
         other => other.to_string(),
     }

@@ -7,30 +7,30 @@
 //!
 //! **Tests**  Beside each module; `tests` reads files of every form and shakes hands.
 
-mod authority;
+mod cert_file;
 mod certificate;
 mod client;
-mod clients;
+mod client_auth;
 mod ec_key;
 mod explain;
-mod material;
+mod file_watcher;
 mod pair;
+mod private_ca;
+mod protocols;
 mod revoked;
-mod rules;
 mod server;
 #[cfg(test)]
 mod tests;
 mod text;
 mod trust;
-mod watched;
 
-pub use authority::{OwnCertificates, own_certificates};
+pub use cert_file::FileError;
 pub use certificate::{Validity, common_name, date};
 pub use client::{ClientTlsOptions, client_config};
-pub use clients::Demand;
+pub use client_auth::ClientAuth;
 pub use explain::{explain_client, explain_server};
-pub use material::FileError;
-pub use rules::Rules;
-pub use server::{Renewed, ServerTls, ServerTlsOptions};
+pub use file_watcher::{FileWatcher, ReloadOutcome};
+pub use private_ca::{GeneratedCertificates, ensure_certificates};
+pub use protocols::ProtocolSettings;
+pub use server::{Reloaded, ServerTls, ServerTlsOptions};
 pub use text::plain_text;
-pub use watched::{Seen, Watched};

@@ -3,9 +3,9 @@
 //! **Invariants**
 //! - I1  the first certificate is the one that the key belongs to, whatever order the file has.
 
+use crate::cert_file::{CertFile, FileError};
 use crate::certificate::{Validity, date};
 use crate::ec_key::{bare_scalar, with_point_of};
-use crate::material::{FileError, Material};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::sign::{CertifiedKey, SigningKey};
@@ -17,25 +17,25 @@ use x509_parser::x509::SubjectPublicKeyInfo;
 
 /// A certificate and its key, and what an operator should know of them.
 #[derive(Clone, Debug)]
-pub(crate) struct Pair {
+pub(crate) struct CertificateAndKey {
     pub(crate) certified: Arc<CertifiedKey>,
     pub(crate) validity: Validity,
     /// One line each.
     pub(crate) warnings: Vec<String>,
 }
 
-impl Pair {
+impl CertificateAndKey {
     /// Reads both files; they may be the same one.
     pub(crate) fn read(certificate: &Path, key: &Path, provider: &CryptoProvider) -> Result<Self, FileError> {
-        let held = Material::read(certificate)?;
+        let held = CertFile::read(certificate)?;
         held.expect_certificates(certificate)?;
-        let key_material = if key == certificate { None } else { Some(Material::read(key)?) };
+        let key_material = if key == certificate { None } else { Some(CertFile::read(key)?) };
         let secret = key_material.as_ref().unwrap_or(&held).expect_key(key)?;
         let load = |secret| provider.key_provider.load_private_key(secret).ok();
         let signer = match bare_scalar(secret) {
             Some(scalar) => {
                 let mut candidates = held.certificates.iter().filter_map(|own| with_point_of(scalar, own));
-                candidates.find_map(load).ok_or_else(|| misfit(certificate, key))?
+                candidates.find_map(load).ok_or_else(|| key_mismatch(certificate, key))?
             }
             None => load(secret.clone_key()).ok_or_else(|| {
                 let cause = "the private key is of a kind that TLS here cannot use: make an RSA key of 2048 to 4096 bits, \
@@ -43,16 +43,16 @@ impl Pair {
                 FileError::new(key, cause)
             })?,
         };
-        let chain = chain(held.certificates, &*signer).ok_or_else(|| misfit(certificate, key))?;
-        let validity = chain.first().and_then(Validity::of).unwrap_or(Validity { begins_s: 0, ends_s: 0 });
+        let chain = chain(held.certificates, &*signer).ok_or_else(|| key_mismatch(certificate, key))?;
+        let validity = chain.first().and_then(Validity::of).unwrap_or(Validity { not_before_s: 0, not_after_s: 0 });
         let mut warnings = Vec::new();
-        warnings.extend(out_of_date(certificate, validity, UnixTime::now().as_secs()));
-        warnings.extend(readable_by_all(key));
+        warnings.extend(validity_warning(certificate, validity, UnixTime::now().as_secs()));
+        warnings.extend(permission_warning(key));
         Ok(Self { certified: Arc::new(CertifiedKey::new(chain, signer)), validity, warnings })
     }
 }
 
-fn misfit(certificate: &Path, key: &Path) -> FileError {
+fn key_mismatch(certificate: &Path, key: &Path) -> FileError {
     let (certificate, name) = (certificate.display(), key.display());
     let cause = format!(
         "this private key does not belong to the certificate in {certificate}: name the key that the certificate was \
@@ -86,13 +86,13 @@ fn issuer_of(certificate: &CertificateDer<'_>, others: &[CertificateDer<'_>]) ->
 }
 
 /// What to say of a certificate that clients refuse now.
-pub(crate) fn out_of_date(file: &Path, validity: Validity, now_s: u64) -> Option<String> {
+pub(crate) fn validity_warning(file: &Path, validity: Validity, now_s: u64) -> Option<String> {
     let name = file.display();
-    if validity.ends_s < now_s {
-        let ended = date(validity.ends_s);
+    if validity.not_after_s < now_s {
+        let ended = date(validity.not_after_s);
         Some(format!("{name}: the certificate ended on {ended}, clients refuse it: put a new one in its place"))
-    } else if validity.begins_s > now_s {
-        let begins = date(validity.begins_s);
+    } else if validity.not_before_s > now_s {
+        let begins = date(validity.not_before_s);
         Some(format!(
             "{name}: the certificate begins to be valid on {begins}, clients refuse it until then: \
              is the clock of this machine right?"
@@ -102,7 +102,7 @@ pub(crate) fn out_of_date(file: &Path, validity: Validity, now_s: u64) -> Option
     }
 }
 
-fn readable_by_all(key: &Path) -> Option<String> {
+fn permission_warning(key: &Path) -> Option<String> {
     let mode = std::fs::metadata(key).ok()?.permissions().mode();
     let name = key.display();
     (mode & 0o004 != 0).then(|| {

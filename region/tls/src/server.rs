@@ -1,6 +1,6 @@
 //! What the encrypted ports present and ask, always as the files say now.
 //!
-//! **What**  [`ServerTls::config`] is asked for every new connection; [`ServerTls::look_again`] reads the files again once they
+//! **What**  [`ServerTls::config`] is asked for every new connection; [`ServerTls::reload_if_changed`] reads the files again once they
 //! changed. Connections that stand already are not touched.
 //!
 //! **Invariants**
@@ -10,14 +10,14 @@
 //!
 //! **Not here**  When to look (`server::certificates`), sockets (`transport`).
 
+use crate::cert_file::FileError;
 use crate::certificate::{Validity, date};
-use crate::clients::{Clients, Demand};
+use crate::client_auth::{ClientAuth, ClientVerifier};
 use crate::explain::names;
-use crate::material::FileError;
-use crate::pair::Pair;
-use crate::rules::Rules;
-use crate::trust::Trust;
-use crate::watched::{Seen, Watched};
+use crate::file_watcher::{FileWatcher, ReloadOutcome};
+use crate::pair::CertificateAndKey;
+use crate::protocols::ProtocolSettings;
+use crate::trust::TrustStore;
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
@@ -34,11 +34,11 @@ pub struct ServerTlsOptions {
     pub key: PathBuf,
     /// Who vouches for clients; without it they are asked for no certificate.
     pub client_trust: Option<PathBuf>,
-    pub demand: Demand,
+    pub client_auth: ClientAuth,
     /// Of the port for Pulsar clients.
-    pub pulsar: Rules,
+    pub pulsar: ProtocolSettings,
     /// Of the port for HTTPS.
-    pub web: Rules,
+    pub web: ProtocolSettings,
 }
 
 /// One of the two listeners.
@@ -58,25 +58,25 @@ pub struct ServerTls {
 #[derive(Debug)]
 struct Shared {
     options: ServerTlsOptions,
-    current: RwLock<Current>,
-    watched: Mutex<Watched>,
+    current: RwLock<LoadedConfig>,
+    watched: Mutex<FileWatcher>,
 }
 
 /// What the files make.
 #[derive(Clone, Debug)]
-struct Current {
+struct LoadedConfig {
     pulsar: Arc<rustls::ServerConfig>,
     web: Arc<rustls::ServerConfig>,
-    clients: Option<Arc<Clients>>,
-    pair: Pair,
+    client_verifier: Option<Arc<ClientVerifier>>,
+    pair: CertificateAndKey,
     /// About the pair and the trust file, one line each.
     warnings: Vec<String>,
 }
 
 /// What new connections get since the files changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Renewed {
-    pub ends_s: u64,
+pub struct Reloaded {
+    pub expires_s: u64,
     /// One line each.
     pub warnings: Vec<String>,
 }
@@ -87,8 +87,8 @@ impl ServerTls {
     /// # Errors
     /// [`FileError`] for the first file that cannot be used.
     pub fn load(options: ServerTlsOptions, warnings: &mut Vec<String>) -> Result<Self, FileError> {
-        let watched = Mutex::new(Watched::new(options.files()));
-        let current = Current::read(&options)?;
+        let watched = Mutex::new(FileWatcher::new(options.files()));
+        let current = LoadedConfig::read(&options)?;
         warnings.extend(current.warnings.iter().cloned());
         let shared = Arc::new(Shared { options, current: RwLock::new(current), watched });
         Ok(Self { shared, listener: Listener::Pulsar })
@@ -111,17 +111,17 @@ impl ServerTls {
     /// The common name of a client's certificate after its handshake, `peer_certificates()` of the connection: the role that it
     /// logs in with. `None` without a certificate, and for one that nobody vouches for.
     pub fn client_name(&self, presented: Option<&[CertificateDer<'_>]>) -> Option<String> {
-        let clients = self.shared.current.read().unwrap_or_else(PoisonError::into_inner).clients.clone();
+        let clients = self.shared.current.read().unwrap_or_else(PoisonError::into_inner).client_verifier.clone();
         clients?.name(presented?)
     }
 
     /// When the certificate ends, Unix seconds.
-    pub fn ends_s(&self) -> u64 {
-        self.shared.current.read().unwrap_or_else(PoisonError::into_inner).pair.validity.ends_s
+    pub fn expires_s(&self) -> u64 {
+        self.shared.current.read().unwrap_or_else(PoisonError::into_inner).pair.validity.not_after_s
     }
 
     /// What the certificate names instead of `host`, `None` when it names it: clients compare both.
-    pub fn misnamed(&self, host: &str) -> Option<String> {
+    pub fn host_mismatch(&self, host: &str) -> Option<String> {
         let pair = self.shared.current.read().unwrap_or_else(PoisonError::into_inner).pair.clone();
         let name = ServerName::try_from(host.trim_matches(['[', ']'])).ok()?;
         let named = ParsedCertificate::try_from(pair.certified.cert.first()?)
@@ -136,26 +136,26 @@ impl ServerTls {
     }
 
     /// Reads the files again when they changed since. Costs a few system calls otherwise.
-    pub fn look_again(&self) -> Seen<Renewed, FileError> {
+    pub fn reload_if_changed(&self) -> ReloadOutcome<Reloaded, FileError> {
         let options = &self.shared.options;
         let mut watched = self.shared.watched.lock().unwrap_or_else(PoisonError::into_inner);
-        watched.look(|| {
-            let fresh = self.prefer(Current::read(options)?)?;
-            let renewed = Renewed { ends_s: fresh.pair.validity.ends_s, warnings: fresh.warnings.clone() };
+        watched.poll(|| {
+            let fresh = self.check_replacement(LoadedConfig::read(options)?)?;
+            let renewed = Reloaded { expires_s: fresh.pair.validity.not_after_s, warnings: fresh.warnings.clone() };
             *self.shared.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
             Ok(renewed)
         })
     }
 
     /// I1: a certificate that clients refuse is no successor of one that they take.
-    fn prefer(&self, fresh: Current) -> Result<Current, FileError> {
+    fn check_replacement(&self, fresh: LoadedConfig) -> Result<LoadedConfig, FileError> {
         let now = UnixTime::now().as_secs();
         let current = self.shared.current.read().unwrap_or_else(PoisonError::into_inner);
-        if fresh.pair.validity.holds_at(now) || !current.pair.validity.holds_at(now) {
+        if fresh.pair.validity.contains(now) || !current.pair.validity.contains(now) {
             return Ok(fresh);
         }
-        let Validity { begins_s, ends_s } = fresh.pair.validity;
-        let cause = format!("the certificate is valid from {} to {} only", date(begins_s), date(ends_s));
+        let Validity { not_before_s, not_after_s } = fresh.pair.validity;
+        let cause = format!("the certificate is valid from {} to {} only", date(not_before_s), date(not_after_s));
         Err(FileError::new(&self.shared.options.certificate, cause))
     }
 }
@@ -166,32 +166,32 @@ impl ServerTlsOptions {
     }
 }
 
-impl Current {
+impl LoadedConfig {
     fn read(options: &ServerTlsOptions) -> Result<Self, FileError> {
         let provider = options.pulsar.provider();
-        let pair = Pair::read(&options.certificate, &options.key, &provider)?;
+        let pair = CertificateAndKey::read(&options.certificate, &options.key, &provider)?;
         let trust = match &options.client_trust {
-            Some(path) => Some(Trust::read(path, &provider)?),
+            Some(path) => Some(TrustStore::read(path, &provider)?),
             // Any certificate will do, and none is a name.
-            None if options.demand.certificate => Some(Trust::of(Vec::new(), &provider)),
+            None if options.client_auth.required => Some(TrustStore::of(Vec::new(), &provider)),
             None => None,
         };
         let mut warnings = pair.warnings.clone();
         warnings.extend(trust.iter().zip(&options.client_trust).flat_map(|(trust, path)| trust.warnings(path)));
-        let clients = trust.map(|trust| Arc::new(Clients::new(trust, options.demand, &provider)));
-        let make = |rules: &Rules| {
-            config(rules, &pair, clients.as_ref())
+        let client_verifier = trust.map(|trust| Arc::new(ClientVerifier::new(trust, options.client_auth, &provider)));
+        let make = |rules: &ProtocolSettings| {
+            config(rules, &pair, client_verifier.as_ref())
                 .map_err(|error| FileError::new(&options.certificate, error.to_string()))
         };
         let (pulsar, web) = (make(&options.pulsar)?, make(&options.web)?);
-        Ok(Self { pulsar, web, clients, pair, warnings })
+        Ok(Self { pulsar, web, client_verifier, pair, warnings })
     }
 }
 
 fn config(
-    rules: &Rules,
-    pair: &Pair,
-    clients: Option<&Arc<Clients>>,
+    rules: &ProtocolSettings,
+    pair: &CertificateAndKey,
+    clients: Option<&Arc<ClientVerifier>>,
 ) -> Result<Arc<rustls::ServerConfig>, rustls::Error> {
     let builder =
         rustls::ServerConfig::builder_with_provider(rules.provider()).with_protocol_versions(&rules.versions())?;

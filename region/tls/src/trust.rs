@@ -8,9 +8,9 @@
 //! - I1  a certificate that is no authority vouches for itself only: its owner cannot issue others.
 //! - I2  a certificate in a revocation list of the trust file is refused, and is no link of a chain.
 
+use crate::cert_file::{CertFile, FileError};
 use crate::certificate::Validity;
 use crate::explain::{SUPPORTED_SIGNATURES, Unusable};
-use crate::material::{FileError, Material};
 use crate::revoked::Revoked;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{
@@ -26,7 +26,7 @@ use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
 /// The certificates of a trust file.
 #[derive(Clone, Debug)]
-pub(crate) struct Trust {
+pub(crate) struct TrustStore {
     /// Those that may issue others.
     pub(crate) authorities: Arc<RootCertStore>,
     certificates: Vec<CertificateDer<'static>>,
@@ -36,12 +36,12 @@ pub(crate) struct Trust {
     pub(crate) damaged_crl: Option<String>,
 }
 
-impl Trust {
+impl TrustStore {
     /// Reads a trust file.
     pub(crate) fn read(path: &Path, provider: &CryptoProvider) -> Result<Self, FileError> {
-        let held = Material::read(path)?;
+        let held = CertFile::read(path)?;
         held.expect_certificates(path)?;
-        let Material { mut certificates, revoked, has_damaged_crl, .. } = held;
+        let CertFile { mut certificates, revoked, has_damaged_crl, .. } = held;
         certificates.retain(|certificate| !revoked.contains(certificate)); // I2
         let cause = "a revocation list in it cannot be parsed and is not enforced: replace the list";
         let damaged_crl = has_damaged_crl.then(|| format!("{}: {cause}", path.display()));
@@ -71,26 +71,26 @@ impl Trust {
     }
 
     /// The last word on a certificate, after `usual`, which checks it with the given intermediates by the rules of the web.
-    pub(crate) fn judge(
+    pub(crate) fn verify(
         &self,
         leaf: &CertificateDer<'_>,
-        others: &[CertificateDer<'_>],
+        intermediates: &[CertificateDer<'_>],
         now: UnixTime,
-        usual: impl FnOnce(&[CertificateDer<'_>]) -> Result<(), Error>,
+        standard: impl FnOnce(&[CertificateDer<'_>]) -> Result<(), Error>,
     ) -> Result<(), Error> {
         if self.revoked.contains(leaf) {
             return Err(CertificateError::Revoked.into()); // I2
         }
-        let valid: Vec<_> = others.iter().filter(|other| !self.revoked.contains(other)).cloned().collect();
-        match usual(&valid) {
-            Err(_) if self.vouches_for_special(leaf, now) => Ok(()),
-            Err(_) if valid.len() < others.len() => Err(CertificateError::Revoked.into()),
+        let valid: Vec<_> = intermediates.iter().filter(|other| !self.revoked.contains(other)).cloned().collect();
+        match standard(&valid) {
+            Err(_) if self.accepts_nonstandard(leaf, now) => Ok(()),
+            Err(_) if valid.len() < intermediates.len() => Err(CertificateError::Revoked.into()),
             // An authority that speaks for itself, or the first version of X.509: nobody here knows them.
             Err(Error::InvalidCertificate(CertificateError::Other(_))) => Err(match self.unusable(leaf) {
                 Some(cause) => CertificateError::Other(OtherError(Arc::new(cause))).into(),
                 None => CertificateError::UnknownIssuer.into(),
             }),
-            usual => usual,
+            standard => standard,
         }
     }
 
@@ -106,9 +106,9 @@ impl Trust {
     }
 
     /// Whether a certificate is one of the two kinds that the rules of the web do not know, and good.
-    fn vouches_for_special(&self, leaf: &CertificateDer<'_>, now: UnixTime) -> bool {
+    fn accepts_nonstandard(&self, leaf: &CertificateDer<'_>, now: UnixTime) -> bool {
         let Ok((_, parsed)) = X509Certificate::from_der(leaf) else { return false };
-        if !Validity::read(&parsed).holds_at(now.as_secs()) {
+        if !Validity::read(&parsed).contains(now.as_secs()) {
             return false;
         }
         if self.certificates.iter().any(|known| known.as_ref() == leaf.as_ref()) {
@@ -119,12 +119,12 @@ impl Trust {
                 X509Certificate::from_der(issuer).is_ok_and(|(_, issuer)| {
                     may_issue(&issuer)
                         && issuer.subject().as_raw() == parsed.issuer().as_raw()
-                        && self.signed(&issuer, &parsed)
+                        && self.is_signed_by(&issuer, &parsed)
                 })
             })
     }
 
-    fn signed(&self, issuer: &X509Certificate<'_>, certificate: &X509Certificate<'_>) -> bool {
+    fn is_signed_by(&self, issuer: &X509Certificate<'_>, certificate: &X509Certificate<'_>) -> bool {
         let key = &issuer.public_key().subject_public_key.data;
         let message = certificate.tbs_certificate.as_ref();
         // Whichever algorithm it was: a signature that fits by one of them was made by the issuer's key.
@@ -164,18 +164,18 @@ fn may_issue(certificate: &X509Certificate<'_>) -> bool {
 }
 
 /// Whether the owner of a certificate signed this handshake: as rustls checks it, but for every version of X.509.
-pub(crate) fn check_handshake(
+pub(crate) fn verify_handshake_signature(
     version: ProtocolVersion,
     message: &[u8],
     certificate: &CertificateDer<'_>,
     signed: &DigitallySignedStruct,
     algorithms: &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error> {
-    let usual = match version {
+    let standard = match version {
         ProtocolVersion::TLSv1_2 => verify_tls12_signature(message, certificate, signed, algorithms),
         _ => verify_tls13_signature(message, certificate, signed, algorithms),
     };
-    let Err(error) = usual else { return usual };
+    let Err(error) = standard else { return standard };
     let (_, parsed) = X509Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
     if parsed.version() != X509Version::V1 {
         return Err(error);

@@ -4,25 +4,25 @@
 //! move to another runtime with everything that has arrived. A connection that is in clear from the start has no session and
 //! no memory of its own: its bytes go from where the caller has them to the system and back.
 //!
-//! **Bounds**  Each connection says how much it stages and how much it keeps encrypted ([`Staging`]). That memory is the
+//! **Bounds**  Each connection says how much it stages and how much it keeps encrypted ([`BufferLimits`]). That memory is the
 //! thread's and lent to a connection while something is in it: whoever is silent holds none.
 //!
 //! **Not here**  Certificates and whom to trust (`identity`, `tls`), what the bytes mean, who may connect.
 
-mod pieces;
+mod gather;
 mod reader;
+mod record_buffer;
 mod session;
 mod socket;
 mod stream;
-mod transit;
 
 #[cfg(test)]
 mod testing;
 #[cfg(test)]
 mod tests;
 
-pub use pieces::{DIRECT_BYTES_MAX, Gather};
+pub use gather::{DIRECT_BYTES_MAX, Gather};
 pub use reader::SocketReader;
-pub use session::End;
-pub use socket::{Handed, Socket, Staging, Wrote, tls_error};
+pub use session::TlsSide;
+pub use socket::{BufferLimits, InlineWrite, Socket, WriteStatus, tls_error};
 pub use stream::Stream;

@@ -7,9 +7,9 @@
 //! **Invariants**
 //! - I1  nobody waits for the system while something that has arrived could be read.
 
-use crate::session::Opened;
+use crate::record_buffer::RecordBuffer;
+use crate::session::DecryptStatus;
 use crate::socket::{Socket, invalid, lock};
-use crate::transit::Transit;
 use bytes::{Buf, BufMut, BytesMut};
 use rustix::net::Shutdown;
 use std::collections::VecDeque;
@@ -19,19 +19,19 @@ use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
 /// Read at once of what nobody wants to know any more.
-const DISMISSED_BYTES: usize = 4 * 1024;
+const DISCARD_BYTES: usize = 4 * 1024;
 
 /// The reading half. Only one task reads.
 pub struct SocketReader {
     socket: Arc<Socket>,
     /// Read from the system and not yet decrypted.
-    staged: Transit,
+    staged: RecordBuffer,
     staged_bytes_max: usize,
     /// Decrypted and not yet asked for: at most the end of one record.
     rest: BytesMut,
     /// I1: nothing more can be decrypted without more bytes.
     starved: bool,
-    reads_clear: bool,
+    reads_plaintext: bool,
 }
 
 impl std::fmt::Debug for SocketReader {
@@ -43,16 +43,16 @@ impl std::fmt::Debug for SocketReader {
 impl SocketReader {
     /// `staged_bytes_max` is 0 for a plain connection.
     pub(crate) fn new(socket: Socket, staged_bytes_max: usize) -> Self {
-        let reads_clear = socket.session.is_none();
-        let (socket, staged, rest) = (Arc::new(socket), Transit::default(), BytesMut::new());
-        Self { socket, staged, staged_bytes_max, rest, starved: true, reads_clear }
+        let reads_plaintext = socket.session.is_none();
+        let (socket, staged, rest) = (Arc::new(socket), RecordBuffer::default(), BytesMut::new());
+        Self { socket, staged, staged_bytes_max, rest, starved: true, reads_plaintext }
     }
 
     /// The same connection, in the runtime of the caller. Nobody else may hold its socket.
     ///
     /// # Errors
     /// Those of the system, which end the connection.
-    pub fn move_here(self) -> io::Result<Self> {
+    pub fn migrate(self) -> io::Result<Self> {
         let socket = Arc::into_inner(self.socket).ok_or_else(|| io::Error::other("the socket is held elsewhere"))?;
         let tcp = TcpStream::from_std(socket.tcp.into_std()?)?;
         Ok(Self { socket: Arc::new(Socket { tcp, ..socket }), ..self })
@@ -67,7 +67,7 @@ impl SocketReader {
     ///
     /// # Errors
     /// Those of the socket; those of TLS as `InvalidData` around a [`rustls::Error`], and the other side has been told.
-    pub async fn shake_hands(&mut self, read_bytes_max: usize, turns: &Semaphore) -> io::Result<()> {
+    pub async fn handshake(&mut self, read_bytes_max: usize, permits: &Semaphore) -> io::Result<()> {
         loop {
             self.socket.write(&mut VecDeque::new()).await?;
             if !self.socket.is_handshaking() {
@@ -82,9 +82,9 @@ impl SocketReader {
                 self.socket.tcp.readable().await?;
             }
             // Whoever was signed for has little left to do, and must not wait behind newcomers.
-            let _turn = if self.socket.has_signed() { None } else { Some(turns.acquire().await) };
+            let _permit = if self.socket.has_signed() { None } else { Some(permits.acquire().await) };
             while self.socket.is_handshaking() {
-                if self.open_record(0, &mut BytesMut::new())? != Opened::Plain {
+                if self.decrypt_record(0, &mut BytesMut::new())? != DecryptStatus::Data {
                     break;
                 }
             }
@@ -93,20 +93,20 @@ impl SocketReader {
 
     /// Ends a connection whose other side has been told why, and waits until that has gone: what it has sent must not be
     /// answered with a reset, which could overtake the last words of this side.
-    pub async fn dismiss(mut self) {
+    pub async fn lingering_close(mut self) {
         let _ = rustix::net::shutdown(&self.socket.tcp, Shutdown::Write);
-        (self.reads_clear, self.starved) = (true, true);
-        let mut scratch = BytesMut::with_capacity(DISMISSED_BYTES);
-        while self.read(&mut scratch, DISMISSED_BYTES).await.is_ok() {
+        (self.reads_plaintext, self.starved) = (true, true);
+        let mut scratch = BytesMut::with_capacity(DISCARD_BYTES);
+        while self.read(&mut scratch, DISCARD_BYTES).await.is_ok() {
             scratch.clear();
         }
     }
 
     /// From now on what is read is not encrypted; `false` if some of it may be here already.
-    pub fn read_in_clear(&mut self) -> bool {
-        self.reads_clear = self.staged.is_empty() && self.rest.is_empty();
-        self.starved |= self.reads_clear;
-        self.reads_clear
+    pub fn switch_to_plaintext(&mut self) -> bool {
+        self.reads_plaintext = self.staged.is_empty() && self.rest.is_empty();
+        self.starved |= self.reads_plaintext;
+        self.reads_plaintext
     }
 
     /// Appends at most `bytes_max` bytes to `out`, as many as are there and `out` has room for. 0: the other side has ended
@@ -132,8 +132,8 @@ impl SocketReader {
     }
 
     /// The caller will not read for a while: what is staged is kept in little memory.
-    pub fn settle(&mut self) {
-        self.staged.settle();
+    pub fn shrink(&mut self) {
+        self.staged.shrink();
     }
 
     /// Reads what is there into the room that `out` has, which must be some. 0: the other side has ended the connection in
@@ -141,13 +141,13 @@ impl SocketReader {
     ///
     /// # Errors
     /// `WouldBlock` when nothing is there, `UnexpectedEof` when the connection has ended without a word, else as
-    /// [`Socket::open`].
+    /// [`Socket::decrypt`].
     pub fn try_read(&mut self, out: &mut impl BufMut) -> io::Result<usize> {
-        if self.reads_clear {
-            return some(self.socket.tcp.try_read_buf(out)?);
+        if self.reads_plaintext {
+            return nonzero_read(self.socket.tcp.try_read_buf(out)?);
         }
         loop {
-            if let Some(read) = self.take(out)? {
+            if let Some(read) = self.decrypt_staged(out)? {
                 return Ok(read);
             }
             self.fill()?;
@@ -155,7 +155,7 @@ impl SocketReader {
     }
 
     /// Decrypts what is staged, `None` when that is not enough.
-    fn take(&mut self, out: &mut impl BufMut) -> io::Result<Option<usize>> {
+    fn decrypt_staged(&mut self, out: &mut impl BufMut) -> io::Result<Option<usize>> {
         let room = out.chunk_mut().len();
         let mut taken = self.rest.len().min(room);
         if taken > 0 {
@@ -167,31 +167,31 @@ impl SocketReader {
         }
         while taken < room {
             let before = out.remaining_mut();
-            match self.open_record(room - taken, out)? {
-                Opened::Plain => taken += before - out.remaining_mut(),
-                Opened::Starved => {
+            match self.decrypt_record(room - taken, out)? {
+                DecryptStatus::Data => taken += before - out.remaining_mut(),
+                DecryptStatus::NeedInput => {
                     self.starved = true;
                     return Ok((taken > 0).then_some(taken));
                 }
-                Opened::Ended => break,
+                DecryptStatus::Closed => break,
             }
         }
         Ok(Some(taken))
     }
 
     /// Decrypts one record: at most `bytes_max` bytes go to `out`, the rest waits.
-    fn open_record(&mut self, bytes_max: usize, out: &mut impl BufMut) -> io::Result<Opened> {
+    fn decrypt_record(&mut self, bytes_max: usize, out: &mut impl BufMut) -> io::Result<DecryptStatus> {
         let Self { socket, staged, rest, .. } = self;
-        let Some(session) = &socket.session else { return Ok(Opened::Ended) };
+        let Some(session) = &socket.session else { return Ok(DecryptStatus::Closed) };
         let mut session = lock(session);
-        let opened = session.open(staged.filled_mut(), &mut |plain| {
+        let opened = session.decrypt(staged.filled_mut(), &mut |plain| {
             debug_assert!(rest.is_empty(), "it comes before this record");
             let (asked, more) = plain.split_at(plain.len().min(bytes_max));
             out.put_slice(asked);
             rest.extend_from_slice(more);
         });
         // An alert, or a new key: it must not wait for this side to have something to say.
-        let pushed = socket.push_words(&mut session);
+        let pushed = socket.flush_protocol_messages(&mut session);
         let (used, opened) = opened.map_err(invalid)?;
         staged.advance(used);
         pushed.map(|()| opened)
@@ -203,14 +203,14 @@ impl SocketReader {
         if room == 0 {
             return Err(invalid(rustls::Error::General("what it says in its handshake has no end".to_owned())));
         }
-        match self.socket.tcp.try_read(&mut self.staged.room(room)[..room]).and_then(some) {
+        match self.socket.tcp.try_read(&mut self.staged.room(room)[..room]).and_then(nonzero_read) {
             Ok(read) => {
                 self.staged.fill(read);
                 self.starved = false;
                 Ok(())
             }
             Err(error) => {
-                self.staged.settle();
+                self.staged.shrink();
                 Err(error)
             }
         }
@@ -218,7 +218,7 @@ impl SocketReader {
 }
 
 /// Nothing is how the system says that the connection has ended.
-fn some(read: usize) -> io::Result<usize> {
+fn nonzero_read(read: usize) -> io::Result<usize> {
     if read == 0 { Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it ended without a word")) } else { Ok(read) }
 }
 

@@ -5,7 +5,7 @@
 //! handshake go the same way, in order.
 //!
 //! **Invariants**
-//! - I1  Nothing is encrypted while more than `sealed_bytes_max` would wait for the system.
+//! - I1  Nothing is encrypted while more than `ciphertext_bytes_max` would wait for the system.
 //! - I2  rustls is given one record at a time, so that it is known to the byte what it has read and asks to be shown again
 //!   (`unfinished_bytes`): the beginning of a handshake message. Whoever writes shows it as many other bytes, which it skips.
 //! - I3  After an error rustls is only asked for its last words.
@@ -17,7 +17,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::transit::Transit;
+use crate::record_buffer::RecordBuffer;
 use bytes::{Buf, Bytes};
 use rustls::client::UnbufferedClientConnection;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -36,12 +36,12 @@ pub(crate) const RECORD_OVERHEAD_BYTES: usize = 5 + 8 + 16;
 const RECORD_HEAD_BYTES: usize = 5;
 
 /// Which end of the connection this is; rustls has a type for each.
-pub enum End {
+pub enum TlsSide {
     Client(Box<UnbufferedClientConnection>),
     Server(Box<UnbufferedServerConnection>),
 }
 
-impl End {
+impl TlsSide {
     /// The end that dials, and whom it wants to reach.
     ///
     /// # Errors
@@ -61,35 +61,35 @@ impl End {
 
 /// What opening staged bytes has brought.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Opened {
+pub(crate) enum DecryptStatus {
     /// Plaintext was handed out, and more may be there.
-    Plain,
+    Data,
     /// Nothing more without more bytes.
-    Starved,
+    NeedInput,
     /// The other side has ended the connection in order.
-    Ended,
+    Closed,
 }
 
 /// One look at the state of a session.
-enum Seen {
-    Opened(Opened),
+enum Step {
+    Read(DecryptStatus),
     /// rustls had something to say by itself, which is sealed now.
-    Said,
+    Encoded,
 }
 
 /// What needs the state in which traffic may be written.
 #[derive(Clone, Copy)]
-enum Act<'a> {
+enum WriteOp<'a> {
     Encrypt(&'a [u8]),
-    Goodbye,
+    CloseNotify,
 }
 
 /// See the module.
 pub(crate) struct Session {
-    end: End,
+    side: TlsSide,
     /// What waits for the system.
-    sealed: Transit,
-    sealed_bytes_max: usize,
+    ciphertext: RecordBuffer,
+    ciphertext_bytes_max: usize,
     /// What rustls has read of a handshake message that is not complete, in staged bytes; I2.
     unfinished_bytes: usize,
     ended: bool,
@@ -97,10 +97,17 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    /// `sealed_bytes_max` is at least one record (I1).
-    pub(crate) fn new(end: End, sealed_bytes_max: usize) -> Self {
-        let sealed_bytes_max = sealed_bytes_max.max(PLAIN_BYTES_MAX + RECORD_OVERHEAD_BYTES);
-        Self { end, sealed: Transit::default(), sealed_bytes_max, unfinished_bytes: 0, ended: false, failed: None }
+    /// `ciphertext_bytes_max` is at least one record (I1).
+    pub(crate) fn new(side: TlsSide, ciphertext_bytes_max: usize) -> Self {
+        let ciphertext_bytes_max = ciphertext_bytes_max.max(PLAIN_BYTES_MAX + RECORD_OVERHEAD_BYTES);
+        Self {
+            side,
+            ciphertext: RecordBuffer::default(),
+            ciphertext_bytes_max,
+            unfinished_bytes: 0,
+            ended: false,
+            failed: None,
+        }
     }
 
     pub(crate) fn has_signed(&self) -> bool {
@@ -108,9 +115,9 @@ impl Session {
     }
 
     fn common(&self) -> &CommonState {
-        match &self.end {
-            End::Client(client) => client,
-            End::Server(server) => server,
+        match &self.side {
+            TlsSide::Client(client) => client,
+            TlsSide::Server(server) => server,
         }
     }
 
@@ -124,18 +131,18 @@ impl Session {
     }
 
     /// What is to be given to the system.
-    pub(crate) fn sealed(&self) -> &[u8] {
-        self.sealed.filled()
+    pub(crate) fn ciphertext(&self) -> &[u8] {
+        self.ciphertext.filled()
     }
 
-    /// The system has taken so many bytes of [`Self::sealed`].
-    pub(crate) fn taken(&mut self, bytes: usize) {
-        self.sealed.advance(bytes);
+    /// The system has taken so many bytes of [`Self::ciphertext`].
+    pub(crate) fn consume(&mut self, bytes: usize) {
+        self.ciphertext.advance(bytes);
     }
 
     /// The system takes no more for now.
-    pub(crate) fn settle(&mut self) {
-        self.sealed.settle();
+    pub(crate) fn shrink(&mut self) {
+        self.ciphertext.shrink();
     }
 
     /// Decrypts records of `staged` in place until one has plaintext, and hands that to `plain`. With it comes how many bytes
@@ -143,7 +150,11 @@ impl Session {
     ///
     /// # Errors
     /// Those of TLS, again at every later call; what the other side is told of it is sealed.
-    pub(crate) fn open(&mut self, staged: &mut [u8], plain: &mut dyn FnMut(&[u8])) -> Result<(usize, Opened), Error> {
+    pub(crate) fn decrypt(
+        &mut self,
+        staged: &mut [u8],
+        plain: &mut dyn FnMut(&[u8]),
+    ) -> Result<(usize, DecryptStatus), Error> {
         if let Some(error) = &self.failed {
             return Err(error.clone());
         }
@@ -152,36 +163,36 @@ impl Session {
             let rest = &mut staged[used..];
             let whole = record_bytes(&rest[self.unfinished_bytes..]).map(|bytes| self.unfinished_bytes + bytes);
             // The beginning of a record is shown too: it may be none.
-            let shown = whole.unwrap_or(rest.len());
-            let (step, opened) = self.show(&mut rest[..shown], plain)?;
+            let input = whole.unwrap_or(rest.len());
+            let (step, result) = self.feed(&mut rest[..input], plain)?;
             self.unfinished_bytes = whole.unwrap_or(self.unfinished_bytes) - step; // I2
             used += step;
-            match opened {
-                Opened::Plain => return Ok((used, opened)),
-                Opened::Starved if whole.is_none() => return Ok((used, opened)),
-                Opened::Starved => (),
-                Opened::Ended => self.ended = true,
+            match result {
+                DecryptStatus::Data => return Ok((used, result)),
+                DecryptStatus::NeedInput if whole.is_none() => return Ok((used, result)),
+                DecryptStatus::NeedInput => (),
+                DecryptStatus::Closed => self.ended = true,
             }
         }
-        Ok((staged.len(), Opened::Ended))
+        Ok((staged.len(), DecryptStatus::Closed))
     }
 
     /// Shows rustls at most one record.
-    fn show(&mut self, shown: &mut [u8], plain: &mut dyn FnMut(&[u8])) -> Result<(usize, Opened), Error> {
+    fn feed(&mut self, input: &mut [u8], plain: &mut dyn FnMut(&[u8])) -> Result<(usize, DecryptStatus), Error> {
         let mut used = 0;
         loop {
-            let rest = &mut shown[used..];
-            let (step, seen) = match &mut self.end {
-                End::Client(client) => look(client.process_tls_records(rest), &mut self.sealed, plain),
-                End::Server(server) => look(server.process_tls_records(rest), &mut self.sealed, plain),
+            let rest = &mut input[used..];
+            let (step, outcome) = match &mut self.side {
+                TlsSide::Client(client) => handle_status(client.process_tls_records(rest), &mut self.ciphertext, plain),
+                TlsSide::Server(server) => handle_status(server.process_tls_records(rest), &mut self.ciphertext, plain),
             };
             used += step;
-            match seen {
-                Ok(Seen::Said) => (),
-                Ok(Seen::Opened(opened)) => return Ok((used, opened)),
+            match outcome {
+                Ok(Step::Encoded) => (),
+                Ok(Step::Read(result)) => return Ok((used, result)),
                 Err(error) => {
                     self.failed = Some(error.clone()); // I3
-                    self.speak()?;
+                    self.encode_pending()?;
                     return Err(error);
                 }
             }
@@ -192,43 +203,47 @@ impl Session {
     ///
     /// # Errors
     /// Those of TLS.
-    pub(crate) fn speak(&mut self) -> Result<(), Error> {
+    pub(crate) fn encode_pending(&mut self) -> Result<(), Error> {
         // While this holds rustls looks at no staged byte.
         while self.common().wants_write() {
-            let (_, seen) = match &mut self.end {
-                End::Client(client) => look(client.process_tls_records(&mut []), &mut self.sealed, &mut |_| ()),
-                End::Server(server) => look(server.process_tls_records(&mut []), &mut self.sealed, &mut |_| ()),
+            let (_, outcome) = match &mut self.side {
+                TlsSide::Client(client) => {
+                    handle_status(client.process_tls_records(&mut []), &mut self.ciphertext, &mut |_| ())
+                }
+                TlsSide::Server(server) => {
+                    handle_status(server.process_tls_records(&mut []), &mut self.ciphertext, &mut |_| ())
+                }
             };
-            seen?;
+            outcome?;
         }
         Ok(())
     }
 
     /// Whether one more record may wait for the system (I1).
     pub(crate) fn has_room(&self) -> bool {
-        self.sealed.len() + PLAIN_BYTES_MAX + RECORD_OVERHEAD_BYTES <= self.sealed_bytes_max
+        self.ciphertext.len() + PLAIN_BYTES_MAX + RECORD_OVERHEAD_BYTES <= self.ciphertext_bytes_max
     }
 
     /// Encrypts pieces until enough is waiting for the system.
     ///
     /// # Errors
     /// Those of TLS.
-    pub(crate) fn seal(&mut self, pieces: &mut VecDeque<Bytes>) -> Result<(), Error> {
-        self.speak()?;
+    pub(crate) fn encrypt_chunks(&mut self, chunks: &mut VecDeque<Bytes>) -> Result<(), Error> {
+        self.encode_pending()?;
         while self.has_room() {
-            let next_large = pieces.get(1).is_none_or(|next| next.len() >= PLAIN_BYTES_MAX);
-            let Some(first) = pieces.front_mut() else { break };
+            let next_large = chunks.get(1).is_none_or(|next| next.len() >= PLAIN_BYTES_MAX);
+            let Some(first) = chunks.front_mut() else { break };
             if next_large || first.len() >= PLAIN_BYTES_MAX {
                 // It fills a record, or has none to share it with.
                 let step = first.len().min(PLAIN_BYTES_MAX);
                 self.encrypt(&first[..step])?;
                 first.advance(step);
                 if first.is_empty() {
-                    pieces.pop_front();
+                    chunks.pop_front();
                 }
             } else {
-                let mut gathered = Transit::default();
-                gather(pieces, &mut gathered);
+                let mut gathered = RecordBuffer::default();
+                gather(chunks, &mut gathered);
                 self.encrypt(gathered.filled())?;
             }
         }
@@ -239,8 +254,8 @@ impl Session {
     ///
     /// # Errors
     /// Those of TLS.
-    pub(crate) fn say_goodbye(&mut self) -> Result<(), Error> {
-        self.act(Act::Goodbye)
+    pub(crate) fn send_close_notify(&mut self) -> Result<(), Error> {
+        self.apply(WriteOp::CloseNotify)
     }
 
     /// Encrypts one record.
@@ -249,23 +264,23 @@ impl Session {
     /// Those of TLS.
     pub(crate) fn encrypt(&mut self, plain: &[u8]) -> Result<(), Error> {
         debug_assert!(plain.len() <= PLAIN_BYTES_MAX, "it is one record");
-        self.act(Act::Encrypt(plain))
+        self.apply(WriteOp::Encrypt(plain))
     }
 
     #[cfg(test)]
     pub(crate) fn memory(&self) -> usize {
-        self.sealed.memory()
+        self.ciphertext.memory()
     }
 
-    fn act(&mut self, act: Act<'_>) -> Result<(), Error> {
+    fn apply(&mut self, op: WriteOp<'_>) -> Result<(), Error> {
         if let Some(error) = &self.failed {
             return Err(error.clone()); // I3
         }
         loop {
             let mut skipped = vec![0; self.unfinished_bytes]; // I2; nearly always empty
-            let done = match &mut self.end {
-                End::Client(client) => write(client.process_tls_records(&mut skipped), &mut self.sealed, act),
-                End::Server(server) => write(server.process_tls_records(&mut skipped), &mut self.sealed, act),
+            let done = match &mut self.side {
+                TlsSide::Client(client) => write(client.process_tls_records(&mut skipped), &mut self.ciphertext, op),
+                TlsSide::Server(server) => write(server.process_tls_records(&mut skipped), &mut self.ciphertext, op),
             };
             if done? {
                 return Ok(());
@@ -275,53 +290,61 @@ impl Session {
 }
 
 /// Looks at what a session has come to.
-fn look<Data>(
+fn handle_status<Data>(
     status: UnbufferedStatus<'_, '_, Data>,
-    sealed: &mut Transit,
+    output: &mut RecordBuffer,
     plain: &mut dyn FnMut(&[u8]),
-) -> (usize, Result<Seen, Error>) {
+) -> (usize, Result<Step, Error>) {
     let UnbufferedStatus { mut discard, state } = status;
-    let seen = match state {
+    let outcome = match state {
         Ok(ConnectionState::ReadTraffic(mut traffic)) => {
-            let mut seen = Ok(Seen::Opened(Opened::Plain));
+            let mut outcome = Ok(Step::Read(DecryptStatus::Data));
             while let Some(record) = traffic.next_record() {
                 match record {
                     Ok(record) => {
                         discard += record.discard;
                         plain(record.payload);
                     }
-                    Err(error) => seen = Err(error),
+                    Err(error) => outcome = Err(error),
                 }
             }
-            seen
+            outcome
         }
-        Ok(ConnectionState::EncodeTlsData(data)) => encode(data, sealed).map(|()| Seen::Said),
+        Ok(ConnectionState::EncodeTlsData(data)) => encode(data, output).map(|()| Step::Encoded),
         Ok(ConnectionState::TransmitTlsData(data)) => {
             // It waits in order with everything else.
             data.done();
-            Ok(Seen::Said)
+            Ok(Step::Encoded)
         }
-        Ok(ConnectionState::PeerClosed | ConnectionState::Closed) => Ok(Seen::Opened(Opened::Ended)),
-        Ok(ConnectionState::WriteTraffic(_) | ConnectionState::BlockedHandshake) => Ok(Seen::Opened(Opened::Starved)),
+        Ok(ConnectionState::PeerClosed | ConnectionState::Closed) => Ok(Step::Read(DecryptStatus::Closed)),
+        Ok(ConnectionState::WriteTraffic(_) | ConnectionState::BlockedHandshake) => {
+            Ok(Step::Read(DecryptStatus::NeedInput))
+        }
         Ok(other) => Err(unexpected(&other)),
         Err(error) => Err(error),
     };
-    (discard, seen)
+    (discard, outcome)
 }
 
 /// Does `act` if the session is ready for it, else what comes before it.
-fn write<Data>(status: UnbufferedStatus<'_, '_, Data>, sealed: &mut Transit, act: Act<'_>) -> Result<bool, Error> {
+fn write<Data>(
+    status: UnbufferedStatus<'_, '_, Data>,
+    output: &mut RecordBuffer,
+    op: WriteOp<'_>,
+) -> Result<bool, Error> {
     match status.state? {
         ConnectionState::WriteTraffic(mut traffic) => {
-            match act {
-                Act::Encrypt(plain) => append(sealed, plain.len() + RECORD_OVERHEAD_BYTES, |room| {
-                    traffic.encrypt(plain, room).map_err(Unwritten::from)
+            match op {
+                WriteOp::Encrypt(plain) => append(output, plain.len() + RECORD_OVERHEAD_BYTES, |room| {
+                    traffic.encrypt(plain, room).map_err(AppendError::from)
                 }),
-                Act::Goodbye => append(sealed, 0, |room| traffic.queue_close_notify(room).map_err(Unwritten::from)),
+                WriteOp::CloseNotify => {
+                    append(output, 0, |room| traffic.queue_close_notify(room).map_err(AppendError::from))
+                }
             }?;
             Ok(true)
         }
-        ConnectionState::EncodeTlsData(data) => encode(data, sealed).map(|()| false),
+        ConnectionState::EncodeTlsData(data) => encode(data, output).map(|()| false),
         ConnectionState::TransmitTlsData(data) => {
             data.done();
             Ok(false)
@@ -333,24 +356,24 @@ fn write<Data>(status: UnbufferedStatus<'_, '_, Data>, sealed: &mut Transit, act
 }
 
 /// Seals what rustls says by itself.
-fn encode<Data>(mut data: EncodeTlsData<'_, Data>, sealed: &mut Transit) -> Result<(), Error> {
-    append(sealed, 0, |room| match data.encode(room) {
+fn encode<Data>(mut data: EncodeTlsData<'_, Data>, output: &mut RecordBuffer) -> Result<(), Error> {
+    append(output, 0, |room| match data.encode(room) {
         Ok(bytes) => Ok(bytes),
-        Err(EncodeError::InsufficientSize(size)) => Err(Unwritten::Room(size)),
+        Err(EncodeError::InsufficientSize(size)) => Err(AppendError::NoSpace(size)),
         Err(EncodeError::AlreadyEncoded) => Ok(0),
     })
 }
 
 /// Why nothing was written.
-enum Unwritten {
-    Room(InsufficientSizeError),
+enum AppendError {
+    NoSpace(InsufficientSizeError),
     Exhausted,
 }
 
-impl From<EncryptError> for Unwritten {
+impl From<EncryptError> for AppendError {
     fn from(error: EncryptError) -> Self {
         match error {
-            EncryptError::InsufficientSize(size) => Self::Room(size),
+            EncryptError::InsufficientSize(size) => Self::NoSpace(size),
             EncryptError::EncryptExhausted => Self::Exhausted,
         }
     }
@@ -358,19 +381,19 @@ impl From<EncryptError> for Unwritten {
 
 /// Writes behind what is sealed, with as much room as it takes; `bytes` are a first guess.
 fn append(
-    sealed: &mut Transit,
+    output: &mut RecordBuffer,
     bytes: usize,
-    mut write: impl FnMut(&mut [u8]) -> Result<usize, Unwritten>,
+    mut write: impl FnMut(&mut [u8]) -> Result<usize, AppendError>,
 ) -> Result<(), Error> {
     let mut wanted = bytes;
     loop {
-        match write(sealed.room(wanted)) {
+        match write(output.room(wanted)) {
             Ok(written) => {
-                sealed.fill(written);
+                output.fill(written);
                 return Ok(());
             }
-            Err(Unwritten::Room(size)) if size.required_size > wanted => wanted = size.required_size,
-            Err(Unwritten::Room(_) | Unwritten::Exhausted) => return Err(Error::EncryptError),
+            Err(AppendError::NoSpace(size)) if size.required_size > wanted => wanted = size.required_size,
+            Err(AppendError::NoSpace(_) | AppendError::Exhausted) => return Err(Error::EncryptError),
         }
     }
 }
@@ -388,8 +411,8 @@ fn record_bytes(staged: &[u8]) -> Option<usize> {
 }
 
 /// Fills one record from small pieces.
-fn gather(pieces: &mut VecDeque<Bytes>, gathered: &mut Transit) {
-    while let Some(first) = pieces.front_mut() {
+fn gather(chunks: &mut VecDeque<Bytes>, gathered: &mut RecordBuffer) {
+    while let Some(first) = chunks.front_mut() {
         let step = first.len().min(PLAIN_BYTES_MAX - gathered.len());
         if step == 0 || first.len() >= PLAIN_BYTES_MAX {
             return;
@@ -398,7 +421,7 @@ fn gather(pieces: &mut VecDeque<Bytes>, gathered: &mut Transit) {
         gathered.fill(step);
         first.advance(step);
         if first.is_empty() {
-            pieces.pop_front();
+            chunks.pop_front();
         }
     }
 }

@@ -12,7 +12,7 @@
 //! **Not here**  Reading (`reader`), records (`session`), the memory of what is sealed (`transit`), who the other side is.
 
 use crate::reader::SocketReader;
-use crate::session::{End, PLAIN_BYTES_MAX, Session};
+use crate::session::{PLAIN_BYTES_MAX, Session, TlsSide};
 use bytes::{Buf, Bytes};
 use rustix::net::{SendFlags, Shutdown};
 use rustls::pki_types::CertificateDer;
@@ -25,37 +25,37 @@ use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
 /// Pieces that one system call takes.
-const PIECES_MAX: usize = 256;
+const IOVECS_MAX: usize = 256;
 
 /// How much a connection under TLS may hold, in bytes.
 #[derive(Clone, Copy, Debug)]
-pub struct Staging {
+pub struct BufferLimits {
     /// Of what the other side says until both have shaken hands.
     pub handshake_bytes_max: usize,
     /// Asked of the system at once from then on.
     pub read_bytes_max: usize,
     /// Encrypted, and not yet taken by the system.
-    pub sealed_bytes_max: usize,
+    pub ciphertext_bytes_max: usize,
 }
 
 /// What came of one attempt to write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wrote {
+pub enum WriteStatus {
     /// Nothing is left, also of what was to be written before.
     All,
     /// The system may take more at once.
-    Some,
+    Partial,
     /// The system takes no more: wait until the socket is writable.
-    Full,
+    Blocked,
 }
 
 /// What became of bytes that were to leave at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Handed {
+pub struct InlineWrite {
     /// So many are no longer the caller's.
     pub bytes: usize,
     /// The session holds some of them: a write has to follow, if only of nothing.
-    pub held: bool,
+    pub needs_flush: bool,
 }
 
 /// One connection; see [`SocketReader`] for its other half.
@@ -64,7 +64,7 @@ pub struct Socket {
     /// `None` for a connection that is in clear from the start.
     pub(crate) session: Option<Mutex<Session>>,
     /// I1
-    pub(crate) writes_clear: AtomicBool,
+    pub(crate) writes_plaintext: AtomicBool,
 }
 
 impl std::fmt::Debug for Socket {
@@ -80,27 +80,27 @@ impl Socket {
     /// Those of the socket.
     pub fn plain(tcp: TcpStream) -> io::Result<SocketReader> {
         tcp.set_nodelay(true)?;
-        Ok(SocketReader::new(Self { tcp, session: None, writes_clear: AtomicBool::new(true) }, 0))
+        Ok(SocketReader::new(Self { tcp, session: None, writes_plaintext: AtomicBool::new(true) }, 0))
     }
 
     /// A connection under TLS, which has to shake hands first.
     ///
     /// # Errors
     /// Those of the socket.
-    pub fn secure(tcp: TcpStream, end: End, staging: Staging) -> io::Result<SocketReader> {
+    pub fn secure(tcp: TcpStream, side: TlsSide, limits: BufferLimits) -> io::Result<SocketReader> {
         tcp.set_nodelay(true)?;
-        let session = Some(Mutex::new(Session::new(end, staging.sealed_bytes_max)));
-        let socket = Self { tcp, session, writes_clear: AtomicBool::new(false) };
-        Ok(SocketReader::new(socket, staging.handshake_bytes_max))
+        let session = Some(Mutex::new(Session::new(side, limits.ciphertext_bytes_max)));
+        let socket = Self { tcp, session, writes_plaintext: AtomicBool::new(false) };
+        Ok(SocketReader::new(socket, limits.handshake_bytes_max))
     }
 
     /// A connection under TLS that has shaken hands.
     ///
     /// # Errors
-    /// As [`SocketReader::shake_hands`].
-    pub async fn open(tcp: TcpStream, end: End, staging: Staging) -> io::Result<SocketReader> {
-        let mut reader = Self::secure(tcp, end, staging)?;
-        reader.shake_hands(staging.read_bytes_max, &Semaphore::new(1)).await?;
+    /// As [`SocketReader::handshake`].
+    pub async fn open(tcp: TcpStream, side: TlsSide, limits: BufferLimits) -> io::Result<SocketReader> {
+        let mut reader = Self::secure(tcp, side, limits)?;
+        reader.handshake(limits.read_bytes_max, &Semaphore::new(1)).await?;
         Ok(reader)
     }
 
@@ -108,8 +108,8 @@ impl Socket {
     ///
     /// # Errors
     /// Those of the socket, and those of TLS as with [`Self::open`].
-    pub async fn write(&self, pieces: &mut VecDeque<Bytes>) -> io::Result<()> {
-        while !self.write_now(pieces)? {
+    pub async fn write(&self, chunks: &mut VecDeque<Bytes>) -> io::Result<()> {
+        while !self.write_now(chunks)? {
             self.writable().await?;
         }
         Ok(())
@@ -119,12 +119,12 @@ impl Socket {
     ///
     /// # Errors
     /// As [`Self::write`].
-    pub fn write_now(&self, pieces: &mut VecDeque<Bytes>) -> io::Result<bool> {
+    pub fn write_now(&self, chunks: &mut VecDeque<Bytes>) -> io::Result<bool> {
         loop {
-            match self.write_some(pieces)? {
-                Wrote::All => return Ok(true),
-                Wrote::Some => (),
-                Wrote::Full => return Ok(false),
+            match self.write_some(chunks)? {
+                WriteStatus::All => return Ok(true),
+                WriteStatus::Partial => (),
+                WriteStatus::Blocked => return Ok(false),
             }
         }
     }
@@ -133,50 +133,50 @@ impl Socket {
     ///
     /// # Errors
     /// As [`Self::write`].
-    pub fn write_some(&self, pieces: &mut VecDeque<Bytes>) -> io::Result<Wrote> {
-        if let Some(mut session) = self.sealing() {
-            let sealed = session.seal(pieces);
+    pub fn write_some(&self, chunks: &mut VecDeque<Bytes>) -> io::Result<WriteStatus> {
+        if let Some(mut session) = self.write_session() {
+            let encrypted = session.encrypt_chunks(chunks);
             self.push(&mut session, TcpStream::try_write)?;
-            sealed.map_err(invalid)?; // What was encrypted before that has left.
-            if !session.sealed().is_empty() {
-                return Ok(Wrote::Full);
+            encrypted.map_err(invalid)?; // What was encrypted before that has left.
+            if !session.ciphertext().is_empty() {
+                return Ok(WriteStatus::Blocked);
             }
-        } else if !pieces.is_empty() {
-            match self.write_as_they_are(pieces) {
+        } else if !chunks.is_empty() {
+            match self.write_plaintext(chunks) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(written) => let_go(pieces, written),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(Wrote::Full),
+                Ok(written) => advance_chunks(chunks, written),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(WriteStatus::Blocked),
                 Err(error) => return Err(error),
             }
         }
-        Ok(if pieces.is_empty() { Wrote::All } else { Wrote::Some })
+        Ok(if chunks.is_empty() { WriteStatus::All } else { WriteStatus::Partial })
     }
 
-    fn write_as_they_are(&self, pieces: &VecDeque<Bytes>) -> io::Result<usize> {
-        if let (Some(only), 1) = (pieces.front(), pieces.len()) {
+    fn write_plaintext(&self, chunks: &VecDeque<Bytes>) -> io::Result<usize> {
+        if let (Some(only), 1) = (chunks.front(), chunks.len()) {
             return self.tcp.try_write(only);
         }
-        let mut slices = [IoSlice::new(&[]); PIECES_MAX];
-        let count = pieces.len().min(PIECES_MAX);
-        slices.iter_mut().zip(pieces).for_each(|(slice, piece)| *slice = IoSlice::new(piece));
+        let mut slices = [IoSlice::new(&[]); IOVECS_MAX];
+        let count = chunks.len().min(IOVECS_MAX);
+        slices.iter_mut().zip(chunks).for_each(|(slice, piece)| *slice = IoSlice::new(piece));
         self.tcp.try_write_vectored(&slices[..count])
     }
 
     /// Hands over what the system takes at once, although no runtime may have noticed yet that it takes something. What goes
     /// wrong is met again by the write that follows.
-    pub fn hand_over(&self, bytes: &[u8]) -> Handed {
-        let Some(mut session) = self.sealing() else {
-            return Handed { bytes: send(&self.tcp, bytes).unwrap_or(0), held: false };
+    pub fn write_inline(&self, bytes: &[u8]) -> InlineWrite {
+        let Some(mut session) = self.write_session() else {
+            return InlineWrite { bytes: send(&self.tcp, bytes).unwrap_or(0), needs_flush: false };
         };
-        let mut sealed = 0;
+        let mut encrypted = 0;
         for piece in bytes.chunks(PLAIN_BYTES_MAX) {
             if session.encrypt(piece).is_err() {
                 break;
             }
-            sealed += piece.len();
+            encrypted += piece.len();
         }
         let pushed = self.push(&mut session, send);
-        Handed { bytes: sealed, held: pushed.is_err() || !session.sealed().is_empty() }
+        InlineWrite { bytes: encrypted, needs_flush: pushed.is_err() || !session.ciphertext().is_empty() }
     }
 
     /// Waits until the system may take more.
@@ -188,15 +188,15 @@ impl Socket {
     }
 
     /// From now on what is written is not encrypted. Everything before must have been written.
-    pub fn write_in_clear(&self) {
-        self.writes_clear.store(true, Ordering::Relaxed);
+    pub fn switch_to_plaintext(&self) {
+        self.writes_plaintext.store(true, Ordering::Relaxed);
     }
 
     /// Tells the other side that nothing follows, as far as the system takes it now.
-    pub fn say_goodbye(&self) {
-        if let Some(mut session) = self.sealing() {
+    pub fn send_close_notify(&self) {
+        if let Some(mut session) = self.write_session() {
             // Whether it arrives makes no difference to this side.
-            let _ = session.say_goodbye();
+            let _ = session.send_close_notify();
             let _ = self.push(&mut session, TcpStream::try_write);
         }
     }
@@ -206,7 +206,7 @@ impl Socket {
     /// # Errors
     /// As [`Self::write`].
     pub async fn finish(&self) -> io::Result<()> {
-        self.say_goodbye();
+        self.send_close_notify();
         self.write(&mut VecDeque::new()).await?;
         self.end_writing()
     }
@@ -217,30 +217,30 @@ impl Socket {
 
     /// Writes some of `bytes`, `None` when neither the system nor the session takes any now.
     pub(crate) fn try_write(&self, bytes: &[u8]) -> io::Result<Option<usize>> {
-        let Some(mut session) = self.sealing() else {
+        let Some(mut session) = self.write_session() else {
             return match self.tcp.try_write(bytes) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(None),
                 written => written.map(Some),
             };
         };
-        let mut sealed = 0;
+        let mut encrypted = 0;
         for piece in bytes.chunks(PLAIN_BYTES_MAX) {
             if !session.has_room() {
                 break;
             }
             session.encrypt(piece).map_err(invalid)?;
-            sealed += piece.len();
+            encrypted += piece.len();
         }
         self.push(&mut session, TcpStream::try_write)?;
-        Ok((sealed > 0 || bytes.is_empty()).then_some(sealed))
+        Ok((encrypted > 0 || bytes.is_empty()).then_some(encrypted))
     }
 
     /// The same for the first of `pieces` that has any, or for all when there is no session.
-    pub(crate) fn try_write_vectored(&self, pieces: &[IoSlice<'_>]) -> io::Result<Option<usize>> {
+    pub(crate) fn try_write_vectored(&self, chunks: &[IoSlice<'_>]) -> io::Result<Option<usize>> {
         if self.is_secure() {
-            return self.try_write(pieces.iter().find(|piece| !piece.is_empty()).map_or(&[], |piece| piece));
+            return self.try_write(chunks.iter().find(|piece| !piece.is_empty()).map_or(&[], |piece| piece));
         }
-        match self.tcp.try_write_vectored(pieces) {
+        match self.tcp.try_write_vectored(chunks) {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(None),
             written => written.map(Some),
         }
@@ -252,7 +252,7 @@ impl Socket {
 
     /// Writes what the session holds, `None` when the system does not take all of it now.
     pub(crate) fn try_flush(&self) -> io::Result<Option<()>> {
-        Ok((self.write_some(&mut VecDeque::new())? == Wrote::All).then_some(()))
+        Ok((self.write_some(&mut VecDeque::new())? == WriteStatus::All).then_some(()))
     }
 
     pub(crate) fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -270,15 +270,15 @@ impl Socket {
 
     /// Writes what is sealed as far as the system takes it now.
     fn push(&self, session: &mut Session, send: fn(&TcpStream, &[u8]) -> io::Result<usize>) -> io::Result<()> {
-        if self.writes_clear.load(Ordering::Relaxed) {
+        if self.writes_plaintext.load(Ordering::Relaxed) {
             return Ok(()); // I1
         }
-        while !session.sealed().is_empty() {
-            match send(&self.tcp, session.sealed()) {
+        while !session.ciphertext().is_empty() {
+            match send(&self.tcp, session.ciphertext()) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(written) => session.taken(written),
+                Ok(written) => session.consume(written),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    session.settle();
+                    session.shrink();
                     return Ok(());
                 }
                 Err(error) => return Err(error),
@@ -288,7 +288,7 @@ impl Socket {
     }
 
     /// Lets out what the session says by itself while it reads.
-    pub(crate) fn push_words(&self, session: &mut Session) -> io::Result<()> {
+    pub(crate) fn flush_protocol_messages(&self, session: &mut Session) -> io::Result<()> {
         self.push(session, TcpStream::try_write)
     }
 
@@ -302,8 +302,8 @@ impl Socket {
     }
 
     /// The session, as long as it has a say in what is written (I1).
-    fn sealing(&self) -> Option<MutexGuard<'_, Session>> {
-        if self.writes_clear.load(Ordering::Relaxed) { None } else { self.session.as_ref().map(lock) }
+    fn write_session(&self) -> Option<MutexGuard<'_, Session>> {
+        if self.writes_plaintext.load(Ordering::Relaxed) { None } else { self.session.as_ref().map(lock) }
     }
 }
 
@@ -318,15 +318,15 @@ pub(crate) fn lock(session: &Mutex<Session>) -> MutexGuard<'_, Session> {
 }
 
 /// Forgets the first `bytes` bytes of pieces.
-fn let_go(pieces: &mut VecDeque<Bytes>, mut bytes: usize) {
-    while let Some(first) = pieces.front_mut() {
+fn advance_chunks(chunks: &mut VecDeque<Bytes>, mut bytes: usize) {
+    while let Some(first) = chunks.front_mut() {
         let step = first.len().min(bytes);
         first.advance(step);
         bytes -= step;
         if !first.is_empty() {
             return;
         }
-        pieces.pop_front();
+        chunks.pop_front();
     }
 }
 

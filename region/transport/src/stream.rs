@@ -17,7 +17,11 @@ impl Stream {
     }
 
     /// Waits until `act` has something to say.
-    fn until<T>(&self, cx: &mut Context<'_>, act: impl Fn(&Socket) -> io::Result<Option<T>>) -> Poll<io::Result<T>> {
+    fn poll_write_with<T>(
+        &self,
+        cx: &mut Context<'_>,
+        act: impl Fn(&Socket) -> io::Result<Option<T>>,
+    ) -> Poll<io::Result<T>> {
         loop {
             if let Some(done) = act(self.0.socket())? {
                 return Poll::Ready(Ok(done));
@@ -36,7 +40,7 @@ impl AsyncRead for Stream {
             match self.0.try_read(buffer) {
                 Ok(_) => {
                     // What came is perhaps looked at for long before more is asked for.
-                    self.0.settle();
+                    self.0.shrink();
                     return Poll::Ready(Ok(()));
                 }
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Poll::Ready(Ok(())),
@@ -49,7 +53,7 @@ impl AsyncRead for Stream {
 
 impl AsyncWrite for Stream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.until(cx, |socket| socket.try_write(bytes))
+        self.poll_write_with(cx, |socket| socket.try_write(bytes))
     }
 
     /// In clear the system takes many pieces from where they lie; a session takes them one after the other.
@@ -58,7 +62,7 @@ impl AsyncWrite for Stream {
         cx: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.until(cx, |socket| socket.try_write_vectored(pieces))
+        self.poll_write_with(cx, |socket| socket.try_write_vectored(pieces))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -66,12 +70,12 @@ impl AsyncWrite for Stream {
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.until(cx, Socket::try_flush)
+        self.poll_write_with(cx, Socket::try_flush)
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.0.socket().say_goodbye();
-        ready!(self.until(cx, Socket::try_flush))?;
+        self.0.socket().send_close_notify();
+        ready!(self.poll_write_with(cx, Socket::try_flush))?;
         Poll::Ready(self.0.socket().end_writing())
     }
 }

@@ -1,6 +1,6 @@
 //! Both kinds of connection over loopback.
 
-use super::{End, Handed, Socket, SocketReader, Staging, Stream, Wrote};
+use super::{BufferLimits, InlineWrite, Socket, SocketReader, Stream, TlsSide, WriteStatus};
 use crate::testing::{configs, name};
 use bytes::{Bytes, BytesMut};
 use rustls::version::{TLS12, TLS13};
@@ -10,8 +10,8 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-const STAGING: Staging =
-    Staging { handshake_bytes_max: 40 * 1024, read_bytes_max: 64 * 1024, sealed_bytes_max: 64 * 1024 };
+const BUFFER_LIMITS: BufferLimits =
+    BufferLimits { handshake_bytes_max: 40 * 1024, read_bytes_max: 64 * 1024, ciphertext_bytes_max: 64 * 1024 };
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Kind {
@@ -36,8 +36,8 @@ async fn pair(kind: Kind) -> (SocketReader, SocketReader) {
         Kind::Tls12 => configs(&TLS12),
         Kind::Tls13 => configs(&TLS13),
     };
-    let ends = (End::client(client, name()).unwrap(), End::server(server).unwrap());
-    let (near, far) = tokio::join!(Socket::open(near, ends.0, STAGING), Socket::open(far, ends.1, STAGING));
+    let ends = (TlsSide::client(client, name()).unwrap(), TlsSide::server(server).unwrap());
+    let (near, far) = tokio::join!(Socket::open(near, ends.0, BUFFER_LIMITS), Socket::open(far, ends.1, BUFFER_LIMITS));
     (near.unwrap(), far.unwrap())
 }
 
@@ -66,10 +66,10 @@ async fn bytes_keep_their_order_when_the_other_side_takes_them_late_and_in_odd_p
         loop {
             number = number.wrapping_add(1);
             let piece = vec![number; 10_000];
-            let Handed { bytes, held } = near.socket().hand_over(&piece);
+            let InlineWrite { bytes, needs_flush } = near.socket().write_inline(&piece);
             sent.extend_from_slice(&piece[..bytes]);
             assert!(bytes == piece.len() || kind == Kind::Plain, "a session takes all or fails");
-            if held || bytes < piece.len() {
+            if needs_flush || bytes < piece.len() {
                 break;
             }
         }
@@ -77,7 +77,7 @@ async fn bytes_keep_their_order_when_the_other_side_takes_them_late_and_in_odd_p
         let more = body(3_000_000);
         sent.extend_from_slice(&more);
         let mut pieces: VecDeque<Bytes> = more.chunks(70_001).map(Bytes::copy_from_slice).collect();
-        assert_ne!(near.socket().write_some(&mut pieces).unwrap(), Wrote::All);
+        assert_ne!(near.socket().write_some(&mut pieces).unwrap(), WriteStatus::All);
         let (seen, written) =
             tokio::join!(read_exactly(&mut far, sent.len(), 33_333), near.socket().write(&mut pieces));
         written.unwrap();
@@ -95,7 +95,7 @@ async fn a_connection_moves_to_another_runtime_with_everything_that_has_arrived(
         let there = move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().unwrap();
             runtime.block_on(async {
-                let mut here = far.move_here().unwrap();
+                let mut here = far.migrate().unwrap();
                 here.readable().await.unwrap();
                 let rest = read_exactly(&mut here, 50_000 - 10, 20_000).await;
                 here.socket().write(&mut VecDeque::from([Bytes::from_static(b"from there")])).await.unwrap();
@@ -105,7 +105,7 @@ async fn a_connection_moves_to_another_runtime_with_everything_that_has_arrived(
         let (there, rest) = std::thread::spawn(there).join().unwrap();
         seen.extend(rest);
         assert!(seen == sent, "{kind:?}");
-        let (mut near, mut back) = (near, there.move_here().unwrap());
+        let (mut near, mut back) = (near, there.migrate().unwrap());
         assert_eq!(read_exactly(&mut near, 10, 10).await, b"from there");
         near.socket().write(&mut VecDeque::from([Bytes::from_static(b"and on")])).await.unwrap();
         assert_eq!(read_exactly(&mut back, 6, 6).await, b"and on");
@@ -113,7 +113,7 @@ async fn a_connection_moves_to_another_runtime_with_everything_that_has_arrived(
 }
 
 #[tokio::test]
-async fn nobody_waits_while_decrypted_or_staged_bytes_are_left() {
+async fn readable_does_not_wait_while_data_is_buffered() {
     for kind in KINDS {
         let (near, mut far) = pair(kind).await;
         let sent = body(40_000);
@@ -133,7 +133,7 @@ async fn nobody_waits_while_decrypted_or_staged_bytes_are_left() {
 }
 
 #[tokio::test]
-async fn whoever_is_silent_holds_no_memory_and_a_peer_that_takes_nothing_costs_no_more_than_the_bound() {
+async fn an_idle_connection_holds_no_memory_and_a_stalled_one_stays_within_the_limit() {
     for kind in KINDS {
         let (near, mut far) = pair(kind).await;
         near.socket().write(&mut VecDeque::from([Bytes::from(body(300_000))])).await.unwrap();
@@ -143,12 +143,12 @@ async fn whoever_is_silent_holds_no_memory_and_a_peer_that_takes_nothing_costs_n
         assert_eq!((near.memory(), far.memory()), ((0, 0), (0, 0)), "{kind:?}");
         let mut pieces = VecDeque::from([Bytes::from(vec![0; 50_000_000])]);
         assert!(!near.socket().write_now(&mut pieces).unwrap(), "nobody reads it");
-        assert!(near.memory().1 <= STAGING.sealed_bytes_max, "{kind:?}: {}", near.memory().1);
+        assert!(near.memory().1 <= BUFFER_LIMITS.ciphertext_bytes_max, "{kind:?}: {}", near.memory().1);
     }
 }
 
 #[tokio::test]
-async fn an_end_in_order_is_told_from_a_lost_connection_under_tls() {
+async fn a_clean_close_differs_from_a_lost_connection_under_tls() {
     for kind in KINDS {
         let (near, mut far) = pair(kind).await;
         near.socket().write(&mut VecDeque::from([Bytes::from_static(b"last words")])).await.unwrap();
@@ -172,7 +172,7 @@ async fn an_end_in_order_is_told_from_a_lost_connection_under_tls() {
 async fn a_handshake_without_end_is_refused_at_its_bound() {
     let (mut near, far) = tcp_pair().await;
     let (_, server) = configs(&TLS13);
-    let opening = Socket::open(far, End::server(server).unwrap(), STAGING);
+    let opening = Socket::open(far, TlsSide::server(server).unwrap(), BUFFER_LIMITS);
     // Records of a handshake message that says that it has 65,535 bytes.
     let mut record = vec![22, 3, 1, 64, 0, 1, 0, 255, 255];
     record.resize(5 + 16 * 1024, 0);
@@ -195,12 +195,12 @@ async fn the_certificates_of_the_other_side_are_known() {
 }
 
 #[tokio::test]
-async fn whoever_is_dismissed_hears_the_last_words_although_it_said_more_than_was_read() {
+async fn a_lingering_close_delivers_the_error_despite_unread_input() {
     for _ in 0..20 {
         let (near, far) = pair(Kind::Plain).await;
         let last_words = async {
             far.socket().write(&mut VecDeque::from([Bytes::from_static(b"no")])).await.unwrap();
-            far.dismiss().await;
+            far.lingering_close().await;
         };
         let mut near = near;
         let hearing = async {

@@ -7,20 +7,20 @@
 //! - I2  what waits is bounded by the permits given to the broker, and by its window: an entry counts there until its messages
 //!   are taken.
 
-use crate::answer::Refusal;
-use crate::find::PARTITIONS_MAX;
 use crate::id::MessageId;
-use crate::open::{Message, Opened, messages_of};
-use crate::session::Want;
+use crate::lookup::PARTITIONS_MAX;
+use crate::response::WebError;
+use crate::session::HandlerAction;
+use crate::unpack::{Message, UnpackedEntry, message_count};
 use base::{Effects, Position, TopicName};
 use broker::admin_command::{Force, StartAt};
-use broker::ask::{AckAsk, Acked, AckedId, Ask, GiveBackAsk, SubscribeAsk};
-use broker::fact::{Delivered, Fact, Why};
+use broker::event::{ClientEvent, ErrorCode, OwnedDelivery};
+use broker::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverRequest, SubscribeRequest};
 use broker::subscription::{Durability, SubType};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Acknowledgements kept for consumers that are lost; what is beyond comes again.
-const KEPT_ACKS_MAX: usize = 1000;
+const PENDING_ACKS_MAX: usize = 1000;
 
 /// How a client wants to consume.
 #[derive(Clone, Debug)]
@@ -32,11 +32,11 @@ pub(crate) struct ConsumerSpec {
     pub priority: i32,
     pub start: StartAt,
     /// Messages up to this one of the first batch are passed over.
-    pub behind: Option<MessageId>,
+    pub skip_through: Option<MessageId>,
     /// Messages that the broker may send ahead.
-    pub queue: u32,
+    pub receiver_queue_size: u32,
     /// Whatever the client has taken counts as acknowledged.
-    pub acks_itself: bool,
+    pub auto_ack: bool,
     /// Its topics match a pattern: it creates none, and goes on when one is deleted.
     pub is_by_pattern: bool,
 }
@@ -46,26 +46,26 @@ impl ConsumerSpec {
     pub(crate) fn reader(
         client: &str,
         name: Option<&str>,
-        (start, behind): (StartAt, Option<MessageId>),
-        queue: u32,
+        (start, skip_through): (StartAt, Option<MessageId>),
+        receiver_queue_size: u32,
     ) -> Self {
         Self {
             subscription: format!("reader-{client}"),
             sub_type: SubType::Exclusive,
-            durability: Durability::Volatile,
+            durability: Durability::NonDurable,
             name: name.unwrap_or_default().to_owned(),
             priority: 0,
             start,
-            behind,
-            queue,
-            acks_itself: true,
+            skip_through,
+            receiver_queue_size,
+            auto_ack: true,
             is_by_pattern: false,
         }
     }
 
     /// # Errors
     /// It begins with a message, which lies in one partition, and there are several.
-    fn check(&self, topics: &[TopicName]) -> Result<(), Refusal> {
+    fn check(&self, topics: &[TopicName]) -> Result<(), WebError> {
         let begins_with_one = matches!(self.start, StartAt::Position(_) | StartAt::After(_));
         if topics.len() > 1 && begins_with_one {
             let text = format!(
@@ -73,46 +73,46 @@ impl ConsumerSpec {
                 topics[0].partitioned(),
                 topics.len()
             );
-            return Err(Refusal::bad(text));
+            return Err(WebError::bad_request(text));
         }
         Ok(())
     }
 }
 
 #[derive(Debug)]
-struct Lane {
+struct PartitionConsumer {
     partition: i32,
     /// Where a new subscription begins.
     start: StartAt,
     /// The topic matched the pattern, and no longer exists.
     is_deleted: bool,
     /// Messages of this entry up to this one are passed over.
-    behind: Option<MessageId>,
+    skip_through: Option<MessageId>,
     /// The last one that the client was given.
     last: Option<MessageId>,
-    joined: bool,
+    subscribed: bool,
     /// Everything is read and acknowledged, and nothing more comes.
     ended: bool,
     /// Permits that the broker has not used; it counts below zero when an entry has more messages than there were.
     permits: i64,
     /// Messages that wait here.
-    waiting: u32,
+    queued: u32,
     /// What the client has acknowledged while the consumer was lost.
     acks: Vec<AckedId>,
 }
 
-impl Lane {
-    fn new(topic: &TopicName, start: StartAt, behind: Option<MessageId>) -> Self {
+impl PartitionConsumer {
+    fn new(topic: &TopicName, start: StartAt, skip_through: Option<MessageId>) -> Self {
         Self {
             partition: topic.partition().and_then(|index| i32::try_from(index).ok()).unwrap_or(-1),
             start,
             is_deleted: false,
-            behind,
+            skip_through,
             last: None,
-            joined: false,
+            subscribed: false,
             ended: false,
             permits: 0,
-            waiting: 0,
+            queued: 0,
             acks: Vec::new(),
         }
     }
@@ -120,9 +120,9 @@ impl Lane {
 
 /// An entry whose messages are being taken.
 #[derive(Debug)]
-struct Current {
-    lane: usize,
-    opened: Opened,
+struct CurrentEntry {
+    consumer: usize,
+    unpacked: UnpackedEntry,
     /// Messages that it counts for and that were not taken.
     messages: u32,
     /// What it counts for in the broker's window.
@@ -131,10 +131,10 @@ struct Current {
 
 /// What the broker said of the consumers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Heard {
+pub(crate) enum ConsumerUpdate {
     Nothing,
     /// All of them have joined.
-    Joined,
+    Subscribed,
     /// The broker ended this one: the topic is served elsewhere, or anew.
     Closed(u64),
 }
@@ -142,14 +142,14 @@ pub(crate) enum Heard {
 /// Consumers, numbered from 0.
 #[derive(Debug)]
 pub(crate) struct Subscriber {
-    lanes: Vec<Lane>,
+    consumers: Vec<PartitionConsumer>,
     topics: Vec<TopicName>,
-    numbers: BTreeMap<TopicName, u64>,
+    ids: BTreeMap<TopicName, u64>,
     spec: ConsumerSpec,
-    entries: VecDeque<Box<Delivered>>,
-    current: Option<Current>,
+    entries: VecDeque<Box<OwnedDelivery>>,
+    current: Option<CurrentEntry>,
     /// Messages that the client may have now.
-    allowed: u64,
+    credit: u64,
     /// Then it may have none any more.
     has_left: bool,
 }
@@ -170,26 +170,27 @@ impl Subscriber {
     pub(crate) fn open(
         topics: &[TopicName],
         spec: &ConsumerSpec,
-        allowed: u64,
-        fx: &mut Effects<Want>,
-    ) -> Result<Self, Refusal> {
+        credit: u64,
+        fx: &mut Effects<HandlerAction>,
+    ) -> Result<Self, WebError> {
         spec.check(topics)?;
-        let lanes = topics.iter().map(|topic| Lane::new(topic, spec.start, spec.behind)).collect();
-        let (numbers, topics, spec) = (topics.iter().cloned().zip(0..).collect(), topics.to_vec(), spec.clone());
+        let consumers =
+            topics.iter().map(|topic| PartitionConsumer::new(topic, spec.start, spec.skip_through)).collect();
+        let (ids, topics, spec) = (topics.iter().cloned().zip(0..).collect(), topics.to_vec(), spec.clone());
         let subscriber =
-            Self { lanes, topics, numbers, spec, entries: VecDeque::new(), current: None, allowed, has_left: false };
-        (0..subscriber.lanes.len() as u64).for_each(|lane| subscriber.subscribe(lane, fx));
+            Self { consumers, topics, ids, spec, entries: VecDeque::new(), current: None, credit, has_left: false };
+        (0..subscriber.consumers.len() as u64).for_each(|consumer| subscriber.subscribe(consumer, fx));
         Ok(subscriber)
     }
 
-    fn subscribe(&self, lane: u64, fx: &mut Effects<Want>) {
-        let Some(index) = usize::try_from(lane).ok().filter(|index| *index < self.lanes.len()) else { return };
+    fn subscribe(&self, consumer: u64, fx: &mut Effects<HandlerAction>) {
+        let Some(index) = usize::try_from(consumer).ok().filter(|index| *index < self.consumers.len()) else { return };
         let spec = &self.spec;
         // A subscription that does not last begins anew where its client stopped.
-        let last = self.lanes[index].last.filter(|_| spec.durability == Durability::Volatile);
-        fx.push(Want::Ask(Ask::Subscribe(Box::new(SubscribeAsk {
-            request_id: lane,
-            consumer_id: lane,
+        let last = self.consumers[index].last.filter(|_| spec.durability == Durability::NonDurable);
+        fx.push(HandlerAction::Request(ClientRequest::Subscribe(Box::new(SubscribeRequest {
+            request_id: consumer,
+            consumer_id: consumer,
             topic: self.topics[index].to_string(),
             subscription: spec.subscription.clone(),
             sub_type: spec.sub_type,
@@ -199,7 +200,7 @@ impl Subscriber {
             key_shared: None,
             epoch: None,
             metadata: BTreeMap::new(),
-            start: last.map_or(self.lanes[index].start, |last| after(last).0),
+            start: last.map_or(self.consumers[index].start, |last| after(last).0),
             properties: BTreeMap::new(),
             schema: None,
             read_compacted: false,
@@ -209,27 +210,27 @@ impl Subscriber {
     }
 
     /// One consumer is gone: what waits of its messages goes with it, and comes again.
-    pub(crate) fn lose(&mut self, consumer_id: u64, fx: &mut Effects<Want>) {
+    pub(crate) fn handle_lost(&mut self, consumer_id: u64, fx: &mut Effects<HandlerAction>) {
         let mut lost: Vec<u64> = Vec::new();
         self.entries.retain(|entry| {
             let is_lost = entry.consumer_id == consumer_id;
-            lost.extend(is_lost.then(|| Fact::Entry(entry.clone()).bytes()));
+            lost.extend(is_lost.then(|| ClientEvent::Entry(entry.clone()).bytes()));
             !is_lost
         });
-        if let Some(current) = self.current.take_if(|current| current.lane as u64 == consumer_id) {
+        if let Some(current) = self.current.take_if(|current| current.consumer as u64 == consumer_id) {
             lost.push(current.bytes);
         }
-        lost.into_iter().for_each(|bytes| fx.push(Want::Took { consumer_id, bytes }));
-        if let Some(lane) = self.lane(consumer_id) {
-            (lane.joined, lane.permits, lane.waiting) = (false, 0, 0);
-            lane.behind = lane.last.or(lane.behind);
+        lost.into_iter().for_each(|bytes| fx.push(HandlerAction::Consumed { consumer_id, bytes }));
+        if let Some(consumer) = self.consumer_mut(consumer_id) {
+            (consumer.subscribed, consumer.permits, consumer.queued) = (false, 0, 0);
+            consumer.skip_through = consumer.last.or(consumer.skip_through);
         }
     }
 
     /// Asks for a lost consumer again.
-    pub(crate) fn reopen(&mut self, consumer_id: u64, fx: &mut Effects<Want>) {
-        if let Some(lane) = self.lane(consumer_id) {
-            lane.is_deleted = false;
+    pub(crate) fn reopen(&mut self, consumer_id: u64, fx: &mut Effects<HandlerAction>) {
+        if let Some(consumer) = self.consumer_mut(consumer_id) {
+            consumer.is_deleted = false;
         }
         self.subscribe(consumer_id, fx);
     }
@@ -239,16 +240,16 @@ impl Subscriber {
     ///
     /// # Errors
     /// All numbers are taken, also by deleted topics.
-    pub(crate) fn add_new(&mut self, topics: Vec<TopicName>) -> Result<Vec<(u64, TopicName)>, Refusal> {
+    pub(crate) fn add_new(&mut self, topics: Vec<TopicName>) -> Result<Vec<(u64, TopicName)>, WebError> {
         let mut added = Vec::new();
         for topic in topics {
-            let lane = Lane::new(&topic, StartAt::Earliest, None);
-            let number = self.numbers.get(&topic).copied().unwrap_or(self.lanes.len() as u64);
-            match self.lane(number) {
-                Some(known) if known.is_deleted => *known = lane,
+            let consumer = PartitionConsumer::new(&topic, StartAt::Earliest, None);
+            let number = self.ids.get(&topic).copied().unwrap_or(self.consumers.len() as u64);
+            match self.consumer_mut(number) {
+                Some(known) if known.is_deleted => *known = consumer,
                 Some(_) => continue,
                 None if number >= u64::from(PARTITIONS_MAX) => {
-                    return Err(Refusal::new(
+                    return Err(WebError::new(
                         503,
                         format!(
                             "there are now more than {PARTITIONS_MAX} topics and partitions to read: connect again"
@@ -256,9 +257,9 @@ impl Subscriber {
                     ));
                 }
                 None => {
-                    self.lanes.push(lane);
+                    self.consumers.push(consumer);
                     self.topics.push(topic.clone());
-                    self.numbers.insert(topic.clone(), number);
+                    self.ids.insert(topic.clone(), number);
                 }
             }
             added.push((number, topic));
@@ -266,102 +267,114 @@ impl Subscriber {
         Ok(added)
     }
 
-    fn progress(&self) -> Heard {
-        if self.lanes.iter().all(|lane| lane.joined || lane.is_deleted) { Heard::Joined } else { Heard::Nothing }
+    fn progress(&self) -> ConsumerUpdate {
+        if self.consumers.iter().all(|consumer| consumer.subscribed || consumer.is_deleted) {
+            ConsumerUpdate::Subscribed
+        } else {
+            ConsumerUpdate::Nothing
+        }
     }
 
     /// # Errors
     /// Why a consumer was not let in, or what went wrong.
-    pub(crate) fn hear(&mut self, fact: Fact, fx: &mut Effects<Want>) -> Result<Heard, Refusal> {
-        match fact {
-            Fact::Done { request_id } => {
-                if let Some(lane) = self.lane(request_id) {
-                    lane.joined = true;
+    pub(crate) fn handle_event(
+        &mut self,
+        event: ClientEvent,
+        fx: &mut Effects<HandlerAction>,
+    ) -> Result<ConsumerUpdate, WebError> {
+        match event {
+            ClientEvent::Success { request_id } => {
+                if let Some(consumer) = self.consumer_mut(request_id) {
+                    consumer.subscribed = true;
                     // Before there are permits: then none of these comes again.
-                    let acks = std::mem::take(&mut lane.acks);
+                    let acks = std::mem::take(&mut consumer.acks);
                     if !acks.is_empty() {
                         acknowledge(request_id, acks, fx);
                     }
                 }
                 return Ok(self.progress());
             }
-            Fact::ConsumerRefused { request_id, why: Why::NoTopic, .. }
-            | Fact::Refused { request_id, why: Why::NoTopic, .. }
+            ClientEvent::ConsumerRejected { request_id, code: ErrorCode::TopicNotFound, .. }
+            | ClientEvent::Rejected { request_id, code: ErrorCode::TopicNotFound, .. }
                 if self.spec.is_by_pattern =>
             {
-                if let Some(lane) = self.lane(request_id) {
-                    (lane.is_deleted, lane.acks) = (true, Vec::new());
+                if let Some(consumer) = self.consumer_mut(request_id) {
+                    (consumer.is_deleted, consumer.acks) = (true, Vec::new());
                 }
                 return Ok(self.progress());
             }
-            Fact::Entry(delivered) => {
-                let messages = messages_of(&delivered);
-                let lane = self.lane(delivered.consumer_id).filter(|lane| lane.joined);
-                if let Some(lane) = lane {
-                    lane.permits -= i64::from(messages);
-                    lane.waiting += messages;
+            ClientEvent::Entry(delivered) => {
+                let messages = message_count(&delivered);
+                let consumer = self.consumer_mut(delivered.consumer_id).filter(|consumer| consumer.subscribed);
+                if let Some(consumer) = consumer {
+                    consumer.permits -= i64::from(messages);
+                    consumer.queued += messages;
                     self.entries.push_back(delivered);
                 } else {
                     let consumer_id = delivered.consumer_id;
-                    fx.push(Want::Took { consumer_id, bytes: Fact::Entry(delivered).bytes() });
+                    fx.push(HandlerAction::Consumed { consumer_id, bytes: ClientEvent::Entry(delivered).bytes() });
                 }
             }
-            Fact::EndOfTopic { consumer_id } => {
-                if let Some(lane) = self.lane(consumer_id) {
-                    lane.ended = true;
+            ClientEvent::EndOfTopic { consumer_id } => {
+                if let Some(consumer) = self.consumer_mut(consumer_id) {
+                    consumer.ended = true;
                 }
             }
-            Fact::ConsumerClosed { consumer_id } => {
-                self.lose(consumer_id, fx);
-                return Ok(Heard::Closed(consumer_id));
+            ClientEvent::ConsumerClosed { consumer_id } => {
+                self.handle_lost(consumer_id, fx);
+                return Ok(ConsumerUpdate::Closed(consumer_id));
             }
-            Fact::ConsumerRefused { why, text, .. } | Fact::Refused { why, text, .. } | Fact::Trouble { why, text } => {
-                return Err((why, text).into());
+            ClientEvent::ConsumerRejected { code, text, .. }
+            | ClientEvent::Rejected { code, text, .. }
+            | ClientEvent::ConnectionError { code, text } => {
+                return Err((code, text).into());
             }
             _ => (),
         }
-        Ok(Heard::Nothing)
+        Ok(ConsumerUpdate::Nothing)
     }
 
     /// The client may have so many more messages.
-    pub(crate) fn allow(&mut self, messages: u64, fx: &mut Effects<Want>) {
+    pub(crate) fn add_credit(&mut self, messages: u64, fx: &mut Effects<HandlerAction>) {
         if !self.has_left {
-            self.allowed = self.allowed.saturating_add(messages);
+            self.credit = self.credit.saturating_add(messages);
             self.refill(fx);
         }
     }
 
     /// The client takes no more messages, but what it has acknowledged counts.
-    pub(crate) fn leave(&mut self) {
-        (self.allowed, self.has_left) = (0, true);
+    pub(crate) fn handle_disconnect(&mut self) {
+        (self.credit, self.has_left) = (0, true);
     }
 
     /// Whether the broker has been told of all that the client has acknowledged.
-    pub(crate) fn is_settled(&self) -> bool {
-        self.lanes.iter().all(|lane| lane.acks.is_empty())
+    pub(crate) fn is_drained(&self) -> bool {
+        self.consumers.iter().all(|consumer| consumer.acks.is_empty())
     }
 
     /// Gives the broker permits for what the client may have beyond what waits here.
-    pub(crate) fn refill(&mut self, fx: &mut Effects<Want>) {
-        let share = (self.spec.queue.max(1) / u32::try_from(self.lanes.len().max(1)).unwrap_or(u32::MAX)).max(1);
-        let wanted = u32::try_from(self.allowed).unwrap_or(u32::MAX).min(share);
-        for (lane, consumer_id) in self.lanes.iter_mut().zip(0..).filter(|(lane, _)| lane.joined) {
-            let missing = i64::from(wanted) - lane.permits - i64::from(lane.waiting);
+    pub(crate) fn refill(&mut self, fx: &mut Effects<HandlerAction>) {
+        let share = (self.spec.receiver_queue_size.max(1)
+            / u32::try_from(self.consumers.len().max(1)).unwrap_or(u32::MAX))
+        .max(1);
+        let wanted = u32::try_from(self.credit).unwrap_or(u32::MAX).min(share);
+        for (consumer, consumer_id) in self.consumers.iter_mut().zip(0..).filter(|(consumer, _)| consumer.subscribed) {
+            let missing = i64::from(wanted) - consumer.permits - i64::from(consumer.queued);
             // While more waits here than the client may have, permits would bring nothing.
-            if wanted > lane.waiting && missing >= i64::from(wanted.div_ceil(2)) {
+            if wanted > consumer.queued && missing >= i64::from(wanted.div_ceil(2)) {
                 let messages = u32::try_from(missing).unwrap_or(u32::MAX);
-                lane.permits += i64::from(messages);
-                fx.push(Want::Ask(Ask::Flow { consumer_id, messages }));
+                consumer.permits += i64::from(messages);
+                fx.push(HandlerAction::Request(ClientRequest::Flow { consumer_id, messages }));
             }
         }
     }
 
     /// The client acknowledges a message.
-    pub(crate) fn acknowledge(&mut self, consumer_id: u64, id: MessageId, fx: &mut Effects<Want>) {
-        match self.lane(consumer_id) {
-            Some(lane) if !lane.joined => {
-                if lane.acks.len() < KEPT_ACKS_MAX && !lane.is_deleted {
-                    lane.acks.push(id.acked());
+    pub(crate) fn acknowledge(&mut self, consumer_id: u64, id: MessageId, fx: &mut Effects<HandlerAction>) {
+        match self.consumer_mut(consumer_id) {
+            Some(consumer) if !consumer.subscribed => {
+                if consumer.acks.len() < PENDING_ACKS_MAX && !consumer.is_deleted {
+                    consumer.acks.push(id.acked());
                 }
             }
             _ => acknowledge(consumer_id, vec![id.acked()], fx),
@@ -370,41 +383,41 @@ impl Subscriber {
 
     /// Whether there is a message that the client may have.
     pub(crate) fn has_next(&self) -> bool {
-        self.allowed > 0 && (self.current.is_some() || !self.entries.is_empty())
+        self.credit > 0 && (self.current.is_some() || !self.entries.is_empty())
     }
 
     /// The next message; the client has taken those before (I1).
-    pub(crate) fn next(&mut self, fx: &mut Effects<Want>) -> Option<Message> {
-        if self.current.as_ref().is_some_and(|current| current.opened.is_done()) {
+    pub(crate) fn next(&mut self, fx: &mut Effects<HandlerAction>) -> Option<Message> {
+        if self.current.as_ref().is_some_and(|current| current.unpacked.is_done()) {
             self.finish_entry(fx);
         }
-        while self.allowed > 0 {
+        while self.credit > 0 {
             let Some(current) = &mut self.current else {
                 let delivered = self.entries.pop_front()?;
-                let (lane, messages) = (usize::try_from(delivered.consumer_id).ok()?, messages_of(&delivered));
-                let bytes = Fact::Entry(delivered.clone()).bytes();
-                self.current = Some(Current { lane, opened: Opened::new(*delivered), messages, bytes });
+                let (consumer, messages) = (usize::try_from(delivered.consumer_id).ok()?, message_count(&delivered));
+                let bytes = ClientEvent::Entry(delivered.clone()).bytes();
+                self.current =
+                    Some(CurrentEntry { consumer, unpacked: UnpackedEntry::new(*delivered), messages, bytes });
                 continue;
             };
-            let Some(message) = current.opened.next() else {
+            let Some(message) = current.unpacked.next() else {
                 self.finish_entry(fx);
                 continue;
             };
             if current.messages > 0 {
                 current.messages -= 1;
-                self.lanes[current.lane].waiting -= 1;
+                self.consumers[current.consumer].queued -= 1;
             }
-            let lane = &mut self.lanes[current.lane];
-            if lane
-                .behind
-                .is_some_and(|behind| message.id.position == behind.position && message.id.batch <= behind.batch)
-            {
+            let consumer = &mut self.consumers[current.consumer];
+            if consumer.skip_through.is_some_and(|skip_through| {
+                message.id.position == skip_through.position && message.id.batch <= skip_through.batch
+            }) {
                 continue;
             }
-            if self.spec.durability == Durability::Volatile {
-                lane.last = Some(message.id);
+            if self.spec.durability == Durability::NonDurable {
+                consumer.last = Some(message.id);
             }
-            self.allowed -= 1;
+            self.credit -= 1;
             self.refill(fx);
             return Some(message);
         }
@@ -412,14 +425,18 @@ impl Subscriber {
     }
 
     /// Lets go of the entry whose messages are being taken (I2). What the client has not taken of it stays unacknowledged.
-    pub(crate) fn finish_entry(&mut self, fx: &mut Effects<Want>) {
-        if let Some(Current { lane, opened, messages, bytes }) = self.current.take() {
-            self.lanes[lane].waiting -= messages;
-            if self.spec.acks_itself {
-                let acked = Acked::Each(vec![opened.remaining()]);
-                fx.push(Want::Ask(Ask::Ack(AckAsk { consumer_id: lane as u64, request_id: None, acked })));
+    pub(crate) fn finish_entry(&mut self, fx: &mut Effects<HandlerAction>) {
+        if let Some(CurrentEntry { consumer, unpacked, messages, bytes }) = self.current.take() {
+            self.consumers[consumer].queued -= messages;
+            if self.spec.auto_ack {
+                let acked = AckedIds::Individual(vec![unpacked.remaining()]);
+                fx.push(HandlerAction::Request(ClientRequest::Ack(AckRequest {
+                    consumer_id: consumer as u64,
+                    request_id: None,
+                    acked,
+                })));
             }
-            fx.push(Want::Took { consumer_id: lane as u64, bytes });
+            fx.push(HandlerAction::Consumed { consumer_id: consumer as u64, bytes });
             // It may have had nothing for the client.
             self.refill(fx);
         }
@@ -427,45 +444,50 @@ impl Subscriber {
 
     /// The consumer of a message, by its partition.
     pub(crate) fn consumer_of(&self, id: MessageId) -> Option<u64> {
-        let place = self.lanes.iter().position(|lane| lane.partition == id.partition);
+        let index = self.consumers.iter().position(|consumer| consumer.partition == id.partition);
         // Ids that people write need not name the only partition.
-        let place = place.or_else(|| (self.lanes.len() == 1 && id.partition < 0).then_some(0))?;
-        u64::try_from(place).ok()
+        let index = index.or_else(|| (self.consumers.len() == 1 && id.partition < 0).then_some(0))?;
+        u64::try_from(index).ok()
     }
 
     pub(crate) fn consumer_of_topic(&self, topic: &TopicName) -> Option<u64> {
-        self.numbers.get(topic).copied()
+        self.ids.get(topic).copied()
     }
 
     /// The consumer and the topic of the message that [`Self::next`] has just returned.
     pub(crate) fn source(&self) -> Option<(u64, &TopicName)> {
-        self.current.as_ref().map(|current| (current.lane as u64, &self.topics[current.lane]))
+        self.current.as_ref().map(|current| (current.consumer as u64, &self.topics[current.consumer]))
     }
 
     pub(crate) fn has_ended(&self) -> bool {
-        self.lanes.iter().any(|lane| lane.ended) && self.lanes.iter().all(|lane| lane.ended || lane.is_deleted)
+        self.consumers.iter().any(|consumer| consumer.ended)
+            && self.consumers.iter().all(|consumer| consumer.ended || consumer.is_deleted)
     }
 
     /// Ends the subscription everywhere, and returns how many responses will come.
-    pub(crate) fn unsubscribe(&self, fx: &mut Effects<Want>) -> usize {
-        let existing = || self.lanes.iter().zip(0..).filter(|(lane, _)| !lane.is_deleted);
+    pub(crate) fn unsubscribe(&self, fx: &mut Effects<HandlerAction>) -> usize {
+        let existing = || self.consumers.iter().zip(0..).filter(|(consumer, _)| !consumer.is_deleted);
         for (_, consumer_id) in existing() {
-            fx.push(Want::Ask(Ask::Unsubscribe { request_id: consumer_id, consumer_id, force: Force::No }));
+            fx.push(HandlerAction::Request(ClientRequest::Unsubscribe {
+                request_id: consumer_id,
+                consumer_id,
+                force: Force::No,
+            }));
         }
         existing().count()
     }
 
-    fn lane(&mut self, id: u64) -> Option<&mut Lane> {
-        self.lanes.get_mut(usize::try_from(id).ok()?)
+    fn consumer_mut(&mut self, id: u64) -> Option<&mut PartitionConsumer> {
+        self.consumers.get_mut(usize::try_from(id).ok()?)
     }
 }
 
-fn acknowledge(consumer_id: u64, ids: Vec<AckedId>, fx: &mut Effects<Want>) {
-    let acked = Acked::Each(ids);
-    fx.push(Want::Ask(Ask::Ack(AckAsk { consumer_id, request_id: None, acked })));
+fn acknowledge(consumer_id: u64, ids: Vec<AckedId>, fx: &mut Effects<HandlerAction>) {
+    let acked = AckedIds::Individual(ids);
+    fx.push(HandlerAction::Request(ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked })));
 }
 
 /// Has entries delivered again.
-pub(crate) fn give_back(consumer_id: u64, positions: Vec<Position>, fx: &mut Effects<Want>) {
-    fx.push(Want::Ask(Ask::GiveBack(GiveBackAsk { consumer_id, positions, epoch: None })));
+pub(crate) fn redeliver(consumer_id: u64, positions: Vec<Position>, fx: &mut Effects<HandlerAction>) {
+    fx.push(HandlerAction::Request(ClientRequest::Redeliver(RedeliverRequest { consumer_id, positions, epoch: None })));
 }

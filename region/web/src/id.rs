@@ -6,11 +6,11 @@
 //!
 //! Positions in different topics can be equal, so a client of several topics gets ids that also hold the topic.
 
-use crate::text::unbase64;
+use crate::text::decode_base64;
 use base::{Position, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use broker::ask::AckedId;
+use broker::request::AckedId;
 use prost::Message;
 use wire::commands::{message_id_in, position};
 use wire::payload::BATCH_MESSAGES_MAX;
@@ -22,7 +22,7 @@ const TEXT_BYTES_MAX: usize = 2048;
 /// Instead of the size of a batch that its id does not say.
 const UNKNOWN_SIZE: u32 = u32::MAX;
 /// What is wrong with acknowledging such a message.
-pub(crate) const OF_UNKNOWN_BATCH: &str =
+pub(crate) const UNKNOWN_BATCH_ERROR: &str =
     "is one message of a batch, and does not say how many that has: send the id as it was read";
 
 /// A field appended to a MessageIdData. Other readers of the id skip it.
@@ -34,12 +34,12 @@ struct TopicField {
 
 /// The topic in an id that was encoded with one.
 pub(crate) fn topic_in(text: &str) -> Option<TopicName> {
-    TopicName::parse(&TopicField::decode(unbase64(text).ok()?.as_slice()).ok()?.topic).ok()
+    TopicName::parse(&TopicField::decode(decode_base64(text).ok()?.as_slice()).ok()?.topic).ok()
 }
 
 /// Which message of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct InBatch {
+pub(crate) struct BatchIndex {
     pub index: u32,
     /// Messages of the batch.
     pub size: u32,
@@ -51,7 +51,7 @@ pub(crate) struct MessageId {
     pub position: Position,
     /// −1 when the topic is no partition.
     pub partition: i32,
-    pub batch: Option<InBatch>,
+    pub batch: Option<BatchIndex>,
 }
 
 impl MessageId {
@@ -68,7 +68,7 @@ impl MessageId {
         if text.contains(':') {
             return Self::parse_plain(text);
         }
-        let id = MessageIdData::decode(unbase64(text).ok()?.as_slice()).ok()?;
+        let id = MessageIdData::decode(decode_base64(text).ok()?.as_slice()).ok()?;
         let at = position(&id);
         let batch = match (id.batch_index, id.batch_size) {
             (Some(index), Some(size)) if index >= 0 && size > 0 => {
@@ -76,7 +76,7 @@ impl MessageId {
                 if index >= size || size > BATCH_MESSAGES_MAX {
                     return None;
                 }
-                Some(InBatch { index, size })
+                Some(BatchIndex { index, size })
             }
             _ => None,
         };
@@ -88,12 +88,12 @@ impl MessageId {
         let (ledger, entry) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
         let partition = parts.next().map_or(Some(-1), |part| part.parse().ok())?;
         let index = parts.next().map_or(Some(-1), |part| part.parse::<i32>().ok())?;
-        let batch = u32::try_from(index).ok().map(|index| InBatch { index, size: UNKNOWN_SIZE });
+        let batch = u32::try_from(index).ok().map(|index| BatchIndex { index, size: UNKNOWN_SIZE });
         let id = MessageIdData { ledger_id: ledger, entry_id: entry, ..MessageIdData::default() };
         parts.next().is_none().then(|| Self { batch, ..Self::new(position(&id), partition) })
     }
 
-    pub(crate) fn is_of_unknown_batch(self) -> bool {
+    pub(crate) fn has_unknown_batch_size(self) -> bool {
         self.batch.is_some_and(|batch| batch.size == UNKNOWN_SIZE)
     }
 
@@ -120,12 +120,12 @@ impl MessageId {
 
     /// What an acknowledgement of this message leaves of its entry.
     pub(crate) fn acked(self) -> AckedId {
-        AckedId { position: self.position, left: self.batch.map_or_else(Vec::new, others) }
+        AckedId { position: self.position, ack_set: self.batch.map_or_else(Vec::new, remaining_bitset) }
     }
 }
 
 /// All messages of a batch but one, 64 to a word.
-fn others(batch: InBatch) -> Vec<i64> {
+fn remaining_bitset(batch: BatchIndex) -> Vec<i64> {
     let words = batch.size.div_ceil(64);
     let word = |number: u32| {
         let bits = (batch.size - number * 64).min(64);
@@ -144,7 +144,7 @@ mod tests {
     use base::LedgerId;
 
     fn id(partition: i32, batch: Option<(u32, u32)>) -> MessageId {
-        let batch = batch.map(|(index, size)| InBatch { index, size });
+        let batch = batch.map(|(index, size)| BatchIndex { index, size });
         MessageId { position: Position::new(LedgerId(7), 3), partition, batch }
     }
 
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_id_is_refused() {
+    fn invalid_ids_are_rejected() {
         let outside = id(-1, Some((10, 10))).encode();
         for text in ["", "x", "7", "7:", "7:3:1:2:3", "7:3:1:x", "::", "!!!!", "AAAA", &outside, &"A".repeat(3000)] {
             assert_eq!(MessageId::parse(text), None, "{text}");
@@ -170,11 +170,11 @@ mod tests {
 
     #[test]
     fn an_acknowledged_message_leaves_the_others_of_its_batch() {
-        let left = |index, size| id(-1, Some((index, size))).acked().left;
+        let left = |index, size| id(-1, Some((index, size))).acked().ack_set;
         assert_eq!(left(0, 3), [0b110]);
         assert_eq!(left(0, 1), [0_i64; 0], "the whole entry");
         assert_eq!(left(64, 66), [-1, 0b10]);
         assert_eq!(left(63, 64), [i64::MAX]);
-        assert_eq!(id(-1, None).acked().left, [0_i64; 0]);
+        assert_eq!(id(-1, None).acked().ack_set, [0_i64; 0]);
     }
 }

@@ -1,7 +1,7 @@
 //! The JSON that clients read, in the shape of Pulsar's.
 
 use crate::id::MessageId;
-use crate::open::{Chunk, Message, Sealed};
+use crate::unpack::{Chunk, Message, RawPayloadInfo};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use broker::stats::iso_time;
@@ -38,7 +38,7 @@ impl ProducerAck {
         Self { result: Some("ok".to_owned()), message_id: Some(id.encode()), context, ..Self::default() }
     }
 
-    pub(crate) fn refused(error: SendError, text: String, context: Option<String>) -> Self {
+    pub(crate) fn failed(error: SendError, text: String, context: Option<String>) -> Self {
         let result = Some(format!("send-error:{}", error as i32));
         Self { result, error_msg: Some(text), context, ..Self::default() }
     }
@@ -54,7 +54,7 @@ pub(crate) struct ProducerAcks {
 
 /// How a payload stands in JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Form {
+pub(crate) enum PayloadFormat {
     /// Always in Base64: Pulsar's WebSockets.
     Base64,
     /// As text where it is text, otherwise as `payloadBase64`: for people.
@@ -105,29 +105,30 @@ struct EncryptionKey<'a> {
     metadata: BTreeMap<&'a str, &'a str>,
 }
 
-fn context_of(sealed: &Sealed) -> EncryptionContext<'_> {
-    let keys = sealed.keys.iter().map(|key| {
+fn context_of(raw: &RawPayloadInfo) -> EncryptionContext<'_> {
+    let keys = raw.keys.iter().map(|key| {
         let metadata = key.metadata.iter().map(|pair| (pair.key.as_str(), pair.value.as_str())).collect();
         (key.key.as_str(), EncryptionKey { key_value: STANDARD.encode(&key.value), metadata })
     });
     EncryptionContext {
         keys: keys.collect(),
-        param: STANDARD.encode(&sealed.param),
-        algorithm: &sealed.algorithm,
-        compression_type: sealed.compression,
-        uncompressed_message_size: sealed.uncompressed_size,
-        batch_size: sealed.batch_size,
+        param: STANDARD.encode(&raw.param),
+        algorithm: &raw.algorithm,
+        compression_type: raw.compression,
+        uncompressed_message_size: raw.uncompressed_size,
+        batch_size: raw.batch_size,
     }
 }
 
 /// A message as one line of JSON; `topic` is for a client of several.
-pub(crate) fn line_of(message: &Message, form: Form, topic: Option<&str>) -> String {
-    let text =
-        std::str::from_utf8(&message.payload).ok().filter(|_| form == Form::Readable && message.sealed.is_none());
+pub(crate) fn line_of(message: &Message, format: PayloadFormat, topic: Option<&str>) -> String {
+    let text = std::str::from_utf8(&message.payload)
+        .ok()
+        .filter(|_| format == PayloadFormat::Readable && message.raw.is_none());
     let encoded = text.is_none().then(|| STANDARD.encode(&message.payload));
-    let (payload, payload_base64) = match form {
-        Form::Readable => (text, encoded),
-        Form::Base64 => (encoded.as_deref(), None),
+    let (payload, payload_base64) = match format {
+        PayloadFormat::Readable => (text, encoded),
+        PayloadFormat::Base64 => (encoded.as_deref(), None),
     };
     let line = ConsumerMessage {
         message_id: message.id.encode_with(topic),
@@ -138,10 +139,10 @@ pub(crate) fn line_of(message: &Message, form: Form, topic: Option<&str>) -> Str
         publish_time: iso_time(message.publish_ms),
         redelivery_count: message.redeliveries,
         event_time: (message.event_ms > 0).then(|| iso_time(message.event_ms)),
-        encryption_context: message.sealed.as_deref().map(context_of),
+        encryption_context: message.raw.as_deref().map(context_of),
         key: message.key.as_deref(),
-        chunk: message.sealed.as_deref().and_then(|sealed| sealed.chunk.as_ref()),
-        error: message.sealed.as_deref().and_then(|sealed| sealed.error.as_deref()),
+        chunk: message.raw.as_deref().and_then(|raw| raw.chunk.as_ref()),
+        error: message.raw.as_deref().and_then(|raw| raw.error.as_deref()),
     };
     serde_json::to_string(&line).expect("web: texts and numbers make JSON")
 }

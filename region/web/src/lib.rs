@@ -5,24 +5,23 @@
 //!
 //! **Not here**  Sockets, HTTP and WebSocket syntax (`server`); rights, quotas and limits, which the broker holds for everybody.
 
-mod answer;
+mod ack;
 mod consume;
-mod draft;
-mod find;
 mod id;
 mod json;
 mod lenient;
-mod moves;
-mod open;
+mod lookup;
+mod outgoing;
 mod partition_watch;
 mod post;
 mod publish;
 mod query;
+mod reconnect;
+mod redelivery;
 mod relay;
-mod returns;
+mod response;
 mod route;
 mod session;
-mod settle;
 mod socket;
 mod stream;
 mod target;
@@ -30,8 +29,9 @@ mod target;
 mod tests;
 mod text;
 mod time;
+mod unpack;
 
-pub use answer::Answer;
 pub use relay::Relay;
-pub use route::{Request, Verb, Wish, find};
-pub use session::{Effect, End, HERE, Session};
+pub use response::JsonResponse;
+pub use route::{Request, RequestParams, Verb, route};
+pub use session::{Effect, LOCAL_NODE, Session, SessionEnd};

@@ -4,12 +4,12 @@
 //!
 //! **Tests**  `tests/several_topics.rs`.
 
-use crate::find::PARTITIONS_MAX;
-use crate::session::Want;
+use crate::lookup::PARTITIONS_MAX;
+use crate::session::HandlerAction;
 use crate::target::Target;
 use base::{Effects, Mono, TopicName};
-use broker::ask::Ask;
-use broker::fact::Fact;
+use broker::event::ClientEvent;
+use broker::request::ClientRequest;
 use std::time::Duration;
 
 const INTERVAL: Duration = Duration::from_secs(30);
@@ -36,18 +36,22 @@ impl PartitionWatch {
         (!self.topics.is_empty()).then_some(self.due)
     }
 
-    pub(crate) fn on_deadline(&mut self, now: Mono, fx: &mut Effects<Want>) {
+    pub(crate) fn on_deadline(&mut self, now: Mono, fx: &mut Effects<HandlerAction>) {
         if self.due <= now {
             self.due = now + INTERVAL;
             for (request_id, topic) in (FIRST_REQUEST..).zip(&self.topics) {
-                fx.push(Want::Ask(Ask::Partitions { request_id, topic: topic.to_string(), create: false }));
+                fx.push(HandlerAction::Request(ClientRequest::GetPartitions {
+                    request_id,
+                    topic: topic.to_string(),
+                    create: false,
+                }));
             }
         }
     }
 
     /// A topic's partitions, if `fact` responds to one of these requests. A failure gives none, until the next request.
-    pub(crate) fn partitions_in(&self, fact: &Fact) -> Option<Vec<TopicName>> {
-        let Fact::Partitions { request_id, outcome } = fact else { return None };
+    pub(crate) fn partitions_in(&self, event: &ClientEvent) -> Option<Vec<TopicName>> {
+        let ClientEvent::Partitions { request_id, outcome } = event else { return None };
         let topic = self.topics.get(usize::try_from(request_id.checked_sub(FIRST_REQUEST)?).ok()?)?;
         // One beyond the limit is enough for the client to be refused.
         let count = outcome.as_ref().map_or(0, |count| (*count).min(PARTITIONS_MAX + 1));

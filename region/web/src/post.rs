@@ -7,115 +7,121 @@
 
 mod content;
 
-pub(crate) use content::PostWish;
+pub(crate) use content::PostParams;
 
-use crate::answer::{Answer, Refusal, is_passing};
-use crate::draft::Draft;
 use crate::json::{ProducerAck, ProducerAcks};
+use crate::outgoing::OutgoingMessage;
 use crate::publish::Publisher;
-use crate::session::{Next, Outcome, Role, Want};
+use crate::response::{JsonResponse, WebError, is_retryable};
+use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use base::{Effects, Now, TopicName};
-use broker::fact::Fact;
+use broker::event::ClientEvent;
 
 /// The same request may be made again at this node …
-const TRY_AGAIN: i32 = 1;
+const ERROR_RETRY: i32 = 1;
 /// … or is to be changed, or made elsewhere.
-const LOOK_ANEW: i32 = 2;
+const ERROR_CHANGE_REQUEST: i32 = 2;
 
 /// Messages on their way.
 #[derive(Debug)]
-pub(crate) struct Post {
+pub(crate) struct PostHandler {
     publisher: Publisher<usize>,
     /// Until the producers are ready.
-    drafts: Vec<Draft>,
+    unsent: Vec<OutgoingMessage>,
     results: Vec<Option<ProducerAck>>,
     open: usize,
     /// The request was one message: its refusal is that of the request.
-    is_single: bool,
+    is_raw_body: bool,
 }
 
-impl Post {
+impl PostHandler {
     pub(crate) fn open(
         now: Now,
         topics: &[TopicName],
-        mut wish: PostWish,
-        fx: &mut Effects<Want>,
-    ) -> Result<Self, Refusal> {
-        let drafts = wish.drafts(now)?;
-        let results = vec![None; drafts.len()];
-        let (open, is_single) = (drafts.len(), wish.is_single());
-        let publisher = Publisher::open_for(now, topics, wish.spec, &drafts, fx);
-        Ok(Self { publisher, drafts, results, open, is_single })
+        mut params: PostParams,
+        fx: &mut Effects<HandlerAction>,
+    ) -> Result<Self, WebError> {
+        let unsent = params.take_messages(now)?;
+        let results = vec![None; unsent.len()];
+        let (open, is_raw_body) = (unsent.len(), params.is_single());
+        let publisher = Publisher::open_for(now, topics, params.spec, &unsent, fx);
+        Ok(Self { publisher, unsent, results, open, is_raw_body })
     }
 
-    fn settle(&mut self, index: usize, result: ProducerAck) -> Outcome {
+    fn record_result(&mut self, index: usize, result: ProducerAck) -> HandlerResult {
         if self.results[index].replace(result).is_none() {
             self.open -= 1;
         }
-        Ok(if self.open > 0 { Next::Wait } else { Next::Answer(self.answer()) })
+        Ok(if self.open > 0 { Transition::Wait } else { Transition::Respond(self.response()) })
     }
 
-    fn answer(&mut self) -> Answer {
+    fn response(&mut self) -> JsonResponse {
         let results = std::mem::take(&mut self.results).into_iter().flatten().collect();
         let schema_version = self.publisher.schema_version().unwrap_or(0);
-        Answer::json(&ProducerAcks { message_publish_results: results, schema_version })
+        JsonResponse::json(&ProducerAcks { message_publish_results: results, schema_version })
     }
 
     /// Nothing more is heard of these messages, which may be stored.
-    fn lose_all(&mut self, lost: Vec<usize>, refusal: Refusal) -> Outcome {
-        if !self.drafts.is_empty() {
-            return Err(refusal); // None was handed over.
+    fn fail_unknown(&mut self, lost: Vec<usize>, error: WebError) -> HandlerResult {
+        if !self.unsent.is_empty() {
+            return Err(error); // None was handed over.
         }
-        let text = format!("{}; the outcome is unknown: send it again", refusal.reason);
-        if self.is_single && !lost.is_empty() {
-            return Err(Refusal { reason: text, ..refusal });
+        let text = format!("{}; the outcome is unknown: send it again", error.reason);
+        if self.is_raw_body && !lost.is_empty() {
+            return Err(WebError { reason: text, ..error });
         }
         for index in lost {
-            let result = ProducerAck { error_msg: Some(text.clone()), error_code: TRY_AGAIN, ..ProducerAck::default() };
-            if let Next::Answer(answer) = self.settle(index, result)? {
-                return Ok(Next::Answer(answer));
+            let result =
+                ProducerAck { error_msg: Some(text.clone()), error_code: ERROR_RETRY, ..ProducerAck::default() };
+            if let Transition::Respond(response) = self.record_result(index, result)? {
+                return Ok(Transition::Respond(response));
             }
         }
-        Ok(Next::Wait)
+        Ok(Transition::Wait)
     }
 }
 
-impl Role for Post {
-    fn hear(&mut self, now: Now, fact: Fact, fx: &mut Effects<Want>) -> Outcome {
-        match fact {
-            Fact::ProducerReady(ready) if self.publisher.handle_ready(&ready) => {
-                for (index, draft) in std::mem::take(&mut self.drafts).into_iter().enumerate() {
-                    self.publisher.publish(now, draft, index, fx);
+impl Handler for PostHandler {
+    fn handle_event(&mut self, now: Now, event: ClientEvent, fx: &mut Effects<HandlerAction>) -> HandlerResult {
+        match event {
+            ClientEvent::ProducerReady(ready) if self.publisher.handle_ready(&ready) => {
+                for (index, message) in std::mem::take(&mut self.unsent).into_iter().enumerate() {
+                    self.publisher.publish(now, message, index, fx);
                 }
             }
-            Fact::Stored { producer_id, sequence_id, position, .. } => {
-                if let Some(index) = self.publisher.settle(producer_id, sequence_id) {
+            ClientEvent::SendReceipt { producer_id, sequence_id, position, .. } => {
+                if let Some(index) = self.publisher.complete(producer_id, sequence_id) {
                     let message_id = Some(self.publisher.id_of(producer_id, position).plain());
                     let schema_version = self.publisher.schema_version().unwrap_or(0);
-                    return self.settle(index, ProducerAck { message_id, schema_version, ..ProducerAck::default() });
-                }
-            }
-            Fact::NotStored { why, text, .. } if self.is_single => return Err((why, text).into()),
-            Fact::NotStored { producer_id, sequence_id, why, text } => {
-                if let Some(index) = self.publisher.settle(producer_id, sequence_id) {
-                    let error_code = if is_passing(why) { TRY_AGAIN } else { LOOK_ANEW };
                     return self
-                        .settle(index, ProducerAck { error_msg: Some(text), error_code, ..ProducerAck::default() });
+                        .record_result(index, ProducerAck { message_id, schema_version, ..ProducerAck::default() });
                 }
             }
-            Fact::ProducerClosed { producer_id } => {
-                let lost = self.publisher.lose(producer_id);
-                return self.lose_all(lost, Refusal::new(503, "the topic is opened anew or served elsewhere"));
+            ClientEvent::SendError { code, text, .. } if self.is_raw_body => return Err((code, text).into()),
+            ClientEvent::SendError { producer_id, sequence_id, code, text } => {
+                if let Some(index) = self.publisher.complete(producer_id, sequence_id) {
+                    let error_code = if is_retryable(code) { ERROR_RETRY } else { ERROR_CHANGE_REQUEST };
+                    return self.record_result(
+                        index,
+                        ProducerAck { error_msg: Some(text), error_code, ..ProducerAck::default() },
+                    );
+                }
             }
-            Fact::Refused { why, text, .. } | Fact::Trouble { why, text } => return self.give_up((why, text).into()),
+            ClientEvent::ProducerClosed { producer_id } => {
+                let lost = self.publisher.handle_lost(producer_id);
+                return self.fail_unknown(lost, WebError::new(503, "the topic is opened anew or served elsewhere"));
+            }
+            ClientEvent::Rejected { code, text, .. } | ClientEvent::ConnectionError { code, text } => {
+                return self.abort((code, text).into());
+            }
             _ => (),
         }
-        Ok(Next::Wait)
+        Ok(Transition::Wait)
     }
 
     /// What is known by then is answered (I1): whoever sends everything again would double it.
-    fn give_up(&mut self, refusal: Refusal) -> Outcome {
+    fn abort(&mut self, error: WebError) -> HandlerResult {
         let open = (0..self.results.len()).filter(|index| self.results[*index].is_none()).collect();
-        self.lose_all(open, refusal)
+        self.fail_unknown(open, error)
     }
 }

@@ -1,6 +1,6 @@
 //! The query of a request: text by name, and what it must be.
 
-use crate::answer::Refusal;
+use crate::response::WebError;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -38,7 +38,7 @@ impl Query {
     ///
     /// # Errors
     /// It is none, or outside.
-    pub(crate) fn number<N>(&self, name: &str, bounds: RangeInclusive<N>) -> Result<Option<N>, Refusal>
+    pub(crate) fn number<N>(&self, name: &str, bounds: RangeInclusive<N>) -> Result<Option<N>, WebError>
     where
         N: FromStr + PartialOrd + Display,
     {
@@ -46,7 +46,11 @@ impl Query {
         let number = text.trim().parse().ok().filter(|number| bounds.contains(number));
         number.map(Some).ok_or_else(|| {
             let shown = shorten(text);
-            Refusal::bad(format!("{name}={shown}: it takes a number from {} to {}", bounds.start(), bounds.end()))
+            WebError::bad_request(format!(
+                "{name}={shown}: it takes a number from {} to {}",
+                bounds.start(),
+                bounds.end()
+            ))
         })
     }
 
@@ -54,12 +58,12 @@ impl Query {
     ///
     /// # Errors
     /// It is none of them.
-    pub(crate) fn choice<T: Copy>(&self, name: &str, words: &[(&str, T)]) -> Result<Option<T>, Refusal> {
+    pub(crate) fn choice<T: Copy>(&self, name: &str, choices: &[(&str, T)]) -> Result<Option<T>, WebError> {
         let Some(text) = self.text(name) else { return Ok(None) };
-        let found = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, value)| *value);
+        let found = choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, value)| *value);
         found.map(Some).ok_or_else(|| {
-            let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-            Refusal::bad(format!("{name}={}: it takes one of {}", shorten(text), words.join(", ")))
+            let choices: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
+            WebError::bad_request(format!("{name}={}: it takes one of {}", shorten(text), choices.join(", ")))
         })
     }
 }

@@ -1,18 +1,18 @@
 //! Requests, and what their paths and parameters ask for.
 
-use crate::answer::Refusal;
-use crate::post::{Post, PostWish};
+use crate::ack::{AckHandler, AckParams};
+use crate::post::{PostHandler, PostParams};
 use crate::publish::{ProducerSpec, Routing};
 use crate::query::{Query, shorten};
-use crate::session::{Next, Role, Want};
-use crate::settle::{Settle, SettleWish};
-use crate::socket::{ConsumeSocket, ProduceSocket, SocketWish};
-use crate::stream::{Stream, StreamWish};
+use crate::response::WebError;
+use crate::session::{Handler, HandlerAction, Transition};
+use crate::socket::{ConsumeSocket, ProduceSocket, SocketParams};
+use crate::stream::{StreamHandler, StreamParams};
 use crate::target::Target;
 use base::{Domain, Effects, NamespaceName, Now, SubscriptionName, TenantName, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use broker::ask::Credentials;
+use broker::request::Credentials;
 use bytes::Bytes;
 use tenancy::keys;
 
@@ -59,7 +59,7 @@ impl Request {
     }
 
     /// Whether a page of another site asks. Nobody knows whether its reader wants that, so it has to know a token.
-    fn is_foreign(&self) -> bool {
+    fn is_cross_site(&self) -> bool {
         let name = |authority: &str| match authority.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name.to_ascii_lowercase(),
             _ => authority.to_ascii_lowercase(),
@@ -92,7 +92,7 @@ impl Request {
             // The scheme is not repeated: a header without one may be a bare token.
             _ => ("of that header", Bytes::new()),
         };
-        let original = self.original_principal.as_deref().map(str::trim).filter(|role| !role.is_empty());
+        let original = self.original_principal.as_deref().map(str::trim).filter(|handler| !handler.is_empty());
         Credentials {
             method: method.to_owned(),
             data,
@@ -104,129 +104,134 @@ impl Request {
 
 /// What a client wants.
 #[derive(Debug)]
-pub struct Wish {
+pub struct RequestParams {
     target: Target,
-    kind: Kind,
+    operation: Operation,
 }
 
 #[derive(Debug)]
-enum Kind {
+enum Operation {
     Produce(ProducerSpec),
-    Consume(Box<SocketWish>),
-    Post(Box<PostWish>),
-    Stream(Box<StreamWish>),
-    Settle(SettleWish),
+    Consume(Box<SocketParams>),
+    Post(Box<PostParams>),
+    Stream(Box<StreamParams>),
+    Ack(AckParams),
 }
 
 /// Finds out what a request wants; `None` when its path is not one of these.
 ///
 /// # Errors
 /// The answer to a request that names nothing, or cannot be.
-pub fn find(request: &Request) -> Option<Result<Wish, crate::Answer>> {
+pub fn route(request: &Request) -> Option<Result<RequestParams, crate::JsonResponse>> {
     let mut raw = request.path.split('/').filter(|segment| !segment.is_empty());
-    let wish = match raw.next()? {
-        "ws" | "topics" if request.is_foreign() && request.credentials().method != "token" => {
+    let params = match raw.next()? {
+        "ws" | "topics" if request.is_cross_site() && request.credentials().method != "token" => {
             let text =
                 "a page of another site needs a token: give it one, as the parameter token or as Authorization: Bearer";
-            Err(Refusal::new(403, text))
+            Err(WebError::new(403, text))
         }
         "ws" => socket(request, raw),
         "topics" => topics(request, raw),
         _ => return None,
     };
-    Some(wish.map_err(Into::into))
+    Some(params.map_err(Into::into))
 }
 
-fn decoded<'a>(raw: impl Iterator<Item = &'a str>) -> Result<Vec<String>, Refusal> {
-    let broken = || Refusal::bad("the path holds a broken percent escape: encode it as UTF-8");
+fn decoded<'a>(raw: impl Iterator<Item = &'a str>) -> Result<Vec<String>, WebError> {
+    let broken = || WebError::bad_request("the path holds a broken percent escape: encode it as UTF-8");
     raw.map(|segment| keys::decode(segment).ok_or_else(broken)).collect()
 }
 
-fn topic_of(domain: &str, tenant: &str, namespace: &str, local: &str) -> Result<TopicName, Refusal> {
+fn topic_of(domain: &str, tenant: &str, namespace: &str, local: &str) -> Result<TopicName, WebError> {
     let domain = Domain::parse(domain)
-        .ok_or_else(|| Refusal::new(404, format!("'{}' is neither persistent nor non-persistent", shorten(domain))))?;
+        .ok_or_else(|| WebError::new(404, format!("'{}' is neither persistent nor non-persistent", shorten(domain))))?;
     Ok(TopicName::new(domain, NamespaceName::new(tenant, namespace)?, local)?)
 }
 
 const SOCKETS: &str = "WebSockets are /ws/v2/producer|reader/persistent/TENANT/NAMESPACE/TOPIC, \
                        /ws/v2/consumer/persistent/TENANT/NAMESPACE/TOPIC/SUBSCRIPTION and /ws/v3/consumer/SUBSCRIPTION";
 
-fn socket<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<Wish, Refusal> {
+fn socket<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<RequestParams, WebError> {
     let path = decoded(raw)?;
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     let query = Query::parse(&request.query);
-    let wish = match path[..] {
+    let params = match path[..] {
         ["v2", "producer", domain, tenant, namespace, topic] => {
             let spec = ProducerSpec::of(&query, Routing::Single)?;
-            Wish::new(topic_of(domain, tenant, namespace, topic)?, Kind::Produce(spec.with_keys(&query)?))
+            RequestParams::new(topic_of(domain, tenant, namespace, topic)?, Operation::Produce(spec.with_keys(&query)?))
         }
         ["v2", "consumer", domain, tenant, namespace, topic, subscription] => {
             consumer(&query, Target::Topic(topic_of(domain, tenant, namespace, topic)?, None), subscription)?
         }
         ["v3", "consumer", subscription] => consumer(&query, Target::of(&query)?, subscription)?,
-        ["v2", "reader", domain, tenant, namespace, topic] => Wish::new(
+        ["v2", "reader", domain, tenant, namespace, topic] => RequestParams::new(
             topic_of(domain, tenant, namespace, topic)?,
-            Kind::Consume(Box::new(SocketWish::reader(&query, &request.client)?)),
+            Operation::Consume(Box::new(SocketParams::reader(&query, &request.client)?)),
         ),
-        _ => return Err(Refusal::new(404, format!("no such path: {SOCKETS}"))),
+        _ => return Err(WebError::new(404, format!("no such path: {SOCKETS}"))),
     };
     if !request.is_upgrade {
         let text = "this path is for WebSockets: connect with ws:// or wss://, or use /topics with plain HTTP";
-        return Err(Refusal::new(426, text));
+        return Err(WebError::new(426, text));
     }
-    Ok(wish)
+    Ok(params)
 }
 
-fn consumer(query: &Query, mut target: Target, subscription: &str) -> Result<Wish, Refusal> {
-    let wish = SocketWish::consumer(query, &target, SubscriptionName::parse(subscription)?.as_str())?;
+fn consumer(query: &Query, mut target: Target, subscription: &str) -> Result<RequestParams, WebError> {
+    let params = SocketParams::consumer(query, &target, SubscriptionName::parse(subscription)?.as_str())?;
     if let Target::Pattern(pattern) = &mut target {
-        pattern.excluded = wish.dead.as_ref().map(|dead| dead.topic.clone());
+        pattern.excluded = params.dead_letter.as_ref().map(|dead| dead.topic.clone());
     }
-    Ok(Wish { target, kind: Kind::Consume(Box::new(wish)) })
+    Ok(RequestParams { target, operation: Operation::Consume(Box::new(params)) })
 }
 
 const TOPICS: &str = "POST /topics/persistent/TENANT/NAMESPACE/TOPIC publishes, \
                       GET …/TOPIC/subscription/NAME reads, POST …/TOPIC/subscription/NAME/ack acknowledges";
 
-fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<Wish, Refusal> {
+fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<RequestParams, WebError> {
     let path = decoded(raw)?;
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     let query = Query::parse(&request.query);
     let (domain, tenant, namespace, local, rest) = match &path[..] {
         [domain, tenant, namespace, local, rest @ ..] => (*domain, *tenant, *namespace, *local, rest),
-        _ => return Err(Refusal::new(404, format!("no such path: {TOPICS}"))),
+        _ => return Err(WebError::new(404, format!("no such path: {TOPICS}"))),
     };
     let topic = topic_of(domain, tenant, namespace, local)?;
     match (request.verb, rest) {
-        (Verb::Post, []) => Ok(Wish::new(topic, Kind::Post(Box::new(PostWish::of(&query)?)))),
+        (Verb::Post, []) => Ok(RequestParams::new(topic, Operation::Post(Box::new(PostParams::of(&query)?)))),
         (Verb::Post, ["partitions", partition]) => {
             let partition = partition.parse().map_err(|_| {
-                Refusal::bad(format!("'{}' is no number of a partition: they count from 0", shorten(partition)))
+                WebError::bad_request(format!(
+                    "'{}' is no number of a partition: they count from 0",
+                    shorten(partition)
+                ))
             })?;
-            Ok(Wish {
+            Ok(RequestParams {
                 target: Target::Topic(topic, Some(partition)),
-                kind: Kind::Post(Box::new(PostWish::of(&query)?)),
+                operation: Operation::Post(Box::new(PostParams::of(&query)?)),
             })
         }
-        (Verb::Get, []) => Ok(Wish::new(topic, Kind::Stream(Box::new(StreamWish::reader(&query, &request.client)?)))),
+        (Verb::Get, []) => {
+            Ok(RequestParams::new(topic, Operation::Stream(Box::new(StreamParams::reader(&query, &request.client)?))))
+        }
         (Verb::Get, ["subscription", name]) => {
             let name = SubscriptionName::parse(name)?;
-            Ok(Wish::new(topic, Kind::Stream(Box::new(StreamWish::consumer(&query, name.as_str())?))))
+            Ok(RequestParams::new(topic, Operation::Stream(Box::new(StreamParams::consumer(&query, name.as_str())?))))
         }
         (Verb::Post, ["subscription", name, "ack"]) => {
             let subscription = SubscriptionName::parse(name)?;
-            Ok(Wish::new(topic, Kind::Settle(SettleWish::new(subscription))))
+            Ok(RequestParams::new(topic, Operation::Ack(AckParams::new(subscription))))
         }
         (_, [] | ["partitions", _] | ["subscription", _] | ["subscription", _, "ack"]) => {
-            Err(Refusal::new(405, format!("this path is not answered to that method: {TOPICS}")))
+            Err(WebError::new(405, format!("this path is not answered to that method: {TOPICS}")))
         }
-        _ => Err(Refusal::new(404, format!("no such path: {TOPICS}"))),
+        _ => Err(WebError::new(404, format!("no such path: {TOPICS}"))),
     }
 }
 
-impl Wish {
-    fn new(topic: TopicName, kind: Kind) -> Self {
-        Self { target: Target::Topic(topic, None), kind }
+impl RequestParams {
+    fn new(topic: TopicName, operation: Operation) -> Self {
+        Self { target: Target::Topic(topic, None), operation }
     }
 
     /// The tenant whose share of HTTP clients the request counts against.
@@ -240,43 +245,43 @@ impl Wish {
 
     /// Whether it is served over a WebSocket.
     pub fn is_socket(&self) -> bool {
-        matches!(self.kind, Kind::Produce(_) | Kind::Consume(_))
+        matches!(self.operation, Operation::Produce(_) | Operation::Consume(_))
     }
 
     /// Whether it matters what comes with the request.
     pub fn has_body(&self) -> bool {
-        matches!(self.kind, Kind::Post(_) | Kind::Settle(_))
+        matches!(self.operation, Operation::Post(_) | Operation::Ack(_))
     }
 
     /// Whether a missing topic may be created for it, where its namespace allows that.
-    pub(crate) fn creates(&self) -> bool {
-        !matches!(self.kind, Kind::Settle(_))
+    pub(crate) fn may_create_topic(&self) -> bool {
+        !matches!(self.operation, Operation::Ack(_))
     }
 
     /// Reads what came with the request.
-    pub(crate) fn set_body(&mut self, body: Bytes, content_type: Option<&str>) -> Result<(), Refusal> {
-        match &mut self.kind {
-            Kind::Post(wish) => wish.set_body(body, content_type),
-            Kind::Settle(wish) => wish.set_body(&body),
-            Kind::Produce(_) | Kind::Consume(_) | Kind::Stream(_) => Ok(()),
+    pub(crate) fn set_body(&mut self, body: Bytes, content_type: Option<&str>) -> Result<(), WebError> {
+        match &mut self.operation {
+            Operation::Post(params) => params.set_body(body, content_type),
+            Operation::Ack(params) => params.set_body(&body),
+            Operation::Produce(_) | Operation::Consume(_) | Operation::Stream(_) => Ok(()),
         }
     }
 
     /// Begins to do it on the topic, or its partitions.
-    pub(crate) fn serve(
+    pub(crate) fn open_handler(
         self,
         now: Now,
         topics: &[TopicName],
-        fx: &mut Effects<Want>,
-    ) -> Result<(Box<dyn Role>, Next), Refusal> {
-        let role: Box<dyn Role> = match self.kind {
-            Kind::Produce(spec) => Box::new(ProduceSocket::open(now, topics, spec, fx)),
-            Kind::Consume(wish) => Box::new(ConsumeSocket::open(now, self.target, topics, *wish, fx)?),
-            Kind::Post(wish) => Box::new(Post::open(now, topics, *wish, fx)?),
-            Kind::Stream(wish) => Box::new(Stream::open(now, &self.target, topics, *wish, fx)?),
-            Kind::Settle(wish) => Box::new(Settle::open(topics, wish, fx)?),
+        fx: &mut Effects<HandlerAction>,
+    ) -> Result<(Box<dyn Handler>, Transition), WebError> {
+        let handler: Box<dyn Handler> = match self.operation {
+            Operation::Produce(spec) => Box::new(ProduceSocket::open(now, topics, spec, fx)),
+            Operation::Consume(params) => Box::new(ConsumeSocket::open(now, self.target, topics, *params, fx)?),
+            Operation::Post(params) => Box::new(PostHandler::open(now, topics, *params, fx)?),
+            Operation::Stream(params) => Box::new(StreamHandler::open(now, &self.target, topics, *params, fx)?),
+            Operation::Ack(params) => Box::new(AckHandler::open(topics, params, fx)?),
         };
         // A pattern may match no topic yet.
-        Ok((role, if topics.is_empty() { Next::Begin } else { Next::Wait }))
+        Ok((handler, if topics.is_empty() { Transition::Begin } else { Transition::Wait }))
     }
 }

@@ -1,10 +1,10 @@
 //! Pulsar's WebSockets: a producer, and a consumer or reader.
 
 mod consume;
-mod dead;
+mod dead_letter;
+mod params;
 mod produce;
-mod wish;
 
 pub(crate) use consume::ConsumeSocket;
+pub(crate) use params::{SUBSCRIPTION_TYPES, SocketParams, start_of};
 pub(crate) use produce::ProduceSocket;
-pub(crate) use wish::{SocketWish, TYPES, start_of};

@@ -2,12 +2,12 @@
 //!
 //! **Not here**  Looking them up (`find`), and following a pattern while the client reads (`socket`).
 
-use crate::answer::Refusal;
-use crate::find::PARTITIONS_MAX;
+use crate::lookup::PARTITIONS_MAX;
 use crate::query::{Query, shorten};
-use crate::session::Want;
+use crate::response::WebError;
+use crate::session::HandlerAction;
 use base::{Domain, NameError, NamespaceName, TenantName, TopicName};
-use broker::ask::{Ask, TopicsAsk};
+use broker::request::{ClientRequest, ListTopicsRequest};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Target {
@@ -21,7 +21,7 @@ pub(crate) enum Target {
 /// A regular expression for the topics of one namespace.
 #[derive(Clone, Debug)]
 pub(crate) struct Pattern {
-    request: TopicsAsk,
+    request: ListTopicsRequest,
     /// The part after the namespace.
     local: String,
     /// The client's dead letter topic: reading it would send dead letters round in a loop.
@@ -33,7 +33,7 @@ impl Target {
     ///
     /// # Errors
     /// Not exactly one of them is given, or it is invalid.
-    pub(crate) fn of(query: &Query) -> Result<Self, Refusal> {
+    pub(crate) fn of(query: &Query) -> Result<Self, WebError> {
         match (query.text("topics"), query.text("topicsPattern")) {
             (Some(list), None) => {
                 let names = list.split(',').map(|name| TopicName::parse(name.trim())).collect::<Result<Vec<_>, _>>()?;
@@ -41,7 +41,7 @@ impl Target {
                 Ok(Self::List(names))
             }
             (None, Some(pattern)) => Pattern::parse(pattern).map(Self::Pattern),
-            _ => Err(Refusal::bad("give exactly one of the parameters topics=A,B and topicsPattern=REGEX")),
+            _ => Err(WebError::bad_request("give exactly one of the parameters topics=A,B and topicsPattern=REGEX")),
         }
     }
 
@@ -77,9 +77,13 @@ impl Target {
 
 impl Pattern {
     /// Takes the same three forms as a topic name. The namespace must be spelled out.
-    fn parse(text: &str) -> Result<Self, Refusal> {
-        let invalid =
-            || Refusal::bad(format!("topicsPattern={}: it takes persistent://TENANT/NAMESPACE/REGEX", shorten(text)));
+    fn parse(text: &str) -> Result<Self, WebError> {
+        let invalid = || {
+            WebError::bad_request(format!(
+                "topicsPattern={}: it takes persistent://TENANT/NAMESPACE/REGEX",
+                shorten(text)
+            ))
+        };
         let (domain, rest) = match text.split_once("://") {
             Some((domain, rest)) => (Domain::parse(domain).ok_or_else(invalid)?, rest),
             None => (Domain::Persistent, text),
@@ -90,18 +94,18 @@ impl Pattern {
             _ => return Err(invalid()),
         };
         let pattern = format!("{namespace}/{local}");
-        Ok(Self { request: TopicsAsk { namespace, domain, pattern }, local: local.to_owned(), excluded: None })
+        Ok(Self { request: ListTopicsRequest { namespace, domain, pattern }, local: local.to_owned(), excluded: None })
     }
 
-    pub(crate) fn request(&self) -> Want {
-        Want::Ask(Ask::Topics(Box::new(self.request.clone())))
+    pub(crate) fn request(&self) -> HandlerAction {
+        HandlerAction::Request(ClientRequest::ListTopics(Box::new(self.request.clone())))
     }
 
     /// The topics to read among the names in the broker's response.
     ///
     /// # Errors
     /// There are too many.
-    pub(crate) fn topics(&self, names: &[String]) -> Result<Vec<TopicName>, Refusal> {
+    pub(crate) fn topics(&self, names: &[String]) -> Result<Vec<TopicName>, WebError> {
         let mut topics = names.iter().map(|name| TopicName::parse(name)).collect::<Result<Vec<_>, _>>()?;
         topics.retain(|topic| self.excluded.as_ref() != Some(&topic.partitioned()));
         check_count(topics.len())?;
@@ -111,7 +115,7 @@ impl Pattern {
 
 /// # Errors
 /// One client cannot read so many topics and partitions.
-pub(crate) fn check_count(count: usize) -> Result<(), Refusal> {
+pub(crate) fn check_count(count: usize) -> Result<(), WebError> {
     if count <= PARTITIONS_MAX as usize {
         return Ok(());
     }
@@ -119,5 +123,5 @@ pub(crate) fn check_count(count: usize) -> Result<(), Refusal> {
         "a WebSocket reads at most {PARTITIONS_MAX} topics and partitions, and this one names more: name fewer, or use a \
          Pulsar client"
     );
-    Err(Refusal::new(412, text))
+    Err(WebError::new(412, text))
 }

@@ -14,21 +14,21 @@ const STANDARD: GeneralPurpose = GeneralPurpose::new(&alphabet::STANDARD, LENIEN
 const URL_SAFE: GeneralPurpose = GeneralPurpose::new(&alphabet::URL_SAFE, LENIENT);
 
 /// What Windows puts in front of a text in UTF-8.
-const MARK: &[u8] = b"\xef\xbb\xbf";
+const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// What a text in Base64 holds, of either alphabet.
 ///
 /// # Errors
 /// It is none.
-pub(crate) fn unbase64(text: &str) -> Result<Vec<u8>, base64::DecodeError> {
+pub(crate) fn decode_base64(text: &str) -> Result<Vec<u8>, base64::DecodeError> {
     let text = text.trim();
     let engine = if text.contains(['-', '_']) { URL_SAFE } else { STANDARD };
     engine.decode(text)
 }
 
 /// JSON without the mark of its encoding.
-pub(crate) fn unmarked(text: &[u8]) -> &[u8] {
-    text.strip_prefix(MARK).unwrap_or(text)
+pub(crate) fn strip_bom(text: &[u8]) -> &[u8] {
+    text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text)
 }
 
 /// Any JSON, written anew as text: a tree of values would take many times the room of what a client has sent.
@@ -159,8 +159,8 @@ mod tests {
     #[test]
     fn base64_is_read_in_either_alphabet_with_padding_or_without() {
         for text in ["+/8=", "+/8", "-_8=", "-_8", " -_8=\r\n"] {
-            assert_eq!(unbase64(text), Ok(vec![0xfb, 0xff]), "{text}");
+            assert_eq!(decode_base64(text), Ok(vec![0xfb, 0xff]), "{text}");
         }
-        assert!(unbase64("+_8=").is_err() && unbase64("a b").is_err() && unbase64("!").is_err());
+        assert!(decode_base64("+_8=").is_err() && decode_base64("a b").is_err() && decode_base64("!").is_err());
     }
 }

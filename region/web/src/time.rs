@@ -22,7 +22,7 @@ mod tests {
     use broker::stats::iso_time;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn timestamps_round_trip() {
         for ms in [0, 951_782_400_000, 1_772_333_999_999, 1_798_761_600_001, 4_102_444_799_000] {
             assert_eq!(parse(&iso_time(ms)), Some(ms), "{}", iso_time(ms));
             assert_eq!(parse(&ms.to_string()), Some(ms));
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_time_is_refused() {
+    fn invalid_timestamps_are_rejected() {
         for text in ["", "now", "2026-13-01T00:00:00Z", "2026-01-01", "2026-01-01T00:00:00", "-5", "1-1-1T1:1Z", "T"] {
             assert_eq!(parse(text), None, "{text}");
         }

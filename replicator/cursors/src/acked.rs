@@ -4,40 +4,40 @@
 //! - I1  no entry is both wholly and partly acknowledged; of a partly acknowledged one something is left.
 
 use crate::FrameError;
-use crate::number::{put, put_entry, put_position, take, take_count, take_entry, take_position};
+use crate::varint::{put, put_entry, put_position, take, take_count, take_entry, take_position};
 use base::{IntervalSet, LEDGER_COUNTER_BITS, LedgerId, Position, RegionId};
 use std::collections::BTreeMap;
 
 /// Which messages of a batch are left: bit *i* set means that message *i* is not acknowledged.
-pub type Left = Vec<i64>;
+pub type UnackedBits = Vec<i64>;
 
 /// Words in the set of the largest batch that can be told.
 const WORDS_MAX: usize = 1 << 14;
 
 /// Acknowledged entries by position: in one log, or by their names in any number of regions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Acked {
+pub struct AckedSet {
     whole: BTreeMap<LedgerId, IntervalSet>,
-    parts: BTreeMap<Position, Left>,
+    partial: BTreeMap<Position, UnackedBits>,
     /// Words in `parts`.
     words: usize,
 }
 
-fn trimmed(mut left: Left) -> Left {
-    while left.last() == Some(&0) {
-        left.pop();
+fn trimmed(mut unacked: UnackedBits) -> UnackedBits {
+    while unacked.last() == Some(&0) {
+        unacked.pop();
     }
-    left
+    unacked
 }
 
-impl Acked {
+impl AckedSet {
     pub fn is_empty(&self) -> bool {
-        self.whole.is_empty() && self.parts.is_empty()
+        self.whole.is_empty() && self.partial.is_empty()
     }
 
     /// What the set takes: ranges, and words of batches.
-    pub fn pieces(&self) -> usize {
-        self.whole.values().map(IntervalSet::range_count).sum::<usize>() + self.parts.len() + self.words
+    pub fn weight(&self) -> usize {
+        self.whole.values().map(IntervalSet::range_count).sum::<usize>() + self.partial.len() + self.words
     }
 
     /// Adds `start..=end` of one ledger.
@@ -47,39 +47,39 @@ impl Acked {
         }
         self.whole.entry(ledger).or_default().insert(start, end);
         let (from, to) = (Position::new(ledger, start), Position::new(ledger, end));
-        while let Some(position) = self.parts.range(from..=to).next().map(|(position, _)| *position) {
-            self.remove_part(position); // I1
+        while let Some(position) = self.partial.range(from..=to).next().map(|(position, _)| *position) {
+            self.remove_partial(position); // I1
         }
     }
 
     /// Adds a part of one entry: at most `left` of it is not acknowledged.
-    pub fn insert_part(&mut self, position: Position, left: Left) {
+    pub fn insert_partial(&mut self, position: Position, unacked: UnackedBits) {
         if self.contains(position) {
             return;
         }
-        let left = match self.remove_part(position) {
-            Some(before) => before.iter().zip(&left).map(|(one, other)| one & other).collect(),
-            None => left,
+        let unacked = match self.remove_partial(position) {
+            Some(before) => before.iter().zip(&unacked).map(|(one, other)| one & other).collect(),
+            None => unacked,
         };
-        match trimmed(left) {
-            left if left.is_empty() => self.insert(position.ledger, position.entry.0, position.entry.0),
-            left => {
-                self.words += left.len();
-                self.parts.insert(position, left);
+        match trimmed(unacked) {
+            unacked if unacked.is_empty() => self.insert(position.ledger, position.entry.0, position.entry.0),
+            unacked => {
+                self.words += unacked.len();
+                self.partial.insert(position, unacked);
             }
         }
     }
 
-    fn remove_part(&mut self, position: Position) -> Option<Left> {
-        let left = self.parts.remove(&position)?;
-        self.words -= left.len();
-        Some(left)
+    fn remove_partial(&mut self, position: Position) -> Option<UnackedBits> {
+        let unacked = self.partial.remove(&position)?;
+        self.words -= unacked.len();
+        Some(unacked)
     }
 
     /// Adds everything that the other set has.
     pub fn merge(&mut self, other: &Self) {
         other.ranges().for_each(|(ledger, start, end)| self.insert(ledger, start, end));
-        other.parts().for_each(|(position, left)| self.insert_part(position, left.clone()));
+        other.partial().for_each(|(position, unacked)| self.insert_partial(position, unacked.clone()));
     }
 
     /// Whether the whole entry is acknowledged.
@@ -88,8 +88,8 @@ impl Acked {
     }
 
     /// What is left of a partly acknowledged entry.
-    pub(crate) fn part(&self, position: Position) -> Option<&Left> {
-        self.parts.get(&position)
+    pub(crate) fn partial_at(&self, position: Position) -> Option<&UnackedBits> {
+        self.partial.get(&position)
     }
 
     /// The whole entries of one ledger.
@@ -103,8 +103,8 @@ impl Acked {
     }
 
     /// Partly acknowledged entries, in order.
-    pub fn parts(&self) -> impl Iterator<Item = (Position, &Left)> + '_ {
-        self.parts.iter().map(|(position, left)| (*position, left))
+    pub fn partial(&self) -> impl Iterator<Item = (Position, &UnackedBits)> + '_ {
+        self.partial.iter().map(|(position, unacked)| (*position, unacked))
     }
 
     /// Takes out what `region` stored up to `last`.
@@ -127,20 +127,20 @@ impl Acked {
             }
         }
         let from = Position::new(first, -1);
-        while let Some(position) = self.parts.range(from..=last).next().map(|(position, _)| *position) {
-            if let Some(left) = self.remove_part(position) {
-                taken.insert_part(position, left);
+        while let Some(position) = self.partial.range(from..=last).next().map(|(position, _)| *position) {
+            if let Some(unacked) = self.remove_partial(position) {
+                taken.insert_partial(position, unacked);
             }
         }
         taken
     }
 
     /// Takes out about as much as `pieces`, oldest ledgers first; at least one range or batch when there is any.
-    pub fn take_pieces(&mut self, pieces: usize) -> Self {
-        if self.pieces() <= pieces {
+    pub fn take_chunk(&mut self, weight: usize) -> Self {
+        if self.weight() <= weight {
             return std::mem::take(self);
         }
-        let (mut taken, mut room) = (Self::default(), pieces.max(1));
+        let (mut taken, mut room) = (Self::default(), weight.max(1));
         while room > 0
             && let Some(mut first) = self.whole.first_entry()
         {
@@ -156,11 +156,11 @@ impl Acked {
             room -= ranges.len();
         }
         while room > 0
-            && let Some((position, left)) = self.parts.pop_first()
+            && let Some((position, unacked)) = self.partial.pop_first()
         {
-            self.words -= left.len();
-            room = room.saturating_sub(1 + left.len());
-            taken.insert_part(position, left);
+            self.words -= unacked.len();
+            room = room.saturating_sub(1 + unacked.len());
+            taken.insert_partial(position, unacked);
         }
         taken
     }
@@ -177,11 +177,11 @@ impl Acked {
                 from = end;
             }
         }
-        put(out, self.parts.len() as u64);
-        for (position, left) in &self.parts {
+        put(out, self.partial.len() as u64);
+        for (position, unacked) in &self.partial {
             put_position(out, *position);
-            put(out, left.len() as u64);
-            left.iter().for_each(|word| out.extend_from_slice(&word.to_be_bytes()));
+            put(out, unacked.len() as u64);
+            unacked.iter().for_each(|word| out.extend_from_slice(&word.to_be_bytes()));
         }
     }
 
@@ -191,9 +191,9 @@ impl Acked {
             let ledger = LedgerId(take(rest)?);
             let mut from = -1_i64;
             for _ in 0..take_count(rest, 2)? {
-                let start = from.checked_add_unsigned(take(rest)?).ok_or(FrameError::Number)?;
+                let start = from.checked_add_unsigned(take(rest)?).ok_or(FrameError::OutOfRange)?;
                 let end = start.checked_add_unsigned(take(rest)?).filter(|end| *end < i64::MAX);
-                let end = end.ok_or(FrameError::Number)?;
+                let end = end.ok_or(FrameError::OutOfRange)?;
                 acked.insert(ledger, start.max(0), end);
                 from = end;
             }
@@ -202,12 +202,12 @@ impl Acked {
             let position = take_position(rest)?;
             let words = take_count(rest, 8)?;
             if words > WORDS_MAX {
-                return Err(FrameError::Number);
+                return Err(FrameError::OutOfRange);
             }
-            let (bytes, behind) = rest.split_at(words * 8);
-            *rest = behind;
-            let left = bytes.as_chunks::<8>().0.iter().map(|word| i64::from_be_bytes(*word)).collect();
-            acked.insert_part(position, left);
+            let (bytes, tail) = rest.split_at(words * 8);
+            *rest = tail;
+            let unacked = bytes.as_chunks::<8>().0.iter().map(|word| i64::from_be_bytes(*word)).collect();
+            acked.insert_partial(position, unacked);
         }
         Ok(acked)
     }
@@ -242,7 +242,7 @@ mod tests {
     fn ops() -> impl Strategy<Value = Vec<Op>> {
         let ledger = || 0_u8..3;
         let whole = (ledger(), 0..20_i64, 0..4_i64).prop_map(|(l, start, more)| Op::Whole(l, start, start + more));
-        let part = (ledger(), 0..20_i64, 0..8_i64).prop_map(|(l, entry, left)| Op::Part(l, entry, left));
+        let part = (ledger(), 0..20_i64, 0..8_i64).prop_map(|(l, entry, unacked)| Op::Part(l, entry, unacked));
         proptest::collection::vec(prop_oneof![whole, part], 0..30)
     }
 
@@ -250,23 +250,25 @@ mod tests {
         LedgerId::compose(RegionId(region + 1), 5)
     }
 
-    fn apply(ops: &[Op]) -> Acked {
-        let mut acked = Acked::default();
+    fn apply(ops: &[Op]) -> AckedSet {
+        let mut acked = AckedSet::default();
         for op in ops {
             match *op {
                 Op::Whole(region, start, end) => acked.insert(ledger(region), start, end),
-                Op::Part(region, entry, left) => acked.insert_part(Position::new(ledger(region), entry), vec![left]),
+                Op::Part(region, entry, unacked) => {
+                    acked.insert_partial(Position::new(ledger(region), entry), vec![unacked])
+                }
             }
         }
         acked
     }
 
     /// Entry → messages of three that are acknowledged.
-    fn messages(acked: &Acked) -> BTreeSet<(LedgerId, i64, i64)> {
+    fn messages(acked: &AckedSet) -> BTreeSet<(LedgerId, i64, i64)> {
         let whole =
             acked.ranges().flat_map(|(l, start, end)| (start..=end).flat_map(move |e| (0..3).map(move |m| (l, e, m))));
-        let parts = acked.parts().flat_map(|(at, left)| {
-            let word = left.first().copied().unwrap_or(0);
+        let parts = acked.partial().flat_map(|(at, unacked)| {
+            let word = unacked.first().copied().unwrap_or(0);
             (0..3).filter(move |m| word >> m & 1 == 0).map(move |m| (at.ledger, at.entry.0, m))
         });
         whole.chain(parts).collect()
@@ -286,19 +288,19 @@ mod tests {
         }
 
         #[test]
-        fn a_set_comes_apart_into_pieces_that_make_it_again(ops in ops(), size in 1_usize..9, cut in -1..22_i64) {
+        fn chunks_of_a_set_merge_into_the_same_set(ops in ops(), size in 1_usize..9, cut in -1..22_i64) {
             let whole = apply(&ops);
-            let (mut rest, mut again) = (whole.clone(), Acked::default());
+            let (mut rest, mut again) = (whole.clone(), AckedSet::default());
             let of_one = rest.take_up_to(RegionId(2), Position::new(ledger(1), cut));
             prop_assert!(of_one.ranges().all(|(l, _, end)| l == ledger(1) && end <= cut));
             prop_assert!(rest.ranges().all(|(l, start, _)| l != ledger(1) || start > cut));
             again.merge(&of_one);
             while !rest.is_empty() {
-                let piece = rest.take_pieces(size);
+                let piece = rest.take_chunk(size);
                 prop_assert!(!piece.is_empty());
                 again.merge(&piece);
             }
-            prop_assert_eq!(rest.pieces(), 0);
+            prop_assert_eq!(rest.weight(), 0);
             prop_assert_eq!(again, whole);
         }
 
@@ -307,13 +309,13 @@ mod tests {
             let (acked, mut bytes) = (apply(&ops), Vec::new());
             acked.encode(&mut bytes);
             let mut rest = bytes.as_slice();
-            prop_assert_eq!(Acked::decode(&mut rest), Ok(acked));
+            prop_assert_eq!(AckedSet::decode(&mut rest), Ok(acked));
             prop_assert!(rest.is_empty());
         }
 
         #[test]
         fn garbage_neither_panics_nor_takes_memory(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
-            let _ = Acked::decode(&mut bytes.as_slice());
+            let _ = AckedSet::decode(&mut bytes.as_slice());
         }
     }
 }

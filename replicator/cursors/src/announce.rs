@@ -1,6 +1,6 @@
 //! Announces a topic's [`IdClaim`] to another region until that region confirms it.
 //!
-//! **What**  The frame is an empty `Placed` frame followed by more bytes, which older versions drop without an alarm. The response
+//! **What**  The frame is an empty `PositionMap` frame followed by more bytes, which older versions drop without an alarm. The response
 //! is the same frame.
 //!
 //! **Invariants**
@@ -8,12 +8,12 @@
 //! - I2  a claim is marked as delayed if it is older than the link, or is being repeated.
 
 use crate::ids::GENERATION_MAX;
-use crate::number::{put, take};
-use crate::places::{FORMAT, retry_delay};
+use crate::position_sync::{FORMAT, retry_delay};
+use crate::varint::{put, take};
 use crate::{FrameError, IdClaim, IdRange};
 use base::{Mono, RegionId};
 
-/// The first numbers of the frame: the format of `Placed`, no runs, and the letter `I`.
+/// The first numbers of the frame: the format of `PositionMap`, no runs, and the letter `I`.
 const HEADER: [u64; 3] = [FORMAT, 0, 0x49];
 
 /// A claim on its way to another region.
@@ -39,12 +39,12 @@ impl Announcement {
         let rest = &mut rest;
         for expected in HEADER {
             if take(rest)? != expected {
-                return Err(FrameError::Format);
+                return Err(FrameError::UnknownFormat);
             }
         }
         let generation = u32::try_from(take(rest)?).ok().filter(|generation| *generation <= GENERATION_MAX);
         let region = u8::try_from(take(rest)?).ok().map(RegionId);
-        let (Some(generation), Some(region)) = (generation, region) else { return Err(FrameError::Number) };
+        let (Some(generation), Some(region)) = (generation, region) else { return Err(FrameError::OutOfRange) };
         let claim = IdClaim { range: IdRange { generation, region }, term: take(rest)? };
         Ok(Self { claim, is_delayed: take(rest)? != 0 })
     }
@@ -86,7 +86,7 @@ impl Announcer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Known, Placed, is_about_places};
+    use crate::{PositionMap, PositionMapAck, is_position_frame};
 
     #[test]
     fn a_claim_is_repeated_until_it_is_confirmed() {
@@ -106,12 +106,16 @@ mod tests {
     }
 
     #[test]
-    fn older_versions_take_the_frame_for_unreadable_places() {
+    fn older_versions_treat_the_frame_as_an_undecodable_position_map() {
         let frame = Announcement { claim: IdClaim::default().taken_by(RegionId(9), 3), is_delayed: true };
         let bytes = frame.encode();
         assert_eq!(Announcement::decode(&bytes), Ok(frame));
-        assert!(is_about_places(&bytes) && Placed::decode(&bytes).is_err() && Known::decode(&bytes).is_err());
-        for other in [Placed(Vec::new()).encode(), Known(base::Position::EARLIEST).encode()] {
+        assert!(
+            is_position_frame(&bytes)
+                && PositionMap::decode(&bytes).is_err()
+                && PositionMapAck::decode(&bytes).is_err()
+        );
+        for other in [PositionMap(Vec::new()).encode(), PositionMapAck(base::Position::EARLIEST).encode()] {
             assert!(Announcement::decode(&other).is_err());
         }
     }

@@ -5,11 +5,11 @@
 //! - I1  versions that predate these frames discard them without an alarm.
 
 use crate::FrameError;
-use crate::frame::{put_text, take_flag, take_text, whole};
-use crate::number::{put, take, take_count};
+use crate::frame::{expect_end, put_text, take_flag, take_text};
+use crate::varint::{put, take, take_count};
 use std::collections::BTreeMap;
 
-/// Reads as the start of a `Placed` frame with an impossible length, which older versions discard silently (I1).
+/// Reads as the start of a `PositionMap` frame with an impossible length, which older versions discard silently (I1).
 const PREFIX: [u8; 6] = [2, 0xff, 0xff, 0xff, 0xff, 0x0f];
 
 /// Where a new subscription starts.
@@ -46,21 +46,21 @@ pub enum CreateStatus {
 
 /// One frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Control {
+pub enum ControlFrame {
     /// Create this subscription unless it exists.
     Create { request: u64, subscription: NewSubscription },
-    /// The response to [`Control::Create`].
+    /// The response to [`ControlFrame::Create`].
     Status { request: u64, status: CreateStatus },
     /// The response to acknowledgements that the region does not apply: it deleted the subscription, up to the generation
     /// `deleted`, or does not replicate it.
     Declined { subscription: String, deleted: Option<u32> },
     /// Asks for the last sequence id that is stored under a producer name.
     GetSequence { request: u64, producer: String },
-    /// The response to [`Control::GetSequence`]. `in_use`: a producer of that name is connected, so `last` may still grow.
+    /// The response to [`ControlFrame::GetSequence`]. `in_use`: a producer of that name is connected, so `last` may still grow.
     Sequence { request: u64, last: Option<u64>, in_use: bool },
 }
 
-impl Control {
+impl ControlFrame {
     pub fn encode(&self) -> Vec<u8> {
         let mut frame = PREFIX.to_vec();
         let out = &mut frame;
@@ -100,7 +100,7 @@ impl Control {
     /// # Errors
     /// [`FrameError`] for other bytes.
     pub fn decode(frame: &[u8]) -> Result<Self, FrameError> {
-        let rest = &mut frame.strip_prefix(&PREFIX[..]).ok_or(FrameError::Format)?;
+        let rest = &mut frame.strip_prefix(&PREFIX[..]).ok_or(FrameError::UnknownFormat)?;
         let control = match take(rest)? {
             0 => Self::Create { request: take(rest)?, subscription: NewSubscription::decode_from(rest)? },
             1 => {
@@ -116,16 +116,16 @@ impl Control {
             2 => {
                 let subscription = take_text(rest)?;
                 let deleted = take(rest)?.checked_sub(1).map(u32::try_from).transpose();
-                Self::Declined { subscription, deleted: deleted.map_err(|_| FrameError::Number)? }
+                Self::Declined { subscription, deleted: deleted.map_err(|_| FrameError::OutOfRange)? }
             }
             3 => Self::GetSequence { request: take(rest)?, producer: take_text(rest)? },
             4 => {
                 let (request, in_use) = (take(rest)?, take_flag(rest)?);
                 Self::Sequence { request, in_use, last: take_flag(rest)?.then_some(take(rest)?) }
             }
-            _ => return Err(FrameError::Format),
+            _ => return Err(FrameError::UnknownFormat),
         };
-        whole(control, rest)
+        expect_end(control, rest)
     }
 }
 
@@ -152,7 +152,7 @@ impl NewSubscription {
             (0, _) => InitialPosition::Earliest,
             (1, _) => InitialPosition::Latest,
             (2, ms) => InitialPosition::Time(ms),
-            _ => return Err(FrameError::Number),
+            _ => return Err(FrameError::OutOfRange),
         };
         let replicated = take_flag(rest)?;
         let properties = (0..take_count(rest, 2)?).map(|_| Ok((take_text(rest)?, take_text(rest)?)));
@@ -163,7 +163,7 @@ impl NewSubscription {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Heard, Known, Placed, is_about_places};
+    use crate::{AckSyncReply, PositionMap, PositionMapAck, is_position_frame};
     use proptest::prelude::{any, proptest};
 
     #[test]
@@ -171,10 +171,10 @@ mod tests {
         let create = |start| {
             let properties = BTreeMap::from([("k".to_owned(), "ü".to_owned())]);
             let subscription = NewSubscription { name: "s".to_owned(), start, replicated: true, properties };
-            Control::Create { request: 300, subscription }
+            ControlFrame::Create { request: 300, subscription }
         };
-        let status = |status| Control::Status { request: 7, status };
-        let declined = |deleted| Control::Declined { subscription: "s".to_owned(), deleted };
+        let status = |status| ControlFrame::Status { request: 7, status };
+        let declined = |deleted| ControlFrame::Declined { subscription: "s".to_owned(), deleted };
         for control in [
             create(InitialPosition::Earliest),
             create(InitialPosition::Latest),
@@ -186,22 +186,22 @@ mod tests {
             declined(None),
             declined(Some(0)),
             declined(Some(u32::MAX)),
-            Control::GetSequence { request: 8, producer: "p".to_owned() },
-            Control::Sequence { request: 8, last: None, in_use: true },
-            Control::Sequence { request: 8, last: Some(u64::MAX), in_use: false },
+            ControlFrame::GetSequence { request: 8, producer: "p".to_owned() },
+            ControlFrame::Sequence { request: 8, last: None, in_use: true },
+            ControlFrame::Sequence { request: 8, last: Some(u64::MAX), in_use: false },
         ] {
             let frame = control.encode();
-            assert_eq!(Control::decode(&frame), Ok(control));
-            assert!(is_about_places(&frame) && Placed::decode(&frame).is_err());
-            assert!(Known::decode(&frame).is_err() && Heard::decode(&frame).is_err());
+            assert_eq!(ControlFrame::decode(&frame), Ok(control));
+            assert!(is_position_frame(&frame) && PositionMap::decode(&frame).is_err());
+            assert!(PositionMapAck::decode(&frame).is_err() && AckSyncReply::decode(&frame).is_err());
         }
     }
 
     proptest! {
         #[test]
         fn a_frame_that_decodes_encodes_to_the_same_value(body in proptest::collection::vec(any::<u8>(), 0..24)) {
-            if let Ok(control) = Control::decode(&[&PREFIX[..], &body].concat()) {
-                assert_eq!(Control::decode(&control.encode()), Ok(control));
+            if let Ok(control) = ControlFrame::decode(&[&PREFIX[..], &body].concat()) {
+                assert_eq!(ControlFrame::decode(&control.encode()), Ok(control));
             }
         }
     }

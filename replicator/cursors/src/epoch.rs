@@ -1,8 +1,8 @@
 //! Since when acknowledgements of a subscription count, and what counts as acknowledged from the start.
 
 use crate::acked::{decode_floors, encode_floors};
-use crate::number::{put, take};
-use crate::{FrameError, NameIndex};
+use crate::varint::{put, take};
+use crate::{FrameError, OriginIndex};
 use base::{Position, RegionId};
 
 /// The low bits of an epoch's number count seeks.
@@ -37,7 +37,7 @@ impl Epoch {
 
 /// What a replicated subscription keeps beside its cursor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
+pub struct EpochState {
     pub epoch: Epoch,
     /// By region in ascending order, the name of the last entry before the place where the epoch began; everything up to it
     /// counts as acknowledged. A region without one has nothing before that place.
@@ -46,9 +46,9 @@ pub struct Standing {
     pub start: Vec<Position>,
 }
 
-impl Standing {
+impl EpochState {
     /// The same epoch in a copy that goes on behind this place.
-    pub fn begun_at(mut self, place: Position, index: &NameIndex) -> Self {
+    pub fn started_at(mut self, place: Position, index: &OriginIndex) -> Self {
         self.start = index.floors(place);
         self
     }
@@ -67,7 +67,7 @@ impl Standing {
 
     pub(crate) fn decode_from(rest: &mut &[u8]) -> Result<Self, FrameError> {
         let number = take(rest)?;
-        let region = RegionId(u8::try_from(take(rest)?).map_err(|_| FrameError::Number)?);
+        let region = RegionId(u8::try_from(take(rest)?).map_err(|_| FrameError::OutOfRange)?);
         Ok(Self { epoch: Epoch { number, region }, base: decode_floors(rest)?, start: Vec::new() })
     }
 
@@ -80,7 +80,7 @@ impl Standing {
         text
     }
 
-    /// What [`Standing::to_text`] wrote; `None` for other text.
+    /// What [`EpochState::to_text`] wrote; `None` for other text.
     pub fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('/');
         let number = parts.next()?.parse().ok()?;
@@ -108,13 +108,13 @@ mod tests {
     use base::LedgerId;
 
     #[test]
-    fn a_standing_reads_back_from_its_text() {
+    fn an_epoch_state_round_trips_through_text() {
         let base = vec![Position::new(LedgerId::compose(RegionId(1), 7), 3), Position::new(LedgerId(9), -1)];
-        let standing = Standing { epoch: Epoch::default().after(RegionId(4)), start: base[..1].to_vec(), base };
-        assert_eq!(Standing::parse(&standing.to_text()), Some(standing));
-        assert_eq!(Standing::parse("0/0/-"), Some(Standing::default()));
+        let epoch_state = EpochState { epoch: Epoch::default().after(RegionId(4)), start: base[..1].to_vec(), base };
+        assert_eq!(EpochState::parse(&epoch_state.to_text()), Some(epoch_state));
+        assert_eq!(EpochState::parse("0/0/-"), Some(EpochState::default()));
         for wrong in ["", "1", "x/1", "1/300", "1/1/2", "1/1/2:x"] {
-            assert_eq!(Standing::parse(wrong), None, "{wrong}");
+            assert_eq!(EpochState::parse(wrong), None, "{wrong}");
         }
     }
 

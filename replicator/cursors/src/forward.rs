@@ -1,6 +1,6 @@
 //! Subscribe requests that wait in a standby region until the primary region has the subscription.
 //!
-//! **What**  The standby region polls with [`Control::Create`]. Until the first response, each request is followed by a probe that
+//! **What**  The standby region polls with [`ControlFrame::Create`]. Until the first response, each request is followed by a probe that
 //! every version answers. A primary region that answers probes but no request predates the frame. `W` is a waiting client.
 //!
 //! **Invariants**
@@ -8,7 +8,7 @@
 //!
 //! **Not here**  Sending the frames and answering the clients (`broker`).
 
-use crate::{Control, CreateStatus, NewSubscription};
+use crate::{ControlFrame, CreateStatus, NewSubscription};
 use base::{Mono, earliest};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -41,8 +41,8 @@ pub struct Forwarder<W> {
 
 /// What is due.
 #[derive(Debug)]
-pub struct Due<W> {
-    pub requests: Vec<Control>,
+pub struct ForwardActions<W> {
+    pub requests: Vec<ControlFrame>,
     /// A probe is to follow the requests.
     pub probe: bool,
     pub expired: Vec<W>,
@@ -85,8 +85,8 @@ impl<W> Forwarder<W> {
         self.due = Some(now);
     }
 
-    pub fn poll(&mut self, now: Mono) -> Due<W> {
-        let mut due = Due { requests: Vec::new(), probe: false, expired: Vec::new() };
+    pub fn poll(&mut self, now: Mono) -> ForwardActions<W> {
+        let mut due = ForwardActions { requests: Vec::new(), probe: false, expired: Vec::new() };
         if self.due.is_none_or(|at| at > now) {
             return due;
         }
@@ -94,7 +94,7 @@ impl<W> Forwarder<W> {
         for (request, pending) in self.pending.iter_mut().filter(|(_, pending)| pending.send_at <= now) {
             pending.send_at = now + RETRY;
             due.probe |= pending.probes_answered.is_some();
-            due.requests.push(Control::Create { request: *request, subscription: pending.subscription.clone() });
+            due.requests.push(ControlFrame::Create { request: *request, subscription: pending.subscription.clone() });
         }
         self.due = self.pending.values().map(|pending| pending.send_at.min(pending.deadline)).min();
         due

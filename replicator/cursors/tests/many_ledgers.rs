@@ -1,7 +1,7 @@
 //! A topic with a million ledgers: lookups visit only the ledgers that they concern.
 
 use base::{LedgerId, Position, RegionId};
-use cursors::{Acked, CursorView, NameIndex, first_after};
+use cursors::{AckedSet, CursorView, OriginIndex, first_after};
 use std::cell::Cell;
 use std::ops::Range;
 
@@ -10,12 +10,12 @@ const REGION: RegionId = RegionId(1);
 
 /// Each ledger has ten entries.
 struct LongLog {
-    index: NameIndex,
+    index: OriginIndex,
     visits: Cell<usize>,
 }
 
 impl CursorView for LongLog {
-    fn index(&self) -> &NameIndex {
+    fn index(&self) -> &OriginIndex {
         &self.index
     }
 
@@ -28,8 +28,8 @@ impl CursorView for LongLog {
         Position::EARLIEST
     }
 
-    fn beyond(&self, _: Range<Position>) -> Acked {
-        Acked::default()
+    fn individual_acks(&self, _: Range<Position>) -> AckedSet {
+        AckedSet::default()
     }
 
     fn page_end(&self, _: Position, _: usize) -> Position {
@@ -43,8 +43,8 @@ fn at(ledger: u64, entry: i64) -> Position {
 
 #[test]
 fn lookups_do_not_scan_the_ledger_list() {
-    let log = LongLog { index: NameIndex::new(REGION), visits: Cell::new(0) };
-    assert!(log.holds(at(500_000, 9)) && !log.holds(at(500_000, 10)) && !log.holds(at(LEDGERS + 1, 0)));
+    let log = LongLog { index: OriginIndex::new(REGION), visits: Cell::new(0) };
+    assert!(log.contains(at(500_000, 9)) && !log.contains(at(500_000, 10)) && !log.contains(at(LEDGERS + 1, 0)));
     assert_eq!(first_after(&[at(LEDGERS, 9)], &log), None);
     let places = log.index.between(at(7, 4), at(8, 2), log.ledgers_from(at(7, 0).ledger));
     assert_eq!(Vec::from_iter(places.ranges()), [(at(7, 0).ledger, 5, 9), (at(8, 0).ledger, 0, 2)]);

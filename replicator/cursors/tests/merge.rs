@@ -4,7 +4,8 @@
 
 use base::{LedgerId, Mono, Position, RegionId};
 use cursors::{
-    Acked, CursorView, Epoch, Heard, Lacking, NameIndex, SharedCursor, Standing, Told, Verdict, first_after,
+    AckDiff, AckSync, AckSyncReply, AckedSet, CursorView, Epoch, EpochState, OriginIndex, ReplicatedCursor, SyncAction,
+    first_after,
 };
 use proptest::prelude::{Strategy, any, prop_assert, prop_assert_eq, proptest};
 use proptest::test_runner::TestCaseError;
@@ -14,20 +15,20 @@ use std::time::Duration;
 const REGIONS: usize = 3;
 
 /// The durable part of a region: its log, by place and name, and its cursor.
-struct Copy {
+struct Replica {
     id: RegionId,
     log: Vec<(Position, Position)>,
     /// Names of entries that stay in their region.
     local: BTreeSet<Position>,
-    index: NameIndex,
+    index: OriginIndex,
     acked: BTreeSet<Position>,
-    standing: Standing,
+    epoch_state: EpochState,
     /// Ledgers before this one are gone from the log.
     first: LedgerId,
 }
 
-impl CursorView for Copy {
-    fn index(&self) -> &NameIndex {
+impl CursorView for Replica {
+    fn index(&self) -> &OriginIndex {
         &self.index
     }
 
@@ -47,8 +48,8 @@ impl CursorView for Copy {
         self.acked.range(from.max(self.mark_delete().next())..).nth(2).copied().unwrap_or(Position::LATEST)
     }
 
-    fn beyond(&self, page: std::ops::Range<Position>) -> Acked {
-        let (mark_delete, mut beyond) = (self.mark_delete(), Acked::default());
+    fn individual_acks(&self, page: std::ops::Range<Position>) -> AckedSet {
+        let (mark_delete, mut beyond) = (self.mark_delete(), AckedSet::default());
         for place in self.acked.iter().filter(|place| **place > mark_delete && page.contains(place)) {
             beyond.insert(place.ledger, place.entry.0, place.entry.0);
         }
@@ -56,11 +57,11 @@ impl CursorView for Copy {
     }
 }
 
-impl Copy {
+impl Replica {
     fn new(region: usize) -> Self {
         let id = RegionId(u8::try_from(region).unwrap() + 1);
-        let (index, standing, first) = (NameIndex::new(id), Standing::default(), LedgerId(0));
-        Self { id, log: Vec::new(), local: BTreeSet::new(), index, acked: BTreeSet::new(), standing, first }
+        let (index, epoch_state, first) = (OriginIndex::new(id), EpochState::default(), LedgerId(0));
+        Self { id, log: Vec::new(), local: BTreeSet::new(), index, acked: BTreeSet::new(), epoch_state, first }
     }
 
     /// Stores an entry, now and then in a new ledger; without a name it is published here.
@@ -77,21 +78,21 @@ impl Copy {
         place
     }
 
-    fn acked_names(&self) -> BTreeSet<Position> {
+    fn acked_origins(&self) -> BTreeSet<Position> {
         self.log.iter().filter(|(place, _)| self.acked.contains(place)).map(|(_, name)| *name).collect()
     }
 }
 
 #[derive(Clone, Debug)]
 enum Frame {
-    Told(Told),
-    Heard(Heard),
+    Sync(AckSync),
+    Reply(AckSyncReply),
 }
 
 struct World {
     now: Mono,
-    copies: Vec<Copy>,
-    shared: Vec<SharedCursor<usize>>,
+    replicas: Vec<Replica>,
+    cursors: Vec<ReplicatedCursor<usize>>,
     /// Which entry of a region's log is forwarded next to another.
     forwarded: BTreeMap<(usize, usize), usize>,
     frames: BTreeMap<(usize, usize), Vec<Frame>>,
@@ -119,12 +120,13 @@ fn action() -> impl Strategy<Value = Action> {
 
 impl World {
     fn new() -> Self {
-        let copies: Vec<Copy> = (0..REGIONS).map(Copy::new).collect();
-        let shared = copies.iter().map(|copy| SharedCursor::new(copy.id, Standing::default(), copy)).collect();
+        let replicas: Vec<Replica> = (0..REGIONS).map(Replica::new).collect();
+        let cursors =
+            replicas.iter().map(|replica| ReplicatedCursor::new(replica.id, EpochState::default(), replica)).collect();
         let mut world = Self {
             now: Mono(1),
-            copies,
-            shared,
+            replicas,
+            cursors,
             forwarded: BTreeMap::new(),
             frames: BTreeMap::new(),
             clients: BTreeMap::new(),
@@ -139,7 +141,7 @@ impl World {
         for other in (0..REGIONS).filter(|other| *other != region) {
             for (from, to) in [(region, other), (other, region)] {
                 self.frames.remove(&(from, to));
-                self.shared[from].link_up(self.now, to);
+                self.cursors[from].link_up(self.now, to);
             }
         }
     }
@@ -147,9 +149,9 @@ impl World {
     fn act(&mut self, Action { kind, region, other, pick }: Action) {
         match kind {
             0..20 => {
-                let name = self.copies[region].store(None);
+                let name = self.replicas[region].store(None);
                 if pick.is_multiple_of(5) {
-                    self.copies[region].local.insert(name);
+                    self.replicas[region].local.insert(name);
                 }
             }
             20..40 => self.forward(region, other),
@@ -157,7 +159,7 @@ impl World {
             58..60 => self.trim(region),
             60..65 => {
                 self.now = self.now + Duration::from_millis(1 + pick as u64 % 200);
-                self.speak();
+                self.send_frames();
             }
             65..85 => {
                 let frames = self.frames.entry((region, other)).or_default();
@@ -165,7 +167,7 @@ impl World {
                     let at = pick % frames.len();
                     // Reordered always, doubled now and then.
                     let frame = if pick.is_multiple_of(7) { frames[at].clone() } else { frames.remove(at) };
-                    self.hear(region, other, frame);
+                    self.deliver(region, other, frame);
                 }
             }
             85..92 => {
@@ -175,8 +177,8 @@ impl World {
                 }
             }
             92..96 => {
-                let copy = &self.copies[region];
-                self.shared[region] = SharedCursor::new(copy.id, copy.standing.clone(), copy);
+                let replica = &self.replicas[region];
+                self.cursors[region] = ReplicatedCursor::new(replica.id, replica.epoch_state.clone(), replica);
                 self.connect(region);
             }
             _ => self.seek(region, pick),
@@ -185,150 +187,152 @@ impl World {
 
     fn forward(&mut self, from: usize, to: usize) {
         let next = self.forwarded.entry((from, to)).or_default();
-        while let Some((place, name)) = self.copies[from].log.get(*next).copied() {
+        while let Some((place, name)) = self.replicas[from].log.get(*next).copied() {
             *next += 1;
-            if place == name && !self.copies[from].local.contains(&name) {
-                self.copies[to].store(Some(name));
-                return self.take_over(to);
+            if place == name && !self.replicas[from].local.contains(&name) {
+                self.replicas[to].store(Some(name));
+                return self.apply_ready(to);
             }
         }
     }
 
     fn acknowledge(&mut self, region: usize, pick: usize) {
-        let copy = &mut self.copies[region];
-        let open: Vec<_> = copy.log.iter().filter(|(place, _)| !copy.acked.contains(place)).copied().collect();
+        let replica = &mut self.replicas[region];
+        let open: Vec<_> = replica.log.iter().filter(|(place, _)| !replica.acked.contains(place)).copied().collect();
         if open.is_empty() {
             return;
         }
         let at = pick % open.len();
         let chosen = if pick.is_multiple_of(3) { &open[..=at] } else { &open[at..=at] };
-        let mut places = Acked::default();
+        let mut places = AckedSet::default();
         for (place, name) in chosen {
-            copy.acked.insert(*place);
+            replica.acked.insert(*place);
             places.insert(place.ledger, place.entry.0, place.entry.0);
-            self.clients.entry(copy.standing.epoch).or_default().insert(*name);
+            self.clients.entry(replica.epoch_state.epoch).or_default().insert(*name);
         }
-        self.shared[region].add(self.now, &places, &copy.index);
+        self.cursors[region].add(self.now, &places, &replica.index);
     }
 
     /// The log of a region loses the ledgers that nobody needs there: everything is acknowledged and forwarded.
     fn trim(&mut self, region: usize) {
         let sent = (0..REGIONS).filter(|other| *other != region);
         let sent = sent.map(|other| self.forwarded.get(&(region, other)).copied().unwrap_or(0)).min().unwrap();
-        let copy = &mut self.copies[region];
-        let (mark_delete, last) = (copy.mark_delete(), copy.log.last().map(|(place, _)| place.ledger));
+        let replica = &mut self.replicas[region];
+        let (mark_delete, last) = (replica.mark_delete(), replica.log.last().map(|(place, _)| place.ledger));
         let needed = |(at, (place, _)): &(usize, &(Position, Position))| {
             *at >= sent || *place > mark_delete || Some(place.ledger) == last
         };
-        if let Some((_, (first, _))) = copy.log.iter().enumerate().find(needed) {
-            copy.first = copy.first.max(first.ledger);
-            if self.shared[region].is_heard() {
-                copy.index.trim(Position::new(copy.first, 0));
+        if let Some((_, (first, _))) = replica.log.iter().enumerate().find(needed) {
+            replica.first = replica.first.max(first.ledger);
+            if self.cursors[region].is_confirmed() {
+                replica.index.trim(Position::new(replica.first, 0));
             }
         }
     }
 
     fn seek(&mut self, region: usize, pick: usize) {
-        let copy = &mut self.copies[region];
-        if copy.log.is_empty() {
+        let replica = &mut self.replicas[region];
+        if replica.log.is_empty() {
             return;
         }
-        let kept = copy.log.iter().filter(|(place, _)| place.ledger < copy.first).count();
-        let at = kept + pick % (copy.log.len() + 1 - kept);
-        let to = at.checked_sub(1).map_or(Position::EARLIEST, |at| copy.log[at].0);
-        copy.acked = copy.log[..at].iter().map(|(place, _)| *place).collect();
-        copy.standing = self.shared[region].moved_here(to, &copy.index);
-        self.bases.insert(copy.standing.epoch, copy.standing.base.clone());
-        self.shared[region].begin(self.now, copy.standing.clone(), copy);
+        let kept = replica.log.iter().filter(|(place, _)| place.ledger < replica.first).count();
+        let at = kept + pick % (replica.log.len() + 1 - kept);
+        let to = at.checked_sub(1).map_or(Position::EARLIEST, |at| replica.log[at].0);
+        replica.acked = replica.log[..at].iter().map(|(place, _)| *place).collect();
+        replica.epoch_state = self.cursors[region].state_after_seek(to, &replica.index);
+        self.bases.insert(replica.epoch_state.epoch, replica.epoch_state.base.clone());
+        self.cursors[region].start_epoch(self.now, replica.epoch_state.clone(), replica);
     }
 
-    fn speak(&mut self) {
+    fn send_frames(&mut self) {
         for region in 0..REGIONS {
-            for (to, told) in self.shared[region].speak(self.now, "s", &self.copies[region]) {
-                let told = Told::decode(&told.encode()).unwrap();
-                self.frames.entry((region, to)).or_default().push(Frame::Told(told));
+            for (to, sync) in self.cursors[region].poll(self.now, "s", &self.replicas[region]) {
+                let sync = AckSync::decode(&sync.encode()).unwrap();
+                self.frames.entry((region, to)).or_default().push(Frame::Sync(sync));
             }
         }
     }
 
-    fn hear(&mut self, from: usize, to: usize, frame: Frame) {
+    fn deliver(&mut self, from: usize, to: usize, frame: Frame) {
         match frame {
-            Frame::Heard(heard) => {
-                self.shared[to].handle_heard(self.now, &from, &heard, &self.copies[to]);
+            Frame::Reply(reply) => {
+                self.cursors[to].handle_reply(self.now, &from, &reply, &self.replicas[to]);
             }
-            Frame::Told(told) => match self.shared[to].handle_told(&told, &self.copies[to]) {
-                Verdict::Answer(heard) => {
-                    let heard = Heard::decode(&heard.encode()).unwrap();
-                    self.frames.entry((to, from)).or_default().push(Frame::Heard(heard));
+            Frame::Sync(sync) => match self.cursors[to].handle_sync(&sync, &self.replicas[to]) {
+                SyncAction::Reply(reply) => {
+                    let reply = AckSyncReply::decode(&reply.encode()).unwrap();
+                    self.frames.entry((to, from)).or_default().push(Frame::Reply(reply));
                 }
-                Verdict::Move { standing, first } => {
-                    let copy = &mut self.copies[to];
-                    assert_eq!(first, first_after(&standing.base, copy));
-                    let gone = copy.first;
+                SyncAction::Seek { epoch_state, first } => {
+                    let replica = &mut self.replicas[to];
+                    assert_eq!(first, first_after(&epoch_state.base, replica));
+                    let gone = replica.first;
                     let before = |place: &Position| place.ledger < gone || first.is_none_or(|first| *place < first);
-                    copy.acked = copy.log.iter().map(|(place, _)| *place).filter(before).collect();
-                    copy.standing = standing.begun_at(copy.mark_delete(), &copy.index);
-                    self.shared[to].begin(self.now, copy.standing.clone(), copy);
+                    replica.acked = replica.log.iter().map(|(place, _)| *place).filter(before).collect();
+                    replica.epoch_state = epoch_state.started_at(replica.mark_delete(), &replica.index);
+                    self.cursors[to].start_epoch(self.now, replica.epoch_state.clone(), replica);
                 }
-                Verdict::Nothing => panic!("so little finds room"),
+                SyncAction::InboxFull => panic!("so little finds room"),
             },
         }
-        self.take_over(to);
+        self.apply_ready(to);
     }
 
-    fn take_over(&mut self, region: usize) {
-        let ready = self.shared[region].take_ready(&self.copies[region]);
+    fn apply_ready(&mut self, region: usize) {
+        let ready = self.cursors[region].take_ready(&self.replicas[region]);
         for (ledger, start, end) in ready.ranges() {
-            self.copies[region].acked.extend((start..=end).map(|entry| Position::new(ledger, entry)));
+            self.replicas[region].acked.extend((start..=end).map(|entry| Position::new(ledger, entry)));
         }
     }
 
     /// Nothing counts as acknowledged that nobody acknowledged.
     fn check_nothing_lost(&self) -> Result<(), TestCaseError> {
-        for copy in &self.copies {
-            let (epoch, nobody) = (copy.standing.epoch, BTreeSet::new());
+        for replica in &self.replicas {
+            let (epoch, nobody) = (replica.epoch_state.epoch, BTreeSet::new());
             let (acked, base) = (self.clients.get(&epoch).unwrap_or(&nobody), &self.bases[&epoch]);
             let trimmed: BTreeSet<Position> =
-                copy.log.iter().filter(|(place, _)| place.ledger < copy.first).map(|(_, name)| *name).collect();
-            for name in copy.acked_names().difference(&trimmed) {
+                replica.log.iter().filter(|(place, _)| place.ledger < replica.first).map(|(_, name)| *name).collect();
+            for name in replica.acked_origins().difference(&trimmed) {
                 let passed = base.iter().any(|base| base.ledger.region() == name.ledger.region() && name <= base);
-                prop_assert!(passed || acked.contains(name), "{:?} lost {name} in {epoch:?}", copy.id);
+                prop_assert!(passed || acked.contains(name), "{:?} lost {name} in {epoch:?}", replica.id);
             }
         }
         Ok(())
     }
 
     /// Regions that hold the same find nothing lacking; one that forgets an entry is found to lack it.
-    fn check_proofs(&mut self, acked: &BTreeSet<Position>, pick: proptest::sample::Index) -> Result<(), TestCaseError> {
+    fn check_diffs(&mut self, acked: &BTreeSet<Position>, pick: proptest::sample::Index) -> Result<(), TestCaseError> {
         let lacking = |world: &Self, of: usize, at: usize| {
-            let told = world.shared[of].whole("s", Position::EARLIEST..Position::LATEST, &world.copies[of]);
-            world.shared[at].lacks(&Told::decode(&told.encode()).unwrap(), &world.copies[at])
+            let sync = world.cursors[of].full_state("s", Position::EARLIEST..Position::LATEST, &world.replicas[of]);
+            world.cursors[at].diff(&AckSync::decode(&sync.encode()).unwrap(), &world.replicas[at])
         };
         for (of, at) in (0..REGIONS).flat_map(|of| (0..REGIONS).map(move |at| (of, at))) {
-            prop_assert_eq!(lacking(self, of, at), Lacking::Entries { count: 0, first: None }, "{} of {}", at, of);
+            prop_assert_eq!(lacking(self, of, at), AckDiff::Entries { count: 0, first: None }, "{} of {}", at, of);
         }
         let at = pick.index(REGIONS);
         let before = |floors: &[Position], name: &Position| {
             floors.iter().any(|floor| floor.ledger.region() == name.ledger.region() && name <= floor)
         };
-        let copy = &self.copies[at];
-        let known: Vec<_> = copy
+        let replica = &self.replicas[at];
+        let known: Vec<_> = replica
             .log
             .iter()
-            .filter(|(place, name)| place.ledger >= copy.first && acked.contains(name) && copy.acked.contains(place))
+            .filter(|(place, name)| {
+                place.ledger >= replica.first && acked.contains(name) && replica.acked.contains(place)
+            })
             .copied()
             .collect();
         if known.is_empty() {
             return Ok(());
         }
         let (place, name) = known[pick.index(known.len())];
-        self.copies[at].acked.remove(&place);
+        self.replicas[at].acked.remove(&place);
         for of in (0..REGIONS).filter(|of| *of != at) {
-            let other = &self.copies[of];
+            let other = &self.replicas[of];
             let stands = other.log.iter().any(|(place, known)| *known == name && place.ledger >= other.first);
             // What lies before the place where a region began it does not claim.
-            if stands && !before(&other.standing.start, &name) {
-                prop_assert_eq!(lacking(self, of, at), Lacking::Entries { count: 1, first: Some(place) });
+            if stands && !before(&other.epoch_state.start, &name) {
+                prop_assert_eq!(lacking(self, of, at), AckDiff::Entries { count: 1, first: Some(place) });
             }
         }
         Ok(())
@@ -339,17 +343,17 @@ impl World {
         for round in 0.. {
             assert!(round < 1_000, "they never come to rest");
             for (from, to) in (0..REGIONS).flat_map(|a| (0..REGIONS).map(move |b| (a, b))).filter(|(a, b)| a != b) {
-                (0..self.copies[from].log.len()).for_each(|_| self.forward(from, to));
+                (0..self.replicas[from].log.len()).for_each(|_| self.forward(from, to));
             }
             self.now = self.now + Duration::from_millis(100);
-            self.speak();
+            self.send_frames();
             let frames: Vec<_> = std::mem::take(&mut self.frames).into_iter().collect();
             let quiet = frames.iter().all(|(_, frames)| frames.is_empty());
-            if quiet && self.shared.iter().all(SharedCursor::is_heard) {
+            if quiet && self.cursors.iter().all(ReplicatedCursor::is_confirmed) {
                 return;
             }
             for ((from, to), frames) in frames {
-                frames.into_iter().for_each(|frame| self.hear(from, to, frame));
+                frames.into_iter().for_each(|frame| self.deliver(from, to, frame));
             }
         }
     }
@@ -370,15 +374,15 @@ proptest! {
         world.check_nothing_lost()?;
         let epoch = *world.bases.keys().max().unwrap();
         let acked = world.clients.remove(&epoch).unwrap_or_default();
-        for copy in &world.copies {
-            prop_assert_eq!(copy.standing.epoch, epoch);
-            let known = copy.acked_names();
-            for (_, name) in copy.log.iter().filter(|(place, _)| place.ledger >= copy.first) {
+        for replica in &world.replicas {
+            prop_assert_eq!(replica.epoch_state.epoch, epoch);
+            let known = replica.acked_origins();
+            for (_, name) in replica.log.iter().filter(|(place, _)| place.ledger >= replica.first) {
                 let base = &world.bases[&epoch];
                 let passed = base.iter().any(|base| base.ledger.region() == name.ledger.region() && name <= base);
-                prop_assert_eq!(known.contains(name), passed || acked.contains(name), "{} in {:?}", name, copy.id);
+                prop_assert_eq!(known.contains(name), passed || acked.contains(name), "{} in {:?}", name, replica.id);
             }
         }
-        world.check_proofs(&acked, pick)?;
+        world.check_diffs(&acked, pick)?;
     }
 }

@@ -16,7 +16,7 @@ pub enum LinkAlarm {
     /// The remote copy lacks entries that the origin no longer has: those after `watermark` up to `trimmed_up_to`.
     HistoryMissing { watermark: Option<Position>, trimmed_up_to: Position },
     /// The remote copy lacks entries of a third region that are trimmed here, too: it must wait for that region.
-    NotCarried { watermark: Position, trimmed_up_to: Position },
+    BackfillTrimmed { watermark: Position, trimmed_up_to: Position },
     /// The remote holds entries that the origin's log does not: the origin has lost confirmed entries.
     OriginBehind { resumed_after: Position, watermark: Position },
     /// The remote region refuses the topic and says that asking again is useless.
@@ -27,7 +27,7 @@ pub enum LinkAlarm {
     ProtocolViolation { rule: &'static str },
 }
 
-fn or_nothing(watermark: &Option<Position>) -> String {
+fn describe_watermark(watermark: &Option<Position>) -> String {
     watermark.map_or_else(|| "nothing".to_owned(), |p| format!("up to {p}"))
 }
 
@@ -37,26 +37,26 @@ impl fmt::Display for LinkAlarm {
             Self::RemoteLostAcked { acked, watermark } => write!(
                 f,
                 "the remote copy acknowledged up to {acked} but now holds {}; sending the rest again",
-                or_nothing(watermark)
+                describe_watermark(watermark)
             ),
             Self::Halted { acked, watermark, trimmed_up_to } => write!(
                 f,
                 "the remote copy acknowledged up to {acked} but now holds {}, and entries up to {trimmed_up_to} are \
                  trimmed here; replication of the topic is halted: restore the remote copy, or delete it there and \
                  create it again: it then gets what is retained",
-                or_nothing(watermark)
+                describe_watermark(watermark)
             ),
             Self::RemoteReplaced { was, now, watermark } => write!(
                 f,
                 "the remote copy {was} was replaced by {now}, which holds {}; sending it the rest",
-                or_nothing(watermark)
+                describe_watermark(watermark)
             ),
             Self::HistoryMissing { watermark, trimmed_up_to } => write!(
                 f,
                 "the remote copy holds {} and will lack what is trimmed here up to {trimmed_up_to}",
-                or_nothing(watermark)
+                describe_watermark(watermark)
             ),
-            Self::NotCarried { watermark, trimmed_up_to } => write!(
+            Self::BackfillTrimmed { watermark, trimmed_up_to } => write!(
                 f,
                 "the remote copy holds up to {watermark} and entries up to {trimmed_up_to} are trimmed here: it waits until \
                  the region that published them is back"

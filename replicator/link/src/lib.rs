@@ -9,7 +9,7 @@
 //! silent loss. Here every entry names the one forwarded before it; the receiver takes an entry only behind exactly that
 //! one, answers what it already holds, and asks for everything else again.
 //!
-//! Regions that are not connected reach each other through others: [`Transit`] brings their frames there.
+//! Regions that are not connected reach each other through others: [`RelayRouter`] brings their frames there.
 //!
 //! **Not here**  QUIC (`quic`), ledgers and cursors (`managed`), which entries are to be forwarded (the broker says so
 //! with [`Forward`]), and which node owns the topic.
@@ -18,28 +18,28 @@
 //! `tests/remote_loss.rs` (the remote copy loses data or is replaced), `tests/seeded_bugs.rs` (each seeded bug is caught).
 
 mod alarm;
-mod awaited;
+mod backfill;
 mod effect;
-mod number;
+mod link_id;
 mod options;
 mod receiver;
-mod recent;
+mod relay;
+mod relay_cache;
 mod resume;
+mod routes;
 mod seeded;
 mod sender;
 mod tracker;
-mod transit;
-mod ways;
 
 pub use alarm::LinkAlarm;
-pub use awaited::{Awaited, carrier};
+pub use backfill::{BackfillRetention, backfill_source};
 pub use effect::{Forward, LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed, Transport};
-pub use number::{ATTEMPT_BITS, LINK_NUMBER_BITS, link_number};
+pub use link_id::{ATTEMPT_BITS, LINK_NUMBER_BITS, link_number};
 pub use options::{LinkOptions, ReceiverOptions, entry_cost};
-pub use receiver::{EntryVerdict, LinkReceiver, ReceiverEffect};
+pub use receiver::{EntryAction, LinkReceiver, ReceiverEffect};
+pub use relay::{HOPS_MAX, RelayEffect, RelayRouter};
 pub use resume::{LinkResume, LogView};
+pub use routes::{ROUTE_LEN_MAX, Route, RouteTable};
 pub use seeded::SeededBug;
 pub use sender::{LinkHealth, LinkSender, LinkTimes};
-pub use tracker::{OriginTracker, TrackerError, Verdict};
-pub use transit::{HOPS_MAX, Transit, TransitEffect};
-pub use ways::{WAY_MAX, Way, Ways};
+pub use tracker::{EntryOrder, OriginTracker, TrackerError};

@@ -17,7 +17,7 @@ pub struct LinkOptions {
     /// At most this much is under way unacknowledged, in bytes of [`entry_cost`]; the receiver's credit may lower it.
     pub window_bytes_max: u64,
     /// Of that, at most this much waits in front of the line, in bytes, and one entry.
-    pub ahead_bytes_max: u64,
+    pub queued_bytes_max: u64,
     /// Entries asked for in one read.
     pub read_entries_max: u32,
     /// Bytes asked for in one read.
@@ -41,7 +41,7 @@ impl LinkOptions {
     pub fn standard() -> Self {
         Self {
             window_bytes_max: 16 << 20,
-            ahead_bytes_max: 256 << 10,
+            queued_bytes_max: 256 << 10,
             read_entries_max: 256,
             read_bytes_max: 2 << 20,
             open_timeout: Duration::from_secs(5),

@@ -13,8 +13,8 @@
 //!
 //! **Tests**  `receiver_tests.rs`, `tests/lossy.rs`.
 
-use crate::seeded::Planted;
-use crate::{OriginTracker, ReceiverOptions, SeededBug, Verdict, entry_cost, link_number};
+use crate::seeded::SeededBugSlot;
+use crate::{EntryOrder, OriginTracker, ReceiverOptions, SeededBug, entry_cost, link_number};
 use base::{Effects, EntryData, Mono, Now, Position, RegionId};
 use std::collections::VecDeque;
 use wire::region::RegionFrame;
@@ -30,7 +30,7 @@ pub enum ReceiverEffect {
 /// What the owner does with an entry, at once and before the next frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub enum EntryVerdict {
+pub enum EntryAction {
     /// Append it to the log, with its origin inside the record; then call `handle_added` or `handle_refused`.
     Store,
     /// Nothing: it was a duplicate or came out of turn.
@@ -42,11 +42,11 @@ enum Phase {
     Streaming,
     /// Asked for what follows this watermark.
     Rewinding {
-        asked: Option<Position>,
+        requested: Option<Position>,
     },
     /// The topic took no entry; asks again at this instant.
     Refused {
-        ask_at: Mono,
+        retry_at: Mono,
     },
 }
 
@@ -58,7 +58,7 @@ pub struct LinkReceiver {
     options: ReceiverOptions,
     phase: Phase,
     /// Judged `Store`, and the owner has not said what became of it.
-    judged: Option<Position>,
+    storing: Option<Position>,
     /// Accepted through this link and not yet durable: position and cost, ascending.
     pending: VecDeque<(Position, u64)>,
     pending_bytes: u64,
@@ -66,7 +66,7 @@ pub struct LinkReceiver {
     acked: Option<Position>,
     /// Something came on this link.
     used: bool,
-    planted: Planted,
+    seeded: SeededBugSlot,
 }
 
 impl LinkReceiver {
@@ -89,19 +89,19 @@ impl LinkReceiver {
             region,
             options,
             phase: Phase::Streaming,
-            judged: None,
+            storing: None,
             pending: VecDeque::new(),
             pending_bytes: 0,
             acked: watermark,
             used: false,
-            planted: Planted::default(),
+            seeded: SeededBugSlot::default(),
         }
     }
 
     /// Plants a bug, to prove that the checkers see it.
     #[cfg(feature = "seeded-bugs")]
     pub fn plant_bug(&mut self, bug: SeededBug) {
-        self.planted.plant(bug);
+        self.seeded.plant(bug);
     }
 
     /// Judges one `Entry` frame of this link.
@@ -113,20 +113,20 @@ impl LinkReceiver {
         position: Position,
         data: &EntryData,
         fx: &mut Effects<ReceiverEffect>,
-    ) -> EntryVerdict {
-        assert!(self.judged.is_none(), "LinkReceiver I1: {:?} was judged and its end never told", self.judged);
+    ) -> EntryAction {
+        assert!(self.storing.is_none(), "LinkReceiver I1: {:?} was judged and its end never told", self.storing);
         self.used = true;
         match self.check(tracker, previous, position) {
-            Verdict::Duplicate => self.answer_duplicate(tracker, position, fx),
-            Verdict::Next => return self.take_next(now, position, data),
-            Verdict::Gap { watermark } => self.ask_for_rewind(watermark, fx),
+            EntryOrder::Duplicate => self.ack_duplicate(tracker, position, fx),
+            EntryOrder::Next => return self.accept_next(now, position, data),
+            EntryOrder::Gap { watermark } => self.request_rewind(watermark, fx),
         }
-        EntryVerdict::Drop
+        EntryAction::Drop
     }
 
-    /// The entry last judged [`EntryVerdict::Store`] was handed to the log.
+    /// The entry last judged [`EntryAction::Store`] was handed to the log.
     pub fn handle_added(&mut self, tracker: &mut OriginTracker, position: Position, data: &EntryData) {
-        assert_eq!(self.judged.take(), Some(position), "LinkReceiver I1: only what was judged is added");
+        assert_eq!(self.storing.take(), Some(position), "LinkReceiver I1: only what was judged is added");
         tracker.accept(Origin { region: self.region, position });
         self.pending.push_back((position, entry_cost(data)));
         self.pending_bytes += entry_cost(data);
@@ -136,11 +136,11 @@ impl LinkReceiver {
         );
     }
 
-    /// The topic did not take the entry last judged [`EntryVerdict::Store`] (queue full, quota): after a pause it will be
+    /// The topic did not take the entry last judged [`EntryAction::Store`] (queue full, quota): after a pause it will be
     /// asked for again.
     pub fn handle_refused(&mut self, now: Now) {
-        self.judged = None;
-        self.phase = Phase::Refused { ask_at: now.mono + self.options.refused_retry };
+        self.storing = None;
+        self.phase = Phase::Refused { retry_at: now.mono + self.options.refused_retry };
     }
 
     /// The tracker's durable watermark may have grown; call once per group of persisted entries.
@@ -154,7 +154,7 @@ impl LinkReceiver {
         }
         let ackable = self.ackable(tracker);
         assert!(
-            ackable <= durable || self.planted.has(SeededBug::AckBeforeDurable),
+            ackable <= durable || self.seeded.has(SeededBug::AckBeforeDurable),
             "LinkReceiver I2: acknowledged is durable"
         );
         if ackable > self.acked {
@@ -186,13 +186,13 @@ impl LinkReceiver {
     }
 
     /// Another frame than an entry came.
-    pub fn note_used(&mut self) {
+    pub fn mark_used(&mut self) {
         self.used = true;
     }
 
     /// Whether a frame of another attempt of the same link shows that this one is dead: opened by a question of a process that is no
     /// more, which travelled longer than that of the next. In use, it shows that the frame is late.
-    pub fn is_outlived_by(&self, link: u64) -> bool {
+    pub fn is_superseded_by(&self, link: u64) -> bool {
         link_number(link) == link_number(self.link) && link != self.link && !self.used
     }
 
@@ -212,42 +212,42 @@ impl LinkReceiver {
 
     pub fn next_deadline(&self) -> Option<Mono> {
         match self.phase {
-            Phase::Refused { ask_at } => Some(ask_at),
+            Phase::Refused { retry_at } => Some(retry_at),
             Phase::Streaming | Phase::Rewinding { .. } => None,
         }
     }
 
     pub fn on_deadline(&mut self, now: Now, tracker: &OriginTracker, fx: &mut Effects<ReceiverEffect>) {
-        if let Phase::Refused { ask_at } = self.phase
-            && now.mono >= ask_at
+        if let Phase::Refused { retry_at } = self.phase
+            && now.mono >= retry_at
         {
             self.phase = Phase::Streaming;
-            self.ask_for_rewind(tracker.accepted(self.region), fx);
+            self.request_rewind(tracker.accepted(self.region), fx);
         }
     }
 
-    fn check(&self, tracker: &OriginTracker, previous: Position, position: Position) -> Verdict {
+    fn check(&self, tracker: &OriginTracker, previous: Position, position: Position) -> EntryOrder {
         match tracker.check(self.region, previous, position) {
-            Verdict::Gap { .. } if self.planted.has(SeededBug::OffByOneSuccessor) => Verdict::Next,
+            EntryOrder::Gap { .. } if self.seeded.has(SeededBug::OffByOneSuccessor) => EntryOrder::Next,
             verdict => verdict,
         }
     }
 
-    fn take_next(&mut self, now: Now, position: Position, data: &EntryData) -> EntryVerdict {
+    fn accept_next(&mut self, now: Now, position: Position, data: &EntryData) -> EntryAction {
         if let Phase::Refused { .. } = self.phase {
-            return EntryVerdict::Drop; // It will be asked for when the pause is over.
+            return EntryAction::Drop; // It will be asked for when the pause is over.
         }
         if !self.pending.is_empty() && self.pending_bytes + entry_cost(data) > self.options.credit_bytes {
             self.handle_refused(now); // The sender went past its credit: I4 holds all the same.
-            return EntryVerdict::Drop;
+            return EntryAction::Drop;
         }
         self.phase = Phase::Streaming;
-        self.judged = Some(position);
-        EntryVerdict::Store
+        self.storing = Some(position);
+        EntryAction::Store
     }
 
-    fn answer_duplicate(&mut self, tracker: &OriginTracker, position: Position, fx: &mut Effects<ReceiverEffect>) {
-        if self.planted.has(SeededBug::WatermarkAsDuplicateAck) {
+    fn ack_duplicate(&mut self, tracker: &OriginTracker, position: Position, fx: &mut Effects<ReceiverEffect>) {
+        if self.seeded.has(SeededBug::WatermarkAsDuplicateAck) {
             return self.send_ack(Some(position), fx);
         }
         // The acknowledgement may have been lost; while nothing is durable there is none to repeat.
@@ -256,19 +256,19 @@ impl LinkReceiver {
         }
     }
 
-    fn ask_for_rewind(&mut self, watermark: Option<Position>, fx: &mut Effects<ReceiverEffect>) {
+    fn request_rewind(&mut self, watermark: Option<Position>, fx: &mut Effects<ReceiverEffect>) {
         match self.phase {
             Phase::Refused { .. } => return,
-            Phase::Rewinding { asked } if asked == watermark => return, // I3
+            Phase::Rewinding { requested } if requested == watermark => return, // I3
             Phase::Rewinding { .. } | Phase::Streaming => (),
         }
-        self.phase = Phase::Rewinding { asked: watermark };
+        self.phase = Phase::Rewinding { requested: watermark };
         fx.push(ReceiverEffect::Send(RegionFrame::Rewind { link: self.link, watermark }));
     }
 
     /// I2: all that may be acknowledged.
     fn ackable(&self, tracker: &OriginTracker) -> Option<Position> {
-        if self.planted.has(SeededBug::AckBeforeDurable) {
+        if self.seeded.has(SeededBug::AckBeforeDurable) {
             return tracker.accepted(self.region);
         }
         tracker.durable(self.region)

@@ -20,13 +20,13 @@ fn data(bytes: usize) -> EntryData {
     EntryData::new(Bytes::new(), Bytes::from(vec![0; bytes]))
 }
 
-struct Bench {
+struct Fixture {
     tracker: OriginTracker,
     receiver: LinkReceiver,
     fx: Effects<ReceiverEffect>,
 }
 
-impl Bench {
+impl Fixture {
     /// A receiver whose copy holds entries 0..=`held`, all durable.
     fn holding(held: Option<i64>) -> Self {
         let mut tracker = OriginTracker::new();
@@ -39,12 +39,12 @@ impl Bench {
         Self { tracker, receiver, fx }
     }
 
-    fn entry(&mut self, previous: Position, position: Position, bytes: usize) -> EntryVerdict {
+    fn entry(&mut self, previous: Position, position: Position, bytes: usize) -> EntryAction {
         self.receiver.handle_entry(now(0), &self.tracker, previous, position, &data(bytes), &mut self.fx)
     }
 
     fn add(&mut self, previous: Position, position: Position) {
-        assert_eq!(self.entry(previous, position, 10), EntryVerdict::Store);
+        assert_eq!(self.entry(previous, position, 10), EntryAction::Store);
         self.receiver.handle_added(&mut self.tracker, position, &data(10));
     }
 
@@ -79,110 +79,110 @@ fn it_opens_with_the_durable_watermark_not_with_what_is_only_accepted() {
 
 #[test]
 fn nothing_is_acknowledged_before_it_is_durable() {
-    let mut bench = Bench::holding(None);
-    bench.frames();
-    bench.add(Position::EARLIEST, at(0));
-    bench.add(at(0), at(1));
-    assert_eq!(bench.frames(), []);
-    bench.persist(at(0));
-    assert_eq!(bench.frames(), [ack(at(0))]);
-    bench.persist(at(1));
-    assert_eq!(bench.frames(), [ack(at(1))]);
+    let mut fixture = Fixture::holding(None);
+    fixture.frames();
+    fixture.add(Position::EARLIEST, at(0));
+    fixture.add(at(0), at(1));
+    assert_eq!(fixture.frames(), []);
+    fixture.persist(at(0));
+    assert_eq!(fixture.frames(), [ack(at(0))]);
+    fixture.persist(at(1));
+    assert_eq!(fixture.frames(), [ack(at(1))]);
 }
 
 /// The reference once acknowledged an entry as a duplicate because a later one had moved its watermark: the first of
 /// several entries fails, the later ones are stored, the first comes again.
 #[test]
 fn an_entry_that_failed_behind_stored_ones_is_never_taken_for_a_duplicate() {
-    let mut bench = Bench::holding(Some(0));
-    bench.frames();
-    assert_eq!(bench.entry(at(0), at(1), 10), EntryVerdict::Store);
-    bench.receiver.handle_refused(now(0));
-    assert_eq!(bench.entry(at(1), at(2), 10), EntryVerdict::Drop, "not the successor of what is held");
-    assert_eq!(bench.entry(at(2), at(3), 10), EntryVerdict::Drop);
-    assert_eq!(bench.receiver.next_deadline(), Some(Mono(50_000_000)));
-    bench.receiver.on_deadline(now(50), &bench.tracker, &mut bench.fx);
-    assert_eq!(bench.frames(), [rewind(Some(at(0)))]);
-    bench.add(at(0), at(1));
-    bench.add(at(1), at(2));
-    bench.persist(at(2));
-    assert_eq!(bench.frames(), [ack(at(2))]);
+    let mut fixture = Fixture::holding(Some(0));
+    fixture.frames();
+    assert_eq!(fixture.entry(at(0), at(1), 10), EntryAction::Store);
+    fixture.receiver.handle_refused(now(0));
+    assert_eq!(fixture.entry(at(1), at(2), 10), EntryAction::Drop, "not the successor of what is held");
+    assert_eq!(fixture.entry(at(2), at(3), 10), EntryAction::Drop);
+    assert_eq!(fixture.receiver.next_deadline(), Some(Mono(50_000_000)));
+    fixture.receiver.on_deadline(now(50), &fixture.tracker, &mut fixture.fx);
+    assert_eq!(fixture.frames(), [rewind(Some(at(0)))]);
+    fixture.add(at(0), at(1));
+    fixture.add(at(1), at(2));
+    fixture.persist(at(2));
+    assert_eq!(fixture.frames(), [ack(at(2))]);
 }
 
 #[test]
-fn a_gap_asks_once_and_drops_what_is_in_flight_until_the_successor_comes() {
-    let mut bench = Bench::holding(Some(0));
-    bench.frames();
+fn a_gap_requests_one_rewind_and_drops_entries_until_the_successor_arrives() {
+    let mut fixture = Fixture::holding(Some(0));
+    fixture.frames();
     for entry in 2..6 {
-        assert_eq!(bench.entry(at(entry - 1), at(entry), 10), EntryVerdict::Drop);
+        assert_eq!(fixture.entry(at(entry - 1), at(entry), 10), EntryAction::Drop);
     }
-    assert_eq!(bench.frames(), [rewind(Some(at(0)))]);
-    bench.add(at(0), at(1));
-    assert_eq!(bench.entry(at(2), at(3), 10), EntryVerdict::Drop);
-    assert_eq!(bench.frames(), [rewind(Some(at(1)))], "a new gap is asked about anew");
+    assert_eq!(fixture.frames(), [rewind(Some(at(0)))]);
+    fixture.add(at(0), at(1));
+    assert_eq!(fixture.entry(at(2), at(3), 10), EntryAction::Drop);
+    assert_eq!(fixture.frames(), [rewind(Some(at(1)))], "a new gap is asked about anew");
 }
 
 #[test]
 fn duplicates_repeat_the_acknowledgement_of_what_is_durable_and_of_nothing_else() {
-    let mut bench = Bench::holding(None);
-    bench.frames();
-    bench.add(Position::EARLIEST, at(0));
-    assert_eq!(bench.entry(Position::EARLIEST, at(0), 10), EntryVerdict::Drop);
-    assert_eq!(bench.frames(), [], "nothing is durable yet");
-    bench.persist(at(0));
-    bench.add(at(0), at(1));
-    bench.frames();
-    assert_eq!(bench.entry(at(0), at(1), 10), EntryVerdict::Drop);
-    assert_eq!(bench.frames(), [ack(at(0))]);
+    let mut fixture = Fixture::holding(None);
+    fixture.frames();
+    fixture.add(Position::EARLIEST, at(0));
+    assert_eq!(fixture.entry(Position::EARLIEST, at(0), 10), EntryAction::Drop);
+    assert_eq!(fixture.frames(), [], "nothing is durable yet");
+    fixture.persist(at(0));
+    fixture.add(at(0), at(1));
+    fixture.frames();
+    assert_eq!(fixture.entry(at(0), at(1), 10), EntryAction::Drop);
+    assert_eq!(fixture.frames(), [ack(at(0))]);
 }
 
 #[test]
 fn a_sender_that_ignores_its_credit_costs_no_more_memory_than_the_credit() {
-    let mut bench = Bench::holding(None);
-    bench.frames();
-    assert_eq!(bench.entry(Position::EARLIEST, at(0), 900), EntryVerdict::Store);
-    bench.receiver.handle_added(&mut bench.tracker, at(0), &data(900));
-    assert_eq!(bench.entry(at(0), at(1), 900), EntryVerdict::Drop);
-    assert!(bench.receiver.pending_bytes() <= 1_000);
-    bench.persist(at(0));
-    bench.receiver.on_deadline(now(50), &bench.tracker, &mut bench.fx);
-    assert_eq!(bench.frames(), [ack(at(0)), rewind(Some(at(0)))]);
+    let mut fixture = Fixture::holding(None);
+    fixture.frames();
+    assert_eq!(fixture.entry(Position::EARLIEST, at(0), 900), EntryAction::Store);
+    fixture.receiver.handle_added(&mut fixture.tracker, at(0), &data(900));
+    assert_eq!(fixture.entry(at(0), at(1), 900), EntryAction::Drop);
+    assert!(fixture.receiver.pending_bytes() <= 1_000);
+    fixture.persist(at(0));
+    fixture.receiver.on_deadline(now(50), &fixture.tracker, &mut fixture.fx);
+    assert_eq!(fixture.frames(), [ack(at(0)), rewind(Some(at(0)))]);
 }
 
 #[test]
 fn an_entry_larger_than_the_credit_is_taken_alone() {
-    let mut bench = Bench::holding(None);
-    assert_eq!(bench.entry(Position::EARLIEST, at(0), 5_000), EntryVerdict::Store);
-    bench.receiver.handle_added(&mut bench.tracker, at(0), &data(5_000));
+    let mut fixture = Fixture::holding(None);
+    assert_eq!(fixture.entry(Position::EARLIEST, at(0), 5_000), EntryAction::Store);
+    fixture.receiver.handle_added(&mut fixture.tracker, at(0), &data(5_000));
 }
 
 #[test]
-fn changing_the_credit_tells_the_sender_at_once() {
-    let mut bench = Bench::holding(None);
-    bench.frames();
-    bench.receiver.set_credit(0, &bench.tracker, &mut bench.fx);
-    bench.receiver.set_credit(0, &bench.tracker, &mut bench.fx);
+fn changing_the_credit_notifies_the_sender_at_once() {
+    let mut fixture = Fixture::holding(None);
+    fixture.frames();
+    fixture.receiver.set_credit(0, &fixture.tracker, &mut fixture.fx);
+    fixture.receiver.set_credit(0, &fixture.tracker, &mut fixture.fx);
     let told = RegionFrame::Ack { link: LINK, position: Position::EARLIEST, credit_bytes: 0 };
-    assert_eq!(bench.frames(), [told]);
+    assert_eq!(fixture.frames(), [told]);
 }
 
 #[test]
 fn only_a_later_open_replaces_a_receiver() {
-    let bench = Bench::holding(None);
-    assert!(bench.receiver.is_replaced_by(LINK + 1));
-    assert!(!bench.receiver.is_replaced_by(LINK));
-    assert!(!bench.receiver.is_replaced_by(LINK - 1));
+    let fixture = Fixture::holding(None);
+    assert!(fixture.receiver.is_replaced_by(LINK + 1));
+    assert!(!fixture.receiver.is_replaced_by(LINK));
+    assert!(!fixture.receiver.is_replaced_by(LINK - 1));
     let other_node = LINK - (1 << crate::ATTEMPT_BITS);
-    assert!(bench.receiver.is_replaced_by(other_node), "the topic moved to a node with a lower number");
+    assert!(fixture.receiver.is_replaced_by(other_node), "the topic moved to a node with a lower number");
 }
 
 #[test]
-fn a_receiver_that_was_opened_by_a_dead_process_gives_way_to_frames_of_the_living_one() {
+fn a_receiver_opened_by_a_dead_process_is_superseded_by_the_new_one() {
     let mut fx = Effects::new();
     let options = ReceiverOptions::standard();
     let of = |attempt: u64| 7 << crate::ATTEMPT_BITS | attempt;
     let mut receiver = LinkReceiver::open(of(9), RegionId(1), 1, options, &OriginTracker::new(), &mut fx);
-    assert!(receiver.is_outlived_by(of(1)) && !receiver.is_outlived_by(of(9)) && !receiver.is_outlived_by(1));
-    receiver.note_used();
-    assert!(!receiver.is_outlived_by(of(1)), "what is in use is not ended by a late frame");
+    assert!(receiver.is_superseded_by(of(1)) && !receiver.is_superseded_by(of(9)) && !receiver.is_superseded_by(1));
+    receiver.mark_used();
+    assert!(!receiver.is_superseded_by(of(1)), "what is in use is not ended by a late frame");
 }

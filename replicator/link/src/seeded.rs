@@ -23,12 +23,12 @@ pub enum SeededBug {
 
 /// The bug that a machine carries, if any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Planted {
+pub(crate) struct SeededBugSlot {
     #[cfg(feature = "seeded-bugs")]
     bug: Option<SeededBug>,
 }
 
-impl Planted {
+impl SeededBugSlot {
     #[cfg(feature = "seeded-bugs")]
     pub(crate) fn plant(&mut self, bug: SeededBug) {
         self.bug = Some(bug);

@@ -22,21 +22,21 @@
 
 mod alias;
 mod attempt;
+mod backoff;
 mod flow;
 mod health;
-mod patience;
 mod plan;
 mod reader;
 mod window;
 
 use crate::effect::{LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed, Transport};
-use crate::number::frame_link;
-use crate::seeded::Planted;
+use crate::link_id::frame_link;
+use crate::seeded::SeededBugSlot;
 use crate::{LinkAlarm, LinkOptions, LinkResume, LogView};
+use backoff::Backoff;
 use base::{Effects, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName, earliest};
 pub use health::{LinkHealth, LinkTimes};
-use patience::Patience;
-use plan::RemoteCopy;
+use plan::RemoteReplica;
 use reader::Reader;
 use window::Window;
 use wire::region::RegionFrame;
@@ -65,7 +65,7 @@ pub struct LinkSender {
     /// The region whose entries are sent, when it is not this one.
     origin: Option<RegionId>,
     options: LinkOptions,
-    planted: Planted,
+    seeded: SeededBugSlot,
     phase: Phase,
     attempt: u32,
     transport: Transport,
@@ -84,7 +84,7 @@ pub struct LinkSender {
     is_reopened: bool,
     window: Window,
     reader: Reader,
-    patience: Patience,
+    backoff: Backoff,
     /// Rewinds since something was last acknowledged.
     rewinds_in_row: u32,
     /// Since when something waits of which no publish time is known, Unix milliseconds.
@@ -92,7 +92,7 @@ pub struct LinkSender {
     stats: LinkStats,
     times: LinkTimes,
     /// Why the last attempt ended, until there is progress.
-    trouble: Option<String>,
+    last_error: Option<String>,
 }
 
 impl LinkSender {
@@ -115,7 +115,7 @@ impl LinkSender {
             topic,
             origin: None,
             options,
-            planted: Planted::default(),
+            seeded: SeededBugSlot::default(),
             phase: Phase::Offline,
             attempt: 0,
             transport: Transport::Writable,
@@ -128,19 +128,19 @@ impl LinkSender {
             is_reopened: false,
             window: Window::default(),
             reader: Reader::new(resume.mark_delete),
-            patience: Patience::new(rng),
+            backoff: Backoff::new(rng),
             rewinds_in_row: 0,
             behind_since_ms: None,
             stats: LinkStats::default(),
             times: LinkTimes::default(),
-            trouble: None,
+            last_error: None,
         }
     }
 
     /// Sends the entries of a third region instead, of which this one has a copy: every position is the one at their origin, and
     /// so is the view of the log. No cursor says what is retained of them: the view alone does.
     #[must_use]
-    pub fn of_origin(mut self, origin: RegionId) -> Self {
+    pub fn for_backfill(mut self, origin: RegionId) -> Self {
         (self.origin, self.cursor_high) = (Some(origin), Position::LATEST);
         self
     }
@@ -148,7 +148,7 @@ impl LinkSender {
     /// Plants a bug, to prove that the checkers see it.
     #[cfg(feature = "seeded-bugs")]
     pub fn plant_bug(&mut self, bug: crate::SeededBug) {
-        self.planted.plant(bug);
+        self.seeded.plant(bug);
     }
 
     /// The remote region is connected (again): nothing that was under way counts.
@@ -175,7 +175,7 @@ impl LinkSender {
     pub fn handle_frame(&mut self, now: Now, frame: &RegionFrame, fx: &mut Fx) {
         self.start_stall_clock(now);
         if self.is_behind() && self.waiting_since_ms().is_some_and(|ms| now.wall_ms.saturating_sub(ms) >= DELAYED_MS) {
-            self.note_delayed();
+            self.record_delayed();
         }
         let current = frame_link(self.number, self.attempt);
         match (frame, self.phase) {
@@ -183,7 +183,7 @@ impl LinkSender {
                 if *link == current =>
             {
                 self.window.set_credit(*credit_bytes);
-                self.handle_opened(now, RemoteCopy { incarnation: *incarnation, watermark: *watermark }, fx);
+                self.handle_opened(now, RemoteReplica { incarnation: *incarnation, watermark: *watermark }, fx);
             }
             (RegionFrame::Refused { link, retry, reason }, Phase::Opening { .. } | Phase::Streaming { .. })
                 if *link == current =>
@@ -196,8 +196,8 @@ impl LinkSender {
                 self.window.set_credit(*credit_bytes);
                 self.handle_ack(now, incarnation, *position, fx);
             }
-            (RegionFrame::Left { link, bytes }, Phase::Streaming { .. }) if *link == current => {
-                self.window.note_left(*bytes);
+            (RegionFrame::Dequeued { link, bytes }, Phase::Streaming { .. }) if *link == current => {
+                self.window.record_dequeued(*bytes);
             }
             (RegionFrame::Rewind { link, watermark }, Phase::Streaming { .. }) if *link == current => {
                 self.handle_rewind(now, watermark.unwrap_or(Position::EARLIEST), fx);
@@ -220,7 +220,7 @@ impl LinkSender {
         position > self.durable.mark_delete || position <= self.durable.delayed_up_to
     }
 
-    fn note_delayed(&mut self) {
+    fn record_delayed(&mut self) {
         if self.durable.delayed_up_to < self.log.last_confirmed {
             (self.durable.delayed_up_to, self.unreported) = (self.log.last_confirmed, true);
         }
@@ -233,7 +233,7 @@ impl LinkSender {
         }
         self.start_stall_clock(now);
         match &result {
-            Ok(entries) if entries.is_empty() => self.reader.note_exhausted(id.seq),
+            Ok(entries) if entries.is_empty() => self.reader.record_exhausted(id.seq),
             Ok(_) | Err(ReadFailed) => (),
         }
         if !self.reader.finish(id.seq) {
@@ -247,24 +247,24 @@ impl LinkSender {
                     self.times.sent_ms = Some(now.wall_ms);
                 }
             }
-            Err(ReadFailed) => self.reader.pause_until(now.mono + self.patience.next_pause(&self.options)),
+            Err(ReadFailed) => self.reader.pause_until(now.mono + self.backoff.next_pause(&self.options)),
         }
-        self.settle(now, None);
+        self.advance_cursor(now, None);
         self.finish(now, fx);
     }
 
     /// Instead of an answer to a `ReadFrom`: the topic has sent what it may until this moment.
-    pub fn handle_held(&mut self, now: Now, id: RequestId, until: Mono, fx: &mut Fx) {
+    pub fn handle_throttled(&mut self, now: Now, id: RequestId, until: Mono, fx: &mut Fx) {
         if id.owner == self.owner && self.reader.finish(id.seq) {
-            self.reader.hold_until(until);
+            self.reader.throttle_until(until);
         }
         self.finish(now, fx);
     }
 
-    /// Ends a wait that [`LinkSender::handle_held`] began, ahead of its time.
-    pub fn handle_released(&mut self, now: Now, fx: &mut Fx) {
+    /// Ends a wait that [`LinkSender::handle_throttled`] began, ahead of its time.
+    pub fn handle_unthrottled(&mut self, now: Now, fx: &mut Fx) {
         self.start_stall_clock(now);
-        if self.reader.is_held() {
+        if self.reader.is_throttled() {
             self.reader.on_deadline(Mono(u64::MAX));
         }
         self.finish(now, fx);
@@ -279,7 +279,7 @@ impl LinkSender {
         // A read may have seen the log's end before it was told.
         self.log = LogView { last_confirmed: log.last_confirmed.max(self.log.last_confirmed), ..log };
         if let Phase::Streaming { .. } = self.phase
-            && self.known().lacks_history_after(self.reader.after())
+            && self.local_state().lacks_history_after(self.reader.after())
         {
             let (acked, watermark) = (self.acked(), self.durable.last_forwarded);
             let trimmed_up_to = log.trimmed_up_to;
@@ -306,7 +306,7 @@ impl LinkSender {
     pub fn next_deadline(&self) -> Option<Mono> {
         let phase = match self.phase {
             Phase::Opening { until } | Phase::BackingOff { until } | Phase::Halted { until } => Some(until),
-            Phase::Streaming { .. } => self.has_work().then(|| self.patience.stall_at(&self.options)),
+            Phase::Streaming { .. } => self.has_work().then(|| self.backoff.stall_at(&self.options)),
             Phase::Offline => None,
             Phase::Closed => return None,
         };
@@ -320,9 +320,9 @@ impl LinkSender {
         match self.phase {
             Phase::Opening { until } if now.mono >= until => self.back_off(now),
             Phase::BackingOff { until } | Phase::Halted { until } if now.mono >= until => self.open(now, fx),
-            Phase::Streaming { .. } if self.has_work() && now.mono >= self.patience.stall_at(&self.options) => {
+            Phase::Streaming { .. } if self.has_work() && now.mono >= self.backoff.stall_at(&self.options) => {
                 self.raise(LinkAlarm::Stalled { unacked_bytes: self.window.bytes() }, fx);
-                self.patience.note_stall();
+                self.backoff.record_stall();
                 self.stats.stalls += 1;
                 self.back_off(now);
             }
@@ -391,7 +391,7 @@ impl LinkSender {
         if !self.is_behind() {
             (self.behind_since_ms, self.is_reopened) = (None, false);
         }
-        self.read_on(now, fx);
+        self.read_next(now, fx);
     }
 
     /// Tells the owner now what it would be told within `report_every`.
@@ -416,14 +416,14 @@ impl LinkSender {
 
     /// Whether progress is due: something unacknowledged, or unread with a connection that would take it.
     fn has_work(&self) -> bool {
-        let unread = self.reader.has_more(self.log.last_confirmed) && !self.reader.is_held();
+        let unread = self.reader.has_more(self.log.last_confirmed) && !self.reader.is_throttled();
         self.window.has_sent() || (unread && self.transport == Transport::Writable)
     }
 
     /// Work that comes after idleness starts the stall clock anew. Called before an input changes anything.
     fn start_stall_clock(&mut self, now: Now) {
         if !self.has_work() {
-            self.patience.restart_clock(now.mono);
+            self.backoff.restart_clock(now.mono);
         }
     }
 

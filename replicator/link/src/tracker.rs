@@ -24,7 +24,7 @@ const RECORD_BYTES: usize = 1 + 8 + 8;
 
 /// What to do with an entry of an origin region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum EntryOrder {
     /// The exact successor: store it.
     Next,
     /// Already accepted: never store it again.
@@ -62,16 +62,16 @@ impl OriginTracker {
     }
 
     /// Compares an entry with what is already accepted of its origin.
-    pub fn check(&self, region: RegionId, previous: Position, position: Position) -> Verdict {
+    pub fn check(&self, region: RegionId, previous: Position, position: Position) -> EntryOrder {
         let watermark = self.accepted(region);
         match watermark {
-            Some(w) if position <= w => Verdict::Duplicate,
-            _ if previous == watermark.unwrap_or(Position::EARLIEST) && position > previous => Verdict::Next, // I2
-            _ => Verdict::Gap { watermark },
+            Some(w) if position <= w => EntryOrder::Duplicate,
+            _ if previous == watermark.unwrap_or(Position::EARLIEST) && position > previous => EntryOrder::Next, // I2
+            _ => EntryOrder::Gap { watermark },
         }
     }
 
-    /// Notes an entry that was handed to the log after [`Verdict::Next`].
+    /// Notes an entry that was handed to the log after [`EntryOrder::Next`].
     pub fn accept(&mut self, origin: Origin) {
         let marks = self.regions.entry(origin.region).or_default();
         assert!(marks.accepted < Some(origin.position), "OriginTracker I1: accepted grows, {marks:?} then {origin:?}");

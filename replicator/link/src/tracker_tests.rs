@@ -16,13 +16,13 @@ fn origin(entry: i64) -> Origin {
 #[test]
 fn only_the_exact_successor_is_next() {
     let mut tracker = OriginTracker::new();
-    assert_eq!(tracker.check(A, at(0), at(1)), Verdict::Gap { watermark: None });
-    assert_eq!(tracker.check(A, Position::EARLIEST, at(3)), Verdict::Next);
+    assert_eq!(tracker.check(A, at(0), at(1)), EntryOrder::Gap { watermark: None });
+    assert_eq!(tracker.check(A, Position::EARLIEST, at(3)), EntryOrder::Next);
     tracker.accept(origin(3));
-    assert_eq!(tracker.check(A, at(3), at(9)), Verdict::Next);
-    assert_eq!(tracker.check(A, at(4), at(9)), Verdict::Gap { watermark: Some(at(3)) });
-    assert_eq!(tracker.check(A, at(2), at(9)), Verdict::Gap { watermark: Some(at(3)) });
-    assert_eq!(tracker.check(A, Position::EARLIEST, at(9)), Verdict::Gap { watermark: Some(at(3)) });
+    assert_eq!(tracker.check(A, at(3), at(9)), EntryOrder::Next);
+    assert_eq!(tracker.check(A, at(4), at(9)), EntryOrder::Gap { watermark: Some(at(3)) });
+    assert_eq!(tracker.check(A, at(2), at(9)), EntryOrder::Gap { watermark: Some(at(3)) });
+    assert_eq!(tracker.check(A, Position::EARLIEST, at(9)), EntryOrder::Gap { watermark: Some(at(3)) });
 }
 
 #[test]
@@ -30,8 +30,8 @@ fn what_is_at_or_below_the_watermark_is_a_duplicate_whatever_its_previous() {
     let mut tracker = OriginTracker::new();
     tracker.accept(origin(3));
     for previous in [Position::EARLIEST, at(2), at(3)] {
-        assert_eq!(tracker.check(A, previous, at(3)), Verdict::Duplicate);
-        assert_eq!(tracker.check(A, previous, at(1)), Verdict::Duplicate);
+        assert_eq!(tracker.check(A, previous, at(3)), EntryOrder::Duplicate);
+        assert_eq!(tracker.check(A, previous, at(1)), EntryOrder::Duplicate);
     }
 }
 
@@ -39,7 +39,7 @@ fn what_is_at_or_below_the_watermark_is_a_duplicate_whatever_its_previous() {
 fn origins_do_not_disturb_each_other() {
     let mut tracker = OriginTracker::new();
     tracker.accept(origin(3));
-    assert_eq!(tracker.check(B, Position::EARLIEST, at(1)), Verdict::Next);
+    assert_eq!(tracker.check(B, Position::EARLIEST, at(1)), EntryOrder::Next);
 }
 
 #[test]

@@ -6,7 +6,7 @@
 use base::{Effects, EntryData, LedgerId, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName};
 use bytes::Bytes;
 use link::{
-    EntryVerdict, Forward, LinkEffect, LinkEntry, LinkHealth, LinkOptions, LinkReceiver, LinkResume, LinkSender,
+    EntryAction, Forward, LinkEffect, LinkEntry, LinkHealth, LinkOptions, LinkReceiver, LinkResume, LinkSender,
     LogView, OriginTracker, ReadFailed, ReceiverEffect, ReceiverOptions,
 };
 use std::collections::VecDeque;
@@ -32,7 +32,7 @@ fn entry(number: i64) -> LinkEntry {
     }
 }
 
-struct Asked {
+struct PendingRead {
     id: RequestId,
     from: Position,
 }
@@ -44,16 +44,16 @@ struct Pair {
     entries: i64,
     sender: LinkSender,
     fx: Effects<LinkEffect>,
-    reads: VecDeque<Asked>,
-    to_copy: VecDeque<RegionFrame>,
-    to_log: VecDeque<RegionFrame>,
+    reads: VecDeque<PendingRead>,
+    to_receiver: VecDeque<RegionFrame>,
+    to_sender: VecDeque<RegionFrame>,
     /// The link's cursor, as its owner was last told to keep it.
     cursor: LinkResume,
-    copy: Vec<Position>,
+    replica: Vec<Position>,
     tracker: OriginTracker,
     receiver: Option<LinkReceiver>,
     /// The copy has no room.
-    refuses: bool,
+    rejects: bool,
 }
 
 impl Pair {
@@ -68,13 +68,13 @@ impl Pair {
             sender: LinkSender::new(OwnerId(1), 5, topic, cursor, log, LinkOptions::standard(), Rng::new(1)),
             fx: Effects::new(),
             reads: VecDeque::new(),
-            to_copy: VecDeque::new(),
-            to_log: VecDeque::new(),
+            to_receiver: VecDeque::new(),
+            to_sender: VecDeque::new(),
             cursor,
-            copy: Vec::new(),
+            replica: Vec::new(),
             tracker: OriginTracker::new(),
             receiver: None,
-            refuses: false,
+            rejects: false,
         };
         pair.sender.handle_connected(pair.now, &mut pair.fx);
         pair.take_effects();
@@ -89,8 +89,8 @@ impl Pair {
     fn take_effects(&mut self) {
         for effect in self.fx.take() {
             match effect {
-                LinkEffect::Send(frame) => self.to_copy.push_back(frame),
-                LinkEffect::ReadFrom { id, from, .. } => self.reads.push_back(Asked { id, from }),
+                LinkEffect::Send(frame) => self.to_receiver.push_back(frame),
+                LinkEffect::ReadFrom { id, from, .. } => self.reads.push_back(PendingRead { id, from }),
                 LinkEffect::Acked(cursor) | LinkEffect::Rewound(cursor) => self.cursor = cursor,
                 LinkEffect::Alarm(_) => (),
             }
@@ -105,21 +105,21 @@ impl Pair {
 
     /// The oldest read under way ends with up to `count` entries.
     fn read(&mut self, count: usize) {
-        let Asked { id, from } = self.reads.pop_front().expect("a read is under way");
+        let PendingRead { id, from } = self.reads.pop_front().expect("a read is under way");
         let entries = (0..self.entries).map(entry).filter(|entry| entry.position >= from).take(count).collect();
         self.sender.handle_read(self.now, id, Ok(entries), &mut self.fx);
         self.take_effects();
     }
 
     fn fail_read(&mut self) {
-        let Asked { id, .. } = self.reads.pop_front().expect("a read is under way");
+        let PendingRead { id, .. } = self.reads.pop_front().expect("a read is under way");
         self.sender.handle_read(self.now, id, Err(ReadFailed), &mut self.fx);
         self.take_effects();
     }
 
     /// The next frame reaches the copy.
-    fn arrive(&mut self) {
-        let frame = self.to_copy.pop_front().expect("a frame is under way");
+    fn deliver_frame(&mut self) {
+        let frame = self.to_receiver.pop_front().expect("a frame is under way");
         let mut fx = Effects::new();
         match frame {
             RegionFrame::Open { link, .. } => {
@@ -130,38 +130,38 @@ impl Pair {
             RegionFrame::Entry { previous, position, data, .. } => {
                 let Some(receiver) = &mut self.receiver else { return };
                 match receiver.handle_entry(self.now, &self.tracker, previous, position, &data, &mut fx) {
-                    EntryVerdict::Drop => (),
-                    EntryVerdict::Store if self.refuses => receiver.handle_refused(self.now),
-                    EntryVerdict::Store => {
+                    EntryAction::Drop => (),
+                    EntryAction::Store if self.rejects => receiver.handle_refused(self.now),
+                    EntryAction::Store => {
                         receiver.handle_added(&mut self.tracker, position, &data);
-                        self.copy.push(position);
+                        self.replica.push(position);
                     }
                 }
             }
             _ => (),
         }
-        self.answer(fx);
+        self.queue_responses(fx);
     }
 
-    fn answer(&mut self, mut fx: Effects<ReceiverEffect>) {
-        self.to_log.extend(fx.take().into_iter().map(|ReceiverEffect::Send(frame)| frame));
+    fn queue_responses(&mut self, mut fx: Effects<ReceiverEffect>) {
+        self.to_sender.extend(fx.take().into_iter().map(|ReceiverEffect::Send(frame)| frame));
     }
 
     /// What the copy holds is durable.
-    fn sync(&mut self) {
+    fn persist(&mut self) {
         let mut fx = Effects::new();
-        if let Some(position) = self.copy.last().copied() {
+        if let Some(position) = self.replica.last().copied() {
             self.tracker.persisted(Origin { region: ORIGIN, position });
         }
         if let Some(receiver) = &mut self.receiver {
             receiver.handle_persisted(&self.tracker, &mut fx);
         }
-        self.answer(fx);
+        self.queue_responses(fx);
     }
 
     /// All answers reach the sender.
-    fn hear(&mut self) {
-        while let Some(frame) = self.to_log.pop_front() {
+    fn deliver_responses(&mut self) {
+        while let Some(frame) = self.to_sender.pop_front() {
             self.sender.handle_frame(self.now, &frame, &mut self.fx);
             self.take_effects();
         }
@@ -175,13 +175,13 @@ impl Pair {
         if let Some(receiver) = &mut self.receiver {
             receiver.on_deadline(self.now, &self.tracker, &mut fx);
         }
-        self.answer(fx);
+        self.queue_responses(fx);
     }
 
     /// The connection ends, and what was under way with it; the same regions connect anew.
     fn reconnect(&mut self) {
-        self.to_copy.clear();
-        self.to_log.clear();
+        self.to_receiver.clear();
+        self.to_sender.clear();
         self.receiver = None;
         self.sender.handle_disconnected(self.now, &mut self.fx);
         self.sender.handle_connected(self.now, &mut self.fx);
@@ -190,21 +190,21 @@ impl Pair {
 
     /// The link is open: the first read is under way.
     fn open(&mut self) {
-        self.arrive();
-        self.hear();
+        self.deliver_frame();
+        self.deliver_responses();
     }
 
     /// Nothing goes wrong any more, for so many seconds.
-    fn go_on(&mut self, seconds: u64) {
+    fn run_for(&mut self, seconds: u64) {
         for _ in 0..seconds * 10 {
             while !self.reads.is_empty() {
                 self.read(4);
             }
-            while !self.to_copy.is_empty() {
-                self.arrive();
+            while !self.to_receiver.is_empty() {
+                self.deliver_frame();
             }
-            self.sync();
-            self.hear();
+            self.persist();
+            self.deliver_responses();
             self.wait(100);
         }
     }
@@ -212,7 +212,7 @@ impl Pair {
     /// The copy has every entry once, in order, and the cursor covers them.
     fn assert_exact(&self) {
         let all: Vec<Position> = (0..self.entries).map(at).collect();
-        assert_eq!(self.copy, all);
+        assert_eq!(self.replica, all);
         assert_eq!(self.cursor.mark_delete, at(self.entries - 1));
     }
 }
@@ -226,16 +226,16 @@ fn no_entry_is_taken_for_a_duplicate_because_later_ones_were_stored_before_it() 
     let mut pair = Pair::new(3);
     pair.open();
     pair.read(3);
-    pair.refuses = true;
-    pair.arrive();
-    pair.refuses = false;
-    pair.arrive();
-    pair.arrive();
-    pair.sync();
-    pair.hear();
-    assert_eq!(pair.copy, [], "nothing is stored behind a gap");
+    pair.rejects = true;
+    pair.deliver_frame();
+    pair.rejects = false;
+    pair.deliver_frame();
+    pair.deliver_frame();
+    pair.persist();
+    pair.deliver_responses();
+    assert_eq!(pair.replica, [], "nothing is stored behind a gap");
     assert_eq!(pair.cursor.mark_delete, Position::EARLIEST, "nothing is acknowledged");
-    pair.go_on(1);
+    pair.run_for(1);
     pair.assert_exact();
 }
 
@@ -247,14 +247,14 @@ fn no_entry_is_passed_over_because_it_was_lost_and_later_ones_arrived() {
     let mut pair = Pair::new(5);
     pair.open();
     pair.read(5);
-    pair.arrive();
-    pair.to_copy.remove(0);
-    pair.arrive();
-    pair.arrive();
-    pair.sync();
-    pair.hear();
-    assert_eq!((pair.copy.as_slice(), pair.cursor.mark_delete), ([at(0)].as_slice(), at(0)));
-    pair.go_on(1);
+    pair.deliver_frame();
+    pair.to_receiver.remove(0);
+    pair.deliver_frame();
+    pair.deliver_frame();
+    pair.persist();
+    pair.deliver_responses();
+    assert_eq!((pair.replica.as_slice(), pair.cursor.mark_delete), ([at(0)].as_slice(), at(0)));
+    pair.run_for(1);
     pair.assert_exact();
 }
 
@@ -263,28 +263,28 @@ fn no_entry_is_passed_over_because_it_was_lost_and_later_ones_arrived() {
 ///
 /// Source: <https://github.com/apache/pulsar/issues/25861>
 #[test]
-fn nothing_is_stored_twice_because_the_copy_was_opened_before_its_checkpoint() {
+fn nothing_is_stored_twice_when_the_replica_reopens_with_a_stale_checkpoint() {
     for known_to_checkpoint in 0..=5 {
         let mut pair = Pair::new(5);
         pair.open();
         pair.read(5);
         let mut checkpoint = pair.tracker.encode();
         for stored in 1..=5 {
-            pair.arrive();
-            pair.sync();
+            pair.deliver_frame();
+            pair.persist();
             if stored == known_to_checkpoint {
                 checkpoint = pair.tracker.encode();
             }
         }
-        pair.to_log.clear();
+        pair.to_sender.clear();
         pair.tracker = OriginTracker::decode(&checkpoint).unwrap();
-        for position in &pair.copy[known_to_checkpoint..] {
+        for position in &pair.replica[known_to_checkpoint..] {
             pair.tracker.observe(Origin { region: ORIGIN, position: *position });
         }
         assert_eq!(pair.cursor.mark_delete, Position::EARLIEST, "the sender knows nothing");
         pair.reconnect();
         pair.publish(2);
-        pair.go_on(1);
+        pair.run_for(1);
         pair.assert_exact();
     }
 }
@@ -294,17 +294,17 @@ fn nothing_is_stored_twice_because_the_copy_was_opened_before_its_checkpoint() {
 ///
 /// Source: <https://github.com/apache/pulsar/pull/26106>
 #[test]
-fn no_entry_is_skipped_because_a_read_ended_after_the_link_had_gone_back() {
+fn no_entry_is_skipped_when_a_read_completes_after_a_rewind() {
     for ends_late in [true, false] {
         let mut pair = Pair::new(6);
         pair.open();
         pair.read(3);
         assert_eq!(pair.reads.len(), 1, "the next read is under way");
-        pair.refuses = true;
-        pair.arrive();
-        pair.refuses = false;
+        pair.rejects = true;
+        pair.deliver_frame();
+        pair.rejects = false;
         pair.wait(60);
-        pair.hear();
+        pair.deliver_responses();
         if ends_late {
             pair.read(3);
         } else {
@@ -315,7 +315,7 @@ fn no_entry_is_skipped_because_a_read_ended_after_the_link_had_gone_back() {
             Some(Position::EARLIEST.next()),
             "it reads again from there"
         );
-        pair.go_on(1);
+        pair.run_for(1);
         pair.assert_exact();
     }
 }
@@ -325,7 +325,7 @@ fn no_entry_is_skipped_because_a_read_ended_after_the_link_had_gone_back() {
 ///
 /// Source: <https://github.com/apache/pulsar/issues/25097>
 #[test]
-fn no_link_stands_still_after_a_burst_until_somebody_unloads_its_topic() {
+fn a_link_recovers_from_a_burst_without_a_topic_unload() {
     let mut pair = Pair::new(1);
     pair.open();
     for round in 0..200 {
@@ -333,18 +333,18 @@ fn no_link_stands_still_after_a_burst_until_somebody_unloads_its_topic() {
         match round % 4 {
             0 if !pair.reads.is_empty() => pair.fail_read(),
             1 if !pair.reads.is_empty() => pair.read(2),
-            2 => pair.to_log.clear(),
-            _ => pair.refuses = round % 8 < 4,
+            2 => pair.to_sender.clear(),
+            _ => pair.rejects = round % 8 < 4,
         }
-        while !pair.to_copy.is_empty() {
-            pair.arrive();
+        while !pair.to_receiver.is_empty() {
+            pair.deliver_frame();
         }
-        pair.sync();
-        pair.hear();
+        pair.persist();
+        pair.deliver_responses();
         pair.wait(100);
     }
-    pair.refuses = false;
-    pair.go_on(15);
+    pair.rejects = false;
+    pair.run_for(15);
     pair.assert_exact();
-    assert_eq!(pair.sender.health(pair.now), LinkHealth::Well);
+    assert_eq!(pair.sender.health(pair.now), LinkHealth::Healthy);
 }

@@ -13,17 +13,17 @@ fn run_seeds(first: u64, count: u64, setup: impl Fn(u64) -> Setup) {
 }
 
 #[test]
-fn the_copy_is_exact_on_a_channel_that_cuts_while_both_sides_crash() {
+fn the_replica_is_exact_with_disconnects_and_crashes_on_both_sides() {
     run_seeds(1, 1_500, |_| Setup::cutting());
 }
 
 #[test]
-fn the_copy_is_exact_on_a_channel_that_also_loses_repeats_and_reorders() {
+fn the_replica_is_exact_with_loss_duplication_and_reordering() {
     run_seeds(10_000, 1_500, |_| Setup::lossy());
 }
 
 #[test]
-fn the_copy_is_exact_under_random_mixtures_of_faults() {
+fn the_replica_is_exact_under_random_mixtures_of_faults() {
     run_seeds(20_000, 1_500, |seed| {
         let mut rng = base::Rng::new(seed).fork("setup");
         Setup {
@@ -32,7 +32,7 @@ fn the_copy_is_exact_under_random_mixtures_of_faults() {
             reorder: rng.below(60),
             cut_one_in: rng.below(200),
             crash_one_in: rng.below(200),
-            refuse: rng.below(20),
+            reject: rng.below(20),
             skip: rng.below(101),
             window_bytes_max: rng.range(1, 10_000),
             credit_bytes: rng.range(1, 10_000),
@@ -43,9 +43,9 @@ fn the_copy_is_exact_under_random_mixtures_of_faults() {
 }
 
 #[test]
-fn entries_that_change_their_mind_at_every_read_never_disturb_the_others() {
+fn entries_with_a_changing_forward_decision_never_disturb_the_others() {
     run_seeds(30_000, 1_500, |seed| Setup {
-        waver: 30,
+        flapping: 30,
         ..if seed % 2 == 0 { Setup::cutting() } else { Setup::lossy() }
     });
 }

@@ -4,15 +4,15 @@ mod world;
 
 use base::Position;
 use link::LinkAlarm;
-use world::{Setup, Wish, World};
+use world::{Disposition, Setup, World};
 
-fn calm_world(seed: u64, trim: bool) -> World {
-    let setup = Setup { cut_one_in: 0, crash_one_in: 0, refuse: 0, steps: 300, trim, ..Setup::cutting() };
+fn fault_free_world(seed: u64, trim: bool) -> World {
+    let setup = Setup { cut_one_in: 0, crash_one_in: 0, reject: 0, steps: 300, trim, ..Setup::cutting() };
     World::run(seed, setup).expect("a calm run")
 }
 
 fn forwarded(world: &World) -> Vec<Position> {
-    world.origin.log.iter().filter(|e| e.wish == Wish::Forward).map(|e| e.position).collect()
+    world.origin.log.iter().filter(|e| e.disposition == Disposition::Forward).map(|e| e.position).collect()
 }
 
 fn steps(world: &mut World, count: u32) {
@@ -35,9 +35,9 @@ fn trim_all(world: &mut World) {
 }
 
 #[test]
-fn a_copy_that_lost_acknowledged_entries_gets_them_again_while_they_are_retained() {
+fn a_replica_that_lost_acknowledged_entries_gets_them_again_while_retained() {
     for seed in 0..200 {
-        let mut world = calm_world(seed, false);
+        let mut world = fault_free_world(seed, false);
         let keep = world.remote.log.len() / 2;
         world.cut();
         world.remote.lose_durable(keep);
@@ -50,8 +50,8 @@ fn a_copy_that_lost_acknowledged_entries_gets_them_again_while_they_are_retained
 }
 
 #[test]
-fn a_copy_that_lost_everything_and_is_the_same_gets_everything_again_while_it_is_retained() {
-    let mut world = calm_world(3, false);
+fn the_same_replica_that_lost_everything_gets_it_again_while_retained() {
+    let mut world = fault_free_world(3, false);
     world.cut();
     world.remote.lose_durable(0);
     world.cursor_is_checked = false;
@@ -62,9 +62,9 @@ fn a_copy_that_lost_everything_and_is_the_same_gets_everything_again_while_it_is
 }
 
 #[test]
-fn a_copy_that_lost_what_is_no_longer_retained_halts_the_link_loudly_and_stores_nothing_past_the_hole() {
+fn a_replica_that_lost_trimmed_entries_halts_the_link_and_stores_nothing_past_the_hole() {
     for seed in 0..200 {
-        let mut world = calm_world(seed, true);
+        let mut world = fault_free_world(seed, true);
         let keep = world.remote.log.len() / 2;
         trim_all(&mut world);
         world.cut();
@@ -80,8 +80,8 @@ fn a_copy_that_lost_what_is_no_longer_retained_halts_the_link_loudly_and_stores_
 }
 
 #[test]
-fn a_halted_link_goes_on_by_itself_once_the_copy_is_recreated() {
-    let mut world = calm_world(5, true);
+fn a_halted_link_resumes_once_the_replica_is_recreated() {
+    let mut world = fault_free_world(5, true);
     trim_all(&mut world);
     world.cut();
     world.remote.lose_durable(0);
@@ -100,9 +100,9 @@ fn a_halted_link_goes_on_by_itself_once_the_copy_is_recreated() {
 }
 
 #[test]
-fn a_new_copy_gets_everything_from_the_beginning_while_the_log_is_complete() {
+fn a_new_replica_gets_everything_while_the_log_is_complete() {
     for seed in 0..200 {
-        let mut world = calm_world(seed, false);
+        let mut world = fault_free_world(seed, false);
         world.cut();
         world.remote.lose_durable(0);
         world.remote.incarnation += 1;
@@ -119,8 +119,8 @@ fn a_new_copy_gets_everything_from_the_beginning_while_the_log_is_complete() {
 }
 
 #[test]
-fn a_new_copy_that_holds_a_part_gets_the_rest() {
-    let mut world = calm_world(8, false);
+fn a_new_replica_that_holds_a_part_gets_the_rest() {
+    let mut world = fault_free_world(8, false);
     world.cut();
     let keep = world.remote.log.len() / 3;
     world.remote.lose_durable(keep);
@@ -132,9 +132,9 @@ fn a_new_copy_that_holds_a_part_gets_the_rest() {
 }
 
 #[test]
-fn a_new_copy_of_a_trimmed_log_gets_what_is_retained_and_the_alarm_names_what_is_missing() {
+fn a_new_replica_of_a_trimmed_log_gets_what_is_retained_and_an_alarm_names_the_rest() {
     for seed in 0..200 {
-        let mut world = calm_world(seed, true);
+        let mut world = fault_free_world(seed, true);
         trim_all(&mut world);
         world.cut();
         world.remote.lose_durable(0);
@@ -155,7 +155,7 @@ fn a_new_copy_of_a_trimmed_log_gets_what_is_retained_and_the_alarm_names_what_is
 }
 
 #[test]
-fn loss_in_the_remote_amid_cuts_and_crashes_ends_in_an_exact_copy_while_the_log_is_complete() {
+fn remote_loss_amid_cuts_and_crashes_ends_in_an_exact_replica() {
     for seed in 0..500 {
         let setup = if seed % 2 == 0 { Setup::cutting() } else { Setup::lossy() };
         let mut world = World::new(seed, Setup { trim: false, ..setup });

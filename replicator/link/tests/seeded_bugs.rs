@@ -10,7 +10,7 @@ const TRIALS: u64 = 9;
 const SEEDS_MAX: u64 = 400;
 
 /// What one seed shows of a bug: the checker's words or a broken invariant.
-fn shows(seed: u64, bug: SeededBug, scenario: fn(u64, Setup) -> Result<(), String>) -> Option<String> {
+fn detect(seed: u64, bug: SeededBug, scenario: fn(u64, Setup) -> Result<(), String>) -> Option<String> {
     let setup = if seed.is_multiple_of(2) { Setup::cutting() } else { Setup::lossy() };
     let run = catch_unwind(AssertUnwindSafe(|| scenario(seed, Setup { bug: Some(bug), ..setup })));
     match run {
@@ -59,7 +59,7 @@ fn is_caught(bug: SeededBug, scenario: fn(u64, Setup) -> Result<(), String>) {
     let mut example = String::new();
     for trial in 0..TRIALS {
         let first = trial * SEEDS_MAX;
-        let caught = (0..SEEDS_MAX).find_map(|n| shows(first + n, bug, scenario).map(|text| (n + 1, text)));
+        let caught = (0..SEEDS_MAX).find_map(|n| detect(first + n, bug, scenario).map(|text| (n + 1, text)));
         let (seeds, text) = caught.unwrap_or_else(|| panic!("{bug:?} was not caught in {SEEDS_MAX} seeds"));
         needed.push(seeds);
         example = text;

@@ -9,13 +9,13 @@
 //! - I1  the walk ends at the first difference; every doubt that it names lies before it.
 //! - I2  what is excused is counted, never silent.
 
-use crate::digest::{Block, Key, key};
+use crate::digest::{Block, BlockKey, key};
 use base::{Position, RegionId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is wrong with an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub enum Mismatch {
     /// The region lacks it, though it has earlier and later ones, or never trimmed anything.
     Missing,
     /// The origin itself does not have what others got from it.
@@ -29,7 +29,7 @@ pub enum Fault {
 /// The first entry that is not the same everywhere.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Difference {
-    pub fault: Fault,
+    pub mismatch: Mismatch,
     /// Where it is wrong …
     pub region: RegionId,
     /// … beside this one.
@@ -40,7 +40,7 @@ pub struct Difference {
 
 /// What one region has of one origin.
 #[derive(Clone, Debug)]
-pub(crate) struct View {
+pub(crate) struct RegionBlocks {
     pub(crate) region: RegionId,
     /// The last entry of the region's log that retention has removed.
     pub(crate) trimmed: Option<Position>,
@@ -49,7 +49,7 @@ pub(crate) struct View {
     pub(crate) blocks: Vec<Block>,
 }
 
-impl View {
+impl RegionBlocks {
     /// All that a region has of an origin.
     pub(crate) fn whole(region: RegionId, trimmed: Option<Position>, blocks: Vec<Block>) -> Self {
         let bounds = blocks.first().zip(blocks.last()).map(|(first, last)| (first.first, last.last));
@@ -59,59 +59,60 @@ impl View {
 
 /// What a walk found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Found {
+pub(crate) struct WalkResult {
     /// Entries and messages that every region has, or had, with the same content.
     pub(crate) entries: u64,
     pub(crate) messages: u64,
     /// Entries that regions no longer have, or do not have yet.
     pub(crate) trimmed: BTreeMap<RegionId, u64>,
-    pub(crate) under_way: BTreeMap<RegionId, u64>,
-    pub(crate) doubts: BTreeSet<Key>,
+    pub(crate) in_flight: BTreeMap<RegionId, u64>,
+    pub(crate) suspects: BTreeSet<BlockKey>,
     pub(crate) difference: Option<Difference>,
 }
 
 /// Why a region lacks a block.
-enum Lack {
+enum Absence {
     Trimmed,
-    UnderWay,
-    Wrong(Fault),
+    InFlight,
+    Mismatch(Mismatch),
 }
 
-impl View {
-    fn lack(&self, origin: RegionId, wanted: Key, block_entries: u32) -> Lack {
+impl RegionBlocks {
+    fn classify_absence(&self, origin: RegionId, wanted: BlockKey, block_entries: u32) -> Absence {
         // The origin's own positions are those of its log.
         if self.region == origin && self.trimmed.is_some_and(|trimmed| wanted <= key(trimmed, block_entries)) {
-            return Lack::Trimmed;
+            return Absence::Trimmed;
         }
         if self.region == origin {
-            return Lack::Wrong(Fault::LostAtOrigin);
+            return Absence::Mismatch(Mismatch::LostAtOrigin);
         }
         match self.bounds {
-            None if self.trimmed.is_some() => Lack::Trimmed,
-            None => Lack::UnderWay,
+            None if self.trimmed.is_some() => Absence::Trimmed,
+            None => Absence::InFlight,
             Some((first, _)) if wanted < key(first, block_entries) => {
                 if self.trimmed.is_some() {
-                    Lack::Trimmed
+                    Absence::Trimmed
                 } else {
-                    Lack::Wrong(Fault::Missing)
+                    Absence::Mismatch(Mismatch::Missing)
                 }
             }
-            Some((_, last)) if wanted > key(last, block_entries) => Lack::UnderWay,
-            Some(_) => Lack::Wrong(Fault::Missing),
+            Some((_, last)) if wanted > key(last, block_entries) => Absence::InFlight,
+            Some(_) => Absence::Mismatch(Mismatch::Missing),
         }
     }
 }
 
 /// Compares what regions have of one origin. Blocks of one entry leave no doubts.
-pub(crate) fn walk(origin: RegionId, views: &[View], block_entries: u32) -> Found {
-    let mut found = Found::default();
+pub(crate) fn walk(origin: RegionId, views: &[RegionBlocks], block_entries: u32) -> WalkResult {
+    let mut found = WalkResult::default();
     let mut heads = vec![0; views.len()];
-    let next = |view: &View, head: usize| view.blocks.get(head).map(|block| key(block.first, block_entries));
+    let next = |view: &RegionBlocks, head: usize| view.blocks.get(head).map(|block| key(block.first, block_entries));
     while let Some(at) = views.iter().zip(&heads).filter_map(|(view, head)| next(view, *head)).min() {
-        let here =
-            |(view, head): (&View, &usize)| view.blocks.get(*head).filter(|_| next(view, *head) == Some(at)).copied();
+        let here = |(view, head): (&RegionBlocks, &usize)| {
+            view.blocks.get(*head).filter(|_| next(view, *head) == Some(at)).copied()
+        };
         let held: Vec<Option<Block>> = views.iter().zip(&heads).map(here).collect();
-        found.difference = found.take(origin, at, views, &held, block_entries);
+        found.difference = found.compare_block(origin, at, views, &held, block_entries);
         for ((view, head), _) in views.iter().zip(&mut heads).zip(&held).filter(|(_, held)| held.is_some()) {
             *head += 1;
             if found.difference.is_none()
@@ -119,7 +120,7 @@ pub(crate) fn walk(origin: RegionId, views: &[View], block_entries: u32) -> Foun
             {
                 let (region, position) = (view.region, block.first);
                 found.difference =
-                    Some(Difference { fault: Fault::OutOfOrder, region, other: region, origin, position });
+                    Some(Difference { mismatch: Mismatch::OutOfOrder, region, other: region, origin, position });
             }
         }
         if found.difference.is_some() {
@@ -129,33 +130,33 @@ pub(crate) fn walk(origin: RegionId, views: &[View], block_entries: u32) -> Foun
     found
 }
 
-impl Found {
+impl WalkResult {
     /// Judges one block; answers the difference when there is one.
-    fn take(
+    fn compare_block(
         &mut self,
         origin: RegionId,
-        at: Key,
-        views: &[View],
+        at: BlockKey,
+        views: &[RegionBlocks],
         held: &[Option<Block>],
         block_entries: u32,
     ) -> Option<Difference> {
         let holders = || views.iter().zip(held).filter_map(|(view, held)| Some((view.region, (*held)?)));
         // The origin's own word first.
         let (other, block) = holders().find(|(region, _)| *region == origin).or_else(|| holders().next())?;
-        let wrong = |fault, region, position| Some(Difference { fault, region, other, origin, position });
+        let wrong = |mismatch, region, position| Some(Difference { mismatch, region, other, origin, position });
         for (view, _) in views.iter().zip(held).filter(|(_, held)| held.is_none()) {
-            let excused = match view.lack(origin, at, block_entries) {
-                Lack::Wrong(fault) => return wrong(fault, view.region, block.first),
-                Lack::Trimmed => &mut self.trimmed,
-                Lack::UnderWay => &mut self.under_way,
+            let counts = match view.classify_absence(origin, at, block_entries) {
+                Absence::Mismatch(mismatch) => return wrong(mismatch, view.region, block.first),
+                Absence::Trimmed => &mut self.trimmed,
+                Absence::InFlight => &mut self.in_flight,
             };
-            *excused.entry(view.region).or_default() += block.entries; // I2
+            *counts.entry(view.region).or_default() += block.entries; // I2
         }
         if let Some((region, _)) = holders().find(|(_, own)| own.hash != block.hash) {
             if block_entries == 1 {
-                return wrong(Fault::Changed, region, block.first);
+                return wrong(Mismatch::Changed, region, block.first);
             }
-            self.doubts.insert(at);
+            self.suspects.insert(at);
         } else if holders().count() > 1 {
             self.entries += block.entries;
             self.messages += block.messages;
@@ -164,10 +165,10 @@ impl Found {
     }
 
     /// Takes over what a closer look at one block found.
-    pub(crate) fn add(&mut self, closer: Self) {
-        self.entries += closer.entries;
-        self.messages += closer.messages;
-        closer.trimmed.into_iter().for_each(|(region, count)| *self.trimmed.entry(region).or_default() += count);
-        closer.under_way.into_iter().for_each(|(region, count)| *self.under_way.entry(region).or_default() += count);
+    pub(crate) fn add(&mut self, scanned: Self) {
+        self.entries += scanned.entries;
+        self.messages += scanned.messages;
+        scanned.trimmed.into_iter().for_each(|(region, count)| *self.trimmed.entry(region).or_default() += count);
+        scanned.in_flight.into_iter().for_each(|(region, count)| *self.in_flight.entry(region).or_default() += count);
     }
 }

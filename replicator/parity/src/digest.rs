@@ -24,15 +24,15 @@ pub struct Hash([u8; 32]);
 
 impl Hash {
     /// The hash of what came before and one thing more.
-    pub(crate) fn and(self, parts: &[&[u8]]) -> Self {
+    pub(crate) fn chain(self, parts: &[&[u8]]) -> Self {
         let mut sha = Sha256::new_with_prefix(self.0);
         parts.iter().for_each(|part| sha.update(part));
         Self(sha.finalize().into())
     }
 
     /// The hash of what came before and a whole block.
-    pub(crate) fn and_hash(self, other: Self) -> Self {
-        self.and(&[&other.0])
+    pub(crate) fn chain_hash(self, other: Self) -> Self {
+        self.chain(&[&other.0])
     }
 }
 
@@ -72,9 +72,9 @@ pub struct Block {
 }
 
 /// Which block an origin position belongs to: its ledger, and which of the ledger's blocks.
-pub(crate) type Key = (u64, u64);
+pub(crate) type BlockKey = (u64, u64);
 
-pub(crate) fn key(position: Position, block_entries: u32) -> Key {
+pub(crate) fn key(position: Position, block_entries: u32) -> BlockKey {
     let entry = u64::try_from(position.entry.0).unwrap_or(0);
     (position.ledger.0, entry / u64::from(block_entries.max(1)))
 }
@@ -82,7 +82,7 @@ pub(crate) fn key(position: Position, block_entries: u32) -> Key {
 /// What a region is asked about one topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct DigestAsk {
+pub struct DigestRequest {
     /// The regions that are compared.
     pub among: Vec<RegionName>,
     /// Where to begin in this region's log; at its beginning when it is left out.
@@ -106,7 +106,7 @@ fn block_entries() -> u32 {
 /// What a region answers: the proofs of a piece of its log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct DigestPiece {
+pub struct DigestPage {
     /// The numbers of the regions that are compared.
     pub numbers: BTreeMap<RegionName, RegionId>,
     pub region: RegionId,
@@ -130,7 +130,7 @@ pub struct DigestPiece {
 
 /// What decides how an entry counts.
 #[derive(Clone, Debug)]
-pub struct Rules {
+pub struct DigestRules {
     /// The region whose log it is.
     pub own: RegionId,
     pub among: BTreeMap<RegionName, RegionId>,
@@ -138,9 +138,9 @@ pub struct Rules {
     pub only: Option<RegionId>,
 }
 
-impl Rules {
+impl DigestRules {
     /// The origin of an entry that counts: I2.
-    fn counts(&self, position: Position, head: &StoredHead, data: &EntryData) -> Option<Origin> {
+    fn counted_origin(&self, position: Position, head: &StoredHead, data: &EntryData) -> Option<Origin> {
         let origin = head.origin.unwrap_or(Origin { region: self.own, position });
         // An entry whose producer said nothing that can be read is for all.
         let chosen = PayloadHints::scan(&data.body).map(|hints| hints.replicate_to).unwrap_or_default();
@@ -155,7 +155,7 @@ impl Rules {
 pub struct Digest {
     open: BTreeMap<RegionId, Block>,
     blocks: Vec<Block>,
-    left_out: u64,
+    excluded: u64,
 }
 
 impl Digest {
@@ -165,39 +165,47 @@ impl Digest {
     }
 
     /// Takes in the next entry of the log.
-    pub fn take(&mut self, position: Position, data: &EntryData, rules: &Rules) {
+    pub fn add_entry(&mut self, position: Position, data: &EntryData, rules: &DigestRules) {
         let Ok(head) = StoredHead::decode(&data.head) else {
-            self.left_out += 1; // Links do not forward it either.
+            self.excluded += 1; // Links do not forward it either.
             return;
         };
-        let Some(origin) = rules.counts(position, &head, data) else {
-            self.left_out += 1;
+        let Some(origin) = rules.counted_origin(position, &head, data) else {
+            self.excluded += 1;
             return;
         };
         if rules.only.is_some_and(|only| only != origin.region) {
             return;
         }
-        let place = origin.position;
-        let same = |block: &Block| key(block.last, rules.block_entries) == key(place, rules.block_entries);
+        let origin_position = origin.position;
+        let same = |block: &Block| key(block.last, rules.block_entries) == key(origin_position, rules.block_entries);
         let before = self.open.remove(&origin.region);
         let block = match before {
             Some(block) if same(&block) => block,
             other => {
                 self.blocks.extend(other);
                 let hash = Hash::default();
-                Block { origin: origin.region, first: place, last: place, entries: 0, messages: 0, hash, at: position }
+                Block {
+                    origin: origin.region,
+                    first: origin_position,
+                    last: origin_position,
+                    entries: 0,
+                    messages: 0,
+                    hash,
+                    at: position,
+                }
             }
         };
-        let (ledger, entry) = (place.ledger.0.to_be_bytes(), place.entry.0.to_be_bytes());
-        let hash = block.hash.and(&[&ledger, &entry, &data.body]); // I1
+        let (ledger, entry) = (origin_position.ledger.0.to_be_bytes(), origin_position.entry.0.to_be_bytes());
+        let hash = block.hash.chain(&[&ledger, &entry, &data.body]); // I1
         let (entries, messages) = (block.entries + 1, block.messages + u64::from(head.messages));
-        self.open.insert(origin.region, Block { last: place, entries, messages, hash, ..block });
+        self.open.insert(origin.region, Block { last: origin_position, entries, messages, hash, ..block });
     }
 
     /// Puts what was made into an answer.
-    pub fn finish(self, piece: &mut DigestPiece) {
-        piece.blocks = self.blocks;
-        piece.open = self.open.into_values().collect();
-        piece.left_out = self.left_out;
+    pub fn finish(self, page: &mut DigestPage) {
+        page.blocks = self.blocks;
+        page.open = self.open.into_values().collect();
+        page.left_out = self.excluded;
     }
 }

@@ -17,9 +17,9 @@ pub(crate) fn read(text: &str) -> Option<Vec<u8>> {
 
 /// Bytes that regions understand, and nobody in between.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Opaque(pub Vec<u8>);
+pub struct HexBytes(pub Vec<u8>);
 
-impl Serialize for Opaque {
+impl Serialize for HexBytes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut text = String::with_capacity(self.0.len() * 2);
         write(&self.0, &mut text).map_err(serde::ser::Error::custom)?;
@@ -27,7 +27,7 @@ impl Serialize for Opaque {
     }
 }
 
-impl<'de> Deserialize<'de> for Opaque {
+impl<'de> Deserialize<'de> for HexBytes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         read(&text)

@@ -15,7 +15,7 @@ pub struct Lag {
 }
 
 impl Lag {
-    pub fn is_none(&self) -> bool {
+    pub fn is_zero(&self) -> bool {
         self.messages == 0 && self.bytes == 0 && self.age_ms == 0
     }
 
@@ -27,14 +27,14 @@ impl Lag {
     }
 
     /// More is worse.
-    pub(crate) fn weight(&self) -> (u64, u64, u64) {
+    pub(crate) fn sort_key(&self) -> (u64, u64, u64) {
         (self.messages, self.age_ms, self.bytes)
     }
 }
 
 /// Something with a name that is behind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Row {
+pub struct LagRow {
     pub name: String,
     #[serde(flatten)]
     pub lag: Lag,
@@ -42,18 +42,18 @@ pub struct Row {
 
 /// What is behind, the furthest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Ranking {
+pub struct LagRanking {
     /// All of them; `rows` may be fewer.
     pub count: u64,
-    pub rows: Vec<Row>,
+    pub rows: Vec<LagRow>,
 }
 
-impl Ranking {
+impl LagRanking {
     /// The first `rows_max` of these.
     pub(crate) fn of(lags: BTreeMap<String, Lag>, rows_max: usize) -> Self {
         let count = lags.len() as u64;
-        let mut rows: Vec<Row> = lags.into_iter().map(|(name, lag)| Row { name, lag }).collect();
-        rows.sort_by_key(|row| Reverse(row.lag.weight())); // Equal ones stay in the order of their names.
+        let mut rows: Vec<LagRow> = lags.into_iter().map(|(name, lag)| LagRow { name, lag }).collect();
+        rows.sort_by_key(|row| Reverse(row.lag.sort_key())); // Equal ones stay in the order of their names.
         rows.truncate(rows_max);
         Self { count, rows }
     }

@@ -2,7 +2,7 @@
 //!
 //! **Not here**  Resolving policies (`tenancy`), delaying receipts (`broker`).
 
-use crate::words::count;
+use crate::humanize::pluralize;
 use base::{NamespaceName, RegionName, TopicName};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,11 +65,11 @@ impl ReplicationPolicies {
         let of_namespace = self.namespace.blocks_receipts(primary, &is_up);
         let mut topics =
             self.topics.iter().filter_map(|(topic, policy)| Some((topic, policy.blocks_receipts(primary, &is_up)?)));
-        let of_topics = topics.next().map(|(topic, why)| {
-            let all = count(1 + topics.count() as u64, "topic");
-            format!("{all} with a policy of its own, first {topic}: {why}; {}", remedy("topics", topic))
+        let of_topics = topics.next().map(|(topic, reason)| {
+            let all = pluralize(1 + topics.count() as u64, "topic");
+            format!("{all} with a policy of its own, first {topic}: {reason}; {}", remedy("topics", topic))
         });
-        let of_namespace = of_namespace.map(|why| format!("{why}; {}", remedy("namespaces", namespace)));
+        let of_namespace = of_namespace.map(|reason| format!("{reason}; {}", remedy("namespaces", namespace)));
         of_namespace.into_iter().chain(of_topics).collect()
     }
 }

@@ -4,7 +4,7 @@
 
 use base::{EntryData, LedgerId, Position, RegionId, RegionName};
 use bytes::{Bytes, BytesMut};
-use parity::{Check, Digest, DigestAsk, DigestPiece, Fault, Rules, Verdict};
+use parity::{Digest, DigestPage, DigestRequest, DigestRules, LogCheck, LogCheckResult, Mismatch};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use wire::stored::{EntryFormat, Origin, StoredHead};
@@ -47,7 +47,7 @@ impl Log {
         self.entries.push((self.end(), data(None, body)));
     }
 
-    fn copy(&mut self, region: RegionId, (position, entry): &(Position, EntryData)) {
+    fn store_replicated(&mut self, region: RegionId, (position, entry): &(Position, EntryData)) {
         let origin = Origin { region, position: *position };
         self.entries.push((self.end(), data(Some(origin), &entry.body)));
     }
@@ -58,14 +58,14 @@ impl Log {
     }
 
     /// As a region answers, at most `count` entries at a time.
-    fn digest(&self, ask: DigestAsk, count: usize) -> DigestPiece {
+    fn digest(&self, ask: DigestRequest, count: usize) -> DigestPage {
         let (own, only) = (self.region, ask.only);
-        let rules = Rules { own, among: names(), block_entries: ask.block_entries, only };
+        let rules = DigestRules { own, among: names(), block_entries: ask.block_entries, only };
         let mut digest = Digest::resume(ask.open);
         let start = self.entries.partition_point(|(position, _)| Some(*position) < ask.from);
         let read = &self.entries[start..self.entries.len().min(start + count)];
-        read.iter().for_each(|(position, entry)| digest.take(*position, entry, &rules));
-        let mut piece = DigestPiece { numbers: names(), region: own, trimmed: self.trimmed, ..DigestPiece::default() };
+        read.iter().for_each(|(position, entry)| digest.add_entry(*position, entry, &rules));
+        let mut piece = DigestPage { numbers: names(), region: own, trimmed: self.trimmed, ..DigestPage::default() };
         piece.next = read.last().map(|(position, _)| position.next()).or(ask.from);
         piece.end = self.entries.last().map(|(position, _)| *position);
         piece.is_end = start + count >= self.entries.len();
@@ -83,40 +83,40 @@ fn world(published: &[(u8, Vec<u8>)], behind: [usize; 3]) -> Vec<Log> {
         logs[from].publish(body);
         // Links run at their own pace.
         let to = (turn * 7 + body.len()) % 3;
-        ship(&mut logs, &mut sent, to, turn % 5, 0);
+        replicate(&mut logs, &mut sent, to, turn % 5, 0);
     }
     for (to, behind) in behind.into_iter().enumerate() {
-        ship(&mut logs, &mut sent, to, usize::MAX, behind);
+        replicate(&mut logs, &mut sent, to, usize::MAX, behind);
     }
     logs
 }
 
 /// Copies up to `count` entries of each other region to `to`, and leaves out the last ones.
-fn ship(logs: &mut [Log], sent: &mut [[usize; 3]; 3], to: usize, count: usize, leave: usize) {
+fn replicate(logs: &mut [Log], sent: &mut [[usize; 3]; 3], to: usize, count: usize, leave: usize) {
     for from in (0..3).filter(|from| *from != to) {
         let source = logs[from].clone();
         let is_own = |entry: &&(Position, EntryData)| StoredHead::decode(&entry.1.head).unwrap().origin.is_none();
         let own: Vec<_> = source.entries.iter().filter(is_own).collect();
         let end = own.len().saturating_sub(leave).min(sent[from][to].saturating_add(count));
         for entry in own.iter().take(end).skip(sent[from][to]) {
-            logs[to].copy(source.region, entry);
+            logs[to].store_replicated(source.region, entry);
         }
         sent[from][to] = end.max(sent[from][to]);
     }
 }
 
-fn check(logs: &mut [Log], piece: usize, mut meanwhile: impl FnMut(&mut [Log])) -> Verdict {
-    let mut check = Check::with_blocks(names().into_keys().collect(), BLOCK);
+fn check(logs: &mut [Log], piece: usize, mut meanwhile: impl FnMut(&mut [Log])) -> LogCheckResult {
+    let mut check = LogCheck::with_blocks(names().into_keys().collect(), BLOCK);
     for _ in 0..10_000 {
-        if let Some(verdict) = check.verdict() {
+        if let Some(verdict) = check.result() {
             return verdict.clone();
         }
-        let asks = check.asks();
+        let asks = check.requests();
         assert!(!asks.is_empty(), "without a verdict there is something to ask");
         for ask in asks {
-            let answer = logs[ask.region].digest(ask.ask, piece);
+            let answer = logs[ask.region].digest(ask.request, piece);
             meanwhile(logs);
-            check.take(ask.region, Some(answer));
+            check.handle_response(ask.region, Some(answer));
         }
     }
     panic!("the check has no end");
@@ -176,7 +176,7 @@ proptest! {
             // Two for each that is read.
             logs[usize::from(turn % 3)].publish(&[turn]);
             logs[usize::from(turn / 2 % 3)].publish(&[turn]);
-            ship(logs, &mut sent, usize::from(turn / 3 % 3), 9, 0);
+            replicate(logs, &mut sent, usize::from(turn / 3 % 3), 9, 0);
         });
         prop_assert_eq!(verdict.difference, None);
         if trims {
@@ -189,7 +189,7 @@ proptest! {
     }
 
     #[test]
-    fn a_changed_byte_is_found_at_its_place(published in messages(), pick in any::<prop::sample::Index>(), piece in 1_usize..50) {
+    fn a_changed_byte_is_found_at_its_position(published in messages(), pick in any::<prop::sample::Index>(), piece in 1_usize..50) {
         let mut logs = world(&published, [0; 3]);
         let at = pick.index(logs[1].entries.len());
         let (place, entry) = logs[1].entries[at].clone();
@@ -199,7 +199,7 @@ proptest! {
         logs[1].entries[at].1 = data(head.origin, &body);
         let origin = head.origin.unwrap_or(Origin { region: RegionId(2), position: place });
         let difference = check(&mut logs, piece, |_| ()).difference.unwrap();
-        prop_assert_eq!((difference.fault, difference.origin, difference.position), (Fault::Changed, origin.region, origin.position));
+        prop_assert_eq!((difference.mismatch, difference.origin, difference.position), (Mismatch::Changed, origin.region, origin.position));
         prop_assert!(difference.region == RegionId(2) || difference.other == RegionId(2));
     }
 
@@ -213,11 +213,11 @@ proptest! {
         let proof = &verdict.origins[&origin.region];
         match verdict.difference {
             Some(difference) => {
-                let fault = if origin.region == RegionId(3) { Fault::LostAtOrigin } else { Fault::Missing };
-                prop_assert_eq!((difference.fault, difference.region), (fault, RegionId(3)));
+                let fault = if origin.region == RegionId(3) { Mismatch::LostAtOrigin } else { Mismatch::Missing };
+                prop_assert_eq!((difference.mismatch, difference.region), (fault, RegionId(3)));
                 prop_assert_eq!((difference.origin, difference.position), (origin.region, origin.position));
             }
-            None => prop_assert_eq!(proof.under_way.get(&RegionId(3)), Some(&1), "the end of a copy is under way"),
+            None => prop_assert_eq!(proof.in_flight.get(&RegionId(3)), Some(&1), "the end of a copy is under way"),
         }
     }
 
@@ -239,7 +239,7 @@ proptest! {
 }
 
 #[test]
-fn a_topic_that_was_deleted_and_made_anew_lacks_what_others_still_have_of_it() {
+fn a_recreated_topic_lacks_its_old_entries_that_others_still_have() {
     let published: Vec<(u8, Vec<u8>)> = (0..30).map(|at| (at % 3, vec![at])).collect();
     let mut logs = world(&published, [0; 3]);
     let old = std::mem::replace(&mut logs[2], Log::new(3));
@@ -247,13 +247,13 @@ fn a_topic_that_was_deleted_and_made_anew_lacks_what_others_still_have_of_it() {
     for from in [0, 1] {
         let source = logs[from].clone();
         let own = source.entries.iter().filter(|entry| StoredHead::decode(&entry.1.head).unwrap().origin.is_none());
-        own.for_each(|entry| logs[2].copy(source.region, entry));
+        own.for_each(|entry| logs[2].store_replicated(source.region, entry));
     }
     let difference = check(&mut logs, 100, |_| ()).difference.unwrap();
     let first = old.entries.iter().find(|entry| StoredHead::decode(&entry.1.head).unwrap().origin.is_none()).unwrap();
     assert_eq!(
-        (difference.fault, difference.region, difference.origin),
-        (Fault::LostAtOrigin, RegionId(3), RegionId(3))
+        (difference.mismatch, difference.region, difference.origin),
+        (Mismatch::LostAtOrigin, RegionId(3), RegionId(3))
     );
     assert_eq!(difference.position, first.0);
 }

@@ -29,11 +29,11 @@ const PROBE_PERCENT_MAX: u64 = 200;
 const GREW_PERCENT: u64 = 106;
 const DRAIN_PERCENT: u64 = 85;
 /// Where others fill the line's queue, whoever asks for no more than it gets gets less and less.
-const CROWD_PERCENT: u64 = 125;
+const COMPETING_PERCENT: u64 = 125;
 /// Timers and acknowledgements come late by about this: what is under way meanwhile.
 const SLACK: Duration = Duration::from_millis(2);
 /// The shortest round trip is looked for in this and the last span of this length: paths change.
-const FLOOR_SPAN: Duration = Duration::from_secs(5);
+const MIN_RTT_WINDOW: Duration = Duration::from_secs(5);
 
 /// What was sent and delivered since a packet left that was then acknowledged.
 #[derive(Clone, Copy, Debug)]
@@ -41,19 +41,19 @@ struct Round {
     began: Instant,
     delivered: u64,
     /// Of that, what was acknowledged while more waited to be sent.
-    while_waiting: u64,
+    while_backlogged: u64,
     is_over: bool,
-    shortest: Option<Duration>,
+    min_rtt: Option<Duration>,
 }
 
 impl Round {
     fn begin(now: Instant) -> Self {
-        Self { began: now, delivered: 0, while_waiting: 0, is_over: false, shortest: None }
+        Self { began: now, delivered: 0, while_backlogged: 0, is_over: false, min_rtt: None }
     }
 
     /// Whether what was delivered is what the path gives, and not what there was to send.
     fn is_full(&self) -> bool {
-        self.while_waiting * 2 > self.delivered
+        self.while_backlogged * 2 > self.delivered
     }
 }
 
@@ -76,10 +76,10 @@ pub(crate) struct Bbr {
     rates: [u64; CYCLE_ROUNDS + 2],
     next_rate: usize,
     /// The shortest round trip of this span and of the last.
-    floors: [Option<Duration>; 2],
-    floor_since: Instant,
+    min_rtts: [Option<Duration>; 2],
+    min_rtt_since: Instant,
     /// The round trip while others keep a queue.
-    crowd: Option<Duration>,
+    competing_rtt: Option<Duration>,
 }
 
 impl Bbr {
@@ -91,9 +91,9 @@ impl Bbr {
             round: Round::begin(now),
             rates: [0; CYCLE_ROUNDS + 2],
             next_rate: 0,
-            floors: [None; 2],
-            floor_since: now,
-            crowd: None,
+            min_rtts: [None; 2],
+            min_rtt_since: now,
+            competing_rtt: None,
         }
     }
 
@@ -106,13 +106,13 @@ impl Bbr {
     }
 
     /// A packet arrived; `idle`: quinn had nothing more to send.
-    pub(crate) fn note_acked(&mut self, now: Instant, sent: Instant, bytes: u64, idle: bool) {
+    pub(crate) fn record_ack(&mut self, now: Instant, sent: Instant, bytes: u64, idle: bool) {
         self.round.delivered += bytes;
-        self.round.while_waiting += if idle { 0 } else { bytes };
+        self.round.while_backlogged += if idle { 0 } else { bytes };
         self.round.is_over |= sent >= self.round.began;
         let took = now.saturating_duration_since(sent);
-        self.floors[0] = Some(self.floors[0].map_or(took, |floor| floor.min(took)));
-        self.round.shortest = Some(self.round.shortest.map_or(took, |shortest| shortest.min(took)));
+        self.min_rtts[0] = Some(self.min_rtts[0].map_or(took, |min_rtt| min_rtt.min(took)));
+        self.round.min_rtt = Some(self.round.min_rtt.map_or(took, |shortest| shortest.min(took)));
         if let Phase::Startup { .. } = self.phase
             && !idle
         {
@@ -122,9 +122,9 @@ impl Bbr {
 
     /// A batch of acknowledgements is complete.
     pub(crate) fn end_acks(&mut self, now: Instant) {
-        if now.saturating_duration_since(self.floor_since) >= FLOOR_SPAN && self.floors[0].is_some() {
-            self.floors = [None, self.floors[0]];
-            self.floor_since = now;
+        if now.saturating_duration_since(self.min_rtt_since) >= MIN_RTT_WINDOW && self.min_rtts[0].is_some() {
+            self.min_rtts = [None, self.min_rtts[0]];
+            self.min_rtt_since = now;
         }
         if self.round.is_over && now > self.round.began {
             self.end_round(now);
@@ -132,7 +132,7 @@ impl Bbr {
     }
 
     /// Nothing came through for so long that what is known of the path is worth nothing.
-    pub(crate) fn start_over(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.phase = STARTUP;
         self.rates = [0; CYCLE_ROUNDS + 2];
         self.window = WINDOW_PACKETS_MIN * self.mtu;
@@ -148,12 +148,12 @@ impl Bbr {
             self.rates[self.next_rate] = rate;
             self.next_rate = (self.next_rate + 1) % self.rates.len();
         }
-        let floor = self.floor();
-        let queue = self.round.shortest.filter(|shortest| was_full && *shortest > floor + floor / 10 + 2 * SLACK);
+        let min_rtt = self.min_rtt();
+        let queue = self.round.min_rtt.filter(|shortest| was_full && *shortest > min_rtt + min_rtt / 10 + 2 * SLACK);
         match self.phase {
             // What still waits although this end has let the line drain is not its own.
-            Phase::Cruising { round: 1, .. } => self.crowd = queue,
-            Phase::Cruising { round: 2, .. } => self.crowd = self.crowd.and(queue),
+            Phase::Cruising { round: 1, .. } => self.competing_rtt = queue,
+            Phase::Cruising { round: 2, .. } => self.competing_rtt = self.competing_rtt.and(queue),
             _ => (),
         }
         self.round = Round::begin(now);
@@ -179,11 +179,11 @@ impl Bbr {
             let percent = match round {
                 0 => probe_percent,
                 1 => DRAIN_PERCENT,
-                _ if self.crowd.is_some() => CROWD_PERCENT,
+                _ if self.competing_rtt.is_some() => COMPETING_PERCENT,
                 _ => 100,
             };
-            let trip = self.crowd.filter(|_| round != 1).unwrap_or_else(|| self.floor());
-            self.window = self.product(trip) * percent / 100 + 3 * self.mtu;
+            let rtt = self.competing_rtt.filter(|_| round != 1).unwrap_or_else(|| self.min_rtt());
+            self.window = self.bdp(rtt) * percent / 100 + 3 * self.mtu;
         }
     }
 
@@ -192,13 +192,13 @@ impl Bbr {
         self.rates.iter().copied().max().unwrap_or(0)
     }
 
-    fn floor(&self) -> Duration {
-        self.floors.iter().flatten().min().copied().unwrap_or_default()
+    fn min_rtt(&self) -> Duration {
+        self.min_rtts.iter().flatten().min().copied().unwrap_or_default()
     }
 
     /// What is under way when the line is busy and a round trip takes this long.
-    fn product(&self, trip: Duration) -> u64 {
-        let nanos = (trip + SLACK).as_nanos();
+    fn bdp(&self, rtt: Duration) -> u64 {
+        let nanos = (rtt + SLACK).as_nanos();
         u64::try_from(u128::from(self.rate()) * nanos / 1_000_000_000).unwrap_or(u64::MAX)
     }
 }

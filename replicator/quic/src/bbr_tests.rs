@@ -13,7 +13,7 @@ fn start() -> Instant {
 
 /// The path that all senders share.
 #[derive(Clone, Copy)]
-struct Line {
+struct Bottleneck {
     bytes_per_s: u64,
     round_trip: Duration,
     /// What the router holds; more is dropped.
@@ -21,65 +21,67 @@ struct Line {
     loss_per_mille: u64,
 }
 
-enum Steering {
+enum Controller {
     Bbr(Box<Bbr>),
     /// Grows until packets are lost, as most of the world does.
-    ByLoss {
+    LossBased {
         window: f64,
         cut: Instant,
     },
 }
 
 struct Sender {
-    steering: Steering,
+    controller: Controller,
     in_flight: u64,
     next: Instant,
     /// When the answer comes, when the packet left, whether it is lost.
-    under_way: VecDeque<(Instant, Instant, bool)>,
+    packets: VecDeque<(Instant, Instant, bool)>,
     delivered: u64,
     longest: Duration,
 }
 
 impl Sender {
-    fn new(steering: Steering, now: Instant) -> Self {
-        let under_way = VecDeque::new();
-        Self { steering, in_flight: 0, next: now, under_way, delivered: 0, longest: Duration::ZERO }
+    fn new(controller: Controller, now: Instant) -> Self {
+        let packets = VecDeque::new();
+        Self { controller, in_flight: 0, next: now, packets, delivered: 0, longest: Duration::ZERO }
     }
 
     fn window(&self) -> u64 {
-        match &self.steering {
-            Steering::Bbr(bbr) => bbr.window(),
-            Steering::ByLoss { window, .. } => *window as u64,
+        match &self.controller {
+            Controller::Bbr(bbr) => bbr.window(),
+            Controller::LossBased { window, .. } => *window as u64,
         }
     }
 
-    fn send(&mut self, now: Instant, line: Line, free: &mut Instant, rng: &mut Rng) {
+    fn send(&mut self, now: Instant, link: Bottleneck, free: &mut Instant, rng: &mut Rng) {
         while self.next <= now && self.in_flight + PACKET < self.window() {
             let start = now.max(*free);
-            let is_dropped = start - now > line.queue;
+            let is_dropped = start - now > link.queue;
             if !is_dropped {
-                *free = start + Duration::from_nanos(PACKET * 1_000_000_000 / line.bytes_per_s);
+                *free = start + Duration::from_nanos(PACKET * 1_000_000_000 / link.bytes_per_s);
             }
-            let is_lost = is_dropped || rng.below(1_000) < line.loss_per_mille;
-            self.under_way.push_back((*free + line.round_trip, now, is_lost));
+            let is_lost = is_dropped || rng.below(1_000) < link.loss_per_mille;
+            self.packets.push_back((*free + link.round_trip, now, is_lost));
             self.in_flight += PACKET;
             // As quinn paces.
-            self.next += line.round_trip.mul_f64(PACKET as f64 / self.window() as f64 / 1.25);
+            self.next += link.round_trip.mul_f64(PACKET as f64 / self.window() as f64 / 1.25);
         }
     }
 
-    fn hear(&mut self, now: Instant, counts: bool) {
-        while let Some((_, sent, is_lost)) = self.under_way.pop_front_if(|(due, ..)| *due <= now) {
+    fn process_acks(&mut self, now: Instant, counts: bool) {
+        while let Some((_, sent, is_lost)) = self.packets.pop_front_if(|(due, ..)| *due <= now) {
             self.in_flight -= PACKET;
-            match &mut self.steering {
-                Steering::Bbr(bbr) => {
+            match &mut self.controller {
+                Controller::Bbr(bbr) => {
                     if !is_lost {
-                        bbr.note_acked(now, sent, PACKET, false);
+                        bbr.record_ack(now, sent, PACKET, false);
                     }
                     bbr.end_acks(now);
                 }
-                Steering::ByLoss { window, cut } if is_lost && sent > *cut => (*window, *cut) = (*window * 0.7, now),
-                Steering::ByLoss { window, .. } => *window += 3.0 * (PACKET * PACKET) as f64 / *window,
+                Controller::LossBased { window, cut } if is_lost && sent > *cut => {
+                    (*window, *cut) = (*window * 0.7, now)
+                }
+                Controller::LossBased { window, .. } => *window += 3.0 * (PACKET * PACKET) as f64 / *window,
             }
             if !is_lost && counts {
                 self.delivered += PACKET;
@@ -90,17 +92,17 @@ impl Sender {
 }
 
 /// What each sender got per second in the second half, and its longest round trip then.
-fn run(line: Line, others: usize, seconds: u64) -> Vec<(u64, Duration)> {
+fn run(link: Bottleneck, others: usize, seconds: u64) -> Vec<(u64, Duration)> {
     let start = start();
     let half = start + Duration::from_secs(seconds) / 2;
-    let mut senders = vec![Sender::new(Steering::Bbr(Box::new(Bbr::new(start, 1_200))), start)];
-    let window = (line.bytes_per_s / 20) as f64;
-    senders.extend((0..others).map(|_| Sender::new(Steering::ByLoss { window, cut: start }, start)));
+    let mut senders = vec![Sender::new(Controller::Bbr(Box::new(Bbr::new(start, 1_200))), start)];
+    let window = (link.bytes_per_s / 20) as f64;
+    senders.extend((0..others).map(|_| Sender::new(Controller::LossBased { window, cut: start }, start)));
     let (mut now, mut free, mut rng) = (start, start, Rng::new(1));
     while now < start + Duration::from_secs(seconds) {
         for sender in &mut senders {
-            sender.send(now, line, &mut free, &mut rng);
-            sender.hear(now, now > half);
+            sender.send(now, link, &mut free, &mut rng);
+            sender.process_acks(now, now > half);
         }
         now += Duration::from_micros(100);
         senders.iter_mut().for_each(|sender| sender.next = sender.next.max(now - Duration::from_millis(2)));
@@ -108,37 +110,37 @@ fn run(line: Line, others: usize, seconds: u64) -> Vec<(u64, Duration)> {
     senders.iter().map(|sender| (sender.delivered * 2 / seconds, sender.longest)).collect()
 }
 
-fn line(bytes_per_s: u64, ms: u64, loss_per_mille: u64) -> Line {
+fn bottleneck(bytes_per_s: u64, ms: u64, loss_per_mille: u64) -> Bottleneck {
     let queue = Duration::from_millis(100);
-    Line { bytes_per_s, round_trip: Duration::from_millis(ms), queue, loss_per_mille }
+    Bottleneck { bytes_per_s, round_trip: Duration::from_millis(ms), queue, loss_per_mille }
 }
 
 #[test]
-fn the_line_is_busy_and_its_queue_short_with_loss_and_without() {
+fn the_link_is_busy_and_its_queue_short_with_and_without_loss() {
     for (bytes_per_s, ms) in [(1_000_000, 100), (10_000_000, 20), (5_000_000, 2)] {
         for loss_per_mille in [0, 20] {
-            let line = line(bytes_per_s, ms, loss_per_mille);
-            let (rate, longest) = run(line, 0, 20)[0];
+            let link = bottleneck(bytes_per_s, ms, loss_per_mille);
+            let (rate, longest) = run(link, 0, 20)[0];
             assert!(
                 rate >= bytes_per_s * 85 / 100,
                 "{rate} of {bytes_per_s}, {ms} ms, {loss_per_mille} per mille lost"
             );
-            let most = line.round_trip * 13 / 10 + Duration::from_millis(10);
+            let most = link.round_trip * 13 / 10 + Duration::from_millis(10);
             assert!(longest <= most, "{longest:?} over {ms} ms, {loss_per_mille} per mille lost");
         }
     }
 }
 
 #[test]
-fn a_line_is_shared_with_one_who_fills_its_queue() {
-    let shares = run(line(2_500_000, 100, 0), 1, 60);
+fn the_link_is_shared_with_a_loss_based_flow() {
+    let shares = run(bottleneck(2_500_000, 100, 0), 1, 60);
     assert!((700_000..1_900_000).contains(&shares[0].0), "{shares:?}");
 }
 
 #[test]
 fn i1_a_dead_path_leaves_room_for_a_few_packets() {
     let mut bbr = Bbr::new(start(), 1_200);
-    bbr.start_over();
+    bbr.reset();
     assert_eq!(bbr.window(), WINDOW_PACKETS_MIN * 1_200);
 }
 
@@ -150,7 +152,7 @@ fn i2_a_sender_with_little_to_send_forgets_no_rate() {
     for packets in [40, 80, 160, 320, 320, 320, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1] {
         let sent = now;
         now += Duration::from_millis(100);
-        (0..packets).for_each(|_| bbr.note_acked(now, sent, PACKET, packets == 1));
+        (0..packets).for_each(|_| bbr.record_ack(now, sent, PACKET, packets == 1));
         bbr.end_acks(now);
     }
     assert!(bbr.rate() >= 3_000_000, "{}", bbr.rate());

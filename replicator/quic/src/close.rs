@@ -32,7 +32,7 @@ const NO_APPLICATION_PROTOCOL: u64 = 0x100 + 120;
 pub(crate) fn explain(error: &ConnectionError, region: &RegionName, own_fingerprint: &str) -> String {
     match error {
         ConnectionError::TransportError(e) if ALERTS.contains(&u64::from(e.code)) => {
-            alert_here(u64::from(e.code), &e.reason, region)
+            explain_local_alert(u64::from(e.code), &e.reason, region)
         }
         ConnectionError::ConnectionClosed(e) if u64::from(e.error_code) == NO_APPLICATION_PROTOCOL => {
             format!("what listens there is no Meridian region (region {region} expected)")
@@ -54,7 +54,7 @@ pub(crate) fn explain(error: &ConnectionError, region: &RegionName, own_fingerpr
 }
 
 /// The handshake failed on this side: mostly, the certificate was not the expected one.
-fn alert_here(code: u64, reason: &str, region: &RegionName) -> String {
+fn explain_local_alert(code: u64, reason: &str, region: &RegionName) -> String {
     if code == NO_APPLICATION_PROTOCOL {
         return format!("what listens there is no Meridian region (region {region} expected)");
     }

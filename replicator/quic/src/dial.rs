@@ -1,9 +1,9 @@
 //! One attempt to reach a peer.
 
-use crate::arbiter::{ConnectionFacts, DialledBy};
 use crate::close::{CloseCode, close, explain};
-use crate::greeting::{self, Candidate, Greeting, GreetingError};
+use crate::handshake::{self, Candidate, HandshakeError, PeerHello};
 use crate::shared::Shared;
+use crate::tie_break::{ConnectionKey, DialledBy};
 use crate::{Peer, PeerAddress, tls};
 use quinn::ClientConfig;
 use std::net::SocketAddr;
@@ -77,35 +77,35 @@ async fn dial_address(
 
 async fn connect(shared: &Shared, peer: &Peer, address: SocketAddr) -> Result<Candidate, String> {
     let config = &shared.config;
-    let say = |error: &quinn::ConnectionError| explain(error, &peer.region, &config.identity.fingerprint());
+    let describe = |error: &quinn::ConnectionError| explain(error, &peer.region, &config.identity.fingerprint());
     let mut client = ClientConfig::new(Arc::new(tls::client_config(&config.identity, &peer.region, &peer.trust)?));
     client.transport_config(Arc::clone(&shared.transport));
     let connecting = shared
         .endpoint
         .connect_with(client, address, &identity::region_host(&peer.region))
         .map_err(|error| error.to_string())?;
-    let connection = connecting.await.map_err(|error| say(&error))?;
-    let own = Greeting { instance: config.instance, region: config.region.clone(), number: config.number };
-    let control_send = greeting::send(&connection, own).await.map_err(|error| match error {
-        quinn::WriteError::ConnectionLost(error) => say(&error),
+    let connection = connecting.await.map_err(|error| describe(&error))?;
+    let own = PeerHello { instance: config.instance, region: config.region.clone(), number: config.number };
+    let control_send = handshake::send(&connection, own).await.map_err(|error| match error {
+        quinn::WriteError::ConnectionLost(error) => describe(&error),
         other => other.to_string(),
     })?;
-    let (greeting, control_recv, leftover) = match greeting::receive(&connection).await {
+    let (hello, control_recv, leftover) = match handshake::receive(&connection).await {
         Ok(received) => received,
-        Err(GreetingError::Connection(error)) => return Err(say(&error)),
-        Err(GreetingError::Said(reason)) => {
+        Err(HandshakeError::Connection(error)) => return Err(describe(&error)),
+        Err(HandshakeError::Protocol(reason)) => {
             close(&connection, CloseCode::WrongHello, &reason);
             return Err(reason);
         }
     };
-    if (&greeting.region, greeting.number) != (&peer.region, peer.number) {
+    if (&hello.region, hello.number) != (&peer.region, peer.number) {
         let reason = format!(
             "region {} number {} was dialled, and {} number {} answered",
-            peer.region, peer.number, greeting.region, greeting.number
+            peer.region, peer.number, hello.region, hello.number
         );
         close(&connection, CloseCode::WrongHello, &reason);
         return Err(reason);
     }
-    let facts = ConnectionFacts { dialled_by: DialledBy::Us, peer_instance: greeting.instance };
-    Ok(Candidate { connection, facts, control_send: Some(control_send), control_recv, leftover })
+    let key = ConnectionKey { dialled_by: DialledBy::Us, peer_instance: hello.instance };
+    Ok(Candidate { connection, key, control_send: Some(control_send), control_recv, leftover })
 }

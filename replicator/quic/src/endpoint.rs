@@ -33,27 +33,27 @@ pub enum OpenError {
 
 /// The frame was taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sent {
-    Room,
+pub enum SendStatus {
+    Writable,
     /// Send no more until [`QuicEvent::Writable`].
     Full,
 }
 
 /// Why a frame was not taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SendRefusal {
+pub enum SendErrorKind {
     /// No connection to that region.
     Down,
-    /// The sender went on long after [`Sent::Full`].
+    /// The sender went on long after [`SendStatus::Full`].
     Overflow,
     /// The region runs a version that does not know such frames; told only of those that are not sent again.
-    Unread,
+    Unsupported,
 }
 
 /// A frame that was not taken comes back.
 #[derive(Debug, PartialEq, Eq)]
-pub struct SendRefused {
-    pub refusal: SendRefusal,
+pub struct FrameSendError {
+    pub kind: SendErrorKind,
     pub frame: Box<RegionFrame>,
 }
 
@@ -136,12 +136,12 @@ impl QuicEndpoint {
     /// blocks.
     ///
     /// # Errors
-    /// [`SendRefused`] gives the frame back.
-    pub fn send(&self, region: &RegionName, group: u64, frame: RegionFrame) -> Result<Sent, SendRefused> {
+    /// [`FrameSendError`] gives the frame back.
+    pub fn send(&self, region: &RegionName, group: u64, frame: RegionFrame) -> Result<SendStatus, FrameSendError> {
         let slots = self.slots.read().unwrap_or_else(PoisonError::into_inner);
         match slots.get(region) {
             Some(slot) => slot.send(group, frame),
-            None => Err(SendRefused { refusal: SendRefusal::Down, frame: Box::new(frame) }),
+            None => Err(FrameSendError { kind: SendErrorKind::Down, frame: Box::new(frame) }),
         }
     }
 

@@ -16,9 +16,9 @@ pub enum QuicEvent {
     /// After [`crate::Sent::Full`] there is room again.
     Writable { region: RegionName },
     /// Entries with this `link` field have left the queue, so many bytes since the last such event.
-    Left { region: RegionName, link: u64, bytes: u64 },
+    Dequeued { region: RegionName, link: u64, bytes: u64 },
     /// A connection that was heard and answered nothing was given up; `Down` came before.
-    Repaired { region: RegionName },
+    HungReset { region: RegionName },
     /// An attempt to connect failed, told once per cause: the text says what and how to mend it.
     Unreachable { region: RegionName, reason: String },
 }

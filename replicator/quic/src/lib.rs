@@ -3,7 +3,7 @@
 //! **What**  [`QuicEndpoint`] keeps one connection to every peer region alive and carries [`wire::region::RegionFrame`]s
 //! over it: frames of one group in order on one of K streams, answers and policies on a control stream that no bulk data
 //! delays. Who may connect is decided by [`Trust`] before the first frame is read. All queues are bounded: what is sent
-//! answers [`Sent::Full`], what is received holds a [`FramePermit`], and a peer that is not read is stopped by QUIC's own
+//! answers [`SendStatus::Full`], what is received holds a [`FramePermit`], and a peer that is not read is stopped by QUIC's own
 //! flow control.
 //!
 //! **Not here**  What the frames mean (`link`, `broker`), where peers and their certificates are configured (`admin`).
@@ -14,27 +14,27 @@ mod config;
 mod endpoint;
 mod event;
 
-mod arbiter;
 mod bbr;
 mod close;
+mod compression;
+mod connection;
 mod dial;
-mod gauge;
-mod greeting;
-mod live;
+mod fair_queue;
+mod handshake;
+mod liveness;
 mod outbound;
 mod peer;
 mod peers;
-mod press;
-mod pulse;
+mod scheduler;
 mod shared;
-mod shares;
 mod supervisor;
+mod tie_break;
 mod tls;
 mod transport;
-mod turns;
+mod unsent;
 mod writer;
 
 pub use config::{Congestion, Peer, PeerAddress, PeerAddressError, QuicConfig, QuicLimits};
-pub use endpoint::{OpenError, PeerStatus, QuicEndpoint, SendRefusal, SendRefused, Sent};
+pub use endpoint::{FrameSendError, OpenError, PeerStatus, QuicEndpoint, SendErrorKind, SendStatus};
 pub use event::{FramePermit, QuicEvent};
 pub use identity::{Identity, IdentityError, Trust, TrustError};

@@ -6,14 +6,14 @@
 //! **What**  Dials with a bounded, jittered pause; the region with the larger number lets the other one dial first. Events of
 //! a region come in order: `Up`, frames, `Down`.
 
-use crate::arbiter::{Keep, choose};
 use crate::close::{CloseCode, close};
+use crate::connection::ActiveConnection;
 use crate::dial::dial;
 use crate::event::QuicEvent;
-use crate::greeting::Candidate;
-use crate::live::Live;
-use crate::pulse::LOOK_EVERY;
+use crate::handshake::Candidate;
+use crate::liveness::CHECK_INTERVAL;
 use crate::shared::{PeerSlot, Shared};
+use crate::tie_break::{Keep, choose};
 use base::Rng;
 use std::future::Future;
 use std::pin::Pin;
@@ -33,31 +33,31 @@ pub(crate) struct PeerTask {
     slot: Arc<PeerSlot>,
     /// Connections that the peer dialled; closed when the peer is to be given up.
     candidates: mpsc::Receiver<Candidate>,
-    live: Option<Live>,
+    active: Option<ActiveConnection>,
     up_since: Instant,
     dial: Option<Dial>,
     attempts: usize,
     failures: u32,
     rng: Rng,
-    looks: Interval,
+    ticks: Interval,
 }
 
-enum Happening {
+enum PeerEvent {
     Ended(String),
     Dialled(Result<Candidate, String>),
     /// Time to look whether the connection lives.
-    Looked,
-    Came(Candidate),
-    GivenUp,
+    Tick,
+    Accepted(Candidate),
+    Removed,
 }
 
 impl PeerTask {
     pub(crate) fn new(shared: Arc<Shared>, slot: Arc<PeerSlot>, candidates: mpsc::Receiver<Candidate>) -> Self {
         let rng = Rng::new(shared.config.instance).fork(slot.peer().region.as_str());
         let up_since = Instant::now();
-        let mut looks = interval(LOOK_EVERY);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        Self { shared, slot, candidates, live: None, up_since, dial: None, attempts: 0, failures: 0, rng, looks }
+        let mut ticks = interval(CHECK_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        Self { shared, slot, candidates, active: None, up_since, dial: None, attempts: 0, failures: 0, rng, ticks }
     }
 
     /// Runs until the peer is given up.
@@ -65,84 +65,84 @@ impl PeerTask {
         self.start_dial();
         loop {
             match self.next().await {
-                Happening::Ended(reason) => {
-                    self.take_down(CloseCode::Broken, &reason).await;
+                PeerEvent::Ended(reason) => {
+                    self.disconnect(CloseCode::Broken, &reason).await;
                     if self.up_since.elapsed() >= self.shared.config.limits.backoff_max {
                         self.failures = 0;
                     }
                     self.start_dial();
                 }
-                Happening::Dialled(Ok(candidate)) => {
+                PeerEvent::Dialled(Ok(candidate)) => {
                     self.dial = None;
                     self.consider(candidate).await;
                 }
-                Happening::Dialled(Err(reason)) => {
+                PeerEvent::Dialled(Err(reason)) => {
                     self.dial = None;
-                    if self.live.is_none() {
-                        self.tell_unreachable(reason);
+                    if self.active.is_none() {
+                        self.report_unreachable(reason);
                         self.start_dial();
                     }
                 }
-                Happening::Came(candidate) => self.consider(candidate).await,
-                Happening::Looked => self.look().await,
-                Happening::GivenUp => return self.take_down(CloseCode::Removed, "this region is leaving").await,
+                PeerEvent::Accepted(candidate) => self.consider(candidate).await,
+                PeerEvent::Tick => self.check_liveness().await,
+                PeerEvent::Removed => return self.disconnect(CloseCode::Removed, "this region is leaving").await,
             }
         }
     }
 
-    async fn next(&mut self) -> Happening {
+    async fn next(&mut self) -> PeerEvent {
         tokio::select! {
-            candidate = self.candidates.recv() => candidate.map_or(Happening::GivenUp, Happening::Came),
-            reason = ended(&mut self.live) => Happening::Ended(reason),
-            result = dialled(&mut self.dial) => Happening::Dialled(result),
-            _ = self.looks.tick(), if self.live.is_some() => Happening::Looked,
+            candidate = self.candidates.recv() => candidate.map_or(PeerEvent::Removed, PeerEvent::Accepted),
+            reason = ended(&mut self.active) => PeerEvent::Ended(reason),
+            result = dialled(&mut self.dial) => PeerEvent::Dialled(result),
+            _ = self.ticks.tick(), if self.active.is_some() => PeerEvent::Tick,
         }
     }
 
     /// Dials beside a connection that has gone silent: the peer may have another address by now. Gives up one that is heard and
     /// answers nothing.
-    async fn look(&mut self) {
-        let Some(live) = &mut self.live else { return };
-        live.look();
-        if let Some(waited) = live.is_hung() {
+    async fn check_liveness(&mut self) {
+        let Some(active) = &mut self.active else { return };
+        active.check_liveness();
+        if let Some(waited) = active.is_hung() {
             let region = self.slot.peer().region.clone();
             let reason = format!("region {region} has answered nothing for {} s; connecting anew", waited.as_secs());
             tracing::warn!("{reason}");
-            self.take_down(CloseCode::Broken, &reason).await;
-            self.shared.emit(QuicEvent::Repaired { region });
+            self.disconnect(CloseCode::Broken, &reason).await;
+            self.shared.emit(QuicEvent::HungReset { region });
             self.start_dial();
-        } else if live.is_silent() {
+        } else if active.is_silent() {
             self.start_dial();
         }
     }
 
     async fn consider(&mut self, candidate: Candidate) {
-        if let Some(live) = &self.live {
+        if let Some(active) = &self.active {
             let (own, peer) = (self.shared.config.number, self.slot.peer().number);
-            match if live.is_silent() { Keep::New } else { choose(own, peer, live.facts, candidate.facts) } {
+            match if active.is_silent() { Keep::New } else { choose(own, peer, active.key, candidate.key) } {
                 Keep::Current => {
                     return close(&candidate.connection, CloseCode::Duplicate, "another connection is in use");
                 }
-                Keep::New => self.take_down(CloseCode::Duplicate, "another connection replaces this one").await,
+                Keep::New => self.disconnect(CloseCode::Duplicate, "another connection replaces this one").await,
             }
         }
         self.slot.set_reason(None);
         self.up_since = Instant::now();
         let peer = self.slot.peer();
         tracing::info!(region = %peer.region, address = %candidate.connection.remote_address(), "region connected");
-        self.live = Some(Live::start(&self.shared, &self.slot, candidate));
+        self.active = Some(ActiveConnection::start(&self.shared, &self.slot, candidate));
     }
 
-    async fn take_down(&mut self, code: CloseCode, reason: &str) {
-        let Some(live) = self.live.take() else { return };
-        live.stop(code, reason).await;
+    async fn disconnect(&mut self, code: CloseCode, reason: &str) {
+        let Some(active) = self.active.take() else { return };
+        active.stop(code, reason).await;
         let region = self.slot.peer().region.clone();
         tracing::info!(%region, reason, "region disconnected");
         self.slot.set_reason(Some(reason.to_owned()));
         self.shared.emit(QuicEvent::Down { region, reason: reason.to_owned() });
     }
 
-    fn tell_unreachable(&mut self, reason: String) {
+    fn report_unreachable(&mut self, reason: String) {
         if self.slot.set_reason(Some(reason.clone())) {
             let region = self.slot.peer().region.clone();
             tracing::warn!(%region, reason, "region cannot be reached");
@@ -176,9 +176,9 @@ impl PeerTask {
     }
 }
 
-async fn ended(live: &mut Option<Live>) -> String {
-    match live {
-        Some(live) => live.ended().await,
+async fn ended(active: &mut Option<ActiveConnection>) -> String {
+    match active {
+        Some(active) => active.ended().await,
         None => std::future::pending().await,
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::outbound::Outbound;
 use crate::peers::PeerTable;
-use crate::{Peer, PeerStatus, QuicConfig, QuicEvent, SendRefusal, SendRefused, Sent};
+use crate::{FrameSendError, Peer, PeerStatus, QuicConfig, QuicEvent, SendErrorKind, SendStatus};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
@@ -58,11 +58,11 @@ impl PeerSlot {
         &self.peer
     }
 
-    pub(crate) fn send(&self, group: u64, frame: RegionFrame) -> Result<Sent, SendRefused> {
+    pub(crate) fn send(&self, group: u64, frame: RegionFrame) -> Result<SendStatus, FrameSendError> {
         let outbound = lock(&self.current).as_ref().map(|current| Arc::clone(&current.outbound));
         match outbound {
             Some(outbound) => outbound.send(group, frame),
-            None => Err(SendRefused { refusal: SendRefusal::Down, frame: Box::new(frame) }),
+            None => Err(FrameSendError { kind: SendErrorKind::Down, frame: Box::new(frame) }),
         }
     }
 
@@ -73,9 +73,9 @@ impl PeerSlot {
     /// Notes why there is no connection. Answers whether that is news.
     pub(crate) fn set_reason(&self, reason: Option<String>) -> bool {
         let mut held = lock(&self.reason);
-        let news = *held != reason;
+        let is_changed = *held != reason;
         *held = reason;
-        news
+        is_changed
     }
 
     pub(crate) fn count_sent(&self, bytes: u64) {

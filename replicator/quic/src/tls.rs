@@ -6,7 +6,7 @@
 use crate::peers::PeerTable;
 use crate::{Identity, OpenError, Trust};
 use base::RegionName;
-use identity::{Accept, PresentedChain, RegionVerifier, Verifier};
+use identity::{CertificatePolicy, PresentedChain, RegionVerifier, Verifier};
 use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
 use rustls::CertificateError;
 use rustls::crypto::CryptoProvider;
@@ -20,11 +20,11 @@ const PROTOCOLS: [&[u8]; 3] = [b"meridian-geo/3", b"meridian-geo/2", b"meridian-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Protocol {
     /// Links and policies.
-    One,
+    V1,
     /// Also what regions tell each other of subscriptions and of ways, and packed entries.
-    Two,
+    V2,
     /// Also messages that are not stored.
-    Three,
+    V3,
 }
 
 /// What both sides have agreed on.
@@ -32,9 +32,9 @@ pub(crate) fn protocol(connection: &quinn::Connection) -> Protocol {
     let data = connection.handshake_data().and_then(|any| any.downcast::<HandshakeData>().ok());
     let chosen = data.and_then(|data| data.protocol).unwrap_or_default();
     match PROTOCOLS.iter().position(|protocol| **protocol == chosen) {
-        Some(0) => Protocol::Three,
-        Some(1) => Protocol::Two,
-        Some(_) | None => Protocol::One,
+        Some(0) => Protocol::V3,
+        Some(1) => Protocol::V2,
+        Some(_) | None => Protocol::V1,
     }
 }
 
@@ -70,7 +70,7 @@ pub(crate) fn client_config(
 #[derive(Debug)]
 struct AnyPeer(watch::Receiver<Arc<PeerTable>>);
 
-impl Accept for AnyPeer {
+impl CertificatePolicy for AnyPeer {
     fn check(&self, chain: PresentedChain<'_>, provider: &Arc<CryptoProvider>) -> Result<(), rustls::Error> {
         let table = Arc::clone(&self.0.borrow());
         let mut reason = rustls::Error::from(CertificateError::UnknownIssuer);

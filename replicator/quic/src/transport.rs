@@ -98,9 +98,9 @@ pub(crate) fn open_endpoint(
     server: ServerConfig,
     socket: Arc<dyn AsyncUdpSocket>,
 ) -> Result<quinn::Endpoint, OpenError> {
-    let refuse = |source| OpenError::Bind { bind: config.bind, source };
+    let bind_error = |source| OpenError::Bind { bind: config.bind, source };
     let mut udp = EndpointConfig::default();
-    udp.max_udp_payload_size(UDP_PAYLOAD_BYTES_MAX).map_err(|error| refuse(io::Error::other(error)))?;
+    udp.max_udp_payload_size(UDP_PAYLOAD_BYTES_MAX).map_err(|error| bind_error(io::Error::other(error)))?;
     let runtime = Arc::new(quinn::TokioRuntime);
-    quinn::Endpoint::new_with_abstract_socket(udp, Some(server), socket, runtime).map_err(refuse)
+    quinn::Endpoint::new_with_abstract_socket(udp, Some(server), socket, runtime).map_err(bind_error)
 }

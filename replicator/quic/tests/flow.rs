@@ -5,7 +5,7 @@ mod region;
 
 use base::{EntryData, LedgerId, Position, TopicName};
 use bytes::Bytes;
-use quic::{QuicEvent, QuicLimits, Sent};
+use quic::{QuicEvent, QuicLimits, SendStatus};
 use region::{connected, entry, limits};
 use std::collections::BTreeMap;
 use wire::payload::build_body;
@@ -39,26 +39,28 @@ async fn frames_of_each_group_arrive_in_order_in_both_directions() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn messages_that_are_not_stored_arrive_once_and_in_order_beside_entries() {
+async fn non_persistent_messages_arrive_once_and_in_order_beside_entries() {
     const COUNT: u32 = 300;
     let (_a, ra, b, mut rb) = connected(limits()).await;
     let topic = TopicName::parse("non-persistent://a/b/c").unwrap();
     for number in 0..COUNT {
         ra.endpoint.send(&b.name, 1, entry(1, i64::from(number), 500)).unwrap();
         let body = Bytes::from(vec![0; 500]);
-        ra.endpoint.send(&b.name, 2, RegionFrame::Fleeting { topic: topic.clone(), messages: number, body }).unwrap();
+        ra.endpoint
+            .send(&b.name, 2, RegionFrame::NonPersistent { topic: topic.clone(), messages: number, body })
+            .unwrap();
     }
-    let (mut entries, mut fleeting) = (0, 0);
-    while entries + fleeting < 2 * COUNT {
+    let (mut entries, mut non_persistent) = (0, 0);
+    while entries + non_persistent < 2 * COUNT {
         match rb.until_frame().await {
-            RegionFrame::Fleeting { messages, .. } => {
-                assert_eq!(messages, fleeting);
-                fleeting += 1;
+            RegionFrame::NonPersistent { messages, .. } => {
+                assert_eq!(messages, non_persistent);
+                non_persistent += 1;
             }
             _ => entries += 1,
         }
     }
-    assert_eq!((entries, fleeting), (COUNT, COUNT));
+    assert_eq!((entries, non_persistent), (COUNT, COUNT));
 }
 
 /// What one of this test's entries takes from a bound.
@@ -76,7 +78,7 @@ fn small_bounds() -> QuicLimits {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_owner_that_lets_nothing_go_stops_the_sender_and_answers_still_pass() {
+async fn held_permits_stop_the_sender_and_control_frames_still_pass() {
     let (_a, mut ra, b, mut rb) = connected(small_bounds()).await;
     // Everything that queues, windows and buffers can hold is far below this.
     let sent_max = 600;
@@ -109,14 +111,14 @@ async fn an_owner_that_lets_nothing_go_stops_the_sender_and_answers_still_pass()
         assert_eq!(rb.until_frame().await, entry(1, number, 1_000));
     }
     ra.until(|event| matches!(event, QuicEvent::Writable { .. }).then_some(())).await;
-    assert_eq!(ra.endpoint.send(&b.name, 3, entry(1, sent, 1_000)), Ok(Sent::Room));
+    assert_eq!(ra.endpoint.send(&b.name, 3, entry(1, sent, 1_000)), Ok(SendStatus::Writable));
 }
 
 /// Sends the next entry; answers whether the queue is full.
 fn push(from: &region::Running, to: &base::RegionName, sent: &mut i64) -> bool {
     let outcome = from.endpoint.send(to, 3, entry(1, *sent, 1_000)).unwrap();
     *sent += 1;
-    outcome == Sent::Full
+    outcome == SendStatus::Full
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

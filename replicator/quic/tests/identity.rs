@@ -64,7 +64,7 @@ async fn a_wrong_region_number_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn a_region_cannot_speak_in_the_name_of_another_even_when_both_are_peers() {
+async fn a_region_cannot_impersonate_another_even_when_both_are_peers() {
     let (mut a, mut b, c) = (Region::new("eu", 1), Region::new("us", 2), Region::new("asia", 3));
     // `eu` calls itself `asia`; its certificate says otherwise.
     let mut impostor = Region::new("asia", 3);
@@ -84,7 +84,7 @@ async fn a_region_that_is_no_longer_a_peer_is_disconnected_and_both_are_told() {
     assert!(rb.until_down().await.contains("leaving"));
     assert!(ra.until_down().await.contains("region us closed"));
     let refused = rb.endpoint.send(&a.name, 1, entry(1, 1, 1)).unwrap_err();
-    assert_eq!((refused.refusal, *refused.frame), (quic::SendRefusal::Down, entry(1, 1, 1)));
+    assert_eq!((refused.kind, *refused.frame), (quic::SendErrorKind::Down, entry(1, 1, 1)));
     assert!(ra.until_unreachable().await.contains("refused this region's certificate"));
 }
 

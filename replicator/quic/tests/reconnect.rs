@@ -87,8 +87,8 @@ fn settle(event: QuicEvent, running: &region::Running, other: &Region, up: &mut 
         }
         QuicEvent::Down { .. } => *up -= 1,
         QuicEvent::Frame { .. } => *got = true,
-        QuicEvent::Writable { .. } | QuicEvent::Left { .. } => (),
-        QuicEvent::Repaired { .. } | QuicEvent::Unreachable { .. } => (),
+        QuicEvent::Writable { .. } | QuicEvent::Dequeued { .. } => (),
+        QuicEvent::HungReset { .. } | QuicEvent::Unreachable { .. } => (),
     }
 }
 
@@ -102,7 +102,7 @@ async fn a_peer_without_an_address_is_waited_for() {
 }
 
 #[tokio::test]
-async fn an_address_where_nobody_listens_is_unreachable_and_tried_again() {
+async fn an_address_without_a_listener_is_unreachable_and_retried() {
     let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
     let quick = quic::QuicLimits { handshake_timeout: std::time::Duration::from_millis(500), ..limits() };
     let rb = b.start(quick);
@@ -117,21 +117,21 @@ async fn an_address_where_nobody_listens_is_unreachable_and_tried_again() {
 }
 
 /// No idle timeout helps in these tests.
-fn patient() -> quic::QuicLimits {
+fn long_idle_timeout() -> quic::QuicLimits {
     quic::QuicLimits { idle_timeout: Duration::from_secs(120), ..limits() }
 }
 
 #[tokio::test]
-async fn a_connection_goes_on_when_the_peer_is_seen_under_another_address() {
+async fn a_connection_survives_nat_rebinding() {
     let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start(patient()), b.start(patient()));
+    let (mut ra, mut rb) = (a.start(long_idle_timeout()), b.start(long_idle_timeout()));
     let relay = Relay::to(rb.address()).await;
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     ra.endpoint.set_peers(vec![b.as_peer(Some(relay.address))]);
     ra.until_up().await;
     rb.until_up().await;
     let before = rb.endpoint.status()[0].remote_address;
-    relay.forget();
+    relay.rebind();
     // `until_frame` fails when the connection ends.
     ra.endpoint.send(&b.name, 1, entry(1, 1, 10)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
@@ -143,7 +143,7 @@ async fn a_connection_goes_on_when_the_peer_is_seen_under_another_address() {
 #[tokio::test]
 async fn a_region_that_moved_is_found_under_its_new_address_within_seconds() {
     let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start(patient()), b.start(patient()));
+    let (mut ra, mut rb) = (a.start(long_idle_timeout()), b.start(long_idle_timeout()));
     // What its name resolves to: the old address, and the new one, which leads nowhere at first.
     let (old, new) = (Relay::to(rb.address()).await, Relay::to(rb.address()).await);
     new.set_open(false);
@@ -165,14 +165,14 @@ async fn a_region_that_moved_is_found_under_its_new_address_within_seconds() {
 }
 
 #[tokio::test]
-async fn a_peer_that_is_heard_and_answers_nothing_is_connected_anew() {
-    let (_a, mut ra, b, mut rb) = connected(patient()).await;
+async fn a_peer_that_is_alive_but_sends_no_responses_is_reconnected() {
+    let (_a, mut ra, b, mut rb) = connected(long_idle_timeout()).await;
     ra.endpoint.send(&b.name, 1, entry(1, 1, 10)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
     let asked = Instant::now();
     let reason = ra.until_down().await;
     assert!(reason.contains("region us has answered nothing for 1"), "{reason}");
     assert!(asked.elapsed() < Duration::from_secs(15), "{:?}", asked.elapsed());
-    assert!(matches!(ra.next().await, QuicEvent::Repaired { .. }));
+    assert!(matches!(ra.next().await, QuicEvent::HungReset { .. }));
     ra.until_up().await;
 }

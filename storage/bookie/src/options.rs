@@ -89,7 +89,7 @@ pub enum BookieEffect {
     },
     Disk(DiskOp),
     /// A linearizable read of this ledger's metadata, answered by [`crate::Bookie::handle_proof`].
-    Prove {
+    CheckLedger {
         ledger: LedgerId,
     },
     /// The medium has lost something; an operator must hear this.

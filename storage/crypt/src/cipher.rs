@@ -30,7 +30,7 @@ impl fmt::Display for KeyVersion {
 
 /// What must be remembered of an encrypted ledger to derive its key again; no secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyMark {
+pub struct KeyParams {
     pub version: KeyVersion,
     pub salt: u64,
 }
@@ -48,8 +48,8 @@ impl LogKeys {
     }
 
     /// Of a ledger that begins now.
-    pub fn mark(&self) -> Option<KeyMark> {
-        self.versions.last().map(|(version, _)| KeyMark { version: *version, salt: self.salt })
+    pub fn current_params(&self) -> Option<KeyParams> {
+        self.versions.last().map(|(version, _)| KeyParams { version: *version, salt: self.salt })
     }
 
     pub fn has(&self, version: KeyVersion) -> bool {
@@ -57,9 +57,9 @@ impl LogKeys {
     }
 
     /// The cipher of a ledger of the log named `log`; `None` without that version.
-    pub fn cipher(&self, log: &str, ledger: LedgerId, mark: KeyMark) -> Option<LedgerCipher> {
-        let purpose = [b"meridian ledger ", &mark.salt.to_be_bytes()[..], &ledger.0.to_be_bytes(), log.as_bytes()]; // I1
-        Some(LedgerCipher { key: self.secret(mark.version)?.derive_key(&purpose), ledger, mark })
+    pub fn cipher(&self, log: &str, ledger: LedgerId, params: KeyParams) -> Option<LedgerCipher> {
+        let purpose = [b"meridian ledger ", &params.salt.to_be_bytes()[..], &ledger.0.to_be_bytes(), log.as_bytes()]; // I1
+        Some(LedgerCipher { key: self.secret(params.version)?.derive_key(&purpose), ledger, params })
     }
 
     fn secret(&self, version: KeyVersion) -> Option<&Secret> {
@@ -83,20 +83,20 @@ pub struct DecryptError {
 pub struct LedgerCipher {
     key: LessSafeKey,
     ledger: LedgerId,
-    mark: KeyMark,
+    params: KeyParams,
 }
 
 impl LedgerCipher {
-    pub fn mark(&self) -> KeyMark {
-        self.mark
+    pub fn params(&self) -> KeyParams {
+        self.params
     }
 
     /// What is stored of `plain`. The caller gives each `entry` once (I1).
     pub fn encrypt(&self, entry: EntryId, plain: &EntryData) -> EntryData {
-        let mut text = joined(plain, TAG_BYTES);
-        let sealed = self.key.seal_in_place_append_tag(nonce(entry), self.identity(entry, plain), &mut text);
+        let mut buffer = concat(plain, TAG_BYTES);
+        let sealed = self.key.seal_in_place_append_tag(nonce(entry), self.aad(entry, plain), &mut buffer);
         assert!(sealed.is_ok(), "an entry is far below the 64 GiB that AES-GCM takes");
-        parted(text, plain.head.len())
+        split(buffer, plain.head.len())
     }
 
     /// What was encrypted.
@@ -104,16 +104,16 @@ impl LedgerCipher {
     /// # Errors
     /// When `stored` was changed or belongs elsewhere.
     pub fn decrypt(&self, entry: EntryId, stored: &EntryData) -> Result<EntryData, DecryptError> {
-        let mut text = joined(stored, 0);
-        match self.key.open_in_place(nonce(entry), self.identity(entry, stored), &mut text) {
-            Ok(_) => text.truncate(stored.len() - TAG_BYTES),
-            Err(_) => return Err(DecryptError { ledger: self.ledger, entry, version: self.mark.version }),
+        let mut buffer = concat(stored, 0);
+        match self.key.open_in_place(nonce(entry), self.aad(entry, stored), &mut buffer) {
+            Ok(_) => buffer.truncate(stored.len() - TAG_BYTES),
+            Err(_) => return Err(DecryptError { ledger: self.ledger, entry, version: self.params.version }),
         }
-        Ok(parted(text, stored.head.len()))
+        Ok(split(buffer, stored.head.len()))
     }
 
     /// Where the entry stands, and where its head ends (I2).
-    fn identity(&self, entry: EntryId, data: &EntryData) -> Aad<[u8; 24]> {
+    fn aad(&self, entry: EntryId, data: &EntryData) -> Aad<[u8; 24]> {
         let mut bytes = [0; 24];
         bytes[..8].copy_from_slice(&self.ledger.0.to_be_bytes());
         bytes[8..16].copy_from_slice(&entry.0.to_be_bytes());
@@ -124,7 +124,7 @@ impl LedgerCipher {
 
 impl fmt::Debug for LedgerCipher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "LedgerCipher({}, version {})", self.ledger, self.mark.version)
+        write!(f, "LedgerCipher({}, version {})", self.ledger, self.params.version)
     }
 }
 
@@ -134,14 +134,14 @@ fn nonce(entry: EntryId) -> Nonce {
     Nonce::assume_unique_for_key(bytes)
 }
 
-fn joined(data: &EntryData, room: usize) -> Vec<u8> {
-    let mut text = Vec::with_capacity(data.len() + room);
-    text.extend_from_slice(&data.head);
-    text.extend_from_slice(&data.body);
-    text
+fn concat(data: &EntryData, extra_capacity: usize) -> Vec<u8> {
+    let mut buffer = Vec::with_capacity(data.len() + extra_capacity);
+    buffer.extend_from_slice(&data.head);
+    buffer.extend_from_slice(&data.body);
+    buffer
 }
 
-fn parted(text: Vec<u8>, head_bytes: usize) -> EntryData {
-    let mut body = Bytes::from(text);
+fn split(buffer: Vec<u8>, head_bytes: usize) -> EntryData {
+    let mut body = Bytes::from(buffer);
     EntryData::new(body.split_to(head_bytes), body)
 }

@@ -14,7 +14,7 @@ mod secret;
 #[cfg(test)]
 mod tests;
 
-pub use cipher::{DecryptError, KeyMark, KeyVersion, LedgerCipher, LogKeys, TAG_BYTES};
+pub use cipher::{DecryptError, KeyParams, KeyVersion, LedgerCipher, LogKeys, TAG_BYTES};
 pub use master::{MasterId, MasterKey, MasterKeyError};
 pub use record::{Deletion, KeyError, KeyRecord, VERSIONS_MAX, VersionRecord};
 pub use secret::{Entropy, Secret};

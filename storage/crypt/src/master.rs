@@ -31,7 +31,7 @@ pub struct MasterKey {
 
 impl MasterKey {
     pub fn new(secret: Secret) -> Self {
-        let id = MasterId(hex::encode(&secret.derive(&[b"meridian master id"]).publish::<8>()));
+        let id = MasterId(hex::encode(&secret.derive(&[b"meridian master id"]).into_public::<8>()));
         Self { id, secret }
     }
 
@@ -56,7 +56,7 @@ impl MasterKey {
     }
 
     /// What wraps the keys of this owner, and of no other.
-    pub(crate) fn wrapper(&self, owner: &str) -> LessSafeKey {
+    pub(crate) fn wrapping_key(&self, owner: &str) -> LessSafeKey {
         self.secret.derive_key(&[b"meridian wrap ", owner.as_bytes()])
     }
 }

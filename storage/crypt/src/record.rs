@@ -74,7 +74,7 @@ impl KeyRecord {
     pub fn rotated(
         &self,
         owner: &str,
-        (masters, under): (&[MasterKey], &MasterKey),
+        (masters, new_master): (&[MasterKey], &MasterKey),
         entropy: &Entropy,
         wall_ms: u64,
     ) -> Result<Self, KeyError> {
@@ -83,10 +83,10 @@ impl KeyRecord {
         }
         let mut secrets = self.secrets(owner, masters)?;
         secrets.push(entropy.draw());
-        let version = KeyVersion(self.last_given().map_or(1, |last| last.0 + 1)); // I1
+        let version = KeyVersion(self.latest_version().map_or(1, |last| last.0 + 1)); // I1
         let mut record = self.clone();
         record.versions.push(VersionRecord { version, created_ms: wall_ms });
-        Ok(record.wrapping(owner, &secrets, under, entropy))
+        Ok(record.wrap(owner, &secrets, new_master, entropy))
     }
 
     /// The same versions, wrapped by `under`.
@@ -96,17 +96,17 @@ impl KeyRecord {
     pub fn rewrapped(
         &self,
         owner: &str,
-        (masters, under): (&[MasterKey], &MasterKey),
+        (masters, new_master): (&[MasterKey], &MasterKey),
         entropy: &Entropy,
     ) -> Result<Self, KeyError> {
         let secrets = self.secrets(owner, masters)?;
-        Ok(if secrets.is_empty() { self.clone() } else { self.clone().wrapping(owner, &secrets, under, entropy) })
+        Ok(if secrets.is_empty() { self.clone() } else { self.clone().wrap(owner, &secrets, new_master, entropy) })
     }
 
     /// Without any version; that needs no master key.
     #[must_use]
-    pub fn emptied(&self, wall_ms: u64) -> Self {
-        let (Some(wrapped), Some(up_to_version)) = (&self.wrapped, self.last_given()) else { return self.clone() };
+    pub fn with_keys_deleted(&self, wall_ms: u64) -> Self {
+        let (Some(wrapped), Some(up_to_version)) = (&self.wrapped, self.latest_version()) else { return self.clone() };
         let before = self.deleted.iter().flat_map(|deleted| &deleted.once_wrapped_by);
         let once_wrapped_by = before.chain(&wrapped.ever).cloned().collect();
         Self { deleted: Some(Deletion { up_to_version, deleted_ms: wall_ms, once_wrapped_by }), ..Self::default() }
@@ -135,23 +135,23 @@ impl KeyRecord {
         self.deleted.as_ref()
     }
 
-    fn last_given(&self) -> Option<KeyVersion> {
+    fn latest_version(&self) -> Option<KeyVersion> {
         let deleted = self.deleted.as_ref().map(|deleted| deleted.up_to_version);
         self.versions.last().map(|last| last.version).max(deleted)
     }
 
-    fn wrapping(mut self, owner: &str, secrets: &[Secret], under: &MasterKey, entropy: &Entropy) -> Self {
-        let nonce: [u8; NONCE_LEN] = entropy.draw().publish();
+    fn wrap(mut self, owner: &str, secrets: &[Secret], new_master: &MasterKey, entropy: &Entropy) -> Self {
+        let nonce: [u8; NONCE_LEN] = entropy.draw().into_public();
         // With room for the tag, so that no copy of the secrets is left behind by growing.
         let mut text = Vec::with_capacity(secrets.len() * SECRET_BYTES + crate::TAG_BYTES);
         secrets.iter().for_each(|secret| text.extend_from_slice(secret.bytes()));
-        let key = under.wrapper(owner); // I2
-        let sealed = key.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), self.numbers(), &mut text);
+        let key = new_master.wrapping_key(owner); // I2
+        let sealed = key.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), self.aad(), &mut text);
         assert!(sealed.is_ok(), "a record is far below the 64 GiB that AES-GCM takes");
         let mut ever = self.wrapped.take().map(|wrapped| wrapped.ever).unwrap_or_default();
-        ever.insert(under.id().clone());
+        ever.insert(new_master.id().clone());
         let text = hex::encode(&nonce) + &hex::encode(&text);
-        Self { wrapped: Some(Wrapped { master: under.id().clone(), ever, text }), ..self }
+        Self { wrapped: Some(Wrapped { master: new_master.id().clone(), ever, text }), ..self }
     }
 
     fn secrets(&self, owner: &str, masters: &[MasterKey]) -> Result<Vec<Secret>, KeyError> {
@@ -164,7 +164,7 @@ impl KeyRecord {
         hex::decode(&wrapped.text, &mut bytes).ok_or(KeyError::Damaged)?;
         let (nonce, text) = bytes.split_at_mut(NONCE_LEN);
         let nonce = Nonce::try_assume_unique_for_key(nonce).map_err(|_| KeyError::Damaged)?;
-        let plain = master.wrapper(owner).open_in_place(nonce, self.numbers(), text).map_err(|_| KeyError::Damaged)?;
+        let plain = master.wrapping_key(owner).open_in_place(nonce, self.aad(), text).map_err(|_| KeyError::Damaged)?;
         let copy = |from: &[u8]| {
             let Ok(secret) = Secret::filled(|to| {
                 to.copy_from_slice(from);
@@ -178,7 +178,7 @@ impl KeyRecord {
         Ok(secrets)
     }
 
-    fn numbers(&self) -> Aad<Vec<u8>> {
+    fn aad(&self) -> Aad<Vec<u8>> {
         Aad::from(self.versions.iter().flat_map(|known| known.version.0.to_be_bytes()).collect())
     }
 }

@@ -41,7 +41,7 @@ impl Secret {
     }
 
     /// Its first bytes, of a secret that was derived or drawn to be made public.
-    pub(crate) fn publish<const N: usize>(self) -> [u8; N] {
+    pub(crate) fn into_public<const N: usize>(self) -> [u8; N] {
         std::array::from_fn(|index| self.0[index])
     }
 }
@@ -69,6 +69,6 @@ impl Entropy {
 
     /// A number that need not be kept secret.
     pub fn salt(&self) -> u64 {
-        u64::from_be_bytes(self.draw().publish())
+        u64::from_be_bytes(self.draw().into_public())
     }
 }

@@ -1,7 +1,7 @@
 //! Keys and entries: what opens where, and what never shows.
 
 use crate::{
-    Entropy, KeyError, KeyMark, KeyRecord, KeyVersion, LogKeys, MasterKey, MasterKeyError, Secret, TAG_BYTES,
+    Entropy, KeyError, KeyParams, KeyRecord, KeyVersion, LogKeys, MasterKey, MasterKeyError, Secret, TAG_BYTES,
     VERSIONS_MAX, hex,
 };
 use base::{EntryData, EntryId, LedgerId};
@@ -32,13 +32,13 @@ fn plain() -> EntryData {
 }
 
 #[test]
-fn i2_an_entry_decrypts_at_its_own_place_and_nowhere_else() {
+fn i2_an_entry_decrypts_only_at_its_own_position() {
     let entropy = Entropy::new(secret(2));
     let [acme, other] = ["acme", "other"].map(|owner| keys(&rotate(&KeyRecord::default(), owner, &entropy), owner));
-    let mark = acme.mark().unwrap();
+    let mark = acme.current_params().unwrap();
     let cipher = acme.cipher(LOG, LEDGER, mark).unwrap();
     let stored = cipher.encrypt(EntryId(3), &plain());
-    assert!(stored.holds() && stored.len() == plain().len() + TAG_BYTES);
+    assert!(stored.is_intact() && stored.len() == plain().len() + TAG_BYTES);
     assert!(stored.head != plain().head && !stored.body.starts_with(b"the body"));
     assert_eq!(cipher.decrypt(EntryId(3), &stored), Ok(plain()));
 
@@ -47,16 +47,16 @@ fn i2_an_entry_decrypts_at_its_own_place_and_nowhere_else() {
         ("tenant", other.cipher(LOG, LEDGER, mark)),
         ("log", acme.cipher("/ml/acme/orders/persistent/u", LEDGER, mark)),
         ("ledger", acme.cipher(LOG, LedgerId(8), mark)),
-        ("salt", acme.cipher(LOG, LEDGER, KeyMark { salt: 10, ..mark })),
+        ("salt", acme.cipher(LOG, LEDGER, KeyParams { salt: 10, ..mark })),
     ] {
         assert!(wrong.unwrap().decrypt(EntryId(3), &stored).is_err(), "another {what}");
     }
 }
 
 #[test]
-fn an_entry_that_was_changed_cut_or_parted_elsewhere_does_not_decrypt() {
+fn a_modified_truncated_or_resplit_entry_does_not_decrypt() {
     let keys = keys(&rotate(&KeyRecord::default(), "acme", &Entropy::new(secret(2))), "acme");
-    let cipher = keys.cipher(LOG, LEDGER, keys.mark().unwrap()).unwrap();
+    let cipher = keys.cipher(LOG, LEDGER, keys.current_params().unwrap()).unwrap();
     let stored = cipher.encrypt(EntryId(0), &plain());
     let (whole, border) = ([&stored.head[..], &stored.body].concat(), stored.head.len());
     let opens = |text: &[u8], border: usize| {
@@ -74,13 +74,13 @@ fn an_entry_that_was_changed_cut_or_parted_elsewhere_does_not_decrypt() {
 }
 
 #[test]
-fn i1_the_same_entry_differs_at_each_place_and_in_each_life_of_a_ledger_id() {
+fn i1_ciphertext_differs_per_position_and_per_reuse_of_a_ledger_id() {
     let record = rotate(&KeyRecord::default(), "acme", &Entropy::new(secret(2)));
     let mut seen = std::collections::BTreeSet::new();
-    for life in [3, 4] {
-        let keys = record.unwrapped("acme", &[master(1)], Entropy::new(secret(life)).salt()).unwrap();
+    for seed in [3, 4] {
+        let keys = record.unwrapped("acme", &[master(1)], Entropy::new(secret(seed)).salt()).unwrap();
         for (ledger, entry) in [(1, 0), (1, 1), (1, 1 << 32), (2, 0)] {
-            let cipher = keys.cipher(LOG, LedgerId(ledger), keys.mark().unwrap()).unwrap();
+            let cipher = keys.cipher(LOG, LedgerId(ledger), keys.current_params().unwrap()).unwrap();
             assert!(seen.insert(cipher.encrypt(EntryId(entry), &plain()).head));
         }
     }
@@ -90,14 +90,14 @@ fn i1_the_same_entry_differs_at_each_place_and_in_each_life_of_a_ledger_id() {
 fn a_rotation_writes_under_the_new_version_and_reads_the_old_under_any_master() {
     let entropy = Entropy::new(secret(2));
     let first = rotate(&KeyRecord::default(), "acme", &entropy);
-    let old = keys(&first, "acme").mark().unwrap();
+    let old = keys(&first, "acme").current_params().unwrap();
     let stored = keys(&first, "acme").cipher(LOG, LEDGER, old).unwrap().encrypt(EntryId(0), &plain());
     let moved = rotate(&first, "acme", &entropy).rewrapped("acme", (&[master(1)], &master(3)), &entropy).unwrap();
     let moved: KeyRecord = serde_json::from_slice(&serde_json::to_vec(&moved).unwrap()).unwrap();
     assert_eq!(moved.unwrapped("acme", &[master(1)], 0).unwrap_err(), KeyError::NoMaster(master(3).id().clone()));
 
     let keys = moved.unwrapped("acme", &[master(3)], 9).unwrap();
-    let new = keys.mark().unwrap();
+    let new = keys.current_params().unwrap();
     assert_eq!((old.version, new.version), (KeyVersion(1), KeyVersion(2)));
     assert_eq!(keys.cipher(LOG, LEDGER, old).unwrap().decrypt(EntryId(0), &stored), Ok(plain()));
     assert!(keys.cipher(LOG, LEDGER, new).unwrap().decrypt(EntryId(0), &stored).is_err());
@@ -107,10 +107,10 @@ fn a_rotation_writes_under_the_new_version_and_reads_the_old_under_any_master() 
 fn i1_a_deleted_key_leaves_no_secret_and_its_versions_are_not_given_again() {
     let entropy = Entropy::new(secret(2));
     let record = rotate(&KeyRecord::default(), "acme", &entropy);
-    let deleted = record.rewrapped("acme", (&[master(1)], &master(3)), &entropy).unwrap().emptied(6);
-    assert_eq!((deleted.master(), keys(&deleted, "acme").mark()), (None, None));
+    let deleted = record.rewrapped("acme", (&[master(1)], &master(3)), &entropy).unwrap().with_keys_deleted(6);
+    assert_eq!((deleted.master(), keys(&deleted, "acme").current_params()), (None, None));
     assert_eq!(deleted.deletion().unwrap().once_wrapped_by, [master(1).id().clone(), master(3).id().clone()].into());
-    assert_eq!(deleted.emptied(7), deleted);
+    assert_eq!(deleted.with_keys_deleted(7), deleted);
     let again = keys(&rotate(&deleted, "acme", &entropy), "acme");
     assert!(!again.has(KeyVersion(1)) && again.has(KeyVersion(2)));
 }
@@ -135,7 +135,7 @@ fn versions_are_bounded() {
 }
 
 #[test]
-fn a_master_key_is_read_as_editors_leave_it_and_nothing_else_is() {
+fn master_key_parsing_tolerates_only_whitespace_case_and_comments() {
     let (key, digits) = (master(0xab), "ab".repeat(32));
     for text in [key.text().to_string(), key.text().replace('\n', "\r\n"), format!("\n {}", digits.to_uppercase())] {
         assert_eq!(MasterKey::parse(&text).unwrap().id(), key.id());
@@ -148,7 +148,7 @@ fn a_master_key_is_read_as_editors_leave_it_and_nothing_else_is() {
 #[test]
 fn nothing_prints_a_key() {
     let keys = LogKeys::new(vec![(KeyVersion(1), secret(0xab))], 0);
-    let cipher = keys.cipher(LOG, LEDGER, keys.mark().unwrap());
+    let cipher = keys.cipher(LOG, LEDGER, keys.current_params().unwrap());
     let printed = format!("{:?} {:?} {keys:?} {cipher:?}", master(0xab), Entropy::new(secret(0xab)));
     assert!(!printed.contains("abab") && !printed.contains("171,"), "{printed}");
 }

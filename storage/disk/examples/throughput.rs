@@ -48,18 +48,18 @@ fn compare(dir: &Path, total: usize, size: usize, group: usize) {
     println!("-- records of {size} bytes, groups up to {group} bytes, {} MiB a leg", total >> 20);
     let options =
         DiskOptions { group_bytes_max: u32::try_from(group).unwrap(), pool_files_max: 64, ..DiskOptions::standard() };
-    let (rate, syncs) = device_leg(&log, &options, total, size, false);
+    let (rate, syncs) = device_run(&log, &options, total, size, false);
     println!("device, new files        {rate:7.0} MB/s  {syncs:6.0} syncs/s");
     for growth in [Growth::Grows, Growth::Allocated] {
-        println!("loop, {:<18} {:7.0} MB/s", growth.name(), raw_leg(dir, total, group, growth));
+        println!("loop, {:<18} {:7.0} MB/s", growth.name(), raw_run(dir, total, group, growth));
     }
     let (mut device, mut raw, mut cpu) = (Vec::new(), Vec::new(), [0.0; 2]);
     for _ in 0..4 {
         for leg in [0, 1, 1, 0] {
             let before = process_cpu_s();
             match leg {
-                0 => raw.push(raw_leg(dir, total, group, Growth::Written)),
-                _ => device.push(device_leg(&log, &options, total, size, true).0),
+                0 => raw.push(raw_run(dir, total, group, Growth::Written)),
+                _ => device.push(device_run(&log, &options, total, size, true).0),
             }
             cpu[leg] += (process_cpu_s() - before) / (8.0 * total as f64 / 1e9);
         }
@@ -88,7 +88,7 @@ impl Growth {
 }
 
 /// MB/s of a plain loop: write `group` bytes, fdatasync.
-fn raw_leg(dir: &Path, total: usize, group: usize, growth: Growth) -> f64 {
+fn raw_run(dir: &Path, total: usize, group: usize, growth: Growth) -> f64 {
     let path = dir.join(if growth == Growth::Written { "written" } else { "raw" });
     let fresh = !path.exists() || growth != Growth::Written;
     let file = OpenOptions::new().create(true).truncate(fresh).write(true).open(&path).unwrap();
@@ -124,7 +124,7 @@ fn open(log: &Path, options: &DiskOptions) -> (LogDevice, Receiver<DiskEvent>, V
 }
 
 /// MB/s and syncs per second of the device; `recycle` frees what earlier legs wrote first.
-fn device_leg(log: &Path, options: &DiskOptions, total: usize, size: usize, recycle: bool) -> (f64, f64) {
+fn device_run(log: &Path, options: &DiskOptions, total: usize, size: usize, recycle: bool) -> (f64, f64) {
     let (device, events, old) = open(log, options);
     if recycle {
         old.into_iter().for_each(|file| device.submit(DiskOp::Free { file }));
@@ -182,7 +182,7 @@ fn opening(dir: &Path) {
     for size in [128 << 10, 1 << 10] {
         let log = dir.join("opening");
         let options = DiskOptions::standard();
-        device_leg(&log, &options, 1 << 30, size, false);
+        device_run(&log, &options, 1 << 30, size, false);
         timed_open(&log, &options, size, "warm");
         for item in std::fs::read_dir(&log).unwrap() {
             let file = File::open(item.unwrap().path()).unwrap();

@@ -6,7 +6,7 @@ use crate::open_files::OpenFiles;
 use crate::options::DiskOptions;
 use crate::preparer::Preparer;
 use crate::reader::{Reader, block_cache};
-use crate::recovering::recover_log;
+use crate::recovery::recover_log;
 use crate::shared::{ReadJob, Shared};
 use crate::writer::{Writer, nonce};
 use bookie::RecoveredLog;
@@ -47,8 +47,8 @@ impl LogDevice {
         if let Some(problem) = options.problem() {
             return Err(OpenError::Options(problem));
         }
-        files::create_folder(dir).map_err(OpenError::io("create", dir))?;
-        let files = LogFiles::in_folder(dir, options.file_bytes).map_err(OpenError::io("open", dir))?;
+        files::create_dir_durable(dir).map_err(OpenError::io("create", dir))?;
+        let files = LogFiles::in_dir(dir, options.file_bytes).map_err(OpenError::io("open", dir))?;
         let mut listing = files.list().map_err(OpenError::io("list", dir))?;
         for path in listing.unfinished.drain(..) {
             std::fs::remove_file(&path).map_err(OpenError::io("remove", &path))?;
@@ -75,7 +75,7 @@ impl LogDevice {
         let mut pool: Vec<FileId> = listing.free.keys().copied().collect();
         for file in recovery.unused {
             open.remove(file);
-            files.set_free(file).map_err(OpenError::io("rename", &files.log_path(file)))?;
+            files.mark_free(file).map_err(OpenError::io("rename", &files.log_path(file)))?;
             pool.push(file);
         }
         let mut groups = recovery.writer;
@@ -112,9 +112,9 @@ impl LogDevice {
     /// Hands one request to the device; never waits for the disk. Appends keep their order.
     pub fn submit(&self, op: DiskOp) {
         match op {
-            DiskOp::Append { .. } | DiskOp::Free { .. } => self.shared.writer.ring(|inbox| inbox.ops.push_back(op)),
+            DiskOp::Append { .. } | DiskOp::Free { .. } => self.shared.writer.update(|inbox| inbox.ops.push_back(op)),
             DiskOp::Read { id, file, offset, len, only } => {
-                self.shared.reader.ring(|inbox| inbox.jobs.push_back(ReadJob { id, file, offset, len, only }));
+                self.shared.reader.update(|inbox| inbox.jobs.push_back(ReadJob { id, file, offset, len, only }));
             }
         }
     }
@@ -123,7 +123,7 @@ impl LogDevice {
     pub fn submit_all(&self, ops: &mut Vec<DiskOp>) {
         ops.extract_if(.., |op| matches!(op, DiskOp::Read { .. })).for_each(|read| self.submit(read));
         if !ops.is_empty() {
-            self.shared.writer.ring(|inbox| inbox.ops.extend(ops.drain(..)));
+            self.shared.writer.update(|inbox| inbox.ops.extend(ops.drain(..)));
         }
     }
 
@@ -140,14 +140,14 @@ impl LogDevice {
 
 impl Drop for LogDevice {
     fn drop(&mut self) {
-        self.shared.writer.ring(|inbox| inbox.closing = true);
+        self.shared.writer.update(|inbox| inbox.closing = true);
         if let Some(writer) = self.writer.take()
             && writer.join().is_err()
         {
             tracing::error!("the log writer panicked");
         }
-        self.shared.preparer.ring(|inbox| inbox.closing = true);
-        self.shared.reader.ring(|inbox| inbox.closing = true);
+        self.shared.preparer.update(|inbox| inbox.closing = true);
+        self.shared.reader.update(|inbox| inbox.closing = true);
         for thread in self.others.drain(..) {
             if thread.join().is_err() {
                 tracing::error!("a thread of the log device panicked");

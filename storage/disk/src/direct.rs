@@ -9,7 +9,7 @@
 //!
 //! **Not here**  Syncing: past the page cache is not yet past the disk's own cache.
 
-use crate::spares::Spares;
+use crate::buffer_pool::BufferPool;
 use bookie::disk::FileId;
 use bookie::layout::{GROUP_ALIGN, WritePlan};
 use bytes::Bytes;
@@ -35,7 +35,7 @@ const _: () = assert!((GROUP_ALIGN as usize).is_multiple_of(ALIGN) && BUFFER_BYT
 pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
     match OpenOptions::new().write(true).custom_flags(FLAGS).open(path) {
         Ok(file) => Ok(Some(file)),
-        Err(error) if is_refused(&error) => Ok(None),
+        Err(error) if is_unsupported(&error) => Ok(None),
         Err(error) => Err(error),
     }
 }
@@ -44,11 +44,11 @@ pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
 ///
 /// # Errors
 /// Of opening and reading, also when the volume cannot do that.
-pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, spares: &Spares) -> io::Result<Bytes> {
+pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, pool: &BufferPool) -> io::Result<Bytes> {
     let file = OpenOptions::new().read(true).custom_flags(FLAGS).open(path)?;
     let before = (offset % ALIGN as u64) as usize;
     let whole = (before + len).next_multiple_of(ALIGN);
-    let mut memory = spares.take(whole + ALIGN);
+    let mut memory = pool.take(whole + ALIGN);
     let start = memory.as_ptr().align_offset(ALIGN).min(ALIGN);
     let mut got = 0;
     while got < whole {
@@ -58,12 +58,12 @@ pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, spares: &S
             read => got += read,
         }
     }
-    Ok(spares.lend(memory).slice(start + before..start + got.clamp(before, before + len)))
+    Ok(pool.into_bytes(memory).slice(start + before..start + got.clamp(before, before + len)))
 }
 
 /// Whether the volume says that it does not write past the page cache.
-pub(crate) fn is_refused(error: &io::Error) -> bool {
-    [Errno::INVAL, Errno::OPNOTSUPP].iter().any(|refusal| error.raw_os_error() == Some(refusal.raw_os_error()))
+pub(crate) fn is_unsupported(error: &io::Error) -> bool {
+    [Errno::INVAL, Errno::OPNOTSUPP].iter().any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
 }
 
 /// Memory that begins at a multiple of [`ALIGN`].
@@ -111,12 +111,12 @@ pub(crate) struct DirectWriter {
     /// The file of the last group.
     open: Option<(FileId, File)>,
     buffer: AlignedBuffer,
-    refused: bool,
+    unsupported: bool,
 }
 
 impl DirectWriter {
     pub(crate) fn new() -> Self {
-        Self { open: None, buffer: AlignedBuffer::new(), refused: false }
+        Self { open: None, buffer: AlignedBuffer::new(), unsupported: false }
     }
 
     /// Writes a plan into the file that stands under `path`; false when that cannot be done: then nothing was written,
@@ -125,15 +125,15 @@ impl DirectWriter {
     /// # Errors
     /// Of opening and writing.
     pub(crate) fn write(&mut self, path: &Path, plan: &WritePlan) -> io::Result<bool> {
-        if self.refused {
+        if self.unsupported {
             return Ok(false);
         }
         match self.try_write(path, plan) {
             // The writer has the file open in another way: this group goes there, and the next one tries again.
             Err(error) if files::is_out_of_files(&error) => Ok(false),
-            Err(error) if is_refused(&error) => {
+            Err(error) if is_unsupported(&error) => {
                 tracing::info!(%error, "this volume does not write past the page cache");
-                (self.refused, self.open) = (true, None);
+                (self.unsupported, self.open) = (true, None);
                 Ok(false)
             }
             done => done,
@@ -146,7 +146,7 @@ impl DirectWriter {
             self.open = open(path)?.map(|opened| (plan.file, opened));
         }
         let Some((_, file)) = &self.open else {
-            self.refused = true;
+            self.unsupported = true;
             return Ok(false);
         };
         assert!(plan.offset.is_multiple_of(GROUP_ALIGN), "DirectWriter I1: at {}", plan.offset);
@@ -171,16 +171,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_range_comes_as_it_stands_in_the_file_whatever_the_steps() {
+    fn any_range_is_read_correctly_at_any_request_size() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let all: Vec<u8> = (0..16_384_u32).flat_map(u32::to_le_bytes).collect();
         std::fs::write(&file, &all).unwrap();
-        let spares = Spares::default();
+        let pool = BufferPool::default();
         let is_possible = open(file.path()).unwrap().is_some();
         for (offset, len) in [(0, 65_536), (1, 1), (4095, 20_000), (60_001, 20_000), (70_001, 10)] {
             for step in [ALIGN, usize::MAX] {
                 let expected = &all[offset.min(all.len())..(offset + len).min(all.len())];
-                let got = read(file.path(), offset as u64, len, step, &spares).ok();
+                let got = read(file.path(), offset as u64, len, step, &pool).ok();
                 assert!(got.as_deref() == is_possible.then_some(expected), "{len} bytes at {offset}");
             }
         }

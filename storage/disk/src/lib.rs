@@ -11,20 +11,20 @@
 //!
 //! **Tests**  `tests/device.rs` on real files; `examples/throughput.rs` measures.
 
+mod buffer_pool;
 mod device;
 mod direct;
 mod error;
-mod filling;
-mod freed;
 mod log_files;
 mod open_files;
 mod options;
-mod passes;
+mod preallocation;
 mod preparer;
+mod read_history;
 mod reader;
-mod recovering;
+mod recovery;
+mod recycling;
 mod shared;
-mod spares;
 mod writer;
 
 pub use device::LogDevice;

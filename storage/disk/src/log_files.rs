@@ -28,7 +28,7 @@ pub(crate) struct Listing {
 pub(crate) struct LogFiles {
     dir: PathBuf,
     /// The directory itself: a name is made durable without a descriptor that could be missing just then.
-    folder: Arc<File>,
+    dir_handle: Arc<File>,
     file_bytes: u64,
 }
 
@@ -37,8 +37,8 @@ impl LogFiles {
     ///
     /// # Errors
     /// When it cannot be read.
-    pub(crate) fn in_folder(dir: &Path, file_bytes: u64) -> io::Result<Self> {
-        Ok(Self { dir: dir.to_path_buf(), folder: Arc::new(File::open(dir)?), file_bytes })
+    pub(crate) fn in_dir(dir: &Path, file_bytes: u64) -> io::Result<Self> {
+        Ok(Self { dir: dir.to_path_buf(), dir_handle: Arc::new(File::open(dir)?), file_bytes })
     }
 
     pub(crate) fn dir(&self) -> &Path {
@@ -104,7 +104,7 @@ impl LogFiles {
     }
 
     /// Takes a file out of the log. A crash may undo it: the log's own list of files decides.
-    pub(crate) fn set_free(&self, file: FileId) -> io::Result<()> {
+    pub(crate) fn mark_free(&self, file: FileId) -> io::Result<()> {
         std::fs::rename(self.log_path(file), self.free_path(file))
     }
 
@@ -114,7 +114,7 @@ impl LogFiles {
     }
 
     /// Takes `bytes` off the end of a freed file; answers how many are left.
-    pub(crate) fn shorten_free(&self, file: FileId, bytes: u64) -> io::Result<u64> {
+    pub(crate) fn truncate_free(&self, file: FileId, bytes: u64) -> io::Result<u64> {
         let opened = Self::open(&self.free_path(file))?;
         let left = opened.metadata()?.len().saturating_sub(bytes);
         opened.set_len(left).map(|()| left)
@@ -125,12 +125,12 @@ impl LogFiles {
     }
 
     pub(crate) fn sync_dir(&self) -> io::Result<()> {
-        self.folder.sync_all()
+        self.dir_handle.sync_all()
     }
 
     /// Free and total bytes of the volume.
-    pub(crate) fn volume(&self) -> io::Result<(u64, u64)> {
-        let stat = retry_on_intr(|| rustix::fs::fstatvfs(&self.folder))?;
+    pub(crate) fn volume_space(&self) -> io::Result<(u64, u64)> {
+        let stat = retry_on_intr(|| rustix::fs::fstatvfs(&self.dir_handle))?;
         Ok((stat.f_bavail.saturating_mul(stat.f_frsize), stat.f_blocks.saturating_mul(stat.f_frsize)))
     }
 }

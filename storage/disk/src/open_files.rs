@@ -20,10 +20,10 @@ const OPEN_MAX: usize = 64;
 
 pub(crate) struct OpenFiles {
     files: LogFiles,
-    known: Mutex<Known>,
+    table: Mutex<HandleTable>,
 }
 
-struct Known {
+struct HandleTable {
     /// Every file of the log, with its handle while it is open.
     handles: BTreeMap<FileId, Option<Arc<File>>>,
     /// The open ones, that used longest ago first.
@@ -33,9 +33,9 @@ struct Known {
 }
 
 impl OpenFiles {
-    pub(crate) fn new(files: LogFiles, known: impl IntoIterator<Item = FileId>, advice: Advice) -> Self {
-        let handles = known.into_iter().map(|file| (file, None)).collect();
-        Self { files, known: Mutex::new(Known { handles, recent: VecDeque::new(), advice }) }
+    pub(crate) fn new(files: LogFiles, table: impl IntoIterator<Item = FileId>, advice: Advice) -> Self {
+        let handles = table.into_iter().map(|file| (file, None)).collect();
+        Self { files, table: Mutex::new(HandleTable { handles, recent: VecDeque::new(), advice }) }
     }
 
     /// The file, opened when it is not; `None` when the log has no such file.
@@ -44,14 +44,14 @@ impl OpenFiles {
     /// When it cannot be opened; for want of descriptors only after a while.
     pub(crate) fn get(&self, file: FileId) -> io::Result<Option<Arc<File>>> {
         let advice = {
-            let mut known = self.lock();
-            match known.handles.get(&file).cloned() {
+            let mut table = self.lock();
+            match table.handles.get(&file).cloned() {
                 None => return Ok(None),
                 Some(Some(handle)) => {
-                    known.keep(file, Arc::clone(&handle));
+                    table.touch(file, Arc::clone(&handle));
                     return Ok(Some(handle));
                 }
-                Some(None) => known.advice,
+                Some(None) => table.advice,
             }
         };
         let opened = match self.open(file) {
@@ -60,13 +60,13 @@ impl OpenFiles {
         };
         // Only a hint: without it reading is slower.
         let _ = fadvise(&opened, 0, None, advice);
-        self.lock().keep(file, Arc::clone(&opened));
+        self.lock().touch(file, Arc::clone(&opened));
         Ok(Some(opened))
     }
 
     fn open(&self, file: FileId) -> io::Result<File> {
         let path = self.files.log_path(file);
-        files::patiently(|| {
+        files::retry_open(|| {
             LogFiles::open(&path).inspect_err(|error| {
                 if files::is_out_of_files(error) {
                     self.lock().close_all(); // Then there is one.
@@ -87,9 +87,9 @@ impl OpenFiles {
 
     /// A file is not part of the log any more.
     pub(crate) fn remove(&self, file: FileId) {
-        let mut known = self.lock();
-        known.handles.remove(&file);
-        known.recent.retain(|open| *open != file);
+        let mut table = self.lock();
+        table.handles.remove(&file);
+        table.recent.retain(|open| *open != file);
     }
 
     /// Files in the log, the prepared one included.
@@ -99,19 +99,19 @@ impl OpenFiles {
 
     /// From now on the kernel reads ahead like this.
     pub(crate) fn advise(&self, advice: Advice) {
-        let mut known = self.lock();
-        known.close_all();
-        known.advice = advice;
+        let mut table = self.lock();
+        table.close_all();
+        table.advice = advice;
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, HandleTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Known {
+impl HandleTable {
     /// Keeps a file open as the one that was used last, if it still belongs to the log.
-    fn keep(&mut self, file: FileId, handle: Arc<File>) {
+    fn touch(&mut self, file: FileId, handle: Arc<File>) {
         let Some(kept) = self.handles.get_mut(&file) else { return };
         *kept = Some(handle);
         self.recent.retain(|open| *open != file);
@@ -138,7 +138,7 @@ mod tests {
     const MANY: u64 = 3 * OPEN_MAX as u64;
 
     fn log_of_many(dir: &std::path::Path) -> OpenFiles {
-        let files = LogFiles::in_folder(dir, 64 << 10).unwrap();
+        let files = LogFiles::in_dir(dir, 64 << 10).unwrap();
         let ids = (1..=MANY).map(FileId);
         ids.clone().for_each(|id| std::fs::write(files.log_path(id), id.0.to_be_bytes()).unwrap());
         OpenFiles::new(files, ids, Advice::Normal)
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_used_again_and_again_stays_open() {
+    fn a_frequently_used_file_stays_open() {
         let dir = tempfile::tempdir().unwrap();
         let open = log_of_many(dir.path());
         let first = open.get(FileId(1)).unwrap().unwrap();

@@ -9,8 +9,8 @@
 //! **Invariants**
 //! - I1  a full volume, a quota that is used up and a want of descriptors are waited for: none of them ends the device.
 
-use crate::filling::Filling;
-use crate::freed::Freed;
+use crate::preallocation::Preallocation;
+use crate::recycling::RecyclePool;
 use crate::shared::{LARGE_GROUP_BYTES, Shared};
 use bookie::disk::{DiskEvent, FileId};
 use std::fs::File;
@@ -24,9 +24,9 @@ const FILL_LEAD: u64 = 2;
 /// … and this much ahead of that, in bytes.
 const FILL_SLACK_BYTES: u64 = 1 << 20;
 /// How often a step of freed space is given back.
-const GIVE_BACK_EVERY: Duration = Duration::from_millis(5);
+const TRUNCATE_INTERVAL: Duration = Duration::from_millis(5);
 /// How often the space is looked at, and a missing file tried again.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// With room for fewer files than these, freed space is given back at once.
 const AMPLE_FILES: u64 = 16;
 /// Smaller changes of free space are not reported.
@@ -34,7 +34,7 @@ const SPACE_STEP_BYTES: u64 = 1 << 20;
 
 /// What a file being filled is to do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Pace {
+enum FillAction {
     Write,
     /// The zeros are far enough ahead of the writer.
     Wait,
@@ -44,17 +44,17 @@ enum Pace {
 
 pub(crate) struct Preparer {
     shared: Arc<Shared>,
-    pool: Freed,
-    filling: Option<Filling>,
+    pool: RecyclePool,
+    new_file: Option<Preallocation>,
     reported: Option<(u64, u64)>,
     /// The wanted file cannot be made for now, whatever the volume says about its free space.
-    waiting: bool,
+    blocked: bool,
 }
 
 impl Preparer {
     pub(crate) fn new(shared: Arc<Shared>, pool: Vec<FileId>) -> Self {
-        let pool = Freed::new(pool, shared.options.pool_files_max);
-        Self { shared, pool, filling: None, reported: None, waiting: false }
+        let pool = RecyclePool::new(pool, shared.options.pool_files_max);
+        Self { shared, pool, new_file: None, reported: None, blocked: false }
     }
 
     pub(crate) fn run(mut self) {
@@ -65,21 +65,21 @@ impl Preparer {
             }
             self.report_space();
             let mut inbox = self.shared.preparer.lock();
-            let pause = match self.fill_pace() {
-                Some(Pace::Write | Pace::Stop) => Duration::ZERO,
-                Some(Pace::Wait) | None if self.pool.has_surplus() => GIVE_BACK_EVERY,
-                Some(Pace::Wait) | None => LOOK_EVERY,
+            let pause = match self.fill_action() {
+                Some(FillAction::Write | FillAction::Stop) => Duration::ZERO,
+                Some(FillAction::Wait) | None if self.pool.has_surplus() => TRUNCATE_INTERVAL,
+                Some(FillAction::Wait) | None => SPACE_CHECK_INTERVAL,
             };
-            let is_called = inbox.wanted.is_some() || !inbox.freed.is_empty() || inbox.zeros_due || inbox.closing;
-            if !is_called && !pause.is_zero() {
+            let has_work = inbox.requested.is_some() || !inbox.freed.is_empty() || inbox.zeros_due || inbox.closing;
+            if !has_work && !pause.is_zero() {
                 self.shared.zeros_below.store(self.zeros_below(), Ordering::Relaxed);
-                inbox = self.shared.preparer.wait_at_most(inbox, pause);
+                inbox = self.shared.preparer.wait_timeout(inbox, pause);
             }
             inbox.zeros_due = false;
             if inbox.closing || self.shared.has_failed() {
                 return;
             }
-            if let Some(next) = inbox.wanted.take() {
+            if let Some(next) = inbox.requested.take() {
                 wanted = Some(next);
             }
         }
@@ -92,9 +92,9 @@ impl Preparer {
             self.recycle(file).map_err(|error| (file, error))?;
         }
         if self.pool.has_surplus() {
-            let room = self.shared.files.volume().map_or(0, |(free, _)| free).min(self.capacity_left());
-            let is_short = self.waiting || room < AMPLE_FILES * self.shared.options.file_bytes;
-            self.pool.give_back(&self.shared.files, is_short)?;
+            let free_bytes = self.shared.files.volume_space().map_or(0, |(free, _)| free).min(self.capacity_left());
+            let low_space = self.blocked || free_bytes < AMPLE_FILES * self.shared.options.file_bytes;
+            self.pool.release_surplus(&self.shared.files, low_space)?;
         }
         let Some(file) = *wanted else {
             return Ok(());
@@ -102,23 +102,23 @@ impl Preparer {
         match self.prepare(file) {
             Ok(None) => {
                 // It has its space. Who waits for it to be said would not write, and the zeros wait for the writer.
-                self.waiting = false;
+                self.blocked = false;
                 Ok(())
             }
             Ok(Some(handle)) => {
                 *wanted = None;
-                self.waiting = false;
+                self.blocked = false;
                 self.shared.open.add(file);
-                self.shared.writer.ring(|inbox| inbox.prepared = Some((file, handle)));
+                self.shared.writer.update(|inbox| inbox.prepared = Some((file, handle)));
                 Ok(())
             }
             // I1
             Err(error) if files::is_full(&error) || files::is_out_of_files(&error) => {
-                if !self.waiting {
+                if !self.blocked {
                     let why = files::explain(&error);
                     tracing::warn!(file = file.0, "no room for the next log file, which waits for some: {why}");
                 }
-                self.waiting = true;
+                self.blocked = true;
                 Ok(())
             }
             Err(error) => Err((file, error)),
@@ -126,7 +126,7 @@ impl Preparer {
     }
 
     fn recycle(&mut self, file: FileId) -> io::Result<()> {
-        match self.shared.files.set_free(file) {
+        match self.shared.files.mark_free(file) {
             // Even a name can take space.
             Err(error) if files::is_full(&error) => return self.shared.files.delete(file),
             done => done?,
@@ -144,50 +144,50 @@ impl Preparer {
                 }
             });
             if let Some(handle) = reused? {
-                self.filling = None; // A recycled file was filled long ago.
+                self.new_file = None; // A recycled file was filled long ago.
                 return Ok(Some(Arc::new(handle)));
             }
         }
-        if self.filling.as_ref().is_none_or(|filling| filling.file != file) {
-            self.filling = None;
+        if self.new_file.as_ref().is_none_or(|new_file| new_file.file != file) {
+            self.new_file = None;
             if self.capacity_left() < self.shared.options.file_bytes {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            self.filling = Some(Filling::begin(&self.shared.files, file)?);
+            self.new_file = Some(Preallocation::begin(&self.shared.files, file)?);
         }
-        match (self.fill_pace(), &mut self.filling) {
+        match (self.fill_action(), &mut self.new_file) {
             // After a failed sync nobody knows what it has: it is made anew.
-            (Some(Pace::Write), Some(filling)) => {
-                if let Err(error) = filling.step() {
-                    self.filling = None;
+            (Some(FillAction::Write), Some(new_file)) => {
+                if let Err(error) = new_file.step() {
+                    self.new_file = None;
                     return Err(error);
                 }
             }
-            (Some(Pace::Stop), _) => {
-                let filling = self.filling.take();
-                return filling.map(|filling| filling.finish(&self.shared.files)).transpose();
+            (Some(FillAction::Stop), _) => {
+                let new_file = self.new_file.take();
+                return new_file.map(|new_file| new_file.finish(&self.shared.files)).transpose();
             }
-            (Some(Pace::Write | Pace::Wait) | None, _) => (),
+            (Some(FillAction::Write | FillAction::Wait) | None, _) => (),
         }
         Ok(None)
     }
 
     /// What to do about the file that is being filled, if any.
-    fn fill_pace(&self) -> Option<Pace> {
-        let (filling, shared) = (self.filling.as_ref()?, &self.shared);
+    fn fill_action(&self) -> Option<FillAction> {
+        let (new_file, shared) = (self.new_file.as_ref()?, &self.shared);
         let large = shared.group_bytes.load(Ordering::Relaxed) >= LARGE_GROUP_BYTES;
-        let in_a_hurry = large || shared.starving.load(Ordering::Relaxed);
-        if filling.is_full() || (in_a_hurry && filling.may_stop()) {
-            return Some(Pace::Stop);
+        let urgent = large || shared.writer_blocked.load(Ordering::Relaxed);
+        if new_file.is_zeroed() || (urgent && new_file.may_stop()) {
+            return Some(FillAction::Stop);
         }
-        let is_due = shared.room.load(Ordering::Relaxed) < self.zeros_below();
-        Some(if in_a_hurry || is_due { Pace::Write } else { Pace::Wait })
+        let is_due = shared.free_bytes.load(Ordering::Relaxed) < self.zeros_below();
+        Some(if urgent || is_due { FillAction::Write } else { FillAction::Wait })
     }
 
     /// The writer's room below which the next zeros are due.
     fn zeros_below(&self) -> u64 {
-        let Some(filling) = &self.filling else { return 0 };
-        let lead = filling.at().checked_sub(FILL_SLACK_BYTES);
+        let Some(new_file) = &self.new_file else { return 0 };
+        let lead = new_file.zeroed_bytes().checked_sub(FILL_SLACK_BYTES);
         lead.map_or(u64::MAX, |lead| self.shared.options.file_bytes.saturating_sub(lead / FILL_LEAD))
     }
 
@@ -201,7 +201,7 @@ impl Preparer {
     /// Tells the bookie how much more can be appended.
     fn report_space(&mut self) {
         let file_bytes = self.shared.options.file_bytes;
-        let (volume_free, volume_total) = match self.shared.files.volume() {
+        let (volume_free, volume_total) = match self.shared.files.volume_space() {
             Ok(volume) => volume,
             Err(error) => {
                 tracing::warn!(%error, "cannot ask the volume for its free space; taking it for full");
@@ -210,9 +210,9 @@ impl Preparer {
         };
         // A quota, or a limit of this process, does not show in the volume's free space.
         let creatable = volume_free.min(self.capacity_left()) / file_bytes + self.pool.count();
-        let creatable = if self.waiting { 0 } else { creatable };
+        let creatable = if self.blocked { 0 } else { creatable };
         let prepared = u64::from(self.shared.writer.lock().prepared.is_some());
-        let free = (creatable + prepared) * file_bytes + self.shared.room.load(Ordering::Relaxed);
+        let free = (creatable + prepared) * file_bytes + self.shared.free_bytes.load(Ordering::Relaxed);
         let total = self.shared.options.capacity_bytes.map_or(volume_total, |capacity| capacity.min(volume_total));
         let now = (free, total);
         let step = SPACE_STEP_BYTES.min(file_bytes / 16);

@@ -9,11 +9,11 @@
 //! **Invariants**
 //! - I1  the cache holds only pieces that will never be written again.
 
+use crate::buffer_pool::BufferPool;
 use crate::direct;
 use crate::log_files::read_block;
-use crate::passes::Passes;
+use crate::read_history::ReadHistory;
 use crate::shared::{LARGE_GROUP_BYTES, ReadJob, Shared};
-use crate::spares::Spares;
 use bookie::disk::{DiskEvent, DiskReadError, FileId, Selection};
 use bookie::layout::RecordLocator;
 use bytes::Bytes;
@@ -27,19 +27,19 @@ const BLOCK_BYTES: u64 = 256 << 10;
 /// One request to the disk while small groups are written, …
 const SHORT_REQUEST_BYTES: usize = 256 << 10;
 /// … and for so many long reads after the last of them.
-const CAREFUL_READS: u32 = 64;
+const THROTTLED_READS: u32 = 64;
 /// What the cache needs for a piece beside its bytes, about.
-const PIECE_COSTS: usize = 256;
+const CACHE_ENTRY_OVERHEAD: usize = 256;
 
 /// A range of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Piece {
+pub(crate) struct FileRange {
     file: FileId,
     start: u64,
     len: u64,
 }
 
-pub(crate) type BlockCache = Cache<Piece, Bytes>;
+pub(crate) type BlockCache = Cache<FileRange, Bytes>;
 
 /// A cache of about `bytes`. S3-FIFO: one pass over an old log does not drive out what is read again and again.
 pub(crate) fn block_cache(bytes: usize) -> BlockCache {
@@ -47,26 +47,26 @@ pub(crate) fn block_cache(bytes: usize) -> BlockCache {
         .with_name("log blocks")
         .with_shards(4)
         .with_eviction_config(S3FifoConfig::default())
-        .with_weighter(|_: &Piece, bytes: &Bytes| bytes.len() + PIECE_COSTS)
+        .with_weighter(|_: &FileRange, bytes: &Bytes| bytes.len() + CACHE_ENTRY_OVERHEAD)
         .build()
 }
 
 pub(crate) struct Reader {
     shared: Arc<Shared>,
     cache: BlockCache,
-    passes: Passes,
+    history: ReadHistory,
     locator: RecordLocator,
-    spares: Spares,
+    buffers: BufferPool,
     /// Groups written up to the last long read.
     syncs: u64,
     /// Long reads that are still to be made in short requests.
-    careful: u32,
+    throttled_reads: u32,
 }
 
 impl Reader {
     pub(crate) fn new(shared: Arc<Shared>, cache: BlockCache) -> Self {
-        let (passes, locator, spares) = Default::default();
-        Self { shared, cache, passes, locator, spares, syncs: 0, careful: 0 }
+        let (history, locator, buffers) = Default::default();
+        Self { shared, cache, history, locator, buffers, syncs: 0, throttled_reads: 0 }
     }
 
     pub(crate) fn run(mut self) {
@@ -93,15 +93,15 @@ impl Reader {
         if let Some(selection) = &job.only {
             return self.read_selected(job, selection);
         }
-        let asked = Piece { file: job.file, start: job.offset, len: u64::from(job.len) };
+        let requested = FileRange { file: job.file, start: job.offset, len: u64::from(job.len) };
         let start = job.offset / BLOCK_BYTES * BLOCK_BYTES;
-        let block = Piece { start, len: BLOCK_BYTES, ..asked };
-        let within = asked.start + asked.len <= start + BLOCK_BYTES;
-        let piece = if within && self.is_final(block) { block } else { asked };
-        let bytes = self.piece(piece)?;
-        let wanted = slice(&bytes, asked.start - piece.start, asked.start - piece.start + asked.len);
+        let block = FileRange { start, len: BLOCK_BYTES, ..requested };
+        let within = requested.start + requested.len <= start + BLOCK_BYTES;
+        let range = if within && self.is_final(block) { block } else { requested };
+        let bytes = self.read_range(range)?;
+        let wanted = slice(&bytes, requested.start - range.start, requested.start - range.start + requested.len);
         // A slice would keep the whole block in memory after the cache has dropped it.
-        Ok(if piece == asked { wanted } else { Bytes::copy_from_slice(&wanted) })
+        Ok(if range == requested { wanted } else { Bytes::copy_from_slice(&wanted) })
     }
 
     fn read_selected(&mut self, job: &ReadJob, selection: &Selection) -> Result<Bytes, DiskReadError> {
@@ -113,42 +113,43 @@ impl Reader {
         }))
     }
 
-    fn is_final(&self, piece: Piece) -> bool {
-        self.shared.is_final(piece.file, piece.start + piece.len)
+    fn is_final(&self, range: FileRange) -> bool {
+        self.shared.is_final(range.file, range.start + range.len)
     }
 
-    fn piece(&mut self, piece: Piece) -> Result<Bytes, DiskReadError> {
-        let unreadable = |error: io::Error| unreadable(piece.file, piece.start, &error);
-        if !self.shared.open.has(piece.file) {
+    fn read_range(&mut self, range: FileRange) -> Result<Bytes, DiskReadError> {
+        let unreadable = |error: io::Error| unreadable(range.file, range.start, &error);
+        if !self.shared.open.has(range.file) {
             return Err(DiskReadError::NoSuchFile);
         }
-        if let Some(cached) = self.cache.get(&piece) {
+        if let Some(cached) = self.cache.get(&range) {
             return Ok(cached.value().clone());
         }
-        let file = self.shared.open.get(piece.file).map_err(unreadable)?.ok_or(DiskReadError::NoSuchFile)?;
-        let keeps = self.is_final(piece); // I1, asked before the read
-        let len = usize::try_from(piece.len).unwrap_or(usize::MAX);
-        if let Some(bytes) = self.read_first_pass(piece, len) {
+        let file = self.shared.open.get(range.file).map_err(unreadable)?.ok_or(DiskReadError::NoSuchFile)?;
+        let cacheable = self.is_final(range); // I1, asked before the read
+        let len = usize::try_from(range.len).unwrap_or(usize::MAX);
+        if let Some(bytes) = self.read_first_pass(range, len) {
             return Ok(bytes);
         }
-        let bytes = read_block(&file, piece.start, len).map_err(unreadable)?;
-        if keeps {
-            self.cache.insert(piece, bytes.clone());
+        let bytes = read_block(&file, range.start, len).map_err(unreadable)?;
+        if cacheable {
+            self.cache.insert(range, bytes.clone());
         }
         Ok(bytes)
     }
 
     /// `None`: it is for the page cache. So is whatever fails here: the usual way says what is wrong with the file.
-    fn read_first_pass(&mut self, piece: Piece, len: usize) -> Option<Bytes> {
-        if piece.len <= BLOCK_BYTES || !self.passes.is_first(piece.file, piece.start, piece.len) {
+    fn read_first_pass(&mut self, range: FileRange, len: usize) -> Option<Bytes> {
+        if range.len <= BLOCK_BYTES || !self.history.record_read(range.file, range.start, range.len) {
             return None;
         }
         let syncs = self.shared.syncs.load(Ordering::Relaxed);
         let has_written = std::mem::replace(&mut self.syncs, syncs) != syncs;
         let are_small = self.shared.group_bytes.load(Ordering::Relaxed) < LARGE_GROUP_BYTES;
-        self.careful = if has_written && are_small { CAREFUL_READS } else { self.careful.saturating_sub(1) };
-        let step = if self.careful > 0 { SHORT_REQUEST_BYTES } else { usize::MAX };
-        direct::read(&self.shared.files.log_path(piece.file), piece.start, len, step, &self.spares).ok()
+        self.throttled_reads =
+            if has_written && are_small { THROTTLED_READS } else { self.throttled_reads.saturating_sub(1) };
+        let step = if self.throttled_reads > 0 { SHORT_REQUEST_BYTES } else { usize::MAX };
+        direct::read(&self.shared.files.log_path(range.file), range.start, len, step, &self.buffers).ok()
     }
 }
 

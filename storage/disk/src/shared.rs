@@ -20,16 +20,16 @@ pub(crate) const LARGE_GROUP_BYTES: u64 = 128 << 10;
 
 /// A value with a bell. Ringing costs a system call only when somebody sleeps.
 #[derive(Debug)]
-pub(crate) struct Bell<T> {
+pub(crate) struct Mailbox<T> {
     value: Mutex<T>,
-    bell: Condvar,
+    condvar: Condvar,
     /// Threads that sleep; changed only while the value is locked.
     sleeping: AtomicUsize,
 }
 
-impl<T> Bell<T> {
+impl<T> Mailbox<T> {
     pub(crate) fn new(value: T) -> Self {
-        Self { value: Mutex::new(value), bell: Condvar::new(), sleeping: AtomicUsize::new(0) }
+        Self { value: Mutex::new(value), condvar: Condvar::new(), sleeping: AtomicUsize::new(0) }
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, T> {
@@ -37,26 +37,26 @@ impl<T> Bell<T> {
     }
 
     /// Changes the value and wakes whoever sleeps.
-    pub(crate) fn ring(&self, change: impl FnOnce(&mut T)) {
+    pub(crate) fn update(&self, change: impl FnOnce(&mut T)) {
         let mut value = self.lock();
         change(&mut value);
         let sleeping = self.sleeping.load(Ordering::Relaxed) > 0;
         drop(value); // I1
         if sleeping {
-            self.bell.notify_all();
+            self.condvar.notify_all();
         }
     }
 
     pub(crate) fn wait<'a>(&self, guard: MutexGuard<'a, T>) -> MutexGuard<'a, T> {
         self.sleeping.fetch_add(1, Ordering::Relaxed);
-        let guard = self.bell.wait(guard).unwrap_or_else(PoisonError::into_inner);
+        let guard = self.condvar.wait(guard).unwrap_or_else(PoisonError::into_inner);
         self.sleeping.fetch_sub(1, Ordering::Relaxed);
         guard
     }
 
-    pub(crate) fn wait_at_most<'a>(&self, guard: MutexGuard<'a, T>, time: Duration) -> MutexGuard<'a, T> {
+    pub(crate) fn wait_timeout<'a>(&self, guard: MutexGuard<'a, T>, time: Duration) -> MutexGuard<'a, T> {
         self.sleeping.fetch_add(1, Ordering::Relaxed);
-        let guard = self.bell.wait_timeout(guard, time).unwrap_or_else(PoisonError::into_inner).0;
+        let guard = self.condvar.wait_timeout(guard, time).unwrap_or_else(PoisonError::into_inner).0;
         self.sleeping.fetch_sub(1, Ordering::Relaxed);
         guard
     }
@@ -76,7 +76,7 @@ pub(crate) struct WriterInbox {
 #[derive(Debug, Default)]
 pub(crate) struct FilesInbox {
     /// The file that the writer wants next.
-    pub(crate) wanted: Option<FileId>,
+    pub(crate) requested: Option<FileId>,
     pub(crate) freed: Vec<FileId>,
     /// The writer has caught up with the zeros, or waits for the file.
     pub(crate) zeros_due: bool,
@@ -104,20 +104,20 @@ type Fatal = Box<dyn FnOnce(io::Error) + Send>;
 pub(crate) struct Shared {
     pub(crate) options: DiskOptions,
     pub(crate) files: LogFiles,
-    pub(crate) writer: Bell<WriterInbox>,
-    pub(crate) preparer: Bell<FilesInbox>,
-    pub(crate) reader: Bell<ReaderInbox>,
+    pub(crate) writer: Mailbox<WriterInbox>,
+    pub(crate) preparer: Mailbox<FilesInbox>,
+    pub(crate) reader: Mailbox<ReaderInbox>,
     pub(crate) open: OpenFiles,
     /// Up to where the newest file is written and synced: blocks below will never change.
     frontier: Mutex<(FileId, u64)>,
     /// Bytes left in the file being written.
-    pub(crate) room: AtomicU64,
+    pub(crate) free_bytes: AtomicU64,
     /// With less room than this the next zeros are due; 0 when the files thread does not wait for that.
     pub(crate) zeros_below: AtomicU64,
     /// Recent mean of bytes per group.
     pub(crate) group_bytes: AtomicU64,
     /// The writer has work and no file for it.
-    pub(crate) starving: AtomicBool,
+    pub(crate) writer_blocked: AtomicBool,
     pub(crate) syncs: AtomicU64,
     events: Box<dyn Fn(DiskEvent) + Send + Sync>,
     fatal: Mutex<Option<Fatal>>,
@@ -135,15 +135,15 @@ impl Shared {
         Self {
             options,
             files,
-            writer: Bell::new(WriterInbox::default()),
-            preparer: Bell::new(FilesInbox::default()),
-            reader: Bell::new(ReaderInbox::default()),
+            writer: Mailbox::new(WriterInbox::default()),
+            preparer: Mailbox::new(FilesInbox::default()),
+            reader: Mailbox::new(ReaderInbox::default()),
             open,
             frontier: Mutex::new((FileId(0), 0)),
-            room: AtomicU64::new(0),
+            free_bytes: AtomicU64::new(0),
             zeros_below: AtomicU64::new(0),
             group_bytes: AtomicU64::new(0),
-            starving: AtomicBool::new(false),
+            writer_blocked: AtomicBool::new(false),
             syncs: AtomicU64::new(0),
             events,
             fatal: Mutex::new(Some(fatal)),

@@ -27,11 +27,11 @@ pub(crate) struct Writer {
     groups: GroupWriter,
     direct: DirectWriter,
     /// Changes places with the inbox, so that neither has to grow again.
-    taken: VecDeque<DiskOp>,
+    batch: VecDeque<DiskOp>,
     /// The file being written and the next one. They are held here: a writer that had to open them could run out of descriptors.
     files: BTreeMap<FileId, Arc<File>>,
     /// The file that was asked for last.
-    ordered: Option<FileId>,
+    requested: Option<FileId>,
     /// The last, empty group was asked for.
     closed: bool,
 }
@@ -42,33 +42,33 @@ impl Writer {
             shared,
             groups,
             direct: DirectWriter::new(),
-            taken: VecDeque::new(),
+            batch: VecDeque::new(),
             files,
-            ordered: None,
+            requested: None,
             closed: false,
         }
     }
 
     pub(crate) fn run(mut self) {
-        self.note_room();
+        self.publish_free_bytes();
         loop {
-            self.order_file();
+            self.request_file();
             match self.groups.next_write() {
                 NextWrite::Write(plan) => {
                     if let Err((what, error)) = self.execute(&plan) {
                         return self.shared.fail(what, plan.file, error);
                     }
-                    self.answer(plan);
+                    self.acknowledge(plan);
                     self.take_queued();
                 }
                 NextWrite::Idle if self.closed => return,
                 NextWrite::Idle => self.wait_for_work(),
                 NextWrite::NeedFile if self.closed => return,
                 NextWrite::NeedFile => {
-                    self.shared.starving.store(true, Ordering::Relaxed);
-                    self.shared.preparer.ring(|inbox| inbox.zeros_due = true);
+                    self.shared.writer_blocked.store(true, Ordering::Relaxed);
+                    self.shared.preparer.update(|inbox| inbox.zeros_due = true);
                     self.wait_for_work(); // A file, or a free that brings one.
-                    self.shared.starving.store(false, Ordering::Relaxed);
+                    self.shared.writer_blocked.store(false, Ordering::Relaxed);
                 }
             }
             if self.shared.has_failed() {
@@ -78,11 +78,11 @@ impl Writer {
     }
 
     /// Tells the files thread early, and once, which file comes next.
-    fn order_file(&mut self) {
-        let wanted = self.groups.wants_file().filter(|file| self.ordered != Some(*file));
+    fn request_file(&mut self) {
+        let wanted = self.groups.wants_file().filter(|file| self.requested != Some(*file));
         if let Some(file) = wanted {
-            self.ordered = Some(file);
-            self.shared.preparer.ring(|inbox| inbox.wanted = Some(file));
+            self.requested = Some(file);
+            self.shared.preparer.update(|inbox| inbox.requested = Some(file));
         }
     }
 
@@ -99,10 +99,10 @@ impl Writer {
     fn take_queued(&mut self) {
         let (prepared, closing) = {
             let mut inbox = self.shared.writer.lock();
-            std::mem::swap(&mut inbox.ops, &mut self.taken);
+            std::mem::swap(&mut inbox.ops, &mut self.batch);
             (inbox.prepared.take(), inbox.closing)
         };
-        for op in self.taken.drain(..) {
+        for op in self.batch.drain(..) {
             match op {
                 DiskOp::Append { id, record } => self.groups.push(id, record),
                 DiskOp::Free { file } => self.groups.free(file),
@@ -112,7 +112,7 @@ impl Writer {
         if let Some((file, handle)) = prepared {
             self.files.insert(file, handle);
             self.groups.add_file(file, nonce());
-            self.note_room();
+            self.publish_free_bytes();
         }
         if closing && !self.closed {
             self.closed = true;
@@ -135,28 +135,28 @@ impl Writer {
     }
 
     /// The plan is durable: says so (I1), and lets go of what it freed (I2).
-    fn answer(&mut self, plan: WritePlan) {
+    fn acknowledge(&mut self, plan: WritePlan) {
         let mean = self.shared.group_bytes.load(Ordering::Relaxed);
         self.shared.group_bytes.store((mean * 7 + plan.len()) / 8, Ordering::Relaxed);
         self.shared.advance_frontier(plan.file, plan.offset + plan.len());
-        self.note_room();
+        self.publish_free_bytes();
         if !plan.freed.is_empty() {
             plan.freed.iter().for_each(|file| self.shared.open.remove(*file));
-            self.shared.preparer.ring(|inbox| inbox.freed.extend(plan.freed));
+            self.shared.preparer.update(|inbox| inbox.freed.extend(plan.freed));
         }
         if !plan.placements.is_empty() {
             self.shared.emit(DiskEvent::Appended { done: plan.placements });
         }
-        if self.shared.room.load(Ordering::Relaxed) < self.shared.zeros_below.load(Ordering::Relaxed) {
+        if self.shared.free_bytes.load(Ordering::Relaxed) < self.shared.zeros_below.load(Ordering::Relaxed) {
             self.shared.zeros_below.store(0, Ordering::Relaxed);
-            self.shared.preparer.ring(|inbox| inbox.zeros_due = true);
+            self.shared.preparer.update(|inbox| inbox.zeros_due = true);
         }
     }
 
-    fn note_room(&self) {
+    fn publish_free_bytes(&self) {
         let current = self.groups.current().map_or(0, |(_, room)| room);
         let next = if self.groups.wants_file().is_none() { self.shared.options.file_bytes } else { 0 };
-        self.shared.room.store(current + next, Ordering::Relaxed);
+        self.shared.free_bytes.store(current + next, Ordering::Relaxed);
     }
 }
 
@@ -188,10 +188,10 @@ pub(crate) fn nonce() -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::filling::Filling;
     use crate::log_files::LogFiles;
     use crate::open_files::OpenFiles;
     use crate::options::DiskOptions;
+    use crate::preallocation::Preallocation;
     use bookie::disk::AppendId;
     use bookie::layout::{delete_record, recover};
     use rustix::fs::Advice;
@@ -199,11 +199,11 @@ mod tests {
 
     /// A device in which the first log file cannot be written.
     #[test]
-    fn a_failed_write_answers_nothing_and_is_fatal_once() {
+    fn a_failed_write_acknowledges_nothing_and_is_fatal_once() {
         let dir = tempfile::tempdir().unwrap();
         let options = DiskOptions { file_bytes: 64 << 10, ..DiskOptions::standard() };
-        let files = LogFiles::in_folder(dir.path(), options.file_bytes).unwrap();
-        drop(Filling::begin(&files, FileId(1)).unwrap().finish(&files).unwrap());
+        let files = LogFiles::in_dir(dir.path(), options.file_bytes).unwrap();
+        drop(Preallocation::begin(&files, FileId(1)).unwrap().finish(&files).unwrap());
         let read_only = File::open(files.log_path(FileId(1))).unwrap();
         std::fs::remove_file(files.log_path(FileId(1))).unwrap();
         let mut groups = recover(&BTreeMap::new(), options.layout()).unwrap().writer;
@@ -220,7 +220,7 @@ mod tests {
         ));
         for id in 0..3 {
             let op = DiskOp::Append { id: AppendId(id), record: delete_record(base::LedgerId(id)) };
-            shared.writer.ring(|inbox| inbox.ops.push_back(op));
+            shared.writer.update(|inbox| inbox.ops.push_back(op));
         }
         Writer::new(Arc::clone(&shared), groups, [(FileId(1), Arc::new(read_only))].into()).run();
         assert!(shared.has_failed());

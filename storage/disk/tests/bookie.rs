@@ -14,7 +14,7 @@ struct Node {
     bookie: Bookie,
     device: LogDevice,
     events: Receiver<DiskEvent>,
-    answers: Vec<BookieResponse>,
+    responses: Vec<BookieResponse>,
     now: Now,
     seq: u64,
 }
@@ -28,7 +28,7 @@ impl Node {
         let (device, log) = LogDevice::open(dir, options, move |event| drop(sender.send(event)), fatal).unwrap();
         let options = BookieOptions { entry_bytes_max: 256 << 10, ..BookieOptions::standard() };
         let bookie = Bookie::new(NodeId(1), options, log);
-        Self { bookie, device, events, answers: Vec::new(), now: Now::default(), seq: 0 }
+        Self { bookie, device, events, responses: Vec::new(), now: Now::default(), seq: 0 }
     }
 
     fn id(&mut self) -> RequestId {
@@ -39,15 +39,15 @@ impl Node {
     fn perform(&mut self, mut fx: Effects<BookieEffect>) {
         for effect in fx.take() {
             match effect {
-                BookieEffect::Respond { response, .. } => self.answers.push(response),
+                BookieEffect::Respond { response, .. } => self.responses.push(response),
                 BookieEffect::Disk(op) => self.device.submit(op),
                 BookieEffect::Damaged(damage) => panic!("{damage}"),
-                BookieEffect::Prove { ledger } => panic!("{ledger} is in the listing, or newer"),
+                BookieEffect::CheckLedger { ledger } => panic!("{ledger} is in the listing, or newer"),
             }
         }
     }
 
-    fn ask(&mut self, request: BookieRequest) {
+    fn send(&mut self, request: BookieRequest) {
         let mut fx = Effects::new();
         self.bookie.handle_request(self.now, NodeId(2), request, &mut fx);
         self.perform(fx);
@@ -55,8 +55,8 @@ impl Node {
 
     fn wait_for(&mut self, id: RequestId) -> BookieResponse {
         loop {
-            if let Some(answer) = self.answers.iter().find(|answer| answer.id() == id) {
-                return answer.clone();
+            if let Some(response) = self.responses.iter().find(|response| response.id() == id) {
+                return response.clone();
             }
             self.take_event();
         }
@@ -87,13 +87,13 @@ impl Node {
     fn add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
         let id = self.id();
         let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
-        self.ask(BookieRequest::Add { id, ledger, entry, lac, recovery: false, data: data(entry, len) });
+        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: false, data: data(entry, len) });
         id
     }
 
     fn read(&mut self, ledger: u64, from: i64) -> ReadOutcome {
         let (id, ledger, from) = (self.id(), LedgerId(ledger), EntryId(from));
-        self.ask(BookieRequest::Read { id, ledger, from, entries_max: 1, bytes_max: 1, fence: false });
+        self.send(BookieRequest::Read { id, ledger, from, entries_max: 1, bytes_max: 1, fence: false });
         match self.wait_for(id) {
             BookieResponse::Read { outcome, .. } => outcome,
             other => panic!("a read was answered by {other:?}"),
@@ -122,7 +122,7 @@ fn acknowledged_entries_and_fences_survive_a_restart() {
         assert!(matches!(node.wait_for(id), BookieResponse::Added { outcome: AddOutcome::Stored, .. }));
     }
     let id = node.id();
-    node.ask(BookieRequest::ReadLac { id, ledger: LedgerId(2), fence: true });
+    node.send(BookieRequest::ReadLac { id, ledger: LedgerId(2), fence: true });
     let fenced = LacOutcome::Lac { lac: EntryId(98), last: EntryId(99) };
     assert!(matches!(node.wait_for(id), BookieResponse::Lac { outcome, .. } if outcome == fenced));
     drop(node);
@@ -135,7 +135,7 @@ fn acknowledged_entries_and_fences_survive_a_restart() {
 }
 
 #[test]
-fn the_space_of_deleted_ledgers_comes_back_although_a_slow_one_keeps_few_entries() {
+fn space_is_reclaimed_despite_a_long_lived_ledger() {
     let dir = tempfile::tempdir().unwrap();
     let mut node = Node::start(dir.path());
     for round in 0..40 {
@@ -147,7 +147,7 @@ fn the_space_of_deleted_ledgers_comes_back_although_a_slow_one_keeps_few_entries
     assert!(before.files >= 18, "{before:?}");
     for round in 0..40 {
         let id = node.id();
-        node.ask(BookieRequest::Delete { id, ledger: LedgerId(round) });
+        node.send(BookieRequest::Delete { id, ledger: LedgerId(round) });
         node.wait_for(id);
     }
     node.clean_down_to(3);
@@ -167,7 +167,7 @@ fn one_read_returns_many_entries_of_a_ledger_that_lie_far_apart() {
     ids.into_iter().for_each(|id| drop(node.wait_for(id)));
     for ledger in (1..=20).map(LedgerId) {
         let (id, from) = (node.id(), EntryId(3));
-        node.ask(BookieRequest::Read { id, ledger, from, entries_max: 10, bytes_max: 1 << 20, fence: false });
+        node.send(BookieRequest::Read { id, ledger, from, entries_max: 10, bytes_max: 1 << 20, fence: false });
         let BookieResponse::Read { outcome: ReadOutcome::Entries(entries), .. } = node.wait_for(id) else {
             panic!("ledger {ledger} is stored")
         };

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn small() -> DiskOptions {
     DiskOptions { file_bytes: 256 << 10, group_bytes_max: 64 << 10, cache_bytes: 1 << 20, ..DiskOptions::standard() }
@@ -23,7 +23,7 @@ fn body(entry: i64, len: usize) -> Bytes {
     (0..len).map(|i| (entry as usize * 31 + i) as u8).collect::<Vec<u8>>().into()
 }
 
-struct Opened {
+struct TestDevice {
     device: LogDevice,
     log: RecoveredLog,
     events: Receiver<DiskEvent>,
@@ -34,7 +34,7 @@ struct Opened {
 }
 
 #[allow(clippy::unwrap_used, reason = "test helpers")]
-impl Opened {
+impl TestDevice {
     fn open(dir: &Path, options: DiskOptions) -> Self {
         let (sender, events) = sync_channel(100_000);
         let fatal = |error: std::io::Error| panic!("the device failed: {error}");
@@ -49,8 +49,8 @@ impl Opened {
     }
 
     /// Takes one event in; false when nothing came for a while.
-    fn take(&mut self, patience: Duration) -> bool {
-        match self.events.recv_timeout(patience) {
+    fn poll_event(&mut self, timeout: Duration) -> bool {
+        match self.events.recv_timeout(timeout) {
             Ok(DiskEvent::Appended { done }) => {
                 for (id, placement) in done {
                     self.order.push(id);
@@ -66,7 +66,7 @@ impl Opened {
 
     fn wait_for(&mut self, answered: usize) {
         while self.order.len() < answered {
-            assert!(self.take(PATIENCE), "{} of {answered} answered", self.order.len());
+            assert!(self.poll_event(TIMEOUT), "{} of {answered} answered", self.order.len());
         }
     }
 
@@ -74,7 +74,7 @@ impl Opened {
         let Placement { file, offset, len } = placement;
         self.device.submit(DiskOp::Read { id: ReadId(7), file, offset, len, only: None });
         loop {
-            if let DiskEvent::Read { id, outcome } = self.events.recv_timeout(PATIENCE).unwrap() {
+            if let DiskEvent::Read { id, outcome } = self.events.recv_timeout(TIMEOUT).unwrap() {
                 assert_eq!(id, ReadId(7));
                 return outcome;
             }
@@ -85,7 +85,7 @@ impl Opened {
         let record = self.read(placement).unwrap();
         let (header, content) = record.split_at(RECORD_HEADER_BYTES);
         let view = RecordView::decode(header.try_into().unwrap()).unwrap();
-        assert!(view.content_holds(content));
+        assert!(view.content_matches(content));
         assert_eq!((view.entry, &content[4..]), (EntryId(entry), &body(entry, len)[..]));
     }
 
@@ -115,9 +115,9 @@ fn names(dir: &Path, prefix: &str) -> usize {
 }
 
 #[test]
-fn what_was_answered_is_read_back_before_and_after_reopening() {
+fn acknowledged_records_are_readable_before_and_after_reopening() {
     let dir = tempfile::tempdir().unwrap();
-    let mut opened = Opened::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     let len = |entry: i64| [0, 100, 5000, 100_000][entry as usize % 4];
     for entry in 0..60 {
         opened.append(entry, len(entry));
@@ -130,7 +130,7 @@ fn what_was_answered_is_read_back_before_and_after_reopening() {
         opened.assert_reads(*entry, len(*entry), *placement);
     }
     opened.device.close();
-    let opened = Opened::open(dir.path(), small());
+    let opened = TestDevice::open(dir.path(), small());
     assert!(opened.log.damage.is_empty() && opened.log.lost.is_empty() && opened.log.torn.is_none());
     assert!(opened.log.files.len() > 4);
     assert_eq!(opened.indexed(), (0..60).collect::<Vec<i64>>());
@@ -144,7 +144,7 @@ fn what_was_answered_is_read_back_before_and_after_reopening() {
 fn every_range_is_read_as_it_is_on_disk_however_often() {
     let dir = tempfile::tempdir().unwrap();
     let options = DiskOptions { file_bytes: 2 << 20, ..small() };
-    let mut opened = Opened::open(dir.path(), options);
+    let mut opened = TestDevice::open(dir.path(), options);
     for entry in 0..25 {
         opened.append(entry, 50_000);
         opened.wait_for(entry as usize + 1);
@@ -164,7 +164,7 @@ fn every_range_is_read_as_it_is_on_disk_however_often() {
 fn many_appends_share_few_syncs() {
     let dir = tempfile::tempdir().unwrap();
     let options = DiskOptions { file_bytes: 16 << 20, group_bytes_max: 4 << 20, ..small() };
-    let mut opened = Opened::open(dir.path(), options);
+    let mut opened = TestDevice::open(dir.path(), options);
     for entry in 0..10_000 {
         opened.append(entry, 200);
     }
@@ -174,10 +174,10 @@ fn many_appends_share_few_syncs() {
 }
 
 #[test]
-fn writing_goes_on_after_reopening_in_the_same_file() {
+fn writing_resumes_in_the_same_file_after_reopening() {
     let dir = tempfile::tempdir().unwrap();
     for round in 0..5 {
-        let mut opened = Opened::open(dir.path(), small());
+        let mut opened = TestDevice::open(dir.path(), small());
         assert_eq!(opened.indexed(), (0..round).collect::<Vec<i64>>());
         opened.append(round, 1000);
         opened.wait_for(1);
@@ -186,9 +186,9 @@ fn writing_goes_on_after_reopening_in_the_same_file() {
 }
 
 #[test]
-fn a_torn_last_write_is_cut_and_what_was_answered_before_stays() {
+fn a_torn_last_write_is_truncated_and_earlier_records_survive() {
     let dir = tempfile::tempdir().unwrap();
-    let mut opened = Opened::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     for entry in 0..3 {
         opened.append(entry, 10_000);
         opened.wait_for(entry as usize + 1);
@@ -198,7 +198,7 @@ fn a_torn_last_write_is_cut_and_what_was_answered_before_stays() {
     // The closing group behind it, and the second half of the last write, never reached the disk.
     let file = fs::OpenOptions::new().write(true).open(path_of(dir.path(), last.file)).unwrap();
     file.write_all_at(&vec![0; 60_000], last.offset + 5000).unwrap();
-    let mut opened = Opened::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     assert!(opened.log.damage.is_empty() && opened.log.torn.is_some());
     assert_eq!(opened.indexed(), [0, 1]);
     opened.append(2, 50);
@@ -209,18 +209,18 @@ fn a_torn_last_write_is_cut_and_what_was_answered_before_stays() {
 #[test]
 fn damage_before_a_later_write_is_reported_not_cut() {
     let dir = tempfile::tempdir().unwrap();
-    let mut opened = Opened::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     opened.append(0, 1000);
     opened.wait_for(1);
     let place = opened.placements[&0];
     opened.device.close();
     flip(dir.path(), place.file, place.offset + 500);
-    let opened = Opened::open(dir.path(), small());
+    let opened = TestDevice::open(dir.path(), small());
     assert_eq!((opened.log.damage.len(), opened.log.lost.len()), (1, 0));
     assert_eq!(opened.indexed(), [0], "it is known, and its checksum tells whoever reads it");
     drop(opened);
     flip(dir.path(), place.file, place.offset);
-    let opened = Opened::open(dir.path(), small());
+    let opened = TestDevice::open(dir.path(), small());
     assert!(!opened.log.lost.is_empty(), "nobody can name what stood here");
 }
 
@@ -228,7 +228,7 @@ fn damage_before_a_later_write_is_reported_not_cut() {
 fn a_shortened_or_missing_file_is_reported_as_a_loss() {
     for shorten in [true, false] {
         let dir = tempfile::tempdir().unwrap();
-        let mut opened = Opened::open(dir.path(), small());
+        let mut opened = TestDevice::open(dir.path(), small());
         for entry in 0..20 {
             opened.append(entry, 50_000);
         }
@@ -240,7 +240,7 @@ fn a_shortened_or_missing_file_is_reported_as_a_loss() {
         } else {
             fs::remove_file(&victim).unwrap();
         }
-        let mut opened = Opened::open(dir.path(), small());
+        let mut opened = TestDevice::open(dir.path(), small());
         assert!(!opened.log.damage.is_empty() && opened.log.lost.len() == 1, "{:?}", opened.log.damage);
         assert!(opened.indexed().contains(&19));
         opened.append(20, 100);
@@ -251,7 +251,7 @@ fn a_shortened_or_missing_file_is_reported_as_a_loss() {
 #[test]
 fn opening_takes_sealed_files_from_their_footers() {
     let dir = tempfile::tempdir().unwrap();
-    let mut opened = Opened::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     for entry in 0..20 {
         opened.append(entry, 50_000);
     }
@@ -260,16 +260,16 @@ fn opening_takes_sealed_files_from_their_footers() {
     drop(opened);
     let victim = fs::OpenOptions::new().write(true).open(path_of(dir.path(), place.file)).unwrap();
     victim.write_all_at(&vec![0xff; 40_000], place.offset).unwrap();
-    let opened = Opened::open(dir.path(), small());
+    let opened = TestDevice::open(dir.path(), small());
     assert!(opened.log.damage.is_empty(), "the content of sealed files is not read at opening");
     assert_eq!(opened.indexed(), (0..20).collect::<Vec<i64>>());
     assert!(RecordView::decode(opened.read(place).unwrap()[..40].try_into().unwrap()).is_none());
 }
 
 #[test]
-fn freed_files_are_used_again_and_their_readers_are_told() {
+fn freed_files_are_recycled_and_reads_of_them_fail() {
     let dir = tempfile::tempdir().unwrap();
-    let mut opened = Opened::open(dir.path(), DiskOptions { pool_files_max: 2, ..small() });
+    let mut opened = TestDevice::open(dir.path(), DiskOptions { pool_files_max: 2, ..small() });
     let (mut entry, mut freed) = (0, FileId(0));
     for _ in 0..100 {
         opened.append(entry, 60_000);
@@ -287,21 +287,21 @@ fn freed_files_are_used_again_and_their_readers_are_told() {
     assert_eq!(opened.read(opened.placements[&0]), Err(DiskReadError::NoSuchFile));
     opened.device.close();
     assert!(names(dir.path(), "log-") + names(dir.path(), "free-") <= 8);
-    let reopened = Opened::open(dir.path(), small());
+    let reopened = TestDevice::open(dir.path(), small());
     assert!(reopened.log.damage.is_empty() && reopened.log.files.len() <= 2, "{:?}", reopened.log.damage);
 }
 
 #[test]
-fn a_full_disk_holds_appends_reports_its_space_and_goes_on_when_some_comes_back() {
+fn a_full_disk_blocks_appends_and_resumes_when_space_is_freed() {
     let dir = tempfile::tempdir().unwrap();
     let options = DiskOptions { capacity_bytes: Some(4 * (256 << 10)), ..small() };
-    let mut opened = Opened::open(dir.path(), options.clone());
+    let mut opened = TestDevice::open(dir.path(), options.clone());
     for entry in 0..40 {
         opened.append(entry, 60_000);
     }
     opened.wait_for(12);
     while opened.free_bytes > 100_000 || opened.order.len() < 12 {
-        assert!(opened.take(PATIENCE), "the shrinking space is reported");
+        assert!(opened.poll_event(TIMEOUT), "the shrinking space is reported");
     }
     assert!(opened.order.len() < 40, "the rest waits");
     for (entry, placement) in opened.placements.clone() {
@@ -315,10 +315,10 @@ fn a_full_disk_holds_appends_reports_its_space_and_goes_on_when_some_comes_back(
             opened.device.submit(DiskOp::Free { file });
             freed = file;
         }
-        assert!(opened.take(PATIENCE), "freed space is used");
+        assert!(opened.poll_event(TIMEOUT), "freed space is used");
     }
     opened.device.close();
-    let full = Opened::open(dir.path(), options);
+    let full = TestDevice::open(dir.path(), options);
     assert!(full.log.damage.is_empty(), "it starts again");
 }
 
@@ -327,7 +327,7 @@ fn unfinished_files_are_removed_and_freed_ones_of_another_size_are_not_used() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("new-0000000001"), b"half a file").unwrap();
     fs::write(dir.path().join("free-0000000009"), b"too short").unwrap();
-    let mut opened = Opened::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     opened.append(0, 10);
     opened.wait_for(1);
     assert_eq!(opened.placements[&0].file, FileId(1));
@@ -342,7 +342,7 @@ fn options_that_cannot_work_and_unknown_formats_are_refused() {
     let open = |options| LogDevice::open(dir.path(), options, drop, drop).map(|_| ());
     assert!(matches!(open(DiskOptions { file_bytes: 100, ..small() }), Err(OpenError::Options(_))));
     assert!(matches!(open(DiskOptions { reader_threads: 0, ..small() }), Err(OpenError::Options(_))));
-    let mut opened = Opened::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     opened.append(0, 10);
     opened.wait_for(1);
     drop(opened);

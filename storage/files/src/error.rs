@@ -55,13 +55,13 @@ mod tests {
 
     #[test]
     fn each_limit_is_named_with_its_remedy() {
-        for (errno, words) in [
+        for (errno, remedy) in [
             (Errno::MFILE, "ulimit -n"),
             (Errno::NFILE, "fs.file-max"),
             (Errno::DQUOT, "quota of the user"),
             (Errno::FBIG, "ulimit -f"),
         ] {
-            assert!(explain(&of(errno)).contains(words), "{}", explain(&of(errno)));
+            assert!(explain(&of(errno)).contains(remedy), "{}", explain(&of(errno)));
         }
         assert_eq!(explain(&of(Errno::IO)), of(Errno::IO).to_string());
     }

@@ -16,13 +16,13 @@ use base::{Effects, LedgerId, Mono, Now, RequestId};
 use std::time::Duration;
 
 /// A store that does not answer for so long is asked again.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
 
 /// How an attempt stands.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum CasVerdict {
+pub(crate) enum CasStatus {
     Pending,
     Won {
         version: u64,
@@ -35,7 +35,7 @@ pub(crate) enum CasVerdict {
 enum Step {
     Putting { id: RequestId, deadline: Mono },
     Checking { id: RequestId, deadline: Mono },
-    Waiting { until: Mono },
+    Backoff { until: Mono },
 }
 
 /// A compare-and-put under way.
@@ -58,7 +58,7 @@ impl MetadataCas {
         fx: &mut Effects<LedgerEffect<E>>,
     ) -> Self {
         assert!(proposed.check().is_ok(), "LedgerMetadata I1-I3: {proposed:?}");
-        let step = Step::Waiting { until: now.mono };
+        let step = Step::Backoff { until: now.mono };
         let mut cas = Self { ledger, base_version, proposed, step, failures: 0 };
         cas.put(ids, now, fx);
         cas
@@ -72,25 +72,25 @@ impl MetadataCas {
         id: RequestId,
         outcome: MetadataOutcome,
         fx: &mut Effects<LedgerEffect<E>>,
-    ) -> CasVerdict {
+    ) -> CasStatus {
         let awaited = match self.step {
             Step::Putting { id, .. } | Step::Checking { id, .. } => Some(id),
-            Step::Waiting { .. } => None,
+            Step::Backoff { .. } => None,
         };
         if awaited != Some(id) {
-            return CasVerdict::Pending; // I3: late or doubled.
+            return CasStatus::Pending; // I3: late or doubled.
         }
         match outcome {
-            MetadataOutcome::Committed { version } => CasVerdict::Won { version },
+            MetadataOutcome::Committed { version } => CasStatus::Won { version },
             MetadataOutcome::Conflict { actual } => self.compare(actual),
             MetadataOutcome::Current(Some(actual)) if actual.version == self.base_version => {
                 self.put(ids, now, fx);
-                CasVerdict::Pending
+                CasStatus::Pending
             }
             MetadataOutcome::Current(actual) => self.compare(actual),
             MetadataOutcome::Unavailable => {
-                self.wait(now);
-                CasVerdict::Pending
+                self.back_off(now);
+                CasStatus::Pending
             }
         }
     }
@@ -98,7 +98,7 @@ impl MetadataCas {
     pub(crate) fn next_deadline(&self) -> Mono {
         match self.step {
             Step::Putting { deadline, .. } | Step::Checking { deadline, .. } => deadline,
-            Step::Waiting { until } => until,
+            Step::Backoff { until } => until,
         }
     }
 
@@ -107,11 +107,11 @@ impl MetadataCas {
             return;
         }
         match self.step {
-            Step::Putting { .. } | Step::Checking { .. } => self.wait(now),
-            Step::Waiting { .. } => {
+            Step::Putting { .. } | Step::Checking { .. } => self.back_off(now),
+            Step::Backoff { .. } => {
                 let id = ids.allocate();
                 fx.push(LedgerEffect::ReadMetadata { id, ledger: self.ledger });
-                self.step = Step::Checking { id, deadline: now.mono + ANSWER_TIMEOUT };
+                self.step = Step::Checking { id, deadline: now.mono + RESPONSE_TIMEOUT };
             }
         }
     }
@@ -129,10 +129,10 @@ impl MetadataCas {
         self.failures
     }
 
-    fn compare(&self, actual: Option<VersionedMetadata>) -> CasVerdict {
+    fn compare(&self, actual: Option<VersionedMetadata>) -> CasStatus {
         match actual {
-            Some(actual) if actual.metadata == self.proposed => CasVerdict::Won { version: actual.version }, // I2
-            actual => CasVerdict::Lost(actual),
+            Some(actual) if actual.metadata == self.proposed => CasStatus::Won { version: actual.version }, // I2
+            actual => CasStatus::Lost(actual),
         }
     }
 
@@ -140,13 +140,13 @@ impl MetadataCas {
         let id = ids.allocate();
         let metadata = self.proposed.clone();
         fx.push(LedgerEffect::CasMetadata { id, ledger: self.ledger, version: self.base_version, metadata });
-        self.step = Step::Putting { id, deadline: now.mono + ANSWER_TIMEOUT };
+        self.step = Step::Putting { id, deadline: now.mono + RESPONSE_TIMEOUT };
     }
 
-    fn wait(&mut self, now: Now) {
+    fn back_off(&mut self, now: Now) {
         let backoff = BACKOFF_MIN.saturating_mul(1 << self.failures.min(10)).min(BACKOFF_MAX);
         self.failures = self.failures.saturating_add(1);
-        self.step = Step::Waiting { until: now.mono + backoff };
+        self.step = Step::Backoff { until: now.mono + backoff };
     }
 }
 
@@ -178,27 +178,27 @@ mod tests {
     }
 
     #[test]
-    fn a_committed_put_wins_and_foreign_answers_are_ignored() {
+    fn a_committed_put_wins_and_foreign_responses_are_ignored() {
         let (mut ids, mut cas, _, mut fx) = started();
         let (foreign, id) = (ids.allocate(), id_of(&mut fx));
         let committed = MetadataOutcome::Committed { version: 5 };
-        assert_eq!(cas.handle(&mut ids, now(1), foreign, committed.clone(), &mut fx), CasVerdict::Pending);
-        assert_eq!(cas.handle(&mut ids, now(1), id, committed, &mut fx), CasVerdict::Won { version: 5 });
+        assert_eq!(cas.handle(&mut ids, now(1), foreign, committed.clone(), &mut fx), CasStatus::Pending);
+        assert_eq!(cas.handle(&mut ids, now(1), id, committed, &mut fx), CasStatus::Won { version: 5 });
     }
 
     #[test]
-    fn a_put_whose_answer_was_lost_is_recognised_as_won() {
+    fn a_put_whose_response_was_lost_is_recognised_as_won() {
         let (mut ids, mut cas, open, mut fx) = started();
         let id = id_of(&mut fx);
-        assert_eq!(cas.handle(&mut ids, now(1), id, MetadataOutcome::Unavailable, &mut fx), CasVerdict::Pending);
+        assert_eq!(cas.handle(&mut ids, now(1), id, MetadataOutcome::Unavailable, &mut fx), CasStatus::Pending);
         cas.on_deadline(&mut ids, now(2), &mut fx);
         assert!(fx.is_empty(), "it waits before it asks again");
         cas.on_deadline(&mut ids, now(101), &mut fx);
         let id = id_of(&mut fx);
         let actual = VersionedMetadata { metadata: open.in_recovery(), version: 5 };
         let current = MetadataOutcome::Current(Some(actual));
-        let verdict = cas.handle(&mut ids, now(110), id, current, &mut fx);
-        assert_eq!(verdict, CasVerdict::Won { version: 5 }, "MetadataCas I2");
+        let status = cas.handle(&mut ids, now(110), id, current, &mut fx);
+        assert_eq!(status, CasStatus::Won { version: 5 }, "MetadataCas I2");
     }
 
     #[test]
@@ -210,11 +210,11 @@ mod tests {
         let id = id_of(&mut fx);
         let unchanged = VersionedMetadata { metadata: open.clone(), version: 4 };
         let current = MetadataOutcome::Current(Some(unchanged));
-        assert_eq!(cas.handle(&mut ids, now(5_200), id, current, &mut fx), CasVerdict::Pending);
+        assert_eq!(cas.handle(&mut ids, now(5_200), id, current, &mut fx), CasStatus::Pending);
         let id = id_of(&mut fx);
         let closed = VersionedMetadata { metadata: open.closed_at(base::EntryId(3), 9), version: 6 };
         let conflict = MetadataOutcome::Conflict { actual: Some(closed.clone()) };
-        assert_eq!(cas.handle(&mut ids, now(5_300), id, conflict, &mut fx), CasVerdict::Lost(Some(closed)));
+        assert_eq!(cas.handle(&mut ids, now(5_300), id, conflict, &mut fx), CasStatus::Lost(Some(closed)));
         assert_eq!(cas.failures(), 1);
     }
 }

@@ -23,7 +23,6 @@
 //! **Tests**  A test named `b1_…` to `b8_…` for each rule; `testing` plays writer, recoveries and bookies against every
 //! fault that the rules are there for, and proves with seeded bugs that it would notice.
 
-mod answer;
 mod cas;
 mod effects;
 mod metadata;
@@ -38,16 +37,17 @@ mod seeded;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod under_replication;
+mod validate;
 mod writer;
 
 pub use effects::{LedgerEffect, MetadataOutcome, RequestIds, VersionedMetadata};
 pub use metadata::{Fragment, LedgerMetadata, LedgerState, MetadataError, VACANT};
 pub use placement::{Placement, Zones};
-pub use quorum::{FenceCoverage, ReadTally, ReadVerdict, SlotSet};
+pub use quorum::{FenceCoverage, ReadTally, Recoverability, SlotSet};
 pub use reader::{LedgerReader, ReadError, ReadId, ReaderEffects, ReaderEvent, ReaderOptions};
 pub use recovery::{LedgerRecovery, RecoveryEffects, RecoveryError, RecoveryEvent, RecoveryOptions};
 pub use repair::{LedgerRepair, RepairEffects, RepairError, RepairEvent, RepairOptions, RepairWork};
 pub use replication::{ENSEMBLE_MAX, ReplicationConfig, ReplicationError};
 pub use seeded::{Seeded, SeededBug};
-pub use under_replication::{LackingFragment, UnderReplication};
+pub use under_replication::{UnderReplicatedFragment, UnderReplication};
 pub use writer::{AddError, LedgerWriter, WriterEffects, WriterEvent, WriterOptions};

@@ -176,19 +176,19 @@ impl LedgerMetadata {
 
     /// Every bookie that holds a part of the ledger.
     pub fn bookies(&self) -> BTreeSet<NodeId> {
-        let seats = self.fragments.iter().flat_map(|fragment| fragment.bookies.iter().copied());
-        seats.filter(|node| *node != VACANT).collect()
+        let ensemble = self.fragments.iter().flat_map(|fragment| fragment.bookies.iter().copied());
+        ensemble.filter(|node| *node != VACANT).collect()
     }
 
     /// Whether a bookie is to have a copy of any entry of the range, which is below the end of the ledger.
-    pub fn is_wanted(&self, node: NodeId, range: EntryRange) -> bool {
+    pub fn is_assigned(&self, node: NodeId, range: EntryRange) -> bool {
         self.fragments.iter().any(|fragment| {
             let end = self.fragment_end(fragment.first_entry).unwrap_or(range.end);
             let (first, end) = (range.first.max(fragment.first_entry), range.end.min(end));
             // In so many entries in a row every slot has its turn.
             let end = end.0.min(first.0 + i64::from(self.replication.ensemble()));
-            let mut seats = fragment.bookies.iter().zip(0..).filter(|(seated, _)| **seated == node);
-            seats.any(|(_, slot)| (first.0..end).any(|at| self.replication.write_set(EntryId(at)).contains(slot)))
+            let mut ensemble = fragment.bookies.iter().zip(0..).filter(|(bookie, _)| **bookie == node);
+            ensemble.any(|(_, slot)| (first.0..end).any(|at| self.replication.write_set(EntryId(at)).contains(slot)))
         })
     }
 
@@ -217,9 +217,9 @@ impl LedgerMetadata {
         for fragment in &self.fragments {
             let end = self.fragment_end(fragment.first_entry).unwrap_or(EntryId(i64::MAX));
             let (from, below) = (from.max(fragment.first_entry), below.min(end));
-            let may = from < below && fragment.vacant().count() < self.replication.vacancies_max();
-            let seat = fragment.bookies.iter().position(|bookie| *bookie == node).filter(|_| may);
-            let Some(seat) = seat else {
+            let can_vacate = from < below && fragment.vacant().count() < self.replication.vacancies_max();
+            let index = fragment.bookies.iter().position(|bookie| *bookie == node).filter(|_| can_vacate);
+            let Some(index) = index else {
                 fragments.push(fragment.clone());
                 continue;
             };
@@ -227,7 +227,7 @@ impl LedgerMetadata {
                 fragments.push(fragment.clone());
             }
             let mut bookies = fragment.bookies.clone();
-            bookies[seat] = VACANT;
+            bookies[index] = VACANT;
             fragments.push(Fragment { first_entry: from, bookies });
             if below < end {
                 fragments.push(Fragment { first_entry: below, bookies: fragment.bookies.clone() });
@@ -251,7 +251,8 @@ impl LedgerMetadata {
             let mut next = first_entry;
             for range in except.iter().chain([&EntryRange { first: end, end }]) {
                 if next < range.first {
-                    fragments.push(Fragment { first_entry: next, bookies: seated(&fragment.bookies, slots) });
+                    fragments
+                        .push(Fragment { first_entry: next, bookies: with_slots_replaced(&fragment.bookies, slots) });
                 }
                 if range.first < range.end {
                     fragments.push(Fragment { first_entry: range.first, bookies: fragment.bookies.clone() });
@@ -284,7 +285,7 @@ impl LedgerMetadata {
 }
 
 /// These bookies with others in some slots.
-fn seated(bookies: &[NodeId], slots: &[(u32, NodeId)]) -> Vec<NodeId> {
+fn with_slots_replaced(bookies: &[NodeId], slots: &[(u32, NodeId)]) -> Vec<NodeId> {
     let other = |index: u32| slots.iter().find(|(slot, _)| *slot == index).map(|(_, node)| *node);
     bookies.iter().zip(0..).map(|(node, index)| other(index).unwrap_or(*node)).collect()
 }

@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn overdue_entries_name_the_silent_slots_once() {
+    fn overdue_entries_report_unresponsive_slots_once() {
         let mut pending = window(3, 2, 1);
         pending.record_ack(EntryId(0), 0);
         assert_eq!(pending.overdue_slots(Mono(0)).iter().collect::<Vec<_>>(), [1]);

@@ -22,38 +22,40 @@ use std::sync::Arc;
 
 /// Which bookie stands in which zone; cheap to clone. A bookie that is not listed is in the nameless zone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Zones(Arc<BTreeMap<NodeId, Site>>);
+pub struct Zones(Arc<BTreeMap<NodeId, BookieLocation>>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Site {
+struct BookieLocation {
     zone: Box<str>,
     rank: u8,
 }
 
 impl Zones {
     /// The nameless zone, an empty name.
-    const NAMELESS: &str = "";
+    const DEFAULT: &str = "";
 
     pub fn of(&self, node: NodeId) -> &str {
-        self.0.get(&node).map_or(Self::NAMELESS, |site| &site.zone)
+        self.0.get(&node).map_or(Self::DEFAULT, |location| &location.zone)
     }
 
     /// The same zones, where bookies of a higher rank are taken first. Those that are not named have rank 0.
     #[must_use]
     pub fn ranked(mut self, ranks: impl IntoIterator<Item = (NodeId, u8)>) -> Self {
-        let sites = Arc::make_mut(&mut self.0);
-        ranks.into_iter().for_each(|(node, rank)| sites.entry(node).or_default().rank = rank);
+        let locations = Arc::make_mut(&mut self.0);
+        ranks.into_iter().for_each(|(node, rank)| locations.entry(node).or_default().rank = rank);
         self
     }
 
     fn rank(&self, node: NodeId) -> u8 {
-        self.0.get(&node).map_or(0, |site| site.rank)
+        self.0.get(&node).map_or(0, |location| location.rank)
     }
 }
 
 impl FromIterator<(NodeId, String)> for Zones {
     fn from_iter<I: IntoIterator<Item = (NodeId, String)>>(zones: I) -> Self {
-        Self(Arc::new(zones.into_iter().map(|(node, zone)| (node, Site { zone: zone.into(), rank: 0 })).collect()))
+        Self(Arc::new(
+            zones.into_iter().map(|(node, zone)| (node, BookieLocation { zone: zone.into(), rank: 0 })).collect(),
+        ))
     }
 }
 
@@ -102,7 +104,7 @@ impl Placement {
     pub fn pick_ensemble(&mut self, count: u32) -> Option<Vec<NodeId>> {
         let mut picked: Vec<NodeId> = Vec::with_capacity(usize::try_from(count).ok()?);
         for _ in 0..count {
-            let node = self.pick_beside(&picked, &picked)?;
+            let node = self.pick_spread(&picked, &picked)?;
             assert!(!picked.contains(&node), "Placement I1: {node} stands once in an ensemble");
             picked.push(node);
         }
@@ -111,47 +113,47 @@ impl Placement {
 
     /// The ensemble of a new ledger: as [`Placement::pick_ensemble`], with vacant seats where bookies lack. `None` when so few
     /// are available that not every entry could have its ack quorum.
-    pub fn pick_seats(&mut self, replication: ReplicationConfig) -> Option<Vec<NodeId>> {
+    pub fn pick_initial_ensemble(&mut self, replication: ReplicationConfig) -> Option<Vec<NodeId>> {
         let available = u32::try_from(self.available.len()).unwrap_or(u32::MAX);
         let taken = replication.ensemble().min(available);
         let vacant = replication.ensemble() - taken;
         if vacant > replication.vacancies_max() {
             return None;
         }
-        let mut seats = self.pick_ensemble(taken)?;
-        seats.extend((0..vacant).map(|_| VACANT));
-        Some(seats)
+        let mut ensemble = self.pick_ensemble(taken)?;
+        ensemble.extend((0..vacant).map(|_| VACANT));
+        Some(ensemble)
     }
 
     /// Other bookies in the seats of as many suspects as possible. Of those for whom there is none, the ones that are not
     /// available leave their seats vacant, when all of them can. `None` when nothing changes.
-    pub fn reseat(
+    pub fn replace_suspects(
         &mut self,
-        seats: &[NodeId],
+        ensemble: &[NodeId],
         suspects: SlotSet,
         replication: ReplicationConfig,
     ) -> Option<(Vec<NodeId>, SlotSet)> {
         if suspects.is_empty() {
             return None;
         }
-        let mut bookies = seats.to_vec();
+        let mut bookies = ensemble.to_vec();
         let suspected = |(node, slot): (&NodeId, u32)| suspects.contains(slot).then_some(*node);
-        let leaving: Vec<NodeId> = seats.iter().zip(0..).filter_map(suspected).collect();
-        let (mut replaced, mut away) = (SlotSet::EMPTY, SlotSet::EMPTY);
-        for (slot, seat) in (0..).zip(&mut bookies.clone()).filter(|(slot, _)| suspects.contains(*slot)) {
+        let leaving: Vec<NodeId> = ensemble.iter().zip(0..).filter_map(suspected).collect();
+        let (mut replaced, mut unavailable) = (SlotSet::EMPTY, SlotSet::EMPTY);
+        for (slot, bookie) in (0..).zip(&mut bookies.clone()).filter(|(slot, _)| suspects.contains(*slot)) {
             let Ok(index) = usize::try_from(slot) else { continue };
             if let Some(node) = self.pick_replacement(&bookies, &leaving) {
                 bookies[index] = node;
                 replaced.insert(slot);
-            } else if *seat != VACANT && !self.available.contains(seat) {
-                away.insert(slot);
+            } else if *bookie != VACANT && !self.available.contains(bookie) {
+                unavailable.insert(slot);
             }
         }
         let vacant = bookies.iter().filter(|node| **node == VACANT).count();
         let allowed = usize::try_from(replication.vacancies_max()).unwrap_or(0).saturating_sub(vacant);
-        if away.iter().count() <= allowed {
-            away.iter().filter_map(|slot| usize::try_from(slot).ok()).for_each(|index| bookies[index] = VACANT);
-            replaced = replaced.union(away);
+        if unavailable.iter().count() <= allowed {
+            unavailable.iter().filter_map(|slot| usize::try_from(slot).ok()).for_each(|index| bookies[index] = VACANT);
+            replaced = replaced.union(unavailable);
         }
         (!replaced.is_empty()).then_some((bookies, replaced))
     }
@@ -162,11 +164,11 @@ impl Placement {
         let stays = |node: &&NodeId| **node != VACANT && !leaving.contains(node);
         let stay: Vec<NodeId> = ensemble.iter().filter(stays).copied().collect();
         let except: Vec<NodeId> = ensemble.iter().chain(leaving).copied().collect();
-        self.pick_beside(&stay, &except)
+        self.pick_spread(&stay, &except)
     }
 
     /// One bookie that is not in `except`, of a zone that `beside` uses least (I2).
-    fn pick_beside(&mut self, beside: &[NodeId], except: &[NodeId]) -> Option<NodeId> {
+    fn pick_spread(&mut self, beside: &[NodeId], except: &[NodeId]) -> Option<NodeId> {
         let used = |node: &NodeId| {
             let zone = self.zones.of(*node);
             (Reverse(self.zones.rank(*node)), beside.iter().filter(|other| self.zones.of(**other) == zone).count())
@@ -214,10 +216,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_ensemble_uses_as_many_zones_as_it_can(sites in bookies(), count in 1..9_u32, seed in any::<u64>()) {
-            let (mut placement, zones) = placed(&sites, seed);
+        fn an_ensemble_uses_as_many_zones_as_it_can(locations in bookies(), count in 1..9_u32, seed in any::<u64>()) {
+            let (mut placement, zones) = placed(&locations, seed);
             let Some(ensemble) = placement.pick_ensemble(count) else {
-                prop_assert!(sites.len() < count as usize);
+                prop_assert!(locations.len() < count as usize);
                 return Ok(());
             };
             let different: BTreeSet<_> = ensemble.iter().collect();
@@ -232,14 +234,14 @@ mod tests {
         }
 
         #[test]
-        fn a_replacement_prefers_a_zone_that_those_who_stay_do_not_use(
-            sites in bookies(), count in 1..6_u32, gone in 0..6_usize, seed in any::<u64>()
+        fn a_replacement_prefers_an_unused_zone(
+            locations in bookies(), count in 1..6_u32, gone in 0..6_usize, seed in any::<u64>()
         ) {
-            let (mut placement, zones) = placed(&sites, seed);
+            let (mut placement, zones) = placed(&locations, seed);
             let Some(ensemble) = placement.pick_ensemble(count) else { return Ok(()) };
             let leaving = [ensemble[gone % ensemble.len()]];
             let Some(node) = placement.pick_replacement(&ensemble, &leaving) else {
-                prop_assert_eq!(sites.len(), ensemble.len());
+                prop_assert_eq!(locations.len(), ensemble.len());
                 return Ok(());
             };
             prop_assert!(!ensemble.contains(&node), "Placement I1");
@@ -250,9 +252,9 @@ mod tests {
 
         #[test]
         fn the_same_seed_gives_the_same_choice_in_whatever_order_bookies_are_listed(
-            sites in bookies(), seed in any::<u64>()
+            locations in bookies(), seed in any::<u64>()
         ) {
-            let (mut left, _) = placed(&sites, seed);
+            let (mut left, _) = placed(&locations, seed);
             let mut right = left.clone();
             right.set_available(left.available().iter().rev().chain(left.available()).copied().collect());
             for count in (1..5).cycle().take(20) {
@@ -277,18 +279,25 @@ mod tests {
     }
 
     #[test]
-    fn seats_stay_vacant_only_where_every_entry_has_its_ack_quorum() {
+    fn slots_stay_vacant_only_if_every_entry_keeps_its_ack_quorum() {
         let (three, all) = (ReplicationConfig::new(3, 3, 2).unwrap(), ReplicationConfig::new(3, 3, 3).unwrap());
         let mut placement = Placement::new(nodes(&[4, 7]), Rng::new(1));
-        let seats = placement.pick_seats(three).unwrap();
-        assert_eq!((seats[2], seats.len()), (VACANT, 3));
-        assert_eq!(placement.pick_seats(all), None);
-        let reseated = placement.reseat(&nodes(&[4, 7, 9]), SlotSet::from_iter([2]), three);
-        assert_eq!(reseated, Some((vec![NodeId(4), NodeId(7), VACANT], SlotSet::from_iter([2]))));
-        assert_eq!(placement.reseat(&nodes(&[4, 8, 9]), SlotSet::from_iter([1, 2]), three).unwrap().0[1], NodeId(7));
-        assert_eq!(placement.reseat(&nodes(&[4, 7, 9]), SlotSet::from_iter([0, 1]), three), None, "they are there");
+        let ensemble = placement.pick_initial_ensemble(three).unwrap();
+        assert_eq!((ensemble[2], ensemble.len()), (VACANT, 3));
+        assert_eq!(placement.pick_initial_ensemble(all), None);
+        let changed = placement.replace_suspects(&nodes(&[4, 7, 9]), SlotSet::from_iter([2]), three);
+        assert_eq!(changed, Some((vec![NodeId(4), NodeId(7), VACANT], SlotSet::from_iter([2]))));
+        assert_eq!(
+            placement.replace_suspects(&nodes(&[4, 8, 9]), SlotSet::from_iter([1, 2]), three).unwrap().0[1],
+            NodeId(7)
+        );
+        assert_eq!(
+            placement.replace_suspects(&nodes(&[4, 7, 9]), SlotSet::from_iter([0, 1]), three),
+            None,
+            "they are there"
+        );
         placement.set_available(nodes(&[4]));
-        assert_eq!((placement.pick_seats(three), placement.available()), (None, &nodes(&[4])[..]));
+        assert_eq!((placement.pick_initial_ensemble(three), placement.available()), (None, &nodes(&[4])[..]));
     }
 
     #[test]

@@ -92,7 +92,7 @@ impl FenceCoverage {
     }
 
     /// Coverage that asks for another number of fences than the protocol's; for seeded bugs.
-    pub(crate) fn needing(needed: u32) -> Self {
+    pub(crate) fn with_required(needed: u32) -> Self {
         Self { fenced: SlotSet::EMPTY, needed }
     }
 
@@ -113,7 +113,7 @@ impl FenceCoverage {
 
 /// What the answers to a recovery read of one entry amount to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReadVerdict {
+pub enum Recoverability {
     /// An ack quorum holds it: it may have been confirmed and has to survive.
     Recoverable,
     /// Too few nodes can hold it for it ever to have been confirmed: the ledger ends before it.
@@ -167,14 +167,14 @@ impl ReadTally {
         !self.positives.is_empty()
     }
 
-    pub fn verdict(&self) -> ReadVerdict {
+    pub fn recoverability(&self) -> Recoverability {
         if self.negatives.count() >= self.negatives_needed {
-            return ReadVerdict::Unrecoverable;
+            return Recoverability::Unrecoverable;
         }
         if self.positives.count() >= self.ack_quorum {
-            return ReadVerdict::Recoverable;
+            return Recoverability::Recoverable;
         }
-        ReadVerdict::Unknown
+        Recoverability::Unknown
     }
 }
 
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn enough_negatives_exclude_every_ack_quorum_and_a_full_answer_always_decides() {
+    fn enough_negatives_exclude_every_ack_quorum_and_all_responses_always_decide() {
         for config in configs() {
             let write_set = config.write_set(EntryId(1));
             for holders in subsets(write_set) {
@@ -216,28 +216,32 @@ mod tests {
                     if holders.contains(slot) { tally.record_positive(slot) } else { tally.record_negative(slot) }
                 }
                 let confirmable = holders.count() >= config.ack_quorum();
-                let expected = if confirmable { ReadVerdict::Recoverable } else { ReadVerdict::Unrecoverable };
-                assert_eq!(tally.verdict(), expected, "B5: {config:?} {holders:?}");
+                let expected = if confirmable { Recoverability::Recoverable } else { Recoverability::Unrecoverable };
+                assert_eq!(tally.recoverability(), expected, "B5: {config:?} {holders:?}");
             }
         }
     }
 
     #[test]
-    fn doubled_and_foreign_answers_do_not_count() {
+    fn duplicate_and_foreign_responses_do_not_count() {
         let config = ReplicationConfig::new(5, 3, 2).unwrap();
         let mut tally = ReadTally::new(config, config.write_set(EntryId(0)));
         tally.record_negative(1);
         tally.record_negative(1);
         tally.record_negative(4);
-        assert_eq!(tally.verdict(), ReadVerdict::Unknown, "quorum I1, I2: one slot of the write set denied it");
+        assert_eq!(
+            tally.recoverability(),
+            Recoverability::Unknown,
+            "quorum I1, I2: one slot of the write set denied it"
+        );
         tally.record_positive(0);
         tally.record_positive(0);
         tally.record_positive(3);
-        assert_eq!(tally.verdict(), ReadVerdict::Unknown);
+        assert_eq!(tally.recoverability(), Recoverability::Unknown);
         tally.record_negative(0);
-        assert_eq!(tally.verdict(), ReadVerdict::Unknown, "a slot that gave the entry back still has it");
+        assert_eq!(tally.recoverability(), Recoverability::Unknown, "a slot that gave the entry back still has it");
         tally.record_positive(2);
-        assert_eq!(tally.verdict(), ReadVerdict::Recoverable);
+        assert_eq!(tally.recoverability(), Recoverability::Recoverable);
     }
 
     #[test]

@@ -26,10 +26,10 @@ mod parts;
 #[cfg(test)]
 mod tests;
 
-use crate::answer::follows;
+use crate::validate::is_consecutive_from;
 use crate::{LedgerEffect, LedgerMetadata, LedgerState, RequestIds, SlotSet};
 use base::{Effects, EntryData, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId, earliest};
-use parts::{Asked, Part, Read};
+use parts::{Part, PartRequest, PendingRead};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::bookie::{BookieRequest, BookieResponse, ReadOutcome};
@@ -98,7 +98,7 @@ pub struct LedgerReader {
     /// Bookies that are asked only when no other copy is left.
     avoided: BTreeSet<NodeId>,
     next_read: u64,
-    reads: Vec<Read>,
+    reads: Vec<PendingRead>,
 }
 
 impl LedgerReader {
@@ -132,27 +132,29 @@ impl LedgerReader {
         let id = ReadId(self.next_read);
         self.next_read += 1;
         let last = EntryId(from.0.saturating_add(i64::from(entries_max.max(1)) - 1)).min(end);
-        self.go_on(now, Read::new(id, from, last, bytes_max), fx);
+        self.advance(now, PendingRead::new(id, from, last, bytes_max), fx);
         Ok(id)
     }
 
     /// A bookie's answer; one that this machine does not wait for is ignored.
     pub fn handle_bookie(&mut self, now: Now, from: NodeId, response: BookieResponse, fx: &mut ReaderEffects) {
         let BookieResponse::Read { id, outcome, .. } = response else { return };
-        let Some(index) = self.reads.iter().position(|read| read.part_that_asked(id, from).is_some()) else { return };
+        let Some(index) = self.reads.iter().position(|read| read.find_request(id, from).is_some()) else { return };
         let mut read = self.reads.swap_remove(index);
-        let Some((part, asked)) = read.part_that_asked(id, from) else { return };
+        let Some((part, sent)) = read.find_request(id, from) else { return };
         let part = &mut read.parts[part];
-        let asked = part.asked.swap_remove(asked);
+        let sent = part.in_flight.swap_remove(sent);
         match outcome {
-            ReadOutcome::Entries(entries) if follows(&entries, part.next) => part.take_entries(entries, asked.count),
-            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => drop(part.denied.insert(asked.slot)),
+            ReadOutcome::Entries(entries) if is_consecutive_from(&entries, part.next) => {
+                part.take_entries(entries, sent.count)
+            }
+            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => drop(part.denied.insert(sent.slot)),
             ReadOutcome::Entries(_) | ReadOutcome::Unknown => {}
         }
         if part.may_get_more() {
-            self.ask(now, part, fx);
+            self.request_part(now, part, fx);
         }
-        self.go_on(now, read, fx);
+        self.advance(now, read, fx);
     }
 
     /// New metadata of the same ledger: another ensemble, or its end.
@@ -171,22 +173,22 @@ impl LedgerReader {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let asked = self.reads.iter().flat_map(|read| &read.parts).flat_map(|part| &part.asked);
-        asked.fold(None, |first, asked| earliest(first, Some(asked.next_deadline())))
+        let sent = self.reads.iter().flat_map(|read| &read.parts).flat_map(|part| &part.in_flight);
+        sent.fold(None, |first, sent| earliest(first, Some(sent.next_deadline())))
     }
 
     pub fn on_deadline(&mut self, now: Now, fx: &mut ReaderEffects) {
-        let is_overdue = |part: &Part| part.asked.iter().any(|asked| asked.next_deadline() <= now.mono);
+        let is_overdue = |part: &Part| part.in_flight.iter().any(|sent| sent.next_deadline() <= now.mono);
         while let Some(index) = self.reads.iter().position(|read| read.parts.iter().any(is_overdue)) {
             let mut read = self.reads.swap_remove(index);
             for part in read.parts.iter_mut().filter(|part| is_overdue(part)) {
-                part.asked.retain(|asked| asked.deadline > now.mono);
-                for asked in &mut part.asked {
-                    asked.speculate_at = asked.speculate_at.filter(|at| *at > now.mono); // I5
+                part.in_flight.retain(|sent| sent.deadline > now.mono);
+                for sent in &mut part.in_flight {
+                    sent.speculate_at = sent.speculate_at.filter(|at| *at > now.mono); // I5
                 }
-                self.ask(now, part, fx);
+                self.request_part(now, part, fx);
             }
-            self.go_on(now, read, fx);
+            self.advance(now, read, fx);
         }
     }
 
@@ -213,14 +215,14 @@ impl LedgerReader {
     }
 
     /// Takes what came, asks for more parts, and ends the read when it waits for nothing more.
-    fn go_on(&mut self, now: Now, mut read: Read, fx: &mut ReaderEffects) {
-        let mut goes_on = read.take_found();
-        while goes_on && let Some(mut part) = read.next_part() {
-            self.ask(now, &mut part, fx);
-            goes_on = !(read.parts.is_empty() && part.is_silent());
+    fn advance(&mut self, now: Now, mut read: PendingRead, fx: &mut ReaderEffects) {
+        let mut proceed = read.collect_results();
+        while proceed && let Some(mut part) = read.next_part() {
+            self.request_part(now, &mut part, fx);
+            proceed = !(read.parts.is_empty() && part.has_no_requests());
             read.push(part);
         }
-        if !goes_on || read.parts.is_empty() {
+        if !proceed || read.parts.is_empty() {
             return self.finish(read, fx);
         }
         assert!(self.reads.len() < self.options.reads_max, "LedgerReader I4: room for the read under way");
@@ -228,11 +230,12 @@ impl LedgerReader {
     }
 
     /// Asks the next copy of a part, if there is one.
-    fn ask(&mut self, now: Now, part: &mut Part, fx: &mut ReaderEffects) {
+    fn request_part(&mut self, now: Now, part: &mut Part, fx: &mut ReaderEffects) {
         let replication = self.metadata.replication;
         let vacant = self.metadata.fragment_of(part.next).vacant();
         let untried = replication.write_set(part.next).without(part.tried).without(vacant);
-        let chosen = self.choose(part.next, untried).and_then(|slot| Some((slot, self.bookie_of(part.next, slot)?)));
+        let chosen =
+            self.choose_slot(part.next, untried).and_then(|slot| Some((slot, self.bookie_of(part.next, slot)?)));
         let Some((slot, to)) = chosen else { return };
         let run = replication.run_length(part.next, slot).unwrap_or(u32::MAX);
         let end = self.metadata.fragment_end(part.next).unwrap_or(EntryId(i64::MAX)).min(part.end);
@@ -245,25 +248,25 @@ impl LedgerReader {
         part.tried.insert(slot);
         let deadline = now.mono + self.options.read_timeout;
         // One who was silent has had its time: from now on the newest is watched (I5).
-        part.asked.iter_mut().for_each(|asked| asked.speculate_at = None);
+        part.in_flight.iter_mut().for_each(|sent| sent.speculate_at = None);
         let more = !untried.without(SlotSet::from_iter([slot])).is_empty();
         let speculate_at = Some(now.mono + self.options.speculate_after).filter(|at| more && *at < deadline);
-        part.asked.push(Asked { id, to, slot, count, deadline, speculate_at });
+        part.in_flight.push(PartRequest { id, to, slot, count, deadline, speculate_at });
     }
 
     /// Of those not avoided: the preferred bookie if it has a copy, else the slot that holds the longest run; entries held by all are spread.
-    fn choose(&self, entry: EntryId, candidates: SlotSet) -> Option<u32> {
+    fn choose_slot(&self, entry: EntryId, candidates: SlotSet) -> Option<u32> {
         let replication = self.metadata.replication;
         let avoided = |slot: &u32| self.bookie_of(entry, *slot).is_some_and(|node| self.avoided.contains(&node));
         let good: SlotSet = candidates.iter().filter(|slot| !avoided(slot)).collect();
         let candidates = if good.is_empty() { candidates } else { good };
         let preferred =
             |slot: &u32| self.options.prefer.is_some() && self.bookie_of(entry, *slot) == self.options.prefer;
-        let by_run = || (0..replication.write_quorum()).rev().map(|copy| replication.slot(entry, copy));
+        let by_run = || (0..replication.write_quorum()).rev().map(|replica| replication.slot(entry, replica));
         candidates.iter().find(preferred).or_else(|| by_run().find(|slot| candidates.contains(*slot)))
     }
 
-    fn finish(&mut self, read: Read, fx: &mut ReaderEffects) {
+    fn finish(&mut self, read: PendingRead, fx: &mut ReaderEffects) {
         let ledger = self.ledger;
         let result = match read.parts.front() {
             Some(part) if read.found.is_empty() => {

@@ -22,14 +22,14 @@ mod tail;
 mod tests;
 mod write_back;
 
-use crate::cas::{CasVerdict, MetadataCas};
+use crate::cas::{CasStatus, MetadataCas};
 use crate::{
     FenceCoverage, LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, Seeded,
     SeededBug, VACANT, VersionedMetadata,
 };
 use base::{Effects, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId};
 use std::time::Duration;
-use tail::{IncludeSilent, TailReads, TailStep};
+use tail::{RetryUnresponsive, TailReads, TailStep};
 use wire::bookie::{BookieRequest, BookieResponse, LacOutcome};
 use write_back::WriteBack;
 
@@ -176,18 +176,18 @@ impl LedgerRecovery {
     pub fn handle_metadata(&mut self, now: Now, id: RequestId, outcome: MetadataOutcome, fx: &mut RecoveryEffects) {
         let (Phase::Marking(cas) | Phase::Closing(cas)) = &mut self.phase else { return };
         match cas.handle(&mut self.ids, now, id, outcome, fx) {
-            CasVerdict::Pending => (),
-            CasVerdict::Won { version } => {
+            CasStatus::Pending => (),
+            CasStatus::Won { version } => {
                 self.metadata = cas.proposed().clone();
                 self.version = version;
                 self.begin(now, fx);
             }
-            CasVerdict::Lost(Some(actual)) => {
+            CasStatus::Lost(Some(actual)) => {
                 self.metadata = actual.metadata;
                 self.version = actual.version;
                 self.begin(now, fx); // I4
             }
-            CasVerdict::Lost(None) => self.fail(RecoveryError::Deleted { ledger: self.ledger }, fx),
+            CasStatus::Lost(None) => self.fail(RecoveryError::Deleted { ledger: self.ledger }, fx),
         }
     }
 
@@ -195,7 +195,7 @@ impl LedgerRecovery {
     pub fn set_available(&mut self, now: Now, bookies: Vec<NodeId>, fx: &mut RecoveryEffects) {
         self.placement.set_available(bookies);
         let Phase::Copying(copying) = &mut self.phase else { return };
-        if copying.write_back.leave_unavailable(&mut self.placement) {
+        if copying.write_back.replace_unavailable(&mut self.placement) {
             copying.write_back.resend(&mut self.ids, fx);
         }
         self.advance(now, fx);
@@ -254,7 +254,7 @@ impl LedgerRecovery {
             LedgerState::InRecovery => {
                 let replication = self.metadata.replication;
                 let mut coverage = if self.options.seeded.has(SeededBug::FenceCoverageShort) {
-                    FenceCoverage::needing(replication.fence_coverage() - 1)
+                    FenceCoverage::with_required(replication.fence_coverage() - 1)
                 } else {
                     FenceCoverage::new(replication)
                 };
@@ -283,12 +283,12 @@ impl LedgerRecovery {
         }
     }
 
-    fn handle_fenced(&mut self, now: Now, from: NodeId, answered: EntryId, fx: &mut RecoveryEffects) {
+    fn handle_fenced(&mut self, now: Now, from: NodeId, reported_lac: EntryId, fx: &mut RecoveryEffects) {
         let Phase::Fencing { coverage, lac } = &mut self.phase else { return };
         let position = self.metadata.last_fragment().bookies.iter().position(|bookie| *bookie == from);
         let Some(slot) = position.and_then(|index| u32::try_from(index).ok()) else { return };
         coverage.record_fenced(slot);
-        *lac = answered.max(*lac);
+        *lac = reported_lac.max(*lac);
         self.progressed = true;
         if coverage.is_complete() {
             let lac = *lac;
@@ -305,7 +305,7 @@ impl LedgerRecovery {
         let (ledger, options, bookies) = (self.ledger, self.options, fragment.bookies.clone());
         let reads = TailReads::new(ledger, self.metadata.replication, options, bookies, start);
         let mut write_back = WriteBack::new(ledger, options, self.metadata.clone(), start);
-        write_back.leave_unavailable(&mut self.placement);
+        write_back.replace_unavailable(&mut self.placement);
         self.phase = Phase::Copying(Box::new(Copying { reads, write_back, start, end_found: false }));
         self.wait_for_bookies(now);
         self.advance(now, fx);
@@ -320,7 +320,7 @@ impl LedgerRecovery {
                 TailStep::Entry(data) => copying.write_back.push(now, data, &mut self.ids, fx),
                 TailStep::End => copying.end_found = true,
                 TailStep::Wait => {
-                    copying.reads.ask(IncludeSilent::No, &mut self.ids, fx);
+                    copying.reads.send_reads(RetryUnresponsive::No, &mut self.ids, fx);
                     break;
                 }
             }
@@ -347,9 +347,9 @@ impl LedgerRecovery {
         if changed && self.options.seeded.has(SeededBug::RecoveryReadsItsOwnEnsemble) {
             copying.reads.read_from(copying.write_back.metadata().last_fragment().bookies.clone());
         }
-        copying.reads.give_up_waiting();
+        copying.reads.time_out_reads();
         if !copying.end_found {
-            copying.reads.ask(IncludeSilent::Yes, &mut self.ids, fx);
+            copying.reads.send_reads(RetryUnresponsive::Yes, &mut self.ids, fx);
         }
         self.advance(now, fx);
     }

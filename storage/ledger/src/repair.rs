@@ -37,13 +37,13 @@ mod targets;
 mod tests;
 mod work;
 
-use crate::cas::{CasVerdict, MetadataCas};
+use crate::cas::{CasStatus, MetadataCas};
 use crate::{
     LedgerEffect, LedgerMetadata, LedgerReader, LedgerState, MetadataOutcome, ReaderEvent, ReaderOptions, RequestIds,
     Seeded, SeededBug, VACANT, VersionedMetadata,
 };
 use base::{Effects, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
-use copying::{Copying, Step};
+use copying::{CopyStep, FragmentCopy};
 pub use error::RepairError;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -60,13 +60,13 @@ pub type RepairEffects = Effects<LedgerEffect<RepairEvent>>;
 
 #[derive(Debug)]
 enum Phase {
-    Copying(Box<Copying>),
+    Copying(Box<FragmentCopy>),
     Swapping {
-        copied: Box<Copying>,
+        copied: Box<FragmentCopy>,
         cas: Box<MetadataCas>,
     },
     /// The refilled bookie is told.
-    Telling {
+    Notifying {
         id: RequestId,
         deadline: Mono,
     },
@@ -87,17 +87,17 @@ pub struct LedgerRepair {
     /// Fragments that begin below this are done.
     done_below: EntryId,
     /// For some fragment there was no bookie.
-    short: bool,
+    no_replacement: bool,
     /// Timeouts in a row.
     attempts: u32,
     /// Failed reads in a row; above the bound for good once something was passed over.
-    unread: u32,
+    failed_reads: u32,
     /// The question whether the ledger is still there: bookies that deny an entry may have been told that it is not.
-    looked: Option<RequestId>,
+    existence_check: Option<RequestId>,
     /// What was passed over in the fragments that are done.
     unreadable: Vec<EntryRange>,
     /// No read before this (I5).
-    paced_until: Mono,
+    throttled_until: Mono,
     entries: u64,
     bytes: u64,
 }
@@ -121,7 +121,7 @@ impl LedgerRepair {
             RepairWork::Replace { lost, .. } => lost.clone(),
             RepairWork::Refill { bookie, .. } => BTreeSet::from([*bookie]),
         });
-        let (phase, done_below, paced_until) = (Phase::Ended, EntryId(0), now.mono);
+        let (phase, done_below, throttled_until) = (Phase::Ended, EntryId(0), now.mono);
         let mut repair = Self {
             ledger,
             metadata,
@@ -131,12 +131,12 @@ impl LedgerRepair {
             reader,
             phase,
             done_below,
-            short: false,
+            no_replacement: false,
             attempts: 0,
-            unread: 0,
-            looked: None,
+            failed_reads: 0,
+            existence_check: None,
             unreadable: Vec::new(),
-            paced_until,
+            throttled_until,
             entries: 0,
             bytes: 0,
         };
@@ -167,26 +167,26 @@ impl LedgerRepair {
             (Phase::Copying(_), response @ BookieResponse::Read { .. }) => {
                 let mut inner = Effects::new();
                 self.reader.handle_bookie(now, from, response, &mut inner);
-                self.pass_on(now, inner, fx);
+                self.forward_reader_effects(now, inner, fx);
             }
-            (Phase::Telling { id: told, .. }, BookieResponse::Repaired { id, lifted: true, .. }) if *told == id => {
+            (Phase::Notifying { id: sent, .. }, BookieResponse::Repaired { id, lifted: true, .. }) if *sent == id => {
                 self.done(fx);
             }
             // It has lost or met something since, cannot say, or has too much to do: others need not wait for it.
-            (Phase::Telling { id: told, .. }, BookieResponse::Repaired { id, .. }) if *told == id => {
+            (Phase::Notifying { id: sent, .. }, BookieResponse::Repaired { id, .. }) if *sent == id => {
                 if let RepairWork::Refill { bookie, .. } = self.work {
                     self.fail(RepairError::BookieUnavailable { ledger: self.ledger, bookie }, fx);
                 }
             }
             // Late answers.
-            (Phase::Copying(_) | Phase::Swapping { .. } | Phase::Telling { .. } | Phase::Ended, _) => (),
+            (Phase::Copying(_) | Phase::Swapping { .. } | Phase::Notifying { .. } | Phase::Ended, _) => (),
         }
     }
 
     /// The answer to a metadata request of this machine; others are ignored.
     pub fn handle_metadata(&mut self, now: Now, id: RequestId, outcome: MetadataOutcome, fx: &mut RepairEffects) {
-        if self.looked == Some(id) && !matches!(self.phase, Phase::Ended) {
-            self.looked = None;
+        if self.existence_check == Some(id) && !matches!(self.phase, Phase::Ended) {
+            self.existence_check = None;
             // Any other change is met by the next swap (I3).
             if outcome == MetadataOutcome::Current(None) {
                 self.end(RepairEvent::Deleted, fx);
@@ -195,16 +195,16 @@ impl LedgerRepair {
         }
         let Phase::Swapping { cas, .. } = &mut self.phase else { return };
         match cas.handle(self.reader.ids(), now, id, outcome, fx) {
-            CasVerdict::Pending => (),
-            CasVerdict::Won { version } => {
+            CasStatus::Pending => (),
+            CasStatus::Won { version } => {
                 let metadata = cas.proposed().clone();
                 self.adopt(VersionedMetadata { metadata, version });
                 if let Phase::Swapping { copied, .. } = std::mem::replace(&mut self.phase, Phase::Ended) {
                     self.fragment_done(now, &copied, fx);
                 }
             }
-            CasVerdict::Lost(Some(actual)) => self.handle_lost(now, actual, fx),
-            CasVerdict::Lost(None) => self.end(RepairEvent::Deleted, fx),
+            CasStatus::Lost(Some(actual)) => self.handle_conflict(now, actual, fx),
+            CasStatus::Lost(None) => self.end(RepairEvent::Deleted, fx),
         }
     }
 
@@ -212,7 +212,7 @@ impl LedgerRepair {
         match &self.phase {
             Phase::Copying(copying) => earliest(copying.next_deadline(), self.reader.next_deadline()),
             Phase::Swapping { cas, .. } => Some(cas.next_deadline()),
-            Phase::Telling { deadline, .. } => Some(*deadline),
+            Phase::Notifying { deadline, .. } => Some(*deadline),
             Phase::Ended => None,
         }
     }
@@ -223,7 +223,7 @@ impl LedgerRepair {
             Phase::Copying(_) => {
                 let mut inner = Effects::new();
                 self.reader.on_deadline(now, &mut inner);
-                self.pass_on(now, inner, fx);
+                self.forward_reader_effects(now, inner, fx);
                 self.retry(now, fx);
                 self.advance(now, fx);
             }
@@ -233,10 +233,10 @@ impl LedgerRepair {
                     self.fail(RepairError::MetadataUnavailable { ledger: self.ledger }, fx);
                 }
             }
-            Phase::Telling { deadline, .. } if now.mono < *deadline => (),
-            Phase::Telling { .. } => {
+            Phase::Notifying { deadline, .. } if now.mono < *deadline => (),
+            Phase::Notifying { .. } => {
                 self.attempts += 1;
-                self.tell(now, fx);
+                self.notify_repaired(now, fx);
             }
         }
     }
@@ -261,8 +261,8 @@ impl LedgerRepair {
     }
 
     /// When what was read so far is paid for (I5).
-    pub fn paid_at(&self) -> Mono {
-        self.paced_until
+    pub fn throttled_until(&self) -> Mono {
+        self.throttled_until
     }
 
     fn adopt(&mut self, current: VersionedMetadata) {
@@ -279,14 +279,14 @@ impl LedgerRepair {
         }
         loop {
             let fragments = self.metadata.fragments.iter().filter(|fragment| fragment.first_entry >= self.done_below);
-            let concerned = fragments.filter(|fragment| fragment.bookies.iter().any(|n| self.work.concerns(*n)));
+            let concerned = fragments.filter(|fragment| fragment.bookies.iter().any(|n| self.work.affects(*n)));
             let mut ends = concerned.map(|fragment| (fragment.first_entry, self.settled_end(fragment.first_entry)));
-            let next = ends.find(|(first, end)| end.is_none_or(|end| self.work.lacks_within(*first, end)));
+            let next = ends.find(|(first, end)| end.is_none_or(|end| self.work.has_missing_within(*first, end)));
             match (next, &self.work) {
                 (Some((first, Some(end))), _) => {
                     let targets = self.pick_targets(first);
                     if targets.is_empty() {
-                        (self.done_below, self.short) = (first.next(), true);
+                        (self.done_below, self.no_replacement) = (first.next(), true);
                         continue;
                     }
                     let (ledger, replication) = (self.ledger, self.metadata.replication);
@@ -294,11 +294,13 @@ impl LedgerRepair {
                         RepairWork::Replace { .. } => None,
                         RepairWork::Refill { missing, .. } => Some(&missing[..]),
                     };
-                    let copying = Copying::new(ledger, replication, self.options, (first, end), targets, lacks);
+                    let copying = FragmentCopy::new(ledger, replication, self.options, (first, end), targets, lacks);
                     self.phase = Phase::Copying(Box::new(copying));
                     return self.advance(now, fx);
                 }
-                (None, RepairWork::Refill { .. }) if self.unreadable.is_empty() => return self.tell(now, fx),
+                (None, RepairWork::Refill { .. }) if self.unreadable.is_empty() => {
+                    return self.notify_repaired(now, fx);
+                }
                 (Some((_, None)) | None, _) => return self.done(fx),
             }
         }
@@ -314,7 +316,7 @@ impl LedgerRepair {
     /// Who takes which seats of the fragment that begins at `first`; nobody when there is no bookie for any of them.
     fn pick_targets(&mut self, first: EntryId) -> Vec<(u32, NodeId)> {
         let mut bookies = self.metadata.fragment_of(first).bookies.clone();
-        let concerned: Vec<NodeId> = bookies.iter().filter(|node| self.work.concerns(**node)).copied().collect();
+        let concerned: Vec<NodeId> = bookies.iter().filter(|node| self.work.affects(**node)).copied().collect();
         let mut targets = Vec::new();
         for (index, slot) in (0..bookies.len()).zip(0..) {
             if !concerned.contains(&bookies[index]) {
@@ -338,22 +340,22 @@ impl LedgerRepair {
     /// Does the next thing that can be done now.
     fn advance(&mut self, now: Now, fx: &mut RepairEffects) {
         let Phase::Copying(copying) = &mut self.phase else { return };
-        match copying.next_step(now, self.paced_until) {
-            Step::Wait => (),
-            Step::Ask => drop(copying.ask(now, self.reader.ids(), fx)),
-            Step::Read { from, entries_max } => {
+        match copying.next_step(now, self.throttled_until) {
+            CopyStep::Wait => (),
+            CopyStep::QueryMissing => drop(copying.query_missing(now, self.reader.ids(), fx)),
+            CopyStep::Read { from, entries_max } => {
                 let mut inner = Effects::new();
                 let bytes = self.options.batch_bytes;
                 let read = self.reader.read(now, from, entries_max, bytes, &mut inner);
                 assert!(read.is_ok(), "LedgerRepair I5: one read at a time, within the ledger: {read:?}");
-                self.pass_on(now, inner, fx);
+                self.forward_reader_effects(now, inner, fx);
             }
-            Step::Copied => self.copied_fragment(now, fx),
+            CopyStep::Copied => self.on_fragment_copied(now, fx),
         }
     }
 
     /// Passes the reader's requests on and takes what it has read.
-    fn pass_on(&mut self, now: Now, mut inner: crate::ReaderEffects, fx: &mut RepairEffects) {
+    fn forward_reader_effects(&mut self, now: Now, mut inner: crate::ReaderEffects, fx: &mut RepairEffects) {
         for effect in inner.drain() {
             let result = match effect {
                 LedgerEffect::Bookie { to, request } => {
@@ -369,21 +371,23 @@ impl LedgerRepair {
             match result {
                 Ok(entries) => {
                     let bytes: u64 = entries.iter().map(|(_, data)| data.len() as u64).sum();
-                    self.paced_until = self.paced_until.max(now.mono) + pause(bytes, self.options.bytes_per_s);
+                    self.throttled_until =
+                        self.throttled_until.max(now.mono) + transfer_time(bytes, self.options.bytes_per_s);
                     copying.write(now, entries, self.reader.ids(), fx);
-                    self.unread = if self.unread > self.options.attempts_max { self.unread } else { 0 };
+                    self.failed_reads =
+                        if self.failed_reads > self.options.attempts_max { self.failed_reads } else { 0 };
                 }
                 Err(_) if copying.is_unbounded() => copying.end_here(),
                 Err(_) => {
-                    if self.unread == 0 {
+                    if self.failed_reads == 0 {
                         let id = self.reader.ids().allocate();
-                        self.looked = Some(id);
+                        self.existence_check = Some(id);
                         fx.push(LedgerEffect::ReadMetadata { id, ledger: self.ledger });
                     }
-                    self.unread = self.unread.saturating_add(1);
-                    if self.unread > self.options.attempts_max {
+                    self.failed_reads = self.failed_reads.saturating_add(1);
+                    if self.failed_reads > self.options.attempts_max {
                         let bookies = sources(&self.metadata, copying);
-                        copying.pass_over(now, &bookies, self.reader.ids(), fx);
+                        copying.skip_unreadable(now, &bookies, self.reader.ids(), fx);
                     } else {
                         copying.pause(now);
                     }
@@ -403,7 +407,7 @@ impl LedgerRepair {
     }
 
     /// Every entry of the fragment is where it should be, but for what was passed over.
-    fn copied_fragment(&mut self, now: Now, fx: &mut RepairEffects) {
+    fn on_fragment_copied(&mut self, now: Now, fx: &mut RepairEffects) {
         let Phase::Copying(copied) = std::mem::replace(&mut self.phase, Phase::Ended) else { return };
         assert!(copied.is_complete() || self.options.seeded != Seeded::NONE, "LedgerRepair I2: every entry is written");
         match self.work {
@@ -413,9 +417,9 @@ impl LedgerRepair {
     }
 
     /// The metadata says from now on where the copies of the fragment are.
-    fn swap(&mut self, now: Now, copied: Box<Copying>, fx: &mut RepairEffects) {
-        let (first, seats, except) = (copied.first(), copied.seats(), copied.unreadable());
-        let proposed = self.metadata.with_replaced(first, &seats, except);
+    fn swap(&mut self, now: Now, copied: Box<FragmentCopy>, fx: &mut RepairEffects) {
+        let (first, slots, except) = (copied.first(), copied.slots(), copied.unreadable());
+        let proposed = self.metadata.with_replaced(first, &slots, except);
         let parts = proposed.fragments.len() + 1 - self.metadata.fragments.len();
         if proposed == self.metadata || parts > PARTS_MAX || (parts > 1 && proposed.fragments.len() > FRAGMENTS_MAX) {
             return self.fragment_done(now, &copied, fx); // I7: the copies stay, and spare the next repair the work.
@@ -426,14 +430,14 @@ impl LedgerRepair {
         self.phase = Phase::Swapping { copied, cas: Box::new(cas) };
     }
 
-    fn fragment_done(&mut self, now: Now, copied: &Copying, fx: &mut RepairEffects) {
+    fn fragment_done(&mut self, now: Now, copied: &FragmentCopy, fx: &mut RepairEffects) {
         self.done_below = copied.end().max(copied.first().next());
         self.unreadable.extend(copied.unreadable());
         self.next_fragment(now, fx);
     }
 
     /// Something else was committed meanwhile. The copies still count when this fragment is as it was (I3).
-    fn handle_lost(&mut self, now: Now, actual: VersionedMetadata, fx: &mut RepairEffects) {
+    fn handle_conflict(&mut self, now: Now, actual: VersionedMetadata, fx: &mut RepairEffects) {
         let Phase::Swapping { copied, .. } = std::mem::replace(&mut self.phase, Phase::Ended) else { return };
         let first = copied.first();
         let (before, after) = (self.metadata.fragment_of(first), actual.metadata.fragment_of(first));
@@ -447,14 +451,14 @@ impl LedgerRepair {
     }
 
     /// The refilled bookie has everything.
-    fn tell(&mut self, now: Now, fx: &mut RepairEffects) {
+    fn notify_repaired(&mut self, now: Now, fx: &mut RepairEffects) {
         let RepairWork::Refill { bookie: to, loss, .. } = self.work else { return };
         if self.attempts > self.options.attempts_max {
             return self.fail(RepairError::BookieUnavailable { ledger: self.ledger, bookie: to }, fx);
         }
         let id = self.reader.ids().allocate();
         fx.push(LedgerEffect::Bookie { to, request: BookieRequest::Repaired { id, ledger: self.ledger, loss } });
-        self.phase = Phase::Telling { id, deadline: now.mono + self.options.request_timeout };
+        self.phase = Phase::Notifying { id, deadline: now.mono + self.options.request_timeout };
     }
 
     fn done(&mut self, fx: &mut RepairEffects) {
@@ -463,12 +467,12 @@ impl LedgerRepair {
             let (ledger, first, last) = (self.ledger, first.first, last.end.previous());
             return self.fail(RepairError::Unreadable { ledger, first, last, entries }, fx);
         }
-        if self.short {
+        if self.no_replacement {
             return self.fail(RepairError::NoReplacement { ledger: self.ledger }, fx);
         }
         let last = self.metadata.last_fragment();
         let open = !matches!(self.metadata.state, LedgerState::Closed { .. });
-        let unsettled = open && last.bookies.iter().any(|node| self.work.concerns(*node));
+        let unsettled = open && last.bookies.iter().any(|node| self.work.affects(*node));
         self.end(RepairEvent::Done { entries: self.entries, bytes: self.bytes, unsettled }, fx);
     }
 
@@ -483,13 +487,13 @@ impl LedgerRepair {
 }
 
 /// Who may have copies for a fragment.
-fn sources(metadata: &LedgerMetadata, copying: &Copying) -> BTreeSet<NodeId> {
-    let seats = copying.seats();
+fn sources(metadata: &LedgerMetadata, copying: &FragmentCopy) -> BTreeSet<NodeId> {
+    let slots = copying.slots();
     let bookies = metadata.fragment_of(copying.first()).bookies.iter().copied();
-    bookies.filter(|node| *node != VACANT && !seats.iter().any(|(_, target)| target == node)).collect()
+    bookies.filter(|node| *node != VACANT && !slots.iter().any(|(_, target)| target == node)).collect()
 }
 
 /// How long copying `bytes` takes at this rate.
-fn pause(bytes: u64, bytes_per_s: u64) -> Duration {
+fn transfer_time(bytes: u64, bytes_per_s: u64) -> Duration {
     Duration::from_nanos(bytes.saturating_mul(1_000_000_000) / bytes_per_s.max(1))
 }

@@ -86,9 +86,9 @@ impl ReplicationConfig {
     }
 
     /// The slot of the ensemble that holds copy `copy` (0-based) of `entry` (I2).
-    pub fn slot(self, entry: EntryId, copy: u32) -> u32 {
+    pub fn slot(self, entry: EntryId, replica: u32) -> u32 {
         let first = entry.0.rem_euclid(i64::from(self.ensemble));
-        (u32::try_from(first).unwrap_or(0) + copy) % self.ensemble
+        (u32::try_from(first).unwrap_or(0) + replica) % self.ensemble
     }
 
     /// The slots that hold `entry`.
@@ -96,7 +96,7 @@ impl ReplicationConfig {
         if self.write_quorum == self.ensemble {
             return SlotSet::first(self.ensemble);
         }
-        (0..self.write_quorum).map(|copy| self.slot(entry, copy)).collect()
+        (0..self.write_quorum).map(|replica| self.slot(entry, replica)).collect()
     }
 
     /// The last entry below `entry` that `slot` holds, given that it holds `entry`.
@@ -111,8 +111,8 @@ impl ReplicationConfig {
         if self.write_quorum == self.ensemble {
             return None;
         }
-        let copy = (slot + self.ensemble - self.slot(entry, 0)) % self.ensemble;
-        Some(if copy < self.write_quorum { copy + 1 } else { 0 })
+        let replica = (slot + self.ensemble - self.slot(entry, 0)) % self.ensemble;
+        Some(if replica < self.write_quorum { replica + 1 } else { 0 })
     }
 }
 

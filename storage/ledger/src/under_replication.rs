@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 
 /// One fragment with too few copies.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LackingFragment {
+pub struct UnderReplicatedFragment {
     pub ledger: LedgerId,
     pub first_entry: EntryId,
     /// The bookies that it names and that are not available.
@@ -25,7 +25,7 @@ pub struct LackingFragment {
     /// Entries with fewer than write quorum copies; unknown, so 0, when not settled.
     pub entries: u64,
     /// Copies that the worst of these entries has left at most.
-    pub copies_left: u32,
+    pub replicas_left: u32,
     /// Whether a repair may take it now; otherwise its writer or a recovery must go first.
     pub settled: bool,
 }
@@ -34,13 +34,13 @@ pub struct LackingFragment {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnderReplication {
     /// Fewest copies first, then by ledger and entry.
-    pub fragments: Vec<LackingFragment>,
+    pub fragments: Vec<UnderReplicatedFragment>,
     /// All entries with fewer than write quorum copies.
     pub entries: u64,
     /// Those of them with fewer than ack quorum copies: one more loss than was paid for.
     pub entries_below_ack_quorum: u64,
     /// Those of them with no copy left on an available bookie.
-    pub entries_without_copy: u64,
+    pub entries_without_replica: u64,
 }
 
 impl UnderReplication {
@@ -55,35 +55,41 @@ impl UnderReplication {
                 let lost: BTreeSet<NodeId> =
                     fragment.bookies.iter().filter(|node| !available.contains(node)).copied().collect();
                 if !lost.is_empty() {
-                    found.note(ledger, metadata, fragment.first_entry, lost);
+                    found.add_fragment(ledger, metadata, fragment.first_entry, lost);
                 }
             }
         }
-        found.fragments.sort_by_key(|fragment| (fragment.copies_left, fragment.ledger, fragment.first_entry));
+        found.fragments.sort_by_key(|fragment| (fragment.replicas_left, fragment.ledger, fragment.first_entry));
         found
     }
 
-    fn note(&mut self, ledger: LedgerId, metadata: &LedgerMetadata, first_entry: EntryId, lost: BTreeSet<NodeId>) {
+    fn add_fragment(
+        &mut self,
+        ledger: LedgerId,
+        metadata: &LedgerMetadata,
+        first_entry: EntryId,
+        lost: BTreeSet<NodeId>,
+    ) {
         let replication = metadata.replication;
         let bookies = &metadata.fragment_of(first_entry).bookies;
         let slots: SlotSet = bookies.iter().zip(0..).filter(|(node, _)| lost.contains(node)).map(|(_, s)| s).collect();
         let settled_end = metadata.settled_end(first_entry);
         let end = settled_end.unwrap_or(first_entry);
-        let mut fragment = LackingFragment {
+        let mut fragment = UnderReplicatedFragment {
             ledger,
             first_entry,
             lost,
             entries: 0,
-            copies_left: replication.write_quorum(),
+            replicas_left: replication.write_quorum(),
             settled: settled_end.is_some(),
         };
-        for (entries, copies) in copies_by_residue(replication, slots, first_entry, end) {
-            if copies < replication.write_quorum() && (entries > 0 || settled_end.is_none()) {
-                fragment.copies_left = fragment.copies_left.min(copies);
+        for (entries, replicas) in replicas_by_stripe(replication, slots, first_entry, end) {
+            if replicas < replication.write_quorum() && (entries > 0 || settled_end.is_none()) {
+                fragment.replicas_left = fragment.replicas_left.min(replicas);
                 fragment.entries += entries;
                 self.entries += entries;
-                self.entries_below_ack_quorum += if copies < replication.ack_quorum() { entries } else { 0 };
-                self.entries_without_copy += if copies == 0 { entries } else { 0 };
+                self.entries_below_ack_quorum += if replicas < replication.ack_quorum() { entries } else { 0 };
+                self.entries_without_replica += if replicas == 0 { entries } else { 0 };
             }
         }
         self.fragments.push(fragment);
@@ -91,7 +97,7 @@ impl UnderReplication {
 }
 
 /// Of the entries `first..end`: how many there are of each place in the striping, and how many copies those have left (I1).
-fn copies_by_residue(
+fn replicas_by_stripe(
     replication: ReplicationConfig,
     lost: SlotSet,
     first: EntryId,
@@ -127,17 +133,17 @@ mod tests {
             let metadata = metadata.closed_at(EntryId(last), 0);
             let available: BTreeSet<NodeId> = (1..9).filter(|node| lost & 1 << (node - 1) == 0).map(NodeId).collect();
             let found = UnderReplication::find([(ledger, &metadata)], &available);
-            let copies = |entry: i64| {
+            let replicas = |entry: i64| {
                 let bookies = &metadata.fragment_of(EntryId(entry)).bookies;
                 let slots = replication.write_set(EntryId(entry));
                 slots.iter().filter(|slot| available.contains(&bookies[*slot as usize])).count() as u32
             };
-            let count = |limit: u32| (0..=last).filter(|entry| copies(*entry) < limit).count() as u64;
+            let count = |limit: u32| (0..=last).filter(|entry| replicas(*entry) < limit).count() as u64;
             prop_assert_eq!(found.entries, count(w), "UnderReplication I1");
             prop_assert_eq!(found.entries_below_ack_quorum, count(a));
-            prop_assert_eq!(found.entries_without_copy, count(1));
+            prop_assert_eq!(found.entries_without_replica, count(1));
             prop_assert_eq!(found.fragments.iter().map(|fragment| fragment.entries).sum::<u64>(), found.entries);
-            prop_assert!(found.fragments.is_sorted_by_key(|fragment| fragment.copies_left));
+            prop_assert!(found.fragments.is_sorted_by_key(|fragment| fragment.replicas_left));
             prop_assert!(found.fragments.iter().all(|fragment| fragment.settled));
         }
     }
@@ -155,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_lacks_copies_while_every_bookie_is_there() {
+    fn nothing_is_under_replicated_while_all_bookies_are_available() {
         let metadata = LedgerMetadata::new(ReplicationConfig::SINGLE, nodes(1..2), 0).unwrap();
         let found = UnderReplication::find([(LedgerId(1), &metadata)], &BTreeSet::from([NodeId(1)]));
         assert_eq!(found, UnderReplication::default());

@@ -23,12 +23,12 @@
 //! **Tests**  `writer/tests.rs`; the simulator in `tests/`.
 
 mod change;
-mod owed;
 mod slots;
 #[cfg(test)]
 mod tests;
+mod unacked;
 
-use crate::cas::{CasVerdict, MetadataCas};
+use crate::cas::{CasStatus, MetadataCas};
 use crate::pending::PendingAdds;
 use crate::{
     LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, Seeded, SeededBug, SlotSet,
@@ -36,7 +36,7 @@ use crate::{
 };
 use base::{Effects, EntryData, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use change::EnsembleChange;
-use slots::SlotWatch;
+use slots::SlotMonitor;
 use std::time::Duration;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse};
 
@@ -117,10 +117,10 @@ pub struct LedgerWriter {
     placement: Placement,
     phase: Phase,
     pending: PendingAdds,
-    slots: SlotWatch,
+    slots: SlotMonitor,
     change: Option<Box<EnsembleChange>>,
     /// A bookie of the ensemble is away; without a next entry it is left then.
-    leave_at: Option<Mono>,
+    replace_at: Option<Mono>,
     /// The close waits so long for copies beyond the ack quorum.
     close_by: Option<Mono>,
     /// Bytes of the confirmed entries.
@@ -144,7 +144,7 @@ impl LedgerWriter {
         assert!(metadata.state == LedgerState::Open && metadata.fragments.len() == 1, "LedgerWriter I2: a new ledger");
         Self {
             pending: PendingAdds::new(metadata.replication, EntryId(0), options.seeded),
-            slots: SlotWatch::new(metadata.replication, options.add_timeout),
+            slots: SlotMonitor::new(metadata.replication, options.add_timeout),
             ids,
             ledger,
             metadata,
@@ -153,7 +153,7 @@ impl LedgerWriter {
             placement,
             phase: Phase::Open,
             change: None,
-            leave_at: None,
+            replace_at: None,
             close_by: None,
             length: 0,
         }
@@ -177,8 +177,8 @@ impl LedgerWriter {
         let within = self.pending.len() <= self.options.pending_adds_max || self.pending.len() == 1;
         assert!(within, "LedgerWriter I6: {} pending adds", self.pending.len());
         let slots = self.metadata.replication.write_set(entry).without(self.masked());
-        self.send_copies(now, entry, &data, slots, fx);
-        if self.leave_at.is_some() {
+        self.send_adds(now, entry, &data, slots, fx);
+        if self.replace_at.is_some() {
             self.start_change(now, fx);
         }
         Ok(entry)
@@ -230,12 +230,12 @@ impl LedgerWriter {
     pub fn handle_metadata(&mut self, now: Now, id: RequestId, outcome: MetadataOutcome, fx: &mut WriterEffects) {
         match &mut self.phase {
             Phase::Closing(cas) => match cas.handle(&mut self.ids, now, id, outcome, fx) {
-                CasVerdict::Pending => (),
-                CasVerdict::Won { version } => {
+                CasStatus::Pending => (),
+                CasStatus::Won { version } => {
                     let metadata = cas.proposed().clone();
                     self.become_closed(VersionedMetadata { metadata, version }, fx);
                 }
-                CasVerdict::Lost(actual) => self.handle_close_lost(now, actual, fx),
+                CasStatus::Lost(actual) => self.handle_close_conflict(now, actual, fx),
             },
             Phase::Open | Phase::Draining => self.handle_change_metadata(now, id, outcome, fx),
             Phase::Closed | Phase::Fenced => (), // I4
@@ -250,7 +250,7 @@ impl LedgerWriter {
     /// The bookies that may be chosen as replacements from now on.
     pub fn set_available(&mut self, now: Now, bookies: Vec<NodeId>, fx: &mut WriterEffects) {
         self.placement.set_available(bookies);
-        if self.check_seats(now) {
+        if self.check_availability(now) {
             self.start_change(now, fx);
         }
     }
@@ -271,7 +271,7 @@ impl LedgerWriter {
                 let change = self.change.as_ref().map(|change| change.next_deadline());
                 // While something else is in the way of the close, its own time is no reason to wake up.
                 let close = self.close_by.filter(|_| self.change.is_none() && self.pending.is_empty());
-                let change = earliest(change, earliest(self.leave_at, close));
+                let change = earliest(change, earliest(self.replace_at, close));
                 earliest(change, earliest(self.pending.next_deadline(), self.slots.next_deadline()))
             }
             Phase::Closed | Phase::Fenced => None,
@@ -289,8 +289,8 @@ impl LedgerWriter {
         }
         let overdue = self.pending.overdue_slots(now.mono);
         self.slots.suspect(overdue.without(self.masked()));
-        self.slots.check_silent(now.mono);
-        self.leave_at = self.leave_at.filter(|at| now.mono < *at);
+        self.slots.check_timeouts(now.mono);
+        self.replace_at = self.replace_at.filter(|at| now.mono < *at);
         self.start_change(now, fx);
         let count = self.pending.postpone_overdue(now.mono, now.mono + self.options.add_timeout);
         self.resend(now, count, SlotSet::first(self.metadata.replication.ensemble()), fx);
@@ -388,28 +388,28 @@ impl LedgerWriter {
         if !matches!(self.phase, Phase::Draining) || !self.pending.is_empty() || self.change.is_some() {
             return;
         }
-        if self.waits_for_copies(now) {
+        if self.waits_for_replicas(now) {
             return;
         }
         assert!(self.last_confirmed() == self.last_added(), "LedgerWriter I8: nothing pending at the close");
-        let whole = self.without_owed(SlotSet::first(self.metadata.replication.ensemble()));
-        let closed = whole.closed_at(self.last_confirmed(), self.length);
+        let metadata = self.with_unacked_vacated(SlotSet::first(self.metadata.replication.ensemble()));
+        let closed = metadata.closed_at(self.last_confirmed(), self.length);
         let cas = MetadataCas::start(&mut self.ids, self.ledger, self.version, closed, now, fx);
         self.phase = Phase::Closing(Box::new(cas));
     }
 
     /// Whether a bookie that is there owes copies and has a little time left for them.
-    fn waits_for_copies(&mut self, now: Now) -> bool {
-        let seats = self.metadata.last_fragment().bookies.iter().zip(0..);
-        let mut there = seats.filter(|(node, _)| self.placement.available().contains(node));
-        if !there.any(|(_, slot)| self.slots.owed(slot).next().is_some()) {
+    fn waits_for_replicas(&mut self, now: Now) -> bool {
+        let ensemble = self.metadata.last_fragment().bookies.iter().zip(0..);
+        let mut available = ensemble.filter(|(node, _)| self.placement.available().contains(node));
+        if !available.any(|(_, slot)| self.slots.unacked(slot).next().is_some()) {
             return false;
         }
         let until = *self.close_by.get_or_insert(now.mono + CLOSE_WAIT);
         now.mono < until
     }
 
-    fn handle_close_lost(&mut self, now: Now, actual: Option<VersionedMetadata>, fx: &mut WriterEffects) {
+    fn handle_close_conflict(&mut self, now: Now, actual: Option<VersionedMetadata>, fx: &mut WriterEffects) {
         let Some(actual) = actual else { return self.become_fenced(fx) };
         match actual.metadata.state {
             // A recovery closed it at the very same end.
@@ -455,11 +455,11 @@ impl LedgerWriter {
             .map(|(entry, add, missing)| (entry, add.data.clone(), missing.intersection(slots)));
         let missing: Vec<_> = missing.filter(|(_, _, slots)| !slots.is_empty()).collect();
         for (entry, data, slots) in missing {
-            self.send_copies(now, entry, &data, slots, fx);
+            self.send_adds(now, entry, &data, slots, fx);
         }
     }
 
-    fn send_copies(&mut self, now: Now, entry: EntryId, data: &EntryData, slots: SlotSet, fx: &mut WriterEffects) {
+    fn send_adds(&mut self, now: Now, entry: EntryId, data: &EntryData, slots: SlotSet, fx: &mut WriterEffects) {
         let (ledger, lac) = (self.ledger, self.last_confirmed());
         assert!(slots.intersection(self.masked()).is_empty(), "LedgerWriter I7: nothing for a bookie on its way out");
         for (&to, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {

@@ -14,10 +14,10 @@
 //! **Tests**  `machine` property tests.
 
 use crate::chain::Chain;
+use crate::context::{Context, Fx, relay_all};
 use crate::record::LedgerRecord;
-use crate::site::{Fx, Site, relay_all};
 use crate::store::{Change, RecordStore};
-use crate::{AddRefused, ManagedEffect};
+use crate::{AddRejected, ManagedEffect};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
 use crypt::LedgerCipher;
 use ledger::{LedgerMetadata, LedgerWriter, MetadataOutcome, VersionedMetadata, WriterEffects, WriterEvent};
@@ -33,7 +33,7 @@ pub(crate) struct PendingAdd {
 
 /// The ledger that is written.
 #[derive(Debug)]
-struct Current {
+struct CurrentLedger {
     writer: LedgerWriter,
     cipher: Option<Box<LedgerCipher>>,
     /// Entries and bytes given to the writer.
@@ -46,33 +46,33 @@ struct Current {
 enum Tail {
     None,
     Creating(Option<Box<LedgerCipher>>),
-    Open(Box<Current>),
-    Closing(Box<Current>),
+    Open(Box<CurrentLedger>),
+    Closing(Box<CurrentLedger>),
 }
 
 /// The id of the next ledger.
 #[derive(Debug)]
-enum Fresh {
+enum NextLedgerId {
     None,
-    Asked(RequestId),
-    Drawn(LedgerId),
+    Requested(RequestId),
+    Allocated(LedgerId),
 }
 
 /// The writing end of the log.
 #[derive(Debug)]
 pub(crate) struct Appender {
     tail: Tail,
-    fresh: Fresh,
+    next_id: NextLedgerId,
     /// Given to the writer, oldest first.
     sent: VecDeque<PendingAdd>,
     /// Waiting for a ledger.
-    waiting: VecDeque<PendingAdd>,
+    queued: VecDeque<PendingAdd>,
     bytes: u64,
 }
 
 impl Appender {
     pub(crate) fn new() -> Self {
-        Self { tail: Tail::None, fresh: Fresh::None, sent: VecDeque::new(), waiting: VecDeque::new(), bytes: 0 }
+        Self { tail: Tail::None, next_id: NextLedgerId::None, sent: VecDeque::new(), queued: VecDeque::new(), bytes: 0 }
     }
 
     /// Whether a ledger is being made, and whether one is being closed.
@@ -81,14 +81,14 @@ impl Appender {
     }
 
     /// Takes one add; `flush` sends it.
-    pub(crate) fn add(&mut self, ctx: u64, data: EntryData, site: &Site) -> Result<(), AddRefused> {
+    pub(crate) fn add(&mut self, ctx: u64, data: EntryData, cx: &Context) -> Result<(), AddRejected> {
         let (pending, bytes) = (self.pending(), self.bytes + data.len() as u64);
-        let (pending_max, bytes_max) = (site.options.pending_adds_max, site.options.pending_bytes_max);
+        let (pending_max, bytes_max) = (cx.options.pending_adds_max, cx.options.pending_bytes_max);
         if pending > 0 && (pending >= pending_max || bytes > bytes_max) {
-            return Err(AddRefused::Busy { pending, bytes: self.bytes, pending_max, bytes_max });
+            return Err(AddRejected::Busy { pending, bytes: self.bytes, pending_max, bytes_max });
         }
         self.bytes = bytes;
-        self.waiting.push_back(PendingAdd { ctx, data });
+        self.queued.push_back(PendingAdd { ctx, data });
         Ok(())
     }
 
@@ -96,18 +96,18 @@ impl Appender {
     pub(crate) fn flush(
         &mut self,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
         while let Tail::Open(current) = &mut self.tail {
             // A new key ends a ledger only when an entry comes: a rotation would end those of all resting logs at once.
-            if current.is_full(now, site, store) || (!self.waiting.is_empty() && !current.has_newest_key(site)) {
+            if current.is_full(now, cx, store) || (!self.queued.is_empty() && !current.has_newest_key(cx)) {
                 self.begin_close(now, &mut inner);
                 break;
             }
-            let Some(add) = self.waiting.pop_front() else { break };
+            let Some(add) = self.queued.pop_front() else { break };
             let next = EntryId(current.entries.cast_signed());
             let stored =
                 current.cipher.as_ref().map_or_else(|| add.data.clone(), |cipher| cipher.encrypt(next, &add.data));
@@ -120,40 +120,40 @@ impl Appender {
                 }
                 Err(_) => {
                     // Only a fenced writer refuses; its event ends us.
-                    self.waiting.push_front(add);
+                    self.queued.push_front(add);
                     break;
                 }
             }
         }
-        if !self.waiting.is_empty() && !matches!(self.tail, Tail::Open(_)) {
-            self.begin_ledger(now, site, store, fx);
+        if !self.queued.is_empty() && !matches!(self.tail, Tail::Open(_)) {
+            self.begin_ledger(now, cx, store, fx);
         }
         relay_all(&mut inner, fx)
     }
 
     /// Draws an id, then registers the next ledger once the one before is closed.
-    fn begin_ledger(&mut self, now: Now, site: &mut Site, store: &mut RecordStore, fx: &mut Fx) {
-        match self.fresh {
-            Fresh::None => {
-                let id = site.request_id();
-                self.fresh = Fresh::Asked(id);
+    fn begin_ledger(&mut self, now: Now, cx: &mut Context, store: &mut RecordStore, fx: &mut Fx) {
+        match self.next_id {
+            NextLedgerId::None => {
+                let id = cx.request_id();
+                self.next_id = NextLedgerId::Requested(id);
                 fx.push(ManagedEffect::NeedLedgerId { id });
             }
-            Fresh::Asked(_) => (),
-            Fresh::Drawn(ledger) => {
+            NextLedgerId::Requested(_) => (),
+            NextLedgerId::Allocated(ledger) => {
                 if let Tail::None = self.tail {
                     // Without a key (I4) or enough bookies the adds wait; every later input tries again.
-                    let cipher = site.keys.as_ref().and_then(|keys| keys.cipher(&site.key, ledger, keys.mark()?));
-                    if site.keys.is_some() && cipher.is_none() {
+                    let cipher = cx.keys.as_ref().and_then(|keys| keys.cipher(&cx.key, ledger, keys.current_params()?));
+                    if cx.keys.is_some() && cipher.is_none() {
                         return;
                     }
-                    let Some(metadata) = site.new_ledger(now) else { return };
+                    let Some(metadata) = cx.new_ledger(now) else { return };
                     store.change(Change::StartLedger {
                         ledger,
                         metadata,
-                        key: cipher.as_ref().map(LedgerCipher::mark),
+                        key: cipher.as_ref().map(LedgerCipher::params),
                     });
-                    (self.tail, self.fresh) = (Tail::Creating(cipher.map(Box::new)), Fresh::None);
+                    (self.tail, self.next_id) = (Tail::Creating(cipher.map(Box::new)), NextLedgerId::None);
                 }
             }
         }
@@ -180,18 +180,18 @@ impl Appender {
         id: RequestId,
         ledger: LedgerId,
         chain: &Chain,
-        site: &mut Site,
+        cx: &mut Context,
         fx: &mut Fx,
     ) -> bool {
-        if !matches!(self.fresh, Fresh::Asked(asked) if asked == id) {
+        if !matches!(self.next_id, NextLedgerId::Requested(requested) if requested == id) {
             return false;
         }
         let newest = chain.newest().map_or_else(|| chain.last().ledger, |newest| newest.ledger);
         if ledger > newest {
-            self.fresh = Fresh::Drawn(ledger);
+            self.next_id = NextLedgerId::Allocated(ledger);
         } else {
-            let id = site.request_id();
-            self.fresh = Fresh::Asked(id);
+            let id = cx.request_id();
+            self.next_id = NextLedgerId::Requested(id);
             fx.push(ManagedEffect::NeedLedgerId { id });
         }
         true
@@ -204,13 +204,13 @@ impl Appender {
         ledger: LedgerId,
         metadata: LedgerMetadata,
         version: u64,
-        site: &mut Site,
+        cx: &mut Context,
     ) {
         let Tail::Creating(cipher) = std::mem::replace(&mut self.tail, Tail::None) else {
             panic!("Appender I1: one ledger at a time")
         };
-        let writer = site.writer(ledger, VersionedMetadata { metadata, version });
-        self.tail = Tail::Open(Box::new(Current { writer, cipher, entries: 0, bytes: 0, opened: now.mono }));
+        let writer = cx.writer(ledger, VersionedMetadata { metadata, version });
+        self.tail = Tail::Open(Box::new(CurrentLedger { writer, cipher, entries: 0, bytes: 0, opened: now.mono }));
     }
 
     /// The writer confirmed the oldest add.
@@ -243,7 +243,7 @@ impl Appender {
     /// Gives back the room of empty queues.
     pub(crate) fn shrink(&mut self) {
         base::release_if_empty(&mut self.sent);
-        base::release_if_empty(&mut self.waiting);
+        base::release_if_empty(&mut self.queued);
         if let Some(current) = self.current_mut() {
             current.writer.shrink();
         }
@@ -251,21 +251,21 @@ impl Appender {
 
     /// Every unconfirmed add, oldest first; the appender is stopped.
     pub(crate) fn stop(&mut self) -> Vec<u64> {
-        let ctxs = self.sent.iter().chain(self.waiting.iter()).map(|add| add.ctx).collect();
+        let ctxs = self.sent.iter().chain(self.queued.iter()).map(|add| add.ctx).collect();
         *self = Self::new();
         ctxs
     }
 
     // ---- inputs of the writer ----
 
-    fn current_mut(&mut self) -> Option<&mut Current> {
+    fn current_mut(&mut self) -> Option<&mut CurrentLedger> {
         match &mut self.tail {
             Tail::Open(current) | Tail::Closing(current) => Some(current),
             Tail::None | Tail::Creating(_) => None,
         }
     }
 
-    fn current(&self) -> Option<&Current> {
+    fn current(&self) -> Option<&CurrentLedger> {
         match &self.tail {
             Tail::Open(current) | Tail::Closing(current) => Some(current),
             Tail::None | Tail::Creating(_) => None,
@@ -300,11 +300,11 @@ impl Appender {
         Some(relay_all(&mut inner, fx))
     }
 
-    pub(crate) fn set_available(&mut self, now: Now, site: &Site, fx: &mut Fx) -> Vec<WriterEvent> {
+    pub(crate) fn set_available(&mut self, now: Now, cx: &Context, fx: &mut Fx) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
         if let Some(current) = self.current_mut() {
-            current.writer.set_zones(site.zones.clone());
-            current.writer.set_available(now, site.bookies.clone(), &mut inner);
+            current.writer.set_zones(cx.zones.clone());
+            current.writer.set_available(now, cx.bookies.clone(), &mut inner);
         }
         relay_all(&mut inner, fx)
     }
@@ -325,7 +325,7 @@ impl Appender {
 
     /// Adds not yet confirmed.
     pub(crate) fn pending(&self) -> usize {
-        self.sent.len() + self.waiting.len()
+        self.sent.len() + self.queued.len()
     }
 
     pub(crate) fn pending_bytes(&self) -> u64 {
@@ -334,12 +334,12 @@ impl Appender {
 
     /// Whether nothing is open, under way or waiting.
     pub(crate) fn is_idle(&self) -> bool {
-        matches!(self.tail, Tail::None) && self.waiting.is_empty()
+        matches!(self.tail, Tail::None) && self.queued.is_empty()
     }
 
     /// Whether the open ledger has nothing to wait for before it may be closed for good.
     pub(crate) fn may_close(&self) -> bool {
-        matches!(self.tail, Tail::Open(_)) && self.waiting.is_empty()
+        matches!(self.tail, Tail::Open(_)) && self.queued.is_empty()
     }
 
     /// When the open ledger was opened.
@@ -362,13 +362,13 @@ impl Appender {
     }
 }
 
-impl Current {
-    fn has_newest_key(&self, site: &Site) -> bool {
-        site.keys.as_ref().map(|keys| keys.mark()) == self.cipher.as_ref().map(|cipher| Some(cipher.mark())) // I4
+impl CurrentLedger {
+    fn has_newest_key(&self, cx: &Context) -> bool {
+        cx.keys.as_ref().map(|keys| keys.current_params()) == self.cipher.as_ref().map(|cipher| Some(cipher.params())) // I4
     }
 
-    fn is_full(&self, now: Now, site: &Site, store: &RecordStore) -> bool {
-        let (options, age) = (&site.options, now.mono.since(self.opened));
+    fn is_full(&self, now: Now, cx: &Context, store: &RecordStore) -> bool {
+        let (options, age) = (&cx.options, now.mono.since(self.opened));
         if self.entries >= options.ledger_entries_max || self.bytes >= options.ledger_bytes_max {
             return age >= options.ledger_age_min;
         }

@@ -18,7 +18,7 @@ struct Block {
     first_rank: u64,
     entries: Vec<Entry>,
     bytes: u64,
-    used: u64,
+    last_used: u64,
     /// The first rank that no reader has taken.
     unread_from: u64,
 }
@@ -58,7 +58,7 @@ pub(crate) struct Blocks {
 impl Blocks {
     /// Keeps entries whose first has this rank. What other blocks hold already is cut off.
     pub(crate) fn insert(&mut self, mut first_rank: u64, mut entries: Vec<Entry>) {
-        while let Some(block) = self.holder(first_rank) {
+        while let Some(block) = self.block_at(first_rank) {
             let held = usize::try_from(block.end_rank() - first_rank).unwrap_or(usize::MAX).min(entries.len());
             first_rank = block.end_rank();
             entries.drain(..held);
@@ -72,7 +72,7 @@ impl Blocks {
         let bytes = entries.iter().map(cost).sum();
         self.bytes += bytes;
         self.clock += 1;
-        self.blocks.push(Block { first_rank, entries, bytes, used: self.clock, unread_from: first_rank });
+        self.blocks.push(Block { first_rank, entries, bytes, last_used: self.clock, unread_from: first_rank });
     }
 
     /// Where the first block behind this rank begins.
@@ -80,7 +80,7 @@ impl Blocks {
         self.blocks.iter().map(|block| block.first_rank).filter(|first| *first > rank).min()
     }
 
-    fn holder(&self, rank: u64) -> Option<&Block> {
+    fn block_at(&self, rank: u64) -> Option<&Block> {
         self.blocks.iter().find(|block| (block.first_rank..block.end_rank()).contains(&rank))
     }
 
@@ -88,17 +88,17 @@ impl Blocks {
         self.clock += 1;
         let clock = self.clock;
         let block = self.blocks.iter_mut().find(|block| (block.first_rank..block.end_rank()).contains(&rank))?;
-        block.used = clock;
+        block.last_used = clock;
         let start = usize::try_from(rank - block.first_rank).unwrap_or(0);
         let entries = take_within(block.entries[start..].iter(), entries_max, bytes_max);
         let past_middle = (start + entries.len()) * 2 >= block.entries.len();
         let block_end = block.end_rank();
-        self.note_taken(rank + entries.len() as u64);
+        self.record_read(rank + entries.len() as u64);
         Some(BlockRead { entries, block_end, past_middle })
     }
 
     /// A reader has taken entries up to `end_rank`, exclusive.
-    pub(crate) fn note_taken(&mut self, end_rank: u64) {
+    pub(crate) fn record_read(&mut self, end_rank: u64) {
         let holds_last = |block: &&mut Block| block.first_rank < end_rank && end_rank <= block.end_rank();
         let Some(block) = self.blocks.iter_mut().find(holds_last) else { return };
         self.penalty = self.penalty.saturating_sub(block.unread_bytes_before(end_rank));
@@ -111,7 +111,7 @@ impl Blocks {
     }
 
     /// Like [`Self::evict_to`], when other logs need the memory: reading as far ahead again would waste it again (I3).
-    pub(crate) fn give_up_to(&mut self, bytes: u64) {
+    pub(crate) fn evict_under_pressure(&mut self, bytes: u64) {
         let unread = |all: &Self| all.blocks.iter().map(|b| b.unread_bytes_before(b.end_rank())).sum::<u64>();
         let before = unread(self);
         self.evict_to(bytes);
@@ -128,7 +128,7 @@ impl Blocks {
     pub(crate) fn gap_within(&mut self, mut rank: u64, bytes: u64) -> Option<(u64, u64)> {
         let mut held = 0;
         while let Some(block) = self.blocks.iter_mut().find(|b| (b.first_rank..b.end_rank()).contains(&rank)) {
-            (block.used, rank) = (self.clock, block.end_rank());
+            (block.last_used, rank) = (self.clock, block.end_rank());
             held += block.bytes;
             if held >= bytes {
                 return None;
@@ -139,13 +139,14 @@ impl Blocks {
 
     #[cfg(test)]
     fn holds(&self, rank: u64) -> bool {
-        self.holder(rank).is_some()
+        self.block_at(rank).is_some()
     }
 
     /// Drops least recently used blocks until at most `bytes` are held.
     pub(crate) fn evict_to(&mut self, bytes: u64) {
         while self.bytes > bytes {
-            let oldest = self.blocks.iter().enumerate().min_by_key(|(_, block)| block.used).map(|(index, _)| index);
+            let oldest =
+                self.blocks.iter().enumerate().min_by_key(|(_, block)| block.last_used).map(|(index, _)| index);
             let Some(index) = oldest else { panic!("Blocks I2: {} bytes of no block", self.bytes) };
             let block = self.blocks.swap_remove(index);
             self.bytes -= block.bytes;
@@ -216,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_read_ahead_ends_at_a_gap_or_is_enough_and_outlasts_what_was_passed() {
+    fn gap_search_stops_at_a_gap_or_the_limit_and_refreshes_blocks() {
         let mut blocks = Blocks::default();
         blocks.insert(4, entries(4..8));
         let one = blocks.bytes();
@@ -229,15 +230,15 @@ mod tests {
     }
 
     #[test]
-    fn giving_up_unread_entries_suspends_reading_ahead() {
+    fn evicting_unread_entries_suspends_read_ahead() {
         let mut blocks = Blocks::default();
         blocks.insert(0, entries(0..10));
         blocks.get(0, 10, u64::MAX);
-        blocks.give_up_to(0);
+        blocks.evict_under_pressure(0);
         assert!(blocks.may_read_ahead(), "everything was read");
         blocks.insert(10, entries(10..20));
         blocks.get(10, 8, u64::MAX);
-        blocks.give_up_to(0);
+        blocks.evict_under_pressure(0);
         blocks.insert(18, entries(18..40));
         blocks.get(18, 7, u64::MAX);
         assert!(!blocks.may_read_ahead(), "I3");
@@ -246,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn the_middle_of_a_block_is_the_sign_to_read_ahead() {
+    fn passing_the_middle_of_a_block_triggers_read_ahead() {
         let mut blocks = Blocks::default();
         blocks.insert(0, entries(0..10));
         assert!(!blocks.get(0, 4, u64::MAX).unwrap().past_middle);

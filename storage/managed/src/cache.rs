@@ -75,7 +75,7 @@ impl EntryCache {
         while self.bytes > bytes {
             self.pop();
         }
-        self.give_back();
+        self.release_if_empty();
     }
 
     /// Evicts what stands before `rank`, until at most `bytes` are held.
@@ -83,7 +83,7 @@ impl EntryCache {
         while self.first_rank < rank && self.bytes > bytes {
             self.pop();
         }
-        self.give_back();
+        self.release_if_empty();
     }
 
     fn pop(&mut self) {
@@ -94,7 +94,7 @@ impl EntryCache {
     }
 
     /// An idle topic keeps no large empty ring.
-    fn give_back(&mut self) {
+    fn release_if_empty(&mut self) {
         if self.ring.is_empty() && self.ring.capacity() > 8 {
             self.ring = VecDeque::new();
         }
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_that_every_reader_passed_can_be_given_up() {
+    fn entries_that_every_reader_passed_can_be_evicted() {
         let mut cache = EntryCache::default();
         (0..10).for_each(|n| cache.push(n, entry(i64::try_from(n).unwrap()), u64::MAX));
         cache.evict_before(8, 0);

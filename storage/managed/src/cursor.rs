@@ -110,7 +110,7 @@ impl Cursor {
     /// The size of the state beyond the mark-delete: one for each range, and for each partly acknowledged batch one plus one
     /// per 64 messages.
     pub fn holes(&self) -> usize {
-        self.pieces() + self.partial_words
+        self.item_count() + self.partial_words
     }
 
     /// The last entry that is wholly or partly acknowledged, or the mark-delete.
@@ -281,7 +281,7 @@ impl Cursor {
     // ---- bookkeeping for the log ----
 
     /// What would have to be kept separately beyond the mark-delete: ranges and partial batches.
-    pub(crate) fn pieces(&self) -> usize {
+    pub(crate) fn item_count(&self) -> usize {
         self.ranges + self.partial.len()
     }
 
@@ -302,13 +302,13 @@ impl Cursor {
     }
 
     /// The operations that make this cursor from nothing; only its creation if it has more than `pieces_max` pieces.
-    pub(crate) fn snapshot(&self, id: u64, pieces_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
+    pub(crate) fn snapshot(&self, id: u64, items_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
         let (name, properties) = (self.name.clone(), self.properties.clone());
         let create = CursorOp::Create { id, name, mark_delete: self.mark_delete, properties };
         let acks = self.individually_acked().map(move |(ledger, start, end)| CursorOp::Ack { id, ledger, start, end });
         let partly = self.batch_acks();
         let partly = partly.map(move |(position, left)| CursorOp::Partial { id, position, left: left.clone() });
-        let listed = if self.pieces() > pieces_max { 0 } else { usize::MAX };
+        let listed = if self.item_count() > items_max { 0 } else { usize::MAX };
         std::iter::once(create).chain(acks.chain(partly).take(listed))
     }
 }

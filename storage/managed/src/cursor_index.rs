@@ -32,7 +32,7 @@ pub(crate) struct CursorIndex {
     volatile: Ordered,
     floors: Ordered,
     /// Deleted, but not durably: the floor that each still needs.
-    leaving: BTreeMap<CursorId, Position>,
+    deleting: BTreeMap<CursorId, Position>,
     durable_names: SmallMap<Box<str>, ()>,
 }
 
@@ -50,20 +50,20 @@ impl CursorIndex {
         if cursor.kind() == CursorKind::Durable {
             self.durable_names.remove(&cursor.name().into());
             self.floors.insert((cursor.floor(), id), ());
-            self.leaving.insert(id, cursor.floor());
+            self.deleting.insert(id, cursor.floor());
         }
     }
 
     /// The cursor's deletion is durable.
     pub(crate) fn release_floor(&mut self, id: CursorId) {
-        if let Some(floor) = self.leaving.remove(&id) {
+        if let Some(floor) = self.deleting.remove(&id) {
             self.floors.remove(&(floor, id));
         }
     }
 
     /// The cursors whose deletion is not durable yet.
-    pub(crate) fn leaving(&self) -> impl Iterator<Item = CursorId> + '_ {
-        self.leaving.keys().copied()
+    pub(crate) fn deleting(&self) -> impl Iterator<Item = CursorId> + '_ {
+        self.deleting.keys().copied()
     }
 
     /// Changes a cursor and follows its positions.

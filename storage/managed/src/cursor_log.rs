@@ -16,14 +16,14 @@
 //!
 //! **Tests**  `machine` property tests (crash at every step, acks never forgotten).
 
+use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::CursorOp;
 use crate::cursor_set::CursorSet;
 use crate::durable_mark::DurableMark;
-use crate::pending_ops::{Group, PendingOps, Waiter};
-use crate::roll::{Filled, Place, RECORD, Roll, SNAPSHOT};
-use crate::site::{Fx, Site, relay_all};
+use crate::pending_ops::{CommitGroup, PendingOps, Waiter};
+use crate::roll::{RECORD, Roll, RollTarget, SNAPSHOT, SnapshotLedger};
 use crate::store::RecordStore;
-use crate::summary::{SUMMARY_BYTES_MAX, last_place, summary};
+use crate::summary::{SUMMARY_BYTES_MAX, last_summary_entry, summary};
 use crate::{Checkpoint, CursorId, SeededBug};
 use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, Position, RequestId, earliest};
 use bytes::Bytes;
@@ -33,7 +33,7 @@ use wire::bookie::BookieResponse;
 /// What the log tells the managed ledger.
 #[derive(Debug)]
 pub(crate) enum LogOutcome {
-    Durable(Group),
+    Durable(CommitGroup),
     /// Another owner has fenced the cursor ledger.
     Fenced,
     /// This ledger is no longer named anywhere: its copies may go.
@@ -48,14 +48,14 @@ pub(crate) enum LogOutcome {
 enum Phase {
     Absent,
     Sealed { ledger: LedgerId, bookies: Vec<NodeId> },
-    Open(Box<Writing>),
-    Closing(Box<Writing>),
+    Open(Box<OpenLedger>),
+    Closing(Box<OpenLedger>),
 }
 
 #[derive(Debug)]
-struct Writing {
+struct OpenLedger {
     writer: LedgerWriter,
-    group: Option<Group>,
+    group: Option<CommitGroup>,
 }
 
 /// The durable side of the cursors.
@@ -127,7 +127,7 @@ impl CursorLog {
     }
 
     /// Operations that are not answered yet.
-    pub(crate) fn unanswered(&self) -> usize {
+    pub(crate) fn pending_count(&self) -> usize {
         self.pending.waiters() + self.groups().map(|group| group.waiters.len()).sum::<usize>()
     }
 
@@ -136,7 +136,7 @@ impl CursorLog {
         self.pending.bytes()
     }
 
-    fn groups(&self) -> impl Iterator<Item = &Group> + '_ {
+    fn groups(&self) -> impl Iterator<Item = &CommitGroup> + '_ {
         let writing = match &self.phase {
             Phase::Open(writing) | Phase::Closing(writing) => writing.group.as_ref(),
             Phase::Absent | Phase::Sealed { .. } => None,
@@ -165,36 +165,36 @@ impl CursorLog {
     pub(crate) fn pump(
         &mut self,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         cursors: &mut CursorSet,
         fx: &mut Fx,
     ) -> Vec<LogOutcome> {
-        let grown = self.written_bytes > self.roll_bytes.max(site.options.cursor_log_bytes_max);
-        let plain_max = site.options.cursor_plain_max;
-        let wanted = match &self.phase {
+        let grown = self.written_bytes > self.roll_bytes.max(cx.options.cursor_log_bytes_max);
+        let plain_max = cx.options.cursor_plain_max;
+        let needs_roll = match &self.phase {
             Phase::Absent | Phase::Sealed { .. } => !self.pending.is_empty(),
             Phase::Open(_) => grown || (self.is_packed && cursors.larger_than(plain_max).next().is_none()),
             Phase::Closing(_) => false,
         };
-        if wanted && self.roll.is_none() {
-            self.roll = Some(Box::new(Roll::start(site, fx)));
+        if needs_roll && self.roll.is_none() {
+            self.roll = Some(Box::new(Roll::start(cx, fx)));
         }
-        let place = match self.phase {
-            Phase::Absent => Place::First,
-            Phase::Sealed { .. } | Phase::Open(_) | Phase::Closing(_) => Place::Next,
+        let target = match self.phase {
+            Phase::Absent => RollTarget::First,
+            Phase::Sealed { .. } | Phase::Open(_) | Phase::Closing(_) => RollTarget::Next,
         };
         if let Some(roll) = &mut self.roll {
-            roll.register(now, place, site, store);
+            roll.register(now, target, cx, store);
         }
         if self.roll.as_ref().is_some_and(|roll| roll.is_registered()) {
-            return self.fill_next(now, site, store, cursors, fx);
+            return self.fill_next(now, cx, store, cursors, fx);
         }
-        self.write_record(now, site, cursors, fx)
+        self.write_record(now, cx, cursors, fx)
     }
 
     /// Writes what is pending as one record (I4).
-    fn write_record(&mut self, now: Now, site: &Site, cursors: &mut CursorSet, fx: &mut Fx) -> Vec<LogOutcome> {
+    fn write_record(&mut self, now: Now, cx: &Context, cursors: &mut CursorSet, fx: &mut Fx) -> Vec<LogOutcome> {
         if self.pending.is_empty() || self.roll.as_ref().is_some_and(|roll| roll.holds_records()) {
             return Vec::new();
         }
@@ -205,15 +205,15 @@ impl CursorLog {
         let Phase::Open(writing) = &mut self.phase else { return Vec::new() };
         let (record, group) = self.pending.take_record(self.checkpoint.as_ref(), cursors);
         let entry = writing.writer.last_added().next();
-        let is_due = last_place(entry, site.options.summary_every) == Some(entry);
+        let is_due = last_summary_entry(entry, cx.options.summary_every) == Some(entry);
         let head = if is_due { summary(cursors, self.checkpoint.as_ref()) } else { Some(Bytes::new()) };
         // A summary that is too large counts as written: then the roll bounds what a replay has to read.
         self.written_bytes += (record.len() + head.as_ref().map_or(SUMMARY_BYTES_MAX, Bytes::len)) as u64;
         let mut inner = Effects::new();
         // A refused add means that the writer was fenced: its event ends us, the group stays unanswered (I1).
         let _ = writing.writer.add_entry(now, RECORD, EntryData::new(head.unwrap_or_default(), record), &mut inner);
-        if site.options.seeded.has(SeededBug::CursorDoneBeforeDurable) {
-            writing.group = Some(Group::default());
+        if cx.options.seeded.has(SeededBug::CursorDoneBeforeDurable) {
+            writing.group = Some(CommitGroup::default());
             let mut outcomes = vec![LogOutcome::Durable(group)];
             outcomes.extend(self.handle_events(relay_all(&mut inner, fx)));
             return outcomes;
@@ -226,7 +226,7 @@ impl CursorLog {
     fn fill_next(
         &mut self,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         cursors: &mut CursorSet,
         fx: &mut Fx,
@@ -236,10 +236,10 @@ impl CursorLog {
         }
         let checkpoint = self.checkpoint.as_ref().map(|checkpoint| checkpoint.position);
         self.seal_checkpoint(checkpoint);
-        let group = Group { waiters: self.pending.take_waiters(), marks: cursors.seal_all(), checkpoint };
-        self.is_packed = cursors.larger_than(site.options.cursor_plain_max).next().is_some();
+        let group = CommitGroup { waiters: self.pending.take_waiters(), marks: cursors.seal_all(), checkpoint };
+        self.is_packed = cursors.larger_than(cx.options.cursor_plain_max).next().is_some();
         let events = match &mut self.roll {
-            Some(roll) => roll.fill(now, group, cursors, self.checkpoint.as_ref(), site, store, fx),
+            Some(roll) => roll.fill(now, group, cursors, self.checkpoint.as_ref(), cx, store, fx),
             None => Vec::new(),
         };
         self.handle_events(events)
@@ -251,12 +251,12 @@ impl CursorLog {
         ledger: LedgerId,
         metadata: LedgerMetadata,
         version: u64,
-        site: &mut Site,
+        cx: &mut Context,
     ) {
         let Some(roll) = &mut self.roll else { return };
-        let writer = site.writer(ledger, VersionedMetadata { metadata, version });
+        let writer = cx.writer(ledger, VersionedMetadata { metadata, version });
         if let Phase::Absent = self.phase {
-            self.phase = Phase::Open(Box::new(Writing { writer, group: None }));
+            self.phase = Phase::Open(Box::new(OpenLedger { writer, group: None }));
             (self.written_bytes, self.roll_bytes) = (0, 0);
             self.roll = None;
         } else {
@@ -266,10 +266,10 @@ impl CursorLog {
 
     /// The record names the filled ledger as the one in use.
     pub(crate) fn handle_switched(&mut self) -> Vec<LogOutcome> {
-        let Some(Filled { writer, group, bytes }) = self.roll.take().and_then(|roll| roll.finish()) else {
+        let Some(SnapshotLedger { writer, group, bytes }) = self.roll.take().and_then(|roll| roll.finish()) else {
             panic!("CursorLog I3: a switch ends a roll")
         };
-        let writing = Box::new(Writing { writer, group: None });
+        let writing = Box::new(OpenLedger { writer, group: None });
         let old = std::mem::replace(&mut self.phase, Phase::Open(writing));
         // The next roll comes when the log has doubled, so that a large snapshot is not written again and again.
         (self.written_bytes, self.roll_bytes) = (bytes, bytes * 2);
@@ -293,7 +293,7 @@ impl CursorLog {
         }
     }
 
-    fn durable(&mut self, group: Group) -> LogOutcome {
+    fn durable(&mut self, group: CommitGroup) -> LogOutcome {
         if let Some(position) = group.checkpoint {
             self.checkpoint_mark.confirm(position);
         }
@@ -351,12 +351,12 @@ impl CursorLog {
     }
 
     /// The writer that owns this request id.
-    fn run(
+    fn with_writer(
         &mut self,
         now: Now,
         id: RequestId,
         store: &mut RecordStore,
-        site: &Site,
+        cx: &Context,
         fx: &mut Fx,
         input: impl FnOnce(&mut LedgerWriter, Now, &mut WriterEffects),
     ) -> Option<Vec<LogOutcome>> {
@@ -371,7 +371,7 @@ impl CursorLog {
         let roll = self.roll.as_mut()?;
         let writer = roll.writer_mut().filter(|writer| writer.owns(id))?;
         input(writer, now, &mut inner);
-        let events = roll.handle_events(relay_all(&mut inner, fx), site, store);
+        let events = roll.handle_events(relay_all(&mut inner, fx), cx, store);
         Some(self.handle_events(events))
     }
 
@@ -382,10 +382,10 @@ impl CursorLog {
         from: NodeId,
         response: &BookieResponse,
         store: &mut RecordStore,
-        site: &Site,
+        cx: &Context,
         fx: &mut Fx,
     ) -> Option<Vec<LogOutcome>> {
-        self.run(now, response.id(), store, site, fx, |writer, now, fx| {
+        self.with_writer(now, response.id(), store, cx, fx, |writer, now, fx| {
             writer.handle_add_response(now, from, response, fx);
         })
     }
@@ -397,10 +397,10 @@ impl CursorLog {
         id: RequestId,
         outcome: MetadataOutcome,
         store: &mut RecordStore,
-        site: &Site,
+        cx: &Context,
         fx: &mut Fx,
     ) -> Option<Vec<LogOutcome>> {
-        self.run(now, id, store, site, fx, |writer, now, fx| writer.handle_metadata(now, id, outcome, fx))
+        self.with_writer(now, id, store, cx, fx, |writer, now, fx| writer.handle_metadata(now, id, outcome, fx))
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -415,18 +415,18 @@ impl CursorLog {
         &mut self,
         now: Now,
         store: &mut RecordStore,
-        site: &Site,
+        cx: &Context,
         fx: &mut Fx,
     ) -> Vec<LogOutcome> {
-        self.run_all(now, store, site, fx, |writer, now, fx| writer.on_deadline(now, fx))
+        self.with_all_writers(now, store, cx, fx, |writer, now, fx| writer.on_deadline(now, fx))
     }
 
     /// Every writer there is.
-    fn run_all(
+    fn with_all_writers(
         &mut self,
         now: Now,
         store: &mut RecordStore,
-        site: &Site,
+        cx: &Context,
         fx: &mut Fx,
         input: impl Fn(&mut LedgerWriter, Now, &mut WriterEffects),
     ) -> Vec<LogOutcome> {
@@ -439,7 +439,7 @@ impl CursorLog {
             && let Some(writer) = roll.writer_mut()
         {
             input(writer, now, &mut inner);
-            events.extend(roll.handle_events(relay_all(&mut inner, fx), site, store));
+            events.extend(roll.handle_events(relay_all(&mut inner, fx), cx, store));
         }
         self.handle_events(events)
     }
@@ -449,12 +449,12 @@ impl CursorLog {
         &mut self,
         now: Now,
         store: &mut RecordStore,
-        site: &Site,
+        cx: &Context,
         fx: &mut Fx,
     ) -> Vec<LogOutcome> {
-        self.run_all(now, store, site, fx, |writer, now, fx| {
-            writer.set_zones(site.zones.clone());
-            writer.set_available(now, site.bookies.clone(), fx)
+        self.with_all_writers(now, store, cx, fx, |writer, now, fx| {
+            writer.set_zones(cx.zones.clone());
+            writer.set_available(now, cx.bookies.clone(), fx)
         })
     }
 

@@ -165,14 +165,14 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
         }
         CursorOp::Ack { id, ledger, start, end } => {
             put_head(out, ACK, *id);
-            put_number(out, ledger.0);
+            put_varint(out, ledger.0);
             put_entry(out, *start);
-            put_number(out, end.abs_diff(*start));
+            put_varint(out, end.abs_diff(*start));
         }
         CursorOp::Partial { id, position, left } => {
             put_head(out, PARTIAL, *id);
             put_position(out, *position);
-            put_number(out, left.words().len() as u64);
+            put_varint(out, left.words().len() as u64);
             left.words().iter().for_each(|word| out.extend_from_slice(&word.to_le_bytes()));
         }
         CursorOp::Reset { id, to } => {
@@ -194,10 +194,10 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
 
 fn put_head(out: &mut Vec<u8>, tag: u8, id: u64) {
     out.push(tag);
-    put_number(out, id);
+    put_varint(out, id);
 }
 
-fn put_number(out: &mut Vec<u8>, mut value: u64) {
+fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push((value & 0x7f) as u8 | 0x80);
         value >>= 7;
@@ -206,21 +206,21 @@ fn put_number(out: &mut Vec<u8>, mut value: u64) {
 }
 
 fn put_entry(out: &mut Vec<u8>, entry: i64) {
-    put_number(out, entry.wrapping_add(1).cast_unsigned());
+    put_varint(out, entry.wrapping_add(1).cast_unsigned());
 }
 
 fn put_position(out: &mut Vec<u8>, position: Position) {
-    put_number(out, position.ledger.0);
+    put_varint(out, position.ledger.0);
     put_entry(out, position.entry.0);
 }
 
 fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
-    put_number(out, bytes.len() as u64);
+    put_varint(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }
 
 fn put_properties(out: &mut Vec<u8>, properties: &BTreeMap<String, String>) {
-    put_number(out, properties.len() as u64);
+    put_varint(out, properties.len() as u64);
     for (key, value) in properties {
         put_bytes(out, key.as_bytes());
         put_bytes(out, value.as_bytes());
@@ -233,7 +233,7 @@ fn take_op(rest: &mut &[u8]) -> Result<CursorOp, RecordError> {
         let position = take_position(rest)?;
         return Ok(CursorOp::Checkpoint(Checkpoint { position, bytes: Bytes::copy_from_slice(take_bytes(rest)?) }));
     }
-    let id = take_number(rest)?;
+    let id = take_varint(rest)?;
     Ok(match tag {
         CREATE => {
             let name = take_text(rest)?;
@@ -243,7 +243,7 @@ fn take_op(rest: &mut &[u8]) -> Result<CursorOp, RecordError> {
         MARK_DELETE => CursorOp::MarkDelete { id, position: take_position(rest)? },
         ACK => {
             let Position { ledger, entry: EntryId(start) } = take_position(rest)?;
-            let length = i64::try_from(take_number(rest)?).map_err(|_| RecordError::Field("range"))?;
+            let length = i64::try_from(take_varint(rest)?).map_err(|_| RecordError::Field("range"))?;
             CursorOp::Ack { id, ledger, start, end: start.checked_add(length).ok_or(RecordError::Field("range"))? }
         }
         PARTIAL => {
@@ -266,7 +266,7 @@ fn take<'a>(rest: &mut &'a [u8], count: usize, what: &'static str) -> Result<&'a
     Ok(taken)
 }
 
-fn take_number(rest: &mut &[u8]) -> Result<u64, RecordError> {
+fn take_varint(rest: &mut &[u8]) -> Result<u64, RecordError> {
     let mut value = 0u64;
     for shift in (0..64).step_by(7) {
         let byte = take(rest, 1, "number")?[0];
@@ -284,13 +284,13 @@ fn take_number(rest: &mut &[u8]) -> Result<u64, RecordError> {
 
 /// A count of items of at least `item_bytes` each, which must fit what is left.
 fn take_length(rest: &mut &[u8], item_bytes: usize) -> Result<usize, RecordError> {
-    let length = usize::try_from(take_number(rest)?).map_err(|_| RecordError::Field("length"))?;
+    let length = usize::try_from(take_varint(rest)?).map_err(|_| RecordError::Field("length"))?;
     if length > rest.len() / item_bytes { Err(RecordError::Field("length")) } else { Ok(length) }
 }
 
 fn take_position(rest: &mut &[u8]) -> Result<Position, RecordError> {
-    let ledger = take_number(rest)?;
-    let entry = i64::try_from(take_number(rest)?).map_err(|_| RecordError::Field("entry id"))?;
+    let ledger = take_varint(rest)?;
+    let entry = i64::try_from(take_varint(rest)?).map_err(|_| RecordError::Field("entry id"))?;
     Ok(Position::new(LedgerId(ledger), entry - 1))
 }
 

@@ -7,10 +7,10 @@
 //!
 //! **Not here**  Checks of what clients send (`cursor_ops`), durability (`cursor_log`).
 
+use crate::annotation::{ANNOTATION_CURSOR, Annotation};
 use crate::chain::Chain;
 use crate::cursor_index::CursorIndex;
 use crate::cursor_record::CursorOp;
-use crate::note::{NOTES, Note};
 use crate::{Cursor, CursorId, CursorKind};
 use base::Position;
 
@@ -21,13 +21,13 @@ pub(crate) struct CursorSet {
     cursors: Vec<(CursorId, Box<Cursor>)>,
     next_id: u64,
     /// `None` while there has been one cursor at most and none was removed, as in most logs.
-    ordered: Option<Box<CursorIndex>>,
-    note: Option<Box<Note>>,
+    by_position: Option<Box<CursorIndex>>,
+    annotation: Option<Box<Annotation>>,
 }
 
 impl CursorSet {
     pub(crate) fn new() -> Self {
-        Self { cursors: Vec::new(), next_id: 1, ordered: None, note: None }
+        Self { cursors: Vec::new(), next_id: 1, by_position: None, annotation: None }
     }
 
     /// A fresh id.
@@ -45,8 +45,8 @@ impl CursorSet {
     }
 
     /// The index, built on first need.
-    fn ordered(&mut self) -> &mut CursorIndex {
-        self.ordered.get_or_insert_with(|| {
+    fn by_position(&mut self) -> &mut CursorIndex {
+        self.by_position.get_or_insert_with(|| {
             let mut ordered = Box::<CursorIndex>::default();
             self.cursors.iter().for_each(|(id, cursor)| ordered.insert(*id, cursor));
             ordered
@@ -55,25 +55,26 @@ impl CursorSet {
 
     /// The durable cursors with their mark-deletes, slowest first.
     pub(crate) fn slowest_durable(&self) -> impl Iterator<Item = (Position, CursorId)> + '_ {
-        let only = self.durable().take(usize::from(self.ordered.is_none())).map(|(id, only)| (only.mark_delete(), id));
-        only.chain(self.ordered.iter().flat_map(|ordered| ordered.durable()))
+        let only =
+            self.durable().take(usize::from(self.by_position.is_none())).map(|(id, only)| (only.mark_delete(), id));
+        only.chain(self.by_position.iter().flat_map(|ordered| ordered.durable()))
     }
 
     /// The lowest mark-delete of any cursor.
     pub(crate) fn slowest(&self) -> Option<Position> {
         let only = || self.iter().next().map(|(_, only)| only.mark_delete());
-        self.ordered.as_ref().map_or_else(only, |ordered| ordered.slowest())
+        self.by_position.as_ref().map_or_else(only, |ordered| ordered.slowest())
     }
 
     pub(crate) fn has_durable(&self, name: &str) -> bool {
         let only = || self.durable().any(|(_, only)| only.name() == name);
-        self.ordered.as_ref().map_or_else(only, |ordered| ordered.has_durable(name))
+        self.by_position.as_ref().map_or_else(only, |ordered| ordered.has_durable(name))
     }
 
     /// The only way to change a cursor, so that the index follows.
     fn update<R>(&mut self, id: CursorId, change: impl FnOnce(&mut Cursor) -> R) -> Option<R> {
         let cursor = self.index(id).map(|index| &mut *self.cursors[index].1)?;
-        Some(match &mut self.ordered {
+        Some(match &mut self.by_position {
             Some(ordered) => ordered.change(id, cursor, change),
             None => change(cursor),
         })
@@ -87,19 +88,19 @@ impl CursorSet {
         self.iter().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable)
     }
 
-    pub(crate) fn note(&self) -> Option<&Note> {
-        self.note.as_deref()
+    pub(crate) fn annotation(&self) -> Option<&Annotation> {
+        self.annotation.as_deref()
     }
 
     /// The operations that make all that is durable from nothing, except the acknowledgements of [`Self::larger_than`].
-    pub(crate) fn snapshot(&self, pieces_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
-        let cursors = self.durable().flat_map(move |(id, cursor)| cursor.snapshot(id.0, pieces_max));
-        cursors.chain(self.note().map(Note::snapshot))
+    pub(crate) fn snapshot(&self, items_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
+        let cursors = self.durable().flat_map(move |(id, cursor)| cursor.snapshot(id.0, items_max));
+        cursors.chain(self.annotation().map(Annotation::snapshot))
     }
 
     /// The durable cursors with more than so many ranges and partly acknowledged batches.
-    pub(crate) fn larger_than(&self, pieces: usize) -> impl Iterator<Item = (CursorId, &Cursor)> + '_ {
-        self.durable().filter(move |(_, cursor)| cursor.pieces() > pieces)
+    pub(crate) fn larger_than(&self, items: usize) -> impl Iterator<Item = (CursorId, &Cursor)> + '_ {
+        self.durable().filter(move |(_, cursor)| cursor.item_count() > items)
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -117,8 +118,8 @@ impl CursorSet {
         if self.cursors.is_empty() {
             self.cursors.reserve_exact(1); // Many logs never have a second.
         }
-        if !self.cursors.is_empty() || self.ordered.is_some() {
-            self.ordered().insert(id, &cursor);
+        if !self.cursors.is_empty() || self.by_position.is_some() {
+            self.by_position().insert(id, &cursor);
         }
         self.cursors.push((id, Box::new(cursor)));
     }
@@ -137,8 +138,8 @@ impl CursorSet {
             CursorOp::Ack { id, ledger, start, end } => self.change(*id, |c| c.ack(chain, *ledger, *start, *end)),
             CursorOp::Partial { id, position, left } => self.change(*id, |c| c.ack_partly(chain, *position, left)),
             CursorOp::Reset { id, to } => self.change(*id, |cursor| cursor.reset(chain.clamp(*to))),
-            CursorOp::Properties { id, properties } if *id == NOTES.0 => {
-                self.note.get_or_insert_default().apply(properties);
+            CursorOp::Properties { id, properties } if *id == ANNOTATION_CURSOR.0 => {
+                self.annotation.get_or_insert_default().apply(properties);
             }
             CursorOp::Properties { id, properties } => self.change(*id, |c| c.set_properties(properties.clone())),
             CursorOp::Delete { id } => self.remove(CursorId(*id)),
@@ -152,9 +153,9 @@ impl CursorSet {
 
     fn remove(&mut self, id: CursorId) {
         if let Some(index) = self.index(id) {
-            self.ordered(); // Built while it still has the cursor.
+            self.by_position(); // Built while it still has the cursor.
             let (_, cursor) = self.cursors.remove(index);
-            self.ordered().remove(id, &cursor); // I3
+            self.by_position().remove(id, &cursor); // I3
         }
     }
 
@@ -169,9 +170,11 @@ impl CursorSet {
     pub(crate) fn set_durable(&mut self, marks: &[(CursorId, Option<Position>)]) {
         for (id, mark) in marks {
             match mark {
-                Some(_) if *id == NOTES => self.note.iter_mut().for_each(|note| note.confirm()),
+                Some(_) if *id == ANNOTATION_CURSOR => {
+                    self.annotation.iter_mut().for_each(|annotation| annotation.confirm())
+                }
                 Some(mark) => self.change(id.0, |cursor| cursor.set_durable(*mark)),
-                None => self.ordered.iter_mut().for_each(|ordered| ordered.release_floor(*id)),
+                None => self.by_position.iter_mut().for_each(|ordered| ordered.release_floor(*id)),
             }
         }
     }
@@ -183,18 +186,18 @@ impl CursorSet {
     }
 
     fn seal_one(&mut self, id: CursorId) -> Option<Position> {
-        if id != NOTES {
+        if id != ANNOTATION_CURSOR {
             return self.update(id, Cursor::seal);
         }
-        self.note.as_mut()?.seal();
+        self.annotation.as_mut()?.seal();
         Some(Position::EARLIEST) // It frees no ledger.
     }
 
     /// The same for a snapshot, which is of all cursors.
     pub(crate) fn seal_all(&mut self) -> Vec<(CursorId, Option<Position>)> {
-        let gone = self.ordered.iter().flat_map(|ordered| ordered.leaving());
+        let gone = self.by_position.iter().flat_map(|ordered| ordered.deleting());
         let ids: Vec<CursorId> =
-            self.durable().map(|(id, _)| id).chain(gone).chain(self.note().map(|_| NOTES)).collect();
+            self.durable().map(|(id, _)| id).chain(gone).chain(self.annotation().map(|_| ANNOTATION_CURSOR)).collect();
         self.seal(&ids)
     }
 
@@ -207,6 +210,6 @@ impl CursorSet {
     /// The lowest position that a durable cursor needs to keep as its mark-delete; `None` when there is no such cursor.
     pub(crate) fn floor(&self) -> Option<Position> {
         let only = || self.durable().next().map(|(_, only)| only.floor());
-        self.ordered.as_ref().map_or_else(only, |ordered| ordered.floor())
+        self.by_position.as_ref().map_or_else(only, |ordered| ordered.floor())
     }
 }

@@ -12,14 +12,14 @@ use base::Position;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DurableMark {
     on_disk: Position,
-    under_way: Position,
+    in_flight: Position,
     unwritten: Position,
 }
 
 impl DurableMark {
     /// A position that holds from now on, also for a crash.
     pub(crate) fn new(mark: Position) -> Self {
-        Self { on_disk: mark, under_way: mark, unwritten: mark }
+        Self { on_disk: mark, in_flight: mark, unwritten: mark }
     }
 
     /// An operation that no record holds yet moved it down to here.
@@ -30,16 +30,16 @@ impl DurableMark {
     /// A record with all operations so far is under way; they led to `mark`.
     pub(crate) fn seal(&mut self, mark: Position) {
         assert!(self.unwritten <= mark, "DurableMark I1: {} is the lowest on the way to {mark}", self.unwritten);
-        (self.under_way, self.unwritten) = (self.unwritten, mark);
+        (self.in_flight, self.unwritten) = (self.unwritten, mark);
     }
 
     /// The record under way, which led to `mark`, is durable.
     pub(crate) fn confirm(&mut self, mark: Position) {
-        (self.on_disk, self.under_way) = (mark, mark);
+        (self.on_disk, self.in_flight) = (mark, mark);
     }
 
     pub(crate) fn lowest(self) -> Position {
-        self.on_disk.min(self.under_way).min(self.unwritten)
+        self.on_disk.min(self.in_flight).min(self.unwritten)
     }
 }
 
@@ -49,7 +49,7 @@ mod tests {
     use base::LedgerId;
 
     #[test]
-    fn a_dip_is_remembered_until_what_followed_is_durable() {
+    fn a_lowered_position_counts_until_a_later_record_is_durable() {
         let at = |entry| Position::new(LedgerId(1), entry);
         let mut mark = DurableMark::new(at(5));
         mark.lower(at(2));

@@ -3,7 +3,7 @@
 use base::{ErrorClass, LedgerId, Position};
 use std::time::Duration;
 
-const SOON: Duration = Duration::from_millis(500);
+const RETRY_AFTER: Duration = Duration::from_millis(500);
 
 /// Why a managed ledger could not be opened.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,7 +25,7 @@ impl OpenError {
         match self {
             Self::NotFound { .. } => ErrorClass::Reject,
             Self::Metadata { .. } | Self::Recovery { .. } | Self::Superseded { .. } => {
-                ErrorClass::Retry { after: SOON }
+                ErrorClass::Retry { after: RETRY_AFTER }
             }
             Self::Damaged { .. } => ErrorClass::Fatal,
         }
@@ -34,7 +34,7 @@ impl OpenError {
 
 /// Why an add was not taken; nothing was written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AddRefused {
+pub enum AddRejected {
     #[error("the managed ledger is not open for writing ({state}); open it again")]
     NotOpen { state: &'static str },
     #[error(
@@ -43,10 +43,10 @@ pub enum AddRefused {
     Busy { pending: usize, bytes: u64, pending_max: usize, bytes_max: u64 },
 }
 
-impl AddRefused {
+impl AddRejected {
     pub fn class(&self) -> ErrorClass {
         match self {
-            Self::NotOpen { .. } | Self::Busy { .. } => ErrorClass::Retry { after: SOON },
+            Self::NotOpen { .. } | Self::Busy { .. } => ErrorClass::Retry { after: RETRY_AFTER },
         }
     }
 }
@@ -63,7 +63,7 @@ pub enum ReadError {
 impl ReadError {
     pub fn class(&self) -> ErrorClass {
         match self {
-            Self::Unavailable { .. } | Self::Stopped { .. } => ErrorClass::Retry { after: SOON },
+            Self::Unavailable { .. } | Self::Stopped { .. } => ErrorClass::Retry { after: RETRY_AFTER },
         }
     }
 }
@@ -97,7 +97,7 @@ impl CursorError {
             | Self::NameTaken { .. }
             | Self::TooLarge { .. }
             | Self::TooManyCursors { .. } => ErrorClass::Reject,
-            Self::Busy { .. } | Self::NotOpen { .. } | Self::Unknown { .. } => ErrorClass::Retry { after: SOON },
+            Self::Busy { .. } | Self::NotOpen { .. } | Self::Unknown { .. } => ErrorClass::Retry { after: RETRY_AFTER },
         }
     }
 }
@@ -116,7 +116,7 @@ pub enum DeleteError {
 impl DeleteError {
     pub fn class(&self) -> ErrorClass {
         match self {
-            Self::Metadata { .. } | Self::Superseded | Self::NotOpen { .. } => ErrorClass::Retry { after: SOON },
+            Self::Metadata { .. } | Self::Superseded | Self::NotOpen { .. } => ErrorClass::Retry { after: RETRY_AFTER },
         }
     }
 }

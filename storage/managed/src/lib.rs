@@ -13,21 +13,22 @@
 //! mean (`broker`).
 
 mod ack_set;
+mod annotation;
 mod append;
 mod blocks;
 mod cache;
 mod chain;
+mod context;
 mod cursor;
 mod cursor_index;
 mod cursor_log;
 mod cursor_record;
 mod cursor_set;
-mod discard;
+mod deletion;
 mod durable_mark;
 mod effect;
 mod error;
 mod machine;
-mod note;
 mod open;
 mod options;
 mod pages;
@@ -40,7 +41,6 @@ mod recover;
 mod replay;
 mod roll;
 mod seeded;
-mod site;
 mod store;
 mod summary;
 #[cfg(any(test, feature = "testing"))]
@@ -53,10 +53,10 @@ pub use cursor::{Cursor, CursorKind};
 pub use effect::{
     CHECKPOINT_BYTES_MAX, Checkpoint, CursorId, Entry, ManagedEffect, ManagedEvent, Read, ReadCounts, ReadId,
 };
-pub use error::{AddRefused, CursorError, DeleteError, OpenError, ReadError};
+pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
-pub use machine::inside::LedgerWork;
+pub use machine::internal_stats::LedgerActivity;
 pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
 pub use pages::{PAGES_PREFIX, log_of_page};
-pub use record::{Birth, LedgerRecord, ManagedRecord};
+pub use record::{CreateTxn, LedgerRecord, ManagedRecord};
 pub use seeded::{Seeded, SeededBug};

@@ -15,31 +15,31 @@
 //!
 //! **Tests**  `machine/tests`: seeded crashes between any two effects against a reference model, takeovers, seeded bugs.
 
-mod accounts;
 mod adds;
-mod care;
 mod cursors;
-pub(crate) mod inside;
+pub(crate) mod internal_stats;
 mod keys;
-mod shape;
+mod maintenance;
+mod metering;
+mod positions;
 #[cfg(test)]
 mod tests;
 
 use crate::append::Appender;
 use crate::cache::EntryCache;
 use crate::chain::Chain;
+use crate::context::{Context, Fx, encode_json, is_due, metadata_outcome};
 use crate::cursor_log::{CursorLog, LogOutcome};
 use crate::cursor_set::CursorSet;
-use crate::discard::Discards;
+use crate::deletion::LedgerDeletions;
 use crate::open::{OpenOutcome, Opened, Opening};
 use crate::pending_ops::Waiter;
 use crate::reads::{ReadScope, Reads};
-use crate::record::{Birth, ManagedRecord};
-use crate::site::{Fx, Site, encode_json, is_due, metadata_outcome};
+use crate::record::{CreateTxn, ManagedRecord};
 use crate::store::{RecordStore, StoreOutcome};
 use crate::{CursorError, ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
 use base::{LedgerId, Mono, NodeId, Now, OwnerId, Position, RequestId, earliest};
-use care::Trimming;
+use maintenance::TrimState;
 use meta_api::{Compare, MetaResponse, Write};
 use std::sync::Arc;
 use wire::bookie::BookieResponse;
@@ -59,7 +59,7 @@ enum Phase {
 /// `owner` must be another for every open: answers to the requests of an earlier one must not be taken for ours.
 #[derive(Debug)]
 pub struct ManagedLedger {
-    site: Site,
+    cx: Context,
     phase: Phase,
     store: RecordStore,
     chain: Chain,
@@ -70,10 +70,10 @@ pub struct ManagedLedger {
     hits: (u64, u64),
     cursors: CursorSet,
     cursor_log: CursorLog,
-    discards: Discards,
-    trimming: Trimming,
+    deletions: LedgerDeletions,
+    trimming: TrimState,
     /// The owner has asked for the ledgers to be closed.
-    may_close: bool,
+    close_requested: bool,
     /// The owner has not counted what comes after this.
     kept_after: Position,
     /// Cursor operations wait for the owner's note.
@@ -92,12 +92,12 @@ impl ManagedLedger {
         now: Now,
         fx: &mut Fx,
     ) -> Self {
-        let mut site = Site::new(owner, key, options.into(), bookies);
+        let mut cx = Context::new(owner, key, options.into(), bookies);
         let record = ManagedRecord::empty();
         let chain = Chain::new(&record);
-        let phase = Phase::Opening(Box::new(Opening::start(mode, now, &mut site, fx)));
+        let phase = Phase::Opening(Box::new(Opening::start(mode, now, &mut cx, fx)));
         Self {
-            site,
+            cx,
             phase,
             store: RecordStore::new(record, None),
             chain,
@@ -107,31 +107,34 @@ impl ManagedLedger {
             hits: (0, 0),
             cursors: CursorSet::new(),
             cursor_log: CursorLog::absent(),
-            discards: Discards::default(),
-            trimming: Trimming::default(),
-            may_close: false,
+            deletions: LedgerDeletions::default(),
+            trimming: TrimState::default(),
+            close_requested: false,
             kept_after: Position::LATEST,
             holds_records: false,
         }
     }
 
     /// What creates the log together with what it belongs to, in one transaction of the owner; not while it is open. With the
-    /// transaction's version the log then needs no more than [`Self::begin_as_born`].
-    pub fn birth(&self) -> Birth {
-        let key = self.site.key.clone();
-        let compare = std::iter::once(Compare::Absent { key: key.clone() }).chain(self.site.options.guard.clone());
-        Birth { compare: compare.collect(), write: Write::Put { key, value: encode_json(&ManagedRecord::born()) } }
+    /// transaction's version the log then needs no more than [`Self::open_created`].
+    pub fn create_txn(&self) -> CreateTxn {
+        let key = self.cx.key.clone();
+        let compare = std::iter::once(Compare::Absent { key: key.clone() }).chain(self.cx.options.guard.clone());
+        CreateTxn {
+            compare: compare.collect(),
+            write: Write::Put { key, value: encode_json(&ManagedRecord::created()) },
+        }
     }
 
-    /// Opens a log whose [`Self::birth`] was committed with this version. The caller sends nothing of what
+    /// Opens a log whose [`Self::create_txn`] was committed with this version. The caller sends nothing of what
     /// [`Self::open`] asked for. [`ManagedEvent::Opened`] follows.
     ///
     /// # Panics
     /// When the log has gone on opening meanwhile.
-    pub fn begin_as_born(&mut self, now: Now, version: u64, fx: &mut Fx) {
+    pub fn open_created(&mut self, now: Now, version: u64, fx: &mut Fx) {
         let Phase::Opening(opening) = &self.phase else { panic!("a log is born before it is open") };
-        let opened = opening.born();
-        self.store = RecordStore::new(ManagedRecord::born(), Some(version));
+        let opened = opening.created();
+        self.store = RecordStore::new(ManagedRecord::created(), Some(version));
         self.finish_open(now, Some(opened), fx);
         self.settle(now, fx);
     }
@@ -144,11 +147,11 @@ impl ManagedLedger {
         match &mut self.phase {
             Phase::Stopped(_) => return,
             Phase::Opening(opening) => {
-                let (site, store) = (&mut self.site, &mut self.store);
+                let (cx, store) = (&mut self.cx, &mut self.store);
                 let outcome = match stored {
-                    Some(StoreOutcome::Done { .. }) => opening.handle_stored(now, site, store, fx),
-                    Some(failed) => Some(OpenOutcome::Failed(open_error(&failed, site))),
-                    None => opening.handle_meta(now, id, response, site, store, fx),
+                    Some(StoreOutcome::Done { .. }) => opening.handle_stored(now, cx, store, fx),
+                    Some(failed) => Some(OpenOutcome::Failed(open_error(&failed, cx))),
+                    None => opening.handle_meta(now, id, response, cx, store, fx),
                 };
                 self.finish_open(now, outcome, fx);
             }
@@ -162,13 +165,13 @@ impl ManagedLedger {
 
     /// To whichever ledger machine asked.
     fn route_meta(&mut self, now: Now, id: RequestId, response: MetaResponse, fx: &mut Fx) {
-        let (reads, mut scope) = self.reading(now, fx);
+        let (reads, mut scope) = self.read_scope(now, fx);
         reads.handle_meta(id, &response, &mut scope);
         let outcome = metadata_outcome(response);
         if let Some(events) = self.appender.handle_meta(now, id, &outcome, fx) {
             return self.handle_writer(now, events, fx);
         }
-        let log = self.cursor_log.handle_meta(now, id, outcome, &mut self.store, &self.site, fx);
+        let log = self.cursor_log.handle_meta(now, id, outcome, &mut self.store, &self.cx, fx);
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
@@ -177,18 +180,18 @@ impl ManagedLedger {
         match &mut self.phase {
             Phase::Stopped(_) => return,
             Phase::Opening(opening) => {
-                let outcome = opening.handle_bookie(now, from, response, &mut self.site, &mut self.store, fx);
+                let outcome = opening.handle_bookie(now, from, response, &mut self.cx, &mut self.store, fx);
                 self.finish_open(now, outcome, fx);
             }
             Phase::Open | Phase::Closing | Phase::Deleting(_) => match response {
                 BookieResponse::Added { .. } => self.handle_added(now, from, &response, fx),
                 BookieResponse::Read { .. } => {
                     self.evict_consumed_blocks();
-                    let (reads, mut scope) = self.reading(now, fx);
+                    let (reads, mut scope) = self.read_scope(now, fx);
                     reads.handle_bookie(from, response, &mut scope);
                     self.fit_cache();
                 }
-                BookieResponse::Deleted { id, .. } => self.discards.handle_deleted(id),
+                BookieResponse::Deleted { id, .. } => self.deletions.handle_deleted(id),
                 BookieResponse::Lac { .. }
                 | BookieResponse::Repaired { .. }
                 | BookieResponse::Limbo { .. }
@@ -202,13 +205,13 @@ impl ManagedLedger {
         if let Some(events) = self.appender.handle_added(now, from, response, fx) {
             return self.handle_writer(now, events, fx);
         }
-        let log = self.cursor_log.handle_added(now, from, response, &mut self.store, &self.site, fx);
+        let log = self.cursor_log.handle_added(now, from, response, &mut self.store, &self.cx, fx);
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
     /// A fresh ledger id. One that does not stand above the log's ledgers is asked for again.
     pub fn handle_ledger_id(&mut self, now: Now, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
-        if self.is_running() && !self.appender.handle_ledger_id(id, ledger, &self.chain, &mut self.site, fx) {
+        if self.is_running() && !self.appender.handle_ledger_id(id, ledger, &self.chain, &mut self.cx, fx) {
             self.cursor_log.handle_ledger_id(id, ledger);
         }
         self.settle(now, fx);
@@ -221,7 +224,7 @@ impl ManagedLedger {
             Phase::Opening(opening) => opening.next_deadline(),
             Phase::Open | Phase::Closing | Phase::Deleting(_) => {
                 let writers = earliest(self.appender.next_deadline(), self.cursor_log.next_deadline());
-                let others = earliest(self.reads.next_deadline(), self.discards.next_deadline());
+                let others = earliest(self.reads.next_deadline(), self.deletions.next_deadline());
                 earliest(earliest(writers, others), self.trimming.due())
             }
         };
@@ -233,7 +236,7 @@ impl ManagedLedger {
         match &mut self.phase {
             Phase::Stopped(_) => return,
             Phase::Opening(opening) => {
-                let outcome = opening.on_deadline(now, &mut self.site, &mut self.store, fx);
+                let outcome = opening.on_deadline(now, &mut self.cx, &mut self.store, fx);
                 self.finish_open(now, outcome, fx);
             }
             Phase::Open | Phase::Closing | Phase::Deleting(_) => {
@@ -242,19 +245,19 @@ impl ManagedLedger {
                     self.handle_writer(now, events, fx);
                 }
                 if is_due(self.cursor_log.next_deadline(), now) {
-                    let outcomes = self.cursor_log.on_deadline(now, &mut self.store, &self.site, fx);
+                    let outcomes = self.cursor_log.on_deadline(now, &mut self.store, &self.cx, fx);
                     self.handle_log(now, outcomes, fx);
                 }
                 if is_due(self.reads.next_deadline(), now) {
-                    let (reads, mut scope) = self.reading(now, fx);
+                    let (reads, mut scope) = self.read_scope(now, fx);
                     reads.on_deadline(&mut scope);
                     self.fit_cache();
                 }
-                self.discards.on_deadline(now, &self.site, fx);
-                self.trimming.look_if_due(now);
+                self.deletions.on_deadline(now, &self.cx, fx);
+                self.trimming.recheck_if_due(now);
             }
         }
-        self.store.on_deadline(now, &mut self.site, fx);
+        self.store.on_deadline(now, &mut self.cx, fx);
         self.settle(now, fx);
     }
 
@@ -263,29 +266,29 @@ impl ManagedLedger {
     /// Starts whatever the input made possible.
     fn settle(&mut self, now: Now, fx: &mut Fx) {
         if let Phase::Open | Phase::Closing = self.phase {
-            let events = self.appender.flush(now, &mut self.site, &mut self.store, fx);
+            let events = self.appender.flush(now, &mut self.cx, &mut self.store, fx);
             self.handle_writer(now, events, fx);
         }
         if self.is_running() && !self.holds_records {
-            let outcomes = self.cursor_log.pump(now, &mut self.site, &mut self.store, &mut self.cursors, fx);
+            let outcomes = self.cursor_log.pump(now, &mut self.cx, &mut self.store, &mut self.cursors, fx);
             self.handle_log(now, outcomes, fx);
         }
         match self.phase {
             Phase::Open => self.trim(now, fx),
-            Phase::Closing if self.may_close => self.advance_close(now, fx),
+            Phase::Closing if self.close_requested => self.advance_close(now, fx),
             Phase::Deleting(_) => self.advance_delete(fx),
             Phase::Opening(_) | Phase::Closing | Phase::Stopped(_) => (),
         }
         if !matches!(self.phase, Phase::Stopped(_)) {
-            self.store.pump(now, &mut self.site, fx);
+            self.store.pump(now, &mut self.cx, fx);
         }
     }
 
     /// The reads and what they need of the rest.
-    fn reading<'a>(&'a mut self, now: Now, fx: &'a mut Fx) -> (&'a mut Reads, ReadScope<'a>) {
+    fn read_scope<'a>(&'a mut self, now: Now, fx: &'a mut Fx) -> (&'a mut Reads, ReadScope<'a>) {
         let (chain, appender, cache) = (&self.chain, &self.appender, &self.cache);
         let record = self.store.record();
-        (&mut self.reads, ReadScope { now, site: &mut self.site, record, chain, appender, cache, fx })
+        (&mut self.reads, ReadScope { now, cx: &mut self.cx, record, chain, appender, cache, fx })
     }
 
     // ---- outcomes ----
@@ -298,15 +301,15 @@ impl ManagedLedger {
                 fx.push(ManagedEffect::Event(ManagedEvent::OpenFailed { error }));
             }
             Some(OpenOutcome::Opened(opened)) => {
-                let Opened { chain, cursors, cursor_log, discards } = *opened;
+                let Opened { chain, cursors, cursor_log, deletions } = *opened;
                 (self.chain, self.cursors, self.cursor_log) = (chain, cursors, cursor_log);
                 self.phase = Phase::Open;
                 let checkpoint = self.cursor_log.checkpoint().cloned();
                 fx.push(ManagedEffect::Event(ManagedEvent::Opened { checkpoint }));
-                for (ledger, bookies) in discards {
-                    self.discards.start(now, ledger, bookies, &mut self.site, fx);
+                for (ledger, bookies) in deletions {
+                    self.deletions.start(now, ledger, bookies, &mut self.cx, fx);
                 }
-                self.trimming.look();
+                self.trimming.recheck();
             }
         }
     }
@@ -316,12 +319,12 @@ impl ManagedLedger {
             match outcome {
                 LogOutcome::Durable(group) => {
                     self.cursors.set_durable(&group.marks);
-                    self.look_after(&group);
+                    self.check_trim_after(&group);
                     for waiter in group.waiters {
                         fx.push(ManagedEffect::Event(match waiter {
                             Waiter::Cursor(ctx) => ManagedEvent::CursorDone { ctx, result: Ok(()) },
                             Waiter::Checkpoint(ctx) => ManagedEvent::Checkpointed { ctx },
-                            Waiter::Nobody => continue,
+                            Waiter::Annotation => continue,
                         }));
                     }
                 }
@@ -329,7 +332,7 @@ impl ManagedLedger {
                     return self.fence("another owner has fenced the cursor ledger".to_owned(), fx);
                 }
                 LogOutcome::Discard { ledger, bookies } => {
-                    self.discards.start(now, ledger, bookies, &mut self.site, fx);
+                    self.deletions.start(now, ledger, bookies, &mut self.cx, fx);
                 }
                 LogOutcome::Closed => (),
             }
@@ -341,13 +344,13 @@ impl ManagedLedger {
         if let Phase::Stopped(_) = self.phase {
             return;
         }
-        self.answer_unknown("fenced", fx);
+        self.fail_pending("fenced", fx);
         self.phase = Phase::Stopped("fenced");
         fx.push(ManagedEffect::Event(ManagedEvent::Fenced { reason }));
     }
 
     /// Answers every pending add, read and cursor operation: what became of it is unknown.
-    fn answer_unknown(&mut self, state: &'static str, fx: &mut Fx) {
+    fn fail_pending(&mut self, state: &'static str, fx: &mut Fx) {
         let ctxs = self.appender.stop();
         if !ctxs.is_empty() {
             fx.push(ManagedEffect::Event(ManagedEvent::AddsUnknown { ctxs }));
@@ -367,7 +370,7 @@ impl ManagedLedger {
     }
 
     /// In words, for refusals.
-    fn state(&self) -> &'static str {
+    fn state_name(&self) -> &'static str {
         match &self.phase {
             Phase::Opening(_) => "being opened",
             Phase::Open => "open",
@@ -378,8 +381,8 @@ impl ManagedLedger {
     }
 }
 
-fn open_error(outcome: &StoreOutcome, site: &Site) -> OpenError {
-    let name = site.key.clone();
+fn open_error(outcome: &StoreOutcome, cx: &Context) -> OpenError {
+    let name = cx.key.clone();
     match outcome {
         StoreOutcome::Refused { reason } => OpenError::Metadata { name, reason: reason.clone() },
         StoreOutcome::Superseded | StoreOutcome::Done { .. } | StoreOutcome::Postponed => {

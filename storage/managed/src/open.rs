@@ -15,13 +15,13 @@
 //! **Tests**  `machine` property tests: crash and takeover at every step.
 
 use crate::chain::Chain;
+use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, get, is_due};
 use crate::cursor_log::CursorLog;
 use crate::cursor_set::CursorSet;
 use crate::pages::Pages;
 use crate::record::{LedgerRecord, ManagedRecord};
 use crate::recover::{Recovery, RecoveryOutcome, Role};
 use crate::replay::{Replay, ReplayOutcome};
-use crate::site::{Fx, META_PAUSE, META_TIMEOUT, Site, get, is_due};
 use crate::store::{Change, RecordStore};
 use crate::{ManagedEffect, OpenError, OpenMode};
 use base::{LedgerId, Mono, NodeId, Now, RequestId, earliest};
@@ -42,7 +42,7 @@ enum Step {
     },
     TakingOver,
     Recovering,
-    Ending,
+    RecordingEnds,
     Replaying(Box<Replay>),
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct Opened {
     pub(crate) cursors: CursorSet,
     pub(crate) cursor_log: CursorLog,
     /// Ledgers that left the record.
-    pub(crate) discards: Vec<(LedgerId, Vec<NodeId>)>,
+    pub(crate) deletions: Vec<(LedgerId, Vec<NodeId>)>,
 }
 
 /// The procedure.
@@ -69,27 +69,27 @@ pub(crate) struct Opening {
     mode: OpenMode,
     step: Step,
     recoveries: Vec<Recovery>,
-    discards: Vec<(LedgerId, Vec<NodeId>)>,
+    deletions: Vec<(LedgerId, Vec<NodeId>)>,
     /// The recovered cursor ledger.
     cursors: Option<(LedgerId, LedgerMetadata)>,
 }
 
 impl Opening {
     /// Asks for the record.
-    pub(crate) fn start(mode: OpenMode, now: Now, site: &mut Site, fx: &mut Fx) -> Self {
-        let step = ask(None, 1, now, site, fx);
-        Self { mode, step, recoveries: Vec::new(), discards: Vec::new(), cursors: None }
+    pub(crate) fn start(mode: OpenMode, now: Now, cx: &mut Context, fx: &mut Fx) -> Self {
+        let step = request_metadata(None, 1, now, cx, fx);
+        Self { mode, step, recoveries: Vec::new(), deletions: Vec::new(), cursors: None }
     }
 
     /// How a log opens that was created just now, instead of all other steps.
     ///
     /// # Panics
     /// When other steps were taken.
-    pub(crate) fn born(&self) -> OpenOutcome {
+    pub(crate) fn created(&self) -> OpenOutcome {
         assert!(matches!(self.step, Step::Reading { .. }), "a log is born before anything was read of it");
-        let (chain, discards) = (Chain::new(&ManagedRecord::born()), Vec::new());
+        let (chain, deletions) = (Chain::new(&ManagedRecord::created()), Vec::new());
         let (cursors, cursor_log) = (CursorSet::new(), CursorLog::absent());
-        OpenOutcome::Opened(Box::new(Opened { chain, cursors, cursor_log, discards }))
+        OpenOutcome::Opened(Box::new(Opened { chain, cursors, cursor_log, deletions }))
     }
 
     // ---- inputs ----
@@ -100,21 +100,21 @@ impl Opening {
         now: Now,
         id: RequestId,
         response: MetaResponse,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
-        if let Step::Reading { id: Some(asked), attempts, .. } = self.step
-            && asked == id
+        if let Step::Reading { id: Some(requested), attempts, .. } = self.step
+            && requested == id
         {
             return match response {
-                MetaResponse::Range { items, more } => self.handle_pages(now, &items, more, site, store, fx),
-                response => self.handle_record(now, response, attempts, site, store),
+                MetaResponse::Range { items, more } => self.handle_pages(now, &items, more, cx, store, fx),
+                response => self.handle_record(now, response, attempts, cx, store),
             };
         }
         let index = self.recoveries.iter().position(|recovery| recovery.awaits(id))?;
-        let outcome = self.recoveries[index].handle_meta(now, id, response, site, fx);
-        self.handle_recovery(now, index, outcome, site, store, fx)
+        let outcome = self.recoveries[index].handle_meta(now, id, response, cx, fx);
+        self.handle_recovery(now, index, outcome, cx, store, fx)
     }
 
     /// The record, or nothing, or no answer.
@@ -123,10 +123,10 @@ impl Opening {
         now: Now,
         response: MetaResponse,
         attempts: u32,
-        site: &Site,
+        cx: &Context,
         store: &mut RecordStore,
     ) -> Option<OpenOutcome> {
-        let name = site.key.clone();
+        let name = cx.key.clone();
         match response {
             MetaResponse::Value(None) if self.mode == OpenMode::MustExist => {
                 return Some(OpenOutcome::Failed(OpenError::NotFound { name }));
@@ -162,42 +162,42 @@ impl Opening {
         now: Now,
         items: &[(String, Versioned)],
         more: bool,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
-        let (name, record) = (site.key.clone(), store.record());
+        let (name, record) = (cx.key.clone(), store.record());
         let (trimmed, next) = (record.trimmed.ledger, record.ledgers.first().map(|ledger| ledger.id));
         let pages = store.pages_mut()?;
         if let Err(reason) = items.iter().try_for_each(|(key, page)| pages.load(&name, key, &page.value)) {
             return Some(OpenOutcome::Failed(OpenError::Damaged { name, reason }));
         }
         if more {
-            self.step = ask(Some(pages), 1, now, site, fx);
+            self.step = request_metadata(Some(pages), 1, now, cx, fx);
             return None;
         }
         if !pages.is_complete(trimmed, next) {
             let reason = "the pages of its ledger list do not match its record; another owner may have changed them";
             return Some(OpenOutcome::Failed(OpenError::Metadata { name, reason: reason.to_owned() }));
         }
-        self.recover(now, site, store, fx)
+        self.recover(now, cx, store, fx)
     }
 
     /// The store's transaction committed.
     pub(crate) fn handle_stored(
         &mut self,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
         match self.step {
             Step::TakingOver if store.record().pages.is_some() => {
-                self.step = ask(store.record().pages.as_deref(), 1, now, site, fx);
+                self.step = request_metadata(store.record().pages.as_deref(), 1, now, cx, fx);
                 None
             }
-            Step::TakingOver => self.recover(now, site, store, fx),
-            Step::Ending => self.replay(now, site, store, fx),
+            Step::TakingOver => self.recover(now, cx, store, fx),
+            Step::RecordingEnds => self.replay(now, cx, store, fx),
             Step::Reading { .. } | Step::Recovering | Step::Replaying(_) => None,
         }
     }
@@ -207,30 +207,30 @@ impl Opening {
         now: Now,
         from: NodeId,
         response: BookieResponse,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
         if let Step::Replaying(replay) = &mut self.step {
             let outcome = replay.handle_bookie(now, from, response, fx);
-            return self.handle_replay(outcome, site);
+            return self.handle_replay(outcome, cx);
         }
         let index = self.recoveries.iter().position(|recovery| recovery.awaits(response.id()))?;
         let outcome = self.recoveries[index].handle_bookie(now, from, response, fx);
-        self.handle_recovery(now, index, outcome, site, store, fx)
+        self.handle_recovery(now, index, outcome, cx, store, fx)
     }
 
     /// Other bookies take entries from now on.
     pub(crate) fn set_available(
         &mut self,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
         for index in 0..self.recoveries.len() {
-            let outcome = self.recoveries[index].set_available(now, &site.bookies, fx);
-            let done = self.handle_recovery(now, index, outcome, site, store, fx);
+            let outcome = self.recoveries[index].set_available(now, &cx.bookies, fx);
+            let done = self.handle_recovery(now, index, outcome, cx, store, fx);
             if done.is_some() || self.recoveries.is_empty() {
                 return done;
             }
@@ -242,7 +242,7 @@ impl Opening {
         let own = match &self.step {
             Step::Reading { due, .. } => Some(*due),
             Step::Replaying(replay) => replay.next_deadline(),
-            Step::TakingOver | Step::Recovering | Step::Ending => None,
+            Step::TakingOver | Step::Recovering | Step::RecordingEnds => None,
         };
         self.recoveries.iter().fold(own, |due, recovery| earliest(due, recovery.next_deadline()))
     }
@@ -250,7 +250,7 @@ impl Opening {
     pub(crate) fn on_deadline(
         &mut self,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
@@ -259,21 +259,21 @@ impl Opening {
                 if is_due(Some(*due), now) {
                     let attempts = *attempts + 1;
                     if attempts > ATTEMPTS_MAX {
-                        let (name, reason) = (site.key.clone(), "no answer".to_owned());
+                        let (name, reason) = (cx.key.clone(), "no answer".to_owned());
                         return Some(OpenOutcome::Failed(OpenError::Metadata { name, reason }));
                     }
-                    self.step = ask(store.record().pages.as_deref(), attempts, now, site, fx);
+                    self.step = request_metadata(store.record().pages.as_deref(), attempts, now, cx, fx);
                 }
                 None
             }
             Step::Replaying(replay) => {
                 let outcome = replay.on_deadline(now, fx);
-                self.handle_replay(outcome, site)
+                self.handle_replay(outcome, cx)
             }
-            Step::TakingOver | Step::Recovering | Step::Ending => {
+            Step::TakingOver | Step::Recovering | Step::RecordingEnds => {
                 for index in 0..self.recoveries.len() {
-                    let outcome = self.recoveries[index].on_deadline(now, site, fx);
-                    let done = self.handle_recovery(now, index, outcome, site, store, fx);
+                    let outcome = self.recoveries[index].on_deadline(now, cx, fx);
+                    let done = self.handle_recovery(now, index, outcome, cx, store, fx);
                     if done.is_some() || self.recoveries.is_empty() {
                         return done;
                     }
@@ -286,16 +286,16 @@ impl Opening {
     // ---- steps ----
 
     /// Starts the recovery of every ledger that may have a writer. Paged ledgers are closed.
-    fn recover(&mut self, now: Now, site: &mut Site, store: &mut RecordStore, fx: &mut Fx) -> Option<OpenOutcome> {
+    fn recover(&mut self, now: Now, cx: &mut Context, store: &mut RecordStore, fx: &mut Fx) -> Option<OpenOutcome> {
         let record = store.record();
         let unclosed = record.ledgers.iter().filter(|ledger| ledger.closed_ms.is_none());
         let roles = unclosed
             .map(|ledger| (ledger.id, Role::Message))
             .chain(record.cursor_ledger.map(|ledger| (ledger, Role::Cursors)))
-            .chain(record.cursor_ledger_next.map(|ledger| (ledger, Role::Rubbish)));
-        self.recoveries = roles.map(|(ledger, role)| Recovery::start(ledger, role, now, site, fx)).collect();
+            .chain(record.cursor_ledger_next.map(|ledger| (ledger, Role::Abandoned)));
+        self.recoveries = roles.map(|(ledger, role)| Recovery::start(ledger, role, now, cx, fx)).collect();
         self.step = Step::Recovering;
-        self.check_recovered(now, site, store, fx)
+        self.check_recovered(now, cx, store, fx)
     }
 
     fn handle_recovery(
@@ -303,19 +303,19 @@ impl Opening {
         now: Now,
         index: usize,
         outcome: RecoveryOutcome,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
         match outcome {
             RecoveryOutcome::Pending => None,
-            RecoveryOutcome::Done => self.check_recovered(now, site, store, fx),
+            RecoveryOutcome::Done => self.check_recovered(now, cx, store, fx),
             RecoveryOutcome::Failed { reason } => {
-                let (name, ledger) = (site.key.clone(), self.recoveries[index].ledger());
+                let (name, ledger) = (cx.key.clone(), self.recoveries[index].ledger());
                 Some(OpenOutcome::Failed(OpenError::Recovery { name, ledger, reason }))
             }
             RecoveryOutcome::Damaged { reason } => {
-                Some(OpenOutcome::Failed(OpenError::Damaged { name: site.key.clone(), reason }))
+                Some(OpenOutcome::Failed(OpenError::Damaged { name: cx.key.clone(), reason }))
             }
         }
     }
@@ -324,7 +324,7 @@ impl Opening {
     fn check_recovered(
         &mut self,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
@@ -335,46 +335,46 @@ impl Opening {
             let (ledger, role, metadata) = recovery.finish();
             match (role, metadata) {
                 (Role::Message, Some(metadata)) => {
-                    store.change(Change::EndLedger { record: self.end_of(ledger, &metadata, now) })
+                    store.change(Change::EndLedger { record: self.closed_record(ledger, &metadata, now) })
                 }
                 (Role::Cursors, Some(metadata)) => self.cursors = Some((ledger, metadata)),
-                (Role::Rubbish, metadata) => {
+                (Role::Abandoned, metadata) => {
                     let bookies = metadata.iter().flat_map(|metadata| metadata.bookies()).collect();
-                    self.discards.push((ledger, bookies));
+                    self.deletions.push((ledger, bookies));
                     store.change(Change::DropNextCursorLedger);
                 }
                 (Role::Message | Role::Cursors, None) => (),
             }
         }
         if store.is_idle() {
-            return self.replay(now, site, store, fx);
+            return self.replay(now, cx, store, fx);
         }
-        self.step = Step::Ending;
+        self.step = Step::RecordingEnds;
         None
     }
 
-    fn end_of(&mut self, ledger: LedgerId, metadata: &LedgerMetadata, now: Now) -> LedgerRecord {
+    fn closed_record(&mut self, ledger: LedgerId, metadata: &LedgerMetadata, now: Now) -> LedgerRecord {
         let (entries, bytes) = metadata.closed().map_or((0, 0), |(last, length)| (last.count(), length));
         let bookies: Vec<NodeId> = metadata.bookies().into_iter().collect();
         if entries == 0 {
-            self.discards.push((ledger, bookies.clone()));
+            self.deletions.push((ledger, bookies.clone()));
         }
         LedgerRecord { id: ledger, entries, bytes, closed_ms: Some(now.wall_ms), bookies, key: None }
     }
 
     /// Reads the cursor ledger, if there is one with content.
-    fn replay(&mut self, now: Now, site: &mut Site, store: &RecordStore, fx: &mut Fx) -> Option<OpenOutcome> {
+    fn replay(&mut self, now: Now, cx: &mut Context, store: &RecordStore, fx: &mut Fx) -> Option<OpenOutcome> {
         let chain = Chain::new(store.record());
         let Some((ledger, metadata)) = self.cursors.take() else {
             return Some(self.opened(chain, CursorSet::new(), CursorLog::absent()));
         };
-        let (replay, outcome) = Replay::start(ledger, metadata, chain, now, site, fx);
+        let (replay, outcome) = Replay::start(ledger, metadata, chain, now, cx, fx);
         self.step = Step::Replaying(Box::new(replay));
-        self.handle_replay(outcome, site)
+        self.handle_replay(outcome, cx)
     }
 
-    fn handle_replay(&mut self, outcome: ReplayOutcome, site: &Site) -> Option<OpenOutcome> {
-        let name = site.key.clone();
+    fn handle_replay(&mut self, outcome: ReplayOutcome, cx: &Context) -> Option<OpenOutcome> {
+        let name = cx.key.clone();
         match outcome {
             ReplayOutcome::Pending => None,
             ReplayOutcome::Failed { ledger, reason } => {
@@ -382,7 +382,9 @@ impl Opening {
             }
             ReplayOutcome::Damaged { reason } => Some(OpenOutcome::Failed(OpenError::Damaged { name, reason })),
             ReplayOutcome::Done => {
-                let Step::Replaying(replay) = std::mem::replace(&mut self.step, Step::Ending) else { return None };
+                let Step::Replaying(replay) = std::mem::replace(&mut self.step, Step::RecordingEnds) else {
+                    return None;
+                };
                 let (ledger, bookies, chain, cursors, checkpoint) = replay.finish();
                 Some(self.opened(chain, cursors, CursorLog::sealed(ledger, bookies, checkpoint)))
             }
@@ -390,17 +392,17 @@ impl Opening {
     }
 
     fn opened(&mut self, chain: Chain, cursors: CursorSet, cursor_log: CursorLog) -> OpenOutcome {
-        let discards = std::mem::take(&mut self.discards);
-        OpenOutcome::Opened(Box::new(Opened { chain, cursors, cursor_log, discards }))
+        let deletions = std::mem::take(&mut self.deletions);
+        OpenOutcome::Opened(Box::new(Opened { chain, cursors, cursor_log, deletions }))
     }
 }
 
 /// Asks for the record, or once it is known for its next pages.
-fn ask(pages: Option<&Pages>, attempts: u32, now: Now, site: &mut Site, fx: &mut Fx) -> Step {
-    let id = site.request_id();
+fn request_metadata(pages: Option<&Pages>, attempts: u32, now: Now, cx: &mut Context, fx: &mut Fx) -> Step {
+    let id = cx.request_id();
     fx.push(match pages {
-        None => get(id, site.key.clone()),
-        Some(pages) => ManagedEffect::Meta { id, request: pages.next_request(&site.key) },
+        None => get(id, cx.key.clone()),
+        Some(pages) => ManagedEffect::Meta { id, request: pages.next_request(&cx.key) },
     });
     Step::Reading { id: Some(id), due: now.mono + META_TIMEOUT, attempts }
 }

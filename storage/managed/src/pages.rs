@@ -11,8 +11,8 @@
 //!
 //! **Tests**  `machine/tests/paging.rs`; the property tests of `machine` use pages of two ledgers.
 
+use crate::context::encode_json;
 use crate::record::{LedgerRecord, Rows};
-use crate::site::encode_json;
 use base::LedgerId;
 use meta_api::{MetaRequest, Write};
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use std::sync::Arc;
 /// What the keys of all pages begin with.
 pub const PAGES_PREFIX: &str = "/pages/";
 /// Pages that one request reads, and one step decodes.
-const READ_AT_ONCE: u32 = 32;
+const PAGES_PER_READ: u32 = 32;
 
 /// Shared, so that a copy of the record for the next transaction copies no ledger.
 type Page = Arc<[LedgerRecord]>;
@@ -112,7 +112,7 @@ impl Pages {
     /// Reads the pages after those that are loaded.
     pub(crate) fn next_request(&self, log: &str) -> MetaRequest {
         let after = self.loaded.back().map(|page| page_key(log, page));
-        MetaRequest::Range { prefix: prefix(log), after, limit: READ_AT_ONCE }
+        MetaRequest::Range { prefix: prefix(log), after, limit: PAGES_PER_READ }
     }
 
     /// Takes the next stored page.

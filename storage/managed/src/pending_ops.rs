@@ -19,12 +19,12 @@ pub(crate) enum Waiter {
     Cursor(u64),
     Checkpoint(u64),
     /// A note, of which nobody is told.
-    Nobody,
+    Annotation,
 }
 
 /// What one durable record answers.
 #[derive(Debug, Default)]
-pub(crate) struct Group {
+pub(crate) struct CommitGroup {
     pub(crate) waiters: Vec<Waiter>,
     /// Mark-deletes as of the record; `None`: the cursor is gone.
     pub(crate) marks: Vec<(CursorId, Option<Position>)>,
@@ -105,7 +105,11 @@ impl PendingOps {
     }
 
     /// Finishes the record and says whom it will answer.
-    pub(crate) fn take_record(&mut self, checkpoint: Option<&Checkpoint>, cursors: &mut CursorSet) -> (Bytes, Group) {
+    pub(crate) fn take_record(
+        &mut self,
+        checkpoint: Option<&Checkpoint>,
+        cursors: &mut CursorSet,
+    ) -> (Bytes, CommitGroup) {
         while let Some((cursor, _)) = self.latest.first_key_value() {
             self.write_latest(*cursor);
         }
@@ -115,7 +119,7 @@ impl PendingOps {
         self.touched.sort_unstable();
         self.touched.dedup();
         let Self { mut record, waiters, touched, checkpoint, .. } = std::mem::take(self);
-        (record.finish(), Group { waiters, marks: cursors.seal(&touched), checkpoint })
+        (record.finish(), CommitGroup { waiters, marks: cursors.seal(&touched), checkpoint })
     }
 
     /// Everything added so far is in a snapshot, or given up.
@@ -142,7 +146,7 @@ mod tests {
         CursorOp::Ack { id, ledger: LedgerId(1), start: entry, end: entry }
     }
 
-    fn written(ops: &[(u64, CursorOp)]) -> (Vec<CursorOp>, Group) {
+    fn written(ops: &[(u64, CursorOp)]) -> (Vec<CursorOp>, CommitGroup) {
         let mut pending = PendingOps::default();
         for (id, op) in ops {
             pending.push(CursorId(*id), std::slice::from_ref(op), Waiter::Cursor(7));
@@ -153,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn of_moves_that_follow_each_other_only_the_last_is_written() {
+    fn consecutive_mark_deletes_are_coalesced() {
         let ops = [(1, mark(1, 1)), (1, properties(1, "a")), (2, mark(2, 3)), (1, mark(1, 4)), (1, properties(1, "b"))];
         let (record, group) = written(&ops);
         assert_eq!(record, [mark(1, 4), properties(1, "b"), mark(2, 3)]);
@@ -162,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledgement_stays_behind_the_move_before_it_and_in_front_of_the_one_after_it() {
+    fn coalescing_preserves_the_order_around_individual_acks() {
         let (record, _) = written(&[(1, mark(1, 1)), (1, ack(1, 5)), (1, mark(1, 2)), (1, mark(1, 3))]);
         assert_eq!(record, [mark(1, 1), ack(1, 5), mark(1, 3)]);
     }

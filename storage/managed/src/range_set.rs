@@ -51,11 +51,11 @@ impl RangeSet {
                 break;
             }
         }
-        self.place(page, index, merged);
+        self.insert_disjoint(page, index, merged);
     }
 
     /// Inserts a range that touches no other.
-    fn place(&mut self, page: usize, index: usize, range: (i64, i64)) {
+    fn insert_disjoint(&mut self, page: usize, index: usize, range: (i64, i64)) {
         self.ranges += 1;
         self.entries += length(range);
         let Some(ranges) = self.pages.get_mut(page) else {

@@ -7,8 +7,8 @@
 //!
 //! **Not here**  What is read (`reads`).
 
+use crate::context::{Fx, META_PAUSE, META_TIMEOUT, decode_ledger, get, relay_all};
 use crate::reads::ReadScope;
-use crate::site::{Fx, META_PAUSE, META_TIMEOUT, decode_ledger, get, relay_all};
 use base::{Effects, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
 use ledger::{LedgerReader, ReaderEvent, VersionedMetadata};
 use meta_api::MetaResponse;
@@ -56,7 +56,7 @@ impl ReadyReader {
 struct Reader {
     ledger: LedgerId,
     state: ReaderState,
-    used: u64,
+    last_used: u64,
 }
 
 /// The readers.
@@ -82,29 +82,29 @@ impl Readers {
                 index
             }
             None => {
-                self.make_room();
+                self.evict_idle();
                 let state = match written.cloned() {
                     Some(metadata) => ready(ledger, metadata, scope),
                     None => {
-                        let id = scope.site.request_id();
+                        let id = scope.cx.request_id();
                         scope.fx.push(get(id, ledger.key()));
                         ReaderState::Loading { id: Some(id), due: scope.now.mono + META_TIMEOUT }
                     }
                 };
-                self.readers.push(Reader { ledger, state, used: 0 });
+                self.readers.push(Reader { ledger, state, last_used: 0 });
                 self.readers.len() - 1
             }
         };
         let reader = &mut self.readers[index];
-        reader.used = self.clock;
+        reader.last_used = self.clock;
         &mut reader.state
     }
 
-    fn make_room(&mut self) {
+    fn evict_idle(&mut self) {
         while self.readers.len() >= READERS_MAX {
             // I1
             let idle = self.readers.iter().enumerate().filter(|(_, reader)| reader.is_idle());
-            let Some(index) = idle.min_by_key(|(_, reader)| reader.used).map(|(index, _)| index) else { return };
+            let Some(index) = idle.min_by_key(|(_, reader)| reader.last_used).map(|(index, _)| index) else { return };
             self.readers.swap_remove(index);
         }
     }
@@ -121,8 +121,8 @@ impl Readers {
 
     /// Nothing is being fetched: one reader is enough to keep.
     pub(crate) fn keep_newest(&mut self) {
-        let newest = self.readers.iter().map(|reader| reader.used).max();
-        self.readers.retain(|reader| Some(reader.used) == newest);
+        let newest = self.readers.iter().map(|reader| reader.last_used).max();
+        self.readers.retain(|reader| Some(reader.last_used) == newest);
     }
 
     pub(crate) fn handle_bookie(
@@ -198,7 +198,7 @@ impl Reader {
 }
 
 fn ready(ledger: LedgerId, metadata: ledger::LedgerMetadata, scope: &mut ReadScope<'_>) -> ReaderState {
-    let options = scope.site.reader_options();
-    let reader = LedgerReader::new(scope.site.machine_ids(), ledger, metadata, options);
+    let options = scope.cx.reader_options();
+    let reader = LedgerReader::new(scope.cx.machine_ids(), ledger, metadata, options);
     ReaderState::Ready(Box::new(ReadyReader { reader }))
 }

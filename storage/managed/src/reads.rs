@@ -17,12 +17,12 @@ use crate::append::Appender;
 use crate::blocks::Blocks;
 use crate::cache::{EntryCache, cost, take_within};
 use crate::chain::Chain;
+use crate::context::{Context, Fx};
 use crate::readers::{ReaderState, Readers};
 use crate::record::ManagedRecord;
-use crate::site::{Fx, Site};
 use crate::{Entry, ManagedEffect, ManagedEvent, Read, ReadError, ReadId};
 use base::{EntryData, EntryId, LedgerId, Mono, NodeId, Now, Position, RequestId};
-use crypt::KeyMark;
+use crypt::KeyParams;
 use ledger::ReaderEvent;
 use meta_api::MetaResponse;
 use wire::bookie::BookieResponse;
@@ -43,20 +43,20 @@ const FETCHES_AHEAD_MAX: usize = 3;
 
 /// What a reader will want.
 #[derive(Clone, Copy, Debug)]
-struct Ahead {
+struct ReadAhead {
     rank: u64,
     bytes: u64,
 }
 
-impl Ahead {
+impl ReadAhead {
     /// Of one that took these entries from a block that ends at `rank`.
-    fn behind(taken: &[Entry], rank: u64) -> Self {
+    fn after(taken: &[Entry], rank: u64) -> Self {
         Self { rank, bytes: READS_AHEAD * taken.iter().map(cost).sum::<u64>() }
     }
 }
 
 #[derive(Debug)]
-struct Wait {
+struct PendingRead {
     id: ReadId,
     rank: u64,
     entries_max: u32,
@@ -67,7 +67,7 @@ struct Wait {
 struct Fetch {
     ledger: LedgerId,
     /// Kept here: the ledger may have left the record when the answer comes.
-    key: Option<KeyMark>,
+    key: Option<KeyParams>,
     /// Ranks asked for; the answer may end earlier.
     first_rank: u64,
     end_rank: u64,
@@ -76,7 +76,7 @@ struct Fetch {
     sent: Option<ledger::ReadId>,
     attempts: u32,
     /// For whom to go on behind it.
-    ahead: Option<Ahead>,
+    ahead: Option<ReadAhead>,
     /// What it will bring, if its end was chosen so that all of it comes.
     expected_bytes: Option<u64>,
 }
@@ -87,11 +87,11 @@ impl Fetch {
     }
 
     /// The entries as they were added.
-    fn decrypt(&self, stored: Vec<(EntryId, EntryData)>, site: &Site) -> Result<Vec<(EntryId, EntryData)>, String> {
-        let Some(mark) = self.key else { return Ok(stored) };
-        let cipher = site.keys.as_ref().and_then(|keys| keys.cipher(&site.key, self.ledger, mark));
-        let cipher =
-            cipher.ok_or_else(|| format!("it is encrypted under key version {}, which is not there", mark.version))?;
+    fn decrypt(&self, stored: Vec<(EntryId, EntryData)>, cx: &Context) -> Result<Vec<(EntryId, EntryData)>, String> {
+        let Some(params) = self.key else { return Ok(stored) };
+        let cipher = cx.keys.as_ref().and_then(|keys| keys.cipher(&cx.key, self.ledger, params));
+        let cipher = cipher
+            .ok_or_else(|| format!("it is encrypted under key version {}, which is not there", params.version))?;
         let plain = stored.into_iter().map(|(entry, data)| cipher.decrypt(entry, &data).map(|data| (entry, data)));
         plain.collect::<Result<_, _>>().map_err(|error| error.to_string())
     }
@@ -100,7 +100,7 @@ impl Fetch {
 /// What a step of the reads needs of its surroundings.
 pub(crate) struct ReadScope<'a> {
     pub(crate) now: Now,
-    pub(crate) site: &'a mut Site,
+    pub(crate) cx: &'a mut Context,
     pub(crate) record: &'a ManagedRecord,
     pub(crate) chain: &'a Chain,
     pub(crate) appender: &'a Appender,
@@ -113,7 +113,7 @@ pub(crate) struct ReadScope<'a> {
 pub(crate) struct Reads {
     readers: Readers,
     fetches: Vec<Fetch>,
-    waits: Vec<Wait>,
+    pending: Vec<PendingRead>,
     blocks: Blocks,
     next_id: u64,
     /// Entries and bytes fetched since they were last asked for.
@@ -127,17 +127,17 @@ impl Reads {
     pub(crate) fn read(&mut self, rank: u64, entries_max: u32, bytes_max: u64, scope: &mut ReadScope<'_>) -> Read {
         if let Some(read) = self.blocks.get(rank, entries_max, bytes_max) {
             if read.past_middle {
-                self.read_ahead(Ahead::behind(&read.entries, read.block_end), rank, scope);
+                self.read_ahead(ReadAhead::after(&read.entries, read.block_end), rank, scope);
             }
             return Read::Ready(read.entries);
         }
-        if self.waits.len() >= scope.site.options.pending_requests_max {
+        if self.pending.len() >= scope.cx.options.pending_requests_max {
             // I2
             return Read::Busy;
         }
         let id = ReadId(self.next_id);
         self.next_id += 1;
-        self.waits.push(Wait { id, rank, entries_max, bytes_max });
+        self.pending.push(PendingRead { id, rank, entries_max, bytes_max });
         self.fetch(rank, entries_max, bytes_max, scope);
         self.advance(scope);
         Read::Pending(id)
@@ -145,16 +145,16 @@ impl Reads {
 
     /// Fetches the first blocks that are missing unless they are under way, beyond the log, or the budget is too small for two.
     /// Nothing before `from`: what was evicted behind the last fetch would be fetched round and round.
-    fn read_ahead(&mut self, ahead: Ahead, from: u64, scope: &mut ReadScope<'_>) {
-        let budget = scope.site.options.cache_bytes_max;
-        if budget < u64::from(scope.site.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
+    fn read_ahead(&mut self, ahead: ReadAhead, from: u64, scope: &mut ReadScope<'_>) {
+        let budget = scope.cx.options.cache_bytes_max;
+        if budget < u64::from(scope.cx.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
             return;
         }
         let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4));
         for _ in 0..FETCHES_AHEAD_MAX {
             let gap = self.blocks.gap_within(rank, wanted);
             let Some((gap, held)) = gap.filter(|(gap, _)| *gap >= from && !scope.cache.holds(*gap)) else { break };
-            self.fetch_measured(gap, scope);
+            self.fetch_sized(gap, scope);
             let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.covers(gap)) else { break };
             fetch.ahead = Some(ahead);
             let Some(expected) = fetch.expected_bytes else { break };
@@ -168,7 +168,7 @@ impl Reads {
     }
 
     /// Adds a fetch that leaves an eighth of its block for entries that are larger than those before.
-    fn fetch_measured(&mut self, rank: u64, scope: &ReadScope<'_>) {
+    fn fetch_sized(&mut self, rank: u64, scope: &ReadScope<'_>) {
         let before = self.fetches.len();
         self.fetch(rank, 0, 0, scope);
         if let Some(fetch) = self.fetches.get_mut(before).filter(|_| self.entry_bytes > 0) {
@@ -187,8 +187,8 @@ impl Reads {
         }
         // I3: the chain has only confirmed entries.
         let Some((ledger, _, ledger_end)) = scope.chain.ledger_ranks(rank) else { return };
-        let block = u64::from(scope.site.options.read_block_bytes);
-        let (wanted, kept) = (block.min(bytes_max), block.min(scope.site.options.cache_bytes_max / 4));
+        let block = u64::from(scope.cx.options.read_block_bytes);
+        let (wanted, kept) = (block.min(bytes_max), block.min(scope.cx.options.cache_bytes_max / 4));
         let (bytes_max, entries_max) = if !self.blocks.may_read_ahead() {
             (wanted.max(1), u64::from(entries_max.max(FETCH_ENTRIES_MIN)))
         } else if wanted <= kept {
@@ -232,7 +232,7 @@ impl Reads {
             let found = self.fetches.iter().position(|fetch| fetch.ledger == ledger && fetch.sent == Some(id));
             let Some(index) = found else { continue };
             let fetch = self.fetches.swap_remove(index);
-            match result.map_err(|error| error.to_string()).and_then(|stored| fetch.decrypt(stored, scope.site)) {
+            match result.map_err(|error| error.to_string()).and_then(|stored| fetch.decrypt(stored, scope.cx)) {
                 Ok(entries) => self.take_block(&fetch, entries, scope),
                 Err(error) => self.retry(fetch, &error, scope),
             }
@@ -250,22 +250,22 @@ impl Reads {
         self.entry_bytes = entries.iter().map(cost).sum::<u64>() / entries.len().max(1) as u64;
         let (first, end) = (fetch.first_rank, fetch.first_rank + entries.len() as u64);
         let (mut ahead, mut taken_to) = (fetch.ahead, first);
-        self.waits.retain(|wait| {
-            if !(first..end).contains(&wait.rank) {
+        self.pending.retain(|pending| {
+            if !(first..end).contains(&pending.rank) {
                 return true;
             }
-            let start = usize::try_from(wait.rank - first).unwrap_or(0);
-            let answer = take_within(entries[start..].iter(), wait.entries_max, wait.bytes_max);
-            taken_to = taken_to.max(wait.rank + answer.len() as u64);
-            if (start + answer.len()) * 2 >= entries.len() {
-                ahead = Some(Ahead::behind(&answer, end));
+            let start = usize::try_from(pending.rank - first).unwrap_or(0);
+            let result = take_within(entries[start..].iter(), pending.entries_max, pending.bytes_max);
+            taken_to = taken_to.max(pending.rank + result.len() as u64);
+            if (start + result.len()) * 2 >= entries.len() {
+                ahead = Some(ReadAhead::after(&result, end));
             }
-            scope.fx.push(read_done(wait.id, Ok(answer)));
+            scope.fx.push(read_done(pending.id, Ok(result)));
             false
         });
         self.blocks.insert(first, entries);
         if taken_to > first {
-            self.blocks.note_taken(taken_to);
+            self.blocks.record_read(taken_to);
         }
         if let Some(ahead) = ahead {
             self.read_ahead(ahead, end, scope);
@@ -281,11 +281,11 @@ impl Reads {
             fetch.sent = None;
             return self.fetches.push(fetch);
         }
-        self.waits.retain(|wait| {
-            let position = scope.chain.at(wait.rank);
-            let (true, Some(position)) = (fetch.covers(wait.rank), position) else { return true };
+        self.pending.retain(|pending| {
+            let position = scope.chain.at(pending.rank);
+            let (true, Some(position)) = (fetch.covers(pending.rank), position) else { return true };
             let failed = ReadError::Unavailable { position, reason: error.to_owned() };
-            scope.fx.push(read_done(wait.id, Err(failed)));
+            scope.fx.push(read_done(pending.id, Err(failed)));
             false
         });
     }
@@ -298,18 +298,18 @@ impl Reads {
     /// Holds I1 after fetches ended: moves reads over what was trimmed, fetches for those that are not covered.
     fn refetch(&mut self, scope: &mut ReadScope<'_>) {
         let (start, end) = (scope.chain.start_rank(), scope.chain.end_rank());
-        self.waits.retain_mut(|wait| {
-            wait.rank = wait.rank.max(start);
-            let ended = wait.rank >= end;
+        self.pending.retain_mut(|pending| {
+            pending.rank = pending.rank.max(start);
+            let ended = pending.rank >= end;
             if ended {
                 let (position, reason) = (scope.chain.last(), "the log was trimmed up to its end".to_owned());
-                scope.fx.push(read_done(wait.id, Err(ReadError::Unavailable { position, reason })));
+                scope.fx.push(read_done(pending.id, Err(ReadError::Unavailable { position, reason })));
             }
             !ended
         });
         self.fetches.retain(|fetch| fetch.sent.is_some() || scope.chain.at(fetch.first_rank).is_some());
-        for index in 0..self.waits.len() {
-            let Wait { rank, entries_max, bytes_max, .. } = self.waits[index];
+        for index in 0..self.pending.len() {
+            let PendingRead { rank, entries_max, bytes_max, .. } = self.pending[index];
             self.fetch(rank, entries_max, bytes_max, scope);
         }
         self.advance(scope);
@@ -353,7 +353,7 @@ impl Reads {
     /// Gives back the room of reads that are done.
     pub(crate) fn shrink(&mut self) {
         self.fetches.shrink_to_fit();
-        self.waits.shrink_to_fit();
+        self.pending.shrink_to_fit();
         self.blocks.shrink();
         if self.fetches.is_empty() {
             self.readers.shrink();
@@ -362,9 +362,9 @@ impl Reads {
 
     /// Ends every waiting read.
     pub(crate) fn stop(&mut self, chain: &Chain, fx: &mut Fx) {
-        for wait in std::mem::take(self).waits {
-            let position = chain.at(wait.rank).unwrap_or_else(|| chain.last());
-            fx.push(read_done(wait.id, Err(ReadError::Stopped { position })));
+        for pending in std::mem::take(self).pending {
+            let position = chain.at(pending.rank).unwrap_or_else(|| chain.last());
+            fx.push(read_done(pending.id, Err(ReadError::Stopped { position })));
         }
     }
 

@@ -6,11 +6,11 @@
 //!   ciphertext for messages, and drop the marks with its first write.
 //! - I3  a record with pages is stored so that a version that knows no pages cannot read it: that would lose the paged ledgers.
 
+use crate::context::encode_json;
 use crate::pages::Pages;
-use crate::site::encode_json;
 use base::{Epoch, LedgerId, NodeId, Position};
 use bytes::Bytes;
-use crypt::{KeyMark, TAG_BYTES};
+use crypt::{KeyParams, TAG_BYTES};
 use meta_api::{Compare, Write};
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -30,7 +30,7 @@ pub struct LedgerRecord {
     pub bookies: Vec<NodeId>,
     /// What its entries are encrypted under; given when it begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<KeyMark>,
+    pub key: Option<KeyParams>,
 }
 
 impl LedgerRecord {
@@ -49,7 +49,7 @@ impl Serialize for Rows<'_> {
         #[serde(untagged)]
         enum Row<'a> {
             Plain(LedgerId, u64, u64, Option<u64>, &'a [NodeId]),
-            Encrypted(LedgerId, u64, u64, Option<u64>, &'a [NodeId], KeyMark),
+            Encrypted(LedgerId, u64, u64, Option<u64>, &'a [NodeId], KeyParams),
         }
         serializer.collect_seq(self.0.iter().map(|LedgerRecord { id, entries, bytes, closed_ms, bookies, key }| {
             match key {
@@ -96,7 +96,7 @@ struct Encrypted<R> {
     encrypted: R,
 }
 
-const FOR_OLDER_PROGRAMS: &str = "not damaged but encrypted (data format 3): run a newer Meridian";
+const ENCRYPTED_NOTICE: &str = "not damaged but encrypted (data format 3): run a newer Meridian";
 
 /// How a record with pages is stored (I3). Older versions fail on the epoch, as above.
 #[derive(Serialize, Deserialize)]
@@ -111,7 +111,7 @@ const PAGED_NOTICE: &str = "not damaged but a paged ledger list: run a newer Mer
 
 /// What creates a managed ledger as part of a larger transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Birth {
+pub struct CreateTxn {
     /// First that there is none of that name, then the owner's guard if it has one.
     pub compare: Vec<Compare>,
     pub write: Write,
@@ -142,7 +142,7 @@ impl ManagedRecord {
     }
 
     /// One that its first owner has opened.
-    pub(crate) fn born() -> Self {
+    pub(crate) fn created() -> Self {
         Self { epoch: Epoch(1), ..Self::empty() }
     }
 
@@ -151,7 +151,7 @@ impl ManagedRecord {
             return encode_json(&Paged { pages, epoch: PAGED_NOTICE, record: self }); // I3
         }
         match self.ledgers.iter().any(|ledger| ledger.key.is_some()) {
-            true => encode_json(&Encrypted { epoch: FOR_OLDER_PROGRAMS, encrypted: self }), // I2
+            true => encode_json(&Encrypted { epoch: ENCRYPTED_NOTICE, encrypted: self }), // I2
             false => encode_json(self),
         }
     }
@@ -189,7 +189,7 @@ impl ManagedRecord {
     }
 
     /// What a ledger of the chain is encrypted under.
-    pub(crate) fn key_of(&self, ledger: LedgerId) -> Option<KeyMark> {
+    pub(crate) fn key_of(&self, ledger: LedgerId) -> Option<KeyParams> {
         self.ledger(ledger)?.key
     }
 

@@ -4,7 +4,7 @@
 //!
 //! **Not here**  The recovery itself (`ledger`).
 
-use crate::site::{Fx, META_PAUSE, META_TIMEOUT, Site, decode_ledger, get, is_due, metadata_outcome, relay_all};
+use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, decode_ledger, get, is_due, metadata_outcome, relay_all};
 use base::{Effects, LedgerId, Mono, NodeId, Now, RequestId};
 use ledger::{LedgerMetadata, LedgerRecovery, RecoveryEvent};
 use meta_api::MetaResponse;
@@ -18,7 +18,7 @@ const ATTEMPTS_MAX: u32 = 20;
 pub(crate) enum Role {
     Message,
     Cursors,
-    Rubbish,
+    Abandoned,
 }
 
 #[derive(Debug)]
@@ -52,14 +52,14 @@ pub(crate) struct Recovery {
 }
 
 impl Recovery {
-    pub(crate) fn start(ledger: LedgerId, role: Role, now: Now, site: &mut Site, fx: &mut Fx) -> Self {
-        Self { ledger, role, step: ask(ledger, 1, now, site, fx) }
+    pub(crate) fn start(ledger: LedgerId, role: Role, now: Now, cx: &mut Context, fx: &mut Fx) -> Self {
+        Self { ledger, role, step: request_metadata(ledger, 1, now, cx, fx) }
     }
 
     /// Whether an answer with this id belongs here.
     pub(crate) fn awaits(&self, id: RequestId) -> bool {
         match &self.step {
-            Step::Reading { id: asked, .. } => *asked == Some(id),
+            Step::Reading { id: requested, .. } => *requested == Some(id),
             Step::Running(recovery) => recovery.owns(id),
             Step::Done(_) => false,
         }
@@ -70,13 +70,13 @@ impl Recovery {
         now: Now,
         id: RequestId,
         response: MetaResponse,
-        site: &mut Site,
+        cx: &mut Context,
         fx: &mut Fx,
     ) -> RecoveryOutcome {
         match &mut self.step {
             Step::Reading { attempts, .. } => {
                 let attempts = *attempts;
-                self.handle_metadata(now, response, attempts, site, fx)
+                self.handle_metadata(now, response, attempts, cx, fx)
             }
             Step::Running(recovery) => {
                 let mut inner = Effects::new();
@@ -92,21 +92,21 @@ impl Recovery {
         now: Now,
         response: MetaResponse,
         attempts: u32,
-        site: &mut Site,
+        cx: &mut Context,
         fx: &mut Fx,
     ) -> RecoveryOutcome {
         let ledger = self.ledger;
         match response {
-            MetaResponse::Value(None) if self.role == Role::Rubbish => self.done(None),
+            MetaResponse::Value(None) if self.role == Role::Abandoned => self.done(None),
             MetaResponse::Value(None) => {
                 RecoveryOutcome::Damaged { reason: format!("the record names ledger {ledger}, which does not exist") }
             }
             MetaResponse::Value(Some(value)) => match decode_ledger(&value) {
                 None => RecoveryOutcome::Damaged { reason: format!("the metadata of ledger {ledger} is damaged") },
-                Some(current) if self.role == Role::Rubbish => self.done(Some(current.metadata)),
+                Some(current) if self.role == Role::Abandoned => self.done(Some(current.metadata)),
                 Some(current) => {
                     let mut inner = Effects::new();
-                    let (ids, options, placement) = (site.machine_ids(), site.recovery_options(), site.placement());
+                    let (ids, options, placement) = (cx.machine_ids(), cx.recovery_options(), cx.placement());
                     let recovery = LedgerRecovery::start(ids, ledger, current, options, placement, now, &mut inner);
                     self.step = Step::Running(Box::new(recovery));
                     self.handle_events(relay_all(&mut inner, fx))
@@ -170,14 +170,14 @@ impl Recovery {
         }
     }
 
-    pub(crate) fn on_deadline(&mut self, now: Now, site: &mut Site, fx: &mut Fx) -> RecoveryOutcome {
+    pub(crate) fn on_deadline(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) -> RecoveryOutcome {
         match &mut self.step {
             Step::Reading { due, attempts, .. } if is_due(Some(*due), now) => {
                 let attempts = *attempts + 1;
                 if attempts > ATTEMPTS_MAX {
                     return RecoveryOutcome::Failed { reason: "the metadata store does not answer".to_owned() };
                 }
-                self.step = ask(self.ledger, attempts, now, site, fx);
+                self.step = request_metadata(self.ledger, attempts, now, cx, fx);
                 RecoveryOutcome::Pending
             }
             Step::Running(recovery) => {
@@ -206,8 +206,8 @@ impl Recovery {
     }
 }
 
-fn ask(ledger: LedgerId, attempts: u32, now: Now, site: &mut Site, fx: &mut Fx) -> Step {
-    let id = site.request_id();
+fn request_metadata(ledger: LedgerId, attempts: u32, now: Now, cx: &mut Context, fx: &mut Fx) -> Step {
+    let id = cx.request_id();
     fx.push(get(id, ledger.key()));
     Step::Reading { id: Some(id), due: now.mono + META_TIMEOUT, attempts }
 }

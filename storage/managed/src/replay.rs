@@ -7,10 +7,10 @@
 //! **Not here**  Recovering the ledger (`recover`), what operations do (`cursor_set`).
 
 use crate::chain::Chain;
+use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::{CursorOp, decode};
 use crate::cursor_set::CursorSet;
-use crate::site::{Fx, Site, relay_all};
-use crate::summary::last_place;
+use crate::summary::last_summary_entry;
 use crate::{Checkpoint, CursorId, SeededBug};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now};
 use ledger::{LedgerMetadata, LedgerReader, ReaderEffects, ReaderEvent};
@@ -54,21 +54,21 @@ impl Replay {
         metadata: LedgerMetadata,
         chain: Chain,
         now: Now,
-        site: &mut Site,
+        cx: &mut Context,
         fx: &mut Fx,
     ) -> (Self, ReplayOutcome) {
         let mut last = metadata.closed().map_or(EntryId::NONE, |(last, _)| last);
-        if site.options.seeded.has(SeededBug::ReplayStopsEarly) {
+        if cx.options.seeded.has(SeededBug::ReplayStopsEarly) {
             last = last.previous();
         }
-        let reader = LedgerReader::new(site.machine_ids(), ledger, metadata, site.reader_options());
-        let summary_at = last_place(last, site.options.summary_every);
+        let reader = LedgerReader::new(cx.machine_ids(), ledger, metadata, cx.reader_options());
+        let summary_at = last_summary_entry(last, cx.options.summary_every);
         let mut replay = Self {
             reader,
             next: summary_at.unwrap_or(EntryId(0)),
             last,
             summary_at,
-            bytes_max: site.options.read_block_bytes.min(BYTES_MAX),
+            bytes_max: cx.options.read_block_bytes.min(BYTES_MAX),
             attempts: 0,
             chain,
             cursors: CursorSet::new(),
@@ -85,9 +85,9 @@ impl Replay {
         }
         let records = u32::try_from(self.last.count() - self.next.previous().count()).unwrap_or(u32::MAX);
         let mut inner = ReaderEffects::new();
-        let asked = self.reader.read(now, self.next, records.min(RECORDS_MAX), self.bytes_max, &mut inner);
+        let started = self.reader.read(now, self.next, records.min(RECORDS_MAX), self.bytes_max, &mut inner);
         relay_all(&mut inner, fx);
-        match asked {
+        match started {
             Ok(_) => ReplayOutcome::Pending,
             Err(error) => ReplayOutcome::Failed { ledger: self.reader.ledger(), reason: error.to_string() },
         }

@@ -11,10 +11,10 @@
 //!
 //! **Not here**  What goes on in the old ledger meanwhile (`cursor_log`).
 
+use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::{CursorOp, RecordWriter, pack};
 use crate::cursor_set::CursorSet;
-use crate::pending_ops::Group;
-use crate::site::{Fx, Site, relay_all};
+use crate::pending_ops::CommitGroup;
 use crate::store::{Change, RecordStore};
 use crate::{Checkpoint, ManagedEffect, SeededBug};
 use base::{Effects, EntryData, LedgerId, Now, RequestId};
@@ -32,7 +32,7 @@ const PACKED_RECORD_BYTES: usize = 64 << 10;
 
 /// Where the new ledger goes in the record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum RollTarget {
     /// There is no cursor ledger yet.
     First,
     Next,
@@ -40,21 +40,21 @@ pub(crate) enum Place {
 
 /// A ledger that holds a snapshot, and whom it answers.
 #[derive(Debug)]
-pub(crate) struct Filled {
+pub(crate) struct SnapshotLedger {
     pub(crate) writer: LedgerWriter,
-    pub(crate) group: Group,
+    pub(crate) group: CommitGroup,
     /// Size of the snapshot.
     pub(crate) bytes: u64,
 }
 
 #[derive(Debug)]
 enum Step {
-    Asked(RequestId),
-    Drawn(LedgerId),
+    AwaitingId(RequestId),
+    Allocated(LedgerId),
     Registering,
     Registered(LedgerWriter),
-    Filling { filled: Filled, unconfirmed: usize },
-    Switching(Filled),
+    Filling { filled: SnapshotLedger, unconfirmed: usize },
+    Switching(SnapshotLedger),
 }
 
 /// One replacement of the cursor ledger.
@@ -65,28 +65,28 @@ pub(crate) struct Roll {
 
 impl Roll {
     /// Asks for a ledger id.
-    pub(crate) fn start(site: &mut Site, fx: &mut Fx) -> Self {
-        let id = site.request_id();
+    pub(crate) fn start(cx: &mut Context, fx: &mut Fx) -> Self {
+        let id = cx.request_id();
         fx.push(ManagedEffect::NeedLedgerId { id });
-        Self { step: Step::Asked(id) }
+        Self { step: Step::AwaitingId(id) }
     }
 
     /// Whether this id was asked for here; then it is taken.
     pub(crate) fn handle_ledger_id(&mut self, id: RequestId, ledger: LedgerId) -> bool {
-        let ours = matches!(self.step, Step::Asked(asked) if asked == id);
+        let ours = matches!(self.step, Step::AwaitingId(requested) if requested == id);
         if ours {
-            self.step = Step::Drawn(ledger);
+            self.step = Step::Allocated(ledger);
         }
         ours
     }
 
     /// Registers the drawn ledger as soon as there are enough bookies for it.
-    pub(crate) fn register(&mut self, now: Now, place: Place, site: &mut Site, store: &mut RecordStore) {
-        let Step::Drawn(ledger) = self.step else { return };
-        let Some(metadata) = site.new_ledger(now) else { return };
-        store.change(match place {
-            Place::First => Change::FirstCursorLedger { ledger, metadata },
-            Place::Next => Change::NextCursorLedger { ledger, metadata },
+    pub(crate) fn register(&mut self, now: Now, target: RollTarget, cx: &mut Context, store: &mut RecordStore) {
+        let Step::Allocated(ledger) = self.step else { return };
+        let Some(metadata) = cx.new_ledger(now) else { return };
+        store.change(match target {
+            RollTarget::First => Change::FirstCursorLedger { ledger, metadata },
+            RollTarget::Next => Change::NextCursorLedger { ledger, metadata },
         });
         self.step = Step::Registering;
     }
@@ -100,17 +100,17 @@ impl Roll {
     pub(crate) fn fill(
         &mut self,
         now: Now,
-        group: Group,
+        group: CommitGroup,
         cursors: &CursorSet,
         checkpoint: Option<&Checkpoint>,
-        site: &Site,
+        cx: &Context,
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Vec<WriterEvent> {
         let Step::Registered(mut writer) = std::mem::replace(&mut self.step, Step::Registering) else {
             panic!("Roll I1: a registered ledger is filled once")
         };
-        let records = snapshot(cursors, checkpoint, site);
+        let records = snapshot(cursors, checkpoint, cx);
         let bytes = records.iter().map(|record| record.len() as u64).sum();
         let unconfirmed = records.len();
         let mut inner = Effects::new();
@@ -118,15 +118,15 @@ impl Roll {
             // A refused add means that the writer was fenced: its event ends us before the switch (I1).
             let _ = writer.add_entry(now, SNAPSHOT, EntryData::new(Bytes::new(), record), &mut inner);
         }
-        self.step = Step::Filling { filled: Filled { writer, group, bytes }, unconfirmed };
-        self.handle_events(relay_all(&mut inner, fx), site, store)
+        self.step = Step::Filling { filled: SnapshotLedger { writer, group, bytes }, unconfirmed };
+        self.handle_events(relay_all(&mut inner, fx), cx, store)
     }
 
     /// Counts confirmations and asks for the switch at the last (I1). Other events come back.
     pub(crate) fn handle_events(
         &mut self,
         events: Vec<WriterEvent>,
-        site: &Site,
+        cx: &Context,
         store: &mut RecordStore,
     ) -> Vec<WriterEvent> {
         let mut others = Vec::new();
@@ -137,7 +137,7 @@ impl Roll {
                 (event @ (WriterEvent::Fenced { .. } | WriterEvent::Closed { .. }), _) => others.push(event),
             }
         }
-        let early = site.options.seeded.has(SeededBug::SwitchBeforeSnapshot);
+        let early = cx.options.seeded.has(SeededBug::SwitchBeforeSnapshot);
         if matches!(self.step, Step::Filling { unconfirmed, .. } if unconfirmed == 0 || early)
             && let Step::Filling { filled, .. } = std::mem::replace(&mut self.step, Step::Registering)
         {
@@ -148,10 +148,14 @@ impl Roll {
     }
 
     /// The switch is durable.
-    pub(crate) fn finish(self) -> Option<Filled> {
+    pub(crate) fn finish(self) -> Option<SnapshotLedger> {
         match self.step {
             Step::Switching(filled) => Some(filled),
-            Step::Asked(_) | Step::Drawn(_) | Step::Registering | Step::Registered(_) | Step::Filling { .. } => None,
+            Step::AwaitingId(_)
+            | Step::Allocated(_)
+            | Step::Registering
+            | Step::Registered(_)
+            | Step::Filling { .. } => None,
         }
     }
 
@@ -162,27 +166,27 @@ impl Roll {
     /// Whether records must wait for the end of the roll.
     pub(crate) fn holds_records(&self) -> bool {
         match self.step {
-            Step::Asked(_) | Step::Drawn(_) | Step::Registering => false,
+            Step::AwaitingId(_) | Step::Allocated(_) | Step::Registering => false,
             Step::Registered(_) | Step::Filling { .. } | Step::Switching(_) => true,
         }
     }
 
-    fn filled(&self) -> Option<&Filled> {
+    fn filled(&self) -> Option<&SnapshotLedger> {
         match &self.step {
             Step::Filling { filled, .. } | Step::Switching(filled) => Some(filled),
-            Step::Asked(_) | Step::Drawn(_) | Step::Registering | Step::Registered(_) => None,
+            Step::AwaitingId(_) | Step::Allocated(_) | Step::Registering | Step::Registered(_) => None,
         }
     }
 
     /// Who waits for the snapshot.
-    pub(crate) fn group(&self) -> Option<&Group> {
+    pub(crate) fn group(&self) -> Option<&CommitGroup> {
         self.filled().map(|filled| &filled.group)
     }
 
-    pub(crate) fn group_mut(&mut self) -> Option<&mut Group> {
+    pub(crate) fn group_mut(&mut self) -> Option<&mut CommitGroup> {
         match &mut self.step {
             Step::Filling { filled, .. } | Step::Switching(filled) => Some(&mut filled.group),
-            Step::Asked(_) | Step::Drawn(_) | Step::Registering | Step::Registered(_) => None,
+            Step::AwaitingId(_) | Step::Allocated(_) | Step::Registering | Step::Registered(_) => None,
         }
     }
 
@@ -190,7 +194,7 @@ impl Roll {
         match &self.step {
             Step::Registered(writer) => Some(writer),
             Step::Filling { filled, .. } | Step::Switching(filled) => Some(&filled.writer),
-            Step::Asked(_) | Step::Drawn(_) | Step::Registering => None,
+            Step::AwaitingId(_) | Step::Allocated(_) | Step::Registering => None,
         }
     }
 
@@ -198,16 +202,16 @@ impl Roll {
         match &mut self.step {
             Step::Registered(writer) => Some(writer),
             Step::Filling { filled, .. } | Step::Switching(filled) => Some(&mut filled.writer),
-            Step::Asked(_) | Step::Drawn(_) | Step::Registering => None,
+            Step::AwaitingId(_) | Step::Allocated(_) | Step::Registering => None,
         }
     }
 }
 
 /// Everything that is durable about cursors, as records.
-fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, site: &Site) -> Vec<Bytes> {
-    let forgets = site.options.seeded.has(SeededBug::SnapshotForgetsBatchAcks);
+fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, cx: &Context) -> Vec<Bytes> {
+    let forgets = cx.options.seeded.has(SeededBug::SnapshotForgetsBatchAcks);
     let (mut records, mut record) = (Vec::new(), RecordWriter::default());
-    let ops = cursors.snapshot(site.options.cursor_plain_max);
+    let ops = cursors.snapshot(cx.options.cursor_plain_max);
     let ops = ops.filter(|op| !(forgets && matches!(op, CursorOp::Partial { .. })));
     for op in ops.chain(checkpoint.cloned().map(CursorOp::Checkpoint)) {
         record.push(&op);
@@ -215,7 +219,7 @@ fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, site: &Site) -
             records.push(record.finish());
         }
     }
-    for (id, cursor) in cursors.larger_than(site.options.cursor_plain_max) {
+    for (id, cursor) in cursors.larger_than(cx.options.cursor_plain_max) {
         pack(id.0, cursor, |op| {
             record.push_encoded(op);
             if record.len() >= PACKED_RECORD_BYTES {

@@ -18,12 +18,12 @@
 //!
 //! **Tests**  `machine` property tests (unavailable metadata, takeover at every step).
 
+use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, encode_json};
 use crate::pages::Pages;
 use crate::record::{LedgerRecord, ManagedRecord};
-use crate::site::{Fx, META_PAUSE, META_TIMEOUT, Site, encode_json};
 use crate::{ManagedEffect, SeededBug};
 use base::{Epoch, LedgerId, Mono, Now, Position, RequestId, earliest};
-use crypt::KeyMark;
+use crypt::KeyParams;
 use ledger::LedgerMetadata;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::time::Duration;
@@ -42,7 +42,7 @@ pub(crate) enum Change {
     /// A new owner: raise the epoch. Creates the record when there is none.
     TakeOver,
     /// Append a new, open ledger to the chain.
-    StartLedger { ledger: LedgerId, metadata: LedgerMetadata, key: Option<KeyMark> },
+    StartLedger { ledger: LedgerId, metadata: LedgerMetadata, key: Option<KeyParams> },
     /// A ledger of the chain is closed; an empty one leaves the chain. It keeps the key that it began with.
     EndLedger { record: LedgerRecord },
     /// The first cursor ledger: it may be used as soon as it is registered, because there is nothing to take over.
@@ -84,7 +84,7 @@ struct Postponed {
 #[derive(Debug)]
 struct Transaction {
     changes: Vec<Change>,
-    wanted: ManagedRecord,
+    proposed: ManagedRecord,
     removes: Removes,
     request: MetaRequest,
     /// Whether condition 1 is the owner's guard.
@@ -108,7 +108,7 @@ pub(crate) struct RecordStore {
     /// `None`: the record does not exist yet.
     version: Option<u64>,
     queued: Vec<Change>,
-    under_way: Option<Box<Transaction>>,
+    in_flight: Option<Box<Transaction>>,
     /// What the last committed transaction did.
     removes: Removes,
     postponed: Option<Box<Postponed>>,
@@ -119,7 +119,7 @@ pub(crate) struct RecordStore {
 impl RecordStore {
     pub(crate) fn new(record: ManagedRecord, version: Option<u64>) -> Self {
         let (ledgers_at_open, removes) = (record.ledgers.len(), Removes::Nothing);
-        Self { record, version, queued: Vec::new(), under_way: None, removes, postponed: None, ledgers_at_open }
+        Self { record, version, queued: Vec::new(), in_flight: None, removes, postponed: None, ledgers_at_open }
     }
 
     /// Asks for a change; `pump` sends it.
@@ -128,71 +128,71 @@ impl RecordStore {
     }
 
     /// Drops what was asked for but not sent.
-    pub(crate) fn forget_queued(&mut self) {
+    pub(crate) fn clear_queued(&mut self) {
         self.queued.clear();
         self.postponed = None;
     }
 
     /// Sends what queued, unless a transaction is under way.
-    pub(crate) fn pump(&mut self, now: Now, site: &mut Site, fx: &mut Fx) {
-        if self.under_way.is_some() || self.queued.is_empty() {
+    pub(crate) fn pump(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) {
+        if self.in_flight.is_some() || self.queued.is_empty() {
             return;
         }
         let changes = std::mem::take(&mut self.queued);
-        let mut wanted = self.record.clone();
-        wanted.serial += 1;
+        let mut proposed = self.record.clone();
+        proposed.serial += 1;
         let first = match self.version {
-            Some(version) => Compare::Version { key: site.key.clone(), version },
-            None => Compare::Absent { key: site.key.clone() },
+            Some(version) => Compare::Version { key: cx.key.clone(), version },
+            None => Compare::Absent { key: cx.key.clone() },
         };
         let (mut compare, mut writes, mut removes) = (vec![first], Vec::new(), Removes::Nothing);
-        compare.extend(site.options.guard.clone()); // I4
+        compare.extend(cx.options.guard.clone()); // I4
         for change in &changes {
             if let Change::Remove = change {
                 removes = Removes::Record;
             }
-            apply_change(change, site, &mut wanted, &mut compare, &mut writes);
+            apply_change(change, cx, &mut proposed, &mut compare, &mut writes);
         }
         if removes == Removes::Nothing && changes.iter().any(starts_ledger) {
-            if site.options.is_tenant_data {
+            if cx.options.is_tenant_data {
                 compare.push(Compare::growth());
             }
-            self.page_out(site, &mut wanted, &mut writes);
+            self.page_out(cx, &mut proposed, &mut writes);
         }
-        let key = site.key.clone();
+        let key = cx.key.clone();
         writes.push(match removes {
             Removes::Record => Write::Delete { key },
-            Removes::Nothing => Write::Put { key, value: wanted.encode() },
+            Removes::Nothing => Write::Put { key, value: proposed.encode() },
         });
         let request = MetaRequest::Txn { compare, writes };
-        let guarded = site.options.guard.is_some();
-        let mut transaction = Transaction { changes, wanted, removes, request, guarded, sent: None, due: now.mono };
-        transaction.send(now, site, fx);
-        self.under_way = Some(Box::new(transaction));
+        let guarded = cx.options.guard.is_some();
+        let mut transaction = Transaction { changes, proposed, removes, request, guarded, sent: None, due: now.mono };
+        transaction.send(now, cx, fx);
+        self.in_flight = Some(Box::new(transaction));
     }
 
     /// Moves the older ledgers of a long list into pages. Older versions cannot read pages, so a list gets its first only when it
     /// grows quickly or nears the size limit, never because of the length that it had at an upgrade.
-    fn page_out(&self, site: &Site, wanted: &mut ManagedRecord, writes: &mut Vec<Write>) {
-        let inline_max = INLINE_LEDGERS_MAX.min(self.ledgers_at_open + site.options.inline_growth_max);
-        if wanted.pages.is_none() && wanted.ledgers.len() <= inline_max {
+    fn page_out(&self, cx: &Context, proposed: &mut ManagedRecord, writes: &mut Vec<Write>) {
+        let inline_max = INLINE_LEDGERS_MAX.min(self.ledgers_at_open + cx.options.inline_growth_max);
+        if proposed.pages.is_none() && proposed.ledgers.len() <= inline_max {
             return;
         }
-        let size = site.options.page_ledgers;
-        let count = wanted.ledgers.len().saturating_sub(UNPAGED_LEDGERS_MIN) / size * size;
-        for page in wanted.ledgers[..count].chunks(size) {
-            wanted.pages.get_or_insert_default().push(&site.key, page.into(), writes);
+        let size = cx.options.page_ledgers;
+        let count = proposed.ledgers.len().saturating_sub(UNPAGED_LEDGERS_MIN) / size * size;
+        for page in proposed.ledgers[..count].chunks(size) {
+            proposed.pages.get_or_insert_default().push(&cx.key, page.into(), writes);
         }
-        wanted.ledgers.drain(..count);
-        wanted.ledgers.shrink_to_fit();
+        proposed.ledgers.drain(..count);
+        proposed.ledgers.shrink_to_fit();
     }
 
     /// The answer to a transaction; `None` when it is not ours, late, or says nothing yet.
     pub(crate) fn handle_meta(&mut self, now: Now, id: RequestId, response: &MetaResponse) -> Option<StoreOutcome> {
-        let transaction = self.under_way.as_mut().filter(|transaction| transaction.sent == Some(id))?;
+        let transaction = self.in_flight.as_mut().filter(|transaction| transaction.sent == Some(id))?;
         match response {
             MetaResponse::Committed { revision } => Some(self.finish(*revision)),
-            MetaResponse::Conflict { index: 0, actual } => match transaction.meets_itself(actual.as_ref()) {
+            MetaResponse::Conflict { index: 0, actual } => match transaction.own_write_version(actual.as_ref()) {
                 Some(version) => Some(self.finish(version)),
                 None => Some(StoreOutcome::Superseded),
             },
@@ -217,7 +217,7 @@ impl RecordStore {
 
     /// Takes the new ledger out of a refused transaction (I5).
     fn postpone(&mut self, now: Now, reason: String) {
-        let changes = self.under_way.take().map(|transaction| transaction.changes).unwrap_or_default();
+        let changes = self.in_flight.take().map(|transaction| transaction.changes).unwrap_or_default();
         let (mut starts, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(starts_ledger);
         self.queued.splice(..0, others);
         // An earlier sending may still commit, and must not be taken for the next transaction (I3).
@@ -228,15 +228,15 @@ impl RecordStore {
     }
 
     /// Why the next ledger cannot be created, from the refusal until it is created.
-    pub(crate) fn refusal(&self) -> Option<&str> {
+    pub(crate) fn rejection(&self) -> Option<&str> {
         self.postponed.as_ref().map(|postponed| postponed.reason.as_str())
     }
 
     fn finish(&mut self, version: u64) -> StoreOutcome {
-        let Some(transaction) = self.under_way.take() else {
+        let Some(transaction) = self.in_flight.take() else {
             panic!("RecordStore I1: an answer belongs to a transaction")
         };
-        (self.record, self.removes) = (transaction.wanted, transaction.removes);
+        (self.record, self.removes) = (transaction.proposed, transaction.removes);
         self.version = Some(version);
         self.postponed.take_if(|_| transaction.changes.iter().any(starts_ledger));
         StoreOutcome::Done { changes: transaction.changes, version }
@@ -244,20 +244,20 @@ impl RecordStore {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let retry = self.postponed.as_ref().and_then(|postponed| postponed.retry.as_ref());
-        earliest(self.under_way.as_ref().map(|transaction| transaction.due), retry.map(|(_, due)| *due))
+        earliest(self.in_flight.as_ref().map(|transaction| transaction.due), retry.map(|(_, due)| *due))
     }
 
     /// Sends an unanswered transaction again (I3), and queues a postponed ledger (I5).
-    pub(crate) fn on_deadline(&mut self, now: Now, site: &mut Site, fx: &mut Fx) {
-        if let Some(transaction) = self.under_way.as_mut().filter(|transaction| transaction.due <= now.mono) {
-            transaction.send(now, site, fx);
+    pub(crate) fn on_deadline(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) {
+        if let Some(transaction) = self.in_flight.as_mut().filter(|transaction| transaction.due <= now.mono) {
+            transaction.send(now, cx, fx);
         }
         let retry = self.postponed.as_mut().and_then(|postponed| postponed.retry.take_if(|(_, due)| *due <= now.mono));
         self.queued.extend(retry.map(|(change, _)| change));
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.under_way.is_none() && self.queued.is_empty()
+        self.in_flight.is_none() && self.queued.is_empty()
     }
 
     /// Whether the record was removed.
@@ -281,14 +281,14 @@ impl RecordStore {
 }
 
 impl Transaction {
-    fn send(&mut self, now: Now, site: &mut Site, fx: &mut Fx) {
-        let id = site.request_id();
+    fn send(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) {
+        let id = cx.request_id();
         (self.sent, self.due) = (Some(id), now.mono + META_TIMEOUT);
         fx.push(ManagedEffect::Meta { id, request: self.request.clone() });
     }
 
     /// The version of our own write, when that is what stands there (an earlier sending of it committed).
-    fn meets_itself(&self, actual: Option<&Versioned>) -> Option<u64> {
+    fn own_write_version(&self, actual: Option<&Versioned>) -> Option<u64> {
         if self.changes.iter().any(|change| matches!(change, Change::TakeOver)) {
             return None;
         }
@@ -297,7 +297,7 @@ impl Transaction {
             (Removes::Nothing, None) | (Removes::Record, Some(_)) => None,
             (Removes::Nothing, Some(actual)) => {
                 let record = ManagedRecord::decode(&actual.value).ok()?;
-                record.is_same_write(&self.wanted).then_some(actual.version)
+                record.is_same_write(&self.proposed).then_some(actual.version)
             }
         }
     }
@@ -308,11 +308,11 @@ fn starts_ledger(change: &Change) -> bool {
 }
 
 /// Forgets the ledgers up to and including `last`, and the pages that become empty.
-fn trim_ledgers(last: LedgerId, site: &Site, wanted: &mut ManagedRecord, writes: &mut Vec<Write>) {
-    wanted.all_ledgers().take_while(|ledger| ledger.id <= last).for_each(|ledger| delete_ledger(ledger.id, writes));
-    wanted.ledgers.retain(|ledger| ledger.id > last);
-    wanted.pages.iter_mut().for_each(|pages| pages.trim(&site.key, last, writes));
-    wanted.pages.take_if(|pages| pages.is_empty());
+fn trim_ledgers(last: LedgerId, cx: &Context, proposed: &mut ManagedRecord, writes: &mut Vec<Write>) {
+    proposed.all_ledgers().take_while(|ledger| ledger.id <= last).for_each(|ledger| delete_ledger(ledger.id, writes));
+    proposed.ledgers.retain(|ledger| ledger.id > last);
+    proposed.pages.iter_mut().for_each(|pages| pages.trim(&cx.key, last, writes));
+    proposed.pages.take_if(|pages| pages.is_empty());
 }
 
 fn put_ledger(ledger: LedgerId, metadata: &LedgerMetadata, compare: &mut Vec<Compare>, writes: &mut Vec<Write>) {
@@ -328,54 +328,54 @@ fn delete_ledger(ledger: LedgerId, writes: &mut Vec<Write>) {
 /// Puts one change into the wanted record and the transaction.
 fn apply_change(
     change: &Change,
-    site: &Site,
-    wanted: &mut ManagedRecord,
+    cx: &Context,
+    proposed: &mut ManagedRecord,
     compare: &mut Vec<Compare>,
     writes: &mut Vec<Write>,
 ) {
     match change {
-        Change::TakeOver if site.options.seeded.has(SeededBug::TakeoverWithoutEpoch) => (),
-        Change::TakeOver => (wanted.epoch, wanted.serial) = (Epoch(wanted.epoch.0 + 1), 0),
+        Change::TakeOver if cx.options.seeded.has(SeededBug::TakeoverWithoutEpoch) => (),
+        Change::TakeOver => (proposed.epoch, proposed.serial) = (Epoch(proposed.epoch.0 + 1), 0),
         Change::StartLedger { ledger, metadata, key } => {
             put_ledger(*ledger, metadata, compare, writes);
             let (bookies, key) = (Vec::new(), *key);
-            wanted.ledgers.reserve_exact(1);
-            wanted.ledgers.push(LedgerRecord { id: *ledger, entries: 0, bytes: 0, closed_ms: None, bookies, key });
+            proposed.ledgers.reserve_exact(1);
+            proposed.ledgers.push(LedgerRecord { id: *ledger, entries: 0, bytes: 0, closed_ms: None, bookies, key });
         }
         Change::EndLedger { record } if record.entries == 0 => {
-            wanted.ledgers.retain(|ledger| ledger.id != record.id);
+            proposed.ledgers.retain(|ledger| ledger.id != record.id);
             delete_ledger(record.id, writes);
         }
         Change::EndLedger { record } => {
-            let record = LedgerRecord { key: wanted.key_of(record.id), ..record.clone() };
-            match wanted.ledgers.iter_mut().rfind(|ledger| ledger.id == record.id) {
+            let record = LedgerRecord { key: proposed.key_of(record.id), ..record.clone() };
+            match proposed.ledgers.iter_mut().rfind(|ledger| ledger.id == record.id) {
                 Some(ledger) => *ledger = record,
-                None => wanted.pages.iter_mut().for_each(|pages| pages.replace(&site.key, record.clone(), writes)),
+                None => proposed.pages.iter_mut().for_each(|pages| pages.replace(&cx.key, record.clone(), writes)),
             }
         }
         Change::FirstCursorLedger { ledger, metadata } => {
-            assert!(wanted.cursor_ledger.is_none(), "CursorLog I3: a cursor ledger is replaced only by a snapshot");
+            assert!(proposed.cursor_ledger.is_none(), "CursorLog I3: a cursor ledger is replaced only by a snapshot");
             put_ledger(*ledger, metadata, compare, writes);
-            wanted.cursor_ledger = Some(*ledger);
+            proposed.cursor_ledger = Some(*ledger);
         }
         Change::NextCursorLedger { ledger, metadata } => {
             put_ledger(*ledger, metadata, compare, writes);
-            wanted.cursor_ledger_next = Some(*ledger);
+            proposed.cursor_ledger_next = Some(*ledger);
         }
         Change::SwitchCursorLedger => {
-            wanted.cursor_ledger.iter().for_each(|ledger| delete_ledger(*ledger, writes));
-            wanted.cursor_ledger = wanted.cursor_ledger_next.take();
+            proposed.cursor_ledger.iter().for_each(|ledger| delete_ledger(*ledger, writes));
+            proposed.cursor_ledger = proposed.cursor_ledger_next.take();
         }
         Change::DropNextCursorLedger => {
-            wanted.cursor_ledger_next.take().iter().for_each(|ledger| delete_ledger(*ledger, writes));
+            proposed.cursor_ledger_next.take().iter().for_each(|ledger| delete_ledger(*ledger, writes));
         }
         Change::Trim { last } => {
-            trim_ledgers(last.ledger, site, wanted, writes);
-            wanted.trimmed = wanted.trimmed.max(*last);
+            trim_ledgers(last.ledger, cx, proposed, writes);
+            proposed.trimmed = proposed.trimmed.max(*last);
         }
         Change::Remove => {
-            trim_ledgers(LedgerId(u64::MAX), site, wanted, writes);
-            let cursors = wanted.cursor_ledger.iter().chain(wanted.cursor_ledger_next.iter());
+            trim_ledgers(LedgerId(u64::MAX), cx, proposed, writes);
+            let cursors = proposed.cursor_ledger.iter().chain(proposed.cursor_ledger_next.iter());
             cursors.for_each(|ledger| delete_ledger(*ledger, writes));
         }
     }

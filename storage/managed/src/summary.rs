@@ -18,9 +18,9 @@ use bytes::Bytes;
 pub(crate) const SUMMARY_BYTES_MAX: usize = 32 << 10;
 
 /// The last entry up to this one that is to carry a summary. The first of a ledger needs none.
-pub(crate) fn last_place(up_to: EntryId, every: u32) -> Option<EntryId> {
-    let place = up_to.0 - up_to.0.checked_rem(i64::from(every))?;
-    (place > 0).then_some(EntryId(place))
+pub(crate) fn last_summary_entry(up_to: EntryId, every: u32) -> Option<EntryId> {
+    let entry = up_to.0 - up_to.0.checked_rem(i64::from(every))?;
+    (entry > 0).then_some(EntryId(entry))
 }
 
 /// `None` when it is too large; empty when there is nothing to keep.

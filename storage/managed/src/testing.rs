@@ -12,13 +12,13 @@ use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOu
 
 /// An answer on its way to the log that asked.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Answer {
+pub enum StorageResponse {
     Bookie { from: NodeId, response: BookieResponse },
     Meta { id: RequestId, response: MetaResponse },
     LedgerId { id: RequestId, ledger: LedgerId },
 }
 
-impl Answer {
+impl StorageResponse {
     /// Hands the answer in.
     pub fn deliver(self, now: Now, log: &mut ManagedLedger, fx: &mut Effects<ManagedEffect>) {
         match self {
@@ -32,7 +32,7 @@ impl Answer {
 /// What executing an effect gave.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Executed {
-    Answer(Answer),
+    Response(StorageResponse),
     Event(ManagedEvent),
 }
 
@@ -43,14 +43,14 @@ pub struct Storage {
     meta: MetaState,
     /// The size limits of the metadata store.
     pub admission: Admission,
-    drawn: u64,
+    last_ledger: u64,
 }
 
 impl Storage {
     /// `bookies` nodes, numbered from 1.
     pub fn new(bookies: u32) -> Self {
         let bookies = (1..=u64::from(bookies)).map(|node| (NodeId(node), Bookie::default())).collect();
-        Self { bookies, meta: MetaState::new(), admission: Admission::default(), drawn: 0 }
+        Self { bookies, meta: MetaState::new(), admission: Admission::default(), last_ledger: 0 }
     }
 
     /// The bookies, to pass to [`ManagedLedger::open`].
@@ -74,22 +74,22 @@ impl Storage {
 
     /// Executes one effect.
     pub fn execute(&mut self, effect: ManagedEffect) -> Executed {
-        Executed::Answer(match effect {
+        Executed::Response(match effect {
             ManagedEffect::Event(event) => return Executed::Event(event),
-            ManagedEffect::Meta { id, request } => Answer::Meta { id, response: self.answer(&request) },
+            ManagedEffect::Meta { id, request } => StorageResponse::Meta { id, response: self.handle_meta(&request) },
             ManagedEffect::NeedLedgerId { id } => {
-                self.drawn += 1;
-                Answer::LedgerId { id, ledger: LedgerId::compose(RegionId(1), self.drawn) }
+                self.last_ledger += 1;
+                StorageResponse::LedgerId { id, ledger: LedgerId::compose(RegionId(1), self.last_ledger) }
             }
             ManagedEffect::Bookie { to, request } => {
                 let response = self.bookies.entry(to).or_default().handle(request);
-                Answer::Bookie { from: to, response }
+                StorageResponse::Bookie { from: to, response }
             }
         })
     }
 
-    fn answer(&mut self, request: &MetaRequest) -> MetaResponse {
-        match self.admission.plan(&self.meta, std::slice::from_ref(request)).refusals.pop_first() {
+    fn handle_meta(&mut self, request: &MetaRequest) -> MetaResponse {
+        match self.admission.plan(&self.meta, std::slice::from_ref(request)).rejections.pop_first() {
             Some((_, reason)) => MetaResponse::Refused { reason },
             None => self.meta.apply(request).0,
         }
@@ -101,7 +101,7 @@ impl Storage {
         while !fx.is_empty() {
             for effect in fx.take() {
                 match self.execute(effect) {
-                    Executed::Answer(answer) => answer.deliver(now, log, fx),
+                    Executed::Response(response) => response.deliver(now, log, fx),
                     Executed::Event(event) => events.push(event),
                 }
             }
@@ -113,11 +113,11 @@ impl Storage {
 /// One bookie whose every write is durable at once.
 #[derive(Clone, Debug, Default)]
 struct Bookie {
-    ledgers: BTreeMap<LedgerId, Copies>,
+    ledgers: BTreeMap<LedgerId, Replica>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Copies {
+struct Replica {
     fenced: bool,
     entries: BTreeMap<EntryId, StoredEntry>,
 }
@@ -126,24 +126,24 @@ impl Bookie {
     fn handle(&mut self, request: BookieRequest) -> BookieResponse {
         match request {
             BookieRequest::Add { id, ledger, entry, lac, recovery, data } => {
-                let copies = self.ledgers.entry(ledger).or_default();
-                let refused = copies.fenced && !recovery;
+                let replica = self.ledgers.entry(ledger).or_default();
+                let refused = replica.fenced && !recovery;
                 if !refused {
-                    copies.entries.insert(entry, StoredEntry { entry, lac, data });
+                    replica.entries.insert(entry, StoredEntry { entry, lac, data });
                 }
                 let outcome = if refused { AddOutcome::Fenced } else { AddOutcome::Stored };
                 BookieResponse::Added { id, ledger, entry, outcome }
             }
             BookieRequest::Read { id, ledger, from, entries_max, bytes_max, fence } => {
                 let outcome = match self.open(ledger, fence) {
-                    Some(copies) => copies.read(from, entries_max, bytes_max),
+                    Some(replica) => replica.read(from, entries_max, bytes_max),
                     None => ReadOutcome::NoSuchLedger,
                 };
                 BookieResponse::Read { id, ledger, outcome }
             }
             BookieRequest::ReadLac { id, ledger, fence } => {
                 let outcome = match self.open(ledger, fence) {
-                    Some(copies) => copies.lac(),
+                    Some(replica) => replica.lac(),
                     None => LacOutcome::NoSuchLedger,
                 };
                 BookieResponse::Lac { id, ledger, outcome }
@@ -159,7 +159,7 @@ impl Bookie {
     }
 
     /// A fence makes the ledger known, so that it holds against later adds.
-    fn open(&mut self, ledger: LedgerId, fence: bool) -> Option<&Copies> {
+    fn open(&mut self, ledger: LedgerId, fence: bool) -> Option<&Replica> {
         if fence {
             self.ledgers.entry(ledger).or_default().fenced = true;
         }
@@ -167,7 +167,7 @@ impl Bookie {
     }
 }
 
-impl Copies {
+impl Replica {
     fn read(&self, from: EntryId, entries_max: u32, bytes_max: u32) -> ReadOutcome {
         let (mut found, mut bytes) = (Vec::new(), 0);
         let mut next = from;

@@ -40,13 +40,13 @@ impl Floor {
 pub(crate) struct TrimPlan {
     /// Everything up to here may go; it is the last entry of a ledger.
     pub(crate) up_to: Option<Position>,
-    pub(crate) current: CurrentLedger,
+    pub(crate) current: RolloverAction,
     pub(crate) due: Option<Mono>,
 }
 
 /// What to do with the ledger being written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CurrentLedger {
+pub(crate) enum RolloverAction {
     Keep,
     RollOver,
 }
@@ -60,7 +60,7 @@ pub(crate) fn plan(
     now: Now,
     opened: Option<Mono>,
 ) -> TrimPlan {
-    let mut plan = TrimPlan { up_to: None, current: CurrentLedger::Keep, due: None };
+    let mut plan = TrimPlan { up_to: None, current: RolloverAction::Keep, due: None };
     let (mut left_bytes, mut keeps_older) = (chain.bytes(), false);
     for info in chain.ledgers().take(LEDGERS_MAX) {
         let (Some(last), Some(closed_ms)) = (chain.last_of(info.ledger), info.closed_ms) else { break };
@@ -92,7 +92,7 @@ fn plan_current(plan: &mut TrimPlan, newest: LedgerInfo, due: Mono, now: Now) {
         return;
     }
     if due <= now.mono {
-        plan.current = CurrentLedger::RollOver;
+        plan.current = RolloverAction::RollOver;
     } else {
         plan.due = earliest(plan.due, Some(due));
     }
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ledger_goes_when_its_last_entry_is_passed() {
+    fn a_ledger_is_trimmed_when_its_last_entry_is_passed() {
         let at = |ledger, entry| Floor::After(Position::new(LedgerId(ledger), entry));
         assert_eq!(trimmed(at(10, 0), Retention::NONE).0, None);
         assert_eq!(trimmed(at(10, 1), Retention::NONE).0, Some(10));
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn retention_by_time_says_when_to_look_again() {
+    fn retention_by_time_schedules_the_next_check() {
         let keep = |s| trimmed(Floor::Nothing, Retention { bytes: None, time: Some(Duration::from_secs(s)) });
         assert_eq!(keep(8), (Some(11), Some(Duration::from_secs(1))));
         assert_eq!(keep(10), (None, Some(Duration::from_secs(1))));
@@ -185,13 +185,13 @@ mod tests {
         };
         let (fresh, old) = (NOW.mono, NOW.mono - Duration::from_secs(600));
         let due = Some(Duration::from_secs(600));
-        assert_eq!(current(Floor::Nothing, fresh, &options()), (CurrentLedger::Keep, due));
-        assert_eq!(current(Floor::Nothing, old, &options()).0, CurrentLedger::Keep, "the clock began later");
+        assert_eq!(current(Floor::Nothing, fresh, &options()), (RolloverAction::Keep, due));
+        assert_eq!(current(Floor::Nothing, old, &options()).0, RolloverAction::Keep, "the clock began later");
         let options = ManagedOptions { consumed_age_min: Duration::from_millis(500), ..options() };
-        assert_eq!(current(Floor::Nothing, Mono(1), &options).0, CurrentLedger::RollOver);
+        assert_eq!(current(Floor::Nothing, Mono(1), &options).0, RolloverAction::RollOver);
         let unread = Floor::After(Position::new(LedgerId(13), 0));
-        assert_eq!(current(unread, Mono(1), &options).0, CurrentLedger::Keep);
+        assert_eq!(current(unread, Mono(1), &options).0, RolloverAction::Keep);
         let large = ManagedOptions { consumed_bytes_min: 100, ..options };
-        assert_eq!(current(Floor::Nothing, fresh, &large).0, CurrentLedger::RollOver);
+        assert_eq!(current(Floor::Nothing, fresh, &large).0, RolloverAction::RollOver);
     }
 }

@@ -1,6 +1,6 @@
 //! What the directory knows of the region as a whole: settings changed at run time, and resource groups.
 
-use super::{Change, Directory};
+use super::{Directory, DirectoryChange};
 use crate::resource_group::ResourceGroup;
 use crate::settings::RegionSetting;
 use base::{Domain, NamespaceName, TenantName, TopicName};
@@ -8,7 +8,11 @@ use std::ops::Bound;
 
 impl Directory {
     /// Lays all that was changed at run time over the configuration again. A value that cannot be used counts as absent (I2).
-    pub(super) fn apply_dynamic_config(&mut self, name: String, value: Option<&[u8]>) -> Result<Change, String> {
+    pub(super) fn apply_dynamic_config(
+        &mut self,
+        name: String,
+        value: Option<&[u8]>,
+    ) -> Result<DirectoryChange, String> {
         self.generation += 1;
         self.dynamic.remove(&name);
         let text = value.map(std::str::from_utf8).transpose();
@@ -24,7 +28,7 @@ impl Directory {
                 broken = Some(rule);
             }
         }
-        broken.map_or(Ok(Change::DynamicConfig(name)), Err)
+        broken.map_or(Ok(DirectoryChange::DynamicConfig(name)), Err)
     }
 
     pub fn resource_group(&self, name: &str) -> Option<&ResourceGroup> {
@@ -43,7 +47,7 @@ impl Directory {
             self.topics.iter().find_map(|(namespace, topics)| {
                 let mut all = topics.policies.iter();
                 let ((_, local), _) =
-                    all.find(|(_, record)| record.holding().resource_group.as_deref() == Some(name))?;
+                    all.find(|(_, record)| record.effective().resource_group.as_deref() == Some(name))?;
                 Some(format!("topic {namespace}/{local}"))
             })
         })

@@ -61,7 +61,7 @@ fn feed<E>(stream: &[u8], chunk: usize, mut read: impl FnMut(&mut BytesMut) -> R
 
 /// A command that decodes must survive being encoded and decoded again.
 pub fn base_command(data: &[u8]) {
-    if let Some(send) = wire::frame::decode_usual_send(data) {
+    if let Some(send) = wire::frame::decode_send_fast(data) {
         assert_eq!(decode_command(&Bytes::copy_from_slice(data)), Ok(send.into()), "both readers of a SEND agree");
     }
     if let Ok(command) = decode_command(&Bytes::copy_from_slice(data)) {

@@ -4,9 +4,10 @@
 //! Requests and responses have kinds of their own, so one can never be taken for the other.
 
 use super::{
-    AddOutcome, BookieRequest, BookieResponse, EntryRange, InLimbo, LacOutcome, LimboFound, ReadOutcome, StoredEntry,
+    AddOutcome, BookieRequest, BookieResponse, EntryRange, LacOutcome, LimboLedger, LimboStatus, ReadOutcome,
+    StoredEntry,
 };
-use crate::peer::{self, Opened, PeerFrameError, PieceWriter};
+use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use base::LedgerId;
 use bytes::{Buf, Bytes, BytesMut};
 
@@ -25,7 +26,7 @@ mod kind {
     pub(super) const DELETED: u8 = 132;
     pub(super) const LIFTED: u8 = 133;
     pub(super) const IN_LIMBO: u8 = 134;
-    pub(super) const MISSES: u8 = 135;
+    pub(super) const MISSING_DONE: u8 = 135;
 }
 
 /// Outcomes on the wire. The numbers mean the same in every response that uses them.
@@ -39,7 +40,7 @@ mod outcome {
 }
 
 /// Room for the fields of a frame and the head of one entry, in bytes.
-const FIELDS_GUESS: usize = 128;
+const FIELDS_CAPACITY: usize = 128;
 
 /// Appends a whole frame, length first; the body of an entry is a piece of its own, uncopied.
 pub fn encode_request(request: &BookieRequest, out: &mut Vec<Bytes>) {
@@ -52,7 +53,7 @@ pub fn encode_request(request: &BookieRequest, out: &mut Vec<Bytes>) {
         BookieRequest::Limbo { .. } => kind::LIMBO,
         BookieRequest::Missing { .. } => kind::MISSING,
     };
-    let mut writer = PieceWriter::new(kind, FIELDS_GUESS, out);
+    let mut writer = FrameWriter::new(kind, FIELDS_CAPACITY, out);
     writer.put_request_id(request.id());
     match request {
         BookieRequest::Add { id: _, ledger, entry, lac, recovery, data } => {
@@ -97,9 +98,9 @@ pub fn encode_response(response: &BookieResponse, out: &mut Vec<Bytes>) {
         BookieResponse::Deleted { .. } => kind::DELETED,
         BookieResponse::Repaired { .. } => kind::LIFTED,
         BookieResponse::Limbo { .. } => kind::IN_LIMBO,
-        BookieResponse::Missing { .. } => kind::MISSES,
+        BookieResponse::Missing { .. } => kind::MISSING_DONE,
     };
-    let mut writer = PieceWriter::new(kind, FIELDS_GUESS, out);
+    let mut writer = FrameWriter::new(kind, FIELDS_CAPACITY, out);
     writer.put_request_id(response.id());
     match response {
         BookieResponse::Added { id: _, ledger, entry, outcome } => {
@@ -133,7 +134,7 @@ pub fn encode_response(response: &BookieResponse, out: &mut Vec<Bytes>) {
             writer.put_u64(ledger.0);
             writer.put_flag(*lifted);
         }
-        BookieResponse::Limbo { id: _, found } => put_limbo(found, &mut writer),
+        BookieResponse::Limbo { id: _, status } => put_limbo(status, &mut writer),
         BookieResponse::Missing { id: _, ledger, until, ranges } => {
             writer.put_u64(ledger.0);
             writer.put_entry_id(*until);
@@ -144,23 +145,23 @@ pub fn encode_response(response: &BookieResponse, out: &mut Vec<Bytes>) {
     writer.finish();
 }
 
-fn put_range(range: EntryRange, writer: &mut PieceWriter<'_>) {
+fn put_range(range: EntryRange, writer: &mut FrameWriter<'_>) {
     writer.put_entry_id(range.first);
     writer.put_entry_id(range.end);
 }
 
 /// The number of ledgers stands where other answers have the ledger.
-fn put_limbo(found: &LimboFound, writer: &mut PieceWriter<'_>) {
+fn put_limbo(found: &LimboStatus, writer: &mut FrameWriter<'_>) {
     match found {
-        LimboFound::Unmeasured => {
+        LimboStatus::Unmeasured => {
             writer.put_u64(0);
             writer.put_u8(outcome::UNKNOWN);
         }
-        LimboFound::Ledgers { ledgers, more } => {
+        LimboStatus::Ledgers { ledgers, more } => {
             writer.put_u64(ledgers.len() as u64);
             writer.put_u8(outcome::DONE);
             writer.put_flag(*more);
-            for InLimbo { ledger, loss } in ledgers {
+            for LimboLedger { ledger, loss } in ledgers {
                 writer.put_u64(ledger.0);
                 writer.put_u32(*loss);
             }
@@ -172,7 +173,7 @@ fn count<T>(items: &[T]) -> u32 {
     u32::try_from(items.len()).expect("bookie: an answer has fewer than 2^32 parts")
 }
 
-fn put_read_outcome(outcome: &ReadOutcome, writer: &mut PieceWriter<'_>) {
+fn put_read_outcome(outcome: &ReadOutcome, writer: &mut FrameWriter<'_>) {
     match outcome {
         ReadOutcome::Entries(entries) => {
             writer.put_u8(outcome::DONE);
@@ -206,7 +207,7 @@ pub fn decode_request(frame: &Bytes) -> Result<BookieRequest, PeerFrameError> {
             entry: peer::take_entry_id(fields)?,
             lac: peer::take_entry_id(fields)?,
             recovery: peer::take_flag(fields)?,
-            data: peer::take_entry_unread(&mut rest)?,
+            data: peer::take_entry_unverified(&mut rest)?,
         },
         kind::READ => BookieRequest::Read {
             id,
@@ -246,8 +247,8 @@ pub fn decode_response(frame: &Bytes) -> Result<BookieResponse, PeerFrameError> 
         kind::LAC => BookieResponse::Lac { id, ledger, outcome: take_lac_outcome(fields)? },
         kind::DELETED => BookieResponse::Deleted { id, ledger },
         kind::LIFTED => BookieResponse::Repaired { id, ledger, lifted: peer::take_flag(fields)? },
-        kind::IN_LIMBO => BookieResponse::Limbo { id, found: take_limbo(ledger.0, fields)? },
-        kind::MISSES => {
+        kind::IN_LIMBO => BookieResponse::Limbo { id, status: take_limbo(ledger.0, fields)? },
+        kind::MISSING_DONE => {
             let until = peer::take_entry_id(fields)?;
             let mut ranges = Vec::new();
             for _ in 0..fields.try_get_u32()? {
@@ -265,18 +266,18 @@ fn take_range(fields: &mut Bytes) -> Result<EntryRange, PeerFrameError> {
     Ok(EntryRange { first, end: peer::take_entry_id(fields)? })
 }
 
-fn take_limbo(count: u64, fields: &mut Bytes) -> Result<LimboFound, PeerFrameError> {
+fn take_limbo(count: u64, fields: &mut Bytes) -> Result<LimboStatus, PeerFrameError> {
     match fields.try_get_u8()? {
-        outcome::UNKNOWN if count == 0 => Ok(LimboFound::Unmeasured),
+        outcome::UNKNOWN if count == 0 => Ok(LimboStatus::Unmeasured),
         outcome::DONE => {
             let more = peer::take_flag(fields)?;
             // As in a read: what is really there decides, not the count.
             let mut ledgers = Vec::new();
             for _ in 0..count {
                 let ledger = LedgerId(fields.try_get_u64()?);
-                ledgers.push(InLimbo { ledger, loss: fields.try_get_u32()? });
+                ledgers.push(LimboLedger { ledger, loss: fields.try_get_u32()? });
             }
-            Ok(LimboFound::Ledgers { ledgers, more })
+            Ok(LimboStatus::Ledgers { ledgers, more })
         }
         other => Err(PeerFrameError::UnknownOutcome(other)),
     }
@@ -292,7 +293,7 @@ fn take_add_outcome(fields: &mut Bytes) -> Result<AddOutcome, PeerFrameError> {
     }
 }
 
-fn take_read_outcome(rest: &mut Opened) -> Result<ReadOutcome, PeerFrameError> {
+fn take_read_outcome(rest: &mut FrameReader) -> Result<ReadOutcome, PeerFrameError> {
     match rest.fields.try_get_u8()? {
         outcome::DONE => {
             let count = rest.fields.try_get_u32()?;

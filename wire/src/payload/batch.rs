@@ -86,8 +86,8 @@ const SEQUENCE_ID: u32 = 8;
 /// message tells, unless it is compressed or encrypted.
 pub fn last_sequence_id(body: &[u8], hints: &PayloadHints) -> u64 {
     let known = hints.last_sequence_id();
-    let is_told = hints.highest_sequence_id.is_some_and(|highest| highest > 0);
-    if !hints.is_batch || is_told || hints.compression != 0 || hints.has_encryption_keys {
+    let has_highest = hints.highest_sequence_id.is_some_and(|highest| highest > 0);
+    if !hints.is_batch || has_highest || hints.compression != 0 || hints.has_encryption_keys {
         return known;
     }
     let payload = split_body(body).map(|(_, payload)| payload);

@@ -19,7 +19,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 pub fn key_hash(hints: &PayloadHints) -> u32 {
     let key = match (&hints.ordering_key, &hints.partition_key) {
         (Some(key), _) => murmur3_32(key),
-        (None, Some(text)) => murmur3_32(&plain_key(text, hints.partition_key_b64)),
+        (None, Some(text)) => murmur3_32(&decode_key(text, hints.partition_key_b64)),
         (None, None) => {
             let mut key = hints.producer_name.to_vec();
             // The Java broker prints the sequence id as a signed number.
@@ -31,7 +31,7 @@ pub fn key_hash(hints: &PayloadHints) -> u32 {
 }
 
 /// A partition key out of its Base64. One that is none after all still tells messages apart as it stands.
-pub(super) fn plain_key(text: &[u8], is_b64: bool) -> Cow<'_, [u8]> {
+pub(super) fn decode_key(text: &[u8], is_b64: bool) -> Cow<'_, [u8]> {
     let key = is_b64.then(|| BASE64.decode(text).ok()).flatten();
     key.map_or(Cow::Borrowed(text), Cow::Owned)
 }

@@ -3,7 +3,7 @@
 //! **What**  [`Labels`] of an entry, or of each message of a batch ([`BatchLabels`]), read in place. Nothing of the payload is
 //! decoded or copied.
 
-use super::key::plain_key;
+use super::key::decode_key;
 use super::view::{PayloadError, split_body};
 use crate::protobuf::{FieldError, FieldReader, FieldValue, int32};
 use bytes::Buf;
@@ -62,7 +62,7 @@ fn read<'a>(metadata: &'a [u8], numbers: &Fields) -> Result<(Labels<'a>, usize),
             _ => (),
         }
     }
-    labels.key = key.map(|text| plain_key(text, key_b64));
+    labels.key = key.map(|text| decode_key(text, key_b64));
     Ok((labels, payload_bytes))
 }
 

@@ -96,7 +96,7 @@ fn hints_are_slices_of_the_body() {
 }
 
 #[test]
-fn a_batch_of_one_is_told_from_a_single_message() {
+fn a_batch_of_one_differs_from_a_single_message() {
     let single = scan(&metadata()).unwrap();
     assert_eq!((single.num_messages, single.is_batch), (1, false));
     let batch = scan(&MessageMetadata { num_messages_in_batch: Some(1), ..metadata() }).unwrap();

@@ -39,7 +39,7 @@ fn a_region_name_of_more_than_127_bytes_has_a_longer_length() {
 }
 
 #[test]
-fn the_broker_has_the_last_word_about_where_a_message_came_from() {
+fn the_broker_overrides_a_producers_replicated_from() {
     let claimed = MessageMetadata { replicated_from: Some("moon".to_owned()), ..metadata() };
     let view = PayloadView::parse(&replicated(&build_body(&claimed, b"x"), "east")).unwrap();
     assert_eq!(view.metadata.replicated_from.as_deref(), Some("east"));

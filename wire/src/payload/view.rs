@@ -104,7 +104,7 @@ pub fn verify_checksum(body: &[u8]) -> Result<Checksum, PayloadError> {
 /// An entry of a body that [`verify_checksum`] has let pass: what that has read is not read again.
 pub fn verified_entry(head: Bytes, body: Bytes) -> EntryData {
     match split_checksum(&body).ok().flatten().map(|(stored, covered)| (stored, covered.len())) {
-        Some((stored, covered)) => EntryData::ending_in(head, body, covered, stored),
+        Some((stored, covered)) => EntryData::with_suffix_crc(head, body, covered, stored),
         None => EntryData::new(head, body),
     }
 }

@@ -1,16 +1,16 @@
 //! Tests of the envelope: every way in which a frame can be wrong has its own error.
 
 use super::{
-    HEAD_BYTES, PeerFrameError, PieceWriter, finish, next_frame, nothing_left, open, take_entry, take_entry_id,
-    take_entry_unread, take_flag, take_text,
+    FrameWriter, HEAD_BYTES, PeerFrameError, expect_empty, finish, next_frame, open, take_entry, take_entry_id,
+    take_entry_unverified, take_flag, take_text,
 };
 use base::{EntryData, EntryId};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 /// A frame of kind 7 whose fields `fill` writes, without its length.
-fn frame(fill: impl FnOnce(&mut PieceWriter<'_>)) -> Bytes {
+fn frame(fill: impl FnOnce(&mut FrameWriter<'_>)) -> Bytes {
     let mut pieces = Vec::new();
-    let mut writer = PieceWriter::new(7, 0, &mut pieces);
+    let mut writer = FrameWriter::new(7, 0, &mut pieces);
     fill(&mut writer);
     writer.finish();
     let mut bytes = Bytes::from(pieces.concat());
@@ -43,7 +43,7 @@ fn every_flipped_bit_is_detected_when_the_entry_is_read_at_the_latest() {
                 Ok((_, mut rest)) => {
                     assert!(in_body, "peer I1: byte {place} bit {bit}");
                     rest.fields.advance(8);
-                    assert!(!take_entry_unread(&mut rest).unwrap().holds(), "peer I1: byte {place} bit {bit}");
+                    assert!(!take_entry_unverified(&mut rest).unwrap().is_intact(), "peer I1: byte {place} bit {bit}");
                     let (_, mut rest) = open(&damaged).unwrap();
                     rest.fields.advance(8);
                     let error = take_entry(&mut rest).unwrap_err();
@@ -58,10 +58,10 @@ fn every_flipped_bit_is_detected_when_the_entry_is_read_at_the_latest() {
 }
 
 #[test]
-fn bodies_stay_pieces_of_their_own_and_empty_ones_make_none() {
+fn bodies_stay_separate_buffers_and_empty_ones_add_none() {
     let body = Bytes::from_static(b"body");
     let mut pieces = vec![Bytes::from_static(b"an earlier frame")];
-    let mut writer = PieceWriter::new(1, 0, &mut pieces);
+    let mut writer = FrameWriter::new(1, 0, &mut pieces);
     writer.put_entry(&EntryData::new(Bytes::new(), body.clone()));
     writer.put_entry(&EntryData::default());
     writer.put_entry(&EntryData::new(Bytes::from_static(b"head"), body.clone()));
@@ -75,7 +75,7 @@ fn bodies_stay_pieces_of_their_own_and_empty_ones_make_none() {
 }
 
 #[test]
-fn other_versions_and_cut_frames_are_refused() {
+fn other_versions_and_truncated_frames_are_rejected() {
     for version in [1, 3] {
         let mut other = BytesMut::new();
         other.put_u32(crc32c::crc32c(&[version, 7]));
@@ -87,7 +87,7 @@ fn other_versions_and_cut_frames_are_refused() {
         assert_eq!(open(&good.slice(..cut)).unwrap_err(), PeerFrameError::Truncated, "cut at {cut}");
     }
     assert_eq!(good.len(), 4 + HEAD_BYTES);
-    assert_eq!(nothing_left(&Bytes::from_static(b"more")), Err(PeerFrameError::TrailingBytes(4)));
+    assert_eq!(expect_empty(&Bytes::from_static(b"more")), Err(PeerFrameError::TrailingBytes(4)));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! **What**  The envelope of `peer` around the fields of each [`RegionFrame`], in the order of their declaration.
 
 use super::RegionFrame;
-use crate::peer::{self, Opened, PeerFrameError, PieceWriter};
+use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use base::{EntryData, RegionId, RegionName, TopicName};
 use bytes::{Buf, Bytes, BytesMut};
 
@@ -18,37 +18,37 @@ pub(super) mod kind {
     pub(super) const REWIND: u8 = 7;
     pub(super) const CLOSE: u8 = 8;
     pub(super) const POLICY: u8 = 9;
-    pub(super) const TOLD: u8 = 10;
-    pub(super) const HEARD: u8 = 11;
-    pub(super) const WAYS: u8 = 20;
+    pub(super) const ACK_SYNC: u8 = 10;
+    pub(super) const ACK_SYNC_REPLY: u8 = 11;
+    pub(super) const ROUTES: u8 = 20;
     pub(super) const RELAY: u8 = 21;
-    pub(super) const CARRY: u8 = 22;
-    pub(super) const AGAIN: u8 = 23;
-    pub(super) const LEFT: u8 = 30;
-    pub(in super::super) const PACKED: u8 = 31;
-    pub(super) const FLEETING: u8 = 40;
-    pub(super) const MISSED: u8 = 41;
+    pub(super) const OPEN_BACKFILL: u8 = 22;
+    pub(super) const ENTRY_REF: u8 = 23;
+    pub(super) const DEQUEUED: u8 = 30;
+    pub(in super::super) const COMPRESSED: u8 = 31;
+    pub(super) const NON_PERSISTENT: u8 = 40;
+    pub(super) const DROPPED: u8 = 41;
 }
 
 /// Room for the fields of a frame without long texts, in bytes.
-const FIELDS_GUESS: usize = 128;
+const FIELDS_CAPACITY: usize = 128;
 /// Ways in one frame, and regions on each: as many as there are numbers.
-const WAYS_MAX: usize = 255;
+const ROUTES_MAX: usize = 255;
 
 /// Appends a whole frame, length first; the body of an entry is a piece of its own, uncopied.
 pub fn encode(frame: &RegionFrame, out: &mut Vec<Bytes>) {
-    let mut writer = PieceWriter::new(kind_of(frame), FIELDS_GUESS, out);
+    let mut writer = FrameWriter::new(kind_of(frame), FIELDS_CAPACITY, out);
     put_fields(frame, &mut writer);
     writer.finish();
 }
 
-fn put_fields(frame: &RegionFrame, writer: &mut PieceWriter<'_>) {
+fn put_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
     match frame {
         RegionFrame::Open { link, topic } => {
             writer.put_u64(*link);
             writer.put_blob(topic.to_string().as_bytes());
         }
-        RegionFrame::Carry { link, topic, origin } => {
+        RegionFrame::OpenBackfill { link, topic, origin } => {
             writer.put_u64(*link);
             writer.put_blob(topic.to_string().as_bytes());
             writer.put_u8(origin.0);
@@ -70,7 +70,7 @@ fn put_fields(frame: &RegionFrame, writer: &mut PieceWriter<'_>) {
             writer.put_position(*position);
             writer.put_entry(data);
         }
-        RegionFrame::Again { link, previous, position } => {
+        RegionFrame::EntryRef { link, previous, position } => {
             writer.put_u64(*link);
             writer.put_position(*previous);
             writer.put_position(*position);
@@ -84,11 +84,11 @@ fn put_fields(frame: &RegionFrame, writer: &mut PieceWriter<'_>) {
             writer.put_u64(*link);
             writer.put_optional_position(*watermark);
         }
-        RegionFrame::Told { link, said } | RegionFrame::Heard { link, said } => {
+        RegionFrame::AckSync { link, payload } | RegionFrame::AckSyncReply { link, payload } => {
             writer.put_u64(*link);
-            writer.put_blob(said);
+            writer.put_blob(payload);
         }
-        RegionFrame::Left { link, bytes } => {
+        RegionFrame::Dequeued { link, bytes } => {
             writer.put_u64(*link);
             writer.put_u64(*bytes);
         }
@@ -98,15 +98,15 @@ fn put_fields(frame: &RegionFrame, writer: &mut PieceWriter<'_>) {
         }
         RegionFrame::Hello { .. }
         | RegionFrame::Policy { .. }
-        | RegionFrame::Ways { .. }
+        | RegionFrame::Routes { .. }
         | RegionFrame::Relay { .. }
-        | RegionFrame::Fleeting { .. }
-        | RegionFrame::Missed { .. } => put_fields_of_region(frame, writer),
+        | RegionFrame::NonPersistent { .. }
+        | RegionFrame::Dropped { .. } => put_non_link_fields(frame, writer),
     }
 }
 
 /// Of frames that belong to no link of the two regions.
-fn put_fields_of_region(frame: &RegionFrame, writer: &mut PieceWriter<'_>) {
+fn put_non_link_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
     match frame {
         RegionFrame::Hello { version, region, number } => {
             writer.put_u16(*version);
@@ -120,11 +120,11 @@ fn put_fields_of_region(frame: &RegionFrame, writer: &mut PieceWriter<'_>) {
             writer.put_flag(value.is_some());
             writer.put_blob(value.as_deref().unwrap_or_default());
         }
-        RegionFrame::Ways { ways } => {
-            writer.put_u8(count(ways));
-            for way in ways.iter().take(WAYS_MAX) {
-                writer.put_u8(count(way));
-                way.iter().take(WAYS_MAX).for_each(|region| writer.put_blob(region.as_str().as_bytes()));
+        RegionFrame::Routes { routes } => {
+            writer.put_u8(count(routes));
+            for route in routes.iter().take(ROUTES_MAX) {
+                writer.put_u8(count(route));
+                route.iter().take(ROUTES_MAX).for_each(|region| writer.put_blob(region.as_str().as_bytes()));
             }
         }
         RegionFrame::Relay { from, to, hops, group, frame } => {
@@ -135,12 +135,12 @@ fn put_fields_of_region(frame: &RegionFrame, writer: &mut PieceWriter<'_>) {
             writer.put_u8(kind_of(frame));
             put_fields(frame, writer);
         }
-        RegionFrame::Fleeting { topic, messages, body } => {
+        RegionFrame::NonPersistent { topic, messages, body } => {
             writer.put_blob(topic.to_string().as_bytes());
             writer.put_u32(*messages);
             writer.put_entry(&EntryData::new(Bytes::new(), body.clone()));
         }
-        RegionFrame::Missed { topic, messages } => {
+        RegionFrame::Dropped { topic, messages } => {
             writer.put_blob(topic.to_string().as_bytes());
             writer.put_u32(*messages);
         }
@@ -161,17 +161,17 @@ fn kind_of(frame: &RegionFrame) -> u8 {
         RegionFrame::Entry { .. } => kind::ENTRY,
         RegionFrame::Ack { .. } => kind::ACK,
         RegionFrame::Rewind { .. } => kind::REWIND,
-        RegionFrame::Told { .. } => kind::TOLD,
-        RegionFrame::Heard { .. } => kind::HEARD,
-        RegionFrame::Left { .. } => kind::LEFT,
+        RegionFrame::AckSync { .. } => kind::ACK_SYNC,
+        RegionFrame::AckSyncReply { .. } => kind::ACK_SYNC_REPLY,
+        RegionFrame::Dequeued { .. } => kind::DEQUEUED,
         RegionFrame::Close { .. } => kind::CLOSE,
         RegionFrame::Policy { .. } => kind::POLICY,
-        RegionFrame::Carry { .. } => kind::CARRY,
-        RegionFrame::Again { .. } => kind::AGAIN,
-        RegionFrame::Ways { .. } => kind::WAYS,
+        RegionFrame::OpenBackfill { .. } => kind::OPEN_BACKFILL,
+        RegionFrame::EntryRef { .. } => kind::ENTRY_REF,
+        RegionFrame::Routes { .. } => kind::ROUTES,
         RegionFrame::Relay { .. } => kind::RELAY,
-        RegionFrame::Fleeting { .. } => kind::FLEETING,
-        RegionFrame::Missed { .. } => kind::MISSED,
+        RegionFrame::NonPersistent { .. } => kind::NON_PERSISTENT,
+        RegionFrame::Dropped { .. } => kind::DROPPED,
     }
 }
 
@@ -186,13 +186,13 @@ pub fn decode(frame: &Bytes) -> Result<RegionFrame, PeerFrameError> {
     peer::finish(frame, &rest)
 }
 
-fn read(kind: u8, rest: &mut Opened) -> Result<RegionFrame, PeerFrameError> {
+fn read(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError> {
     let fields = &mut rest.fields;
     Ok(match kind {
         kind::OPEN => {
             RegionFrame::Open { link: fields.try_get_u64()?, topic: TopicName::parse(&peer::take_text(fields)?)? }
         }
-        kind::CARRY => RegionFrame::Carry {
+        kind::OPEN_BACKFILL => RegionFrame::OpenBackfill {
             link: fields.try_get_u64()?,
             topic: TopicName::parse(&peer::take_text(fields)?)?,
             origin: RegionId(fields.try_get_u8()?),
@@ -214,7 +214,7 @@ fn read(kind: u8, rest: &mut Opened) -> Result<RegionFrame, PeerFrameError> {
             position: peer::take_position(fields)?,
             data: peer::take_entry(rest)?,
         },
-        kind::AGAIN => RegionFrame::Again {
+        kind::ENTRY_REF => RegionFrame::EntryRef {
             link: fields.try_get_u64()?,
             previous: peer::take_position(fields)?,
             position: peer::take_position(fields)?,
@@ -227,17 +227,19 @@ fn read(kind: u8, rest: &mut Opened) -> Result<RegionFrame, PeerFrameError> {
         kind::REWIND => {
             RegionFrame::Rewind { link: fields.try_get_u64()?, watermark: peer::take_optional_position(fields)? }
         }
-        kind::TOLD => RegionFrame::Told { link: fields.try_get_u64()?, said: peer::take_blob(fields)? },
-        kind::HEARD => RegionFrame::Heard { link: fields.try_get_u64()?, said: peer::take_blob(fields)? },
-        kind::PACKED => return super::packed::read(rest),
-        kind::LEFT => RegionFrame::Left { link: fields.try_get_u64()?, bytes: fields.try_get_u64()? },
+        kind::ACK_SYNC => RegionFrame::AckSync { link: fields.try_get_u64()?, payload: peer::take_blob(fields)? },
+        kind::ACK_SYNC_REPLY => {
+            RegionFrame::AckSyncReply { link: fields.try_get_u64()?, payload: peer::take_blob(fields)? }
+        }
+        kind::COMPRESSED => return super::compressed::read(rest),
+        kind::DEQUEUED => RegionFrame::Dequeued { link: fields.try_get_u64()?, bytes: fields.try_get_u64()? },
         kind::CLOSE => RegionFrame::Close { link: fields.try_get_u64()?, reason: peer::take_text(fields)? },
-        kind => return read_of_region(kind, rest),
+        kind => return read_non_link(kind, rest),
     })
 }
 
 /// Of frames that belong to no link of the two regions.
-fn read_of_region(kind: u8, rest: &mut Opened) -> Result<RegionFrame, PeerFrameError> {
+fn read_non_link(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError> {
     let fields = &mut rest.fields;
     Ok(match kind {
         kind::HELLO => RegionFrame::Hello {
@@ -251,23 +253,24 @@ fn read_of_region(kind: u8, rest: &mut Opened) -> Result<RegionFrame, PeerFrameE
             writer: RegionId(fields.try_get_u8()?),
             value: take_value(fields)?,
         },
-        kind::WAYS => RegionFrame::Ways { ways: take_list(fields, |fields| take_list(fields, take_region))? },
+        kind::ROUTES => RegionFrame::Routes { routes: take_list(fields, |fields| take_list(fields, take_region))? },
         kind::RELAY => {
             let (from, to) = (take_region(fields)?, take_region(fields)?);
             let (hops, group, kind) = (fields.try_get_u8()?, fields.try_get_u64()?, fields.try_get_u8()?);
-            if matches!(kind, kind::HELLO | kind::WAYS | kind::RELAY | kind::LEFT | kind::MISSED) {
+            if matches!(kind, kind::HELLO | kind::ROUTES | kind::RELAY | kind::DEQUEUED | kind::DROPPED) {
                 return Err(PeerFrameError::UnknownKind(kind)); // Between neighbours only.
             }
             RegionFrame::Relay { from, to, hops, group, frame: Box::new(read(kind, rest)?) }
         }
-        kind::FLEETING => RegionFrame::Fleeting {
+        kind::NON_PERSISTENT => RegionFrame::NonPersistent {
             topic: TopicName::parse(&peer::take_text(fields)?)?,
             messages: fields.try_get_u32()?,
             body: peer::take_entry(rest)?.body,
         },
-        kind::MISSED => {
-            RegionFrame::Missed { topic: TopicName::parse(&peer::take_text(fields)?)?, messages: fields.try_get_u32()? }
-        }
+        kind::DROPPED => RegionFrame::Dropped {
+            topic: TopicName::parse(&peer::take_text(fields)?)?,
+            messages: fields.try_get_u32()?,
+        },
         other => return Err(PeerFrameError::UnknownKind(other)),
     })
 }

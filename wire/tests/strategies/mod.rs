@@ -6,7 +6,8 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::{Just, Strategy, any, prop_oneof};
 use wire::bookie::{
-    AddOutcome, BookieRequest, BookieResponse, EntryRange, InLimbo, LacOutcome, LimboFound, ReadOutcome, StoredEntry,
+    AddOutcome, BookieRequest, BookieResponse, EntryRange, LacOutcome, LimboLedger, LimboStatus, ReadOutcome,
+    StoredEntry,
 };
 use wire::pulsar::{EncryptionKeys, KeyValue, MessageMetadata, SingleMessageMetadata};
 use wire::region::RegionFrame;
@@ -92,35 +93,35 @@ fn region_name() -> impl Strategy<Value = RegionName> {
 }
 
 pub(crate) fn region_frame() -> impl Strategy<Value = RegionFrame> {
-    let ways = vec(vec(region_name(), 0..4), 0..4);
+    let routes = vec(vec(region_name(), 0..4), 0..4);
     prop_oneof![
-        4 => frame_of_two(),
-        1 => (any::<u64>(), "[a-z]{1,9}", any::<u8>()).prop_map(|(link, name, origin)| RegionFrame::Carry {
+        4 => direct_frame(),
+        1 => (any::<u64>(), "[a-z]{1,9}", any::<u8>()).prop_map(|(link, name, origin)| RegionFrame::OpenBackfill {
             link,
             topic: TopicName::parse(&name).unwrap(),
             origin: RegionId(origin),
         }),
         1 => (any::<u64>(), position(), position())
-            .prop_map(|(link, previous, position)| RegionFrame::Again { link, previous, position }),
-        1 => ways.prop_map(|ways| RegionFrame::Ways { ways }),
-        1 => fleeting(),
+            .prop_map(|(link, previous, position)| RegionFrame::EntryRef { link, previous, position }),
+        1 => routes.prop_map(|routes| RegionFrame::Routes { routes }),
+        1 => non_persistent(),
         1 => ("[a-z]{1,9}", any::<u32>())
-            .prop_map(|(name, messages)| RegionFrame::Missed { topic: TopicName::parse(&name).unwrap(), messages }),
-        1 => (region_name(), region_name(), any::<u8>(), any::<u64>(), prop_oneof![frame_of_two(), fleeting()])
+            .prop_map(|(name, messages)| RegionFrame::Dropped { topic: TopicName::parse(&name).unwrap(), messages }),
+        1 => (region_name(), region_name(), any::<u8>(), any::<u64>(), prop_oneof![direct_frame(), non_persistent()])
             .prop_filter("greetings are for neighbours", |(.., frame)| !matches!(frame, RegionFrame::Hello { .. }))
             .prop_map(|(from, to, hops, group, frame)| RegionFrame::Relay { from, to, hops, group, frame: Box::new(frame) }),
     ]
 }
 
-fn fleeting() -> impl Strategy<Value = RegionFrame> {
-    ("[a-z]{1,9}", any::<u32>(), body_bytes()).prop_map(|(name, messages, body)| RegionFrame::Fleeting {
+fn non_persistent() -> impl Strategy<Value = RegionFrame> {
+    ("[a-z]{1,9}", any::<u32>(), body_bytes()).prop_map(|(name, messages, body)| RegionFrame::NonPersistent {
         topic: TopicName::parse(&name).unwrap(),
         messages,
         body,
     })
 }
 
-fn frame_of_two() -> impl Strategy<Value = RegionFrame> {
+fn direct_frame() -> impl Strategy<Value = RegionFrame> {
     let link = any::<u64>();
     prop_oneof![
         (any::<u16>(), "[a-z]{1,9}", any::<u8>()).prop_map(|(version, name, number)| RegionFrame::Hello {
@@ -151,8 +152,8 @@ fn frame_of_two() -> impl Strategy<Value = RegionFrame> {
             credit_bytes
         }),
         (link, option::of(position())).prop_map(|(link, watermark)| RegionFrame::Rewind { link, watermark }),
-        (link, body_bytes()).prop_map(|(link, said)| RegionFrame::Told { link, said }),
-        (link, body_bytes()).prop_map(|(link, said)| RegionFrame::Heard { link, said }),
+        (link, body_bytes()).prop_map(|(link, payload)| RegionFrame::AckSync { link, payload }),
+        (link, body_bytes()).prop_map(|(link, payload)| RegionFrame::AckSyncReply { link, payload }),
         (link, ".{0,20}").prop_map(|(link, reason)| RegionFrame::Close { link, reason }),
         ("[a-z/]{0,20}", any::<u64>(), any::<u8>(), option::of(body_bytes())).prop_map(
             |(key, version, writer, value)| RegionFrame::Policy { key, version, writer: RegionId(writer), value }
@@ -213,10 +214,10 @@ pub(crate) fn response() -> impl Strategy<Value = BookieResponse> {
         Just(LacOutcome::NoSuchLedger),
         Just(LacOutcome::Unknown)
     ];
-    let in_limbo = (any::<u64>(), any::<u32>()).prop_map(|(id, loss)| InLimbo { ledger: LedgerId(id), loss });
+    let in_limbo = (any::<u64>(), any::<u32>()).prop_map(|(id, loss)| LimboLedger { ledger: LedgerId(id), loss });
     let limbo = prop_oneof![
-        Just(LimboFound::Unmeasured),
-        (vec(in_limbo, 0..5), any::<bool>()).prop_map(|(ledgers, more)| LimboFound::Ledgers { ledgers, more })
+        Just(LimboStatus::Unmeasured),
+        (vec(in_limbo, 0..5), any::<bool>()).prop_map(|(ledgers, more)| LimboStatus::Ledgers { ledgers, more })
     ];
     prop_oneof![
         (ids(), entry_id(), added).prop_map(|((id, ledger), entry, outcome)| BookieResponse::Added {
@@ -229,7 +230,7 @@ pub(crate) fn response() -> impl Strategy<Value = BookieResponse> {
         (ids(), lac).prop_map(|((id, ledger), outcome)| BookieResponse::Lac { id, ledger, outcome }),
         ids().prop_map(|(id, ledger)| BookieResponse::Deleted { id, ledger }),
         (ids(), any::<bool>()).prop_map(|((id, ledger), lifted)| BookieResponse::Repaired { id, ledger, lifted }),
-        (ids(), limbo).prop_map(|((id, _), found)| BookieResponse::Limbo { id, found }),
+        (ids(), limbo).prop_map(|((id, _), status)| BookieResponse::Limbo { id, status }),
         (ids(), entry_id(), vec(range(), 0..5)).prop_map(|((id, ledger), until, ranges)| BookieResponse::Missing {
             id,
             ledger,

@@ -74,11 +74,11 @@ mod tests {
         assert_eq!(check(&[file("a.rs", &text(70))]).len(), 0);
         let found = check(&[file("a.rs", &text(71))]);
         assert_eq!(found.len(), 1);
-        assert_eq!(found[0].place, "a.rs:2");
+        assert_eq!(found[0].location, "a.rs:2");
     }
 
     #[test]
-    fn code_that_only_pretends_is_found_and_talk_about_it_is_not() {
+    fn placeholder_macros_are_found_in_code_but_not_in_comments() {
         let text = format!("//! a\nfn a() {{ {}!() }}\n// never {}!\n", "todo", "unimplemented");
         assert_eq!(check(&[file("a.rs", &text)]).len(), 1);
     }

@@ -5,60 +5,60 @@ use crate::metadata::Package;
 use crate::source;
 
 /// One crate's place.
-struct Room {
+struct CrateLevel {
     name: &'static str,
     level: u8,
     kind: &'static str,
 }
 
-const fn room(name: &'static str, level: u8, kind: &'static str) -> Room {
-    Room { name, level, kind }
+const fn level(name: &'static str, level: u8, kind: &'static str) -> CrateLevel {
+    CrateLevel { name, level, kind }
 }
 
 /// The levels of docs/ARCHITECTURE.md. A crate depends only on crates of strictly lower levels.
-const ROOMS: [Room; 34] = [
-    room("base", 0, "core"),
-    room("wire", 1, "core"),
-    room("auth", 1, "core"),
-    room("crypt", 1, "core"),
-    room("tenancy", 2, "core"),
-    room("ledger", 2, "core"),
-    room("bookie", 2, "core"),
-    room("meta-api", 2, "core"),
-    room("cursors", 3, "core"),
-    room("link", 3, "core"),
-    room("parity", 3, "core"),
-    room("managed", 3, "core"),
-    room("cluster", 3, "core"),
-    room("schemas", 3, "core"),
-    room("broker", 4, "core"),
-    room("admin", 5, "core"),
-    room("web", 5, "core"),
-    room("node", 6, "core"),
-    room("files", 5, "shell"),
-    room("identity", 6, "shell"),
-    room("transport", 6, "shell"),
-    room("tls", 6, "shell"),
-    room("http-client", 6, "shell"),
-    room("object", 7, "shell"),
-    room("disk", 7, "shell"),
-    room("meta", 7, "shell"),
-    room("peer", 7, "shell"),
-    room("model", 7, "core"),
-    room("quic", 7, "shell"),
-    room("server", 8, "shell"),
-    room("sim", 8, "core"),
-    room("live", 8, "shell"),
-    room("meridian", 9, "shell"),
-    room("xtask", 9, "shell"),
+const LEVELS: [CrateLevel; 34] = [
+    level("base", 0, "core"),
+    level("wire", 1, "core"),
+    level("auth", 1, "core"),
+    level("crypt", 1, "core"),
+    level("tenancy", 2, "core"),
+    level("ledger", 2, "core"),
+    level("bookie", 2, "core"),
+    level("meta-api", 2, "core"),
+    level("cursors", 3, "core"),
+    level("link", 3, "core"),
+    level("parity", 3, "core"),
+    level("managed", 3, "core"),
+    level("cluster", 3, "core"),
+    level("schemas", 3, "core"),
+    level("broker", 4, "core"),
+    level("admin", 5, "core"),
+    level("web", 5, "core"),
+    level("node", 6, "core"),
+    level("files", 5, "shell"),
+    level("identity", 6, "shell"),
+    level("transport", 6, "shell"),
+    level("tls", 6, "shell"),
+    level("http-client", 6, "shell"),
+    level("object", 7, "shell"),
+    level("disk", 7, "shell"),
+    level("meta", 7, "shell"),
+    level("peer", 7, "shell"),
+    level("model", 7, "core"),
+    level("quic", 7, "shell"),
+    level("server", 8, "shell"),
+    level("sim", 8, "core"),
+    level("live", 8, "shell"),
+    level("meridian", 9, "shell"),
+    level("xtask", 9, "shell"),
 ];
 
 /// The highest level that decides and does not act. `identity` shares it: shells use it, and no core can. `files`, below it, is
-/// among [`SHELL_CRATES`].
-const LINE: u8 = 6;
+/// among [`IO_CRATES`].
+const PURE_LEVEL_MAX: u8 = 6;
 
 /// Crates that a core cannot name, not even in tests.
-const SHELL_CRATES: [&str; 12] = [
+const IO_CRATES: [&str; 12] = [
     "tokio",
     "tokio-rustls",
     "quinn",
@@ -74,7 +74,7 @@ const SHELL_CRATES: [&str; 12] = [
 ];
 
 /// What source below the line cannot say: files, sockets, threads, clocks, entropy, tasks.
-const SHELL_WORDS: [&str; 14] = [
+const IO_WORDS: [&str; 14] = [
     "std::fs",
     "std::net",
     "std::thread",
@@ -98,50 +98,50 @@ const CLOCK_WORDS: [&str; 2] = ["Instant", "SystemTime"];
 pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for package in packages {
-        let Some(room) = ROOMS.iter().find(|room| room.name == package.name) else {
+        let Some(entry) = LEVELS.iter().find(|entry| entry.name == package.name) else {
             findings.push(Finding::new(&package.name, "has no level: add it to the table in xtask/src/tidy/levels.rs"));
             continue;
         };
-        findings.extend(check_declaration(package, room));
+        findings.extend(check_declaration(package, entry));
         findings.extend(package.dependencies.iter().filter_map(|edge| {
-            let core_names_shell = room.kind == "core" && SHELL_CRATES.contains(&edge.name.as_str());
-            if core_names_shell {
+            let core_uses_io = entry.kind == "core" && IO_CRATES.contains(&edge.name.as_str());
+            if core_uses_io {
                 let text = format!("is a core and depends on {}: cores decide, shells act", edge.name);
                 return Some(Finding::new(&package.name, text));
             }
-            let other = ROOMS.iter().find(|other| other.name == edge.name)?;
-            let itself_in_tests = other.name == room.name && edge.kind.as_deref() == Some("dev");
-            (other.level >= room.level && !itself_in_tests).then(|| {
-                let text = format!("level {} depends on {} of level {}", room.level, other.name, other.level);
+            let other = LEVELS.iter().find(|other| other.name == edge.name)?;
+            let itself_in_tests = other.name == entry.name && edge.kind.as_deref() == Some("dev");
+            (other.level >= entry.level && !itself_in_tests).then(|| {
+                let text = format!("level {} depends on {} of level {}", entry.level, other.name, other.level);
                 Finding::new(&package.name, text + ": a crate uses only lower levels")
             })
         }));
     }
-    let gone = ROOMS.iter().filter(|room| !packages.iter().any(|package| package.name == room.name));
-    findings.extend(gone.map(|room| Finding::new(room.name, "is in the table of levels but not in the workspace")));
+    let gone = LEVELS.iter().filter(|entry| !packages.iter().any(|package| package.name == entry.name));
+    findings.extend(gone.map(|entry| Finding::new(entry.name, "is in the table of levels but not in the workspace")));
     findings
 }
 
-fn check_declaration(package: &Package, room: &Room) -> Option<Finding> {
-    let said = package.metadata.as_ref().and_then(|metadata| metadata.house.as_ref());
-    let said = said.map(|house| (house.level, house.kind.as_str()));
-    let meant = (room.level, room.kind);
-    (said != Some(meant)).then(|| {
-        let text = format!("[package.metadata.house] says {said:?}, the table of levels says {meant:?}");
+fn check_declaration(package: &Package, entry: &CrateLevel) -> Option<Finding> {
+    let declared = package.metadata.as_ref().and_then(|metadata| metadata.house.as_ref());
+    let declared = declared.map(|house| (house.level, house.kind.as_str()));
+    let expected = (entry.level, entry.kind);
+    (declared != Some(expected)).then(|| {
+        let text = format!("[package.metadata.house] says {declared:?}, the table of levels says {expected:?}");
         Finding::new(&package.name, text)
     })
 }
 
 /// Looks for shell words in the source of every core. The programs of a core above the line (`src/bin`) are shells.
-pub(super) fn check_sources(folders: &[(String, String)], sources: &[SourceFile]) -> Vec<Finding> {
+pub(super) fn check_sources(dirs: &[(String, String)], sources: &[SourceFile]) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (name, folder) in folders {
-        let Some(room) = ROOMS.iter().find(|room| room.name == *name && room.kind == "core") else { continue };
-        let below = room.level <= LINE;
-        let (words, place) = if below { (&SHELL_WORDS[..], "below the line") } else { (&CLOCK_WORDS[..], "in a core") };
-        let (prefix, programs) = (format!("{folder}src/"), format!("{folder}src/bin/"));
+    for (name, dir) in dirs {
+        let Some(entry) = LEVELS.iter().find(|entry| entry.name == *name && entry.kind == "core") else { continue };
+        let below = entry.level <= PURE_LEVEL_MAX;
+        let (words, place) = if below { (&IO_WORDS[..], "below the line") } else { (&CLOCK_WORDS[..], "in a core") };
+        let (prefix, binaries) = (format!("{dir}src/"), format!("{dir}src/bin/"));
         let of_core =
-            |file: &&SourceFile| file.path.starts_with(&prefix) && (below || !file.path.starts_with(&programs));
+            |file: &&SourceFile| file.path.starts_with(&prefix) && (below || !file.path.starts_with(&binaries));
         for file in sources.iter().filter(of_core) {
             for (number, line) in source::code_only(&file.text).lines().enumerate() {
                 let words = words.iter().filter(|word| source::find_word(line, word).is_some());
@@ -157,24 +157,24 @@ pub(super) fn check_sources(folders: &[(String, String)], sources: &[SourceFile]
 
 #[cfg(test)]
 mod tests {
-    use super::{ROOMS, check, check_sources};
+    use super::{LEVELS, check, check_sources};
     use crate::metadata::Package;
     use crate::tidy::SourceFile;
     use serde_json::json;
 
     /// All rooms as declared, with the given edges of one of them.
     fn packages(of: &str, edges: &[(&str, Option<&str>)]) -> Vec<Package> {
-        let package = |room: &super::Room| {
-            let edges: &[_] = if room.name == of { edges } else { &[] };
+        let package = |entry: &super::CrateLevel| {
+            let edges: &[_] = if entry.name == of { edges } else { &[] };
             let edges: Vec<_> = edges.iter().map(|(name, kind)| json!({"name": name, "kind": kind})).collect();
-            let house = json!({"house": {"level": room.level, "kind": room.kind}});
+            let house = json!({"house": {"level": entry.level, "kind": entry.kind}});
             serde_json::from_value(json!({
-                "name": room.name, "version": "0.1.0", "source": null, "license": null, "manifest_path": "/x/Cargo.toml",
+                "name": entry.name, "version": "0.1.0", "source": null, "license": null, "manifest_path": "/x/Cargo.toml",
                 "dependencies": edges, "metadata": house,
             }))
             .unwrap()
         };
-        ROOMS.iter().map(package).collect()
+        LEVELS.iter().map(package).collect()
     }
 
     #[test]
@@ -189,13 +189,13 @@ mod tests {
     }
 
     #[test]
-    fn a_core_that_names_tokio_is_refused_and_a_shell_is_not() {
+    fn tokio_is_rejected_in_a_core_crate_but_not_in_an_io_crate() {
         assert_eq!(check(&packages("broker", &[("tokio", Some("dev"))])).len(), 1);
         assert_eq!(check(&packages("server", &[("tokio", None)])), []);
     }
 
     #[test]
-    fn a_package_without_a_room_and_a_room_without_a_package_are_found() {
+    fn a_package_without_a_level_and_a_level_without_a_package_are_found() {
         let mut all = packages("base", &[]);
         all[0].name = "common".to_owned();
         assert_eq!(check(&all).len(), 2);
@@ -209,14 +209,14 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_below_the_line_is_found_in_code_and_not_in_comments() {
+    fn a_clock_in_a_core_crate_is_found_in_code_and_not_in_comments() {
         let text = "// no Instant::now here\nlet now = Instant::now();\n".to_owned();
         let file = |path: &str| SourceFile { path: path.to_owned(), text: text.clone() };
-        let folders =
+        let dirs =
             [("broker".to_owned(), "region/broker/".to_owned()), ("disk".to_owned(), "storage/disk/".to_owned())];
-        let found = check_sources(&folders, &[file("region/broker/src/a.rs"), file("storage/disk/src/b.rs")]);
+        let found = check_sources(&dirs, &[file("region/broker/src/a.rs"), file("storage/disk/src/b.rs")]);
         assert_eq!(found.len(), 1);
-        assert_eq!(found[0].place, "region/broker/src/a.rs:2");
+        assert_eq!(found[0].location, "region/broker/src/a.rs:2");
     }
     #[test]
     fn a_simulator_that_reads_a_clock_is_found_and_the_program_that_starts_it_may() {
@@ -224,6 +224,9 @@ mod tests {
         let file = |path: &str| SourceFile { path: path.to_owned(), text: text.clone() };
         let files = [file("chaos/sim/src/campaign.rs"), file("chaos/sim/src/bin/sim.rs")];
         let found = check_sources(&[("sim".to_owned(), "chaos/sim/".to_owned())], &files);
-        assert_eq!(found.iter().map(|found| found.place.as_str()).collect::<Vec<_>>(), ["chaos/sim/src/campaign.rs:1"]);
+        assert_eq!(
+            found.iter().map(|found| found.location.as_str()).collect::<Vec<_>>(),
+            ["chaos/sim/src/campaign.rs:1"]
+        );
     }
 }

@@ -2,12 +2,12 @@
 //!
 //! **What**  Each check gives findings: where, which rule, what to do. All checks run; one finding fails the run.
 
+mod boundaries;
+mod comments;
 mod files;
 mod levels;
 mod links;
-mod papers;
 mod supply;
-mod walls;
 
 use crate::metadata::{Metadata, Scope};
 use anyhow::{Context, Result};
@@ -20,20 +20,20 @@ use std::process::ExitCode;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Finding {
     /// A file (with line), a package or a dependency.
-    place: String,
+    location: String,
     /// What is wrong, and the remedy.
     text: String,
 }
 
 impl Finding {
     fn new(place: impl Into<String>, text: impl Into<String>) -> Self {
-        Self { place: place.into(), text: text.into() }
+        Self { location: place.into(), text: text.into() }
     }
 }
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.place, self.text)
+        write!(f, "{}: {}", self.location, self.text)
     }
 }
 
@@ -54,12 +54,12 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     let everything = Metadata::read(root, Scope::Everything)?;
     let Tree { sources, pages, paths } = Tree::read(root)?;
     let mut findings = levels::check(&workspace.packages);
-    findings.extend(levels::check_sources(&folders(root, &workspace), &sources));
+    findings.extend(levels::check_sources(&crate_dirs(root, &workspace), &sources));
     findings.extend(files::check(&sources));
-    findings.extend(papers::check_invariants(&folders(root, &workspace), &sources));
-    findings.extend(papers::check_references(&paths, &sources));
+    findings.extend(comments::check_invariants(&crate_dirs(root, &workspace), &sources));
+    findings.extend(comments::check_references(&paths, &sources));
     findings.extend(links::check(&paths, &pages));
-    findings.extend(walls::check(&sources));
+    findings.extend(boundaries::check(&sources));
     findings.extend(supply::check_duplicates(&supply::duplicate_versions(root)?));
     findings.extend(supply::check_origin(&everything.packages));
     findings.extend(supply::check_reasons(root, &workspace.packages)?);
@@ -71,9 +71,9 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
 }
 
 /// Package name and its folder relative to the root, with a `/` at the end.
-fn folders(root: &Path, workspace: &Metadata) -> Vec<(String, String)> {
-    let folder = |path: &Path| relative(root, path.parent().unwrap_or(path)) + "/";
-    workspace.packages.iter().map(|package| (package.name.clone(), folder(&package.manifest_path))).collect()
+fn crate_dirs(root: &Path, workspace: &Metadata) -> Vec<(String, String)> {
+    let dir = |path: &Path| relative(root, path.parent().unwrap_or(path)) + "/";
+    workspace.packages.iter().map(|package| (package.name.clone(), dir(&package.manifest_path))).collect()
 }
 
 fn relative(root: &Path, path: &Path) -> String {
@@ -93,9 +93,9 @@ struct Tree {
 impl Tree {
     fn read(root: &Path) -> Result<Self> {
         let (mut sources, mut pages, mut paths) = (Vec::new(), Vec::new(), BTreeSet::new());
-        let mut folders: Vec<PathBuf> = vec![root.to_path_buf()];
-        while let Some(folder) = folders.pop() {
-            let entries = std::fs::read_dir(&folder).with_context(|| format!("cannot list {}", folder.display()))?;
+        let mut dirs: Vec<PathBuf> = vec![root.to_path_buf()];
+        while let Some(dir) = dirs.pop() {
+            let entries = std::fs::read_dir(&dir).with_context(|| format!("cannot list {}", dir.display()))?;
             for entry in entries {
                 let path = entry?.path();
                 let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -107,7 +107,7 @@ impl Tree {
                 }
                 paths.insert(relative(root, &path));
                 if path.is_dir() {
-                    folders.push(path);
+                    dirs.push(path);
                 } else if name.ends_with(".rs") || name.ends_with(".md") {
                     let text = std::fs::read_to_string(&path);
                     let text = text.with_context(|| format!("cannot read {}", path.display()))?;

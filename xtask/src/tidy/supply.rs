@@ -100,13 +100,13 @@ pub(super) fn check_origin(packages: &[Package]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for package in packages {
         let Some(origin) = &package.source else { continue };
-        let place = format!("{} {}", package.name, package.version);
+        let location = format!("{} {}", package.name, package.version);
         if origin != REGISTRY {
-            findings.push(Finding::new(&place, format!("comes from {origin}: only crates.io is allowed")));
+            findings.push(Finding::new(&location, format!("comes from {origin}: only crates.io is allowed")));
         }
         let licence = package.license.as_deref().unwrap_or("no licence");
         if !is_allowed(licence) {
-            findings.push(Finding::new(&place, format!("licence `{licence}` is not in the list of tidy/supply.rs")));
+            findings.push(Finding::new(&location, format!("licence `{licence}` is not in the list of tidy/supply.rs")));
         }
     }
     findings

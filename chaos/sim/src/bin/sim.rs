@@ -12,6 +12,6 @@ fn until(minutes: Option<u64>) -> impl FnMut() -> bool {
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let minutes = sim::program::number(&args, "--cluster-minutes");
-    sim::program::main(&args, &mut until(minutes))
+    let minutes = sim::cli::number(&args, "--cluster-minutes");
+    sim::cli::main(&args, &mut until(minutes))
 }

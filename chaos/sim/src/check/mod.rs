@@ -3,23 +3,23 @@
 //! **Tests**  `tests.rs`: each checker finds what was planted into a correct history.
 
 mod acks;
-mod copies;
-mod holders;
-mod homes;
+mod dispatch;
 mod loads;
 mod moved;
 mod owners;
+mod primary;
 mod quota;
 mod recovery;
 mod recreated;
 mod recreated_topic;
+mod replicas;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
-mod tests_wide;
+mod tests_geo;
 mod usage;
 
-pub(crate) use moved::heritage;
+pub(crate) use moved::owed_messages;
 pub(crate) use recovery::check_recovery;
 pub(crate) use recreated_topic::recreated_missing;
 pub(crate) use usage::check_usage;
@@ -29,7 +29,7 @@ use std::fmt;
 
 /// What went wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum ViolationKind {
     /// An answered publish is not in a region's log, or a subscription never got it.
     Lost,
     /// A message stands twice in a log.
@@ -39,7 +39,7 @@ pub enum Kind {
     /// Messages of one producer stand out of order.
     Order,
     /// Two regions hold different sequences of one origin.
-    Copy,
+    Divergence,
     /// One position shows two contents, or a receipt named another one.
     Position,
     /// An exclusive consumer was sent entries out of order.
@@ -67,12 +67,12 @@ pub enum Kind {
 /// One finding.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    pub kind: Kind,
+    pub kind: ViolationKind,
     pub text: String,
 }
 
 impl Violation {
-    pub fn new(kind: Kind, text: impl Into<String>) -> Self {
+    pub fn new(kind: ViolationKind, text: impl Into<String>) -> Self {
         Self { kind, text: text.into() }
     }
 }
@@ -90,22 +90,22 @@ const PER_CHECK_MAX: usize = 5;
 pub fn check(history: &History) -> Vec<Violation> {
     let mut found = if history.is_recovery { check_recovery(history) } else { Vec::new() };
     let checks: [fn(&History, &mut Vec<Violation>); _] = [
-        copies::check_logs,
-        copies::check_regions,
-        copies::check_gaps,
-        copies::check_subscriptions,
-        copies::check_read_back,
-        acks::check_answered,
+        replicas::check_logs,
+        replicas::check_regions,
+        replicas::check_gaps,
+        replicas::check_subscriptions,
+        replicas::check_read_back,
+        acks::check_ack_durability,
         acks::check_delivery_order,
         acks::check_seeks,
         moved::check_moved,
-        moved::check_heirs,
+        moved::check_failed_over,
         recreated::check_incarnations,
-        homes::check_fences,
-        homes::check_planned_moves,
-        homes::check_followed,
-        homes::check_discarded,
-        holders::check_holders,
+        primary::check_fences,
+        primary::check_planned_moves,
+        primary::check_followed,
+        primary::check_discarded,
+        dispatch::check_holders,
         owners::check_owners,
         quota::check_quota,
         usage::check_usage,
@@ -118,7 +118,7 @@ pub fn check(history: &History) -> Vec<Violation> {
     }
     recreated_topic::check_recreated(history, &mut found);
     if let Some(text) = &history.unfinished {
-        found.push(Violation::new(Kind::Liveness, text.clone()));
+        found.push(Violation::new(ViolationKind::Liveness, text.clone()));
     }
     found
 }

@@ -1,6 +1,6 @@
 //! A replicated subscription goes on in another region exactly where it stood.
 
-use super::{Kind, Violation};
+use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, Message, Moved, SubKey};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +17,7 @@ pub(super) fn check_moved(history: &History, found: &mut Vec<Violation>) {
         let (before, after) = (got(history, &moved.from), got(history, &moved.to));
         for message in before.intersection(&after) {
             let text = format!("{:?} got {message:?}, which was acknowledged in the other region", moved.to);
-            found.push(Violation::new(Kind::AckForgotten, text));
+            found.push(Violation::new(ViolationKind::AckForgotten, text));
         }
         for acked in &history.acked {
             let plan = &history.producers[acked.producer];
@@ -30,7 +30,7 @@ pub(super) fn check_moved(history: &History, found: &mut Vec<Violation>) {
                 let was_kept = first.is_some_and(|first| number > first);
                 if was_kept && !before.contains(&message) && !after.contains(&message) {
                     let text = format!("{message:?} came neither to {:?} nor to {:?}", moved.from, moved.to);
-                    found.push(Violation::new(Kind::Lost, text));
+                    found.push(Violation::new(ViolationKind::Lost, text));
                 }
             }
         }
@@ -44,7 +44,11 @@ fn contents<'a>(history: &'a History, sub: &SubKey) -> BTreeMap<Position, &'a [M
 }
 
 /// The messages of an entry, or one of them.
-fn named<'a>(contents: &BTreeMap<Position, &'a [Message]>, position: Position, part: Option<u32>) -> &'a [Message] {
+fn messages_at<'a>(
+    contents: &BTreeMap<Position, &'a [Message]>,
+    position: Position,
+    part: Option<u32>,
+) -> &'a [Message] {
     let all = contents.get(&position).copied().unwrap_or_default();
     match part.map(|part| part as usize) {
         None => all,
@@ -53,12 +57,12 @@ fn named<'a>(contents: &BTreeMap<Position, &'a [Message]>, position: Position, p
 }
 
 /// What a subscription whose region is lost must still get in the other one: all that is there and that nobody acknowledged.
-pub(crate) fn heritage(history: &History, moved: &Moved) -> BTreeSet<Message> {
+pub(crate) fn owed_messages(history: &History, moved: &Moved) -> BTreeSet<Message> {
     let audit = SubKey { name: AUDIT.to_owned(), ..moved.to.clone() };
     let mut left: BTreeSet<Message> = got(history, &audit).into_iter().cloned().collect();
     let contents = contents(history, &moved.from);
     for sent in history.ack_sent.iter().filter(|sent| sent.sub == moved.from) {
-        for message in named(&contents, sent.position, sent.part) {
+        for message in messages_at(&contents, sent.position, sent.part) {
             left.remove(message);
         }
     }
@@ -67,29 +71,29 @@ pub(crate) fn heritage(history: &History, moved: &Moved) -> BTreeSet<Message> {
 
 /// A region was lost and its subscriptions went on elsewhere: what nobody had acknowledged came there, and what had been acknowledged
 /// long enough before did not.
-pub(super) fn check_heirs(history: &History, found: &mut Vec<Violation>) {
+pub(super) fn check_failed_over(history: &History, found: &mut Vec<Violation>) {
     for lost in &history.lost {
         let own = |moved: &&Moved| moved.from.region == lost.region && !history.is_lost(moved.to.region);
         for moved in history.moved.iter().filter(own) {
             let after = got(history, &moved.to);
-            for message in heritage(history, moved).iter().filter(|message| !after.contains(message)) {
+            for message in owed_messages(history, moved).iter().filter(|message| !after.contains(message)) {
                 let text = format!("{:?} never got {message:?}, which nobody had acknowledged", moved.to);
-                found.push(Violation::new(Kind::Lost, text));
+                found.push(Violation::new(ViolationKind::Lost, text));
             }
-            let Some(until) = lost.known_until else { continue };
+            let Some(until) = lost.synced_until else { continue };
             let contents = contents(history, &moved.from);
-            let answers = history.answered.iter().filter(|answer| answer.sub == moved.from && answer.at < until);
+            let answers = history.confirmed_acks.iter().filter(|answer| answer.sub == moved.from && answer.at < until);
             for answer in answers {
                 let whole = answer.positions.iter().map(|position| (*position, None));
                 let parts = answer.parts.iter().map(|(position, part)| (*position, Some(*part)));
-                let acked = whole.chain(parts).flat_map(|(position, part)| named(&contents, position, part));
+                let acked = whole.chain(parts).flat_map(|(position, part)| messages_at(&contents, position, part));
                 for message in acked.filter(|message| after.contains(message)) {
                     let text = format!(
                         "{:?} got {message:?}, acknowledged {} ms before all such was known there",
                         moved.to,
                         (until - answer.at) / crate::queue::MS
                     );
-                    found.push(Violation::new(Kind::AckForgotten, text));
+                    found.push(Violation::new(ViolationKind::AckForgotten, text));
                 }
             }
         }

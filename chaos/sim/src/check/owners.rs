@@ -9,25 +9,25 @@
 //! - O3  a bundle is given to a life that counts as alive (`cluster::View` I3).
 //! - O4  an owner's record is taken away by that owner alone.
 
-use super::{Kind, Violation};
+use super::{Violation, ViolationKind};
 use crate::history::{History, OwnerChanged};
 
 pub(super) fn check_owners(history: &History, found: &mut Vec<Violation>) {
     for change in history.log_changes.iter().filter(|change| change.owner != Some(change.by)) {
         let (by, owner, step) = (change.by, change.owner, change.step);
         let text = format!("O1: the log of {} was changed by {by:?} in step {step}, owner was {owner:?}", change.topic);
-        found.push(Violation::new(Kind::Ownership, text));
+        found.push(Violation::new(ViolationKind::Ownership, text));
     }
-    let broken = history.owner_changes.iter().filter_map(|change| Some((judge(change)?, change)));
-    found.extend(broken.map(|(what, change)| Violation::new(Kind::Ownership, format!("{what}: {change:?}"))));
+    let broken = history.owner_changes.iter().filter_map(|change| Some((violated_rule(change)?, change)));
+    found.extend(broken.map(|(what, change)| Violation::new(ViolationKind::Ownership, format!("{what}: {change:?}"))));
 }
 
-fn judge(change: &OwnerChanged) -> Option<&'static str> {
+fn violated_rule(change: &OwnerChanged) -> Option<&'static str> {
     match (change.before, change.after) {
-        (Some(before), None) => (before.life != change.by).then_some("O4: an owner was put out by another one"),
+        (Some(before), None) => (before.holder != change.by).then_some("O4: an owner was put out by another one"),
         (Some(before), Some(after)) if before == after => None, // It is asked to hand the bundle over.
         (Some(before), Some(after)) if after.epoch != before.epoch + 1 => Some("O2: two owners under one epoch"),
-        (_, Some(after)) => (change.alive != Some(after.life.incarnation)).then_some("O3: given to a dead node"),
+        (_, Some(after)) => (change.alive != Some(after.holder.incarnation)).then_some("O3: given to a dead node"),
         (None, None) => None,
     }
 }

@@ -1,6 +1,6 @@
 //! The publish quota of a namespace, per region.
 
-use super::{Kind, Violation};
+use super::{Violation, ViolationKind};
 use crate::history::History;
 use crate::queue::{MS, SECOND, Time};
 use std::collections::BTreeMap;
@@ -12,16 +12,16 @@ const SPAN: Time = 10 * SECOND;
 /// charge, and what was admitted before and answered late. A server's seconds are those of its own clock.
 pub(super) fn check_quota(history: &History, found: &mut Vec<Violation>) {
     let Some(rate) = history.quota else { return };
-    let mut lives: BTreeMap<(usize, u64), Vec<(Time, u64)>> = BTreeMap::new();
+    let mut by_incarnation: BTreeMap<(usize, u64), Vec<(Time, u64)>> = BTreeMap::new();
     for acked in history.acked.iter().filter(|acked| acked.position.is_some()) {
         let region = history.producers[acked.producer].region;
-        lives.entry((region, acked.boot)).or_default().push((acked.at, acked.last - acked.first + 1));
+        by_incarnation.entry((region, acked.boot)).or_default().push((acked.at, acked.last - acked.first + 1));
     }
     let (rate, span_s) = (u64::from(rate), SPAN / SECOND);
-    for ((region, boot), mut times) in lives {
+    for ((region, boot), mut times) in by_incarnation {
         let clock = history.quota_clocks.get(region).copied().unwrap_or_default();
-        let late = (rate * clock.counts(history.answer_delay)).div_ceil(SECOND);
-        let allowed = rate * clock.counts(SPAN) * 102 / 100 / SECOND + history.charge_max + late;
+        let late = (rate * clock.local_time(history.receipt_delay)).div_ceil(SECOND);
+        let allowed = rate * clock.local_time(SPAN) * 102 / 100 / SECOND + history.charge_max + late;
         times.sort_unstable();
         let (mut from, mut sum) = (0, 0);
         for to in 0..times.len() {
@@ -35,7 +35,7 @@ pub(super) fn check_quota(history: &History, found: &mut Vec<Violation>) {
                 let text = format!(
                     "region {region} boot {boot}: {sum} messages within {span_s} s from {since} ms at {rate}/s, {allowed} allowed"
                 );
-                found.push(Violation::new(Kind::Quota, text));
+                found.push(Violation::new(ViolationKind::Quota, text));
                 break;
             }
         }

@@ -5,7 +5,7 @@
 //! - R2  a message is stored twice only if it was unanswered when its producer restarted or moved, or if the restored region had
 //!   accepted it.
 
-use super::{Kind, Violation};
+use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, Acked, History, Message, SubKey};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,14 +39,14 @@ pub(crate) fn check_recovery(history: &History) -> Vec<Violation> {
             .flat_map(|acked| (acked.first..=acked.last).map(|number| Message { producer: acked.producer, number }));
         if let Some(message) = receipts.find(|message| !log.contains_key(message)) {
             found.push(Violation::new(
-                Kind::Lost,
+                ViolationKind::Lost,
                 format!("R1: {sub:?}: {message:?} has a receipt and is not in the log"),
             ));
         }
-        if let Some((message, places)) =
-            log.iter().find(|(message, places)| places.len() > 1 && !history.may_repeat.contains(**message))
+        if let Some((message, positions)) =
+            log.iter().find(|(message, positions)| positions.len() > 1 && !history.may_repeat.contains(**message))
         {
-            found.push(Violation::new(Kind::Duplicate, format!("R2: {sub:?}: {message:?} at {places:?}")));
+            found.push(Violation::new(ViolationKind::Duplicate, format!("R2: {sub:?}: {message:?} at {positions:?}")));
         }
     }
     found

@@ -2,7 +2,7 @@
 //!
 //! **Not here**  That the last incarnation gets everything (`copies`), and that it is replicated in spite of the deletions (`moved`).
 
-use super::{Kind, Violation};
+use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, Message, SubKey, is_incarnation};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ pub(super) fn check_incarnations(history: &History, found: &mut Vec<Violation>) 
         let Some(log) = got.get(&SubKey { name: AUDIT.to_owned(), ..(*sub).clone() }) else { continue };
         let mut before_last = log.values().rev().skip_while(|entry| !own.contains(**entry));
         if let Some(skipped) = before_last.find(|entry| !own.contains(**entry)) {
-            found.push(Violation::new(Kind::Lost, format!("{sub:?} was new, and skipped {skipped:?}")));
+            found.push(Violation::new(ViolationKind::Lost, format!("{sub:?} was new, and skipped {skipped:?}")));
         }
     }
 }

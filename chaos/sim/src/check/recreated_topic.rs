@@ -3,7 +3,7 @@
 //! **What**  A message is *live* if its receipt names a ledger that was not deleted with the topic. Every region must get the
 //! live messages of all regions, once each. A region that has messages which another one lacks must not report a healthy status.
 
-use super::{Kind, Violation};
+use super::{Violation, ViolationKind};
 use crate::history::{History, Message, Recreated};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,17 +44,17 @@ pub(crate) fn recreated_missing(history: &History) -> Option<(usize, Message)> {
 pub(super) fn check_recreated(history: &History, found: &mut Vec<Violation>) {
     let Some(recreated @ Recreated { topic, absent: Some(absent), .. }) = &history.recreated else { return };
     if let Some((region, message)) = recreated_missing(history) {
-        found.push(Violation::new(Kind::Lost, format!("{topic}: region {region} never got {message:?}")));
+        found.push(Violation::new(ViolationKind::Lost, format!("{topic}: region {region} never got {message:?}")));
     }
     let live = live(history, recreated);
     let all: Vec<_> = (0..history.regions).map(|region| read(history, topic, region)).collect();
     for (region, own) in all.iter().enumerate() {
         // A producer that repeats a message after a deletion stores it in the new topic too.
-        let twice = own.iter().find(|(message, places)| places.len() > 1 && !history.sent_again.contains(**message));
-        if let Some((message, places)) = twice {
+        let twice = own.iter().find(|(message, positions)| positions.len() > 1 && !history.resent.contains(**message));
+        if let Some((message, positions)) = twice {
             found.push(Violation::new(
-                Kind::Duplicate,
-                format!("{topic}: region {region} has {message:?} at {places:?}"),
+                ViolationKind::Duplicate,
+                format!("{topic}: region {region} has {message:?} at {positions:?}"),
             ));
         }
         let was_ahead = !absent.is_empty() && live.values().any(|origin| *origin == region);
@@ -65,7 +65,7 @@ pub(super) fn check_recreated(history: &History, found: &mut Vec<Violation>) {
         if (was_ahead || is_ahead) && !recreated.unhealthy.contains(&region) {
             let text =
                 format!("{topic}: region {region} had messages that another one lacked, and reported a healthy status");
-            found.push(Violation::new(Kind::Copy, text));
+            found.push(Violation::new(ViolationKind::Divergence, text));
         }
     }
 }
@@ -77,7 +77,7 @@ mod tests {
     use base::{LedgerId, Position};
 
     /// Region 0 acknowledged message 0, deleted the topic, and acknowledged message 1. `read`: what each region's reader got.
-    fn judge(read: [&[u64]; 2], absent: &[usize], unhealthy: &[usize]) -> Vec<Kind> {
+    fn violations(read: [&[u64]; 2], absent: &[usize], unhealthy: &[usize]) -> Vec<ViolationKind> {
         let topic = || "t".to_owned();
         let acked = |number| Acked {
             producer: 0,
@@ -115,16 +115,16 @@ mod tests {
 
     #[test]
     fn live_messages_must_reach_every_region_once() {
-        assert_eq!(judge([&[1], &[1]], &[], &[]), []);
-        assert_eq!(judge([&[1], &[]], &[], &[]), [Kind::Lost]);
-        assert_eq!(judge([&[1], &[1, 1]], &[], &[]), [Kind::Duplicate]);
+        assert_eq!(violations([&[1], &[1]], &[], &[]), []);
+        assert_eq!(violations([&[1], &[]], &[], &[]), [ViolationKind::Lost]);
+        assert_eq!(violations([&[1], &[1, 1]], &[], &[]), [ViolationKind::Duplicate]);
     }
 
     #[test]
     fn a_region_with_messages_that_another_lacks_must_report_it() {
-        assert_eq!(judge([&[1], &[0, 1]], &[], &[]), [Kind::Copy]);
-        assert_eq!(judge([&[1], &[0, 1]], &[], &[1]), []);
-        assert_eq!(judge([&[1], &[1]], &[1], &[]), [Kind::Copy]);
-        assert_eq!(judge([&[1], &[1]], &[1], &[0]), []);
+        assert_eq!(violations([&[1], &[0, 1]], &[], &[]), [ViolationKind::Divergence]);
+        assert_eq!(violations([&[1], &[0, 1]], &[], &[1]), []);
+        assert_eq!(violations([&[1], &[1]], &[1], &[]), [ViolationKind::Divergence]);
+        assert_eq!(violations([&[1], &[1]], &[1], &[0]), []);
     }
 }

@@ -1,9 +1,9 @@
 //! Each checker notices what it is there for, and is silent otherwise.
 
-use super::{Kind, check};
-use crate::clocks::Gain;
-use crate::history::{AUDIT, AckAnswered, Acked, Delivered, History, Message, Opened, ProducerPlan, Sent, SubKey};
-use crate::history::{Life, LogChanged, Owned, OwnerChanged};
+use super::{ViolationKind, check};
+use crate::clocks::Drift;
+use crate::history::{AUDIT, AckConfirmed, Acked, Delivered, History, Message, Opened, ProducerPlan, Sent, SubKey};
+use crate::history::{BundleOwner, LogChanged, NodeIncarnation, OwnerChanged};
 use base::{LedgerId, NodeId, OwnerId, Position};
 
 fn sub(region: usize, name: &str) -> SubKey {
@@ -59,8 +59,8 @@ fn good() -> History {
     history
 }
 
-fn kinds(history: &History) -> Vec<Kind> {
-    let mut kinds: Vec<Kind> = check(history).into_iter().map(|violation| violation.kind).collect();
+fn kinds(history: &History) -> Vec<ViolationKind> {
+    let mut kinds: Vec<ViolationKind> = check(history).into_iter().map(|violation| violation.kind).collect();
     kinds.dedup();
     kinds
 }
@@ -74,7 +74,7 @@ fn a_correct_history_has_no_findings() {
 fn a_lost_message_is_found() {
     let mut history = good();
     history.delivered.retain(|d| d.messages[0] != Message { producer: 0, number: 2 });
-    assert!(kinds(&history).contains(&Kind::Lost));
+    assert!(kinds(&history).contains(&ViolationKind::Lost));
 }
 
 #[test]
@@ -82,14 +82,14 @@ fn a_message_missing_in_the_other_region_is_found() {
     let mut history = good();
     history.delivered.retain(|d| d.sub.region == 0 || d.messages[0] != Message { producer: 0, number: 3 });
     let kinds = kinds(&history);
-    assert!(kinds.contains(&Kind::Lost) && kinds.contains(&Kind::Copy), "{kinds:?}");
+    assert!(kinds.contains(&ViolationKind::Lost) && kinds.contains(&ViolationKind::Divergence), "{kinds:?}");
 }
 
 #[test]
 fn a_message_missing_in_one_subscription_is_found() {
     let mut history = good();
     history.delivered.retain(|d| d.sub.name == AUDIT || d.messages[0] != Message { producer: 0, number: 3 });
-    assert_eq!(kinds(&history), [Kind::Lost]);
+    assert_eq!(kinds(&history), [ViolationKind::Lost]);
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn a_message_that_is_gone_at_the_end_is_found() {
     history.read_back = Some(100);
     assert_eq!(check(&history), []);
     history.delivered.pop();
-    assert_eq!(kinds(&history), [Kind::Lost]);
+    assert_eq!(kinds(&history), [ViolationKind::Lost]);
 }
 
 #[test]
@@ -111,11 +111,11 @@ fn a_duplicate_is_found() {
     again.position = Position::new(LedgerId(1), 100);
     again.session = 77;
     history.delivered.push(again);
-    assert!(kinds(&history).contains(&Kind::Duplicate));
+    assert!(kinds(&history).contains(&ViolationKind::Duplicate));
 }
 
 #[test]
-fn a_swap_is_found_as_order_and_as_different_copies() {
+fn a_swap_is_found_as_order_and_as_divergence() {
     let mut history = good();
     let audit: Vec<usize> = (0..history.delivered.len())
         .filter(|i| history.delivered[*i].sub == sub(0, AUDIT) && history.delivered[*i].messages[0].producer == 1)
@@ -125,21 +125,21 @@ fn a_swap_is_found_as_order_and_as_different_copies() {
     history.delivered[a].messages = history.delivered[b].messages.clone();
     history.delivered[b].messages = first;
     let kinds = kinds(&history);
-    assert!(kinds.contains(&Kind::Order) && kinds.contains(&Kind::Copy), "{kinds:?}");
+    assert!(kinds.contains(&ViolationKind::Order) && kinds.contains(&ViolationKind::Divergence), "{kinds:?}");
 }
 
 #[test]
-fn a_message_of_nobody_is_found() {
+fn a_phantom_message_is_found() {
     let mut history = good();
     history.sent.remove(0);
-    assert!(kinds(&history).contains(&Kind::Phantom));
+    assert!(kinds(&history).contains(&ViolationKind::Phantom));
 }
 
 #[test]
 fn a_receipt_with_a_wrong_position_is_found() {
     let mut history = good();
     history.acked[0].position = Some(Position::new(LedgerId(1), 55));
-    assert_eq!(kinds(&history), [Kind::Position]);
+    assert_eq!(kinds(&history), [ViolationKind::Position]);
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_position_with_two_contents_is_found() {
     again.messages = vec![Message { producer: 0, number: 3 }];
     again.session = 78;
     history.delivered.push(again);
-    assert!(kinds(&history).contains(&Kind::Position));
+    assert!(kinds(&history).contains(&ViolationKind::Position));
 }
 
 #[test]
@@ -158,12 +158,12 @@ fn a_forgotten_acknowledgement_is_found() {
     let position = history.delivered[1].position;
     let key = history.delivered[1].sub.clone();
     let (positions, parts) = (vec![position], vec![]);
-    history.answered.push(AckAnswered { sub: key.clone(), positions, parts, step: 50, at: 0, boot: 1 });
+    history.confirmed_acks.push(AckConfirmed { sub: key.clone(), positions, parts, step: 50, at: 0, boot: 1 });
     assert_eq!(check(&history), []);
     let mut again = history.delivered[1].clone();
     again.step = 60;
     history.delivered.push(again);
-    assert_eq!(kinds(&history), [Kind::AckForgotten]);
+    assert_eq!(kinds(&history), [ViolationKind::AckForgotten]);
 }
 
 #[test]
@@ -171,7 +171,14 @@ fn an_acknowledgement_that_an_older_owner_does_not_know_of_is_not_forgotten() {
     let mut history = good();
     let position = history.delivered[1].position;
     let sub = history.delivered[1].sub.clone();
-    history.answered.push(AckAnswered { sub, positions: vec![position], parts: vec![], step: 50, at: 0, boot: 2 });
+    history.confirmed_acks.push(AckConfirmed {
+        sub,
+        positions: vec![position],
+        parts: vec![],
+        step: 50,
+        at: 0,
+        boot: 2,
+    });
     let again = Delivered { step: 60, ..history.delivered[1].clone() };
     for (boot, step) in [(1, 0), (2, 40), (3, 55)] {
         let SubKey { region, topic, .. } = again.sub.clone();
@@ -180,7 +187,7 @@ fn an_acknowledgement_that_an_older_owner_does_not_know_of_is_not_forgotten() {
     history.delivered.push(again.clone());
     assert_eq!(check(&history), []);
     history.delivered.push(Delivered { step: 61, boot: 3, ..again });
-    assert_eq!(kinds(&history), [Kind::AckForgotten], "the next owner has to know");
+    assert_eq!(kinds(&history), [ViolationKind::AckForgotten], "the next owner has to know");
 }
 
 #[test]
@@ -188,7 +195,7 @@ fn an_exclusive_consumer_that_goes_back_is_found() {
     let mut history = good();
     let again = history.delivered[0].clone();
     history.delivered.push(again);
-    assert_eq!(kinds(&history), [Kind::DeliveryOrder]);
+    assert_eq!(kinds(&history), [ViolationKind::DeliveryOrder]);
 }
 
 #[test]
@@ -205,17 +212,17 @@ fn too_much_within_ten_seconds_is_found() {
     for acked in &mut history.acked {
         acked.position.get_or_insert_with(|| Position::new(LedgerId(1), 0));
     }
-    assert!(kinds(&history).contains(&Kind::Quota));
+    assert!(kinds(&history).contains(&ViolationKind::Quota));
 }
 
 #[test]
 fn a_quota_is_measured_in_seconds_of_its_servers_clock() {
     let exceeds = |messages: usize, gain: i32| {
         let mut history = good();
-        (history.quota, history.quota_clocks) = (Some(100), vec![Gain(gain); 2]);
+        (history.quota, history.quota_clocks) = (Some(100), vec![Drift(gain); 2]);
         let one = Acked { first: 0, last: 0, ..history.acked[0].clone() };
         history.acked = vec![one; messages];
-        kinds(&history).contains(&Kind::Quota)
+        kinds(&history).contains(&ViolationKind::Quota)
     };
     assert!(!exceeds(1020, 0) && exceeds(1021, 0));
     assert!(!exceeds(1071, 50_000) && exceeds(1072, 50_000));
@@ -226,7 +233,7 @@ fn a_quota_is_measured_in_seconds_of_its_servers_clock() {
 fn an_unfinished_run_is_found() {
     let mut history = good();
     history.unfinished = Some("nobody came".into());
-    assert_eq!(kinds(&history), [Kind::Liveness]);
+    assert_eq!(kinds(&history), [ViolationKind::Liveness]);
 }
 
 /// A Key_Shared subscription whose clients 1 and 2 get entries of one key, in steps 10 and up.
@@ -249,7 +256,7 @@ fn key_shared(sends: &[(u64, i64, u32)]) -> History {
 
 fn findings(history: &History) -> String {
     let mut found = Vec::new();
-    super::holders::check_holders(history, &mut found);
+    super::dispatch::check_holders(history, &mut found);
     found.iter().map(|violation| violation.text.split("}: ").nth(1).unwrap()[..2].to_owned()).collect()
 }
 
@@ -279,38 +286,39 @@ fn a_seek_that_brings_too_little_is_found() {
     let to = history.delivered[0].position;
     let key = SubKey { name: crate::history::SEEKER.into(), ..sub(0, AUDIT) };
     history.seeks.push(crate::history::Seek { sub: key.clone(), to, kept: to, step: Some(100) });
-    assert_eq!(kinds(&history), [Kind::Seek], "nothing came");
+    assert_eq!(kinds(&history), [ViolationKind::Seek], "nothing came");
     let log: Vec<Delivered> = history.delivered.iter().filter(|d| d.sub == sub(0, AUDIT)).cloned().collect();
     for (delivered, step) in log.into_iter().zip(101..) {
         history.delivered.push(Delivered { sub: key.clone(), step, session: 9 << 32, ..delivered });
     }
     assert_eq!(check(&history), []);
     history.delivered.pop();
-    assert_eq!(kinds(&history), [Kind::Seek], "the last is missing");
+    assert_eq!(kinds(&history), [ViolationKind::Seek], "the last is missing");
 }
 
-fn life(node: u64, incarnation: u64) -> Life {
-    Life { node: NodeId(node), incarnation }
+fn incarnation(node: u64, incarnation: u64) -> NodeIncarnation {
+    NodeIncarnation { node: NodeId(node), incarnation }
 }
 
 #[test]
 fn a_log_that_is_changed_by_another_one_than_its_owner_is_found() {
-    for owner in [Some(life(1, 4)), None] {
+    for owner in [Some(incarnation(1, 4)), None] {
         let mut history = good();
-        let change = LogChanged { region: 0, topic: "t".into(), by: life(1, 3), owner: Some(life(1, 3)), step: 5 };
+        let change =
+            LogChanged { region: 0, topic: "t".into(), by: incarnation(1, 3), owner: Some(incarnation(1, 3)), step: 5 };
         history.log_changes.push(change.clone());
         assert_eq!(check(&history), []);
         history.log_changes.push(LogChanged { owner, ..change });
-        assert_eq!(kinds(&history), [Kind::Ownership]);
+        assert_eq!(kinds(&history), [ViolationKind::Ownership]);
     }
 }
 
 #[test]
-fn owners_that_come_and_go_as_they_should_are_fine_and_others_are_found() {
-    let owned = |node, epoch| Some(Owned { life: life(node, 2), epoch });
+fn valid_owner_changes_pass_and_invalid_ones_are_found() {
+    let owned = |node, epoch| Some(BundleOwner { holder: incarnation(node, 2), epoch });
     let change = |by, before, after, alive| {
         let bundle = "b".to_owned();
-        let change = OwnerChanged { region: 0, bundle, by: life(by, 2), before, after, alive, step: 1 };
+        let change = OwnerChanged { region: 0, bundle, by: incarnation(by, 2), before, after, alive, step: 1 };
         let history = History { owner_changes: vec![change], ..good() };
         check(&history).first().map(|violation| violation.text[..2].to_owned())
     };

@@ -1,13 +1,13 @@
 //! What regions say was used, against what clients saw.
 
-use super::{Kind, Violation};
+use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, MOVER, SubKey, is_incarnation};
 use base::Position;
 use broker::accounting::{Amount, Meter, Usage};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a subscription got: each entry's size, and its producer.
-type Got = BTreeMap<Position, (Amount, usize)>;
+type Received = BTreeMap<Position, (Amount, usize)>;
 
 /// No counter ever goes back, and in the end each is what the history says.
 pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
@@ -17,7 +17,7 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
         let fell = |meter: &Meter| *meter != Meter::Stored && !is_within(before[*meter], usage[*meter]);
         for meter in Meter::ALL.into_iter().filter(fell) {
             let text = format!("region {region}: {meter:?} went back from {:?} to {:?}", before[meter], usage[meter]);
-            found.push(Violation::new(Kind::Usage, text));
+            found.push(Violation::new(ViolationKind::Usage, text));
         }
     }
     let Some(trimmed) = &history.trimmed else { return };
@@ -29,7 +29,7 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
         let mut expect = |what: &str, counted: Amount, (least, most): (Amount, Amount)| {
             if !is_within(least, counted) || !is_within(counted, most) {
                 let text = format!("region {region}: {what} is {counted:?}, not from {least:?} to {most:?}");
-                found.push(Violation::new(Kind::Usage, text));
+                found.push(Violation::new(ViolationKind::Usage, text));
             }
         };
         let of = |wanted: &dyn Fn(usize) -> bool| {
@@ -38,7 +38,7 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
         let (all, own) = (of(&|_| true), of(&|by| history.producers[by].region == region));
         expect("all that came in", sum([usage[Meter::In], usage[Meter::ReplicatedIn]]), (all, all));
         let for_others = |amount| sum((1..history.regions).map(|_| amount));
-        if history.follows_home {
+        if history.has_primary {
             expect("replicated out", usage[Meter::ReplicatedOut], (Amount::default(), for_others(all)));
         } else {
             expect("in", usage[Meter::In], (own, own));
@@ -60,8 +60,8 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
 /// What the log keeps with each entry.
 const HEAD_BYTES_MAX: u64 = 39;
 
-fn got(history: &History) -> BTreeMap<&SubKey, Got> {
-    let mut got: BTreeMap<&SubKey, Got> = BTreeMap::new();
+fn got(history: &History) -> BTreeMap<&SubKey, Received> {
+    let mut got: BTreeMap<&SubKey, Received> = BTreeMap::new();
     for delivered in &history.delivered {
         let bytes = delivered.messages.first().and_then(|first| history.entry_bytes.get(first)).copied().unwrap_or(0);
         let producer = delivered.messages.first().map_or(0, |message| message.producer);
@@ -72,11 +72,16 @@ fn got(history: &History) -> BTreeMap<&SubKey, Got> {
 }
 
 /// The least and the most that a subscription at rest has acknowledged in its region.
-fn acknowledged(history: &History, all: &BTreeMap<&SubKey, Got>, sub: &SubKey, own: &Got) -> (Amount, Amount) {
+fn acknowledged(
+    history: &History,
+    all: &BTreeMap<&SubKey, Received>,
+    sub: &SubKey,
+    own: &Received,
+) -> (Amount, Amount) {
     let (nothing, once) = (Amount::default(), sum(own.values().map(|(size, _)| *size)));
     let is_twin = |other: &&SubKey| other.name == MOVER && other.topic == sub.topic && other.region != sub.region;
     let seeks = history.seeks.iter().filter(|seek| seek.sub == *sub).count();
-    let answered = history.answered.iter().filter(|answered| answered.sub == *sub);
+    let answered = history.confirmed_acks.iter().filter(|answered| answered.sub == *sub);
     let acked: BTreeSet<&Position> = answered.flat_map(|answered| &answered.positions).collect();
     let size = |position: &Position| Some(own.get(position)?.0);
     let came_once =
@@ -110,7 +115,7 @@ mod tests {
     use base::LedgerId;
 
     /// What is found when a region that stored and delivered a batch of two, of 50 bytes, says so in turn.
-    fn judged(change: impl Fn(&mut Usage), then: impl Fn(&mut Usage)) -> Vec<String> {
+    fn violations(change: impl Fn(&mut Usage), then: impl Fn(&mut Usage)) -> Vec<String> {
         let (topic, position) = ("t".to_owned(), Position::new(LedgerId(1), 0));
         let sub = SubKey { region: 0, topic: topic.clone(), name: AUDIT.to_owned() };
         let (messages, absent) = ((0..2).map(|number| Message { producer: 0, number }).collect(), Vec::new());
@@ -135,11 +140,11 @@ mod tests {
 
     #[test]
     fn one_message_too_many_in_any_counter_and_a_step_back_are_found() {
-        assert_eq!(judged(|_| (), |_| ()), [""; 0]);
+        assert_eq!(violations(|_| (), |_| ()), [""; 0]);
         for meter in [Meter::In, Meter::Out, Meter::ReplicatedIn, Meter::ReplicatedOut, Meter::Stored] {
-            assert!(!judged(|_| (), |usage| usage[meter].0 += 1).is_empty(), "{meter:?}");
+            assert!(!violations(|_| (), |usage| usage[meter].0 += 1).is_empty(), "{meter:?}");
         }
-        assert!(judged(|usage| usage[Meter::Out].1 -= 1, |usage| usage[Meter::Out].1 -= 1)[0].contains("out is"));
-        assert!(judged(|usage| usage[Meter::Egress].0 += 1, |_| ())[0].contains("Egress went back"));
+        assert!(violations(|usage| usage[Meter::Out].1 -= 1, |usage| usage[Meter::Out].1 -= 1)[0].contains("out is"));
+        assert!(violations(|usage| usage[Meter::Egress].0 += 1, |_| ())[0].contains("Egress went back"));
     }
 }

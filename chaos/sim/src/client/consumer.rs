@@ -4,9 +4,9 @@
 //!
 //! **Not here**  What it does with entries that it holds (`holding`).
 
-use super::holding::{Asked, Held};
-use super::{Io, Left, PATIENCE, Recreation, messages_of};
-use crate::history::{AckAnswered, AckSent, Delivered, Ended, RECREATED, Released, Seek, SubKey, is_incarnation};
+use super::unacked::{PendingAck, UnackedEntry};
+use super::{ClientIo, RESPONSE_TIMEOUT, Recreation, SendStamp, messages_of};
+use crate::history::{AckConfirmed, AckSent, Delivered, Ended, RECREATED, Released, Seek, SubKey, is_incarnation};
 use crate::queue::{MS, Time};
 use base::Position;
 use bytes::Bytes;
@@ -23,7 +23,7 @@ const UNSUBSCRIBE: u64 = 1 << 40;
 
 /// How a consumer acknowledges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Acking {
+pub enum AckMode {
     /// Some entries at a time, in any order.
     Individual,
     /// The same, and of batches some messages at a time.
@@ -41,7 +41,7 @@ pub struct ConsumerPlan {
     pub sub: SubKey,
     pub name: String,
     pub sub_type: SubType,
-    pub acking: Acking,
+    pub acking: AckMode,
     pub permits: u32,
     /// Longest pause between two rounds of acknowledging.
     pub pause_max: Time,
@@ -72,9 +72,9 @@ pub struct Consumer {
     sessions: u64,
     index: u64,
     requests: u64,
-    pub(super) held: BTreeMap<Position, Held>,
+    pub(super) held: BTreeMap<Position, UnackedEntry>,
     /// Acknowledgements that were not answered yet, by request.
-    asked: BTreeMap<u64, Asked>,
+    pending_acks: BTreeMap<u64, PendingAck>,
     /// A seek under way: its request, and its place in the history.
     seeking: Option<(u64, usize)>,
     /// The newest entry that ever came, and the newest since the last seek.
@@ -98,7 +98,7 @@ impl Consumer {
             index: index as u64,
             requests: 0,
             held: BTreeMap::new(),
-            asked: BTreeMap::new(),
+            pending_acks: BTreeMap::new(),
             seeking: None,
             newest: None,
             newest_now: None,
@@ -110,52 +110,55 @@ impl Consumer {
 
     /// Everything it got is acknowledged and answered, and what it went back to came again.
     pub fn is_quiet(&self) -> bool {
-        let holds = !self.held.is_empty() && self.plan.acking != Acking::Never;
-        !holds && self.asked.is_empty() && self.is_back() && self.recreation.as_ref().is_none_or(Recreation::is_done)
+        let holds = !self.held.is_empty() && self.plan.acking != AckMode::Never;
+        !holds
+            && self.pending_acks.is_empty()
+            && self.has_caught_up()
+            && self.recreation.as_ref().is_none_or(Recreation::is_done)
     }
 
     /// It is subscribed, holds nothing and waits for nothing.
     pub fn is_idle(&self) -> bool {
-        self.state == State::Ready && self.held.is_empty() && self.asked.is_empty() && self.seeking.is_none()
+        self.state == State::Ready && self.held.is_empty() && self.pending_acks.is_empty() && self.seeking.is_none()
     }
 
     /// What it went back to came again.
-    pub fn is_back(&self) -> bool {
+    pub fn has_caught_up(&self) -> bool {
         self.seeking.is_none() && self.newest == self.newest_now
     }
 
     /// For people who wonder why a run does not end.
     pub fn status(&self) -> String {
-        let (sub, held, asked) = (&self.plan.sub, self.held.len(), self.asked.len());
+        let (sub, held, pending) = (&self.plan.sub, self.held.len(), self.pending_acks.len());
         format!(
-            "{} of {}/{}/{} {:?}, {held} unacked, {asked} unanswered acks, {} permits, newest {:?}, since a seek {:?}",
+            "{} of {}/{}/{} {:?}, {held} unacked, {pending} unanswered acks, {} permits, newest {:?}, since a seek {:?}",
             self.plan.name, sub.region, sub.topic, sub.name, self.state, self.permits, self.newest, self.newest_now
         )
     }
 
-    pub(super) fn on_open(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_open(&mut self, io: &mut ClientIo<'_>) {
         self.last_heard = io.now;
         self.state = State::Dialing;
     }
 
-    pub(super) fn on_closed(&mut self, io: &mut Io<'_>) {
-        self.forget();
+    pub(super) fn on_closed(&mut self, io: &mut ClientIo<'_>) {
+        self.reset();
         self.state = State::Down;
         io.wake_within(500 * MS);
     }
 
-    fn forget(&mut self) {
+    fn reset(&mut self) {
         self.held.clear();
-        self.asked.clear();
+        self.pending_acks.clear();
         self.permits = 0;
     }
 
-    pub(super) fn on_wake(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_wake(&mut self, io: &mut ClientIo<'_>) {
         let subscribing = matches!(self.state, State::Dialing | State::Subscribing);
-        let waiting = !self.asked.is_empty() || self.seeking.is_some() || subscribing;
+        let waiting = !self.pending_acks.is_empty() || self.seeking.is_some() || subscribing;
         if self.state == State::Down {
             io.dial = true;
-        } else if waiting && io.now - self.last_heard > PATIENCE {
+        } else if waiting && io.now - self.last_heard > RESPONSE_TIMEOUT {
             io.close = true;
             return;
         } else if self.state == State::Ready {
@@ -164,48 +167,49 @@ impl Consumer {
         io.wake_within(self.plan.pause_max);
     }
 
-    fn work(&mut self, io: &mut Io<'_>) {
-        if self.asked.is_empty() && self.recreation.as_mut().is_some_and(|script| script.try_end(&mut self.plan)) {
+    fn work(&mut self, io: &mut ClientIo<'_>) {
+        if self.pending_acks.is_empty() && self.recreation.as_mut().is_some_and(|script| script.try_end(&mut self.plan))
+        {
             io.close = true;
             return;
         }
-        if self.held.is_empty() || self.seeking.is_some() || self.plan.acking == Acking::Never {
+        if self.held.is_empty() || self.seeking.is_some() || self.plan.acking == AckMode::Never {
             return;
         }
-        if self.asked.is_empty() {
+        if self.pending_acks.is_empty() {
             self.last_heard = io.now;
         }
         if self.plan.seeks > 0 && io.rng.percent(10) {
             self.seek(io);
         } else if io.rng.percent(self.plan.nacks) {
-            self.give_back(io);
+            self.nack(io);
         } else {
             self.acknowledge(io);
         }
     }
 
-    fn acknowledge(&mut self, io: &mut Io<'_>) {
+    fn acknowledge(&mut self, io: &mut ClientIo<'_>) {
         self.requests += 1;
-        let Some((command, asked)) = self.choose_acks(self.requests, io.rng) else { return };
-        if self.plan.replicated && io.history.keeps_all {
-            let whole = asked.positions.iter().map(|position| (*position, None));
-            let parts = asked.parts.iter().map(|(position, part)| (*position, Some(*part)));
+        let Some((command, pending)) = self.choose_acks(self.requests, io.rng) else { return };
+        if self.plan.replicated && io.history.retains_all {
+            let whole = pending.positions.iter().map(|position| (*position, None));
+            let parts = pending.parts.iter().map(|(position, part)| (*position, Some(*part)));
             let sent =
                 whole.chain(parts).map(|(position, part)| AckSent { sub: self.plan.sub.clone(), position, part });
             io.history.ack_sent.extend(sent);
         }
-        if self.plan.replicated && self.plan.acking == Acking::Cumulative {
-            self.discards_up_to = self.discards_up_to.max(asked.positions.last().copied());
+        if self.plan.replicated && self.plan.acking == AckMode::Cumulative {
+            self.discards_up_to = self.discards_up_to.max(pending.positions.last().copied());
         }
-        for position in &asked.positions {
+        for position in &pending.positions {
             self.held.remove(position);
             self.release(*position, io);
         }
         io.command(command);
-        self.asked.insert(self.requests, asked);
+        self.pending_acks.insert(self.requests, pending);
     }
 
-    fn give_back(&mut self, io: &mut Io<'_>) {
+    fn nack(&mut self, io: &mut ClientIo<'_>) {
         let some: Vec<Position> = self.held.keys().filter(|_| io.rng.percent(40)).copied().collect();
         for position in &some {
             self.held.remove(position);
@@ -220,12 +224,12 @@ impl Consumer {
         }
     }
 
-    fn release(&self, position: Position, io: &mut Io<'_>) {
+    fn release(&self, position: Position, io: &mut ClientIo<'_>) {
         io.history.released.push(Released { client: self.index, position, step: io.step });
     }
 
     /// Goes back to something that it got before, so that nothing is skipped.
-    fn seek(&mut self, io: &mut Io<'_>) {
+    fn seek(&mut self, io: &mut ClientIo<'_>) {
         let seen: Vec<Position> =
             io.history.delivered.iter().filter(|d| d.sub == self.plan.sub).map(|d| d.position).collect();
         let (Some(to), Some(newest)) = (io.rng.pick(&seen).copied(), self.newest) else { return };
@@ -244,8 +248,8 @@ impl Consumer {
         });
     }
 
-    fn subscribe(&mut self, io: &mut Io<'_>) {
-        self.forget();
+    fn subscribe(&mut self, io: &mut ClientIo<'_>) {
+        self.reset();
         self.state = State::Subscribing;
         self.sessions += 1;
         self.requests += 1;
@@ -264,7 +268,7 @@ impl Consumer {
         });
     }
 
-    pub(super) fn on_command(&mut self, command: Command, body: Option<&Bytes>, io: &mut Io<'_>) {
+    pub(super) fn on_command(&mut self, command: Command, body: Option<&Bytes>, io: &mut ClientIo<'_>) {
         self.last_heard = io.now;
         match command {
             Command::Connected(_) => {
@@ -273,9 +277,9 @@ impl Consumer {
                 self.subscribe(io);
             }
             Command::CloseConsumer(_) => {
-                let closed = Some(SubKey { region: io.left.region, ..self.plan.sub.clone() });
-                io.history.ended.push(Ended { client: self.index, closed, step: io.left.step });
-                self.forget();
+                let closed = Some(SubKey { region: io.stamp.region, ..self.plan.sub.clone() });
+                io.history.ended.push(Ended { client: self.index, closed, step: io.stamp.step });
+                self.reset();
                 self.state = State::Subscribing;
                 if self.seeking.is_none() {
                     self.subscribe(io);
@@ -288,7 +292,7 @@ impl Consumer {
             }
             Command::Success(success) if self.seeking.is_some_and(|(id, _)| id == success.request_id) => {
                 if let Some(seek) = self.seeking.take().and_then(|(_, at)| io.history.seeks.get_mut(at)) {
-                    seek.step = Some(io.left.step);
+                    seek.step = Some(io.stamp.step);
                     self.newest_now = None;
                 }
                 self.subscribe(io);
@@ -306,30 +310,30 @@ impl Consumer {
             Command::Success(_) if self.state == State::Subscribing => {
                 self.state = State::Ready;
                 self.was_ready = true;
-                self.grant(io);
+                self.grant_permits(io);
             }
             Command::Error(_) => io.close = true,
             Command::Message(message) => self.on_message(&message, body, io),
-            Command::AckResponse(answer) => self.on_ack_response(&answer, io),
+            Command::AckResponse(response) => self.on_ack_response(&response, io),
             _ => (),
         }
     }
 
-    fn on_ack_response(&mut self, answer: &CommandAckResponse, io: &mut Io<'_>) {
-        let Some(asked) = self.asked.remove(&answer.request_id()) else { return };
-        if answer.error.is_some() {
+    fn on_ack_response(&mut self, response: &CommandAckResponse, io: &mut ClientIo<'_>) {
+        let Some(pending) = self.pending_acks.remove(&response.request_id()) else { return };
+        if response.error.is_some() {
             // It did not happen, or nobody knows: start over, everything comes again.
             io.close = true;
             return;
         }
-        self.recreation.iter_mut().for_each(Recreation::note_acked);
-        let Asked { positions, parts } = asked;
-        let Left { region, step, at, boot } = io.left;
+        self.recreation.iter_mut().for_each(Recreation::record_ack);
+        let PendingAck { positions, parts } = pending;
+        let SendStamp { region, step, at, boot } = io.stamp;
         let sub = SubKey { region, ..self.plan.sub.clone() };
-        io.history.answered.push(AckAnswered { sub, positions, parts, step, at, boot });
+        io.history.confirmed_acks.push(AckConfirmed { sub, positions, parts, step, at, boot });
     }
 
-    fn grant(&mut self, io: &mut Io<'_>) {
+    fn grant_permits(&mut self, io: &mut ClientIo<'_>) {
         let wanted = i64::from(self.plan.permits);
         if self.permits * 2 <= wanted
             && let Ok(more) = u32::try_from(wanted - self.permits)
@@ -339,32 +343,32 @@ impl Consumer {
         }
     }
 
-    fn on_message(&mut self, message: &CommandMessage, body: Option<&Bytes>, io: &mut Io<'_>) {
+    fn on_message(&mut self, message: &CommandMessage, body: Option<&Bytes>, io: &mut ClientIo<'_>) {
         if self.state != State::Ready {
             return;
         }
         let position = wire::commands::position(&message.message_id);
         let messages = body.and_then(messages_of).unwrap_or_default();
         self.permits -= messages.len() as i64;
-        let held = Held::new(messages.len(), &message.ack_set);
+        let held = UnackedEntry::new(messages.len(), &message.ack_set);
         let delivered = Delivered {
-            sub: SubKey { region: io.left.region, ..self.plan.sub.clone() },
+            sub: SubKey { region: io.stamp.region, ..self.plan.sub.clone() },
             session: self.index << 32 | self.sessions,
             position,
             messages,
             redelivery: message.redelivery_count(),
             absent: held.absent(),
-            step: io.left.step,
-            boot: io.left.boot,
+            step: io.stamp.step,
+            boot: io.stamp.boot,
         };
         if Some(position) <= self.discards_up_to {
             io.history.discarded.push(delivered);
-            return self.grant(io);
+            return self.grant_permits(io);
         }
         io.history.delivered.push(delivered);
         self.held.insert(position, held);
         self.newest = self.newest.max(Some(position));
         self.newest_now = self.newest_now.max(Some(position));
-        self.grant(io);
+        self.grant_permits(io);
     }
 }

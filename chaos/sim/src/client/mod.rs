@@ -1,14 +1,14 @@
 //! Simulated Pulsar clients: real frames, no sockets.
 //!
-//! **What**  A client owns at most one connection. It is told what happens to it and answers through [`Io`].
+//! **What**  A client owns at most one connection. It is told what happens to it and answers through [`ClientIo`].
 
 mod consumer;
-mod holding;
 mod producer;
 mod recreation;
+mod unacked;
 
-pub use consumer::{Acking, Consumer, ConsumerPlan};
-pub use producer::{Pace, Producer};
+pub use consumer::{AckMode, Consumer, ConsumerPlan};
+pub use producer::{Producer, ProducerPace};
 pub use recreation::Recreation;
 
 use crate::history::History;
@@ -21,14 +21,14 @@ use wire::pulsar::base_command::Command;
 use wire::pulsar::{BaseCommand, CommandConnect, ProtocolVersion};
 
 /// What a client may do while it handles one event.
-pub struct Io<'a> {
+pub struct ClientIo<'a> {
     pub now: Time,
     pub rng: &'a mut Rng,
     pub history: &'a mut History,
     /// Counts what happens in the world.
     pub step: u64,
     /// When the bytes being handled left the server: step of the world, instant, life of the server.
-    pub left: Left,
+    pub stamp: SendStamp,
     /// Bytes for the connection, in order.
     pub sends: Vec<Bytes>,
     /// The client gives its connection up.
@@ -41,14 +41,14 @@ pub struct Io<'a> {
 
 /// When bytes left a server, and which.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Left {
+pub struct SendStamp {
     pub region: usize,
     pub step: u64,
     pub at: Time,
     pub boot: u64,
 }
 
-impl Io<'_> {
+impl ClientIo<'_> {
     fn command(&mut self, command: impl Into<BaseCommand>) {
         self.sends.push(encode_command(&command.into()));
     }
@@ -96,7 +96,7 @@ impl Client {
         }
     }
 
-    pub fn on_open(&mut self, io: &mut Io<'_>) {
+    pub fn on_open(&mut self, io: &mut ClientIo<'_>) {
         io.command(CommandConnect {
             client_version: "sim".to_owned(),
             protocol_version: Some(ProtocolVersion::V21 as i32),
@@ -108,7 +108,7 @@ impl Client {
         }
     }
 
-    pub fn on_command(&mut self, command: Command, body: Option<&Bytes>, io: &mut Io<'_>) {
+    pub fn on_command(&mut self, command: Command, body: Option<&Bytes>, io: &mut ClientIo<'_>) {
         match (command, self) {
             (Command::Ping(_), _) => io.command(wire::commands::pong()),
             (command, Self::Producer(producer)) => producer.on_command(command, io),
@@ -116,14 +116,14 @@ impl Client {
         }
     }
 
-    pub fn on_closed(&mut self, io: &mut Io<'_>) {
+    pub fn on_closed(&mut self, io: &mut ClientIo<'_>) {
         match self {
             Self::Producer(producer) => producer.on_closed(io),
             Self::Consumer(consumer) => consumer.on_closed(io),
         }
     }
 
-    pub fn on_wake(&mut self, io: &mut Io<'_>) {
+    pub fn on_wake(&mut self, io: &mut ClientIo<'_>) {
         match self {
             Self::Producer(producer) => producer.on_wake(io),
             Self::Consumer(consumer) => consumer.on_wake(io),
@@ -164,7 +164,7 @@ impl Stream {
 }
 
 /// How long a client waits for any answer before it gives its connection up.
-pub(crate) const PATIENCE: Time = 20 * crate::queue::SECOND;
+pub(crate) const RESPONSE_TIMEOUT: Time = 20 * crate::queue::SECOND;
 
 /// Parses the messages of a body; payloads are `producer:number:padding`.
 pub(crate) fn messages_of(body: &Bytes) -> Option<Vec<crate::history::Message>> {

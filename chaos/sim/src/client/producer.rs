@@ -3,7 +3,7 @@
 //!
 //! **States**  Down → Dialing → Opening → Ready → (connection lost) Down
 
-use super::{Io, PATIENCE};
+use super::{ClientIo, RESPONSE_TIMEOUT};
 use crate::history::{Acked, Message, ProducerPlan, Sent, key_of};
 use crate::host::WALL_START_MS;
 use crate::queue::{MS, Time};
@@ -33,7 +33,7 @@ struct Pending {
 
 /// Sizes and paces.
 #[derive(Clone, Copy, Debug)]
-pub struct Pace {
+pub struct ProducerPace {
     pub window: usize,
     pub batch_max: u64,
     pub payload_max: u64,
@@ -48,7 +48,7 @@ pub struct Producer {
     pub hides_reconnects: bool,
     index: usize,
     plan: ProducerPlan,
-    pace: Pace,
+    pace: ProducerPace,
     state: State,
     requests: u64,
     next: u64,
@@ -61,7 +61,7 @@ pub struct Producer {
 }
 
 impl Producer {
-    pub fn new(index: usize, plan: ProducerPlan, pace: Pace) -> Self {
+    pub fn new(index: usize, plan: ProducerPlan, pace: ProducerPace) -> Self {
         Self {
             region: plan.region,
             hides_reconnects: false,
@@ -110,23 +110,23 @@ impl Producer {
         &self.plan.topic
     }
 
-    pub(super) fn on_open(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_open(&mut self, io: &mut ClientIo<'_>) {
         self.last_heard = io.now;
         self.state = State::Dialing;
     }
 
-    pub(super) fn on_closed(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_closed(&mut self, io: &mut ClientIo<'_>) {
         self.state = State::Down;
         io.wake_within(500 * MS);
     }
 
-    pub(super) fn on_wake(&mut self, io: &mut Io<'_>) {
+    pub(super) fn on_wake(&mut self, io: &mut ClientIo<'_>) {
         let waiting = !self.pending.is_empty() || matches!(self.state, State::Dialing | State::Opening);
         if self.state == State::Down {
             if !self.is_done() {
                 io.dial = true;
             }
-        } else if waiting && io.now - self.last_heard > PATIENCE {
+        } else if waiting && io.now - self.last_heard > RESPONSE_TIMEOUT {
             io.close = true;
             return;
         } else if self.state == State::Ready && self.pending.len() < self.pace.window && self.next < self.plan.messages
@@ -141,7 +141,7 @@ impl Producer {
         }
     }
 
-    fn send_next(&mut self, io: &mut Io<'_>) {
+    fn send_next(&mut self, io: &mut ClientIo<'_>) {
         let first = self.next;
         let count = io.rng.range(1, self.pace.batch_max).min(self.plan.messages - first);
         let last = first + count - 1;
@@ -196,7 +196,7 @@ impl Producer {
         format!("producer-{}", self.index)
     }
 
-    fn open(&mut self, io: &mut Io<'_>) {
+    fn open(&mut self, io: &mut ClientIo<'_>) {
         self.state = State::Opening;
         self.requests += 1;
         io.command(CommandProducer {
@@ -211,7 +211,7 @@ impl Producer {
         self.epoch += 1;
     }
 
-    pub(super) fn on_command(&mut self, command: Command, io: &mut Io<'_>) {
+    pub(super) fn on_command(&mut self, command: Command, io: &mut ClientIo<'_>) {
         self.last_heard = io.now;
         match command {
             Command::Connected(_) => self.open(io),
@@ -221,7 +221,7 @@ impl Producer {
                 self.sequence_id.get_or_insert_with(|| u64::try_from(success.last_sequence_id() + 1).unwrap_or(0));
                 for pending in &self.pending {
                     io.history
-                        .sent_again
+                        .resent
                         .extend((pending.first..=pending.last).map(|number| Message { producer: self.index, number }));
                     wire::frame::encode_send(&pending.command, &pending.body, &mut io.sends);
                 }
@@ -233,7 +233,7 @@ impl Producer {
         }
     }
 
-    fn on_receipt(&mut self, receipt: &CommandSendReceipt, io: &mut Io<'_>) {
+    fn on_receipt(&mut self, receipt: &CommandSendReceipt, io: &mut ClientIo<'_>) {
         if self.pending.front().is_none_or(|front| front.command.sequence_id != receipt.sequence_id) {
             return;
         }
@@ -244,8 +244,8 @@ impl Producer {
             first: done.first,
             last: done.last,
             position: id.map(wire::commands::position),
-            at: io.left.at,
-            boot: io.left.boot,
+            at: io.stamp.at,
+            boot: io.stamp.boot,
         });
     }
 }

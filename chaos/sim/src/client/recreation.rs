@@ -44,7 +44,7 @@ impl Recreation {
         !matches!(self.stage, Stage::Consuming { .. })
     }
 
-    pub(super) fn note_acked(&mut self) {
+    pub(super) fn record_ack(&mut self) {
         if let Stage::Consuming { has_acked } = &mut self.stage {
             *has_acked = true;
         }

@@ -1,6 +1,6 @@
 //! What a seed decides for worlds of more than two regions, and what goes wrong between them.
 
-use super::{ClusterOptions, HomeOptions, Options, Recovery};
+use super::{ClusterOptions, Options, PrimaryOptions, Recovery};
 use crate::clocks::Clocks;
 use crate::queue::{MS, SECOND};
 use base::Rng;
@@ -11,13 +11,13 @@ pub const REGIONS_MAX: usize = 5;
 /// How far the wall clocks of a region are off at most, in milliseconds.
 const SKEWS: [u64; 4] = [0, 50, 60_000, 7_200_000];
 /// Of a hundred worlds, so many have regions of three nodes.
-const SHARED: u64 = 8;
+const MULTI_NODE_PERCENT: u64 = 8;
 /// Of a hundred worlds, so many lose a region for ever; half of those see nothing else go wrong.
-const LOSING: u64 = 40;
+const REGION_LOSS_PERCENT: u64 = 40;
 
 /// Which regions have a way to each other.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Shape {
+pub enum Topology {
     /// Each with each.
     #[default]
     Mesh,
@@ -29,12 +29,12 @@ pub enum Shape {
     Star,
 }
 
-impl Shape {
+impl Topology {
     pub const ALL: [(&'static str, Self); 4] =
         [("mesh", Self::Mesh), ("ring", Self::Ring), ("chain", Self::Chain), ("star", Self::Star)];
 
     /// The pairs of regions with a way between them.
-    pub fn ways(self, regions: usize) -> Vec<(usize, usize)> {
+    pub fn links(self, regions: usize) -> Vec<(usize, usize)> {
         let pairs = (0..regions).flat_map(|a| (a + 1..regions).map(move |b| (a, b)));
         pairs.filter(|(a, b)| self.joins(*a, *b, regions)).collect()
     }
@@ -49,7 +49,7 @@ impl Shape {
     }
 
     /// Whether the others still have ways to each other when this region is gone.
-    pub fn outlives(self, lost: usize, regions: usize) -> bool {
+    pub fn stays_connected(self, lost: usize, regions: usize) -> bool {
         match self {
             Self::Mesh | Self::Ring => true,
             Self::Chain => lost == 0 || lost + 1 == regions,
@@ -61,13 +61,13 @@ impl Shape {
 /// What goes wrong between regions, beyond what two of them see.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GeoOptions {
-    pub shape: Shape,
+    pub shape: Topology,
     /// Times that a whole region is down, and comes back with its disks.
     pub outages: u64,
     /// One region is lost for ever.
     pub loses_region: bool,
     /// Nothing else goes wrong before that: what it had said long enough before is known elsewhere.
-    pub calm: bool,
+    pub fault_free: bool,
     /// Times that one direction between two regions is cut.
     pub one_way_cuts: u64,
     /// Region → how far its wall clocks are off, in milliseconds.
@@ -75,7 +75,7 @@ pub struct GeoOptions {
     /// Times that a region is taken out of the namespace's replication for a while.
     pub departures: u64,
     /// Who moves the home of the namespace, if it has one.
-    pub home: HomeOptions,
+    pub primary: PrimaryOptions,
     /// The first region fails and comes back. Such a run has its own checks.
     pub recovery: Option<Recovery>,
 }
@@ -84,11 +84,11 @@ impl Options {
     /// The options of a seed for three regions.
     pub fn of_geo_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("geo options");
-        let nodes = if rng.percent(SHARED) { 3 } else { 1 };
+        let nodes = if rng.percent(MULTI_NODE_PERCENT) { 3 } else { 1 };
         let base = if nodes > 1 { Self::of_cluster_seed(seed) } else { Self::of_seed(seed) };
         let some = |rng: &mut Rng, chance: u64| if rng.percent(chance) { rng.range(1, 3) } else { 0 };
-        let loses_region = rng.percent(LOSING);
-        let calm = loses_region && rng.percent(50);
+        let loses_region = rng.percent(REGION_LOSS_PERCENT);
+        let fault_free = loses_region && rng.percent(50);
         let options = Self {
             topics: rng.range(1, 2),
             producers_per_topic: 1,
@@ -106,24 +106,24 @@ impl Options {
             late_topic: false,
             seeks: 0,
             geo: GeoOptions {
-                shape: Shape::Mesh,
+                shape: Topology::Mesh,
                 outages: some(&mut rng, 40),
                 loses_region,
-                calm,
+                fault_free,
                 one_way_cuts: some(&mut rng, 50),
                 skew_ms: Vec::new(),
                 departures: if loses_region { 0 } else { some(&mut rng, 40) },
-                home: HomeOptions::default(),
+                primary: PrimaryOptions::default(),
                 recovery: None,
             },
             ..base
         };
-        let options = if calm { options.with_calm() } else { options };
+        let options = if fault_free { options.without_faults() } else { options };
         options.with_regions(3)
     }
 
     /// The same, and nothing goes wrong but the loss of a region.
-    pub(super) fn with_calm(self) -> Self {
+    pub(super) fn without_faults(self) -> Self {
         let geo = GeoOptions { outages: 0, one_way_cuts: 0, departures: 0, ..self.geo };
         let cluster = ClusterOptions { partitions: 0, elections: 0, meta_unknown: 0, ..self.cluster };
         Self {
@@ -155,7 +155,7 @@ impl Options {
     }
 
     /// The same with other ways between the regions.
-    pub fn with_shape(self, shape: Shape) -> Self {
+    pub fn with_shape(self, shape: Topology) -> Self {
         Self { geo: GeoOptions { shape, ..self.geo }, ..self }
     }
 
@@ -171,9 +171,9 @@ impl Options {
 
 impl fmt::Display for GeoOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { shape, outages, loses_region, calm, one_way_cuts, skew_ms, departures, home, .. } = self;
-        write!(f, "shape={shape:?} outage={outages} loss={loses_region} calm={calm} one-way={one_way_cuts} ")?;
-        write!(f, "departure={departures} switchover={} failover={} ", home.switchovers, home.failovers)?;
+        let Self { shape, outages, loses_region, fault_free, one_way_cuts, skew_ms, departures, primary, .. } = self;
+        write!(f, "shape={shape:?} outage={outages} loss={loses_region} calm={fault_free} one-way={one_way_cuts} ")?;
+        write!(f, "departure={departures} switchover={} failover={} ", primary.switchovers, primary.failovers)?;
         write!(f, "skew={skew_ms:?}ms")
     }
 }
@@ -183,20 +183,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shape_says_who_has_a_way_to_whom() {
-        assert_eq!(Shape::Mesh.ways(2), [(0, 1)]);
-        assert_eq!(Shape::Mesh.ways(4).len(), 6);
-        assert_eq!(Shape::Ring.ways(4), [(0, 1), (0, 3), (1, 2), (2, 3)]);
-        assert_eq!(Shape::Chain.ways(4), [(0, 1), (1, 2), (2, 3)]);
-        assert_eq!(Shape::Star.ways(4), [(0, 1), (0, 2), (0, 3)]);
+    fn a_topology_defines_which_regions_are_linked() {
+        assert_eq!(Topology::Mesh.links(2), [(0, 1)]);
+        assert_eq!(Topology::Mesh.links(4).len(), 6);
+        assert_eq!(Topology::Ring.links(4), [(0, 1), (0, 3), (1, 2), (2, 3)]);
+        assert_eq!(Topology::Chain.links(4), [(0, 1), (1, 2), (2, 3)]);
+        assert_eq!(Topology::Star.links(4), [(0, 1), (0, 2), (0, 3)]);
     }
 
     #[test]
-    fn seeds_lose_regions_take_them_out_and_leave_some_in_peace() {
+    fn seeds_cover_region_loss_departures_and_fault_free_runs() {
         let seeds: Vec<GeoOptions> = (0..500).map(|seed| Options::of_geo_seed(seed).geo).collect();
         let count = |what: fn(&GeoOptions) -> bool| seeds.iter().filter(|geo| what(geo)).count();
         assert!((150..250).contains(&count(|geo| geo.loses_region)));
-        assert!((70..130).contains(&count(|geo| geo.calm)));
+        assert!((70..130).contains(&count(|geo| geo.fault_free)));
         assert!(count(|geo| geo.departures > 0) > 50);
         assert!(count(|geo| geo.skew_ms.iter().any(|skew| skew.abs() > 60_000)) > 50);
     }

@@ -19,7 +19,7 @@ impl Options {
         let mut rng = Rng::new(seed).fork("recovery options");
         let base = Self::of_seed(seed);
         // Other outages often end the planned one early, or keep messages from being replicated at all.
-        let base = if rng.percent(70) { base.with_calm() } else { base };
+        let base = if rng.percent(70) { base.without_faults() } else { base };
         let mut options = Self {
             topics: 1,
             producers_per_topic: 1,

@@ -1,8 +1,8 @@
 //! Clients and their connections.
 
-use super::{Event, Phase, World, life};
+use super::{Event, Phase, World, incarnation_id};
 use crate::bugs::Bug;
-use crate::client::{Client, Io, Left, Stream};
+use crate::client::{Client, ClientIo, SendStamp, Stream};
 use crate::history::Ended;
 use crate::queue::{MS, Time};
 use crate::region::url_of;
@@ -20,7 +20,7 @@ pub(super) struct Conn {
     host: usize,
     boot: u64,
     /// It is the node that serves the client's topic, as that node said.
-    found: bool,
+    is_owner: bool,
     /// The server still knows it.
     server_open: bool,
     /// The client still knows it.
@@ -42,7 +42,7 @@ impl Conn {
 
     /// Whether it is with this node, which serves the client's topic.
     pub(super) fn serves(&self, host: usize) -> bool {
-        self.host == host && self.found && self.server_open
+        self.host == host && self.is_owner && self.server_open
     }
 }
 
@@ -50,7 +50,7 @@ impl World {
     /// Sets a client's alarm.
     pub(super) fn wake_at(&mut self, client: usize, at: Time) {
         self.wakes.insert(client, at);
-        self.queue.plan(at, Event::Wake { client });
+        self.queue.schedule(at, Event::Wake { client });
     }
 
     pub(super) fn on_wake(&mut self, client: usize) {
@@ -59,31 +59,36 @@ impl World {
             if matches!(self.phase, Phase::Moving { .. }) && self.clients[client].is_idle() {
                 return; // The next message wakes it.
             }
-            self.tell_client(client, Left::default(), |client, io| client.on_wake(io));
+            self.with_client(client, SendStamp::default(), |client, io| client.on_wake(io));
         }
     }
 
     /// Whether a client went down with its region.
     pub(super) fn is_gone(&self, client: usize) -> bool {
-        let follows = self.history.follows_home && self.clients[client].follows_home();
+        let follows = self.history.has_primary && self.clients[client].follows_home();
         !follows && self.lost.contains(&self.clients[client].region())
     }
 
     /// Runs `act` on a client and does what it wants.
-    pub(super) fn tell_client(&mut self, index: usize, left: Left, act: impl FnOnce(&mut Client, &mut Io<'_>)) {
-        let mut io = Io {
+    pub(super) fn with_client(
+        &mut self,
+        index: usize,
+        stamp: SendStamp,
+        act: impl FnOnce(&mut Client, &mut ClientIo<'_>),
+    ) {
+        let mut io = ClientIo {
             now: self.now,
             rng: &mut self.rng.clients,
             history: &mut self.history,
             step: self.step,
-            left,
+            stamp,
             sends: Vec::new(),
             close: false,
             dial: false,
             wake: None,
         };
         act(&mut self.clients[index], &mut io);
-        let Io { sends, close, dial, wake, .. } = io;
+        let ClientIo { sends, close, dial, wake, .. } = io;
         if let Some(at) = wake {
             self.wake_at(index, at);
         }
@@ -103,7 +108,7 @@ impl World {
         let delay = self.rng.net.below(self.options.client_delay);
         let Some(conn) = self.conns.get_mut(&id) else { return };
         conn.to_node_at = conn.to_node_at.max(self.now + delay);
-        self.queue.plan(conn.to_node_at, Event::ToNode { conn: id, bytes });
+        self.queue.schedule(conn.to_node_at, Event::ToNode { conn: id, bytes });
     }
 
     /// A client connects, or finds nobody.
@@ -115,7 +120,7 @@ impl World {
         let Some(process) = self.hosts[host].process.as_mut() else {
             // Refused: try again in a while.
             let wait = 100 * MS + self.rng.clients.below(400 * MS);
-            self.queue.plan(self.now + wait, Event::Dial { client });
+            self.queue.schedule(self.now + wait, Event::Dial { client });
             return;
         };
         self.last_conn += 1;
@@ -126,7 +131,7 @@ impl World {
             client,
             host,
             boot,
-            found: self.options.nodes == 1 && !self.history.follows_home,
+            is_owner: self.options.nodes == 1 && !self.history.has_primary,
             server_open: true,
             client_open: true,
             splitter: FrameSplitter::new(FrameLimits::HANDSHAKE),
@@ -141,7 +146,7 @@ impl World {
         self.conn_of.insert(client, id);
         let info = ConnInfo { peer: format!("client:{client}"), tls_common_name: None, tls: false };
         self.feed(host, boot, Input::Client(ClientInput::Opened { conn: id, info }));
-        self.tell_client(client, Left::default(), |client, io| client.on_open(io));
+        self.with_client(client, SendStamp::default(), |client, io| client.on_open(io));
     }
 
     /// The connection breaks: the client knows at once, the server a little later.
@@ -152,7 +157,7 @@ impl World {
             let (host, boot) = (conn.host, conn.boot);
             self.history.ended.push(Ended { client: conn.client as u64, closed: None, step: self.step });
             let input = Box::new(Input::Client(ClientInput::Closed { conn: id }));
-            self.queue.plan(self.now + delay, Event::Input { host, boot, input });
+            self.queue.schedule(self.now + delay, Event::Input { host, boot, input });
         }
         self.on_client_closed(id);
     }
@@ -163,7 +168,7 @@ impl World {
         if let Some(conn) = self.conns.get_mut(&id) {
             conn.server_open = false;
             self.history.ended.push(Ended { client: conn.client as u64, closed: None, step: self.step });
-            self.queue.plan(self.now + delay, Event::ClientClosed { conn: id });
+            self.queue.schedule(self.now + delay, Event::ClientClosed { conn: id });
         }
     }
 
@@ -172,7 +177,7 @@ impl World {
         if std::mem::take(&mut conn.client_open) {
             let client = conn.client;
             self.conn_of.remove(&client);
-            self.tell_client(client, Left::default(), |client, io| client.on_closed(io));
+            self.with_client(client, SendStamp::default(), |client, io| client.on_closed(io));
         }
     }
 
@@ -189,7 +194,7 @@ impl World {
             self.pass_frames(id);
         } else {
             // Behind whatever else arrives in this instant: the node reads it all at once.
-            self.queue.plan(self.now, Event::ToNode { conn: id, bytes: Bytes::new() });
+            self.queue.schedule(self.now, Event::ToNode { conn: id, bytes: Bytes::new() });
         }
     }
 
@@ -198,7 +203,7 @@ impl World {
         let (host, boot, mut frames) = (conn.host, conn.boot, Vec::from(std::mem::take(&mut conn.held)));
         frames.retain(|frame| {
             let command = decode_command(&frame.command).ok().and_then(|command| command.command);
-            let (early, reaches) = command.map_or((None, true), |command| self.mistakes.early_answer(&command));
+            let (early, reaches) = command.map_or((None, true), |command| self.injector.early_response(&command));
             if let Some(bytes) = early {
                 self.send_to_client(id, Outgoing::One(bytes));
             }
@@ -215,7 +220,7 @@ impl World {
         }
         if !paused {
             // Not within the output that resumed it.
-            self.queue.plan(self.now, Event::ToNode { conn: id, bytes: Bytes::new() });
+            self.queue.schedule(self.now, Event::ToNode { conn: id, bytes: Bytes::new() });
         }
     }
 
@@ -231,7 +236,7 @@ impl World {
         conn.to_client_at = conn.to_client_at.max(self.now + delay);
         let at = conn.to_client_at;
         let region = self.hosts[conn.host].region;
-        let left = Left { region, step: self.step, at: self.now, boot: life(conn.host, conn.boot) };
+        let stamp = SendStamp { region, step: self.step, at: self.now, boot: incarnation_id(conn.host, conn.boot) };
         let (host, boot) = (conn.host, conn.boot);
         let len = bytes.len() as u64;
         let is_message = matches!(bytes, Outgoing::Two(..));
@@ -239,12 +244,12 @@ impl World {
             Outgoing::One(bytes) => bytes,
             Outgoing::Two(first, second) => [first, second].concat().into(),
         };
-        if is_message && matches!(self.phase, Phase::Faults { .. }) && self.mistakes.strikes(Bug::DeliveryLost) {
+        if is_message && matches!(self.phase, Phase::Faults { .. }) && self.injector.triggers(Bug::DeliveryLost) {
             return;
         }
-        self.queue.plan(at, Event::ToClient { conn: id, bytes, left });
+        self.queue.schedule(at, Event::ToClient { conn: id, bytes, stamp });
         let input = Box::new(Input::Client(ClientInput::Written { conn: id, bytes: len }));
-        self.queue.plan(at, Event::Input { host, boot, input });
+        self.queue.schedule(at, Event::Input { host, boot, input });
     }
 
     /// The server closes: what was sent before still arrives.
@@ -253,29 +258,29 @@ impl World {
         if std::mem::take(&mut conn.server_open) {
             self.history.ended.push(Ended { client: conn.client as u64, closed: None, step: self.step });
             let (host, boot, at) = (conn.host, conn.boot, conn.to_client_at.max(self.now));
-            self.queue.plan(at, Event::ClientClosed { conn: id });
+            self.queue.schedule(at, Event::ClientClosed { conn: id });
             let input = Box::new(Input::Client(ClientInput::Closed { conn: id }));
-            self.queue.plan(at, Event::Input { host, boot, input });
+            self.queue.schedule(at, Event::Input { host, boot, input });
         }
     }
 
-    pub(super) fn on_bytes_to_client(&mut self, id: ConnId, bytes: &Bytes, left: Left) {
+    pub(super) fn on_bytes_to_client(&mut self, id: ConnId, bytes: &Bytes, stamp: SendStamp) {
         let Some(conn) = self.conns.get_mut(&id).filter(|conn| conn.client_open) else { return };
         conn.stream.push(bytes);
         loop {
             let Some(conn) = self.conns.get_mut(&id).filter(|conn| conn.client_open) else { return };
             let client = conn.client;
             match conn.stream.next_command() {
-                Ok(Some((command, _))) if !conn.found => self.look_up(id, client, command),
+                Ok(Some((command, _))) if !conn.is_owner => self.handle_lookup(id, client, command),
                 Ok(Some((Command::TopicMigrated(moved), _))) => {
-                    if let Some(host) = moved.broker_service_url.and_then(|urls| self.host_of_way(&urls)) {
+                    if let Some(host) = moved.broker_service_url.and_then(|urls| self.host_of_service_url(&urls)) {
                         self.targets.insert(client, host);
                     }
                 }
                 Ok(Some((command, body))) => {
-                    let is_sent_away = self.history.follows_home
+                    let is_sent_away = self.history.has_primary
                         && matches!(command, Command::CloseProducer(_) | Command::CloseConsumer(_));
-                    self.tell_client(client, left, |client, io| client.on_command(command, body.as_ref(), io));
+                    self.with_client(client, stamp, |client, io| client.on_command(command, body.as_ref(), io));
                     if matches!(self.phase, Phase::Moving { .. }) && !self.wakes.contains_key(&client) {
                         self.wake_at(client, self.now + 100 * MS);
                     }
@@ -297,15 +302,15 @@ impl World {
     /// Where a client connects: to where it was sent, or to any node of its region.
     fn host_for(&mut self, client: usize) -> usize {
         let own = self.clients[client].region();
-        let left = (0..self.regions.len()).find(|region| !self.lost.contains(region));
-        let region = if self.lost.contains(&own) { left.unwrap_or(own) } else { own };
+        let stamp = (0..self.regions.len()).find(|region| !self.lost.contains(region));
+        let region = if self.lost.contains(&own) { stamp.unwrap_or(own) } else { own };
         let hosts = self.hosts_of(region);
         let any = if hosts.len() < 2 { None } else { self.rng.clients.pick(&hosts).copied() };
         self.targets.remove(&client).or(any).unwrap_or(hosts[0])
     }
 
     /// What a client library does before it uses a topic: it asks for its node and goes there.
-    fn look_up(&mut self, id: ConnId, client: usize, command: Command) {
+    fn handle_lookup(&mut self, id: ConnId, client: usize, command: Command) {
         match command {
             Command::Connected(_) => {
                 let topic = self.clients[client].topic().to_owned();
@@ -313,13 +318,13 @@ impl World {
                 self.send_to_node(id, encode_command(&lookup.into()));
             }
             Command::Ping(_) => self.send_to_node(id, encode_command(&wire::commands::pong())),
-            Command::LookupTopicResponse(answer) => {
-                let found = answer.broker_service_url.as_deref().and_then(|url| self.host_at(url));
+            Command::LookupTopicResponse(response) => {
+                let found = response.broker_service_url.as_deref().and_then(|url| self.host_at(url));
                 let Some(conn) = self.conns.get_mut(&id) else { return };
                 if found == Some(conn.host) {
-                    conn.found = true;
+                    conn.is_owner = true;
                     let connected = Command::Connected(CommandConnected::default());
-                    self.tell_client(client, Left::default(), |client, io| client.on_command(connected, None, io));
+                    self.with_client(client, SendStamp::default(), |client, io| client.on_command(connected, None, io));
                     return;
                 }
                 if let Some(host) = found {

@@ -13,33 +13,33 @@
 //! **Tests**  `tests/seeds.rs`.
 
 mod clients;
-mod copies;
-mod homes;
+mod geo_faults;
+mod links;
 mod nemesis;
 mod owners;
 mod peers;
-mod plan;
+mod primary;
 mod progress;
 mod recovery;
 mod recreation;
+mod replicas;
 mod resets;
 mod server;
 mod store;
 mod takeover;
 mod usage;
-mod ways;
-mod wide;
+mod workload;
 
 use crate::bugs::Bug;
 use crate::client::Client;
-use crate::history::{History, Life};
+use crate::history::{History, NodeIncarnation};
 use crate::host::Host;
-use crate::net::Net;
+use crate::injector::BugInjector;
+use crate::net::RegionLink;
 use crate::options::Options;
 use crate::queue::{MS, Queue, SECOND, Time};
 use crate::region::Region;
-use crate::shell_bugs::Mistakes;
-use crate::trace::{Keep, Trace};
+use crate::trace::{Trace, TraceMode};
 use admin::HttpId;
 use base::{NodeId, Rng};
 use bookie::disk::DiskOp;
@@ -50,13 +50,13 @@ use meta_api::MetaRequest;
 use node::Input;
 use peers::{PeerFrame, Peers};
 use std::collections::{BTreeMap, BTreeSet};
-use store::{Leading, MetaAsked};
+use store::{Leadership, PendingMeta};
 use wire::region::RegionFrame;
 
 pub use nemesis::Fault;
 
 /// A world that is not at rest so long after the faults is stuck.
-const REST_WITHIN: Time = 240 * SECOND;
+const QUIESCE_WITHIN: Time = 240 * SECOND;
 /// Subscribing takes at most so long without faults.
 const CONNECT_WITHIN: Time = 60 * SECOND;
 /// More events than this mean that something runs in circles.
@@ -90,12 +90,12 @@ enum Event {
     Meta {
         host: usize,
         boot: u64,
-        asked: MetaAsked,
+        pending: PendingMeta,
     },
     /// A write whose outcome nobody learned happens after all.
     LateWrite {
         region: usize,
-        by: Option<Life>,
+        by: Option<NodeIncarnation>,
         request: MetaRequest,
     },
     Watch {
@@ -121,7 +121,7 @@ enum Event {
     ToClient {
         conn: ConnId,
         bytes: Bytes,
-        left: crate::client::Left,
+        stamp: crate::client::SendStamp,
     },
     /// A client notices that its connection is gone.
     ClientClosed {
@@ -134,23 +134,23 @@ enum Event {
         client: usize,
     },
     Frame {
-        way: usize,
+        link: usize,
         to: usize,
         conn: u64,
         frame: RegionFrame,
     },
     SideUp {
-        way: usize,
+        link: usize,
         side: usize,
         conn: u64,
     },
     SideDown {
-        way: usize,
+        link: usize,
         side: usize,
         conn: u64,
     },
     Connect {
-        way: usize,
+        link: usize,
     },
     Fault(Fault),
     /// An operator goes on.
@@ -158,11 +158,11 @@ enum Event {
         index: usize,
     },
     /// An operator has waited long enough for an answer.
-    Unanswered {
+    RequestTimeout {
         id: HttpId,
     },
     /// Looks whether the world may go on to the next state.
-    Look,
+    CheckPhase,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -214,17 +214,17 @@ pub struct World {
     regions: Vec<Region>,
     hosts: Vec<Host>,
     /// Of regions with several nodes, every start of every node: [`life`] → what it is.
-    lives: BTreeMap<u64, Life>,
-    leading: Vec<Leading>,
+    incarnations: BTreeMap<u64, NodeIncarnation>,
+    leaders: Vec<Leadership>,
     /// Host → when it hears the last of who leads.
     leader_news_at: Vec<Time>,
     peers: Peers,
     /// Between which regions there are connections.
-    ways: Vec<Net>,
+    links: Vec<RegionLink>,
     /// Regions that are lost for ever.
     lost: BTreeSet<usize>,
     /// Before that nobody asks again for the namespace to be replicated to all.
-    asks_again_at: Time,
+    retry_replication_at: Time,
     /// When a bundle of topics last went to another node.
     owners_changed_at: Time,
     clients: Vec<Client>,
@@ -237,12 +237,12 @@ pub struct World {
     wakes: BTreeMap<usize, Time>,
     last_conn: u64,
     http_ids: u64,
-    operators: homes::Operators,
+    operators: primary::Operators,
     history: History,
-    late: plan::Late,
-    recreation: recreation::Recreation,
+    late: workload::LateClients,
+    recreation: recreation::TopicRecreation,
     progress: progress::Progress,
-    mistakes: Mistakes,
+    injector: BugInjector,
     trace: Trace,
     phase: Phase,
     alarms: Vec<String>,
@@ -263,12 +263,12 @@ struct Rngs {
 }
 
 /// One number for one life of one server.
-fn life(host: usize, boot: u64) -> u64 {
+fn incarnation_id(host: usize, boot: u64) -> u64 {
     (host as u64) << 32 | boot
 }
 
 impl World {
-    pub fn new(options: Options, bug: Option<Bug>, keep: Keep) -> Self {
+    pub fn new(options: Options, bug: Option<Bug>, keep: TraceMode) -> Self {
         let seed = Rng::new(options.seed);
         let rng = Rngs {
             disk: seed.fork("disk"),
@@ -280,7 +280,8 @@ impl World {
             peers: seed.fork("peers"),
         };
         let regions: Vec<Region> = (0..options.regions).map(|index| Region::new(index, &options, bug)).collect();
-        let ways = options.geo.shape.ways(options.regions).into_iter().map(|(a, b)| Net::between(a, b)).collect();
+        let links =
+            options.geo.shape.links(options.regions).into_iter().map(|(a, b)| RegionLink::between(a, b)).collect();
         let nodes = || (1..=options.nodes).map(NodeId);
         let places = (0..options.regions).flat_map(|region| nodes().map(move |node| (region, node)));
         let mut hosts: Vec<Host> =
@@ -290,14 +291,14 @@ impl World {
         }
         let history = History {
             regions: options.regions,
-            keeps_all: options.keeps_all(),
-            is_orderly: options.geo.calm,
-            carries: options.regions > 2,
-            follows_home: options.geo.home.has_home(),
+            retains_all: options.keeps_all(),
+            is_fault_free: options.geo.fault_free,
+            backfills: options.regions > 2,
+            has_primary: options.geo.primary.has_primary(),
             quota: options.quota,
             // Only regions of one node have a quota.
             quota_clocks: options.clocks.iter().map(|clocks| clocks.mono).collect(),
-            answer_delay: 2 * options.disk_delay,
+            receipt_delay: 2 * options.disk_delay,
             charge_max: options.charge_max(),
             ..History::default()
         };
@@ -305,15 +306,15 @@ impl World {
             now: 0,
             step: 0,
             queue: Queue::default(),
-            leading: vec![Leading::default(); regions.len()],
+            leaders: vec![Leadership::default(); regions.len()],
             leader_news_at: vec![0; hosts.len()],
             peers: Peers::default(),
             regions,
             hosts,
-            lives: BTreeMap::new(),
-            ways,
+            incarnations: BTreeMap::new(),
+            links,
             lost: BTreeSet::new(),
-            asks_again_at: 0,
+            retry_replication_at: 0,
             owners_changed_at: 0,
             clients: Vec::new(),
             conn_of: BTreeMap::new(),
@@ -322,12 +323,12 @@ impl World {
             wakes: BTreeMap::new(),
             last_conn: 0,
             http_ids: 0,
-            operators: homes::Operators::default(),
+            operators: primary::Operators::default(),
             history,
-            late: plan::Late::default(),
-            recreation: recreation::Recreation::default(),
+            late: workload::LateClients::default(),
+            recreation: recreation::TopicRecreation::default(),
             progress: progress::Progress::default(),
-            mistakes: Mistakes::new(bug),
+            injector: BugInjector::new(bug),
             trace: Trace::new(keep),
             phase: Phase::Connecting,
             alarms: Vec::new(),
@@ -347,13 +348,13 @@ impl World {
             self.start_host(host);
         }
         if self.options.nodes > 1 {
-            self.queue.plan(0, Event::StoreTick);
-            self.queue.plan(0, Event::PeerTick);
+            self.queue.schedule(0, Event::StoreTick);
+            self.queue.schedule(0, Event::PeerTick);
         }
-        for way in 0..self.ways.len() {
-            self.queue.plan(MS, Event::Connect { way });
+        for link in 0..self.links.len() {
+            self.queue.schedule(MS, Event::Connect { link });
         }
-        self.queue.plan(100 * MS, Event::Look);
+        self.queue.schedule(100 * MS, Event::CheckPhase);
         let mut events = 0;
         while self.phase != Phase::Over && self.broken.is_none() {
             let Some((at, event)) = self.queue.pop() else { break };
@@ -363,51 +364,51 @@ impl World {
             if events > EVENTS_MAX {
                 self.broken = Some(format!("{EVENTS_MAX} events and no end: something runs in circles"));
             }
-            self.happen(event);
+            self.dispatch(event);
         }
         let Self { history, trace, now, alarms, broken, .. } = self;
         Outcome { history, trace, events, time: now, alarms, broken }
     }
 
-    fn happen(&mut self, event: Event) {
+    fn dispatch(&mut self, event: Event) {
         match event {
             Event::Input { host, boot, input } => self.feed(host, boot, *input),
             Event::Timer { host, boot } => self.on_timer(host, boot),
             Event::DiskWritten { host, boot } => self.on_disk_written(host, boot),
             Event::DiskRead { host, boot, op } => self.on_disk_read(host, boot, &op),
             Event::Start { host } => self.start_host(host),
-            Event::Meta { host, boot, asked } => self.on_meta(host, boot, asked),
+            Event::Meta { host, boot, pending } => self.on_meta(host, boot, pending),
             Event::LateWrite { region, by, request } => drop(self.apply(region, by, &request)),
             Event::Watch { host, boot, up_to } => self.on_watch(host, boot, up_to),
             Event::StoreTick => self.on_store_tick(),
             Event::PeerFrame { from, to, conn, number, frame } => self.on_peer_frame(from, to, conn, number, *frame),
             Event::PeerTick => self.on_peer_tick(),
             Event::ToNode { conn, bytes } => self.on_bytes_to_node(conn, &bytes),
-            Event::ToClient { conn, bytes, left } => self.on_bytes_to_client(conn, &bytes, left),
+            Event::ToClient { conn, bytes, stamp } => self.on_bytes_to_client(conn, &bytes, stamp),
             Event::ClientClosed { conn } => self.on_client_closed(conn),
             Event::Wake { client } => self.on_wake(client),
             Event::Dial { client } => self.dial(client),
-            Event::Frame { way, to, conn, frame } => self.on_frame(way, to, conn, frame),
-            Event::SideUp { way, side, conn } => self.on_side_up(way, side, conn),
-            Event::SideDown { way, side, conn } => self.on_side_down(way, side, conn),
-            Event::Connect { way } => self.on_connect(way),
+            Event::Frame { link, to, conn, frame } => self.on_frame(link, to, conn, frame),
+            Event::SideUp { link, side, conn } => self.on_side_up(link, side, conn),
+            Event::SideDown { link, side, conn } => self.on_side_down(link, side, conn),
+            Event::Connect { link } => self.on_connect(link),
             Event::Fault(fault) => self.on_fault(fault),
             Event::Drive { index } => self.drive(index),
-            Event::Unanswered { id } => self.on_unanswered(id),
-            Event::Look => self.look(),
+            Event::RequestTimeout { id } => self.on_request_timeout(id),
+            Event::CheckPhase => self.check_phase(),
         }
     }
 
-    fn look(&mut self) {
-        if self.mistakes.bug.is_none() {
-            self.note_usage();
+    fn check_phase(&mut self) {
+        if self.injector.bug.is_none() {
+            self.record_usage();
         }
-        let rest = match self.phase {
+        let is_done = match self.phase {
             Phase::Healed { .. } => {
-                self.is_whole()
+                self.is_fully_replicated()
                     && self.is_settled()
-                    && self.is_at_rest()
-                    && self.lacking_copy().is_none()
+                    && self.is_quiescent()
+                    && self.under_replicated().is_none()
                     && self.has_read_recreated_topic()
             }
             Phase::Moving { since } => self.has_moved(since),
@@ -418,7 +419,7 @@ impl World {
             Phase::Connecting if self.subscribed() => {
                 let until = self.now + self.options.faults_for;
                 self.phase = Phase::Faults { until };
-                self.trace.note(self.now, format_args!("phase faults"));
+                self.trace.record(self.now, format_args!("phase faults"));
                 self.plan_faults(until);
                 self.plan_late(until);
                 for client in 0..self.clients.len() {
@@ -429,27 +430,27 @@ impl World {
             }
             Phase::Connecting if self.now > CONNECT_WITHIN => self.give_up("subscribing did not end"),
             Phase::Faults { until } if self.now >= until => {
-                self.trace.note(self.now, format_args!("phase healed"));
+                self.trace.record(self.now, format_args!("phase healed"));
                 self.phase = Phase::Healed { since: self.now };
             }
-            Phase::Healed { .. } if rest && self.options.cluster.takeovers.is_some() => self.begin_read_back(),
-            Phase::Healed { .. } if rest && self.late.has_movers() => {
+            Phase::Healed { .. } if is_done && self.options.cluster.takeovers.is_some() => self.begin_read_back(),
+            Phase::Healed { .. } if is_done && self.late.has_movers() => {
                 self.begin_moving();
-                self.trace.note(self.now, format_args!("phase moving"));
+                self.trace.record(self.now, format_args!("phase moving"));
                 self.phase = Phase::Moving { since: self.now };
             }
-            Phase::Healed { .. } | Phase::Moving { .. } | Phase::ReadBack { .. } if rest => self.begin_counting(),
-            Phase::Counting { since, next } if self.now >= next => self.look_at_usage(since),
+            Phase::Healed { .. } | Phase::Moving { .. } | Phase::ReadBack { .. } if is_done => self.begin_counting(),
+            Phase::Counting { since, next } if self.now >= next => self.poll_usage(since),
             Phase::Healed { since } | Phase::Moving { since } | Phase::ReadBack { since }
-                if self.now - since > REST_WITHIN =>
+                if self.now - since > QUIESCE_WITHIN =>
             {
                 self.give_up("the world did not come to rest")
             }
             _ => (),
         }
         if self.phase != Phase::Connecting {
-            self.look_for_late();
+            self.start_late_producers();
         }
-        self.queue.plan(self.now + 100 * MS, Event::Look);
+        self.queue.schedule(self.now + 100 * MS, Event::CheckPhase);
     }
 }

@@ -3,9 +3,9 @@
 //! **Invariants**
 //! - I1  whatever begins a fault plans its end with it: at last every region runs and the ways are open.
 
+use super::geo_faults::GeoFault;
 use super::recovery::RecoveryStep;
-use super::takeover::Story;
-use super::wide::WideFault;
+use super::takeover::Scenario;
 use super::{Event, World};
 use crate::queue::{MS, SECOND, Time};
 use crate::region::NAMESPACE;
@@ -15,7 +15,7 @@ use bytes::Bytes;
 use node::Input;
 
 /// Silence after which a side of the connection between regions gives it up.
-pub(super) const IDLE: Time = 10 * SECOND;
+pub(super) const IDLE_TIMEOUT: Time = 10 * SECOND;
 /// Divisions of bundles in one run at most.
 const SPLITS_MAX: u64 = 4;
 
@@ -37,21 +37,21 @@ pub enum Fault {
         host: usize,
     },
     Cut {
-        way: usize,
+        link: usize,
         for_time: Time,
     },
     Heal {
-        way: usize,
+        link: usize,
     },
     /// One direction stands still.
     Stall {
-        way: usize,
+        link: usize,
         side: usize,
         for_time: Time,
     },
     /// So long a stall ends the connection, unless it is another one by now.
     StallNoticed {
-        way: usize,
+        link: usize,
         conn: u64,
     },
     SlowDisk {
@@ -79,7 +79,7 @@ pub enum Fault {
         pairs: Vec<(usize, usize)>,
         for_time: Time,
     },
-    MendPeers {
+    HealPeers {
         pairs: Vec<(usize, usize)>,
     },
     /// These nodes see their connections to one reset, dead or not.
@@ -94,16 +94,16 @@ pub enum Fault {
     /// An owner is to lose its bundles.
     Takeover {
         region: usize,
-        story: Story,
+        scenario: Scenario,
     },
-    Wide(WideFault),
+    Geo(GeoFault),
     Recovery(RecoveryStep),
     /// An operator deletes the topic that its producers create again.
     DeleteTopic {
         region: usize,
     },
     /// An operator moves the home of the namespace.
-    MoveHome {
+    MovePrimary {
         to: usize,
         planned: bool,
     },
@@ -126,7 +126,7 @@ pub(super) fn one_of(count: usize, rng: &mut Rng) -> usize {
 impl World {
     pub(super) fn plan_faults(&mut self, until: Time) {
         let options = self.options.clone();
-        let (from, hosts, ways, regions) = (self.now, self.hosts.len(), self.ways.len(), self.regions.len());
+        let (from, hosts, ways, regions) = (self.now, self.hosts.len(), self.links.len(), self.regions.len());
         let mut faults = self.draw_cluster_faults();
         let rng = &mut self.rng.nemesis;
         let any = |rng: &mut Rng| one_of(hosts, rng);
@@ -137,7 +137,7 @@ impl World {
             faults.push(Fault::Freeze { host: any(rng), for_time: rng.range(100 * MS, 15 * SECOND) });
         }
         for _ in 0..options.cuts {
-            faults.push(Fault::Cut { way: one_of(ways, rng), for_time: rng.range(100 * MS, 15 * SECOND) });
+            faults.push(Fault::Cut { link: one_of(ways, rng), for_time: rng.range(100 * MS, 15 * SECOND) });
         }
         for _ in 0..options.kills {
             // Half of them hit a producer (they come first): what it sent and nobody answered is sent again.
@@ -146,8 +146,8 @@ impl World {
             faults.push(Fault::Kill { client });
         }
         for _ in 0..options.stalls {
-            let (way, side) = (one_of(ways, rng), one_of(2, rng));
-            faults.push(Fault::Stall { way, side, for_time: rng.range(100 * MS, 15 * SECOND) });
+            let (link, side) = (one_of(ways, rng), one_of(2, rng));
+            faults.push(Fault::Stall { link, side, for_time: rng.range(100 * MS, 15 * SECOND) });
         }
         for _ in 0..options.slow_disks {
             faults.push(Fault::SlowDisk { host: any(rng), for_time: rng.range(SECOND, 6 * SECOND) });
@@ -165,13 +165,13 @@ impl World {
         }
         for fault in faults {
             let at = from + rng.below(until - from);
-            self.queue.plan(at, Event::Fault(fault));
+            self.queue.schedule(at, Event::Fault(fault));
         }
         self.plan_splits(from, until);
-        self.plan_stories(from, until);
+        self.plan_scenarios(from, until);
         self.plan_resets(from, until);
         self.plan_recovery(from, until);
-        self.plan_wide(from, until);
+        self.plan_geo_faults(from, until);
         self.plan_moves(from, until);
         self.plan_deletions(from, until);
     }
@@ -181,7 +181,7 @@ impl World {
         let mut rng = self.rng.nemesis.fork("splits");
         for _ in 0..if self.options.nodes > 1 { rng.below(SPLITS_MAX + 1) } else { 0 } {
             let split = Fault::Split { region: one_of(self.regions.len(), &mut rng), unload: rng.percent(50) };
-            self.queue.plan(from + rng.below(until - from), Event::Fault(split));
+            self.queue.schedule(from + rng.below(until - from), Event::Fault(split));
         }
     }
 
@@ -199,38 +199,38 @@ impl World {
     }
 
     pub(super) fn on_fault(&mut self, fault: Fault) {
-        self.trace.note(self.now, format_args!("fault {fault:?}"));
+        self.trace.record(self.now, format_args!("fault {fault:?}"));
         match fault {
             Fault::Crash { host, down_for } if self.hosts[host].process.is_some() => {
                 self.crash(host);
-                self.queue.plan(self.now + down_for, Event::Fault(Fault::Restart { host })); // I1
+                self.queue.schedule(self.now + down_for, Event::Fault(Fault::Restart { host })); // I1
             }
             Fault::Restart { host } => self.start_host(host),
             Fault::Freeze { host, for_time } => self.freeze(host, for_time),
             Fault::Thaw { host } => self.thaw(host),
             Fault::CutPeers { pairs, for_time } => {
                 self.peers.cut(&pairs);
-                self.queue.plan(self.now + for_time, Event::Fault(Fault::MendPeers { pairs }));
+                self.queue.schedule(self.now + for_time, Event::Fault(Fault::HealPeers { pairs }));
             }
-            Fault::MendPeers { pairs } => self.peers.mend(&pairs),
+            Fault::HealPeers { pairs } => self.peers.heal(&pairs),
             Fault::Reset { host, seen_by } => self.reset(host, seen_by),
             Fault::Election { region } => self.elect_other(region),
-            Fault::Takeover { region, story } => self.tell_story(region, story),
+            Fault::Takeover { region, scenario } => self.run_scenario(region, scenario),
             Fault::OldDisk { host, down_for } => self.put_old_disk(host, down_for),
-            Fault::Cut { way, for_time } => {
-                self.ways[way].cut = true;
-                self.break_way(way);
-                self.queue.plan(self.now + for_time, Event::Fault(Fault::Heal { way }));
+            Fault::Cut { link, for_time } => {
+                self.links[link].cut = true;
+                self.break_link(link);
+                self.queue.schedule(self.now + for_time, Event::Fault(Fault::Heal { link }));
             }
-            Fault::Heal { way } => self.ways[way].cut = false,
-            Fault::Stall { way, side, for_time } => {
-                self.ways[way].stall(side, self.now + for_time);
-                self.notice_stall(way, for_time);
+            Fault::Heal { link } => self.links[link].cut = false,
+            Fault::Stall { link, side, for_time } => {
+                self.links[link].stall(side, self.now + for_time);
+                self.notice_stall(link, for_time);
             }
-            Fault::StallNoticed { way, conn } if conn == self.ways[way].conn => self.break_way(way),
+            Fault::StallNoticed { link, conn } if conn == self.links[link].conn => self.break_link(link),
             Fault::Recovery(step) => self.on_recovery_step(step),
-            Fault::Wide(fault) => self.on_wide_fault(fault),
-            Fault::MoveHome { to, planned } => self.move_home(to, planned),
+            Fault::Geo(fault) => self.on_geo_fault(fault),
+            Fault::MovePrimary { to, planned } => self.move_primary(to, planned),
             Fault::SlowDisk { host, for_time } => self.hosts[host].slow_until = self.now + for_time,
             Fault::ClockJump { host, by_ms } => self.hosts[host].wall_jump(by_ms),
             Fault::Kill { client } => {
@@ -241,13 +241,13 @@ impl World {
             Fault::Unload { region, topic } => {
                 let tenant = self.options.tenant_of(topic);
                 let path = format!("/admin/v2/persistent/{tenant}/{}/topic-{topic}/unload", NAMESPACE.1);
-                self.operate(region, Method::Put, path, String::new(), Bytes::new());
+                self.admin_request(region, Method::Put, path, String::new(), Bytes::new());
             }
             Fault::DeleteTopic { region } => self.delete_topic(region),
             Fault::Split { region, unload } => {
                 let path = format!("/admin/v2/namespaces/{}/{}/LARGEST/split", NAMESPACE.0, NAMESPACE.1);
                 let query = format!("unload={unload}&splitAlgorithmName=topic_count_equally_divide");
-                self.operate(region, Method::Put, path, query, Bytes::new());
+                self.admin_request(region, Method::Put, path, query, Bytes::new());
             }
             Fault::Crash { .. } | Fault::StallNoticed { .. } => (),
         }
@@ -255,7 +255,7 @@ impl World {
 
     pub(super) fn crash(&mut self, host: usize) {
         let conns = self.hosts[host].crash(&mut self.rng.disk);
-        self.regions[self.hosts[host].region].crash(self.mistakes.bug);
+        self.regions[self.hosts[host].region].crash(self.injector.bug);
         for conn in conns {
             self.drop_conn(conn);
         }
@@ -263,33 +263,33 @@ impl World {
     }
 
     /// A direction that stands still for so long ends the connection.
-    pub(super) fn notice_stall(&mut self, way: usize, for_time: Time) {
-        if for_time > IDLE {
-            let conn = self.ways[way].conn;
-            self.queue.plan(self.now + IDLE, Event::Fault(Fault::StallNoticed { way, conn }));
+    pub(super) fn notice_stall(&mut self, link: usize, for_time: Time) {
+        if for_time > IDLE_TIMEOUT {
+            let conn = self.links[link].conn;
+            self.queue.schedule(self.now + IDLE_TIMEOUT, Event::Fault(Fault::StallNoticed { link, conn }));
         }
     }
 
     fn freeze(&mut self, host: usize, for_time: Time) {
         let Some(process) = self.hosts[host].process.as_mut().filter(|process| !process.frozen) else { return };
         process.frozen = true;
-        self.queue.plan(self.now + for_time, Event::Fault(Fault::Thaw { host }));
-        if for_time > IDLE {
+        self.queue.schedule(self.now + for_time, Event::Fault(Fault::Thaw { host }));
+        if for_time > IDLE_TIMEOUT {
             self.break_ends(host);
         }
     }
 
     /// Asks every node of a region for a change.
-    pub(super) fn operate(&mut self, region: usize, method: Method, path: String, query: String, body: Bytes) {
+    pub(super) fn admin_request(&mut self, region: usize, method: Method, path: String, query: String, body: Bytes) {
         self.http_ids += 1;
         let id = HttpId(self.http_ids);
         // Whoever does not serve what it concerns sends the operator on.
         for host in self.hosts_of(region) {
-            self.ask_host(host, id, method, path.clone(), query.clone(), body.clone());
+            self.send_http(host, id, method, path.clone(), query.clone(), body.clone());
         }
     }
 
-    pub(super) fn ask_host(
+    pub(super) fn send_http(
         &mut self,
         host: usize,
         id: HttpId,

@@ -2,32 +2,32 @@
 //!
 //! **Not here**  Judging (`check::owners`).
 
-use super::{World, life};
-use crate::history::{Life, LogChanged, Owned, OwnerChanged};
+use super::{World, incarnation_id};
+use crate::history::{BundleOwner, LogChanged, NodeIncarnation, OwnerChanged};
 use meta_api::{MetaRequest, Write};
 use tenancy::keys::{self, Key};
 
 /// What stood there before a change.
 #[derive(Debug, Default)]
-pub(super) struct Before {
-    owners: Vec<(String, Option<Owned>)>,
-    logs: Vec<(String, Option<Life>)>,
+pub(super) struct OwnersBefore {
+    owners: Vec<(String, Option<BundleOwner>)>,
+    logs: Vec<(String, Option<NodeIncarnation>)>,
 }
 
 impl World {
     /// Which start of which node a process is or was.
-    pub(super) fn life_of(&self, host: usize, boot: u64) -> Option<Life> {
-        self.lives.get(&life(host, boot)).copied()
+    pub(super) fn incarnation_of(&self, host: usize, boot: u64) -> Option<NodeIncarnation> {
+        self.incarnations.get(&incarnation_id(host, boot)).copied()
     }
 
     /// What a request is about to change.
-    pub(super) fn before(&self, region: usize, request: &MetaRequest) -> Before {
-        let MetaRequest::Txn { writes, .. } = request else { return Before::default() };
-        let (mut before, region) = (Before::default(), &self.regions[region]);
+    pub(super) fn owners_before(&self, region: usize, request: &MetaRequest) -> OwnersBefore {
+        let MetaRequest::Txn { writes, .. } = request else { return OwnersBefore::default() };
+        let (mut before, region) = (OwnersBefore::default(), &self.regions[region]);
         for write in writes {
             let (Write::Put { key, .. } | Write::Delete { key }) = write;
             if key.starts_with(keys::OWNERS) {
-                before.owners.push((key.clone(), region.owned(key)));
+                before.owners.push((key.clone(), region.bundle_owner(key)));
             } else if let Some(Key::ManagedLedger(topic)) = Key::parse(key) {
                 before.logs.push((topic.to_string(), region.owner_of(&topic)));
             }
@@ -36,11 +36,11 @@ impl World {
     }
 
     /// A request was committed.
-    pub(super) fn note_change(&mut self, index: usize, by: Life, before: Before) {
+    pub(super) fn record_change(&mut self, index: usize, by: NodeIncarnation, before: OwnersBefore) {
         let (region, step) = (&self.regions[index], self.step);
         for (bundle, before) in before.owners {
-            let after = region.owned(&bundle);
-            let alive = after.and_then(|after| region.alive(after.life.node));
+            let after = region.bundle_owner(&bundle);
+            let alive = after.and_then(|after| region.alive(after.holder.node));
             let change = OwnerChanged { region: index, bundle, by, before, after, alive, step };
             self.history.owner_changes.push(change);
             self.owners_changed_at = self.now;

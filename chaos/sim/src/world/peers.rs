@@ -89,7 +89,7 @@ impl Peers {
         pairs.iter().for_each(|pair| *self.cuts.entry(*pair).or_default() += 1);
     }
 
-    pub(super) fn mend(&mut self, pairs: &[(usize, usize)]) {
+    pub(super) fn heal(&mut self, pairs: &[(usize, usize)]) {
         for pair in pairs {
             let left = self.cuts.remove(pair).unwrap_or(1) - 1;
             if left > 0 {
@@ -128,7 +128,7 @@ impl World {
         let free = &mut link.free_at[frame.kind()];
         *free = at.max(*free); // I1
         let event = Event::PeerFrame { from, to, conn: link.conn, number: link.sent, frame: Box::new(frame) };
-        self.queue.plan(*free, event);
+        self.queue.schedule(*free, event);
         true
     }
 
@@ -146,12 +146,12 @@ impl World {
 
     pub(super) fn on_peer_tick(&mut self) {
         for (from, to) in self.pairs() {
-            self.look_after(from, to);
+            self.check_link(from, to);
         }
-        self.queue.plan(self.now + PING, Event::PeerTick);
+        self.queue.schedule(self.now + PING, Event::PeerTick);
     }
 
-    fn look_after(&mut self, from: usize, to: usize) {
+    fn check_link(&mut self, from: usize, to: usize) {
         let (boot, to_boot) = (self.hosts[from].boot, self.hosts[to].boot);
         let (from_runs, to_runs) = (self.hosts[from].process.is_some(), self.hosts[to].process.is_some());
         let cut = self.peers.is_cut(from, to) || self.peers.is_cut(to, from);
@@ -186,7 +186,7 @@ impl World {
         link.silent_since = None;
         self.release_held(from, to);
         let node = self.hosts[to].node;
-        self.feed(from, boot, Input::PeerHeard { node });
+        self.feed(from, boot, Input::PeerActivity { node });
     }
 
     /// The way is open again.
@@ -197,7 +197,7 @@ impl World {
             let free = &mut link.free_at[frame.kind()];
             *free = at.max(*free);
             let event = Event::PeerFrame { from, to, conn: link.conn, number, frame: Box::new(frame) };
-            self.queue.plan(*free, event);
+            self.queue.schedule(*free, event);
         }
     }
 
@@ -232,7 +232,7 @@ impl World {
         let cut = self.peers.is_cut(from, to) || self.peers.is_cut(to, from);
         let to_host = &self.hosts[to];
         let (node, to_boot, boot) = (to_host.node, to_host.boot, self.hosts[from].boot);
-        let (nobody, wakes) = (to_host.process.is_none() && !to_host.booting, to_host.is_awake());
+        let (is_down, wakes) = (to_host.process.is_none() && !to_host.booting, to_host.is_awake());
         let incarnation = to_host.process.as_ref().map_or(0, |process| process.incarnation);
         let pause = self.rng.peers.range(100 * MS, SECOND);
         let Some(link) = self.peers.links.get_mut(&(from, to)).filter(|link| link.try_at <= self.now) else { return };
@@ -240,7 +240,7 @@ impl World {
         if cut {
             return;
         }
-        if nobody {
+        if is_down {
             if !std::mem::replace(&mut link.refused, true) {
                 self.feed(from, boot, Input::PeerDown { node, refused: true });
             }

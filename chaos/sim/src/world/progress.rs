@@ -1,7 +1,7 @@
 //! How far a world is: who is subscribed, what is still missing.
 
 use super::{Event, Fault, Phase, World};
-use crate::check::{Kind, check_recovery, heritage};
+use crate::check::{ViolationKind, check_recovery, owed_messages};
 use crate::client::Client;
 use crate::history::{AUDIT, MOVER, Message, Moved, ProducerPlan, SubKey};
 use crate::queue::{MS, SECOND};
@@ -26,20 +26,20 @@ impl World {
         })
     }
 
-    pub(super) fn is_at_rest(&mut self) -> bool {
+    pub(super) fn is_quiescent(&mut self) -> bool {
         let quiet = self.clients.iter().enumerate().all(|(index, client)| match client {
             _ if self.is_gone(index) => true,
             Client::Producer(producer) => producer.is_done(),
             Client::Consumer(consumer) => consumer.is_quiet(),
         });
         if self.history.is_recovery {
-            return quiet && check_recovery(&self.history).iter().all(|found| found.kind != Kind::Lost);
+            return quiet && check_recovery(&self.history).iter().all(|found| found.kind != ViolationKind::Lost);
         }
-        quiet && self.missing().is_none() && self.disinherited().is_none() && self.not_followed().is_none()
+        quiet && self.missing().is_none() && self.missing_after_loss().is_none() && self.missing_after_move().is_none()
     }
 
     /// A subscription whose consumers follow the home and lack something that all regions have.
-    fn not_followed(&self) -> Option<(SubKey, usize)> {
+    fn missing_after_move(&self) -> Option<(SubKey, usize)> {
         let region = (0..self.regions.len()).find(|region| !self.lost.contains(region))?;
         self.history.followed.iter().find_map(|topic| {
             let key = |name: &str| SubKey { region, topic: topic.clone(), name: name.to_owned() };
@@ -52,26 +52,26 @@ impl World {
     }
 
     /// A subscription of a lost region that has not got all that it is to get elsewhere.
-    fn disinherited(&self) -> Option<(SubKey, usize)> {
+    fn missing_after_loss(&self) -> Option<(SubKey, usize)> {
         let of_lost = |moved: &&Moved| self.lost.contains(&moved.from.region) && !self.lost.contains(&moved.to.region);
         self.history.moved.iter().filter(of_lost).find_map(|moved| {
             let got = self.progress.got.get(&moved.to);
-            let heritage = heritage(&self.history, moved);
-            let count = heritage.iter().filter(|message| !got.is_some_and(|got| got.contains(*message))).count();
+            let owed = owed_messages(&self.history, moved);
+            let count = owed.iter().filter(|message| !got.is_some_and(|got| got.contains(*message))).count();
             (count > 0).then(|| (moved.to.clone(), count))
         })
     }
 
     /// All nodes end at once, and what is durable is read from the beginning by who never acknowledged anything.
     pub(super) fn begin_read_back(&mut self) {
-        self.trace.note(self.now, format_args!("phase read back"));
+        self.trace.record(self.now, format_args!("phase read back"));
         self.phase = Phase::ReadBack { since: self.now };
         self.history.read_back = Some(self.step);
         self.progress = Progress { counted: self.history.delivered.len(), got: BTreeMap::new() };
         for host in 0..self.hosts.len() {
             self.crash(host);
             let down_for = self.rng.nemesis.range(10 * MS, SECOND);
-            self.queue.plan(self.now + down_for, Event::Fault(Fault::Restart { host }));
+            self.queue.schedule(self.now + down_for, Event::Fault(Fault::Restart { host }));
         }
         // What is on its way to clients says nothing of what is durable.
         for conn in self.conns.keys().copied().collect::<Vec<_>>() {
@@ -82,7 +82,7 @@ impl World {
     pub(super) fn has_read_back(&mut self) -> bool {
         let back = self.clients.iter().all(|client| match client {
             Client::Producer(_) => true,
-            Client::Consumer(consumer) => consumer.is_back(),
+            Client::Consumer(consumer) => consumer.has_caught_up(),
         });
         back && self.missing().is_none()
     }
@@ -104,7 +104,7 @@ impl World {
             let plans = self.history.producers.iter().enumerate();
             let plans = plans.filter(|(_, plan)| plan.reaches(sub.region, &sub.topic));
             let of_lost = |plan: &ProducerPlan| {
-                self.lost.contains(&plan.region) || self.history.follows_home && !self.lost.is_empty()
+                self.lost.contains(&plan.region) || self.history.has_primary && !self.lost.is_empty()
             };
             let counts =
                 plans.map(|(index, plan)| if of_lost(plan) { self.survived(index, sub) } else { plan.messages });
@@ -119,7 +119,7 @@ impl World {
     /// regions pass them on, those that any has.
     fn survived(&self, producer: usize, sub: &SubKey) -> u64 {
         let audits = self.progress.got.iter().filter(|(audit, _)| audit.name == AUDIT && audit.topic == sub.topic);
-        let counts = |audit: &SubKey| match self.history.carries {
+        let counts = |audit: &SubKey| match self.history.backfills {
             true => !self.lost.contains(&audit.region),
             false => audit.region == sub.region,
         };
@@ -133,13 +133,13 @@ impl World {
         if let Some((sub, missing)) = self.missing() {
             text.push_str(&format!("; {sub:?} lacks {missing} messages"));
         }
-        if let Some((sub, missing)) = self.disinherited() {
+        if let Some((sub, missing)) = self.missing_after_loss() {
             text.push_str(&format!("; {sub:?} lacks {missing} messages that the lost region left to it"));
         }
-        if let Some((sub, missing)) = self.not_followed() {
+        if let Some((sub, missing)) = self.missing_after_move() {
             text.push_str(&format!("; {sub:?} lacks {missing} messages wherever it was served"));
         }
-        if !self.is_whole() {
+        if !self.is_fully_replicated() {
             text.push_str("; the namespace is not replicated to all regions");
         }
         for (index, client) in self.clients.iter().enumerate() {
@@ -152,7 +152,7 @@ impl World {
                 _ => (),
             }
         }
-        if let Some(lacking) = self.lacking_copy() {
+        if let Some(lacking) = self.under_replicated() {
             text.push_str(&format!("; {lacking}"));
         }
         self.history.unfinished = Some(text);

@@ -33,7 +33,7 @@ pub enum RecoveryStep {
 impl World {
     pub(super) fn prepare_recovery(&mut self) {
         self.history.is_recovery = self.options.geo.recovery.is_some();
-        let offset_ms = self.mistakes.bug.map_or(0, Bug::clock_offset_ms);
+        let offset_ms = self.injector.bug.map_or(0, Bug::clock_offset_ms);
         self.hosts.iter_mut().for_each(|host| host.wall_jump(offset_ms));
     }
 
@@ -46,7 +46,7 @@ impl World {
         let (fails, back) = (start + lasts, rng.range(2 * SECOND, 4 * SECOND));
         let mut faults = match recovery {
             Recovery::Failback => vec![
-                (start, Fault::Cut { way: 0, for_time: lasts + back }),
+                (start, Fault::Cut { link: 0, for_time: lasts + back }),
                 (fails, Fault::Crash { host: FAILED, down_for: rng.range(10 * MS, back) }),
                 (fails, step(RecoveryStep::RestartProducers { region: Some(OTHER) })),
                 (
@@ -57,7 +57,7 @@ impl World {
             Recovery::OldDisk => vec![
                 (start, step(RecoveryStep::CopyDisk { restore_after: lasts })),
                 (start + rng.below(SECOND), Fault::Crash { host: FAILED, down_for: 10 * MS }),
-                (fails, Fault::Cut { way: 0, for_time: if rng.percent(70) { lasts + back } else { 0 } }),
+                (fails, Fault::Cut { link: 0, for_time: if rng.percent(70) { lasts + back } else { 0 } }),
                 (fails + rng.below(6 * back), Fault::Crash { host: FAILED, down_for: 10 * MS }),
             ],
         };
@@ -65,7 +65,7 @@ impl World {
             faults.push((from + rng.below(until - from), step(RecoveryStep::RestartProducers { region: None })));
         }
         for (at, fault) in faults {
-            self.queue.plan(at, Event::Fault(fault));
+            self.queue.schedule(at, Event::Fault(fault));
         }
     }
 
@@ -74,13 +74,13 @@ impl World {
             RecoveryStep::RestartProducers { region } => self.disconnect_producers(region, true),
             RecoveryStep::MoveProducers { region } => self.disconnect_producers(Some(region), false),
             RecoveryStep::CopyDisk { .. } if self.hosts[FAILED].process.is_none() => {
-                self.queue.plan(self.now + 100 * MS, Event::Fault(Fault::Recovery(step)));
+                self.queue.schedule(self.now + 100 * MS, Event::Fault(Fault::Recovery(step)));
             }
             RecoveryStep::CopyDisk { restore_after } => {
-                self.hosts[FAILED].copy_disk();
-                self.regions[FAILED].copy_metadata();
+                self.hosts[FAILED].snapshot_disk();
+                self.regions[FAILED].snapshot_metadata();
                 self.history.restored = Some(Restored { region: FAILED, steps: self.step..0, times: self.now..0 });
-                self.queue.plan(self.now + restore_after, Event::Fault(Fault::Recovery(RecoveryStep::RestoreDisk)));
+                self.queue.schedule(self.now + restore_after, Event::Fault(Fault::Recovery(RecoveryStep::RestoreDisk)));
             }
             RecoveryStep::RestoreDisk => {
                 self.put_old_disk(FAILED, 10 * MS);

@@ -9,7 +9,7 @@
 use super::nemesis::one_of;
 use super::{Event, Fault, World};
 use crate::check::recreated_missing;
-use crate::client::{Acking, Client, Consumer, ConsumerPlan, Pace, Producer};
+use crate::client::{AckMode, Client, Consumer, ConsumerPlan, Producer, ProducerPace};
 use crate::history::{ProducerPlan, Recreated, SubKey};
 use crate::queue::{MS, SECOND, Time};
 use crate::region::NAMESPACE;
@@ -29,13 +29,13 @@ const QUIET: Time = 45 * SECOND;
 
 /// How far the scenario is.
 #[derive(Debug, Default)]
-pub(super) struct Recreation {
+pub(super) struct TopicRecreation {
     /// The readers, until they start.
     pub(super) readers: Vec<usize>,
     /// When the status is requested.
     status_at: Option<Time>,
     /// Status requests in flight, with their region.
-    asked: BTreeMap<HttpId, usize>,
+    pending: BTreeMap<HttpId, usize>,
 }
 
 impl World {
@@ -49,7 +49,7 @@ impl World {
             // Some producers finish early, so that a deleted topic stays deleted.
             let pause_max = rng.range(1, 4) * self.options.faults_for / MESSAGES;
             let plan = ProducerPlan { region, topic: topic.clone(), messages: MESSAGES, local: false };
-            let pace = Pace { window: 3, batch_max: 1, payload_max: 16, pause_max };
+            let pace = ProducerPace { window: 3, batch_max: 1, payload_max: 16, pause_max };
             self.clients.push(Client::Producer(Producer::new(self.history.producers.len(), plan.clone(), pace)));
             self.history.producers.push(plan);
             let index = self.clients.len();
@@ -58,7 +58,7 @@ impl World {
                 sub: SubKey { region, topic: topic.clone(), name: "reader".to_owned() },
                 name: format!("consumer-{index}"),
                 sub_type: SubType::Exclusive,
-                acking: Acking::Never,
+                acking: AckMode::Never,
                 permits: 100,
                 pause_max: SECOND,
                 nacks: 0,
@@ -77,18 +77,18 @@ impl World {
             let (at, only, is_everywhere) =
                 (from + rng.below(until - from), one_of(self.regions.len(), &mut rng), rng.percent(30));
             for region in (0..self.regions.len()).filter(|region| is_everywhere || *region == only) {
-                self.queue.plan(at + rng.below(300 * MS), Event::Fault(Fault::DeleteTopic { region }));
+                self.queue.schedule(at + rng.below(300 * MS), Event::Fault(Fault::DeleteTopic { region }));
             }
         }
     }
 
     pub(super) fn delete_topic(&mut self, region: usize) {
         let path = format!("/admin/v2/persistent/{}/{}/{TOPIC}", NAMESPACE.0, NAMESPACE.1);
-        self.operate(region, Method::Delete, path, "force=true".to_owned(), Bytes::new());
+        self.admin_request(region, Method::Delete, path, "force=true".to_owned(), Bytes::new());
     }
 
     /// Records the ledgers that are deleted together with the topic's log.
-    pub(super) fn note_deletion(&mut self, request: &MetaRequest, response: &MetaResponse) {
+    pub(super) fn record_deletion(&mut self, request: &MetaRequest, response: &MetaResponse) {
         let (Some(recreated), MetaRequest::Txn { writes, .. }, MetaResponse::Committed { .. }) =
             (&mut self.history.recreated, request, response)
         else {
@@ -113,8 +113,8 @@ impl World {
         }
         let status_at = *self.recreation.status_at.get_or_insert(self.now + QUIET);
         if self.now >= status_at && self.history.recreated.as_ref().is_some_and(|topic| topic.absent.is_none()) {
-            self.ask_status();
-        } else if self.now >= status_at && self.recreation.asked.is_empty() {
+            self.request_status();
+        } else if self.now >= status_at && self.recreation.pending.is_empty() {
             for reader in std::mem::take(&mut self.recreation.readers) {
                 self.wake_at(reader, self.now);
             }
@@ -122,7 +122,7 @@ impl World {
         false
     }
 
-    fn ask_status(&mut self) {
+    fn request_status(&mut self) {
         let Some(recreated) = &mut self.history.recreated else { return };
         let Ok(name) = TopicName::parse(&recreated.topic) else { return };
         let is_absent = |region: &usize| !self.regions[*region].has_key(&keys::topic_key(&name));
@@ -131,18 +131,18 @@ impl World {
         for host in 0..self.hosts.len() {
             self.http_ids += 1;
             let id = HttpId(self.http_ids);
-            self.recreation.asked.insert(id, self.hosts[host].region);
-            self.ask_host(host, id, Method::Get, path.clone(), String::new(), Bytes::new());
+            self.recreation.pending.insert(id, self.hosts[host].region);
+            self.send_http(host, id, Method::Get, path.clone(), String::new(), Bytes::new());
         }
     }
 
     pub(super) fn on_status(&mut self, id: HttpId, response: &HttpResponse) {
-        let (Some(region), Some(recreated)) = (self.recreation.asked.remove(&id), &mut self.history.recreated) else {
+        let (Some(region), Some(recreated)) = (self.recreation.pending.remove(&id), &mut self.history.recreated) else {
             return;
         };
-        let survey: parity::Survey = serde_json::from_slice(response.body.whole()).unwrap_or_default();
-        self.trace.note(self.now, format_args!("status of region {region}: {survey:?}"));
-        if !survey.is_well() {
+        let status: parity::GeoStatus = serde_json::from_slice(response.body.whole()).unwrap_or_default();
+        self.trace.record(self.now, format_args!("status of region {region}: {status:?}"));
+        if !status.is_healthy() {
             recreated.unhealthy.insert(region);
         }
     }

@@ -15,11 +15,13 @@ impl World {
             let mut seen_by = self.hosts_of(self.hosts[host].region);
             seen_by.retain(|other| *other != host);
             match rng.below(3) {
-                0 => self.queue.plan(at, Event::Fault(Fault::Crash { host, down_for: rng.range(10 * MS, 2 * SECOND) })),
+                0 => self
+                    .queue
+                    .schedule(at, Event::Fault(Fault::Crash { host, down_for: rng.range(10 * MS, 2 * SECOND) })),
                 1 => seen_by = vec![seen_by[one_of(seen_by.len(), &mut rng)]],
                 _ => (),
             }
-            self.queue.plan(at + 1 + rng.below(5 * MS), Event::Fault(Fault::Reset { host, seen_by }));
+            self.queue.schedule(at + 1 + rng.below(5 * MS), Event::Fault(Fault::Reset { host, seen_by }));
         }
     }
 

@@ -1,10 +1,10 @@
 //! Servers: what they are told, and what they want done.
 
 use super::peers::PeerFrame;
-use super::store::MetaAsked;
-use super::{Event, Fault, Phase, World, life};
+use super::store::PendingMeta;
+use super::{Event, Fault, Phase, World, incarnation_id};
 use crate::disk::SimDisk;
-use crate::history::{Life, Opened};
+use crate::history::{NodeIncarnation, Opened};
 use crate::host::StartError;
 use crate::queue::{MS, SECOND, Time};
 use crate::trace::digest;
@@ -23,7 +23,7 @@ const SLOW_DISK: Time = 2 * SECOND;
 /// How long it takes an operator to put the right disk back.
 const OLD_DISK_FOR: Time = SECOND;
 /// Pause between two looks of a starting process for the metadata.
-const START_AGAIN: Time = 200 * MS;
+const START_RETRY: Time = 200 * MS;
 
 impl World {
     /// Starts a process, or begins to: without the metadata it waits.
@@ -34,34 +34,34 @@ impl World {
         }
         host.booting = true;
         if !self.reaches_metadata(index) {
-            self.queue.plan(self.now + START_AGAIN, Event::Start { host: index });
+            self.queue.schedule(self.now + START_RETRY, Event::Start { host: index });
             return;
         }
-        self.trace.note(self.now, format_args!("start {index}"));
+        self.trace.record(self.now, format_args!("start {index}"));
         let (host, now) = (&mut self.hosts[index], self.now);
         host.booting = false;
         let region = &mut self.regions[host.region];
-        match host.start(region, now, &self.options, self.mistakes.bug, &self.seed) {
+        match host.start(region, now, &self.options, self.injector.bug, &self.seed) {
             Ok(outputs) => {
-                self.note_life(index);
-                self.note_homes(index, &self.regions[self.hosts[index].region].snapshot());
+                self.record_incarnation(index);
+                self.record_primary_updates(index, &self.regions[self.hosts[index].region].snapshot());
                 self.execute(index, outputs);
                 self.arm(index);
                 self.announce_changes(self.hosts[index].region);
             }
-            Err(StartError::OldCopy) => {
-                self.trace.note(self.now, format_args!("{index} has an old copy of its disk and ends"));
-                self.queue.plan(self.now + OLD_DISK_FOR, Event::Fault(Fault::Restart { host: index }));
+            Err(StartError::StaleDisk) => {
+                self.trace.record(self.now, format_args!("{index} has an old copy of its disk and ends"));
+                self.queue.schedule(self.now + OLD_DISK_FOR, Event::Fault(Fault::Restart { host: index }));
             }
             Err(StartError::Log(error)) => self.broken = Some(format!("node {index} does not start: {error}")),
         }
     }
 
-    fn note_life(&mut self, index: usize) {
+    fn record_incarnation(&mut self, index: usize) {
         let host = &self.hosts[index];
         if let Some(process) = host.process.as_ref().filter(|_| self.options.nodes > 1) {
-            let started = Life { node: host.node, incarnation: process.incarnation };
-            self.lives.insert(life(index, host.boot), started);
+            let started = NodeIncarnation { node: host.node, incarnation: process.incarnation };
+            self.incarnations.insert(incarnation_id(index, host.boot), started);
         }
     }
 
@@ -74,7 +74,7 @@ impl World {
             return;
         }
         if self.trace.is_kept() {
-            self.trace.note(self.now, format_args!("{index} < {}", describe_input(&input)));
+            self.trace.record(self.now, format_args!("{index} < {}", describe_input(&input)));
         }
         if let Input::Client(ClientInput::Closed { conn }) = &input {
             process.conns.remove(conn);
@@ -109,7 +109,7 @@ impl World {
         let Some(process) = self.hosts[index].process.as_mut() else { return };
         if process.timer.is_none_or(|timer| at < timer) {
             process.timer = Some(at);
-            self.queue.plan(at, Event::Timer { host: index, boot });
+            self.queue.schedule(at, Event::Timer { host: index, boot });
         }
     }
 
@@ -126,7 +126,7 @@ impl World {
         let now = host.clocks(started, self.now);
         let Some(process) = host.process.as_mut() else { return };
         if process.node.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.trace.note(self.now, format_args!("{index} timer"));
+            self.trace.record(self.now, format_args!("{index} timer"));
             let mut outputs = Vec::new();
             process.node.on_deadline(now, &mut outputs);
             self.execute(index, outputs);
@@ -137,7 +137,7 @@ impl World {
     fn execute(&mut self, index: usize, outputs: Vec<Output>) {
         for output in outputs {
             if self.trace.is_kept() {
-                self.trace.note(self.now, format_args!("{index} > {}", describe_output(&output)));
+                self.trace.record(self.now, format_args!("{index} > {}", describe_output(&output)));
             }
             self.execute_one(index, output);
         }
@@ -149,7 +149,7 @@ impl World {
             Output::Client(effect) => self.serve_client(effect),
             Output::Disk(op @ DiskOp::Read { .. }) => {
                 let at = self.disk_done_at(index);
-                self.queue.plan(at, Event::DiskRead { host: index, boot, op });
+                self.queue.schedule(at, Event::DiskRead { host: index, boot, op });
             }
             Output::Disk(op) => {
                 if let Some(process) = self.hosts[index].process.as_mut() {
@@ -158,25 +158,25 @@ impl World {
                 self.begin_write(index);
             }
             Output::Meta { id, request } => {
-                self.plan_meta(index, MetaAsked { id, request, since: self.now, decides: false })
+                self.plan_meta(index, PendingMeta { id, request, since: self.now, leader_only: false })
             }
-            Output::Decide { id, request } => {
-                self.plan_meta(index, MetaAsked { id, request, since: self.now, decides: true })
+            Output::LeaderWrite { id, request } => {
+                self.plan_meta(index, PendingMeta { id, request, since: self.now, leader_only: true })
             }
             Output::Region { to, group, frame } => self.send_frame(index, &to, group, frame),
             Output::Http { id, response } => {
-                self.trace.note(self.now, format_args!("http {} {}", id.0, response.status));
-                self.on_http_answer(id, &response);
+                self.trace.record(self.now, format_args!("http {} {}", id.0, response.status));
+                self.on_http_response(id, &response);
                 self.on_status(id, &response);
             }
             Output::ConnectRegions { active } => self.set_active(index, active),
             Output::PeerRequest { to, request } => {
-                let (id, invented) = (request.id(), self.mistakes.invented(&request));
-                let request = self.mistakes.to_bookie(request);
+                let (id, fake) = (request.id(), self.injector.fake_response(&request));
+                let request = self.injector.to_bookie(request);
                 if !self.send_to_peer(index, to, PeerFrame::Request(request)) {
                     let unsent = Input::PeerUnsent { to, id };
-                    let input = invented.map_or(unsent, |response| Input::PeerResponse { from: to, response });
-                    self.queue.plan(self.now, Event::Input { host: index, boot, input: Box::new(input) });
+                    let input = fake.map_or(unsent, |response| Input::PeerResponse { from: to, response });
+                    self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
                 }
             }
             // Whoever asked asks again; links notice a gap and go back.
@@ -184,26 +184,26 @@ impl World {
                 self.send_to_peer(index, to, PeerFrame::Response(response));
             }
             Output::ClusterFrame { to, frame } => {
-                let ask = if let ClusterFrame::Ask { id, .. } = &frame { Some(*id) } else { None };
+                let request_id = if let ClusterFrame::AdminRequest { id, .. } = &frame { Some(*id) } else { None };
                 if !self.send_to_peer(index, to, PeerFrame::Cluster(frame))
-                    && let Some(id) = ask
+                    && let Some(id) = request_id
                 {
                     let input = Input::PeerUnsent { to, id: RequestId::new(ADMIN_OWNER, id) };
-                    self.queue.plan(self.now, Event::Input { host: index, boot, input: Box::new(input) });
+                    self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
                 }
             }
             // No issuer is configured here.
             Output::FetchKeys { issuer } => {
                 let fetched = Err(auth::IssuerError::Unreachable("nobody answers".to_owned()));
                 let input = Input::Keys { issuer, fetched };
-                self.queue.plan(self.now, Event::Input { host: index, boot, input: Box::new(input) });
+                self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
             }
             Output::Alarm { text } => self.alarms.push(format!("node {index}: {text}")),
             Output::Stop => self.alarms.push(format!("node {index} wants to stop, and nobody asked it to")),
             Output::Spans(spans) => unreachable!("no simulated node has a collector: {spans:?}"),
             Output::Audit(event) => {
                 if self.trace.is_kept() {
-                    self.trace.note(self.now, format_args!("audit {}", event.line("", None).trim_end()));
+                    self.trace.record(self.now, format_args!("audit {}", event.line("", None).trim_end()));
                 }
             }
         }
@@ -212,7 +212,7 @@ impl World {
     fn serve_client(&mut self, effect: ClientEffect) {
         match effect {
             ClientEffect::Send { conn, bytes } => self.send_to_client(conn, bytes),
-            ClientEffect::Tell { .. } => (), // Every client here speaks Pulsar.
+            ClientEffect::Emit { .. } => (), // Every client here speaks Pulsar.
             ClientEffect::Authenticated { conn } => self.set_authenticated(conn),
             ClientEffect::Close { conn, .. } => self.close_from_server(conn),
             ClientEffect::PauseReads { conn } => self.set_paused(conn, true),
@@ -221,10 +221,10 @@ impl World {
     }
 
     /// The first change that an owner asks for of a topic's log opens it.
-    pub(super) fn note_opening(&mut self, index: usize, owner: OwnerId, request: &MetaRequest) {
+    pub(super) fn record_opening(&mut self, index: usize, owner: OwnerId, request: &MetaRequest) {
         let MetaRequest::Txn { writes, .. } = request else { return };
         let host = &self.hosts[index];
-        let (region, boot) = (host.region, life(index, host.boot));
+        let (region, boot) = (host.region, incarnation_id(index, host.boot));
         for write in writes {
             let Write::Put { key, .. } = write else { continue };
             let log = key.strip_prefix("/ml/").filter(|_| !key.ends_with(tenancy::keys::USAGE_MARK));
@@ -249,9 +249,9 @@ impl World {
         let Some(process) = self.hosts[index].process.as_mut() else { return };
         let Some(early) = process.disk.begin_write() else { return };
         let at = self.disk_done_at(index);
-        self.queue.plan(at, Event::DiskWritten { host: index, boot });
+        self.queue.schedule(at, Event::DiskWritten { host: index, boot });
         if let Some(event) = early {
-            self.queue.plan(self.now + 1, Event::Input { host: index, boot, input: Box::new(Input::Disk(event)) });
+            self.queue.schedule(self.now + 1, Event::Input { host: index, boot, input: Box::new(Input::Disk(event)) });
         }
     }
 
@@ -286,7 +286,7 @@ fn describe_input(input: &Input) -> String {
         Input::PeerRequest { from, request } => format!("from node {}: {}", from.0, describe_request(request)),
         Input::PeerResponse { from, response } => format!("from node {}: {}", from.0, describe_response(response)),
         Input::ClusterFrame { from, frame } => format!("from node {}: {}", from.0, describe_cluster(frame)),
-        Input::PeerHeard { node } => format!("heard {}", node.0),
+        Input::PeerActivity { node } => format!("heard {}", node.0),
         Input::Disk(bookie::disk::DiskEvent::Read { id, outcome }) => {
             format!("read {} {:?}", id.0, outcome.as_ref().map(|bytes| bytes.len()))
         }

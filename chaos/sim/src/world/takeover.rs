@@ -11,7 +11,7 @@ use base::Rng;
 
 /// What happens to an owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Story {
+pub enum Scenario {
     /// It and the leader of the metadata do not reach each other; the third node reaches both.
     Bridge,
     /// It stops and goes on later, and has to catch up.
@@ -26,20 +26,21 @@ pub enum Story {
     OldDisk,
 }
 
-const STORIES: [Story; 6] = [Story::Bridge, Story::Freeze, Story::Relay, Story::Outage, Story::Restart, Story::OldDisk];
+const SCENARIOS: [Scenario; 6] =
+    [Scenario::Bridge, Scenario::Freeze, Scenario::Relay, Scenario::Outage, Scenario::Restart, Scenario::OldDisk];
 
 impl World {
-    pub(super) fn plan_stories(&mut self, from: Time, until: Time) {
+    pub(super) fn plan_scenarios(&mut self, from: Time, until: Time) {
         let mut rng = self.rng.nemesis.fork("stories");
-        for _ in 0..self.options.cluster.takeovers.map_or(0, |takeovers| takeovers.stories) {
-            let story = rng.pick(&STORIES).copied().unwrap_or(Story::Bridge);
-            let fault = Fault::Takeover { region: one_of(self.regions.len(), &mut rng), story };
-            self.queue.plan(from + rng.below(until - from), Event::Fault(fault));
+        for _ in 0..self.options.cluster.takeovers.map_or(0, |takeovers| takeovers.scenarios) {
+            let scenario = rng.pick(&SCENARIOS).copied().unwrap_or(Scenario::Bridge);
+            let fault = Fault::Takeover { region: one_of(self.regions.len(), &mut rng), scenario };
+            self.queue.schedule(from + rng.below(until - from), Event::Fault(fault));
         }
     }
 
     /// A node that serves a producer, and the others of its region in any order.
-    fn cast(&mut self, region: usize) -> Option<(usize, [usize; 2])> {
+    fn pick_nodes(&mut self, region: usize) -> Option<(usize, [usize; 2])> {
         let mut hosts = self.hosts_of(region);
         let serves = |host: &usize| {
             self.conns
@@ -56,49 +57,49 @@ impl World {
         Some((owner, hosts.try_into().ok()?))
     }
 
-    fn soon(&mut self, after: Time, fault: Fault) {
-        self.queue.plan(self.now + after, Event::Fault(fault));
+    fn schedule_fault(&mut self, after: Time, fault: Fault) {
+        self.queue.schedule(self.now + after, Event::Fault(fault));
     }
 
-    pub(super) fn tell_story(&mut self, region: usize, story: Story) {
-        let Some((owner, others)) = self.cast(region) else { return };
-        self.trace.note(self.now, format_args!("{story:?} of {owner}, {others:?}"));
+    pub(super) fn run_scenario(&mut self, region: usize, scenario: Scenario) {
+        let Some((owner, others)) = self.pick_nodes(region) else { return };
+        self.trace.record(self.now, format_args!("{scenario:?} of {owner}, {others:?}"));
         let mut rng = Rng::new(self.rng.nemesis.next_u64());
-        match story {
-            Story::Bridge => {
+        match scenario {
+            Scenario::Bridge => {
                 self.elect_this(others[0]);
                 let pairs = vec![(owner, others[0]), (others[0], owner)];
-                self.soon(0, Fault::CutPeers { pairs, for_time: rng.range(1500 * MS, 8 * SECOND) });
+                self.schedule_fault(0, Fault::CutPeers { pairs, for_time: rng.range(1500 * MS, 8 * SECOND) });
             }
-            Story::Freeze => {
-                self.soon(0, Fault::Freeze { host: owner, for_time: rng.range(1200 * MS, 6 * SECOND) });
+            Scenario::Freeze => {
+                self.schedule_fault(0, Fault::Freeze { host: owner, for_time: rng.range(1200 * MS, 6 * SECOND) });
             }
-            Story::Relay => {
+            Scenario::Relay => {
                 let back = rng.range(400 * MS, 1500 * MS);
                 for host in others {
-                    self.soon(rng.below(50 * MS), Fault::Crash { host, down_for: back });
+                    self.schedule_fault(rng.below(50 * MS), Fault::Crash { host, down_for: back });
                 }
                 let down_for = rng.range(2 * SECOND, 5 * SECOND);
-                self.soon(back + rng.below(300 * MS), Fault::Crash { host: owner, down_for });
+                self.schedule_fault(back + rng.below(300 * MS), Fault::Crash { host: owner, down_for });
             }
-            Story::Outage => {
+            Scenario::Outage => {
                 for host in [owner, others[0], others[1]] {
                     let down_for = rng.range(100 * MS, 2 * SECOND);
-                    self.soon(rng.below(100 * MS), Fault::Crash { host, down_for });
+                    self.schedule_fault(rng.below(100 * MS), Fault::Crash { host, down_for });
                 }
             }
-            Story::Restart => {
-                self.soon(0, Fault::Crash { host: owner, down_for: rng.range(10 * MS, 150 * MS) });
+            Scenario::Restart => {
+                self.schedule_fault(0, Fault::Crash { host: owner, down_for: rng.range(10 * MS, 150 * MS) });
             }
-            Story::OldDisk => {
+            Scenario::OldDisk => {
                 // A copy of the present life is nobody's to notice: it starts once more before the copy comes.
                 let host = others[0];
-                self.hosts[host].copy_disk();
-                self.soon(0, Fault::Crash { host, down_for: rng.range(10 * MS, 150 * MS) });
+                self.hosts[host].snapshot_disk();
+                self.schedule_fault(0, Fault::Crash { host, down_for: rng.range(10 * MS, 150 * MS) });
                 let (at, down_for) = (rng.range(SECOND, 4 * SECOND), rng.range(10 * MS, 150 * MS));
-                self.soon(at, Fault::OldDisk { host, down_for });
+                self.schedule_fault(at, Fault::OldDisk { host, down_for });
                 let down = Fault::Crash { host: owner, down_for: rng.range(SECOND, 4 * SECOND) };
-                self.soon(at + down_for + rng.range(200 * MS, 2 * SECOND), down);
+                self.schedule_fault(at + down_for + rng.range(200 * MS, 2 * SECOND), down);
             }
         }
     }
@@ -107,7 +108,7 @@ impl World {
         if self.hosts[host].process.is_some() {
             self.crash(host);
         }
-        self.hosts[host].put_old_disk();
-        self.soon(down_for, Fault::Restart { host });
+        self.hosts[host].install_snapshot();
+        self.schedule_fault(down_for, Fault::Restart { host });
     }
 }

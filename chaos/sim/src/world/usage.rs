@@ -12,7 +12,7 @@ const COUNTED_AFTER: Time = 3 * SECOND;
 const COUNTED_WITHIN: Time = 60 * SECOND;
 
 impl World {
-    pub(super) fn note_usage(&mut self) {
+    pub(super) fn record_usage(&mut self) {
         for (index, region) in self.regions.iter().enumerate() {
             let usage = region.usage();
             if self.history.usage.iter().rfind(|(own, _)| *own == index).is_none_or(|(_, last)| *last != usage) {
@@ -25,11 +25,11 @@ impl World {
     pub(super) fn begin_counting(&mut self) {
         let (since, next) = (self.now, self.now + COUNTED_AFTER);
         // The history does not show what a deleted topic had stored.
-        let is_over = self.mistakes.bug.is_some() || self.history.is_recovery || self.history.recreated.is_some();
+        let is_over = self.injector.bug.is_some() || self.history.is_recovery || self.history.recreated.is_some();
         self.phase = if is_over { Phase::Over } else { Phase::Counting { since, next } };
     }
 
-    pub(super) fn look_at_usage(&mut self, since: Time) {
+    pub(super) fn poll_usage(&mut self, since: Time) {
         let regions = self.regions.iter().enumerate();
         let trimmed =
             regions.flat_map(|(index, region)| region.trimmed().map(move |(topic, end)| ((index, topic), end)));

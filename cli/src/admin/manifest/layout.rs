@@ -2,7 +2,7 @@
 
 use super::shape::Absence::{Blank, Fault, Means, Stays};
 use super::shape::Shape::{Any, Checked, Derived, Flag, Fraction, List, Named, Number, Record, Set, Text, Word};
-use super::shape::{Key, Shape, Verdict};
+use super::shape::{Key, Shape, Validation};
 use super::stored::tenant_keys;
 use crate::admin::field::Kind;
 use crate::admin::verbs::flags::{ACTION_WORDS, DELETE_MODES, QUOTA_POLICIES, STRATEGIES, SUBSCRIPTION_TYPES};
@@ -34,15 +34,15 @@ const MESSAGES: Shape = Number(Kind::Number, -INT - 1, INT);
 const BYTES: Shape = Number(Kind::Bytes, i64::MIN, i64::MAX);
 const TIME: Shape = Number(Kind::Seconds, -INT - 1, INT);
 const FREE_FORM: Shape = Named(|_| Ok(()), &Any);
-const NAME: Shape = Checked(|name| some(name.as_str().unwrap_or_default()), &Text);
+const NAME: Shape = Checked(|name| non_empty(name.as_str().unwrap_or_default()), &Text);
 pub(super) const NAMES: Shape = Set(&NAME);
 const PROPERTIES: Shape = Named(|_| Ok(()), &Text);
-const GRANTS: Shape = Named(some, &Set(&Word(ACTION_WORDS)));
+const GRANTS: Shape = Named(non_empty, &Set(&Word(ACTION_WORDS)));
 
 pub(super) const FILE: Shape = record! {
     "version" Number(Kind::Number, 1, 1) => Means("1");
-    "resourceGroups" Named(some, &GROUP);
-    "tenants" Named(|name| told(TenantName::parse(name)), &Derived(tenant_keys, keys! { "namespaces" NAMESPACES; }));
+    "resourceGroups" Named(non_empty, &GROUP);
+    "tenants" Named(|name| to_validation(TenantName::parse(name)), &Derived(tenant_keys, keys! { "namespaces" NAMESPACES; }));
 };
 pub(super) const GROUP: Shape = record! {
     "publishRateInMsgs" Number(Kind::Number, -1, INT) => Means("-1");
@@ -51,21 +51,21 @@ pub(super) const GROUP: Shape = record! {
     "dispatchRateInBytes" Number(Kind::Bytes, -1, i64::MAX) => Means("-1");
 };
 pub(super) const TENANT: Shape = Derived(tenant_keys, &[]);
-const NAMESPACES: Shape = Named(|name| told(NamespaceName::new("tenant", name)), &NAMESPACE);
+const NAMESPACES: Shape = Named(|name| to_validation(NamespaceName::new("tenant", name)), &NAMESPACE);
 const NAMESPACE: Shape = record! {
     "bundles" Number(Kind::Number, 1, tenancy::BUNDLES_MAX as i64);
-    "policies" Checked(retention_holds_quotas, &NAMESPACE_POLICIES);
+    "policies" Checked(retention_covers_quotas, &NAMESPACE_POLICIES);
     "properties" PROPERTIES;
     "permissions" GRANTS;
     "subscriptionPermissions" Named(subscription, &NAMES);
     "topicPermissions" Named(|key| topic(key).map(drop), &GRANTS);
-    "topics" Named(whole_topic, &TOPIC);
+    "topics" Named(non_partition_topic, &TOPIC);
 };
 const TOPIC: Shape = record! {
     "partitions" COUNT => Blank("0");
     "properties" PROPERTIES;
-    "policies" Checked(retention_holds_quotas, &TOPIC_POLICIES);
-    "globalPolicies" Checked(retention_holds_quotas, &Record(&[OF_BOTH, OF_TOPIC]));
+    "policies" Checked(retention_covers_quotas, &TOPIC_POLICIES);
+    "globalPolicies" Checked(retention_covers_quotas, &Record(&[OF_BOTH, OF_TOPIC]));
     "schemas" List(&Checked(|given| schema(given).map(drop), &SCHEMA));
 };
 pub(super) const SCHEMA: Shape =
@@ -98,14 +98,14 @@ const DURABILITY: &[Key] = keys! {
 };
 const OF_BOTH: &[Key] = keys! {
     "replication" NAMES;
-    "retention" Checked(|value| told(typed::<Retention>(value)?.check()), &record! {
+    "retention" Checked(|value| to_validation(typed::<Retention>(value)?.check()), &record! {
         "retentionTimeInMinutes" Number(Kind::Minutes, -1, INT) => Fault;
         "retentionSizeInMB" Number(Kind::Mebibytes, -1, i64::MAX) => Fault;
     });
     "backlogQuota" record! { "destination_storage" QUOTA; "message_age" QUOTA; };
     "messageTTL" SECONDS;
     "subscriptionExpirationTime" Number(Kind::Minutes, 0, INT);
-    "persistence" Checked(|value| told(typed::<Persistence>(value)?.check()), &record! {
+    "persistence" Checked(|value| to_validation(typed::<Persistence>(value)?.check()), &record! {
         "bookkeeperEnsemble" COUNT => Fault; "bookkeeperWriteQuorum" COUNT => Fault; "bookkeeperAckQuorum" COUNT => Fault;
         "managedLedgerMaxMarkDeleteRate" Fraction => Blank("0.0"); "managedLedgerStorageClassName" Text;
     });
@@ -134,7 +134,7 @@ const OF_BOTH: &[Key] = keys! {
 const OF_NAMESPACE: &[Key] = keys! {
     "allowedClusters" NAMES;
     "deduplication" Flag;
-    "autoTopicCreation" Checked(|value| told(typed::<AutoTopicCreation>(value)?.check()), &record! {
+    "autoTopicCreation" Checked(|value| to_validation(typed::<AutoTopicCreation>(value)?.check()), &record! {
         "allowAutoTopicCreation" Flag => Fault;
         "topicType" Word("non-partitioned partitioned") => Blank("\"\"");
         "defaultNumPartitions" COUNT;
@@ -191,19 +191,19 @@ fn topic(key: &str) -> Result<TopicName, String> {
     if key_of(&topic) == key { Ok(topic) } else { Err(form.to_owned()) }
 }
 
-fn whole_topic(key: &str) -> Verdict {
+fn non_partition_topic(key: &str) -> Validation {
     topic(key)?.partition().map_or(Ok(()), |_| Err("it is a partition: name its topic, with `partitions`".to_owned()))
 }
 
-fn subscription(name: &str) -> Verdict {
-    told(SubscriptionName::parse(name))
+fn subscription(name: &str) -> Validation {
+    to_validation(SubscriptionName::parse(name))
 }
 
-fn some(name: &str) -> Verdict {
+fn non_empty(name: &str) -> Validation {
     if name.is_empty() { Err("a name cannot be empty".to_owned()) } else { Ok(()) }
 }
 
-fn told<T>(result: Result<T, impl Display>) -> Verdict {
+fn to_validation<T>(result: Result<T, impl Display>) -> Validation {
     result.map(drop).map_err(|error| error.to_string())
 }
 
@@ -211,11 +211,11 @@ fn typed<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     T::deserialize(value).map_err(|error| error.to_string())
 }
 
-fn retention_holds_quotas(policies: &Value) -> Verdict {
+fn retention_covers_quotas(policies: &Value) -> Validation {
     let (Some(retention), Some(quotas)) = (policies.get("retention"), policies.get("backlogQuota")) else {
         return Ok(());
     };
-    told(typed::<Retention>(retention)?.check_against(&typed::<BacklogQuotas>(quotas)?))
+    to_validation(typed::<Retention>(retention)?.check_against(&typed::<BacklogQuotas>(quotas)?))
 }
 
 /// Type and definition of a valid schema. The parts of a key-value schema are left to the server.
@@ -225,8 +225,8 @@ pub(super) fn schema(given: &Value) -> Result<Schema, String> {
         .ok_or_else(|| format!("'{kind}' is no type: use AVRO, JSON, STRING, KEY_VALUE, …"))?;
     let schema = Schema { r#type: kind as i32, schema_data: text.to_owned().into(), ..Schema::default() };
     match kind {
-        Type::KeyValue => told(serde_json::from_str::<Value>(text))?,
-        _ => told(schemas::validate(&schema))?,
+        Type::KeyValue => to_validation(serde_json::from_str::<Value>(text))?,
+        _ => to_validation(schemas::validate(&schema))?,
     }
     Ok(schema)
 }

@@ -3,7 +3,7 @@
 
 use crate::admin::api::entries;
 use crate::admin::field::{self, Kind};
-use crate::admin::help::meant;
+use crate::admin::help::suggestion;
 use crate::admin::yaml;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
@@ -12,7 +12,7 @@ use serde_saphyr::Spanned;
 use std::cell::RefCell;
 use std::fmt;
 
-pub(super) type Verdict = Result<(), String>;
+pub(super) type Validation = Result<(), String>;
 
 #[derive(Debug)]
 pub(super) enum Shape {
@@ -29,12 +29,12 @@ pub(super) enum Shape {
     /// A list in which order and repetition mean nothing.
     Set(&'static Shape),
     /// Keys that the user chooses, and the rule for them.
-    Named(fn(&str) -> Verdict, &'static Shape),
+    Named(fn(&str) -> Validation, &'static Shape),
     /// Keys of ours, in groups.
     Record(&'static [&'static [Key]]),
     /// A record with the keys of a stored type, and some more.
     Derived(fn() -> &'static [Key], &'static [Key]),
-    Checked(fn(&Value) -> Verdict, &'static Shape),
+    Checked(fn(&Value) -> Validation, &'static Shape),
 }
 
 #[derive(Debug)]
@@ -79,13 +79,13 @@ impl Shape {
     }
 
     /// The one way to write a value: known keys in their order, defaults filled in, names and sets sorted, nothing blank.
-    pub(super) fn written(&self, value: &Value) -> Value {
+    pub(super) fn normalize(&self, value: &Value) -> Value {
         let items =
-            |inner: &Self| value.as_array().into_iter().flatten().map(|item| inner.written(item)).collect::<Vec<_>>();
+            |inner: &Self| value.as_array().into_iter().flatten().map(|item| inner.normalize(item)).collect::<Vec<_>>();
         match self {
             _ if value.is_null() => Value::Null,
             Self::Text | Self::Flag | Self::Word(_) | Self::Number(..) | Self::Fraction | Self::Any => value.clone(),
-            Self::Checked(_, inner) => inner.written(value),
+            Self::Checked(_, inner) => inner.normalize(value),
             Self::List(inner) => items(inner).into(),
             Self::Set(inner) => {
                 let mut items = items(inner);
@@ -95,14 +95,14 @@ impl Shape {
             }
             Self::Named(_, inner) => {
                 let mut named: Map<_, _> =
-                    entries(value).map(|(name, one)| (name.clone(), inner.written(one))).collect();
+                    entries(value).map(|(name, one)| (name.clone(), inner.normalize(one))).collect();
                 named.sort_keys();
                 named.into()
             }
             Self::Record(_) | Self::Derived(..) => {
                 let own = |key: &Key| match (key.absence, &value[key.name]) {
                     (Absence::Means(default), Value::Null) => serde_json::from_str(default).ok(),
-                    (_, own) => Some(key.shape.written(own)).filter(|own| !key.is_blank(own)),
+                    (_, own) => Some(key.shape.normalize(own)).filter(|own| !key.is_blank(own)),
                 };
                 self.keys().filter_map(|key| Some((key.name, own(key)?))).collect()
             }
@@ -115,10 +115,10 @@ impl Shape {
                 field::choose("true false yes=true no=false on=true off=false", text).map(|word| json!(word == "true"))
             }
             Self::Word(words) => field::choose(words, text),
-            Self::Number(kind, least, most) => {
+            Self::Number(kind, min, max) => {
                 let number = text.parse::<i64>().map(Value::from).or_else(|_| field::read(kind, text, 0))?;
-                let is_within = number.as_i64().is_some_and(|number| (least..=most).contains(&number));
-                if is_within { Ok(number) } else { Err(format!("it must be from {least} to {most}")) }
+                let is_within = number.as_i64().is_some_and(|number| (min..=max).contains(&number));
+                if is_within { Ok(number) } else { Err(format!("it must be from {min} to {max}")) }
             }
             Self::Fraction => {
                 let number = text.parse().ok().and_then(serde_json::Number::from_f64);
@@ -131,16 +131,16 @@ impl Shape {
 
 /// The value of a file, or all that is wrong with it.
 pub(super) fn read(shape: &'static Shape, text: &str) -> Result<Value, Vec<String>> {
-    let faults = RefCell::default();
-    let value = yaml::read(text, Reader { shape, key: "the file", line: 1, faults: &faults });
-    let mut faults = faults.into_inner();
+    let errors = RefCell::default();
+    let value = yaml::read(text, Reader { shape, key: "the file", line: 1, errors: &errors });
+    let mut errors = errors.into_inner();
     match value {
-        Ok(Value::Null) => faults.push("it is empty: `meridian admin export` writes one to begin with".to_owned()),
-        Ok(value) if faults.is_empty() => return Ok(value),
+        Ok(Value::Null) => errors.push("it is empty: `meridian admin export` writes one to begin with".to_owned()),
+        Ok(value) if errors.is_empty() => return Ok(value),
         Ok(_) => (),
-        Err(fault) => faults.push(fault),
+        Err(fault) => errors.push(fault),
     }
-    Err(faults)
+    Err(errors)
 }
 
 /// Reads the value of one key.
@@ -149,12 +149,12 @@ struct Reader<'a> {
     shape: &'static Shape,
     key: &'a str,
     line: u64,
-    faults: &'a RefCell<Vec<String>>,
+    errors: &'a RefCell<Vec<String>>,
 }
 
 impl Reader<'_> {
-    fn fault(&self, rule: impl fmt::Display) {
-        self.faults.borrow_mut().push(format!("line {}: {:.80}: {rule}", self.line, self.key));
+    fn report(&self, rule: impl fmt::Display) {
+        self.errors.borrow_mut().push(format!("line {}: {:.80}: {rule}", self.line, self.key));
     }
 
     /// The shape of this key's value inside of `outer`.
@@ -164,7 +164,7 @@ impl Reader<'_> {
         }
         let names = || outer.keys().map(|key| key.name);
         outer.keys().find(|key| key.name == self.key).map(|key| key.shape).ok_or_else(|| {
-            match meant(self.key, names()) {
+            match suggestion(self.key, names()) {
                 near if near.is_empty() => format!("unknown key; there are {}", names().collect::<Vec<_>>().join(", ")),
                 near => format!("unknown key{near}"),
             }
@@ -200,10 +200,10 @@ impl<'de> Visitor<'de> for Reader<'_> {
             Shape::List(shape) | Shape::Set(shape) => from.deserialize_seq(Self { shape, ..self }),
             Shape::Named(..) | Shape::Record(_) | Shape::Derived(..) => from.deserialize_map(self),
             Shape::Checked(rule, shape) => {
-                let before = self.faults.borrow().len();
+                let before = self.errors.borrow().len();
                 let value = Self { shape, ..self }.visit_some(from)?;
-                if self.faults.borrow().len() == before {
-                    rule(&shape.written(&value)).unwrap_or_else(|rule| self.fault(rule));
+                if self.errors.borrow().len() == before {
+                    rule(&shape.normalize(&value)).unwrap_or_else(|rule| self.report(rule));
                 }
                 Ok(value)
             }
@@ -212,7 +212,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
 
     fn visit_str<E>(self, text: &str) -> Result<Value, E> {
         Ok(self.shape.scalar(text).unwrap_or_else(|rule| {
-            self.fault(format_args!("'{text:.80}': {rule}"));
+            self.report(format_args!("'{text:.80}': {rule}"));
             json!(text)
         }))
     }
@@ -221,7 +221,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
         let mut items = Vec::new();
         while let Some(item) = list.next_element_seed(self)? {
             if item.is_null() {
-                self.fault("an item of the list is empty");
+                self.report("an item of the list is empty");
             }
             items.push(item);
         }
@@ -231,17 +231,17 @@ impl<'de> Visitor<'de> for Reader<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
         let mut keys = json!({});
         while let Some(key) = map.next_key::<Spanned<String>>()? {
-            let inner = Reader { key: &key.value, line: key.defined.line(), shape: self.shape, faults: self.faults };
+            let inner = Reader { key: &key.value, line: key.defined.line(), shape: self.shape, errors: self.errors };
             match inner.shape_in(self.shape) {
                 Ok(shape) => keys[&key.value] = map.next_value_seed(Reader { shape, ..inner })?,
                 Err(rule) => {
-                    inner.fault(rule);
+                    inner.report(rule);
                     map.next_value::<IgnoredAny>()?;
                 }
             }
         }
         for key in self.shape.keys().filter(|key| key.absence == Absence::Fault && keys[key.name].is_null()) {
-            self.fault(format_args!("{} is missing", key.name));
+            self.report(format_args!("{} is missing", key.name));
         }
         Ok(keys)
     }

@@ -3,7 +3,7 @@
 use crate::admin::api::REQUESTS_MAX;
 use crate::admin::request::Request;
 use crate::exit::Failure;
-use crate::http::Answer;
+use crate::http::HttpResponse;
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
 use std::cell::Cell;
@@ -14,12 +14,12 @@ use std::fmt;
 pub(super) struct Step {
     /// Empty for what comes before all namespaces.
     pub(super) namespace: String,
-    pub(super) what: String,
+    pub(super) description: String,
     pub(super) from: Value,
     pub(super) to: Value,
     pub(super) requests: Vec<Request>,
     /// The server holds it against another value, which a later step may change: retention against backlog quotas, for instance.
-    pub(super) is_entangled: bool,
+    pub(super) is_dependent: bool,
     pub(super) outcome: Outcome,
 }
 
@@ -28,33 +28,33 @@ pub(super) enum Outcome {
     #[default]
     NotApplied,
     Applied,
-    Refused(String),
+    Rejected(String),
     /// It was sent, and no verdict came.
     Unknown(String),
 }
 
 impl Outcome {
-    pub(super) fn of(answer: Result<Answer, Failure>) -> Self {
-        match answer {
-            Ok(answer) if answer.is_success() => Self::Applied,
-            Ok(answer) if answer.status < 500 || answer.status == 501 => Self::Refused(answer.reason()),
-            Ok(answer) => Self::Unknown(answer.reason()),
+    pub(super) fn of(response: Result<HttpResponse, Failure>) -> Self {
+        match response {
+            Ok(response) if response.is_success() => Self::Applied,
+            Ok(response) if response.status < 500 || response.status == 501 => Self::Rejected(response.reason()),
+            Ok(response) => Self::Unknown(response.reason()),
             Err(failure) => Self::Unknown(failure.to_string()),
         }
     }
 
-    pub(super) fn word(&self) -> &'static str {
+    pub(super) fn label(&self) -> &'static str {
         match self {
             Self::NotApplied => "not applied",
             Self::Applied => "applied",
-            Self::Refused(_) => "refused",
+            Self::Rejected(_) => "refused",
             Self::Unknown(_) => "unknown",
         }
     }
 
     pub(super) fn reason(&self) -> Option<&str> {
         match self {
-            Self::Refused(reason) | Self::Unknown(reason) => Some(reason),
+            Self::Rejected(reason) | Self::Unknown(reason) => Some(reason),
             Self::NotApplied | Self::Applied => None,
         }
     }
@@ -62,7 +62,7 @@ impl Outcome {
 
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = self.what.replace('\n', "\\n");
+        let what = self.description.replace('\n', "\\n");
         match (&self.from, &self.to) {
             (Value::Null, Value::Object(to)) if to.is_empty() => write!(f, "+ {what}"),
             (Value::Null, to) => write!(f, "+ {what}: {to}"),
@@ -73,19 +73,19 @@ impl fmt::Display for Step {
 }
 
 impl Step {
-    pub(super) fn told(&self) -> Value {
-        let (state, reason) = (self.outcome.word(), self.outcome.reason());
-        json!({ "what": self.what, "from": self.from, "to": self.to, "state": state, "reason": reason })
+    pub(super) fn to_json(&self) -> Value {
+        let (state, reason) = (self.outcome.label(), self.outcome.reason());
+        json!({ "what": self.description, "from": self.from, "to": self.to, "state": state, "reason": reason })
     }
 
-    fn is_put_off(&self) -> bool {
-        self.is_entangled && matches!(self.outcome, Outcome::Refused(_))
+    fn is_deferred(&self) -> bool {
+        self.is_dependent && matches!(self.outcome, Outcome::Rejected(_))
     }
 
-    async fn take(&mut self, send: &impl AsyncFn(&Request) -> Outcome) {
+    async fn execute(&mut self, send: &impl AsyncFn(&Request) -> Outcome) {
         for (done, request) in self.requests.iter().enumerate() {
             self.outcome = match send(request).await {
-                Outcome::Refused(reason) if done > 0 => Outcome::Unknown(format!("only a part is done: {reason}")),
+                Outcome::Rejected(reason) if done > 0 => Outcome::Unknown(format!("only a part is done: {reason}")),
                 outcome => outcome,
             };
             if self.outcome != Outcome::Applied {
@@ -96,25 +96,25 @@ impl Step {
 }
 
 /// Leaves in each step what became of it. What is under way when one fails is waited for.
-pub(super) async fn take(steps: &mut [Step], send: &impl AsyncFn(&Request) -> Outcome) {
+pub(super) async fn execute(steps: &mut [Step], send: &impl AsyncFn(&Request) -> Outcome) {
     let stopped = Cell::new(false);
     let (first, rest) = steps.split_at_mut(steps.partition_point(|step| step.namespace.is_empty()));
     in_order(first, &stopped, send).await;
     let namespaces = stream::iter(rest.chunk_by_mut(|a, b| a.namespace == b.namespace));
     namespaces.for_each_concurrent(REQUESTS_MAX, |steps| in_order(steps, &stopped, send)).await;
-    let mut is_moving = !stopped.get();
-    while std::mem::take(&mut is_moving) {
-        for step in steps.iter_mut().filter(|step| step.is_put_off()) {
-            step.take(send).await;
-            is_moving |= step.outcome == Outcome::Applied;
+    let mut progressed = !stopped.get();
+    while std::mem::take(&mut progressed) {
+        for step in steps.iter_mut().filter(|step| step.is_deferred()) {
+            step.execute(send).await;
+            progressed |= step.outcome == Outcome::Applied;
         }
     }
 }
 
 async fn in_order(steps: &mut [Step], stopped: &Cell<bool>, send: &impl AsyncFn(&Request) -> Outcome) {
     for step in steps.iter_mut().take_while(|_| !stopped.get()) {
-        step.take(send).await;
-        if step.outcome != Outcome::Applied && !step.is_put_off() {
+        step.execute(send).await;
+        if step.outcome != Outcome::Applied && !step.is_deferred() {
             stopped.set(true);
         }
     }

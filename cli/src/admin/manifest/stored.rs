@@ -54,7 +54,7 @@ impl<'de> Deserializer<'de> for &mut FieldNames {
 fn shape_of(field: &str) -> Option<&'static Shape> {
     let stores = |sample: Value| {
         let record = serde_json::from_value::<TenantInfo>(json!({ field: sample }));
-        record.is_ok_and(|record| json!(record.shown())[field] == sample)
+        record.is_ok_and(|record| json!(record.for_clients())[field] == sample)
     };
     let (is_size, is_time) = (field.ends_with("Bytes") || field.ends_with("Size"), field.ends_with("Seconds"));
     Some(match () {

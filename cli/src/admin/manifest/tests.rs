@@ -3,7 +3,7 @@
 use super::layout::FILE;
 use super::plan::{Plan, plan};
 use super::shape::read;
-use super::steps::{Outcome, Step, take};
+use super::steps::{Outcome, Step, execute};
 use serde_json::{Value, json};
 use std::cell::Cell;
 
@@ -14,21 +14,21 @@ fn file(namespace: &str) -> String {
 }
 
 fn between(found: &str, wanted: &str) -> Plan {
-    let found = FILE.written(&read(&FILE, &file(found)).unwrap());
+    let found = FILE.normalize(&read(&FILE, &file(found)).unwrap());
     plan(&read(&FILE, &file(wanted)).unwrap(), &found, json!(["east"]))
 }
 
 fn diff(found: &str, wanted: &str) -> Vec<String> {
     let plan = between(found, wanted);
-    assert!(plan.faults.is_empty(), "{:?}", plan.faults);
+    assert!(plan.errors.is_empty(), "{:?}", plan.errors);
     plan.steps.iter().map(Step::to_string).collect()
 }
 
 #[test]
-fn every_fault_is_named_with_its_line() {
+fn every_error_has_its_line_number() {
     let text = "policies:\n  retension: {}\n  messageTTL: -5\n  retention: {retentionSizeInMB: 1}\n\
         topics:\n  t-partition-1: {}\n  u: {schemas: [{type: AVRO, schema: x}]}\npermissions: {app: [read]}";
-    let faults = read(&FILE, &file(text)).unwrap_err();
+    let errors = read(&FILE, &file(text)).unwrap_err();
     let starts = [
         "line 6: retension: unknown key (did you mean retention?)",
         "line 7: messageTTL: '-5': it must be from 0",
@@ -38,18 +38,18 @@ fn every_fault_is_named_with_its_line() {
         "line 12: app: 'read': use one of produce",
     ];
     assert!(
-        faults.len() == starts.len() && faults.iter().zip(starts).all(|(all, start)| all.starts_with(start)),
-        "{faults:#?}"
+        errors.len() == starts.len() && errors.iter().zip(starts).all(|(all, start)| all.starts_with(start)),
+        "{errors:#?}"
     );
     for text in [file("topics: [a]"), file("bundles: 1\nbundles: 2"), file("") + "---\n" + &file("")] {
-        let faults = read(&FILE, &text).unwrap_err();
-        assert!(faults[0].contains("line "), "{faults:?}");
+        let errors = read(&FILE, &text).unwrap_err();
+        assert!(errors[0].contains("line "), "{errors:?}");
     }
     assert!(read(&FILE, "# nothing").unwrap_err()[0].contains("empty"));
 }
 
 #[test]
-fn other_spellings_of_the_same_make_no_steps() {
+fn equivalent_spellings_produce_no_steps() {
     let found = "policies: {messageTTL: 3600, publishRate: {publishThrottlingRateInByte: 1024, publishThrottlingRateInMsg: -1}}\n\
         permissions: {app: [consume, produce]}\nproperties: {'007': '1.10', b: 'no'}\n\
         topics: {t: {partitions: 2, policies: {messageTTL: 3600}}, u: {}}";
@@ -75,24 +75,24 @@ fn null_unsets_a_policy_and_deletes_no_topic_and_a_limit_comes_after_the_topics(
 }
 
 #[test]
-fn what_this_region_cannot_become_is_found_before_any_step() {
+fn impossible_changes_are_found_before_any_step() {
     let plan = between(
         "topics: {t: {partitions: 3}, u: {}}",
         "policies: {replication: [west]}\ntopics: {t: {partitions: 2}, u: {partitions: 1}}",
     );
     let parts = ["there is no cluster west", "has 3 partitions and cannot get 2", "has 0 partitions"];
     assert!(
-        plan.faults.len() == 3 && plan.faults.iter().zip(parts).all(|(all, part)| all.contains(part)),
+        plan.errors.len() == 3 && plan.errors.iter().zip(parts).all(|(all, part)| all.contains(part)),
         "{:?}",
-        plan.faults
+        plan.errors
     );
 }
 
 #[tokio::test]
-async fn a_refusal_or_a_silence_stops_the_rest() {
-    for bad in [Outcome::Refused("no".to_owned()), Outcome::Unknown("silence".to_owned())] {
+async fn a_rejected_or_unknown_step_stops_the_rest() {
+    for bad in [Outcome::Rejected("no".to_owned()), Outcome::Unknown("silence".to_owned())] {
         let mut steps = between("{}", "topics: {t: {}, u: {}, v: {}}").steps;
-        take(&mut steps, &async |request| if request.path.ends_with("/u") { bad.clone() } else { Outcome::Applied })
+        execute(&mut steps, &async |request| if request.path.ends_with("/u") { bad.clone() } else { Outcome::Applied })
             .await;
         let outcomes: Vec<_> = steps.into_iter().map(|step| step.outcome).collect();
         assert_eq!(outcomes, [Outcome::Applied, bad, Outcome::NotApplied]);
@@ -104,12 +104,12 @@ async fn a_retention_that_the_old_quota_forbids_is_set_after_the_new_quota() {
     let wanted = "policies:\n  retention: {retentionTimeInMinutes: 1, retentionSizeInMB: 2}\n  \
         backlogQuota: {destination_storage: {limitSize: 1M, policy: producer_exception}}";
     let (mut steps, is_lowered) = (between("{}", wanted).steps, Cell::new(false));
-    take(&mut steps, &async |request| {
+    execute(&mut steps, &async |request| {
         is_lowered.set(is_lowered.get() || request.path.contains("backlogQuota"));
-        if is_lowered.get() { Outcome::Applied } else { Outcome::Refused("the quota exceeds it".to_owned()) }
+        if is_lowered.get() { Outcome::Applied } else { Outcome::Rejected("the quota exceeds it".to_owned()) }
     })
     .await;
-    assert_eq!(steps.iter().map(|step| step.outcome.word()).collect::<Vec<_>>(), ["applied"; 2]);
+    assert_eq!(steps.iter().map(|step| step.outcome.label()).collect::<Vec<_>>(), ["applied"; 2]);
 }
 
 #[test]
@@ -117,5 +117,5 @@ fn the_file_in_the_docs_can_be_applied() {
     let page = include_str!("../../../../docs/admin-cli.md");
     let text = page.split("```yaml").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     let plan = plan(&read(&FILE, text).unwrap(), &Value::Null, json!(["standalone"]));
-    assert!(plan.faults.is_empty() && plan.steps.len() > 5, "{plan:?}");
+    assert!(plan.errors.is_empty() && plan.steps.len() > 5, "{plan:?}");
 }

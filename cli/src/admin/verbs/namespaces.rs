@@ -1,7 +1,7 @@
 //! Verbs about namespaces: their life, bundles, permissions and properties.
 
 use super::flags::{ACTIONS, BUNDLE, FORCE, ON, ROLE, SUB, SYSTEM, YES};
-use super::{Deed, Verb, policies};
+use super::{Action, Verb, policies};
 use crate::admin::field::Kind::{Bytes, Choice, List, Number, Numbers, Pair, Seconds, Text};
 use crate::admin::field::{Field, body, key, local, path, query};
 
@@ -19,7 +19,7 @@ const SPLIT: [Field; 5] = [
     query("--split-algorithm-name -san", "splitAlgorithmName", Text, "Where it is cut").or("range_equally_divide"),
     body("--split-boundaries -sb", Numbers, "The cuts, for specified_positions_divide").optional(),
 ];
-const EVERY_SUB: Field = SUB.called("--sub --subscription -s");
+const EVERY_SUB: Field = SUB.with_flags("--sub --subscription -s");
 const KEY: Field = path("--key -k", "key", Text, "The property");
 const GROUP: [Field; 3] = [
     path("--cluster -c", "cluster", Text, "The region"),
@@ -28,10 +28,10 @@ const GROUP: [Field; 3] = [
 ];
 
 pub(super) fn all() -> Vec<Verb> {
-    [life(), rights_and_notes(), policies::of_namespaces()].into_iter().flatten().collect()
+    [lifecycle(), permissions_and_properties(), policies::of_namespaces()].into_iter().flatten().collect()
 }
 
-fn life() -> Vec<Verb> {
+fn lifecycle() -> Vec<Verb> {
     verbs! {
         "list" GET "namespaces/{tenant}" [] Admin "Namespaces of a tenant" -> "One name per line";
         "create" PUT "namespaces/{ns}" CREATE Admin "Make a namespace" "--bundles 4";
@@ -45,24 +45,24 @@ fn life() -> Vec<Verb> {
         "unload-bundle" PUT "namespaces/{ns}/{bundle}/unload" [BUNDLE, TO] Admin "Close a bundle's topics, or move it to a node" "--bundle 0x00000000_0x40000000";
         "split-bundle" PUT "namespaces/{ns}/{bundle}/split" SPLIT Admin "Divide a bundle" "--bundle 0xc0000000_0xffffffff --unload";
         "clear-backlog" POST "namespaces/{ns}/clearBacklog|namespaces/{ns}/clearBacklog/{sub}|namespaces/{ns}/{bundle}/clearBacklog|namespaces/{ns}/{bundle}/clearBacklog/{sub}"
-            [EVERY_SUB.optional(), BUNDLE.optional(), YES.called("--force -force --yes -y")] Admin
-            "Skip what is not consumed, on all its topics" "--sub billing --force" => Deed::ClearBacklog;
+            [EVERY_SUB.optional(), BUNDLE.optional(), YES.with_flags("--force -force --yes -y")] Admin
+            "Skip what is not consumed, on all its topics" "--sub billing --force" => Action::ClearBacklog;
         "unsubscribe" POST "namespaces/{ns}/unsubscribe/{sub}|namespaces/{ns}/{bundle}/unsubscribe/{sub}" [EVERY_SUB, BUNDLE.optional()] Admin
             "Remove a subscription from all its topics" "--sub billing";
         "get-anti-affinity-namespaces" GET "namespaces/{cluster}/antiAffinity/{group}" GROUP Admin
             "Namespaces that are kept on different nodes" "--cluster east --group shops --tenant acme" -> "One name per line";
         "set-offload-threshold" PUT "namespaces/{ns}/offloadThreshold" [body("--size -s", Bytes, "From which size"), local("--time -t", "time", Seconds, "From which age").or("-1")] Admin
-            "Set when ledgers are moved to another store (Meridian moves none)" "--size -1" => Deed::OffloadThresholds;
+            "Set when ledgers are moved to another store (Meridian moves none)" "--size -1" => Action::OffloadThresholds;
         "get-offload-threshold" GET "namespaces/{ns}/offloadThreshold" [] Admin "Show when ledgers are moved to another store (Meridian moves none)"
-            -> "Bytes and seconds; -1 is never" => Deed::OffloadThresholds;
+            -> "Bytes and seconds; -1 is never" => Action::OffloadThresholds;
         "update-migration-state" POST "namespaces/{ns}/migration" [body("--migrated", ON, "Clients are sent away").or("false")] Admin
             "Send clients to another cluster; Meridian refuses it and has `meridian geo switchover`";
         "list-cluster" GET "namespaces/{ns}" [] Admin "Namespaces with a cluster in their name"
-            => Deed::Absent("no namespace has a cluster in its name; use `namespaces list`");
+            => Action::Unsupported("no namespace has a cluster in its name; use `namespaces list`");
     }
 }
 
-fn rights_and_notes() -> Vec<Verb> {
+fn permissions_and_properties() -> Vec<Verb> {
     verbs! {
         "grant-permission" POST "namespaces/{ns}/permissions/{role}" [ROLE, ACTIONS] Admin "Allow a role to produce or consume" "--role app --actions produce,consume";
         "permissions" GET "namespaces/{ns}/permissions" [] Admin "Who may do what" -> "The actions of each role";

@@ -3,11 +3,11 @@
 use super::flags::{
     APPLIED, CLUSTERS, DELETE_MODES, DISABLE, ENABLE, ON, QUOTA_POLICIES, STRATEGIES, SUB, SUBSCRIPTION_TYPES,
 };
-use super::{Deed, Verb, Who};
+use super::{Action, Permission, Verb};
 use crate::admin::field::Kind::{
     Bytes, Choice, Choices, Fraction, Is, List, Means, Mebibytes, Millis, Minutes, Number, Seconds, Text,
 };
-use crate::admin::field::{Field, Place, body, key, path, query};
+use crate::admin::field::{Field, Target, body, key, path, query};
 
 struct Policy {
     /// Spellings behind `get-`, separated by `|`.
@@ -28,7 +28,7 @@ macro_rules! policies {
     };
 }
 
-const fn most(flags: &'static str) -> Field {
+const fn limit(flags: &'static str) -> Field {
     body(flags, Number, "The most; 0 is no limit")
 }
 
@@ -136,8 +136,8 @@ const OF_BOTH: &[Policy] = policies! {
         [key("--enable -e", "allowAutoSubscriptionCreation", ON, "Consumers make them").or("false")] "whether consumers make subscriptions" "--enable";
     "subscription-types-enabled" POST "subscriptionTypesEnabled" [body("--types -t", Choices(SUBSCRIPTION_TYPES), "The types")]
         "which types of subscription are allowed" "--types Shared,Key_Shared";
-    "max-consumers-per-subscription" POST "maxConsumersPerSubscription" [most("--max-consumers-per-subscription -c")] "the most consumers of a subscription" "-c 20";
-    "max-subscriptions-per-topic|max-subscriptions" POST "maxSubscriptionsPerTopic" [most("--max-subscriptions-per-topic -m -s")] "the most subscriptions of a topic" "-m 50";
+    "max-consumers-per-subscription" POST "maxConsumersPerSubscription" [limit("--max-consumers-per-subscription -c")] "the most consumers of a subscription" "-c 20";
+    "max-subscriptions-per-topic|max-subscriptions" POST "maxSubscriptionsPerTopic" [limit("--max-subscriptions-per-topic -m -s")] "the most subscriptions of a topic" "-m 50";
     "deduplication-snapshot-interval" POST "deduplicationSnapshotInterval" [body("--interval -i", Seconds, "The time")]
         "the seconds between two snapshots of what deduplication knows" "--interval 2m";
     "schema-compatibility-strategy" PUT "schemaCompatibilityStrategy" [body("--compatibility --strategy -c -s", Choice(STRATEGIES), "The strategy")]
@@ -160,13 +160,13 @@ const OF_NAMESPACES: &[Policy] = policies! {
     "namespace-dispatch-rate" POST "namespaceDispatchRate" DISPATCH "how much all its topics together send out" "-bd 100M";
     "namespace-replication-rate" POST "namespaceReplicationRate" DISPATCH "how much all its topics together send to other regions" "-bd 20M";
     "compaction-threshold" PUT "compactionThreshold" [THRESHOLD] "the new bytes after which a topic is compacted" "--threshold 100M";
-    "max-producers-per-topic" POST "maxProducersPerTopic" [most("--max-producers-per-topic -p")] "the most producers of a topic" "-p 10";
-    "max-consumers-per-topic" POST "maxConsumersPerTopic" [most("--max-consumers-per-topic -c")] "the most consumers of a topic" "-c 100";
-    "max-unacked-messages-per-consumer" POST "maxUnackedMessagesPerConsumer" [most("--max-unacked-messages-per-consumer --max-unacked-messages-per-topic -c")]
+    "max-producers-per-topic" POST "maxProducersPerTopic" [limit("--max-producers-per-topic -p")] "the most producers of a topic" "-p 10";
+    "max-consumers-per-topic" POST "maxConsumersPerTopic" [limit("--max-consumers-per-topic -c")] "the most consumers of a topic" "-c 100";
+    "max-unacked-messages-per-consumer" POST "maxUnackedMessagesPerConsumer" [limit("--max-unacked-messages-per-consumer --max-unacked-messages-per-topic -c")]
         "the most unacknowledged messages of a consumer" "-c 1000";
-    "max-unacked-messages-per-subscription" POST "maxUnackedMessagesPerSubscription" [most("--max-unacked-messages-per-subscription -c")]
+    "max-unacked-messages-per-subscription" POST "maxUnackedMessagesPerSubscription" [limit("--max-unacked-messages-per-subscription -c")]
         "the most unacknowledged messages of a subscription" "-c 10000";
-    "max-topics-per-namespace" POST "maxTopicsPerNamespace" [most("--max-topics-per-namespace -t")] "the most topics that it has" "-t 500";
+    "max-topics-per-namespace" POST "maxTopicsPerNamespace" [limit("--max-topics-per-namespace -t")] "the most topics that it has" "-t 500";
     "encryption-required" POST "encryptionRequired" SWITCH "whether producers must encrypt" "--enable";
     "subscription-auth-mode" POST "subscriptionAuthMode" [body("--subscription-auth-mode -m", Choice("None Prefix"), "The rule")]
         "whether a subscription's name must begin with the role" "-m Prefix";
@@ -181,17 +181,17 @@ const OF_NAMESPACES: &[Policy] = policies! {
 
 const OF_TOPICS: &[Policy] = policies! {
     "replication-clusters" POST "replication" [CLUSTERS] "the regions that it is replicated to" "--clusters east,west";
-    "message-ttl" POST "messageTTL" [Field { key: "messageTTL", ..TTL.at(Place::Query) }] "the seconds after which unconsumed messages are given up" "--ttl 1h";
-    "subscription-expiration-time" POST "subscriptionExpirationTime" [Field { key: "subscriptionExpirationTime", ..EXPIRY.at(Place::Query) }]
+    "message-ttl" POST "messageTTL" [Field { key: "messageTTL", ..TTL.at(Target::Query) }] "the seconds after which unconsumed messages are given up" "--ttl 1h";
+    "subscription-expiration-time" POST "subscriptionExpirationTime" [Field { key: "subscriptionExpirationTime", ..EXPIRY.at(Target::Query) }]
         "the minutes after which an unused subscription is deleted" "--time 1d";
     "deduplication|deduplication-enabled" POST "deduplicationEnabled" SWITCH "whether repetitions are dropped" "--enable";
     "compaction-threshold" POST "compactionThreshold" [THRESHOLD] "the new bytes after which it is compacted" "--threshold 100M";
-    "max-producers|maxProducers" POST "maxProducers" [most("--max-producers -p")] "the most producers" "-p 10";
-    "max-consumers" POST "maxConsumers" [most("--max-consumers -c")] "the most consumers" "-c 100";
+    "max-producers|maxProducers" POST "maxProducers" [limit("--max-producers -p")] "the most producers" "-p 10";
+    "max-consumers" POST "maxConsumers" [limit("--max-consumers -c")] "the most consumers" "-c 100";
     "max-message-size" POST "maxMessageSize" [body("--max-message-size -m", Bytes, "The size")] "the most bytes of a message" "-m 1M";
-    "max-unacked-messages-per-consumer|max-unacked-messages-on-consumer" POST "maxUnackedMessagesOnConsumer" [most("--maxNum -m")]
+    "max-unacked-messages-per-consumer|max-unacked-messages-on-consumer" POST "maxUnackedMessagesOnConsumer" [limit("--maxNum -m")]
         "the most unacknowledged messages of a consumer" "-m 1000";
-    "max-unacked-messages-per-subscription|max-unacked-messages-on-subscription" POST "maxUnackedMessagesOnSubscription" [most("--maxNum -m")]
+    "max-unacked-messages-per-subscription|max-unacked-messages-on-subscription" POST "maxUnackedMessagesOnSubscription" [limit("--maxNum -m")]
         "the most unacknowledged messages of a subscription" "-m 10000";
     "schema-validation-enforce" POST "schemaValidationEnforced" [ENABLE.or("false")] "whether producers without a schema are refused" "--enable";
     "shadow-topics" PUT "shadowTopics" [body("--topics -t", List, "Full names")] "the topics that mirror it (Meridian has none)" "--topics persistent://acme/orders/mirror";
@@ -205,15 +205,15 @@ impl Policy {
             method,
             path: format!("{base}/{}", self.word),
             fields: Vec::new(),
-            who: Who::Admin,
+            permission: Permission::Admin,
             help,
             example: "",
             prints: String::new(),
-            deed: Deed::Send,
+            action: Action::Send,
         };
         let what = self.what;
         let keys: Vec<&str> =
-            self.fields.iter().filter(|field| field.place == Place::Key).map(|field| field.key).collect();
+            self.fields.iter().filter(|field| field.target == Target::Key).map(|field| field.key).collect();
         let keys: Vec<&str> = keys.chunk_by(|a, b| a == b).map(|same| same[0]).collect();
         let value = if keys.is_empty() { "The value".to_owned() } else { keys.join(", ") };
         let set = verb("set", self.method, format!("Set {what}"));
@@ -235,7 +235,7 @@ pub(super) fn of_namespaces() -> Vec<Verb> {
             "replication" | "allowedClusters" => return vec![set, get],
             "resourcegroup" => {
                 set.path.push_str("/{group}");
-                (set.who, remove.who) = (Who::Super, Who::Super);
+                (set.permission, remove.permission) = (Permission::Super, Permission::Super);
             }
             "schemaValidationEnforced" => get.fields.push(APPLIED),
             "antiAffinity" | "persistence/bookieAffinity" => remove.names += &format!("|delete-{}", policy.names),

@@ -1,9 +1,9 @@
 //! Verbs about the region as a whole: clusters, nodes, tenants, placement, tokens, files.
 
 use super::flags::{BUNDLE, FORCE, ON, YES};
-use super::{Deed, Verb};
+use super::{Action, Verb};
 use crate::admin::field::Kind::{Ago, Ahead, Bytes, Choice, File, List, Number, Pairs, Text};
-use crate::admin::field::{Field, Place, body, key, local, path, query};
+use crate::admin::field::{Field, Target, body, key, local, path, query};
 
 const URL: Field = key("--url", "serviceUrl", Text, "Its admin API");
 const URL_TLS: Field = key("--url-secure", "serviceUrlTls", Text, "Its admin API under TLS");
@@ -45,10 +45,11 @@ pub(super) fn clusters() -> Vec<Verb> {
     let members = key("--broker-list", "brokers", List, "Its nodes, as host:port").or("");
     let all = local("--all -a", "all", ON, "First delete the tenants that have no other cluster, with their data");
     let migrated = query("--migrated", "migrated", ON, "Clients are sent away").or("false");
-    let migration = [migrated, URL.called("--service-url"), URL_TLS.called("--service-url-secure"), BROKER, BROKER_TLS];
+    let migration =
+        [migrated, URL.with_flags("--service-url"), URL_TLS.with_flags("--service-url-secure"), BROKER, BROKER_TLS];
     verbs! {
         "list" GET "clusters" [local("--current -c", "current", ON, "Mark this region with (*); for super users")] Role
-            "Names of all clusters" -> "One name per line" => Deed::ListClusters;
+            "Names of all clusters" -> "One name per line" => Action::ListClusters;
         "create" PUT "clusters/{cluster}" CLUSTER Super "Introduce a peer region" "--url http://west.example:8080 --region-number 2";
         "get" GET "clusters/{cluster}" [] Super "How a cluster is reached" -> "Its addresses, its number and whom it trusts";
         "update" POST "clusters/{cluster}" CLUSTER Super "Change how a cluster is reached" "--url http://west.example:8081";
@@ -63,7 +64,7 @@ pub(super) fn clusters() -> Vec<Verb> {
         "get-failure-domain" GET "clusters/{cluster}/failureDomains/{domain}" [domain] Super "One failure domain" "--domain-name hall-1" -> "Its nodes";
         "list-failure-domains" GET "clusters/{cluster}/failureDomains" [] Super "All failure domains" -> "The nodes of each";
         "delete-failure-domain" DELETE "clusters/{cluster}/failureDomains/{domain}" [domain] Super "Forget a failure domain" "--domain-name hall-1";
-        "delete" DELETE "clusters/{cluster}" [all, YES] Super "Forget a cluster" => Deed::DeleteCluster;
+        "delete" DELETE "clusters/{cluster}" [all, YES] Super "Forget a cluster" => Action::DeleteCluster;
     }
 }
 
@@ -89,14 +90,14 @@ pub(super) fn tenants() -> Vec<Verb> {
     verbs! {
         "list" GET "tenants" [] Super "Names of all tenants" -> "One name per line";
         "create" PUT "tenants/{tenant}" new Super "Make a tenant; without clusters it may use all" "--admin-roles boss"
-            -> "With --token: its namespace, role and token" => Deed::WriteTenant;
+            -> "With --token: its namespace, role and token" => Action::WriteTenant;
         "get" GET "tenants/{tenant}" [] Admin "Admin roles and clusters of a tenant" -> "adminRoles, allowedClusters and its limits";
         "usage" GET "tenants/{tenant}/usage|meridian/usage" [local("--csv", "csv", ON, "As CSV, one row for each namespace")] Admin
             "What a tenant has used in this region; without one all tenants, for super users" "--csv"
-            -> "Messages and bytes in, out, replicated, sent and stored" => Deed::Usage;
-        "update" POST "tenants/{tenant}" tenant Super "Change a tenant; what is not given stays" "--admin-roles boss,ops" => Deed::WriteTenant;
-        "suspend" POST "tenants/{tenant}" [] Super "Close a tenant's producers and consumers and let none in; its data stays" => Deed::Suspend(true);
-        "resume" POST "tenants/{tenant}" [] Super "End a suspension" => Deed::Suspend(false);
+            -> "Messages and bytes in, out, replicated, sent and stored" => Action::Usage;
+        "update" POST "tenants/{tenant}" tenant Super "Change a tenant; what is not given stays" "--admin-roles boss,ops" => Action::WriteTenant;
+        "suspend" POST "tenants/{tenant}" [] Super "Close a tenant's producers and consumers and let none in; its data stays" => Action::Suspend(true);
+        "resume" POST "tenants/{tenant}" [] Super "End a suspension" => Action::Suspend(false);
         "delete" DELETE "tenants/{tenant}" [FORCE] Super "Remove a tenant";
     }
 }
@@ -104,7 +105,7 @@ pub(super) fn tenants() -> Vec<Verb> {
 pub(super) fn nodes() -> Vec<Verb> {
     verbs! {
         "status" GET "cluster/status" [] Super "The nodes of this region: which are up, who votes, who leads, who serves how much"
-            -> "One line per node" => Deed::Nodes;
+            -> "One line per node" => Action::Nodes;
         "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Even where the server advises against it", ..FORCE }] Super
             "Take a node out of this region for good";
     }
@@ -124,7 +125,7 @@ pub(super) fn tokens() -> Vec<Verb> {
     verbs! {
         "revoke" PUT "meridian/revoked-tokens" revoke Super "Refuse a token, or all of a role, and end its connections" "--subject app --issued-before 0s";
         "list-revoked" GET "meridian/revoked-tokens" [] Super "Tokens that are no longer believed" -> "The revocations";
-        "restore" DELETE "meridian/revoked-tokens" [id.at(Place::Query), subject.at(Place::Query)] Super "Believe revoked tokens again" "--subject app";
+        "restore" DELETE "meridian/revoked-tokens" [id.at(Target::Query), subject.at(Target::Query)] Super "Believe revoked tokens again" "--subject app";
     }
 }
 
@@ -255,8 +256,8 @@ pub(in crate::admin) fn files() -> Vec<Verb> {
     ];
     verbs! {
         "export" GET "" export Owner "Write tenants, namespaces, policies, permissions, topics and schemas as one file" "--tenant acme"
-            -> "YAML that `apply` takes" => Deed::Export;
+            -> "YAML that `apply` takes" => Action::Export;
         "apply" PUT "{file}|" apply Owner "Show how the region differs from a file, ask, and make it so; what the file does not name stays" "--dry-run"
-            -> "One line per change: + new, ~ changed, - unset. After a refusal, what was and was not applied" => Deed::Apply;
+            -> "One line per change: + new, ~ changed, - unset. After a refusal, what was and was not applied" => Action::Apply;
     }
 }

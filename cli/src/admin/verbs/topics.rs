@@ -1,14 +1,14 @@
 //! Verbs about topics, their subscriptions, messages and schemas.
 
 use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
-use super::{Deed, Verb, policies};
+use super::{Action, Verb, policies};
 use crate::admin::field::Kind::{Ago, Bytes, Choice, File, MessageId, Number, Pair, Pairs, Seconds, Text};
-use crate::admin::field::{Field, Place, body, key, local, path, query};
+use crate::admin::field::{Field, Target, body, key, local, path, query};
 
 const DOMAIN: Field = local("--topic-domain -td", "domain", Choice("persistent non-persistent"), "Only this kind");
 const PARTITIONS: Field = body("--partitions -p", Number, "How many partitions it has");
 const PROPERTY: Field = body("--property -p", Pair, "A property; once for each");
-const METADATA: Field = PROPERTY.called("--metadata -m").optional();
+const METADATA: Field = PROPERTY.with_flags("--metadata -m").optional();
 const SCHEMA_TOO: Field = local("--deleteSchema -d", "schema", ON, "Makes no difference: the schema goes with it");
 const DELETE: [Field; 4] = [
     FORCE,
@@ -25,16 +25,16 @@ const STATS: [Field; 5] = [
 ];
 const WAIT: Field = local("--wait-complete -w", "wait", ON, "Wait until it has ended");
 const ID: Field = body("--message-id --messageId -m", MessageId, "A message, earliest or latest");
-const POSITION: Field = ID.called("--position -p");
+const POSITION: Field = ID.with_flags("--position -p");
 const EXCLUDE: Field = key("--exclude-reset-position -e", "excluded", ON, "Without that message itself");
 const SINCE: Field = path("--time -t", "time", Ago, "So long ago, or a date like 2026-06-28T16:53:08Z");
 const OLDER: Field = path("--expireTime --expire-time -t", "time", Seconds, "What is older than this");
 
 pub(super) fn all() -> Vec<Verb> {
-    [life(), state(), subscriptions(), messages(), policies::of_topics(GLOBAL)].into_iter().flatten().collect()
+    [lifecycle(), state(), subscriptions(), messages(), policies::of_topics(GLOBAL)].into_iter().flatten().collect()
 }
 
-fn life() -> Vec<Verb> {
+fn lifecycle() -> Vec<Verb> {
     let grow = [
         PARTITIONS,
         query("--update-local-only -ulo", "updateLocalTopicOnly", ON, "Only in this region"),
@@ -45,31 +45,31 @@ fn life() -> Vec<Verb> {
         local("--properties -p", "with", Pairs, "Its properties"),
     ];
     verbs! {
-        "list|list-in-bundle" GET "persistent/{ns}" [DOMAIN, BUNDLE.at(Place::Query).optional(), SYSTEM] Client "Topics of a namespace" -> "One name per line" => Deed::ListTopics;
-        "list-partitioned-topics" GET "persistent/{ns}/partitioned" [DOMAIN, SYSTEM] Client "Partitioned topics of a namespace" -> "One name per line" => Deed::ListTopics;
+        "list|list-in-bundle" GET "persistent/{ns}" [DOMAIN, BUNDLE.at(Target::Query).optional(), SYSTEM] Client "Topics of a namespace" -> "One name per line" => Action::ListTopics;
+        "list-partitioned-topics" GET "persistent/{ns}/partitioned" [DOMAIN, SYSTEM] Client "Partitioned topics of a namespace" -> "One name per line" => Action::ListTopics;
         "create" PUT "{topic}" [METADATA] Admin "Make a topic without partitions" "--metadata owner=shop";
-        "create-partitioned-topic" PUT "{topic}/partitions" [PARTITIONS, Field { key: "properties", ..METADATA.at(Place::Local) }] Admin
-            "Make a topic with partitions" "--partitions 2" => Deed::CreatePartitions;
+        "create-partitioned-topic" PUT "{topic}/partitions" [PARTITIONS, Field { key: "properties", ..METADATA.at(Target::Local) }] Admin
+            "Make a topic with partitions" "--partitions 2" => Action::CreatePartitions;
         "update-partitioned-topic" POST "{topic}/partitions" grow Admin "Add partitions" "--partitions 4";
         "create-missed-partitions" POST "{topic}/createMissedPartitions" [] Admin "Make the partitions that a topic lacks";
         "get-partitioned-topic-metadata" GET "{topic}/partitions" [] Client "How many partitions" -> "Their number; 0 for a topic without";
         "delete-partitioned-topic" DELETE "{topic}/partitions" [FORCE, SCHEMA_TOO] Admin "Remove a partitioned topic";
-        "delete" DELETE "{topic}" DELETE Admin "Remove a topic, or many" -> "Nothing for one; the names of many" => Deed::DeleteTopics;
+        "delete" DELETE "{topic}" DELETE Admin "Remove a topic, or many" -> "Nothing for one; the names of many" => Action::DeleteTopics;
         "unload" PUT "{topic}/unload" [] Admin "Close it; clients come back";
         "truncate" DELETE "{topic}/truncate" [] Admin "Drop all its messages";
         "trim-topic" POST "{topic}/trim" [] Admin "Free now what neither a subscription nor retention holds";
         "terminate" POST "{topic}/terminate" [] Admin "Refuse further messages for good" -> "The id of the last message";
         "partitioned-terminate" POST "{topic}/terminate/partitions" [] Admin "Refuse further messages on all partitions" -> "The last id of each";
         "compact" PUT "{topic}/compaction" [] Admin "Hide replaced messages from those who read the newest value of each key";
-        "compaction-status" GET "{topic}/compaction" [WAIT] Admin "How the last compaction went" "--wait-complete" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Deed::Progress;
+        "compaction-status" GET "{topic}/compaction" [WAIT] Admin "How the last compaction went" "--wait-complete" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Action::Progress;
         "offload" PUT "{topic}/offload" [local("--size-threshold -s", "size", Bytes, "How much stays")] Admin "Move old ledgers to another store" "-s 10G"
-            => Deed::Absent("Meridian has no second store; bound a topic with `topicPolicies set-retention`");
-        "offload-status" GET "{topic}/offload" [WAIT] Admin "How the last move to another store went" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Deed::Progress;
+            => Action::Unsupported("Meridian has no second store; bound a topic with `topicPolicies set-retention`");
+        "offload-status" GET "{topic}/offload" [WAIT] Admin "How the last move to another store went" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Action::Progress;
         "create-shadow-topic" PUT "{topic}" shadow Admin "Make a topic that mirrors another" "--source acme/orders/paid"
-            => Deed::Absent("Meridian has no shadow topics; subscribe to the original");
-        "get-shadow-source" GET "{topic}/properties" [] Admin "The topic that it mirrors" -> "Its name, or nothing" => Deed::Pick("PULSAR.SHADOW_SOURCE");
-        "enable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Drop repetitions" => Deed::Switch(true);
-        "disable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Store repetitions" => Deed::Switch(false);
+            => Action::Unsupported("Meridian has no shadow topics; subscribe to the original");
+        "get-shadow-source" GET "{topic}/properties" [] Admin "The topic that it mirrors" -> "Its name, or nothing" => Action::Pick("PULSAR.SHADOW_SOURCE");
+        "enable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Drop repetitions" => Action::Switch(true);
+        "disable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Store repetitions" => Action::Switch(false);
     }
 }
 
@@ -85,7 +85,7 @@ fn state() -> Vec<Verb> {
         "get-backlog-size" PUT "{topic}/backlogSize" [ID.or("earliest")] Client "How much is stored from a message on" -> "Bytes";
         "lookup" GET "/lookup/v2/topic/{topic}" [] Client "The server that owns it" -> "Its addresses";
         "partitioned-lookup" GET "{topic}/partitions" [local("--sort-by-broker -s", "sort", ON, "The partitions of each server")] Client
-            "The servers that own its partitions" -> "The address for each partition" => Deed::LookUpPartitions;
+            "The servers that own its partitions" -> "The address for each partition" => Action::LookUpPartitions;
         "bundle-range" GET "/lookup/v2/topic/{topic}/bundle" [] Client "The bundle that it belongs to" -> "The range";
         "grant-permission" POST "{topic}/permissions/{role}" [ROLE, ACTIONS] Admin "Allow a role to produce or consume" "--role app --actions consume";
         "permissions" GET "{topic}/permissions" [] Admin "Who may do what" -> "The actions of each role";
@@ -98,7 +98,7 @@ fn state() -> Vec<Verb> {
 
 fn subscriptions() -> Vec<Verb> {
     let replicated = query("--replicated -r", "replicated", ON, "Acknowledgements count in other regions");
-    let create = [SUB, ID.or("latest"), replicated, Field { key: "properties", ..PROPERTY.at(Place::Key).optional() }];
+    let create = [SUB, ID.or("latest"), replicated, Field { key: "properties", ..PROPERTY.at(Target::Key).optional() }];
     let clear = local("--clear -c", "clear", ON, "None at all").either();
     verbs! {
         "create-subscription" PUT "{topic}/subscription/{sub}" create Consumer "Make a subscription, at the end or at a message" "-s billing -m earliest";
@@ -141,13 +141,13 @@ fn messages() -> Vec<Verb> {
         [path("--ledgerId -l", "ledger", Number, "The ledger"), path("--entryId -e", "entry", Number, "The entry")];
     verbs! {
         "peek-messages" GET "{topic}/subscription/{sub}/position" peek Consumer "Look at the next messages of a subscription without taking them" "-s billing -n 10 --details"
-            -> "The content of each: text, or a hex dump" => Deed::Peek;
+            -> "The content of each: text, or a hex dump" => Action::Peek;
         "examine-messages" GET "{topic}/examinemessage" examine Consumer "Look at an entry, counted from one end" "-i earliest -m 1"
-            -> "Id, times, key, properties and content of its messages" => Deed::Entry;
+            -> "Id, times, key, properties and content of its messages" => Action::Entry;
         "get-message-by-id" GET "{topic}/ledger/{ledger}/entry/{entry}" entry Consumer "Look at one entry" "-l 12 -e 0"
-            -> "Id, times, key, properties and content of its messages" => Deed::Entry;
+            -> "Id, times, key, properties and content of its messages" => Action::Entry;
         "last-message-id" GET "{topic}/lastMessageId" [] Consumer "Id of the newest message" -> "Ledger and entry";
-        "get-message-id" GET "{topic}/messageid/{time}" [SINCE.called("--datetime --time -d")] Consumer
+        "get-message-id" GET "{topic}/messageid/{time}" [SINCE.with_flags("--datetime --time -d")] Consumer
             "Id of the first message since a time" "--datetime 2021-06-28T16:53:08Z" -> "Ledger and entry";
         "get-message-id-by-index" GET "{topic}/getMessageIdByIndex" [query("--index -i", "index", Number, "Counted from 0").required()] Consumer
             "Id of a message by its number in the topic" "--index 0" -> "Ledger and entry";
@@ -178,11 +178,11 @@ pub(super) fn schemas() -> Vec<Verb> {
     ];
     verbs! {
         "upload" POST "schemas/{subject}/schema" file Producer "Register a schema" "--filename order.json" -> "Its version";
-        "get" GET "schemas/{subject}/schema|schemas/{subject}/schema/{version}" get Client "The newest schema, or others" -> "Version, type, definition and properties" => Deed::Schemas;
+        "get" GET "schemas/{subject}/schema|schemas/{subject}/schema/{version}" get Client "The newest schema, or others" -> "Version, type, definition and properties" => Action::Schemas;
         "compatibility" POST "schemas/{subject}/compatibility" file Client "Whether a schema would be taken" "--filename order.json" -> "The verdict and the strategy";
         "metadata" GET "schemas/{subject}/metadata" [] Client "Where the versions are stored" -> "The place of each version";
         "delete" DELETE "schemas/{subject}/schema" [Field { help: "Erase it: old messages lose it too", ..FORCE }] Admin "Delete the schema of a topic" -> "The last version";
         "extract" POST "schemas/{subject}/schema" extract Producer "Register the schema of a Java class" "--jar shop.jar --classname shop.Order --type avro"
-            => Deed::Absent("reading a Java class takes a Java machine; write the schema into a file and use `schemas upload`");
+            => Action::Unsupported("reading a Java class takes a Java machine; write the schema into a file and use `schemas upload`");
     }
 }

@@ -3,8 +3,8 @@
 //! **What**  A tenant or namespace is the restore's *own* when it is absent, blank, or marked by an earlier run of the same
 //! restore. In any other the restore is a *guest*: it adds topics there and holds only these still.
 
-use super::image::OF_REGIONS;
-use crate::admin::texts;
+use super::image::GEO_POLICIES;
+use crate::admin::strings;
 use crate::backup::args::Existing;
 use crate::backup::manifest::Contents;
 use crate::backup::settings::{Keys, Namespace, Settings, Topic, keys, topic_of};
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 /// The property of a namespace that says `STAGE own|guest FLAGS` while a restore is unfinished.
 pub(super) const MARK: &str = "meridian.restore";
 /// Policies that decide how messages are stored, and so come before them.
-const OF_STORING: [&str; 5] =
+const STORAGE_POLICIES: [&str; 5] =
     ["persistence", "bookieAffinity", "antiAffinity", "deduplication", "deduplicationEnabled"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,7 +29,7 @@ pub(super) enum Stage {
 pub(super) struct Claim {
     /// How far earlier runs have come.
     pub(super) stage: Stage,
-    words: String,
+    flags: String,
     groups: BTreeSet<String>,
     tenants: BTreeSet<TenantName>,
     namespaces: BTreeSet<NamespaceName>,
@@ -44,19 +44,19 @@ impl Claim {
         wanted: &Contents,
         found: &Settings,
         taken: &BTreeSet<TopicName>,
-        words: &str,
+        flags: &str,
     ) -> Result<Self, Vec<String>> {
         let in_use: BTreeSet<&NamespaceName> = taken.iter().map(TopicName::namespace).collect();
         let mark = |name: &NamespaceName| mark_of(found.namespaces.get(name)?);
         let is_own = |name: &NamespaceName| match mark(name) {
-            Some((_, role, theirs)) => role == "own" && theirs == words,
+            Some((_, role, theirs)) => role == "own" && theirs == flags,
             None => !in_use.contains(name) && found.namespaces.get(name).is_none_or(is_blank),
         };
-        let (mut stage, mut obstacles) = (Stage::Unmarked, Vec::new());
+        let (mut stage, mut conflicts) = (Stage::Unmarked, Vec::new());
         for name in wanted.settings.namespaces.keys() {
             match mark(name) {
-                Some((reached, _, theirs)) if theirs == words => stage = stage.max(reached),
-                Some((_, _, theirs)) => obstacles.push(format!(
+                Some((reached, _, theirs)) if theirs == flags => stage = stage.max(reached),
+                Some((_, _, theirs)) => conflicts.push(format!(
                     "another restore is unfinished in {name}: run it again with {theirs}, or delete what it has made \
                      and the namespace's property {MARK}"
                 )),
@@ -67,26 +67,26 @@ impl Claim {
         if stage == Stage::Filled {
             let gone =
                 |name| format!("{name} was restored and is gone again: delete the property {MARK} of the namespaces");
-            obstacles.extend(of_logs.difference(taken).map(gone));
+            conflicts.extend(of_logs.difference(taken).map(gone));
         } else {
             let all: BTreeSet<&TopicName> = wanted.settings.topics.keys().chain(&of_logs).collect();
             let there = all.into_iter().filter(|name| taken.contains(name) && mark(name.namespace()).is_none());
-            obstacles.extend(there.map(|name| format!("{name} exists")));
+            conflicts.extend(there.map(|name| format!("{name} exists")));
         }
         let is_own_tenant = |(name, record): &(&TenantName, &Keys)| {
             // Restores of older versions begin with the weight, too.
-            let is_begun = |found: &Keys| {
+            let is_started = |found: &Keys| {
                 let is_early = |key: &str| ["shareWeight", "publishBurstSeconds"].contains(&key);
                 found
                     .iter()
                     .all(|(key, value)| key == "allowedClusters" || is_early(key) && record.get(key) == Some(value))
             };
-            found.tenants.get(name).is_none_or(is_begun)
+            found.tenants.get(name).is_none_or(is_started)
                 && found.namespaces.keys().filter(|one| one.tenant() == *name).all(is_own)
         };
         let claim = Self {
             stage,
-            words: words.to_owned(),
+            flags: flags.to_owned(),
             groups: wanted
                 .settings
                 .resource_groups
@@ -97,7 +97,7 @@ impl Claim {
             tenants: wanted.settings.tenants.iter().filter(is_own_tenant).map(|(name, _)| name.clone()).collect(),
             namespaces: wanted.settings.namespaces.keys().filter(|name| is_own(name)).cloned().collect(),
         };
-        if obstacles.is_empty() { Ok(claim) } else { Err(obstacles) }
+        if conflicts.is_empty() { Ok(claim) } else { Err(conflicts) }
     }
 
     pub(super) fn owns(&self, tenant: &TenantName) -> bool {
@@ -125,8 +125,8 @@ impl Claim {
             let role = if self.namespaces.contains(name) { "own" } else { "guest" };
             let mark = match stage {
                 Stage::Unmarked => None,
-                Stage::Filling => Some(format!("filling {role} {}", self.words)),
-                Stage::Filled => Some(format!("filled {role} {}", self.words)),
+                Stage::Filling => Some(format!("filling {role} {}", self.flags)),
+                Stage::Filled => Some(format!("filled {role} {}", self.flags)),
             };
             let properties = keys(json!({ MARK: mark }));
             marked
@@ -138,7 +138,7 @@ impl Claim {
 
     /// The topics, under policies that take every message and drop none.
     pub(super) fn held(&self, wanted: &Settings) -> Settings {
-        let storing = |policies: &Keys| only(policies, |key| OF_STORING.contains(&key));
+        let storing = |policies: &Keys| only(policies, |key| STORAGE_POLICIES.contains(&key));
         let resource_groups = only(&wanted.resource_groups, |name| self.groups.contains(name));
         let mut held = Settings { resource_groups, ..Settings::default() };
         for (name, namespace) in wanted.namespaces.iter().filter(|(name, _)| self.namespaces.contains(name)) {
@@ -159,7 +159,7 @@ impl Claim {
     pub(super) fn topics_first(&self, wanted: &Settings) -> Settings {
         let mut first = Settings { topics: wanted.topics.clone(), ..Settings::default() };
         first.topics.retain(|name, topic| self.namespaces.contains(name.namespace()) && has_policies(topic));
-        first.policies().for_each(|policies| policies.retain(|key, _| !OF_REGIONS.contains(&key.as_str())));
+        first.policies().for_each(|policies| policies.retain(|key, _| !GEO_POLICIES.contains(&key.as_str())));
         first
     }
 
@@ -197,20 +197,20 @@ impl Claim {
 /// The namespaces of the region from which restored messages would go on to others.
 pub(super) fn replicated(wanted: &Settings, found: &Settings) -> Vec<String> {
     let has_others =
-        |namespace: &Namespace| namespace.policies.get("replication").is_some_and(|all| texts(all).count() > 1);
+        |namespace: &Namespace| namespace.policies.get("replication").is_some_and(|all| strings(all).count() > 1);
     let names = wanted.namespaces.keys().filter(|name| found.namespaces.get(name).is_some_and(has_others));
     names.map(NamespaceName::to_string).collect()
 }
 
 /// Stage, role and flags.
 fn mark_of(namespace: &Namespace) -> Option<(Stage, &str, &str)> {
-    let mut words = namespace.properties.get(MARK)?.as_str()?.splitn(3, ' ');
-    let stage = if words.next() == Some("filled") { Stage::Filled } else { Stage::Filling };
-    Some((stage, words.next().unwrap_or_default(), words.next().unwrap_or_default()))
+    let mut flags = namespace.properties.get(MARK)?.as_str()?.splitn(3, ' ');
+    let stage = if flags.next() == Some("filled") { Stage::Filled } else { Stage::Filling };
+    Some((stage, flags.next().unwrap_or_default(), flags.next().unwrap_or_default()))
 }
 
 fn is_blank(namespace: &Namespace) -> bool {
-    let is_alone = |(key, regions): (&String, &Value)| key == "replication" && texts(regions).count() <= 1;
+    let is_alone = |(key, regions): (&String, &Value)| key == "replication" && strings(regions).count() <= 1;
     let rest = Namespace { bundles: None, policies: Keys::new(), ..namespace.clone() };
     namespace.policies.iter().all(is_alone) && rest == Namespace::default()
 }

@@ -1,19 +1,19 @@
 //! `meridian restore --verify`: holds a region against a backup, entry by entry and byte by byte. Changes nothing.
 
-use super::Restoring;
+use super::Restorer;
 use super::claim::MARK;
-use super::line::Line;
+use super::entry_stream::EntryStream;
+use super::ordinals::PositionMap;
 use super::schemas::{self, Versions};
 use super::surplus::unset_surplus;
-use super::walk::Walk;
 use crate::admin::setup;
 use crate::backup::args::Existing;
-use crate::backup::cut::Shape;
+use crate::backup::cut::LogSnapshot;
 use crate::backup::manifest::Log;
 use crate::backup::reader::Reader;
-use crate::backup::region::{COMPACTION, Region, about};
+use crate::backup::region::{COMPACTION, Region, in_topic};
 use crate::backup::settings::Settings;
-use crate::backup::{note, some_of};
+use crate::backup::{first_lines, note};
 use crate::exit::Failure;
 use base::TopicName;
 use bytes::Bytes;
@@ -21,7 +21,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 
 /// What was found of one log.
 #[derive(Debug, Default)]
-struct Verdict {
+struct LogComparison {
     differences: Vec<String>,
     messages: u64,
     /// Entries at its beginning that the region has let go of.
@@ -32,8 +32,8 @@ struct Verdict {
 ///
 /// # Errors
 /// The differences.
-pub(super) async fn all(restoring: &Restoring, found: &Settings, existing: Option<Existing>) -> Result<u64, Failure> {
-    let Restoring { region, contents, .. } = restoring;
+pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option<Existing>) -> Result<u64, Failure> {
+    let Restorer { region, contents, .. } = restoring;
     let mut wanted = contents.settings.clone();
     let is_marked =
         |name: &&_| found.namespaces.get(*name).is_some_and(|namespace| namespace.properties.contains_key(MARK));
@@ -52,89 +52,98 @@ pub(super) async fn all(restoring: &Restoring, found: &Settings, existing: Optio
     }
     let versions = restoring.versions(schemas::find).await?;
     for (topic, schemas) in &contents.schemas {
-        let lacking = schemas
+        let missing = schemas
             .iter()
             .filter(|schema| versions.get(topic).is_none_or(|found| !found.contains_key(&schema.version)));
         differences
-            .extend(lacking.map(|schema| format!("{topic}: the schema of version {} is lacking", schema.version)));
+            .extend(missing.map(|schema| format!("{topic}: the schema of version {} is lacking", schema.version)));
     }
-    let verdicts = stream::iter(&contents.logs).map(async |(topic, own)| {
-        let verdict = Box::pin(log(restoring, topic, own, versions.get(&topic.partitioned()))).await;
-        Ok::<_, Failure>((topic, verdict.map_err(about(topic))?))
+    let comparisons = stream::iter(&contents.logs).map(async |(topic, own)| {
+        let comparison = Box::pin(log(restoring, topic, own, versions.get(&topic.partitioned()))).await;
+        Ok::<_, Failure>((topic, comparison.map_err(in_topic(topic))?))
     });
-    let verdicts: Vec<(&TopicName, Verdict)> = verdicts.buffered(region.jobs).try_collect().await?;
-    for (topic, verdict) in &verdicts {
-        differences.extend(verdict.differences.iter().map(|how| format!("{topic}: {how}")));
-        if verdict.trimmed > 0 {
+    let comparisons: Vec<(&TopicName, LogComparison)> = comparisons.buffered(region.jobs).try_collect().await?;
+    for (topic, comparison) in &comparisons {
+        differences.extend(comparison.differences.iter().map(|how| format!("{topic}: {how}")));
+        if comparison.trimmed > 0 {
             note(&format!(
                 "{topic} no longer has its first {} entries: they were trimmed, and are not compared",
-                verdict.trimmed
+                comparison.trimmed
             ));
         }
     }
     if differences.is_empty() {
-        return Ok(verdicts.iter().map(|(_, verdict)| verdict.messages).sum());
+        return Ok(comparisons.iter().map(|(_, comparison)| comparison.messages).sum());
     }
     let cause = "What clients and policies have done since the restore counts too";
-    Err(Failure::refused(format!("the region differs from the backup:\n{}{cause}", some_of(&differences))))
+    Err(Failure::refused(format!("the region differs from the backup:\n{}{cause}", first_lines(&differences))))
 }
 
 /// Begins again when the log is trimmed under it.
 async fn log(
-    restoring: &Restoring,
+    restoring: &Restorer,
     topic: &TopicName,
     log: &Log,
     versions: Option<&Versions>,
-) -> Result<Verdict, Failure> {
+) -> Result<LogComparison, Failure> {
     let region = &restoring.region;
     loop {
-        let Some(shape) = region.shape(topic).await? else {
-            return Ok(Verdict { differences: vec!["it does not exist".to_owned()], ..Verdict::default() });
+        let Some(snapshot) = region.snapshot(topic).await? else {
+            return Ok(LogComparison { differences: vec!["it does not exist".to_owned()], ..LogComparison::default() });
         };
-        let verdict = against(region, topic, &shape, log, Walk::new(&restoring.catalog, topic, log, versions)).await?;
-        if verdict.differences.is_empty() || region.shape(topic).await?.is_none_or(|now| now.trimmed == shape.trimmed) {
-            return Ok(verdict);
+        let comparison =
+            compare_log(region, topic, &snapshot, log, EntryStream::new(&restoring.catalog, topic, log, versions))
+                .await?;
+        if comparison.differences.is_empty()
+            || region.snapshot(topic).await?.is_none_or(|now| now.trimmed == snapshot.trimmed)
+        {
+            return Ok(comparison);
         }
     }
 }
 
-async fn against(
+async fn compare_log(
     region: &Region,
     topic: &TopicName,
-    shape: &Shape,
+    snapshot: &LogSnapshot,
     log: &Log,
-    mut walk: Walk<'_>,
-) -> Result<Verdict, Failure> {
-    let mut verdict = Verdict::default();
-    let line = match read_back(region, topic, shape, &mut walk, |_, messages| verdict.messages += u64::from(messages))
-        .await?
-    {
-        Ok(line) => line,
-        Err(how) => return Ok(Verdict { differences: vec![how], ..verdict }),
-    };
+    mut walk: EntryStream<'_>,
+) -> Result<LogComparison, Failure> {
+    let mut comparison = LogComparison::default();
+    let positions =
+        match read_back(region, topic, snapshot, &mut walk, |_, messages| comparison.messages += u64::from(messages))
+            .await?
+        {
+            Ok(positions) => positions,
+            Err(how) => return Ok(LogComparison { differences: vec![how], ..comparison }),
+        };
     if walk.next().await?.is_some() {
-        verdict.differences.push(format!("it ends after {} entries, and the backup has more", line.ordinals.end));
+        comparison
+            .differences
+            .push(format!("it ends after {} entries, and the backup has more", positions.ordinals.end));
     }
-    verdict.trimmed = line.ordinals.start;
-    let mut traits = region.subscriptions(topic).await?;
+    comparison.trimmed = positions.ordinals.start;
+    let mut infos = region.subscriptions(topic).await?;
     for (name, wanted) in &log.subscriptions {
-        let marks = walk.line.marks(&wanted.acknowledged, 0);
-        let how = match shape.cursors.get(name.as_str()).zip(traits.remove(name)) {
+        let marks = walk.positions.marks(&wanted.acknowledged, 0);
+        let how = match snapshot.cursors.get(name.as_str()).zip(infos.remove(name)) {
             None => "is lacking",
-            Some((acks, _)) if line.marks(acks, line.ordinals.start) != marks => "has acknowledged other messages",
-            Some((_, traits)) if traits != (wanted.properties.clone(), wanted.replicated) => "has other properties",
+            Some((acks, _)) if positions.marks(acks, positions.ordinals.start) != marks => {
+                "has acknowledged other messages"
+            }
+            Some((_, infos)) if infos != (wanted.properties.clone(), wanted.replicated) => "has other properties",
             Some(_) => continue,
         };
-        verdict.differences.push(format!("subscription {name} {how}"));
+        comparison.differences.push(format!("subscription {name} {how}"));
     }
-    verdict.differences.extend(traits.keys().map(|name| format!("subscription {name} is not in the backup")));
-    if log.terminated != shape.terminated {
-        verdict.differences.push(format!("it is {}terminated", if shape.terminated { "" } else { "not " }));
+    comparison.differences.extend(infos.keys().map(|name| format!("subscription {name} is not in the backup")));
+    if log.terminated != snapshot.terminated {
+        comparison.differences.push(format!("it is {}terminated", if snapshot.terminated { "" } else { "not " }));
     }
-    if log.compacted && !line.ordinals.is_empty() && !shape.cursors.contains_key(COMPACTION) {
-        verdict.differences.push("it is not compacted".to_owned());
+    if log.compacted && !positions.ordinals.is_empty() && !snapshot.cursors.contains_key(COMPACTION) {
+        comparison.differences.push("it is not compacted".to_owned());
     }
-    Ok(verdict)
+    Ok(comparison)
 }
 
 /// Reads all that a log has, which must be what `walk` gives, and gives where it stands; or how it differs. Of a log that was
@@ -142,15 +151,15 @@ async fn against(
 pub(super) async fn read_back(
     region: &Region,
     topic: &TopicName,
-    shape: &Shape,
-    walk: &mut Walk<'_>,
+    snapshot: &LogSnapshot,
+    walk: &mut EntryStream<'_>,
     mut seen: impl FnMut(&Bytes, u32),
-) -> Result<Result<Line, String>, Failure> {
-    let mut reader = Reader::new(region, topic, shape.created_ms, shape.spans_after(None));
-    let mut line: Option<Line> = None;
+) -> Result<Result<PositionMap, String>, Failure> {
+    let mut reader = Reader::new(region, topic, snapshot.created_ms, snapshot.spans_after(None));
+    let mut positions: Option<PositionMap> = None;
     while let Some(entry) = reader.next().await? {
         let mut own = walk.next().await?;
-        while line.is_none() && shape.trimmed.is_some() && own.as_ref().is_some_and(|own| *own != entry.body) {
+        while positions.is_none() && snapshot.trimmed.is_some() && own.as_ref().is_some_and(|own| *own != entry.body) {
             own = walk.next().await?;
         }
         match own {
@@ -158,10 +167,12 @@ pub(super) async fn read_back(
             Some(_) => return Ok(Err(format!("its entry {} is not that of the backup", entry.position))),
             None => return Ok(Err(format!("its entries from {} on are not in the backup", entry.position))),
         }
-        line.get_or_insert_with(|| Line::beginning_at(walk.line.ordinals.end - 1)).push(entry.position);
+        positions
+            .get_or_insert_with(|| PositionMap::beginning_at(walk.positions.ordinals.end - 1))
+            .push(entry.position);
     }
-    if line.is_none() && shape.trimmed.is_some() {
+    if positions.is_none() && snapshot.trimmed.is_some() {
         while walk.next().await?.is_some() {}
     }
-    Ok(Ok(line.unwrap_or_else(|| Line::beginning_at(walk.line.ordinals.end))))
+    Ok(Ok(positions.unwrap_or_else(|| PositionMap::beginning_at(walk.positions.ordinals.end))))
 }

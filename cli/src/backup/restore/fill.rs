@@ -2,19 +2,19 @@
 //!
 //! **What**  It begins by reading back what is there, so it can be run again at any point.
 
-use super::Restoring;
+use super::Restorer;
 use super::compare::read_back;
-use super::line::{Line, Marks};
+use super::entry_stream::EntryStream;
+use super::ordinals::{OrdinalAcks, PositionMap};
 use super::schemas::Versions;
-use super::walk::Walk;
 use super::writer::Writer;
 use crate::admin::argument;
-use crate::backup::cut::Shape;
+use crate::backup::cut::LogSnapshot;
 use crate::backup::manifest::{Log, Subscription};
 use crate::backup::note;
 use crate::backup::reader::join;
-use crate::backup::region::{PAUSE, Region, lost, path_of};
-use crate::client::{Connection, refusal};
+use crate::backup::region::{RETRY_DELAY, Region, classify_error, path_of};
+use crate::client::{Connection, server_error};
 use crate::exit::Failure;
 use base::{SubscriptionName, TopicName};
 use serde_json::json;
@@ -26,38 +26,38 @@ const ACK_WEIGHT_MAX: usize = 2_000;
 
 /// Gives the number of messages that it has published.
 pub(super) async fn log(
-    restoring: &Restoring,
+    restoring: &Restorer,
     topic: &TopicName,
     log: &Log,
     versions: Option<&Versions>,
 ) -> Result<u64, Failure> {
     let (region, path) = (&restoring.region, path_of(topic));
-    let found = region.shape(topic).await?;
+    let found = region.snapshot(topic).await?;
     if found.is_none() {
         region.change("PUT", &path, Some(&json!(log.properties))).await?;
     }
     let is_terminated = found.is_some_and(|shape| shape.terminated);
-    let mut walk = Walk::new(&restoring.catalog, topic, log, versions);
+    let mut walk = EntryStream::new(&restoring.catalog, topic, log, versions);
     // It stays open to the end, and so keeps others out.
     let mut writer = if is_terminated || log.pieces.is_empty() { None } else { Some(writer(region, topic).await?) };
-    let (line, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;
-    let filled = shape(region, topic).await?;
-    if filled.entries() != line.ordinals.end {
+    let (positions, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;
+    let filled = snapshot(region, topic).await?;
+    if filled.entries() != positions.ordinals.end {
         return Err(foreign("somebody else has published to it, or has truncated it"));
     }
     for (name, subscription) in &log.subscriptions {
-        let marks = walk.line.marks(&subscription.acknowledged, 0);
-        if marks != Marks::default()
-            && filled.cursors.get(name.as_str()).is_some_and(|acks| line.marks(acks, 0) == marks)
+        let marks = walk.positions.marks(&subscription.acknowledged, 0);
+        if marks != OrdinalAcks::default()
+            && filled.cursors.get(name.as_str()).is_some_and(|acks| positions.marks(acks, 0) == marks)
         {
             continue;
         }
         create(region, topic, name, subscription).await?;
-        acknowledge(region, topic, name, &line, marks)
+        acknowledge(region, topic, name, &positions, marks)
             .await
-            .map_err(|failure| failure.reworded(|words| format!("{name}: {words}")))?;
+            .map_err(|failure| failure.map_reason(|message| format!("{name}: {message}")))?;
     }
-    if log.compacted && !line.ordinals.is_empty() {
+    if log.compacted && !positions.ordinals.is_empty() {
         compact(region, topic).await?;
     }
     if log.terminated && !is_terminated {
@@ -66,8 +66,8 @@ pub(super) async fn log(
     Ok(sent)
 }
 
-async fn shape(region: &Region, topic: &TopicName) -> Result<Shape, Failure> {
-    region.shape(topic).await?.ok_or_else(|| Failure::unreachable("it was created, and is not found"))
+async fn snapshot(region: &Region, topic: &TopicName) -> Result<LogSnapshot, Failure> {
+    region.snapshot(topic).await?.ok_or_else(|| Failure::unreachable("it was created, and is not found"))
 }
 
 fn foreign(how: &str) -> Failure {
@@ -90,26 +90,30 @@ async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
 async fn entries(
     region: &Region,
     topic: &TopicName,
-    walk: &mut Walk<'_>,
+    walk: &mut EntryStream<'_>,
     mut writer: Option<&mut Writer>,
-) -> Result<(Line, u64), Failure> {
-    let shape = shape(region, topic).await?;
+) -> Result<(PositionMap, u64), Failure> {
+    let shape = snapshot(region, topic).await?;
     if shape.trimmed.is_some() {
         return Err(foreign("it has lost its first messages while it was restored"));
     }
-    let seen = |body: &_, _| writer.iter_mut().for_each(|writer| _ = writer.note(body));
-    let line = read_back(region, topic, &shape, walk, seen).await?.map_err(|how| foreign(&how))?;
+    let seen = |body: &_, _| writer.iter_mut().for_each(|writer| _ = writer.record(body));
+    let positions = read_back(region, topic, &shape, walk, seen).await?.map_err(|how| foreign(&how))?;
     let Some(writer) = writer else {
-        return if walk.next().await?.is_some() { Err(foreign("it was terminated too early")) } else { Ok((line, 0)) };
+        return if walk.next().await?.is_some() {
+            Err(foreign("it was terminated too early"))
+        } else {
+            Ok((positions, 0))
+        };
     };
-    writer.line = line;
+    writer.positions = positions;
     let mut sent = 0;
     while let Some(body) = walk.next().await? {
         writer.send(&body).await?;
         sent += u64::from(walk.messages);
     }
     writer.drain().await?;
-    Ok((std::mem::take(&mut writer.line), sent))
+    Ok((std::mem::take(&mut writer.positions), sent))
 }
 
 /// Leaves the subscription at the first message.
@@ -133,17 +137,17 @@ async fn acknowledge(
     region: &Region,
     topic: &TopicName,
     name: &SubscriptionName,
-    line: &Line,
-    marks: Marks,
+    positions: &PositionMap,
+    marks: OrdinalAcks,
 ) -> Result<(), Failure> {
-    if marks == Marks::default() {
+    if marks == OrdinalAcks::default() {
         return Ok(());
     }
     let mut connection = region.connect(topic).await?;
-    let wish =
+    let command =
         CommandSubscribe { topic: topic.to_string(), subscription: name.to_string(), ..CommandSubscribe::default() };
-    join(&mut connection, wish).await?;
-    let id = |ordinal, ack_set| Some(MessageIdData { ack_set, ..commands::message_id(line.position(ordinal)?) });
+    join(&mut connection, command).await?;
+    let id = |ordinal, ack_set| Some(MessageIdData { ack_set, ..commands::message_id(positions.position(ordinal)?) });
     if let Some(last) = marks.below.checked_sub(1).and_then(|last| id(last, Vec::new())) {
         ack(&mut connection, AckType::Cumulative, vec![last]).await?;
     }
@@ -170,10 +174,10 @@ async fn ack(connection: &mut Connection, kind: AckType, message_id: Vec<Message
         request_id: Some(request_id),
         ..CommandAck::default()
     };
-    match connection.call(&ack.into(), request_id).await.map_err(lost)? {
-        Command::AckResponse(answer) => {
-            answer.error.map_or(Ok(()), |code| Err(lost(refusal(code, answer.message.unwrap_or_default()))))
-        }
+    match connection.call(&ack.into(), request_id).await.map_err(classify_error)? {
+        Command::AckResponse(response) => response
+            .error
+            .map_or(Ok(()), |code| Err(classify_error(server_error(code, response.message.unwrap_or_default())))),
         _ => Err(Failure::refused("the answer to an acknowledgement is of another kind")),
     }
 }
@@ -183,12 +187,12 @@ async fn compact(region: &Region, topic: &TopicName) -> Result<(), Failure> {
     let path = format!("{}/compaction", path_of(topic));
     region.change("PUT", &path, None).await?;
     loop {
-        let told = region.api.find(&path).await?;
-        match told["status"].as_str() {
-            Some("RUNNING") => tokio::time::sleep(PAUSE / 5).await,
+        let response = region.api.find(&path).await?;
+        match response["status"].as_str() {
+            Some("RUNNING") => tokio::time::sleep(RETRY_DELAY / 5).await,
             Some("SUCCESS") => return Ok(()),
             Some("ERROR") => {
-                note(&format!("{topic} has all its messages, and could not be compacted: {}", told["lastError"]));
+                note(&format!("{topic} has all its messages, and could not be compacted: {}", response["lastError"]));
                 return Ok(());
             }
             _ => return Err(Failure::unreachable("its compaction was interrupted")),

@@ -1,9 +1,9 @@
 //! What a restore is to leave in a region: a part of a backup, under the names and with the regions that it gets there.
 
 use super::claim::MARK;
-use crate::admin::texts;
+use crate::admin::strings;
 use crate::backup::manifest::{Contents, Manifest};
-use crate::backup::names::Part;
+use crate::backup::names::Selector;
 use crate::backup::settings::{Settings, topic_of};
 use crate::exit::Failure;
 use base::{NamespaceName, TenantName, TopicName};
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The policies that name other regions, or wait for them.
-pub(super) const OF_REGIONS: [&str; 3] = ["replication", "allowedClusters", "geoDurability"];
+pub(super) const GEO_POLICIES: [&str; 3] = ["replication", "allowedClusters", "geoDurability"];
 
 #[derive(Debug)]
 pub(super) struct Image {
@@ -20,33 +20,33 @@ pub(super) struct Image {
     pub(super) region: String,
     pub(super) replicates: bool,
     /// Flags that give the same image at any later time.
-    pub(super) words: String,
+    pub(super) flags: String,
     pub(super) notes: Vec<String>,
 }
 
 impl Image {
     pub(super) fn of(manifest: Manifest) -> Self {
         let Manifest { id, region, notes, contents, .. } = manifest;
-        Self { contents, region, replicates: false, words: format!("--backup {id}"), notes }
+        Self { contents, region, replicates: false, flags: format!("--backup {id}"), notes }
     }
 
     /// Keeps these parts, and what they lie in.
-    pub(super) fn narrow(&mut self, parts: &[Part]) -> Result<(), Failure> {
+    pub(super) fn narrow(&mut self, parts: &[Selector]) -> Result<(), Failure> {
         let Contents { settings, encrypted, schemas, logs } = &mut self.contents;
-        let is_there = |part: &&Part| match part {
-            Part::Tenant(tenant) => settings.tenants.contains_key(tenant),
-            Part::Namespace(namespace) => settings.namespaces.contains_key(namespace),
-            Part::Topic(topic) => settings.topics.contains_key(topic),
+        let is_present = |part: &&Selector| match part {
+            Selector::Tenant(tenant) => settings.tenants.contains_key(tenant),
+            Selector::Namespace(namespace) => settings.namespaces.contains_key(namespace),
+            Selector::Topic(topic) => settings.topics.contains_key(topic),
         };
-        if let Some(part) = parts.iter().find(|part| !is_there(part)) {
-            let words =
-                format!("{part} is not in {}: an older backup may have it, see `meridian backup list`", self.words);
-            return Err(Failure::refused(words));
+        if let Some(part) = parts.iter().find(|part| !is_present(part)) {
+            let message =
+                format!("{part} is not in {}: an older backup may have it, see `meridian backup list`", self.flags);
+            return Err(Failure::refused(message));
         }
         let is_wanted = |topic: &TopicName| parts.iter().any(|part| part.covers(topic));
         settings.tenants.retain(|name, _| parts.iter().any(|part| part.tenant() == name));
         encrypted.retain(|name| settings.tenants.contains_key(name));
-        settings.namespaces.retain(|name, _| parts.iter().any(|part| part.touches(name)));
+        settings.namespaces.retain(|name, _| parts.iter().any(|part| part.overlaps(name)));
         for (name, namespace) in &mut settings.namespaces {
             namespace.topic_permissions.retain(|key, _| topic_of(name, key).is_some_and(|topic| is_wanted(&topic)));
         }
@@ -78,27 +78,27 @@ impl Image {
     }
 
     /// Makes it fit the region `own`, which knows these regions and has `found` already.
-    pub(super) fn settle(&mut self, own: &str, known: &BTreeSet<&str>, found: &Settings) {
+    pub(super) fn adapt_to_region(&mut self, own: &str, known: &BTreeSet<&str>, found: &Settings) {
         let settings = &mut self.contents.settings;
         // The region of the backup is this one now, unless it is another that this one knows.
         let here = |name: &str| if name == self.region && !known.contains(name) { own } else { name }.to_owned();
         for (name, record) in &mut settings.tenants {
             let had = found.tenants.get(name).and_then(|record| record.get("allowedClusters")).unwrap_or(&Value::Null);
-            let named = texts(record.get("allowedClusters").unwrap_or(&Value::Null)).chain(texts(had)).chain([own]);
+            let named = strings(record.get("allowedClusters").unwrap_or(&Value::Null)).chain(strings(had)).chain([own]);
             let allowed: BTreeSet<&str> = named.filter(|name| known.contains(name)).collect();
             let allowed = json!(allowed);
             record.insert("allowedClusters".to_owned(), allowed);
         }
         let mut was_replicated = false;
         for policies in settings.policies() {
-            was_replicated |= policies.get("replication").is_some_and(|regions| texts(regions).count() > 1);
+            was_replicated |= policies.get("replication").is_some_and(|regions| strings(regions).count() > 1);
             if !self.replicates {
-                policies.retain(|key, _| !OF_REGIONS.contains(&key.as_str()));
+                policies.retain(|key, _| !GEO_POLICIES.contains(&key.as_str()));
             }
             for (_, regions) in
-                policies.iter_mut().filter(|(key, value)| OF_REGIONS.contains(&key.as_str()) && value.is_array())
+                policies.iter_mut().filter(|(key, value)| GEO_POLICIES.contains(&key.as_str()) && value.is_array())
             {
-                *regions = json!(texts(regions).map(here).collect::<BTreeSet<_>>());
+                *regions = json!(strings(regions).map(here).collect::<BTreeSet<_>>());
             }
         }
         settings.namespaces.values_mut().for_each(|namespace| drop(namespace.properties.remove(MARK)));
@@ -132,8 +132,8 @@ mod tests {
     #[test]
     fn one_topic_goes_into_another_tenant_and_nothing_keeps_the_old_name() {
         let mut image = image();
-        assert!(image.narrow(&[Part::parse("acme/orders/c").unwrap()]).is_err());
-        image.narrow(&[Part::parse("acme/orders/b").unwrap()]).unwrap();
+        assert!(image.narrow(&[Selector::parse("acme/orders/c").unwrap()]).is_err());
+        image.narrow(&[Selector::parse("acme/orders/b").unwrap()]).unwrap();
         image.rename(&TenantName::parse("copy").unwrap()).unwrap();
         let text = json!(image.contents).to_string();
         assert!(!text.contains("acme") && !text.contains("consume") && !text.contains("orders/a"), "{text}");
@@ -144,7 +144,7 @@ mod tests {
     fn replication_comes_back_only_when_asked_and_under_the_name_of_the_new_region() {
         let policies = |replicates| {
             let mut image = Image { replicates, ..image() };
-            image.settle("north", &["north", "west"].into(), &Settings::default());
+            image.adapt_to_region("north", &["north", "west"].into(), &Settings::default());
             json!(image.contents.settings.namespaces[&namespace()].policies)
         };
         assert_eq!(policies(false), json!({ "messageTTL": 5 }));

@@ -1,7 +1,7 @@
 //! A tenant that was encrypted at rest does not come back in clear unasked.
 
 use super::claim::Claim;
-use crate::backup::region::{Region, encryption_of, patiently};
+use crate::backup::region::{Region, encryption_of, with_retry};
 use crate::exit::Failure;
 use base::TenantName;
 use std::collections::BTreeSet;
@@ -22,15 +22,15 @@ pub(super) async fn check(region: &Region, claim: &Claim, encrypted: &BTreeSet<T
 }
 
 /// Gives new keys to the others, before their first message.
-pub(super) async fn make(region: &Region, claim: &Claim, encrypted: &BTreeSet<TenantName>) -> Result<(), Failure> {
+pub(super) async fn create(region: &Region, claim: &Claim, encrypted: &BTreeSet<TenantName>) -> Result<(), Failure> {
     for tenant in encrypted.iter().filter(|tenant| claim.owns(tenant)) {
-        patiently(async || {
-            let answer = region.api.ask("PUT", &encryption_of(tenant), None).await?;
-            let words = format!("{tenant} was encrypted at rest, and gets no key here: {}", answer.reason());
-            match answer.status {
+        with_retry(async || {
+            let response = region.api.request("PUT", &encryption_of(tenant), None).await?;
+            let message = format!("{tenant} was encrypted at rest, and gets no key here: {}", response.reason());
+            match response.status {
                 200..300 => Ok(()),
-                503 => Err(Failure::unreachable(words)),
-                _ => Err(Failure::refused(words).hint(&format!("see to that, {OTHERWISE}"))),
+                503 => Err(Failure::unreachable(message)),
+                _ => Err(Failure::refused(message).hint(&format!("see to that, {OTHERWISE}"))),
             }
         })
         .await?;

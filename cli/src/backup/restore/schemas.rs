@@ -22,8 +22,8 @@ pub(super) async fn find(region: &Region, topic: &TopicName, wanted: &[Schema]) 
         }
     }
     let version_of = |schema: &Schema| {
-        let mut fitting = known.iter().filter(|known| (known.in_force || !schema.in_force) && is_same(known, schema));
-        Some((schema.version, fitting.next()?.version))
+        let mut matching = known.iter().filter(|known| (known.in_force || !schema.in_force) && is_same(known, schema));
+        Some((schema.version, matching.next()?.version))
     };
     Ok(wanted.iter().filter_map(version_of).collect())
 }
@@ -35,7 +35,7 @@ pub(super) async fn register(region: &Region, topic: &TopicName, wanted: &[Schem
         let version = region
             .change("POST", &path, Some(&schema.definition))
             .await?
-            .and_then(|told| told["version"]["version"].as_u64());
+            .and_then(|response| response["version"]["version"].as_u64());
         version.ok_or_else(|| Failure::refused("the server has not told the version of a schema"))
     };
     let is_current = |schema: &&Schema| wanted.iter().any(|other| other.in_force && is_same(other, schema));

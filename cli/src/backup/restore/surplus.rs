@@ -1,6 +1,6 @@
 //! Settings that a region has and a backup lacks. For `--verify` they are differences too.
 
-use super::image::OF_REGIONS;
+use super::image::GEO_POLICIES;
 use crate::backup::args::Existing;
 use crate::backup::settings::{Keys, Settings, topic_of};
 use serde_json::Value;
@@ -50,7 +50,7 @@ fn unset_within(wanted: &mut Keys, key: &str, found: &Value) {
 
 /// A restore chooses the regions by itself.
 fn unset_policies(wanted: &mut Keys, found: &Keys) {
-    for (key, value) in found.iter().filter(|(key, _)| !OF_REGIONS.contains(&key.as_str())) {
+    for (key, value) in found.iter().filter(|(key, _)| !GEO_POLICIES.contains(&key.as_str())) {
         if BY_ENTRY.contains(&key.as_str()) {
             unset_within(wanted, key, value);
         } else {

@@ -7,8 +7,8 @@
 //! **Invariants**
 //! - I1  entries of only one of the two are under way at a time: the server may let one producer wait and not the other.
 
-use super::line::Line;
-use crate::backup::region::{Region, lost};
+use super::ordinals::PositionMap;
+use crate::backup::region::{Region, classify_error};
 use crate::client::{ClientError, Connection, Incoming};
 use crate::clock;
 use crate::exit::Failure;
@@ -30,10 +30,10 @@ const WRITE_BYTES: usize = 256 << 10;
 #[derive(Debug)]
 pub(super) struct Writer {
     /// Where the topic's entries stand.
-    pub(super) line: Line,
+    pub(super) positions: PositionMap,
     connection: Connection,
     /// `None` without deduplication.
-    numbers: Option<Numbers>,
+    dedup: Option<DedupModel>,
     producer: u64,
     sequence_id: u64,
     frames: BytesMut,
@@ -44,10 +44,10 @@ pub(super) struct Writer {
 
 /// What deduplication knows of each producer's name: its highest number, and the last chunk of a message that is not whole.
 #[derive(Debug, Default)]
-struct Numbers(BTreeMap<Bytes, Known>);
+struct DedupModel(BTreeMap<Bytes, ProducerState>);
 
 #[derive(Debug, Default)]
-struct Known {
+struct ProducerState {
     highest: Option<u64>,
     chunk: Option<(Bytes, i32)>,
 }
@@ -58,7 +58,7 @@ impl Writer {
         let (mut connection, mut sequence_id) = (region.connect(topic).await?, 0);
         for (producer_id, name) in [(PLAIN, "meridian-restore"), (REPLICATOR, "pulsar.repl-meridian-restore")] {
             let request_id = connection.next_request();
-            let wish = CommandProducer {
+            let command = CommandProducer {
                 topic: topic.to_string(),
                 producer_id,
                 request_id,
@@ -68,18 +68,19 @@ impl Writer {
                 encrypted: Some(true),
                 ..CommandProducer::default()
             };
-            if let Command::ProducerSuccess(made) =
-                connection.call(&wish.into(), request_id).await.map_err(in_the_way)?
+            if let Command::ProducerSuccess(created) =
+                connection.call(&command.into(), request_id).await.map_err(producer_error)?
             {
                 sequence_id =
-                    sequence_id.max(made.last_sequence_id.and_then(|last| u64::try_from(last).ok()).unwrap_or(0));
+                    sequence_id.max(created.last_sequence_id.and_then(|last| u64::try_from(last).ok()).unwrap_or(0));
             }
         }
-        let (line, numbers, frames) = (Line::default(), deduplicates.then(Numbers::default), BytesMut::new());
+        let (positions, dedup, frames) =
+            (PositionMap::default(), deduplicates.then(DedupModel::default), BytesMut::new());
         Ok(Self {
-            line,
+            positions,
             connection,
-            numbers,
+            dedup,
             producer: PLAIN,
             sequence_id,
             frames,
@@ -89,16 +90,14 @@ impl Writer {
     }
 
     /// Takes note of an entry that the topic has, or gets next, and gives its producer.
-    pub(super) fn note(&mut self, body: &Bytes) -> u64 {
-        let is_new = self
-            .numbers
-            .as_mut()
-            .is_some_and(|numbers| PayloadHints::scan(body).is_ok_and(|hints| numbers.push(&hints)));
+    pub(super) fn record(&mut self, body: &Bytes) -> u64 {
+        let is_new =
+            self.dedup.as_mut().is_some_and(|dedup| PayloadHints::scan(body).is_ok_and(|hints| dedup.push(&hints)));
         if is_new { REPLICATOR } else { PLAIN }
     }
 
     pub(super) async fn send(&mut self, body: &Bytes) -> Result<(), Failure> {
-        let producer_id = self.note(body);
+        let producer_id = self.record(body);
         if std::mem::replace(&mut self.producer, producer_id) != producer_id {
             self.drain().await?; // I1
         }
@@ -133,48 +132,48 @@ impl Writer {
     }
 
     async fn receipt(&mut self) -> Result<(), Failure> {
-        match self.connection.next_owed(clock::now()).await? {
+        match self.connection.next_with_timeout(clock::now()).await? {
             Incoming::Receipt { id, .. } => {
                 let position = id
                     .as_ref()
                     .map(commands::position)
-                    .filter(|at| *at != Position::EARLIEST && self.line.is_before(*at));
+                    .filter(|at| *at != Position::EARLIEST && self.positions.is_before(*at));
                 let dropped = "the server took a message for a duplicate: turn the topic's deduplication off until it is restored";
-                self.line.push(position.ok_or_else(|| Failure::refused(dropped))?);
+                self.positions.push(position.ok_or_else(|| Failure::refused(dropped))?);
                 self.pending_bytes -= self.pending.pop_front().unwrap_or(0);
                 Ok(())
             }
-            Incoming::SendError { code, message, .. } => Err(lost(ClientError::Refused { code, message })),
-            Incoming::Closed => Err(ClientError::Ended.into()),
+            Incoming::SendError { code, message, .. } => Err(classify_error(ClientError::Refused { code, message })),
+            Incoming::Closed => Err(ClientError::Closed.into()),
             Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
         }
     }
 }
 
-fn in_the_way(error: ClientError) -> Failure {
+fn producer_error(error: ClientError) -> Failure {
     match &error {
         ClientError::Refused { code, .. } if code == "ProducerBusy" => {
-            lost(error).hint("is another restore or a producer at work there?")
+            classify_error(error).hint("is another restore or a producer at work there?")
         }
-        _ => lost(error),
+        _ => classify_error(error),
     }
 }
 
-impl Numbers {
+impl DedupModel {
     /// Whether deduplication takes the entry for new, and so remembers it.
     fn push(&mut self, hints: &PayloadHints) -> bool {
         // Copies: a slice would keep its whole piece in memory.
-        let known = self.0.entry(Bytes::copy_from_slice(&hints.producer_name)).or_default();
+        let state = self.0.entry(Bytes::copy_from_slice(&hints.producer_name)).or_default();
         let highest = Some(hints.last_sequence_id());
-        if highest <= known.highest {
+        if highest <= state.highest {
             return false;
         }
         match hints.chunk.as_ref().filter(|chunk| chunk.id < chunk.count.saturating_sub(1)) {
-            Some(chunk) if known.chunk.as_ref().is_some_and(|(uuid, id)| *uuid == chunk.uuid && chunk.id <= *id) => {
+            Some(chunk) if state.chunk.as_ref().is_some_and(|(uuid, id)| *uuid == chunk.uuid && chunk.id <= *id) => {
                 return false;
             }
-            Some(chunk) => known.chunk = Some((Bytes::copy_from_slice(&chunk.uuid), chunk.id)),
-            None => *known = Known { highest, chunk: None },
+            Some(chunk) => state.chunk = Some((Bytes::copy_from_slice(&chunk.uuid), chunk.id)),
+            None => *state = ProducerState { highest, chunk: None },
         }
         true
     }

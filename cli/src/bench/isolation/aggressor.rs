@@ -1,6 +1,6 @@
 //! The noisy tenant: each kind takes all that it gets, and has a quota of a small part of what the machine could give it.
 
-use crate::bench::args::Reading;
+use crate::bench::args::ConsumerLoad;
 use crate::bench::drain::Drain;
 use crate::bench::publish::{Load, Publisher, UNTIL_DONE};
 use crate::bench::sides::Target;
@@ -90,12 +90,12 @@ impl Aggressor {
 
     /// What it reads, if it does.
     fn backlog(self, cold_mib: u64) -> Result<Option<Load>, Failure> {
-        let small = Reading { message_size: 64, batch: 1, ..Reading::USUAL };
+        let small = ConsumerLoad { message_size: 64, batch: 1, ..ConsumerLoad::DEFAULT };
         match self {
-            Self::FanOut => Load::to_be_read(Reading::USUAL, WARM_MIB).map(Some),
-            Self::CatchUp => Load::to_be_read(Reading::USUAL, cold_mib).map(Some),
-            Self::ReplicationBacklog => Load::to_be_read(Reading::USUAL, 3 * cold_mib).map(Some),
-            Self::AckStorm => Ok(Some(Load { batches_max: HOLED_ENTRIES.into(), ..Load::to_be_read(small, 1)? })),
+            Self::FanOut => Load::for_consumers(ConsumerLoad::DEFAULT, WARM_MIB).map(Some),
+            Self::CatchUp => Load::for_consumers(ConsumerLoad::DEFAULT, cold_mib).map(Some),
+            Self::ReplicationBacklog => Load::for_consumers(ConsumerLoad::DEFAULT, 3 * cold_mib).map(Some),
+            Self::AckStorm => Ok(Some(Load { batches_max: HOLED_ENTRIES.into(), ..Load::for_consumers(small, 1)? })),
             _ => Ok(None),
         }
     }
@@ -109,8 +109,8 @@ impl Aggressor {
     }
 
     /// Its clients, which go on until they are dropped.
-    pub(super) fn attack(self, target: &Target, leg: &str, cold_mib: u64) -> JoinSet<Result<(), Failure>> {
-        let client = |number| Box::pin(self.one_client(target.clone(), format!("{leg}-{number}"), cold_mib));
+    pub(super) fn attack(self, target: &Target, run: &str, cold_mib: u64) -> JoinSet<Result<(), Failure>> {
+        let client = |number| Box::pin(self.one_client(target.clone(), format!("{run}-{number}"), cold_mib));
         (0..self.clients()).map(client).collect()
     }
 
@@ -131,7 +131,7 @@ impl Aggressor {
             if self == Self::AckStorm {
                 drain.leave_holes(HOLED_ENTRIES).await.map_err(|error| target.failed("during a storm", error))?;
             } else {
-                drain.take(backlog, Reading::USUAL.permits, || ()).await?;
+                drain.take(backlog, ConsumerLoad::DEFAULT.permits, || ()).await?;
             }
             drain.unsubscribe().await?;
         }
@@ -141,7 +141,7 @@ impl Aggressor {
     async fn storm(self, target: &Target, name: &str) -> Result<(), ClientError> {
         let mut connection = Connection::open(&target.url, &target.caller).await?;
         for number in 1.. {
-            let asked = match self {
+            let result = match self {
                 Self::LookupStorm => connection.server_of(&topic(name)).await.map(drop),
                 Self::ConnectionStorm => {
                     connection = Connection::open(&target.url, &target.caller).await?;
@@ -149,7 +149,7 @@ impl Aggressor {
                 }
                 _ => connection.create_producer(number, &topic(&format!("{name}-{number}")), None).await.map(drop),
             };
-            if let Err(error) = asked
+            if let Err(error) = result
                 && !matches!(error, ClientError::Refused { .. })
             {
                 return Err(error);

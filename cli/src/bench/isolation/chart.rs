@@ -11,9 +11,9 @@ pub(super) struct Bars {
 
 const WIDTH: f64 = 720.0;
 const MARGIN: f64 = 20.0;
-/// Where the bars begin, which stands for `LEAST`.
+/// Where the bars begin, which stands for `RATIO_MIN`.
 const LEFT: f64 = 150.0;
-const LEAST: f64 = 0.5;
+const RATIO_MIN: f64 = 0.5;
 const LONGEST: f64 = 500.0;
 const TOP: f64 = 76.0;
 const BAR: f64 = 12.0;
@@ -24,7 +24,7 @@ const STYLE: &str = "text{font:12px system-ui,Helvetica,Arial,sans-serif;fill:#1
 
 pub(super) fn svg(pairs: &[Bars]) -> String {
     let most = pairs.iter().map(|pair| pair.limited.max(pair.control)).fold(10.0, f64::max);
-    let length = |ratio: f64| LONGEST * (ratio.max(LEAST) / LEAST).ln() / (most / LEAST).ln();
+    let length = |ratio: f64| LONGEST * (ratio.max(RATIO_MIN) / RATIO_MIN).ln() / (most / RATIO_MIN).ln();
     let title = "A quiet tenant's p99 from send to receipt beside a noisy one, in times of that alone";
     let mut parts = vec![
         format!(r#"<text class="head" x="{MARGIN}" y="28">{title}</text>"#),
@@ -56,8 +56,8 @@ fn bar(class: &str, x: f64, y: f64, length: f64, label: &str) -> String {
     format!(r#"<rect class="{class}" x="{x}" y="{y}" width="{length:.0}" height="{BAR}"/>{label}"#)
 }
 
-fn text(x: f64, y: f64, words: &str) -> String {
-    format!(r#"<text x="{x:.0}" y="{y}">{words}</text>"#)
+fn text(x: f64, y: f64, label: &str) -> String {
+    format!(r#"<text x="{x:.0}" y="{y}">{label}</text>"#)
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The quiet tenant: single messages at a fixed rate, and their consumer, on one connection or in another region.
 
-use super::stage::Stage;
+use super::fixture::Fixture;
 use crate::bench::publish::{Load, UNTIL_DONE, body};
 use crate::bench::report::Latencies;
 use crate::client::{ClientError, Connection, Incoming};
@@ -25,39 +25,41 @@ const COMPANION_FIRST: u64 = 1 << 40;
 
 /// Latencies from the send.
 #[derive(Debug)]
-pub(super) struct Felt {
+pub(super) struct VictimStats {
     pub(super) receipt: Latencies,
     pub(super) delivery: Latencies,
     /// Receipts that came before the leg was over.
     pub(super) in_time: u64,
 }
 
-impl Felt {
+impl VictimStats {
     pub(super) fn json(&self) -> Value {
         json!({ "receipt": self.receipt.json(), "delivery": self.delivery.json(), "receipts_in_time": self.in_time })
     }
 }
 
 /// One leg. `companion` is another tenant's topic, which is flooded over the victim's connection.
-pub(super) async fn feel(
-    stage: &Stage,
-    leg: &str,
-    lasting: Duration,
+pub(super) async fn measure(
+    fixture: &Fixture,
+    run: &str,
+    duration: Duration,
     companion: Option<&str>,
-) -> Result<Felt, Failure> {
-    let topic = format!("persistent://{TENANT}/default/{leg}");
-    let felt = async {
-        let mut victim = Victim::open(stage, &topic, companion).await?;
+) -> Result<VictimStats, Failure> {
+    let topic = format!("persistent://{TENANT}/default/{run}");
+    let stats = async {
+        let mut victim = Victim::open(fixture, &topic, companion).await?;
         // The first message of a topic pays for its ledger.
         victim.run(Duration::from_secs(1) / RATE).await?;
-        victim.run(lasting).await
+        victim.run(duration).await
     };
-    Box::pin(felt).await.map_err(|error| stage.target.failed(&format!("while the victim published to {topic}"), error))
+    Box::pin(stats)
+        .await
+        .map_err(|error| fixture.target.failed(&format!("while the victim published to {topic}"), error))
 }
 
 struct Victim {
     connection: Connection,
-    far: Option<Connection>,
+    remote: Option<Connection>,
     body: Bytes,
     sent: u64,
     /// What the companion has sent, and of that what is answered.
@@ -65,35 +67,35 @@ struct Victim {
 }
 
 impl Victim {
-    async fn open(stage: &Stage, topic: &str, companion: Option<&str>) -> Result<Self, ClientError> {
-        let target = &stage.target;
+    async fn open(fixture: &Fixture, topic: &str, companion: Option<&str>) -> Result<Self, ClientError> {
+        let target = &fixture.target;
         let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await?;
         for (producer_id, topic) in (1..).zip(std::iter::once(topic).chain(companion)) {
             connection.create_producer(producer_id, topic, None).await?;
         }
-        let mut far = match &stage.far {
-            Some(far) => Some(Connection::open_for_topic(&far.url, &far.caller, topic).await?),
+        let mut remote = match &fixture.remote {
+            Some(remote) => Some(Connection::open_for_topic(&remote.url, &remote.caller, topic).await?),
             None => None,
         };
-        let reading = far.as_mut().unwrap_or(&mut connection);
+        let reading = remote.as_mut().unwrap_or(&mut connection);
         let (request_id, topic, subscription) = (reading.next_request(), topic.to_owned(), "bench".to_owned());
         let subscribe = CommandSubscribe { topic, subscription, consumer_id: 1, request_id, ..Default::default() };
         reading.call(&subscribe.into(), request_id).await?;
         reading.send(&CommandFlow { consumer_id: 1, message_permits: 1 << 30 }.into()).await?;
         let body = body(Load::unbatched(UNTIL_DONE), &mut Rng::new(1));
-        Ok(Self { connection, far, body, sent: 0, companion: companion.map(|_| (0, 0)) })
+        Ok(Self { connection, remote, body, sent: 0, companion: companion.map(|_| (0, 0)) })
     }
 
-    async fn run(&mut self, lasting: Duration) -> Result<Felt, ClientError> {
-        let mut felt = Felt { receipt: Latencies::new(), delivery: Latencies::new(), in_time: 0 };
+    async fn run(&mut self, duration: Duration) -> Result<VictimStats, ClientError> {
+        let mut stats = VictimStats { receipt: Latencies::new(), delivery: Latencies::new(), in_time: 0 };
         let (mut unanswered, mut undelivered) = (VecDeque::<Instant>::new(), VecDeque::<Instant>::new());
-        let (mut due, end) = (clock::now(), clock::now() + lasting);
+        let (mut due, end) = (clock::now(), clock::now() + duration);
         while due < end || !unanswered.is_empty() || !undelivered.is_empty() {
-            let owed = unanswered.front().into_iter().chain(undelivered.front()).copied().fold(due, Instant::min);
+            let since = unanswered.front().into_iter().chain(undelivered.front()).copied().fold(due, Instant::min);
             let incoming = tokio::select! {
                 biased;
-                incoming = self.connection.next_owed(owed) => Some(incoming?),
-                Some(incoming) = async { Some(self.far.as_mut()?.next().await) } => Some(incoming?),
+                incoming = self.connection.next_with_timeout(since) => Some(incoming?),
+                Some(incoming) = async { Some(self.remote.as_mut()?.next().await) } => Some(incoming?),
                 () = tokio::time::sleep_until(due.into()), if due < end => None,
             };
             let now = clock::now();
@@ -108,18 +110,18 @@ impl Victim {
                     self.companion.iter_mut().for_each(|(_, answered)| *answered += 1);
                 }
                 Some(Incoming::Receipt { .. }) => {
-                    unanswered.pop_front().into_iter().for_each(|sent| felt.receipt.record(now - sent));
-                    felt.in_time += u64::from(now <= end);
+                    unanswered.pop_front().into_iter().for_each(|sent| stats.receipt.record(now - sent));
+                    stats.in_time += u64::from(now <= end);
                 }
                 Some(Incoming::Message { .. }) => {
-                    undelivered.pop_front().into_iter().for_each(|sent| felt.delivery.record(now - sent));
+                    undelivered.pop_front().into_iter().for_each(|sent| stats.delivery.record(now - sent));
                 }
                 Some(Incoming::SendError { code, message, .. }) => return Err(ClientError::Refused { code, message }),
-                Some(Incoming::Closed) => return Err(ClientError::Ended),
+                Some(Incoming::Closed) => return Err(ClientError::Closed),
                 Some(Incoming::Other(_)) => (),
             }
         }
-        Ok(felt)
+        Ok(stats)
     }
 
     /// The companion's messages, and behind them the victim's.

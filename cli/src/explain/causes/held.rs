@@ -1,42 +1,42 @@
 //! What holds messages back from a subscription that has consumers.
 
-use super::Case;
+use super::Evidence;
 use crate::finding::Level::{Note, Problem, Warning};
-use crate::finding::{Finding, Level, some};
+use crate::finding::{Finding, Level, short_list};
 use crate::template::rfc3339;
 use broker::stats::{ConsumerStats, SubscriptionStats};
-use parity::{count, span};
+use parity::{format_duration, pluralize};
 
 /// Whoever did something within this time is slow, not stuck.
-const LATELY_MS: u64 = 10_000;
+const RECENT_MS: u64 = 10_000;
 /// Hashes that Key_Shared consumers divide.
 const HASHES: u64 = 1 << 16;
 
 /// A subscription beside its case.
 struct Held<'a> {
-    case: &'a Case<'a>,
+    evidence: &'a Evidence<'a>,
     own: &'a SubscriptionStats,
     /// All consumers but those that stand by.
     serving: Vec<&'a ConsumerStats>,
     /// Entries that could be sent.
-    waiting: u64,
+    dispatchable: u64,
 }
 
 /// With a backlog there is always a finding.
-pub(super) fn find(case: &Case<'_>, own: &SubscriptionStats) -> Vec<Finding> {
+pub(super) fn find(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     let active = own.active_consumer_name.as_ref();
-    let place = case.inside.and_then(|inside| inside.dispatch.active_address.as_deref());
+    let place = evidence.state.and_then(|state| state.dispatch.active_address.as_deref());
     let is_active = |one: &ConsumerStats| {
         active.is_none_or(|name| *name == one.consumer_name && place.is_none_or(|place| place == address(one)))
     };
     let (serving, standby): (Vec<_>, Vec<_>) = own.consumers.iter().partition(|one| is_active(one));
-    let waiting = match case.inside {
-        Some(inside) => inside.dispatch.unread + own.backlog.msg_in_replay,
+    let waiting = match evidence.state {
+        Some(state) => state.dispatch.unread + own.backlog.msg_in_replay,
         None => own.backlog.msg_backlog_no_delayed.saturating_sub(own.backlog.unacked_messages),
     };
-    let held = Held { case, own, serving, waiting: waiting.min(own.backlog.msg_backlog) };
+    let held = Held { evidence, own, serving, dispatchable: waiting.min(own.backlog.msg_backlog) };
     let mut found = Vec::new();
-    if held.waiting > 0 {
+    if held.dispatchable > 0 {
         found.extend(
             [held.unacked_limit(), held.held_key(), held.retried_key(), held.unowned_keys()].into_iter().flatten(),
         );
@@ -44,10 +44,10 @@ pub(super) fn find(case: &Case<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     }
     found.extend(held.delayed());
     let is_explained = found.iter().any(|finding| finding.level == Problem);
-    if held.waiting > 0 && (!is_explained || !own.is_durable) {
+    if held.dispatchable > 0 && (!is_explained || !own.is_durable) {
         found.push(held.behind(found.is_empty()));
     }
-    if own.backlog.msg_backlog > own.backlog.msg_delayed && held.waiting == 0 {
+    if own.backlog.msg_backlog > own.backlog.msg_delayed && held.dispatchable == 0 {
         found.push(held.all_delivered());
     }
     if let Some(active) = active.filter(|_| !standby.is_empty()) {
@@ -66,26 +66,27 @@ fn address(consumer: &ConsumerStats) -> &str {
 }
 
 fn names(consumers: &[&ConsumerStats]) -> String {
-    some(consumers.iter().map(|one| format!("{} ({})", one.consumer_name, address(one))))
+    short_list(consumers.iter().map(|one| format!("{} ({})", one.consumer_name, address(one))))
 }
 
 impl Held<'_> {
-    fn those(&self, is: impl Fn(&ConsumerStats) -> bool) -> Vec<&ConsumerStats> {
+    fn consumers_where(&self, is: impl Fn(&ConsumerStats) -> bool) -> Vec<&ConsumerStats> {
         self.serving.iter().copied().filter(|consumer| is(consumer)).collect()
     }
 
-    fn is_lately(&self, at_ms: u64) -> bool {
-        self.case.now_ms.saturating_sub(at_ms) < LATELY_MS
+    fn is_recent(&self, at_ms: u64) -> bool {
+        self.evidence.now_ms.saturating_sub(at_ms) < RECENT_MS
     }
 
     /// The first permits come by themselves, and say nothing of the application.
-    fn works(&self, one: &ConsumerStats) -> bool {
-        let asks_on = one.last_consumed_flow_timestamp > one.first_consumed_flow_timestamp;
-        self.is_lately(one.last_acked_timestamp) || (asks_on && self.is_lately(one.last_consumed_flow_timestamp))
+    fn is_progressing(&self, one: &ConsumerStats) -> bool {
+        let sent_more_permits = one.last_consumed_flow_timestamp > one.first_consumed_flow_timestamp;
+        self.is_recent(one.last_acked_timestamp)
+            || (sent_more_permits && self.is_recent(one.last_consumed_flow_timestamp))
     }
 
     fn has_full_connection(&self, one: &ConsumerStats) -> bool {
-        self.case.is(|inside| inside.dispatch.full_connections.iter().any(|full| full == address(one)))
+        self.evidence.is(|state| state.dispatch.full_connections.iter().any(|full| full == address(one)))
     }
 
     fn can_take(&self, one: &ConsumerStats) -> bool {
@@ -106,7 +107,7 @@ impl Held<'_> {
             )
         };
         let limit = |max: Option<u32>| max.filter(|max| *max > 0).map(|max| format!(" of {max}")).unwrap_or_default();
-        let dispatch = self.case.inside.map(|inside| &inside.dispatch);
+        let dispatch = self.evidence.state.map(|state| &state.dispatch);
         if self.own.backlog.blocked_subscription_on_ack_holes {
             let holes = self.own.backlog.ack_holes;
             let cause = format!(
@@ -117,47 +118,51 @@ impl Held<'_> {
             return Some(Problem.of("ack-holes", cause).remedy(remedy));
         }
         if self.own.backlog.blocked_subscription_on_unacked_msgs {
-            let level = if self.is_lately(self.own.times.last_acked_timestamp) { Warning } else { Problem };
+            let level = if self.is_recent(self.own.times.last_acked_timestamp) { Warning } else { Problem };
             let (unacked, max) =
                 (self.own.backlog.unacked_messages, limit(dispatch.map(|own| own.unacked_max_per_subscription)));
             let cause =
                 format!("its consumers hold {unacked} unacknowledged messages, at the subscription's limit{max}");
             return Some(level.of("unacked-limit", cause).remedy(remedy("maxUnackedMessagesPerSubscription")));
         }
-        let blocked = self.those(|one| one.blocked_consumer_on_unacked_msgs);
+        let blocked = self.consumers_where(|one| one.blocked_consumer_on_unacked_msgs);
         let max = limit(dispatch.map(|own| own.unacked_max_per_consumer));
         let cause = format!("unacknowledged messages are at their limit{max} with {}", names(&blocked));
-        let level = self.level(&blocked, |one| self.is_lately(one.last_acked_timestamp));
+        let level = self.level(&blocked, |one| self.is_recent(one.last_acked_timestamp));
         (!blocked.is_empty()).then(|| level.of("unacked-limit", cause).remedy(remedy("maxUnackedMessagesPerConsumer")))
     }
 
     fn no_permits(&self) -> Option<Finding> {
-        let full = self.those(|one| one.available_permits <= 0 && !one.blocked_consumer_on_unacked_msgs);
-        let asked = full.iter().map(|one| one.last_consumed_flow_timestamp).max()?;
-        let cause =
-            format!("the receiver queue of {} is full; last asked for more: {}", names(&full), self.case.ago(asked));
+        let full = self.consumers_where(|one| one.available_permits <= 0 && !one.blocked_consumer_on_unacked_msgs);
+        let last_flow = full.iter().map(|one| one.last_consumed_flow_timestamp).max()?;
+        let cause = format!(
+            "the receiver queue of {} is full; last asked for more: {}",
+            names(&full),
+            self.evidence.ago(last_flow)
+        );
         let remedy = "the application does not take messages, or slowly: look for a blocked listener, a paused consumer, or a \
                       receive() that nobody calls";
-        Some(self.level(&full, |one| self.works(one)).of("no-permits", cause).remedy(remedy))
+        Some(self.level(&full, |one| self.is_progressing(one)).of("no-permits", cause).remedy(remedy))
     }
 
     fn full_connection(&self) -> Option<Finding> {
-        let full = self.those(|one| one.available_permits > 0 && self.has_full_connection(one));
+        let full = self.consumers_where(|one| one.available_permits > 0 && self.has_full_connection(one));
         let cause = format!("the connection of {} takes nothing more", names(&full));
         let remedy = "its process or its network stands still or is slow, or the client's memory limit is reached";
-        (!full.is_empty()).then(|| self.level(&full, |one| self.works(one)).of("connection-full", cause).remedy(remedy))
+        (!full.is_empty())
+            .then(|| self.level(&full, |one| self.is_progressing(one)).of("connection-full", cause).remedy(remedy))
     }
 
     fn held_key(&self) -> Option<Finding> {
         let is_awaited = |one: &ConsumerStats| one.draining_hashes.iter().any(|hash| hash.blocked_attempts > 0);
-        let holders = self.those(|one| {
+        let holders = self.consumers_where(|one| {
             is_awaited(one) || (one.draining.draining_hashes_count > 0 && self.own.backlog.msg_in_replay > 0)
         });
         let (keys, messages) =
             (self.own.draining.draining_hashes_count, self.own.draining.draining_hashes_unacked_messages);
         let cause = format!(
             "keys of {keys} hashes belong to another consumer now, and wait for {} that {} got and has not acknowledged",
-            count(messages, "message"),
+            pluralize(messages, "message"),
             names(&holders)
         );
         let remedy = "have that consumer acknowledge them or give them back, or close it";
@@ -167,7 +172,7 @@ impl Held<'_> {
     fn retried_key(&self) -> Option<Finding> {
         let (keys, messages) = (self.own.retrying.retrying_hashes_count, self.own.retrying.retrying_positions_count);
         let cause =
-            format!("keys of {keys} hashes wait behind {} that a consumer failed on", count(messages, "message"));
+            format!("keys of {keys} hashes wait behind {} that a consumer failed on", pluralize(messages, "message"));
         let remedy = "have them acknowledged, or give the consumer a dead-letter topic";
         (keys > 0).then(|| Problem.of("held-key", cause).remedy(remedy))
     }
@@ -182,14 +187,18 @@ impl Held<'_> {
     }
 
     fn rate(&self) -> Option<Finding> {
-        let inside = self.case.inside.filter(|_| self.serving.iter().any(|one| self.can_take(one)))?;
-        match inside.rates.last() {
+        let state = self.evidence.state.filter(|_| self.serving.iter().any(|one| self.can_take(one)))?;
+        match state.rates.last() {
             // The topic's rates may have held another subscription: then this one would have read on.
-            Some(rate) if inside.dispatch.rate_used_up || inside.dispatch.unread > 0 => {
-                let all = inside.rates.iter().map(|rate| format!("{} of {}: {}", rate.limit, rate.owner, rate.value));
-                Some(Problem.of("quota", format!("a dispatch rate holds it back: {}", some(all))).remedy(&rate.remedy))
+            Some(rate) if state.dispatch.rate_used_up || state.dispatch.unread > 0 => {
+                let all = state.rates.iter().map(|rate| format!("{} of {}: {}", rate.limit, rate.owner, rate.value));
+                Some(
+                    Problem
+                        .of("quota", format!("a dispatch rate holds it back: {}", short_list(all)))
+                        .remedy(&rate.remedy),
+                )
             }
-            _ => inside.dispatch.rate_used_up.then(|| {
+            _ => state.dispatch.rate_used_up.then(|| {
                 Problem.of("quota", "a dispatch rate is used up").remedy("`meridian explain throttle TENANT` names it")
             }),
         }
@@ -197,12 +206,16 @@ impl Held<'_> {
 
     fn delayed(&self) -> Option<Finding> {
         let delayed = Some(self.own.backlog.msg_delayed).filter(|delayed| *delayed > 0)?;
-        let due = self.case.inside.and_then(|inside| inside.dispatch.next_due);
+        let due = self.evidence.state.and_then(|state| state.dispatch.next_due);
         let next = due.map(|at| {
-            format!("; the next is due in {}, at {}", span(at.saturating_sub(self.case.now_ms)), rfc3339(at))
+            format!(
+                "; the next is due in {}, at {}",
+                format_duration(at.saturating_sub(self.evidence.now_ms)),
+                rfc3339(at)
+            )
         });
-        let cause = format!("{} for later{}", count(delayed, "message"), next.unwrap_or_default());
-        Some(match self.waiting > 0 && self.case.is(|inside| inside.dispatch.delayed_full) {
+        let cause = format!("{} for later{}", pluralize(delayed, "message"), next.unwrap_or_default());
+        Some(match self.dispatchable > 0 && self.evidence.is(|state| state.dispatch.delayed_full) {
             true => Problem
                 .of("delayed", format!("{cause}. No more are kept track of, so nothing behind them is read until then"))
                 .remedy("publish messages with long delays to a topic of their own"),
@@ -215,26 +228,28 @@ impl Held<'_> {
     /// `is_alone`: nothing else was found.
     fn behind(&self, is_alone: bool) -> Finding {
         let joined = self.serving.iter().map(|one| one.first_consumed_flow_timestamp).max().unwrap_or(0);
-        let moves = self.is_lately(self.own.times.last_consumed_timestamp.max(joined));
-        if is_alone && !moves && self.case.inside.is_some() {
-            let cause =
-                format!("consumers have room, and {} entries are not sent: the log does not give them", self.waiting);
+        let moves = self.is_recent(self.own.times.last_consumed_timestamp.max(joined));
+        if is_alone && !moves && self.evidence.state.is_some() {
+            let cause = format!(
+                "consumers have room, and {} entries are not sent: the log does not give them",
+                self.dispatchable
+            );
             return Problem
                 .of("storage", cause)
                 .remedy("`meridian doctor --admin-url URL` tells of nodes that are down and lost copies");
         }
-        let (out, came) = (self.own.traffic.msg_rate_out, self.case.stats.traffic.msg_rate_in);
+        let (out, came) = (self.own.traffic.msg_rate_out, self.evidence.stats.traffic.msg_rate_in);
         let who = if self.own.is_durable { "it" } else { "this reader" };
         let cause = format!(
             "{who} is {} entries behind; in the last minute it got {out:.0} messages a second, and {came:.0} came",
-            self.waiting
+            self.dispatchable
         );
         let remedy = "new messages arrive behind these: wait, read faster or with more consumers, or seek to the end";
         Warning.of("behind", cause).remedy(remedy)
     }
 
     fn all_delivered(&self) -> Finding {
-        let dispatch = self.case.inside.map(|inside| &inside.dispatch);
+        let dispatch = self.evidence.state.map(|state| &state.dispatch);
         if dispatch.is_some_and(|dispatch| dispatch.some_keys_only) {
             return Note
                 .of("unowned-keys", "its consumer asked for some keys only: messages of the others stay in the backlog")
@@ -248,9 +263,9 @@ impl Held<'_> {
         let cause = format!(
             "everything was delivered, and the backlog of {entries} is not acknowledged{}; last acknowledgement: {}",
             oldest.unwrap_or_default(),
-            self.case.ago(acked)
+            self.evidence.ago(acked)
         );
-        let level = if self.is_lately(acked) || !self.own.is_durable { Note } else { Warning };
+        let level = if self.is_recent(acked) || !self.own.is_durable { Note } else { Warning };
         level.of("unacked", cause).remedy("they come again only when their consumer gives them back or closes")
     }
 }

@@ -1,6 +1,6 @@
 //! One row for each cause: what the admin API says, and the verdict.
 
-use super::{Case, Inside, Rights, find, of_refusal};
+use super::{ConsumePermissions, DispatchState, Evidence, find, of_error};
 use crate::finding::Finding;
 use crate::finding::Level::{self, Note, Problem, Warning};
 use base::TopicName;
@@ -18,7 +18,7 @@ fn merge(into: &mut Value, change: &Value) {
 }
 
 /// A Shared subscription whose one consumer has room, while ten entries wait; and what `change` makes of that.
-fn judge(change: &Value) -> Vec<Finding> {
+fn diagnose(change: &Value) -> Vec<Finding> {
     let mut all = json!({
         "topic": { "publishers": [{}], "backlogQuotaLimitSize": -1, "subscriptions": {} },
         "sub": { "msgBacklog": 10, "msgBacklogNoDelayed": 10, "isDurable": true, "lastConsumedTimestamp": NOW - 100 },
@@ -33,33 +33,33 @@ fn judge(change: &Value) -> Vec<Finding> {
         stats["subscriptions"]["s"] = all["sub"].clone();
         stats["subscriptions"]["s"]["consumers"] = consumers;
     }
-    let inside: Option<Inside> = serde_json::from_value(all["inside"].clone()).unwrap();
-    let rights: Rights = serde_json::from_value(all["rights"].clone()).unwrap();
+    let inside: Option<DispatchState> = serde_json::from_value(all["inside"].clone()).unwrap();
+    let rights: ConsumePermissions = serde_json::from_value(all["rights"].clone()).unwrap();
     let (topic, stats) = (TopicName::parse("acme/orders/t").unwrap(), serde_json::from_value(stats).unwrap());
     let denied = all["denied"].as_str().map(str::to_owned);
-    find(&Case {
+    find(&Evidence {
         topic: &topic,
         name: "s",
         stats: &stats,
-        inside: inside.as_ref(),
-        rights: &rights,
+        state: inside.as_ref(),
+        permissions: &rights,
         denied,
         now_ms: NOW,
     })
 }
 
 fn check(rows: &[(Value, Level, &str, &str)]) {
-    for (change, level, code, words) in rows {
-        let found = judge(change);
+    for (change, level, code, expected_text) in rows {
+        let found = diagnose(change);
         assert_eq!((found[0].level, found[0].code), (*level, *code), "{change}: {found:#?}");
-        assert!(found[0].lines().join("\n").contains(words), "{change}: {found:#?}");
+        assert!(found[0].lines().join("\n").contains(expected_text), "{change}: {found:#?}");
         assert!(found.iter().all(|one| one.level < Warning || one.remedy.is_some()), "{found:#?}");
     }
 }
 
 #[test]
 #[rustfmt::skip]
-fn what_keeps_consumers_away_is_named() {
+fn causes_of_missing_consumers_are_reported() {
     check(&[
         (json!({ "consumer": null }), Problem, "no-consumer", "the last delivery was 0.1 s ago"),
         (json!({ "sub": null, "topic": { "subscriptions": { "billing": {}, "S": {} } } }), Problem, "no-subscription", "it has S, billing"),
@@ -72,13 +72,13 @@ fn what_keeps_consumers_away_is_named() {
         (json!({ "consumer": null, "sub": { "isReplicated": true }, "topic": { "home": "east" } }), Problem, "no-consumer", ""),
         (json!({ "consumer": null, "inside": { "resetting": true } }), Warning, "seeking", "wait"),
     ]);
-    let ungranted = judge(&json!({ "consumer": null, "rights": { "enforced": true } }));
+    let ungranted = diagnose(&json!({ "consumer": null, "rights": { "enforced": true } }));
     assert_eq!((ungranted[0].code, ungranted[1].code), ("no-consumer", "no-right"));
 }
 
 #[test]
 #[rustfmt::skip]
-fn what_holds_a_backlog_is_named_and_a_slow_consumer_is_told_from_a_stuck_one() {
+fn backlog_causes_are_reported_and_slow_differs_from_stuck() {
     let rate = json!([{ "limit": "dispatchRate", "owner": "tenant acme", "value": "5 messages/s", "remedy": "raise it" }]);
     let able = json!({ "consumerName": "b", "availablePermits": 9 });
     check(&[
@@ -111,7 +111,7 @@ fn what_holds_a_backlog_is_named_and_a_slow_consumer_is_told_from_a_stuck_one() 
 
 #[test]
 #[rustfmt::skip]
-fn without_a_backlog_it_is_told_why_nothing_comes() {
+fn causes_of_an_idle_subscription_are_reported() {
     let idle = |mut more: Value| {
         merge(&mut more, &json!({ "sub": { "msgBacklog": 0 } }));
         more
@@ -135,9 +135,9 @@ fn without_a_backlog_it_is_told_why_nothing_comes() {
 }
 
 #[test]
-fn a_refusal_of_stats_is_a_verdict_unless_it_is_about_the_login() {
+fn stats_errors_become_findings_except_for_authentication() {
     let topic = TopicName::parse("acme/orders/t").unwrap();
-    let code = |status, reason| of_refusal(&topic, status, reason).map(|found| found.code);
+    let code = |status, reason| of_error(&topic, status, reason).map(|found| found.code);
     assert_eq!(code(403, "role 'a' may not: tenant acme is suspended; resume"), Some("suspended"));
     assert_eq!(code(403, "role 'a' may not; grant"), Some("no-right"));
     assert_eq!([code(404, ""), code(503, ""), code(401, "")], [Some("no-topic"), Some("unavailable"), None]);

@@ -1,14 +1,14 @@
 //! What a request asks of brokers: of this one, of the owners of the topics concerned, or of nobody because it is sent on.
 //!
 //! **Invariants** (numbers of `api`)
-//! - I3  at most `COMMANDS_AT_ONCE` commands of a request are under way.
+//! - I3  at most `COMMANDS_IN_FLIGHT` commands of a request are under way.
 //! - I5  the answers of others to one request have at most `GATHERED_BYTES_MAX` before they are put together.
 //! - I6  no request is sent on to another node after a part of it was asked of others.
 
-use super::{AdminApi, AdminEffect, COMMANDS_AT_ONCE, GATHERED_BYTES_MAX, State, TASK_TIME_MAX, Task};
+use super::{AdminApi, AdminEffect, COMMANDS_IN_FLIGHT, GATHERED_BYTES_MAX, State, TASK_TIME_MAX, Task};
 use crate::HttpId;
-use crate::elsewhere::{self, Plan, Way};
-use crate::step::{Context, Search, Step, Then};
+use crate::forwarding::{self, Destination, Plan};
+use crate::step::{Context, OwnerSearch, Step, Then};
 use base::{Effects, Now};
 use broker::Broker;
 use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind};
@@ -16,24 +16,24 @@ use broker::io::AdminId;
 
 impl AdminApi {
     /// A reply to a command of a request, from this broker or, with so many bytes, from another node.
-    pub(super) fn take_reply(
+    pub(super) fn record_reply(
         &mut self,
         now: Now,
-        asked: u64,
+        command_id: u64,
         reply: AdminReply,
         bytes: usize,
         broker: &Broker,
         fx: &mut Effects<AdminEffect>,
     ) {
-        let Some((number, place)) = self.asked.remove(&asked) else { return };
+        let Some((number, index)) = self.in_flight.remove(&command_id) else { return };
         let Some(task) = self.tasks.get_mut(&number) else { return };
         if matches!(task.state, State::Keys { .. }) {
-            return self.end_keys(&Context { now, broker }, number, reply, fx);
+            return self.finish_key_fetch(&Context { now, broker }, number, reply, fx);
         }
         let State::Broker { replies, open, gathered, .. } = &mut task.state else { return };
         *gathered += bytes;
-        if let Some(slot) = replies.get_mut(place) {
-            *slot = Some(if *gathered > GATHERED_BYTES_MAX { too_much() } else { reply }); // I5
+        if let Some(slot) = replies.get_mut(index) {
+            *slot = Some(if *gathered > GATHERED_BYTES_MAX { too_large() } else { reply }); // I5
         }
         *open -= 1;
         task.deadline = now.mono + TASK_TIME_MAX;
@@ -41,32 +41,33 @@ impl AdminApi {
     }
 
     /// Commands about topics that other nodes may serve: their owners are looked for, then each goes its way.
-    pub(super) fn go_out(
+    pub(super) fn route_commands(
         &mut self,
         context: &Context<'_>,
         number: u64,
         http: HttpId,
-        (commands, then, search): (Vec<AdminCommand>, Then<Vec<AdminReply>>, Search),
+        (commands, then, search): (Vec<AdminCommand>, Then<Vec<AdminReply>>, OwnerSearch),
         fx: &mut Effects<AdminEffect>,
     ) {
-        if !search.found {
-            let next = elsewhere::look(context.broker, commands, then, search.rounds);
-            return self.go_on(context, number, http, next, fx);
+        if !search.resolved {
+            let next = forwarding::resolve_owners(context.broker, commands, then, search.rounds);
+            return self.advance(context, number, http, next, fx);
         }
-        let ways = || commands.iter().map(|command| elsewhere::way(context.broker, command));
-        if let (Plan::Redirect(node), Some((scheme, target))) = (elsewhere::plan(ways()), self.targets.get(&http))
-            && let Some(response) = elsewhere::redirect(context.broker, node, *scheme, target)
+        let destinations = || commands.iter().map(|command| forwarding::destination(context.broker, command));
+        if let (Plan::Redirect(node), Some((scheme, target))) =
+            (forwarding::plan(destinations()), self.targets.get(&http))
+            && let Some(response) = forwarding::redirect(context.broker, node, *scheme, target)
         {
-            return self.go_on(context, number, http, Ok(Step::Reply(response)), fx);
+            return self.advance(context, number, http, Ok(Step::Reply(response)), fx);
         }
-        if ways().any(|way| way != Way::Here) {
+        if destinations().any(|destination| destination != Destination::Local) {
             self.targets.remove(&http); // I6
         }
-        let then = elsewhere::again(commands.clone(), then, search.rounds);
-        self.begin(context, number, http, commands, then, fx);
+        let then = forwarding::retry_moved(commands.clone(), then, search.rounds);
+        self.start_commands(context, number, http, commands, then, fx);
     }
 
-    pub(super) fn begin(
+    pub(super) fn start_commands(
         &mut self,
         context: &Context<'_>,
         number: u64,
@@ -86,21 +87,21 @@ impl AdminApi {
     pub(super) fn pump(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
         let Some(task) = self.tasks.get_mut(&number) else { return };
         let State::Broker { queue, replies, open, .. } = &mut task.state else { return };
-        while *open < COMMANDS_AT_ONCE {
+        while *open < COMMANDS_IN_FLIGHT {
             // I3
-            let Some((place, command)) = queue.pop_front() else { break };
-            let way = elsewhere::way(context.broker, &command);
-            if let (Way::Nowhere, Some(slot)) = (way, replies.get_mut(place)) {
-                *slot = Some(elsewhere::nowhere());
+            let Some((index, command)) = queue.pop_front() else { break };
+            let destination = forwarding::destination(context.broker, &command);
+            if let (Destination::Unowned, Some(slot)) = (destination, replies.get_mut(index)) {
+                *slot = Some(forwarding::unowned_failure());
                 continue;
             }
             *open += 1;
             self.last_number += 1;
-            let asked = self.last_number;
-            self.asked.insert(asked, (number, place));
-            fx.push(match way {
-                Way::Node(node) => self.asks.ask(context.now, asked, node, command, context.broker),
-                Way::Here | Way::Nowhere => AdminEffect::Broker { id: AdminId(asked), command },
+            let command_id = self.last_number;
+            self.in_flight.insert(command_id, (number, index));
+            fx.push(match destination {
+                Destination::Node(node) => self.peers.send(context.now, command_id, node, command, context.broker),
+                Destination::Local | Destination::Unowned => AdminEffect::Broker { id: AdminId(command_id), command },
             });
         }
         if *open > 0 {
@@ -108,13 +109,13 @@ impl AdminApi {
         }
         if let Some(Task { http, state: State::Broker { replies, then, .. }, .. }) = self.tasks.remove(&number) {
             let next = then(context, replies.into_iter().flatten().collect());
-            self.go_on(context, number, http, next, fx);
+            self.advance(context, number, http, next, fx);
         }
     }
 }
 
 /// The answer in place of one that does not fit any more.
-fn too_much() -> AdminReply {
+fn too_large() -> AdminReply {
     let reason = format!(
         "the answers of all nodes together have more than {} MiB: ask for each topic by itself",
         GATHERED_BYTES_MAX >> 20

@@ -3,7 +3,7 @@
 use crate::call::Call;
 use crate::report::Report;
 use crate::step::{Context, Next, Step};
-use crate::topic_stats::shown::{self, Wishes};
+use crate::topic_stats::render::{self, StatsOptions};
 use crate::topics::unexpected;
 use base::{OwnerId, TopicName};
 use broker::admin_command::{AdminCommand, AdminReply};
@@ -24,24 +24,24 @@ pub(crate) fn topics(_context: &Context<'_>, _call: Call) -> Next {
     gather(Vec::new(), None)
 }
 
-fn gather(mut portions: Vec<Vec<Loaded>>, after: Option<OwnerId>) -> Next {
+fn gather(mut batches: Vec<Vec<Loaded>>, after: Option<OwnerId>) -> Next {
     Step::command(AdminCommand::LoadedTopics { after }, move |context, reply| {
         let AdminReply::Topics { list, last } = reply else { return Err(unexpected()) };
         let placed = list.into_iter().filter_map(|(name, stats)| {
             let bundle = context.directory().namespace(name.namespace())?.bundles.range_of(&name);
             Some(Loaded { name, bundle, stats })
         });
-        portions.push(placed.collect());
+        batches.push(placed.collect());
         match last {
-            Some(_) => Ok(Step::Rest { then: Box::new(move |_, ()| gather(portions, last)) }),
-            None => Report::reply(move |_| serde_json::to_vec(&nested(&portions))),
+            Some(_) => Ok(Step::Yield { then: Box::new(move |_, ()| gather(batches, last)) }),
+            None => Report::reply(move |_| serde_json::to_vec(&nested(&batches))),
         }
     })
 }
 
-fn nested(portions: &[Vec<Loaded>]) -> impl Serialize {
+fn nested(batches: &[Vec<Loaded>]) -> impl Serialize {
     let mut all: By<By<By<By<&Loaded>>>> = By::new();
-    for topic in portions.iter().flatten() {
+    for topic in batches.iter().flatten() {
         let bundle = all.entry(topic.name.namespace().to_string()).or_default().entry(topic.bundle.to_string());
         let domain = bundle.or_default().entry(topic.name.domain().as_str().to_owned());
         domain.or_default().insert(topic.name.to_string(), topic);
@@ -52,7 +52,7 @@ fn nested(portions: &[Vec<Loaded>]) -> impl Serialize {
 /// One topic at a time becomes a tree of JSON, with the names that Pulsar has for its counters here.
 impl Serialize for Loaded {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (mut shown, traffic) = (shown::topic(&self.stats, Wishes::USUAL), &self.stats.traffic);
+        let (mut shown, traffic) = (render::topic(&self.stats, StatsOptions::DEFAULT), &self.stats.traffic);
         let filtered = self.stats.subscriptions.values().map(|sub| sub.filters.filter_rejected_msg_count);
         shown["producerCount"] = self.stats.publishers.len().into();
         shown["msgInCount"] = traffic.msg_in_counter.into();

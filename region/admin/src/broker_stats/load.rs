@@ -2,11 +2,11 @@
 
 use crate::ProcessUsage;
 use crate::call::Call;
-use crate::metrics::census::{self, Census};
+use crate::metrics::snapshot::{self, MetricsSnapshot};
 use crate::report::Report;
 use crate::step::{Context, Next};
 use base::Now;
-use broker::stats::TopicFigures;
+use broker::stats::TopicMetrics;
 use cluster::BundleId;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -35,13 +35,13 @@ struct Loads {
 }
 
 pub(crate) fn load_report(_context: &Context<'_>, _call: Call) -> Next {
-    census::gather(Loads::default(), None, add, |context, loads| {
-        let (node, now) = (Census::of_node(context), context.now);
+    snapshot::gather(Loads::default(), None, add, |context, loads| {
+        let (node, now) = (MetricsSnapshot::of_node(context), context.now);
         Report::reply(move |measure| serde_json::to_vec(&report(&node, now, &loads, &measure())))
     })
 }
 
-fn add(context: &Context<'_>, loads: &mut Loads, topics: Vec<TopicFigures>) {
+fn add(context: &Context<'_>, loads: &mut Loads, topics: Vec<TopicMetrics>) {
     for topic in topics {
         let Some(policies) = context.directory().namespace(topic.name.namespace()) else { continue };
         let bundle = (topic.name.namespace().clone(), policies.bundles.range_of(&topic.name));
@@ -59,7 +59,7 @@ fn add(context: &Context<'_>, loads: &mut Loads, topics: Vec<TopicFigures>) {
 }
 
 /// In Pulsar's units: percent of a core, MiB, kbit/s.
-fn report(node: &Census, now: Now, Loads { all, bundles }: &Loads, usage: &ProcessUsage) -> Value {
+fn report(node: &MetricsSnapshot, now: Now, Loads { all, bundles }: &Loads, usage: &ProcessUsage) -> Value {
     let bundles: BTreeMap<_, _> =
         bundles.iter().map(|((name, range), load)| (format!("{name}/{range}"), load)).collect();
     let options = &node.options;

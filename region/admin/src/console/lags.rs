@@ -9,7 +9,7 @@ use crate::call::Call;
 use crate::geo::connections;
 use crate::report::Report;
 use crate::step::{Context, Next};
-use parity::Surveyor;
+use parity::StatusBuilder;
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
 
@@ -19,19 +19,19 @@ const NAMESPACES: usize = 50;
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let (scope, search, directory) = (Scope::of(context, &call)?, Search::of(&call), context.directory());
-    let (regions, alone) = connections(context, |namespace| scope.covers(namespace));
+    let (regions, unreplicated) = connections(context, |namespace| scope.covers(namespace));
     let mut replicated = directory.namespaces().filter(|(name, record)| {
-        record.policies.replication_clusters.len() > 1 && scope.covers(name) && search.finds(name, "")
+        record.policies.replication_clusters.len() > 1 && scope.covers(name) && search.matches(name, "")
     });
     let shown = replicated.by_ref().take(NAMESPACES).map(|(name, record)| {
-        json!({ "name": name, "regions": record.policies.replication_clusters, "home": directory.home(name) })
+        json!({ "name": name, "regions": record.policies.replication_clusters, "home": directory.primary(name) })
     });
     let namespaces: Vec<Value> = shown.collect();
     let (has_more, own) = (replicated.next().is_some(), directory.cluster_name().clone());
-    snapshot::with(context, move |context, lent| {
+    snapshot::with(context, move |context, handle| {
         let now_ms = context.now.wall_ms;
         Report::reply(move |_| {
-            let (snapshot, mut surveyor) = (lent.snapshot(), Surveyor::new(now_ms, TOPICS));
+            let (snapshot, mut surveyor) = (handle.snapshot(), StatusBuilder::new(now_ms, TOPICS));
             regions.iter().for_each(|(region, connection)| surveyor.add_region(region, connection.clone()));
             let topics = snapshot.links.iter().flatten().filter(|(topic, _)| scope.covers(topic.namespace()));
             topics.for_each(|(topic, links)| surveyor.add_topic(topic, links.clone())); // console I2
@@ -41,7 +41,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
                 let flow = flows.entry(region).or_default();
                 *flow = (flow.0 + from, flow.1 + to);
             }
-            let survey = surveyor.finish(&own, alone, Vec::new());
+            let survey = surveyor.finish(&own, unreplicated, Vec::new());
             to_vec(&json!({ "survey": survey, "flows": flows, "namespaces": namespaces, "hasMore": has_more }))
         })
     })

@@ -5,16 +5,16 @@
 //!
 //! **Not here**  What an entry holds (`opened`).
 
-use super::opened::{self, Payloads};
+use super::decode::{self, Payloads};
 use super::scope::limit;
-use crate::answer::Refusal;
 use crate::call::Call;
 use crate::report::Report;
+use crate::response::ApiError;
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, require_persistent, single, unexpected};
 use base::{LedgerId, Position, TopicName};
-use broker::admin_command::{AdminReply, FailureKind, FoundEntry, TopicOp};
-use broker::log_command::{LedgerShape, LogOp, LogShape};
+use broker::admin_command::{AdminReply, FailureKind, LocatedEntry, TopicOp};
+use broker::log_command::{LedgerLayout, LogLayout, LogOp};
 use serde_json::{json, to_vec};
 use std::collections::VecDeque;
 
@@ -25,8 +25,8 @@ const BYTES_MAX: usize = 4 << 20;
 
 /// The entries after `after`, oldest first; else those before `before` or the end, newest first.
 pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
-    let after = call.asked("after").map(position).transpose()?;
-    let before = call.asked("before").map_or(Ok(Position::LATEST), position)?;
+    let after = call.query_param("after").map(position).transpose()?;
+    let before = call.query_param("before").map_or(Ok(Position::LATEST), position)?;
     read(context, &call, move |shape, count| {
         let positions = match after {
             Some(after) => following(&shape.ledgers, after, count),
@@ -39,26 +39,26 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
 /// The backlog but for its first `skip` entries, oldest first.
 pub(crate) fn of_subscription(context: &Context<'_>, call: Call) -> Next {
     let (topic, name) = (call.topic()?, call.subscription()?);
-    let skip = call.asked("skip").map_or(Ok(0), str::parse::<u64>);
-    let skip = skip.map_err(|_| Refusal::bad_value("skip is a number of entries"))?;
+    let skip = call.query_param("skip").map_or(Ok(0), str::parse::<u64>);
+    let skip = skip.map_err(|_| ApiError::bad_value("skip is a number of entries"))?;
     read(context, &call, move |shape, count| {
-        let missing = || Refusal::new(404, format!("topic {topic} has no durable subscription {name}"));
+        let missing = || ApiError::new(404, format!("topic {topic} has no durable subscription {name}"));
         let backlog = shape.cursors.get(name.as_str()).ok_or_else(missing)?.backlog;
         Ok((skip..backlog).take(count).map(|before| TopicOp::Peek { name: name.clone(), nth: before + 1 }).collect())
     })
 }
 
-fn position(text: &str) -> Result<Position, Refusal> {
+fn position(text: &str) -> Result<Position, ApiError> {
     let parse =
         |(ledger, entry): (&str, &str)| Some(Position::new(LedgerId(ledger.parse().ok()?), entry.parse().ok()?));
-    text.split_once(':').and_then(parse).ok_or_else(|| Refusal::bad_value("a position is written LEDGER:ENTRY"))
+    text.split_once(':').and_then(parse).ok_or_else(|| ApiError::bad_value("a position is written LEDGER:ENTRY"))
 }
 
-fn end_of(ledger: &LedgerShape) -> i64 {
+fn end_of(ledger: &LedgerLayout) -> i64 {
     i64::try_from(ledger.entries).unwrap_or(i64::MAX)
 }
 
-fn following(ledgers: &[LedgerShape], after: Position, count: usize) -> Vec<Position> {
+fn following(ledgers: &[LedgerLayout], after: Position, count: usize) -> Vec<Position> {
     let positions = ledgers.iter().filter(|ledger| ledger.id >= after.ledger).flat_map(|ledger| {
         let first = if ledger.id == after.ledger { after.entry.0.saturating_add(1).max(0) } else { 0 };
         (first..end_of(ledger)).map(|entry| Position::new(ledger.id, entry))
@@ -66,7 +66,7 @@ fn following(ledgers: &[LedgerShape], after: Position, count: usize) -> Vec<Posi
     positions.take(count).collect()
 }
 
-fn preceding(ledgers: &[LedgerShape], before: Position, count: usize) -> Vec<Position> {
+fn preceding(ledgers: &[LedgerLayout], before: Position, count: usize) -> Vec<Position> {
     let positions = ledgers.iter().rev().filter(|ledger| ledger.id <= before.ledger).flat_map(|ledger| {
         let end = if ledger.id == before.ledger { before.entry.0.min(end_of(ledger)) } else { end_of(ledger) };
         (0..end).rev().map(|entry| Position::new(ledger.id, entry))
@@ -78,31 +78,31 @@ fn preceding(ledgers: &[LedgerShape], before: Position, count: usize) -> Vec<Pos
 fn read(
     context: &Context<'_>,
     call: &Call,
-    plan: impl FnOnce(&LogShape, usize) -> Result<VecDeque<TopicOp>, Refusal> + Send + 'static,
+    plan: impl FnOnce(&LogLayout, usize) -> Result<VecDeque<TopicOp>, ApiError> + Send + 'static,
 ) -> Next {
     let (topic, limit) = (single(context, call)?, limit(call, ENTRIES, ENTRIES_MAX)?);
     require_persistent(&topic)?;
-    let payloads = if call.flag("whole") { Payloads::Whole } else { Payloads::Cut };
+    let payloads = if call.flag("whole") { Payloads::Whole } else { Payloads::Truncated };
     Step::command(command(topic.clone(), TopicOp::Log(LogOp::Shape)), move |_, reply| {
         let AdminReply::Shape(shape) = reply else { return Err(unexpected()) };
         // The one beyond the limit is not read: it says that there are more.
-        Reading { topic, left: plan(&shape, limit + 1)?, limit, payloads, found: Vec::new() }.go_on()
+        PageReader { topic, remaining: plan(&shape, limit + 1)?, limit, payloads, found: Vec::new() }.advance()
     })
 }
 
-struct Reading {
+struct PageReader {
     topic: TopicName,
-    left: VecDeque<TopicOp>,
+    remaining: VecDeque<TopicOp>,
     limit: usize,
     payloads: Payloads,
-    found: Vec<FoundEntry>,
+    found: Vec<LocatedEntry>,
 }
 
-impl Reading {
-    fn go_on(mut self) -> Next {
+impl PageReader {
+    fn advance(mut self) -> Next {
         let bytes: usize = self.found.iter().map(|entry| entry.body.len()).sum();
         let has_room = self.found.len() < self.limit && bytes < BYTES_MAX; // I1
-        let Some(op) = has_room.then(|| self.left.pop_front()).flatten() else { return self.answer() };
+        let Some(op) = has_room.then(|| self.remaining.pop_front()).flatten() else { return self.respond() };
         Step::commands(vec![command(self.topic.clone(), op)], move |_, mut replies| {
             match replies.pop() {
                 Some(AdminReply::Entry(entry)) => self.found.push(*entry),
@@ -111,22 +111,22 @@ impl Reading {
                 Some(AdminReply::Failed(failure)) => return Err(failure.into()),
                 _ => return Err(unexpected()),
             }
-            self.go_on()
+            self.advance()
         })
     }
 
-    fn answer(self) -> Next {
+    fn respond(self) -> Next {
         Report::reply(move |_| {
             let (mut entries, mut bytes) = (Vec::new(), 0);
             for found in &self.found {
                 if bytes >= BYTES_MAX {
                     break;
                 }
-                let entry = opened::open(found, self.payloads);
+                let entry = decode::decode_entry(found, self.payloads);
                 bytes += entry.bytes();
                 entries.push(entry);
             }
-            let has_more = !self.left.is_empty() || entries.len() < self.found.len();
+            let has_more = !self.remaining.is_empty() || entries.len() < self.found.len();
             to_vec(&json!({ "entries": entries, "hasMore": has_more }))
         })
     }
@@ -137,8 +137,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stretches_cross_ledgers_in_both_directions() {
-        let ledger = |id, entries| LedgerShape { id: LedgerId(id), entries, bytes: 0, closed_ms: None };
+    fn pages_cross_ledgers_in_both_directions() {
+        let ledger = |id, entries| LedgerLayout { id: LedgerId(id), entries, bytes: 0, closed_ms: None };
         let ledgers = [ledger(3, 2), ledger(5, 0), ledger(8, 3)];
         let shown = |positions: Vec<Position>| positions.iter().map(Position::to_string).collect::<Vec<_>>().join(" ");
         let at = |text| position(text).unwrap();

@@ -5,8 +5,8 @@
 
 use super::Scope;
 use super::scope::{Search, limit};
-use crate::answer::json;
 use crate::call::Call;
+use crate::response::json;
 use crate::step::{Context, Next, Step};
 use base::{Domain, NamespaceName, TopicName};
 use serde_json::json as object;
@@ -16,10 +16,10 @@ const PAGE: usize = 50;
 const PAGE_MAX: usize = 1_000;
 /// Names that are read in one step, and before others have their turn.
 const STEP_NAMES: usize = 100;
-const PORTION_NAMES: usize = 500;
+const BATCH_NAMES: usize = 500;
 
 /// The next names are those of this namespace and domain that follow `after`.
-struct Place {
+struct ListCursor {
     namespace: NamespaceName,
     domain: Domain,
     after: Option<TopicName>,
@@ -30,27 +30,29 @@ struct Walk {
     search: Search,
     limit: usize,
     /// `None` at the end.
-    place: Option<Place>,
+    cursor: Option<ListCursor>,
     /// With their partitions; 0 for a topic without.
     found: Vec<(TopicName, u32)>,
 }
 
 pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
     let (scope, directory) = (Scope::of(context, &call)?, context.directory());
-    let after = call.asked("after").filter(|text| !text.is_empty()).map(TopicName::parse).transpose()?;
-    let place = match (after.filter(|after| scope.covers(after.namespace())), &scope) {
+    let after = call.query_param("after").filter(|text| !text.is_empty()).map(TopicName::parse).transpose()?;
+    let cursor = match (after.filter(|after| scope.covers(after.namespace())), &scope) {
         (Some(after), _) => {
-            Some(Place { namespace: after.namespace().clone(), domain: after.domain(), after: Some(after) })
+            Some(ListCursor { namespace: after.namespace().clone(), domain: after.domain(), after: Some(after) })
         }
-        (None, Scope::Region) => directory.namespace_after(None).map(Place::first_of),
-        (None, Scope::Tenant(tenant)) => directory.namespaces_of(tenant).next().map(|(name, _)| Place::first_of(name)),
-        (None, Scope::Namespace(namespace)) => Some(Place::first_of(namespace)),
+        (None, Scope::Region) => directory.namespace_after(None).map(ListCursor::first_of),
+        (None, Scope::Tenant(tenant)) => {
+            directory.namespaces_of(tenant).next().map(|(name, _)| ListCursor::first_of(name))
+        }
+        (None, Scope::Namespace(namespace)) => Some(ListCursor::first_of(namespace)),
     };
     let (search, limit) = (Search::of(&call), limit(&call, PAGE, PAGE_MAX)?);
-    Walk { scope, search, limit, place, found: Vec::new() }.go_on(context)
+    Walk { scope, search, limit, cursor, found: Vec::new() }.advance(context)
 }
 
-impl Place {
+impl ListCursor {
     fn first_of(namespace: &NamespaceName) -> Self {
         Self { namespace: namespace.clone(), domain: Domain::Persistent, after: None }
     }
@@ -69,41 +71,41 @@ impl Place {
 }
 
 impl Walk {
-    fn go_on(mut self, context: &Context<'_>) -> Next {
+    fn advance(mut self, context: &Context<'_>) -> Next {
         let mut handled = 0;
-        while handled < PORTION_NAMES {
+        while handled < BATCH_NAMES {
             // One more than a page says that there is another page.
-            let Some(place) = self.place.take().filter(|_| self.found.len() <= self.limit) else {
-                return self.answer();
+            let Some(cursor) = self.cursor.take().filter(|_| self.found.len() <= self.limit) else {
+                return self.respond();
             };
-            handled += 1 + self.step(place, context.directory());
+            handled += 1 + self.step(cursor, context.directory());
         }
-        Ok(Step::Queue { then: Box::new(move |context, ()| self.go_on(context)) })
+        Ok(Step::Queue { then: Box::new(move |context, ()| self.advance(context)) })
     }
 
     /// Answers how many names it has read.
-    fn step(&mut self, place: Place, directory: &Directory) -> usize {
+    fn step(&mut self, cursor: ListCursor, directory: &Directory) -> usize {
         let (mut names, last) =
-            if self.scope.covers(&place.namespace) { place.read(directory) } else { (Vec::new(), None) };
+            if self.scope.covers(&cursor.namespace) { cursor.read(directory) } else { (Vec::new(), None) };
         let count = names.len();
         let is_part =
             |name: &TopicName| name.partition().is_some() && directory.partitions(&name.partitioned()).is_some();
         names.retain(|(name, _)| {
-            self.search.finds(name.namespace(), name.local()) && !name.is_system() && !is_part(name)
+            self.search.matches(name.namespace(), name.local()) && !name.is_system() && !is_part(name)
         });
         self.found.extend(names);
-        self.place = match (last, place.domain) {
-            (Some(last), _) => Some(Place { after: Some(last), ..place }),
-            (None, Domain::Persistent) => Some(Place { domain: Domain::NonPersistent, after: None, ..place }),
+        self.cursor = match (last, cursor.domain) {
+            (Some(last), _) => Some(ListCursor { after: Some(last), ..cursor }),
+            (None, Domain::Persistent) => Some(ListCursor { domain: Domain::NonPersistent, after: None, ..cursor }),
             (None, Domain::NonPersistent) => {
-                let next = directory.namespace_after(Some(&place.namespace));
-                next.filter(|next| self.scope.covers_tenant(next.tenant())).map(Place::first_of)
+                let next = directory.namespace_after(Some(&cursor.namespace));
+                next.filter(|next| self.scope.covers_tenant(next.tenant())).map(ListCursor::first_of)
             }
         };
         count
     }
 
-    fn answer(self) -> Next {
+    fn respond(self) -> Next {
         let page = self.found.iter().take(self.limit);
         let topics: Vec<_> =
             page.map(|(name, partitions)| object!({ "name": name, "partitions": partitions })).collect();

@@ -1,8 +1,8 @@
 //! What a request of the console is about, and what it looks for in there.
 
-use crate::answer::Refusal;
 use crate::call::Call;
 use crate::record::require_namespace;
+use crate::response::ApiError;
 use crate::step::Context;
 use crate::tenants;
 use base::{NamespaceName, TenantName};
@@ -18,7 +18,7 @@ pub(super) enum Scope {
 impl Scope {
     /// # Errors
     /// 404 when there is no such thing.
-    pub(super) fn of(context: &Context<'_>, call: &Call) -> Result<Self, Refusal> {
+    pub(super) fn of(context: &Context<'_>, call: &Call) -> Result<Self, ApiError> {
         if call.params.contains_key("namespace") {
             let namespace = call.namespace()?;
             require_namespace(context, &namespace)?;
@@ -58,11 +58,11 @@ pub(super) struct Search(String);
 
 impl Search {
     pub(super) fn of(call: &Call) -> Self {
-        let text = call.asked("search").unwrap_or_default().trim();
+        let text = call.query_param("search").unwrap_or_default().trim();
         Self(text.split_once("://").map_or(text, |(_, rest)| rest).to_lowercase())
     }
 
-    pub(super) fn finds(&self, namespace: &NamespaceName, local: &str) -> bool {
+    pub(super) fn matches(&self, namespace: &NamespaceName, local: &str) -> bool {
         let parts = [namespace.tenant().as_str(), namespace.local(), local];
         self.0.is_empty() || parts.join("/").to_lowercase().contains(&self.0)
     }
@@ -72,10 +72,10 @@ impl Search {
 ///
 /// # Errors
 /// 412 beyond `max`.
-pub(super) fn limit(call: &Call, usual: usize, max: usize) -> Result<usize, Refusal> {
-    match call.asked("limit").map(str::parse) {
-        None => Ok(usual),
+pub(super) fn limit(call: &Call, default: usize, max: usize) -> Result<usize, ApiError> {
+    match call.query_param("limit").map(str::parse) {
+        None => Ok(default),
         Some(Ok(count)) if (1..=max).contains(&count) => Ok(count),
-        Some(_) => Err(Refusal::bad_value(format!("limit must be a number from 1 to {max}"))),
+        Some(_) => Err(ApiError::bad_value(format!("limit must be a number from 1 to {max}"))),
     }
 }

@@ -1,9 +1,9 @@
 //! Who looks and what they may look at; which nodes there are; how this one is.
 
 use crate::Scheme;
-use crate::answer::json;
 use crate::call::Call;
 use crate::report::Report;
+use crate::response::json;
 use crate::step::{Context, Next, Step};
 use auth::Action;
 use serde_json::{Value, json as object, to_vec};
@@ -12,7 +12,7 @@ use tenancy::{Object, Operation, authorize};
 /// An operator sees all; anybody else is told the tenants and namespaces that are open to them.
 pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
     let (core, directory) = (context.broker.core(), context.directory());
-    let caller = call.asking.as_ref().map(|asking| asking.caller());
+    let caller = call.identity.as_ref().map(|identity| identity.caller());
     let may = |operation, object| authorize(directory, caller, &core.authorization, operation, object).is_ok();
     let (role, is_operator) = (caller.map_or("", |caller| caller.role()), may(Operation::ReadBroker, Object::Broker));
     let roles = || caller.into_iter().flat_map(|caller| caller.roles());

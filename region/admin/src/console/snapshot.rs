@@ -13,7 +13,7 @@ use crate::step::{Context, Next, Step, Then};
 use crate::topics::unexpected;
 use base::{Mono, NamespaceName, OwnerId, SubscriptionName, TenantName, TopicName};
 use broker::admin_command::{AdminCommand, AdminReply};
-use broker::stats::TopicFigures;
+use broker::stats::TopicMetrics;
 use parity::TopicLink;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -22,15 +22,15 @@ use std::time::Duration;
 use tenancy::Directory;
 
 /// How long a snapshot serves for each of its topics, at least, and at most (I1).
-const AGE_EACH: Duration = Duration::from_micros(500);
+const AGE_PER_TOPIC: Duration = Duration::from_micros(500);
 const AGE_MIN: Duration = Duration::from_millis(1_500);
 const AGE_MAX: Duration = Duration::from_secs(60);
 /// Tenants that are looked at before others have their turn.
-const PORTION_TENANTS: usize = 50;
+const BATCH_TENANTS: usize = 50;
 
 type Groups = BTreeMap<NamespaceName, Group>;
 /// As they came.
-type Portions<T> = Vec<Vec<T>>;
+type Batches<T> = Vec<Vec<T>>;
 
 pub(crate) struct Snapshot {
     /// When it was begun, Unix milliseconds.
@@ -39,7 +39,7 @@ pub(crate) struct Snapshot {
     /// Not for the node's thread (I2).
     pub(super) namespaces: LazyLock<Groups, Box<dyn FnOnce() -> Groups + Send>>,
     pub(super) tenants: BTreeMap<TenantName, Tenant>,
-    pub(super) links: Portions<(TopicName, Vec<TopicLink>)>,
+    pub(super) links: Batches<(TopicName, Vec<TopicLink>)>,
 }
 
 /// One topic or partition.
@@ -93,7 +93,7 @@ pub(super) struct Sum {
 }
 
 impl Sum {
-    fn of(topic: &TopicFigures) -> Self {
+    fn of(topic: &TopicMetrics) -> Self {
         let (traffic, counters) = (&topic.traffic, &topic.counters);
         let backlogs = topic.subscriptions.iter().map(|sub| (sub.backlog.msg_backlog, &sub.name));
         Self {
@@ -139,21 +139,24 @@ impl Sum {
 }
 
 /// A snapshot in the hands of one request.
-pub(super) struct Lent {
+pub(super) struct SnapshotRef {
     snapshot: Arc<Snapshot>,
     _replaced: Option<Arc<Snapshot>>, // I2
 }
 
-impl Lent {
+impl SnapshotRef {
     pub(super) fn snapshot(&self) -> &Snapshot {
         &self.snapshot
     }
 }
 
 /// Goes on with a snapshot that is fresh enough.
-pub(super) fn with(context: &Context<'_>, then: impl FnOnce(&Context<'_>, Lent) -> Next + Send + 'static) -> Next {
+pub(super) fn with(
+    context: &Context<'_>,
+    then: impl FnOnce(&Context<'_>, SnapshotRef) -> Next + Send + 'static,
+) -> Next {
     let (rows, links, tenants) = Default::default();
-    Taking { taken_ms: context.now.wall_ms, rows, links, tenants, then: Box::new(then) }
+    Collector { taken_ms: context.now.wall_ms, rows, links, tenants, then: Box::new(then) }
         .unless_fresh(Stage::Topics(None))
 }
 
@@ -165,49 +168,51 @@ enum Stage {
     Tenants,
 }
 
-struct Taking {
+struct Collector {
     taken_ms: u64,
-    rows: Portions<Row>,
-    links: Portions<(TopicName, Vec<TopicLink>)>,
+    rows: Batches<Row>,
+    links: Batches<(TopicName, Vec<TopicLink>)>,
     tenants: BTreeMap<TenantName, Tenant>,
-    then: Then<Lent>,
+    then: Then<SnapshotRef>,
 }
 
-impl Taking {
+impl Collector {
     fn unless_fresh(self, stage: Stage) -> Next {
         let then: Then<Option<Arc<Snapshot>>> =
             Box::new(move |context, kept| match kept.filter(|kept| context.now.mono < kept.fresh_until) {
-                Some(snapshot) => (self.then)(context, Lent { snapshot, _replaced: None }),
-                None => self.take(context, stage),
+                Some(snapshot) => (self.then)(context, SnapshotRef { snapshot, _replaced: None }),
+                None => self.collect(context, stage),
             });
         Ok(Step::Snapshot { new: None, then })
     }
 
-    fn after_others(self, stage: Stage) -> Next {
+    fn yield_then(self, stage: Stage) -> Next {
         Ok(Step::Queue { then: Box::new(move |_, ()| self.unless_fresh(stage)) })
     }
 
-    fn take(mut self, context: &Context<'_>, stage: Stage) -> Next {
+    fn collect(mut self, context: &Context<'_>, stage: Stage) -> Next {
         match stage {
-            Stage::Topics(after) => Step::command(AdminCommand::Figures { after }, move |context, reply| {
-                let AdminReply::Figures { list, last } = reply else { return Err(unexpected()) };
+            Stage::Topics(after) => Step::command(AdminCommand::TopicMetrics { after }, move |context, reply| {
+                let AdminReply::TopicMetrics { list, last } = reply else { return Err(unexpected()) };
                 let mut rows = Vec::with_capacity(list.len());
                 let shown = list.into_iter().filter(|topic| !topic.name.is_system());
                 rows.extend(shown.map(|topic| Row::of(topic, context.directory())));
                 self.rows.push(rows);
                 match last {
-                    Some(_) => self.after_others(Stage::Topics(last)),
-                    None if context.directory().clusters().nth(1).is_some() => self.take(context, Stage::Links(None)),
-                    None => self.take(context, Stage::Tenants),
+                    Some(_) => self.yield_then(Stage::Topics(last)),
+                    None if context.directory().clusters().nth(1).is_some() => {
+                        self.collect(context, Stage::Links(None))
+                    }
+                    None => self.collect(context, Stage::Tenants),
                 }
             }),
             Stage::Links(after) => Step::command(AdminCommand::Lags { after }, move |context, reply| {
                 let AdminReply::Lags { list, last } = reply else { return Err(unexpected()) };
                 self.links.push(list);
-                if last.is_some() { self.after_others(Stage::Links(last)) } else { self.take(context, Stage::Tenants) }
+                if last.is_some() { self.yield_then(Stage::Links(last)) } else { self.collect(context, Stage::Tenants) }
             }),
-            Stage::Tenants if self.add_tenants(context) == PORTION_TENANTS => self.after_others(Stage::Tenants),
-            Stage::Tenants => self.keep(context),
+            Stage::Tenants if self.add_tenants(context) == BATCH_TENANTS => self.yield_then(Stage::Tenants),
+            Stage::Tenants => self.publish(context),
         }
     }
 
@@ -215,27 +220,30 @@ impl Taking {
     fn add_tenants(&mut self, context: &Context<'_>) -> usize {
         let (directory, tenants) = (context.directory(), &mut self.tenants);
         let (before, next) = (tenants.len(), directory.tenants_after(tenants.keys().next_back()));
-        tenants.extend(next.take(PORTION_TENANTS).filter_map(|name| {
+        tenants.extend(next.take(BATCH_TENANTS).filter_map(|name| {
             let throttling = context.broker.throttling(context.now, name)?;
             Some((name.clone(), Tenant { topics: directory.topic_count_of_tenant(name), throttling }))
         }));
         tenants.len() - before
     }
 
-    fn keep(self, context: &Context<'_>) -> Next {
+    fn publish(self, context: &Context<'_>) -> Next {
         let Self { taken_ms, rows, links, tenants, then } = self;
         let loaded: usize = rows.iter().map(Vec::len).sum();
-        let age = AGE_EACH.saturating_mul(u32::try_from(loaded).unwrap_or(u32::MAX));
+        let age = AGE_PER_TOPIC.saturating_mul(u32::try_from(loaded).unwrap_or(u32::MAX));
         let fresh_until = context.now.mono + age.clamp(AGE_MIN, AGE_MAX); // I1
         let namespaces = LazyLock::new(Box::new(move || grouped(rows)) as Box<_>); // I2
         let snapshot = Arc::new(Snapshot { taken_ms, fresh_until, namespaces, tenants, links });
         let new = Some(Arc::clone(&snapshot));
-        Ok(Step::Snapshot { new, then: Box::new(move |context, old| then(context, Lent { snapshot, _replaced: old })) })
+        Ok(Step::Snapshot {
+            new,
+            then: Box::new(move |context, old| then(context, SnapshotRef { snapshot, _replaced: old })),
+        })
     }
 }
 
 impl Row {
-    fn of(topic: TopicFigures, directory: &Directory) -> Self {
+    fn of(topic: TopicMetrics, directory: &Directory) -> Self {
         let whole = topic.name.partition().map(|_| topic.name.partitioned());
         let sum = Sum::of(&topic);
         let flows = topic.replication.into_iter().map(|(region, link)| (region, link.msg_rate_in, link.msg_rate_out));
@@ -244,7 +252,7 @@ impl Row {
     }
 }
 
-fn grouped(rows: Portions<Row>) -> Groups {
+fn grouped(rows: Batches<Row>) -> Groups {
     let mut groups = Groups::new();
     for Row { name, sum, flows } in rows.into_iter().flatten() {
         let group = groups.entry(name.namespace().clone()).or_default();

@@ -3,7 +3,7 @@
 //! **Tests**  `tests.rs`.
 
 use super::number;
-use broker::stats::{Counters, ReplicatorStats, SubscriptionFigures, TopicFigures};
+use broker::stats::{Counters, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 
 /// One family; its lines differ in labels and values only.
 pub(super) struct Column<T> {
@@ -11,22 +11,22 @@ pub(super) struct Column<T> {
     pub help: &'static str,
     pub value: fn(&T) -> f64,
     /// The value of two together.
-    pub join: fn(f64, f64) -> f64,
+    pub merge: fn(f64, f64) -> f64,
 }
 
 pub(super) const fn sum<T>(name: &'static str, help: &'static str, value: fn(&T) -> f64) -> Column<T> {
-    Column { name, help, value, join: |one, other| one + other }
+    Column { name, help, value, merge: |one, other| one + other }
 }
 
-const fn most<T>(name: &'static str, help: &'static str, value: fn(&T) -> f64) -> Column<T> {
-    Column { name, help, value, join: f64::max }
+const fn max<T>(name: &'static str, help: &'static str, value: fn(&T) -> f64) -> Column<T> {
+    Column { name, help, value, merge: f64::max }
 }
 
 const LATENCY: &str = "Entries of the last minute in this class of milliseconds until durable, and in no lower one.";
 const SIZE: &str = "Entries of the last minute in this class of sizes, and in no lower one.";
 
 #[rustfmt::skip]
-pub(super) const TOPIC: &[Column<TopicFigures>] = &[
+pub(super) const TOPIC: &[Column<TopicMetrics>] = &[
     sum("pulsar_subscriptions_count", "Subscriptions, readers too.", |own| own.subscriptions.len() as f64),
     sum("pulsar_producers_count", "Connected producers.", |own| number(own.producers)),
     sum("pulsar_consumers_count", "Connected consumers.", |own| number(own.consumers())),
@@ -38,9 +38,9 @@ pub(super) const TOPIC: &[Column<TopicFigures>] = &[
     sum("pulsar_storage_backlog_size", "Bytes behind the slowest subscription.", |own| number(own.storage.backlog_size)),
     sum("pulsar_storage_offloaded_size", "Bytes in tiered storage, which Meridian has none of.",
         |own| number(own.storage.offloaded_storage_size)),
-    most("pulsar_storage_backlog_quota_limit", "Bytes that a backlog may have, or -1.",
+    max("pulsar_storage_backlog_quota_limit", "Bytes that a backlog may have, or -1.",
         |own| own.storage.backlog_quota_limit_size as f64),
-    most("pulsar_storage_backlog_quota_limit_time", "Seconds that a backlog may be old, or -1.",
+    max("pulsar_storage_backlog_quota_limit_time", "Seconds that a backlog may be old, or -1.",
         |own| own.storage.backlog_quota_limit_time as f64),
     sum("pulsar_storage_write_rate", "Entries written per second.", |own| own.entries.write_rate),
     sum("pulsar_storage_read_rate", "Entries read per second.", |own| own.entries.read_rate),
@@ -67,12 +67,12 @@ pub(super) const TOPIC: &[Column<TopicFigures>] = &[
     sum("pulsar_entry_size_le_1_mb", SIZE, |own| number(own.entries.size[7])),
     sum("pulsar_entry_size_overflow", SIZE, |own| number(own.entries.size[8])),
     sum("pulsar_entry_size_count", "Entries written in the last minute.", |own| number(own.entries.size.iter().sum())),
-    most("meridian_publishing_held", "1 while producers wait for other regions.", |own| f64::from(own.is_publishing_held)),
+    max("meridian_publishing_held", "1 while producers wait for other regions.", |own| f64::from(own.is_publishing_held)),
 ];
 
 /// Dashboards tell it from the backlog of links by `remote_cluster="local"`.
 #[rustfmt::skip]
-pub(super) const BACKLOG: &[Column<TopicFigures>] = &[
+pub(super) const BACKLOG: &[Column<TopicMetrics>] = &[
     sum("pulsar_msg_backlog", "Unacknowledged entries, once for each subscription.", |own| number(own.backlog())),
 ];
 
@@ -86,7 +86,7 @@ pub(super) const COUNTERS: &[Column<Counters>] = &[
 ];
 
 #[rustfmt::skip]
-pub(super) const SUBSCRIPTION: &[Column<SubscriptionFigures>] = &[
+pub(super) const SUBSCRIPTION: &[Column<SubscriptionMetrics>] = &[
     sum("pulsar_subscription_back_log", "Unacknowledged entries.", |own| number(own.backlog.msg_backlog)),
     sum("pulsar_subscription_back_log_no_delayed", "Unacknowledged entries that are due.",
         |own| number(own.backlog.msg_backlog_no_delayed)),
@@ -102,9 +102,9 @@ pub(super) const SUBSCRIPTION: &[Column<SubscriptionFigures>] = &[
     sum("pulsar_subscription_msg_throughput_out", "Bytes per second to consumers.", |own| own.traffic.msg_throughput_out),
     sum("pulsar_subscription_msg_drop_rate", "Non-persistent messages per second that are missed.", |own| own.drop_rate),
     sum("pulsar_subscription_consumers_count", "Connected consumers.", |own| own.consumers.len() as f64),
-    most("pulsar_subscription_blocked_on_unacked_messages", "1 at the limit of unacknowledged messages.",
+    max("pulsar_subscription_blocked_on_unacked_messages", "1 at the limit of unacknowledged messages.",
         |own| f64::from(own.backlog.blocked_subscription_on_unacked_msgs)),
-    most("pulsar_subscription_blocked_on_ack_holes", "1 while too many holes in the acknowledgements pause dispatch.",
+    max("pulsar_subscription_blocked_on_ack_holes", "1 while too many holes in the acknowledgements pause dispatch.",
         |own| f64::from(own.backlog.blocked_subscription_on_ack_holes)),
     sum("pulsar_subscription_ack_holes", "Holes in the acknowledgements.", |own| number(own.backlog.ack_holes)),
     sum("pulsar_subscription_rejected_acks", "Acknowledgements that a limit has rejected since the topic was loaded.",
@@ -123,7 +123,7 @@ pub(super) const REPLICATION: &[Column<ReplicatorStats>] = &[
     sum("pulsar_replication_throughput_in", "Bytes per second from the region.", |own| own.msg_throughput_in),
     sum("pulsar_replication_throughput_out", "Bytes per second to the region.", |own| own.msg_throughput_out),
     sum("pulsar_replication_backlog", "Messages that the region lacks.", |own| number(own.replication_backlog)),
-    most("pulsar_replication_delay_in_seconds", "Age of the oldest message that the region lacks.",
+    max("pulsar_replication_delay_in_seconds", "Age of the oldest message that the region lacks.",
         |own| number(own.replication_delay_in_seconds)),
     sum("pulsar_replication_connected_count", "Links that are open.", |own| f64::from(own.connected)),
 ];
@@ -132,7 +132,7 @@ pub(super) const REPLICATION: &[Column<ReplicatorStats>] = &[
 #[rustfmt::skip]
 pub(super) const LAG: &[Column<ReplicatorStats>] = &[
     sum("meridian_replication_lag_messages", "Messages that the region lacks.", |own| number(own.replication_backlog)),
-    most("meridian_replication_lag_seconds", "Age of the oldest message that the region lacks.",
+    max("meridian_replication_lag_seconds", "Age of the oldest message that the region lacks.",
         |own| number(own.replication_delay_in_seconds)),
 ];
 

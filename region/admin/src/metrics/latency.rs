@@ -1,7 +1,7 @@
 //! How long the broker's topics together took to make entries durable.
 
-use super::census::Census;
 use super::number;
+use super::snapshot::MetricsSnapshot;
 use super::text::{Families, Labels};
 use broker::stats::LATENCY_BOUNDS_US;
 
@@ -9,9 +9,9 @@ const NAME: &str = "pulsar_broker_publish_latency";
 const HELP: &str = "Milliseconds from the arrival of an entry until it is durable.";
 const QUANTILES: [f64; 7] = [0.0, 0.5, 0.95, 0.99, 0.999, 0.9999, 1.0];
 
-pub(super) fn add(families: &mut Families, cluster: &Labels, census: &Census) {
+pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot) {
     let mut counts = [0; 10];
-    for topic in census.topics() {
+    for topic in snapshot.topics() {
         counts.iter_mut().zip(topic.entries.write_latency).for_each(|(sum, one)| *sum += one);
     }
     for quantile in QUANTILES {
@@ -19,8 +19,8 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, census: &Census) {
         let labels = cluster.and("quantile", &format!("{quantile:?}"));
         families.add_summary(NAME, HELP, "", &labels, quantile_ms(&counts, quantile));
     }
-    families.add_summary(NAME, HELP, "_sum", cluster, number(census.broker.publish_latency_us_total) / 1000.0);
-    families.add_summary(NAME, HELP, "_count", cluster, number(census.broker.publishes_total));
+    families.add_summary(NAME, HELP, "_sum", cluster, number(snapshot.broker.publish_latency_us_total) / 1000.0);
+    families.add_summary(NAME, HELP, "_count", cluster, number(snapshot.broker.publishes_total));
 }
 
 /// Interpolated within the class that holds it; of the overflow only its lower bound is known. NaN when nothing was
@@ -28,8 +28,8 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, census: &Census) {
 fn quantile_ms(counts: &[u64; 10], quantile: f64) -> f64 {
     let rank = number(counts.iter().sum()) * quantile;
     let (mut below, mut lower) = (0.0, 0.0);
-    for (class, count) in counts.iter().enumerate() {
-        let Some(bound) = LATENCY_BOUNDS_US.get(class) else { break };
+    for (bucket, count) in counts.iter().enumerate() {
+        let Some(bound) = LATENCY_BOUNDS_US.get(bucket) else { break };
         let upper = number(*bound) / 1000.0;
         let here = number(*count);
         if here > 0.0 && below + here >= rank {
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quantile_lies_in_the_class_that_holds_it() {
+    fn a_quantile_lies_within_its_bucket() {
         let counts = [0, 90, 0, 0, 0, 9, 0, 0, 0, 1];
         assert!((0.5..=1.0).contains(&quantile_ms(&counts, 0.5)));
         assert!((20.0..=50.0).contains(&quantile_ms(&counts, 0.95)));

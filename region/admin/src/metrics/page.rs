@@ -9,14 +9,14 @@
 //!
 //! **Not here**  Which numbers there are (`columns`, `whole`), how they are written (`text`).
 
-use super::census::Census;
 use super::columns::{BACKLOG, CONSUMER, COUNTERS, DROPS, LAG, REPAIRS, REPLICATION, SUBSCRIPTION, TOPIC};
+use super::node;
+use super::snapshot::MetricsSnapshot;
 use super::text::{Families, Labels, Table};
-use super::whole;
 use crate::ProcessUsage;
 use base::NamespaceName;
-use broker::fleeting::Reason;
-use broker::stats::{Counters, MetricsOptions, ReplicatorStats, SubscriptionFigures, TopicFigures};
+use broker::non_persistent::DropReason;
+use broker::stats::{Counters, MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -24,7 +24,7 @@ use std::fmt;
 /// The numbers of a whole page.
 #[derive(Clone, Default)]
 pub struct MetricsPage {
-    pub(super) census: Option<Census>,
+    pub(super) census: Option<MetricsSnapshot>,
     /// Without the series of tenants, namespaces and topics.
     pub(super) node_only: bool,
     /// The shell fills it in.
@@ -39,28 +39,28 @@ impl fmt::Debug for MetricsPage {
 
 impl MetricsPage {
     /// The text, in order. The call takes some microseconds for each topic; each piece is quick.
-    pub fn into_pieces(self) -> impl Iterator<Item = String> + Send {
+    pub fn into_chunks(self) -> impl Iterator<Item = String> + Send {
         let mut families = Families::default();
-        if let Some(census) = &self.census {
-            let cluster = Labels::default().and("cluster", census.options.region_name.as_str());
+        if let Some(snapshot) = &self.census {
+            let cluster = Labels::default().and("cluster", snapshot.options.region_name.as_str());
             if !self.node_only {
-                add_namespaces(&mut families, &cluster, census);
-                census.tenants.add(&mut families, &cluster);
+                add_namespaces(&mut families, &cluster, snapshot);
+                snapshot.tenants.add(&mut families, &cluster);
             }
-            whole::add(&mut families, &cluster, census, &self.usage);
+            node::add(&mut families, &cluster, snapshot, &self.usage);
         }
         families
     }
 }
 
-type Namespaces<'a> = BTreeMap<&'a NamespaceName, Vec<&'a TopicFigures>>;
+type Namespaces<'a> = BTreeMap<&'a NamespaceName, Vec<&'a TopicMetrics>>;
 
-fn add_namespaces(families: &mut Families, cluster: &Labels, census: &Census) {
-    let (namespaces, mut tables) = (census.by_namespace(), Tables::new());
-    let tenants = grouped(census.topics().flat_map(|topic| {
+fn add_namespaces(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot) {
+    let (namespaces, mut tables) = (snapshot.by_namespace(), Tables::new());
+    let tenants = grouped(snapshot.topics().flat_map(|topic| {
         topic.replication.iter().map(|(region, link)| ((topic.name.tenant().as_str(), region.as_str()), link))
     }));
-    let folded = choose_folded(&namespaces, tenants.len() * LAG.len(), census.options.metrics);
+    let folded = choose_folded(&namespaces, tenants.len() * LAG.len(), snapshot.options.metrics);
     for ((tenant, region), links) in tenants {
         tables.lags.add(&cluster.and("tenant", tenant).and("remote_cluster", region), links);
     }
@@ -113,30 +113,30 @@ fn choose_folded<'a>(
 }
 
 /// At most: consumers of one name share a series.
-fn series_of_topic(topic: &TopicFigures) -> usize {
+fn series_of_topic(topic: &TopicMetrics) -> usize {
     let subs = topic.subscriptions.iter().map(|sub| SUBSCRIPTION.len() + sub.consumers.len() * CONSUMER.len());
     let links = topic.replication.len() * (REPLICATION.len() + LAG.len() + REPAIRS.len());
-    series_of_either(&topic.counters) + subs.sum::<usize>() + links
+    series_of_common(&topic.counters) + subs.sum::<usize>() + links
 }
 
-fn series_of_folded(topics: &[&TopicFigures], regions: usize) -> usize {
+fn series_of_folded(topics: &[&TopicMetrics], regions: usize) -> usize {
     let subs = usize::from(topics.iter().any(|topic| !topic.subscriptions.is_empty())) * SUBSCRIPTION.len();
     let consumers = usize::from(topics.iter().any(|topic| topic.consumers() > 0)) * CONSUMER.len();
     let links = regions * REPLICATION.len() + regions.min(1) * REPAIRS.len();
-    series_of_either(&counters_of(topics)) + subs + consumers + links
+    series_of_common(&counters_of(topics)) + subs + consumers + links
 }
 
-fn series_of_either(counters: &Counters) -> usize {
+fn series_of_common(counters: &Counters) -> usize {
     TOPIC.len() + BACKLOG.len() + COUNTERS.len() + counters.drops.iter().filter(|count| **count > 0).count()
 }
 
 /// The topic that was looked at last knows the most (M3).
-fn counters_of(topics: &[&TopicFigures]) -> Counters {
+fn counters_of(topics: &[&TopicMetrics]) -> Counters {
     topics.last().map(|topic| topic.namespace_counters).unwrap_or_default()
 }
 
 /// By remote region.
-fn links_of<'a>(topics: &[&'a TopicFigures]) -> BTreeMap<&'a str, Vec<&'a ReplicatorStats>> {
+fn links_of<'a>(topics: &[&'a TopicMetrics]) -> BTreeMap<&'a str, Vec<&'a ReplicatorStats>> {
     grouped(topics.iter().flat_map(|topic| &topic.replication).map(|(region, link)| (region.as_str(), link)))
 }
 
@@ -147,11 +147,11 @@ fn grouped<K: Ord, V>(pairs: impl Iterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>
 }
 
 struct Tables {
-    topics: Table<TopicFigures>,
-    backlogs: Table<TopicFigures>,
+    topics: Table<TopicMetrics>,
+    backlogs: Table<TopicMetrics>,
     counters: Table<Counters>,
     drops: Table<u64>,
-    subscriptions: Table<SubscriptionFigures>,
+    subscriptions: Table<SubscriptionMetrics>,
     consumers: Table<f64>,
     replication: Table<ReplicatorStats>,
     repairs: Table<u64>,
@@ -173,10 +173,10 @@ impl Tables {
         }
     }
 
-    fn add_topic(&mut self, namespace: &Labels, lag_labels: &Labels, topic: &TopicFigures) {
+    fn add_topic(&mut self, namespace: &Labels, lag_labels: &Labels, topic: &TopicMetrics) {
         let name = topic.name.to_string();
         let labels = namespace.and("topic", &name);
-        self.add_either(&labels, &[topic], &topic.counters);
+        self.add_common(&labels, &[topic], &topic.counters);
         for sub in &topic.subscriptions {
             let labels = labels.and("subscription", sub.name.as_str());
             self.subscriptions.add(&labels, [sub]);
@@ -193,9 +193,9 @@ impl Tables {
         }
     }
 
-    fn add_folded(&mut self, labels: &Labels, topics: &[&TopicFigures]) {
+    fn add_folded(&mut self, labels: &Labels, topics: &[&TopicMetrics]) {
         let (counters, links) = (counters_of(topics), links_of(topics));
-        self.add_either(labels, topics, &counters);
+        self.add_common(labels, topics, &counters);
         let subs = || topics.iter().flat_map(|topic| &topic.subscriptions);
         self.subscriptions.add(labels, subs());
         self.consumers.add(labels, subs().flat_map(|sub| &sub.consumers).map(|(_, rate)| rate));
@@ -206,11 +206,11 @@ impl Tables {
     }
 
     /// What a topic and a folded namespace have alike.
-    fn add_either(&mut self, labels: &Labels, topics: &[&TopicFigures], counters: &Counters) {
+    fn add_common(&mut self, labels: &Labels, topics: &[&TopicMetrics], counters: &Counters) {
         self.topics.add(labels, topics.iter().copied());
         self.backlogs.add(&labels.and("remote_cluster", "local"), topics.iter().copied());
         self.counters.add(labels, [counters]);
-        for (reason, count) in Reason::ALL.iter().zip(&counters.drops).filter(|(_, count)| **count > 0) {
+        for (reason, count) in DropReason::ALL.iter().zip(&counters.drops).filter(|(_, count)| **count > 0) {
             self.drops.add(&labels.and("reason", reason.name()), [count]);
         }
     }

@@ -1,10 +1,10 @@
 //! The names of the dashboards, and the format.
 
 use super::MetricsPage;
-use super::census::Census;
+use super::snapshot::MetricsSnapshot;
 use base::{RegionId, RegionName, SubscriptionName, TopicName};
 use broker::BrokerOptions;
-use broker::stats::{MetricsOptions, ReplicatorStats, SubscriptionFigures, TopicFigures};
+use broker::stats::{MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 use std::collections::BTreeSet;
 
 /// What Pulsar's dashboards read.
@@ -22,42 +22,42 @@ const CORE: &str = "topics_count subscriptions_count producers_count consumers_c
     ml_cache_hits_rate ml_cache_hits_throughput ml_cache_misses_rate ml_cache_misses_throughput \
     broker_publish_latency version_info storage_offloaded_size storage_read_latency_count";
 
-fn topic(name: &str) -> TopicFigures {
+fn topic(name: &str) -> TopicMetrics {
     let mut topic =
-        TopicFigures::new(TopicName::parse(&format!("persistent://acme/{name}")).unwrap(), Default::default());
+        TopicMetrics::new(TopicName::parse(&format!("persistent://acme/{name}")).unwrap(), Default::default());
     topic.entries.write_latency = [1, 2, 0, 0, 0, 0, 0, 0, 0, 1];
     topic.entries.size = [4, 0, 0, 0, 0, 0, 0, 0, 0];
     topic.storage.backlog_quota_limit_size = -1;
-    let sub = SubscriptionFigures::new(SubscriptionName::parse("s\"1\\").unwrap(), Default::default());
-    topic.subscriptions.push(SubscriptionFigures { consumers: vec![("c".into(), 1.0)], ..sub });
+    let sub = SubscriptionMetrics::new(SubscriptionName::parse("s\"1\\").unwrap(), Default::default());
+    topic.subscriptions.push(SubscriptionMetrics { consumers: vec![("c".into(), 1.0)], ..sub });
     topic.replication.push(("west".into(), ReplicatorStats { replication_delay_in_seconds: 7, ..Default::default() }));
     (topic.counters.messages_in, topic.counters.drops) = (1, [0, 4, 0, 0, 2]);
     topic.namespace_counters.messages_in = 100;
     topic
 }
 
-fn pieces(topics: Vec<TopicFigures>, metrics: MetricsOptions) -> Vec<String> {
+fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
     let options = BrokerOptions { metrics, ..BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1)) };
-    let census = Some(Census {
+    let snapshot = Some(MetricsSnapshot {
         options,
         broker: Default::default(),
         tenants: Default::default(),
         members: Default::default(),
-        portions: vec![topics],
+        batches: vec![topics],
     });
-    MetricsPage { census, ..MetricsPage::default() }.into_pieces().collect()
+    MetricsPage { census: snapshot, ..MetricsPage::default() }.into_chunks().collect()
 }
 
 fn page() -> String {
     let mut first = topic("orders/a");
     first.subscriptions[0].consumers.push(("c".into(), 2.0));
-    pieces(vec![first, topic("orders/b")], MetricsOptions::default()).concat()
+    chunks(vec![first, topic("orders/b")], MetricsOptions::default()).concat()
 }
 
 /// Of namespaces with two, five and three topics.
 fn limited(metrics: MetricsOptions) -> String {
     let of = |(namespace, count)| (0..count).map(move |index| topic(&format!("{namespace}/{index}")));
-    pieces([("a", 2), ("b", 5), ("c", 3)].into_iter().flat_map(of).collect(), metrics).concat()
+    chunks([("a", 2), ("b", 5), ("c", 3)].into_iter().flat_map(of).collect(), metrics).concat()
 }
 
 fn values(page: &str, name: &str) -> Vec<f64> {
@@ -66,7 +66,7 @@ fn values(page: &str, name: &str) -> Vec<f64> {
 }
 
 #[test]
-fn every_core_name_is_there_folded_or_not() {
+fn every_core_metric_is_present_folded_or_not() {
     assert_eq!(CORE.split_whitespace().count(), 60);
     for page in [page(), limited(MetricsOptions { topic_level: false, series_max: 0 })] {
         for name in CORE.split_whitespace() {
@@ -94,7 +94,7 @@ fn over_the_limit_the_largest_namespaces_are_folded_and_no_more_than_it_takes() 
 }
 
 #[test]
-fn families_have_one_type_their_lines_stand_below_it_and_no_line_comes_twice() {
+fn families_are_contiguous_with_one_type_and_no_duplicate_series() {
     let page = page();
     let (mut kinds, mut series) = (BTreeSet::new(), BTreeSet::new());
     let mut family = "";
@@ -116,7 +116,7 @@ fn families_have_one_type_their_lines_stand_below_it_and_no_line_comes_twice() {
 }
 
 #[test]
-fn values_stand_under_the_labels_that_dashboards_filter_by() {
+fn series_have_the_labels_that_dashboards_filter_by() {
     let page = page();
     let topic = "cluster=\"east\",namespace=\"acme/orders\",topic=\"persistent://acme/orders/a\"";
     for line in [
@@ -132,8 +132,8 @@ fn values_stand_under_the_labels_that_dashboards_filter_by() {
 }
 
 #[test]
-fn a_long_page_comes_in_pieces_that_say_the_same() {
-    let pieces = pieces((0..2000).map(|index| topic(&format!("orders/{index}"))).collect(), MetricsOptions::default());
+fn a_long_page_is_split_into_chunks_of_whole_lines() {
+    let pieces = chunks((0..2000).map(|index| topic(&format!("orders/{index}"))).collect(), MetricsOptions::default());
     assert!(pieces.len() > 100 && pieces.iter().all(|piece| piece.len() < 70_000 && piece.ends_with('\n')));
     let whole = pieces.concat();
     let kinds: Vec<&str> = whole.lines().filter(|line| line.starts_with("# TYPE ")).collect();
@@ -143,7 +143,7 @@ fn a_long_page_comes_in_pieces_that_say_the_same() {
 }
 
 #[test]
-fn the_numbers_that_operators_are_told_to_watch_are_there() {
+fn documented_alert_metrics_exist() {
     const OPERATING: &str = include_str!("../../../../docs/operating.md");
     /// These come from the server around the machines.
     const OF_THE_SERVER: [&str; 7] = [
@@ -157,10 +157,10 @@ fn the_numbers_that_operators_are_told_to_watch_are_there() {
     ];
     let page = page();
     let alerts = OPERATING.split("\n## ").find(|section| section.starts_with("Alerts")).unwrap();
-    let words = alerts.split(|c: char| !c.is_alphanumeric() && c != '_');
+    let text = alerts.split(|c: char| !c.is_alphanumeric() && c != '_');
     let ours =
         |word: &&str| ["pulsar_", "meridian_", "auditor_", "replication_"].iter().any(|own| word.starts_with(own));
-    let watched: BTreeSet<&str> = words.filter(ours).collect();
+    let watched: BTreeSet<&str> = text.filter(ours).collect();
     assert!(watched.len() > 10, "{watched:?}");
     for name in watched {
         let is_there = page

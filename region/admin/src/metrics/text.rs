@@ -10,7 +10,7 @@ use std::fmt::Write;
 use std::sync::Arc;
 
 /// A piece of text ends behind the line that makes it as long as this.
-const PIECE_BYTES: usize = 64 * 1024;
+const CHUNK_BYTES: usize = 64 * 1024;
 
 /// `key="value"` pairs as they are written.
 #[derive(Clone, Default)]
@@ -74,7 +74,7 @@ impl<T> Table<T> {
         self.columns.iter().zip(&mut self.values).for_each(|(column, values)| values.push((column.value)(first)));
         for member in members {
             for (column, values) in self.columns.iter().zip(&mut self.values) {
-                values[row] = (column.join)(values[row], (column.value)(member));
+                values[row] = (column.merge)(values[row], (column.value)(member));
             }
         }
     }
@@ -162,8 +162,8 @@ impl Iterator for Families {
     type Item = String;
 
     fn next(&mut self) -> Option<String> {
-        let mut text = String::with_capacity(PIECE_BYTES + PIECE_BYTES / 16);
-        while text.len() < PIECE_BYTES
+        let mut text = String::with_capacity(CHUNK_BYTES + CHUNK_BYTES / 16);
+        while text.len() < CHUNK_BYTES
             && let Some((name, family)) = self.by_name.first_key_value()
         {
             if self.row == 0 {

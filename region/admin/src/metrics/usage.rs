@@ -3,7 +3,7 @@
 use super::number;
 use super::text::{Families, Labels};
 use base::TenantName;
-use broker::Core;
+use broker::BrokerContext;
 use broker::accounting::Usage;
 
 /// Tenants that have series, the first by their names.
@@ -33,7 +33,7 @@ pub(crate) struct TenantsUsage {
 }
 
 impl TenantsUsage {
-    pub(super) fn of(core: &Core) -> Self {
+    pub(super) fn of(core: &BrokerContext) -> Self {
         let mut all = core.directory.tenants().filter_map(|(tenant, _)| Some((tenant.clone(), core.usage.of(tenant)?)));
         Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count() }
     }

@@ -1,11 +1,11 @@
 //! What a namespace says about placement in this region: whom it keeps away from, and which bookies it prefers.
 
-use super::{cluster_of, name_of};
-use crate::access::Asking;
-use crate::answer::{Refusal, bare, json, no_content, unset};
+use super::{cluster_of, parse_name};
+use crate::access::Identity;
 use crate::call::Call;
 use crate::policy::without_nulls;
 use crate::record::{edit_namespace, no_namespace};
+use crate::response::{ApiError, bare, json, no_content, unset};
 use crate::step::{Context, Next, Step};
 use base::{NamespaceName, TenantName};
 use serde_json::Value;
@@ -13,7 +13,7 @@ use tenancy::{BookieAffinity, LocalPolicies, Object, Operation, authorize};
 
 const GROUP: &str = "Anti-affinity group";
 
-fn local<'a>(context: &'a Context<'_>, call: &Call) -> Result<&'a LocalPolicies, Refusal> {
+fn local<'a>(context: &'a Context<'_>, call: &Call) -> Result<&'a LocalPolicies, ApiError> {
     let namespace = call.namespace()?;
     let record = context.directory().namespace_record(&namespace);
     record.map(|record| &record.local).ok_or_else(|| no_namespace(context, &namespace))
@@ -40,7 +40,7 @@ pub(crate) fn set_bookies(_context: &Context<'_>, call: Call) -> Next {
     let lists =
         affinity.iter().flat_map(|it| [&it.bookkeeper_affinity_group_primary, &it.bookkeeper_affinity_group_secondary]);
     for list in lists.flatten().filter(|list| !list.is_empty()) {
-        name_of("A list of bookie groups", list)?;
+        parse_name("A list of bookie groups", list)?;
     }
     change(&call, move |local| local.bookie_affinity.clone_from(&affinity))
 }
@@ -59,13 +59,13 @@ pub(crate) fn set_group(_context: &Context<'_>, call: Call) -> Next {
         Value::Null => String::new(),
         Value::String(name) => name,
         Value::Array(_) | Value::Object(_) => {
-            return Err(Refusal::new(400, "the body is no name of a group: send a text"));
+            return Err(ApiError::new(400, "the body is no name of a group: send a text"));
         }
         Value::Bool(_) | Value::Number(_) => {
             String::from_utf8_lossy(&call.body).trim_start_matches('\u{feff}').to_owned()
         }
     };
-    let group = name_of(GROUP, &group)?;
+    let group = parse_name(GROUP, &group)?;
     change(&call, move |local| local.anti_affinity_group = Some(group.clone()))
 }
 
@@ -75,14 +75,14 @@ pub(crate) fn remove_group(_context: &Context<'_>, call: Call) -> Next {
 
 /// The namespaces of a group. Their tenant is named by the query, which the door does not read: the right is asked for here.
 pub(crate) fn members(context: &Context<'_>, call: Call) -> Next {
-    let named = call.asked("tenant").or_else(|| call.asked("property"));
+    let named = call.query_param("tenant").or_else(|| call.query_param("property"));
     let tenant =
-        TenantName::parse(named.ok_or_else(|| Refusal::new(400, "Tenant should not be null: add ?tenant=NAME"))?)?;
-    let (core, caller) = (context.broker.core(), call.asking.as_ref().map(Asking::caller));
+        TenantName::parse(named.ok_or_else(|| ApiError::new(400, "Tenant should not be null: add ?tenant=NAME"))?)?;
+    let (core, caller) = (context.broker.core(), call.identity.as_ref().map(Identity::caller));
     authorize(&core.directory, caller, &core.authorization, Operation::ListNamespaces, Object::Tenant(&tenant))
-        .map_err(|denied| Refusal::new(403, denied.to_string()))?;
+        .map_err(|denied| ApiError::new(403, denied.to_string()))?;
     cluster_of(context, &call)?;
-    let group = name_of(GROUP, call.param("group"))?.to_lowercase();
+    let group = parse_name(GROUP, call.param("group"))?.to_lowercase();
     let is_in =
         |local: &LocalPolicies| local.anti_affinity_group.as_ref().is_some_and(|own| own.to_lowercase() == group);
     let members = core.directory.namespaces_of(&tenant).filter(|(_, record)| is_in(&record.local));

@@ -1,9 +1,9 @@
 //! Bookies with their racks and groups. Every node is a bookie, under the name that it has as a broker.
 
-use super::{change, name_of, read, reply};
-use crate::answer::{Refusal, json};
+use super::{change, parse_name, read, reply};
 use crate::brokers;
 use crate::call::Call;
+use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
 use serde_json::{Value, json as object};
 use tenancy::{BookieInfo, Racks, keys};
@@ -33,11 +33,12 @@ pub(crate) fn rack(_context: &Context<'_>, call: Call) -> Next {
 
 /// A bookie may be given its place before it joins.
 pub(crate) fn set_rack(_context: &Context<'_>, call: Call) -> Next {
-    let missing = || Refusal::bad_value("Bookie 'group' parameters is missing: add ?group=default");
-    let (bookie, group) = (bookie_of(&call)?, name_of("Bookie 'group'", call.asked("group").ok_or_else(missing)?)?);
+    let missing = || ApiError::bad_value("Bookie 'group' parameters is missing: add ?group=default");
+    let (bookie, group) =
+        (bookie_of(&call)?, parse_name("Bookie 'group'", call.query_param("group").ok_or_else(missing)?)?);
     let info: BookieInfo = call.required("BookieInfo")?;
     if info.rack.as_deref().is_some_and(|rack| rack.trim_matches('/').contains('/')) {
-        return Err(Refusal::bad_value("Bookie 'rack' parameter is invalid: racks have one level, as in /rack-1"));
+        return Err(ApiError::bad_value("Bookie 'rack' parameter is invalid: racks have one level, as in /rack-1"));
     }
     let edit = move |racks: &mut Racks| {
         take(racks, &bookie);
@@ -53,8 +54,8 @@ pub(crate) fn remove_rack(_context: &Context<'_>, call: Call) -> Next {
     change(keys::RACKS.to_owned(), edit, reply)
 }
 
-fn bookie_of(call: &Call) -> Result<String, Refusal> {
-    name_of("The address of a bookie", call.param("bookie"))
+fn bookie_of(call: &Call) -> Result<String, ApiError> {
+    parse_name("The address of a bookie", call.param("bookie"))
 }
 
 /// Takes a bookie out of its group, which ends with its last one.
@@ -67,6 +68,6 @@ fn take(racks: &mut Racks, bookie: &str) -> Option<BookieInfo> {
     info
 }
 
-fn unknown(bookie: &str) -> Refusal {
-    Refusal::new(404, format!("Bookie rack placement configuration not found: {bookie}"))
+fn unknown(bookie: &str) -> ApiError {
+    ApiError::new(404, format!("Bookie rack placement configuration not found: {bookie}"))
 }

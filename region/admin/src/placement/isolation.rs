@@ -2,14 +2,14 @@
 //!
 //! **What**  Setting one is answered when the bundles that it concerns have moved, namespace by namespace.
 
-use super::{change, cluster_of, name_of, read, reply};
-use crate::answer::{Refusal, json, no_content};
+use super::{change, cluster_of, parse_name, read, reply};
 use crate::call::Call;
 use crate::hand_over::{Moves, hand_over};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::{HttpResponse, brokers};
 use base::{NamespaceName, NodeId, RegionName};
-use cluster::{Isolation, Pool, Role, View};
+use cluster::{CompiledPolicy, Isolation, IsolationRole, View};
 use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
 use tenancy::{IsolationPolicies, IsolationPolicy, UnloadScope, keys};
@@ -21,22 +21,22 @@ const NAME: &str = "The name of an isolation policy";
 /// Answers from the policies of a cluster. As in Pulsar, one that never had any has no list either.
 fn show(
     cluster: RegionName,
-    answer: impl FnOnce(&Context<'_>, IsolationPolicies) -> Result<HttpResponse, Refusal> + Send + 'static,
+    response: impl FnOnce(&Context<'_>, IsolationPolicies) -> Result<HttpResponse, ApiError> + Send + 'static,
 ) -> Next {
     read(keys::isolation_key(&cluster), move |context, policies| {
-        let none = || Refusal::new(404, format!("NamespaceIsolationPolicies for cluster {cluster} does not exist"));
-        answer(context, policies.ok_or_else(none)?).map(Step::Reply)
+        let none = || ApiError::new(404, format!("NamespaceIsolationPolicies for cluster {cluster} does not exist"));
+        response(context, policies.ok_or_else(none)?).map(Step::Reply)
     })
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    let cluster = cluster_of(context, &call).map_err(|refusal| Refusal { status: 404, ..refusal })?;
+    let cluster = cluster_of(context, &call).map_err(|error| ApiError { status: 404, ..error })?;
     show(cluster, |_, policies| Ok(json(&policies)))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (cluster, name) = (cluster_of(context, &call)?, name_of(NAME, call.param("name"))?);
-    let none = Refusal::new(404, format!("Cannot find NamespaceIsolationPolicy {name} for cluster {cluster}"));
+    let (cluster, name) = (cluster_of(context, &call)?, parse_name(NAME, call.param("name"))?);
+    let none = ApiError::new(404, format!("Cannot find NamespaceIsolationPolicy {name} for cluster {cluster}"));
     show(cluster, move |_, policies| policies.get(&name).map(json).ok_or(none))
 }
 
@@ -52,9 +52,9 @@ pub(crate) fn of_brokers(context: &Context<'_>, call: Call) -> Next {
 }
 
 fn describe(isolation: &Isolation, broker: &str) -> Value {
-    let own: Vec<_> = isolation.pools().filter_map(|(name, pool)| Some((name, pool, pool.role(broker)?))).collect();
+    let own: Vec<_> = isolation.policies().filter_map(|(name, pool)| Some((name, pool, pool.role(broker)?))).collect();
     let namespaces: Vec<&String> = own.iter().flat_map(|(_, pool, _)| &pool.policy.namespaces).collect();
-    let primary = own.iter().find(|(.., role)| *role == Role::Primary);
+    let primary = own.iter().find(|(.., role)| *role == IsolationRole::Primary);
     let mut shown = object!({ "brokerName": broker, "namespaceRegex": namespaces, "primary": primary.is_some() });
     if let Some((name, ..)) = primary.or_else(|| own.first()) {
         shown["policyName"] = (*name).into();
@@ -63,9 +63,9 @@ fn describe(isolation: &Isolation, broker: &str) -> Value {
 }
 
 pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
-    let (cluster, name) = (cluster_of(context, &call)?, name_of(NAME, call.param("name"))?);
+    let (cluster, name) = (cluster_of(context, &call)?, parse_name(NAME, call.param("name"))?);
     let invalid =
-        |why: String| Refusal::new(400, format!("Invalid format of input policy data. policy: {name}; {why}"));
+        |cause: String| ApiError::new(400, format!("Invalid format of input policy data. policy: {name}; {cause}"));
     let policy = checked(&name, policy_of(&call)?).map_err(invalid)?;
     let is_own = cluster == *context.directory().cluster_name();
     let scope = if is_own { policy.unload_scope.unwrap_or_default() } else { UnloadScope::None };
@@ -75,7 +75,7 @@ pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
         if policies.len() > POLICIES_MAX {
             let reason =
                 format!("a cluster has at most {POLICIES_MAX} isolation policies: let one name several namespaces");
-            return Err(Refusal::bad_value(reason));
+            return Err(ApiError::bad_value(reason));
         }
         Ok(())
     };
@@ -83,7 +83,7 @@ pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// Parameters are texts, and may be sent as numbers.
-fn policy_of(call: &Call) -> Result<IsolationPolicy, Refusal> {
+fn policy_of(call: &Call) -> Result<IsolationPolicy, ApiError> {
     let mut body: Value = call.required("NamespaceIsolationData")?;
     if let Some(Value::Object(parameters)) = body.pointer_mut("/auto_failover_policy/parameters") {
         parameters.values_mut().filter(|value| value.is_number()).for_each(|value| *value = value.to_string().into());
@@ -104,7 +104,7 @@ fn checked(name: &str, mut policy: IsolationPolicy) -> Result<IsolationPolicy, S
     } else if failover.number("min_limit").is_none() || failover.number("usage_threshold").is_none() {
         "auto_failover_policy needs the parameters min_limit and usage_threshold, whole numbers from 0 on"
     } else {
-        return Pool::new(policy).map(|pool| pool.policy);
+        return CompiledPolicy::new(policy).map(|pool| pool.policy);
     };
     Err(wrong.to_owned())
 }
@@ -113,10 +113,11 @@ fn checked(name: &str, mut policy: IsolationPolicy) -> Result<IsolationPolicy, S
 fn to_move(context: &Context<'_>, name: &str, scope: UnloadScope) -> BTreeMap<NamespaceName, Moves> {
     let core = context.broker.core();
     let Some(view) = core.cluster.view().filter(|_| scope != UnloadScope::None) else { return BTreeMap::new() };
-    let mut moves: BTreeMap<_, _> = view.astray().into_iter().map(|it| (it, View::bring_back as Moves)).collect();
+    let mut moves: BTreeMap<_, _> =
+        view.misplaced_namespaces().into_iter().map(|it| (it, View::move_misplaced as Moves)).collect();
     if scope == UnloadScope::AllMatching {
         let matches =
-            |namespace: &&NamespaceName| core.isolation.pool_of(namespace).is_some_and(|(own, _)| own == name);
+            |namespace: &&NamespaceName| core.isolation.policy_of(namespace).is_some_and(|(own, _)| own == name);
         let served = view.bundles().map(|(bundle, _)| &bundle.0);
         moves.extend(served.filter(matches).map(|namespace| (namespace.clone(), View::unload as Moves)));
     }
@@ -133,7 +134,7 @@ fn move_all(context: &Context<'_>, mut left: BTreeMap<NamespaceName, Moves>) -> 
 }
 
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
-    let name = name_of(NAME, call.param("name"))?;
+    let name = parse_name(NAME, call.param("name"))?;
     let edit = move |policies: &mut IsolationPolicies| {
         policies.remove(&name);
         Ok(())
@@ -142,11 +143,11 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// That a bundle of the namespace may be moved to this node by hand.
-pub(crate) fn require_allowed(view: &View, namespace: &NamespaceName, node: NodeId) -> Result<(), Refusal> {
+pub(crate) fn require_allowed(view: &View, namespace: &NamespaceName, node: NodeId) -> Result<(), ApiError> {
     if view.allowed(namespace).contains(&node) {
         return Ok(());
     }
-    Err(Refusal::bad_value(format!(
+    Err(ApiError::bad_value(format!(
         "isolation policies keep namespace {namespace} off node {node}: choose another broker"
     )))
 }

@@ -1,14 +1,14 @@
 //! Resource quotas: what bundles are expected to need. That of a bundle is kept with its namespace, and ends with either.
 
 use super::{change, read, reply};
-use crate::answer::{Refusal, json, no_content};
 use crate::call::Call;
 use crate::record::{edit_namespace, no_namespace};
+use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use std::collections::BTreeSet;
 use tenancy::{BundleRange, PolicyRecord, ResourceQuota, keys};
 
-const FIGURE_MAX: f64 = 1e15;
+const VALUE_MAX: f64 = 1e15;
 
 pub(crate) fn get_default(_context: &Context<'_>, _call: Call) -> Next {
     read(keys::DEFAULT_RESOURCE_QUOTA.to_owned(), |_, quota: Option<ResourceQuota>| {
@@ -48,32 +48,34 @@ pub(crate) fn set(_context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn remove(_context: &Context<'_>, call: Call) -> Next {
     edit_namespace(call.namespace()?, no_content(), move |_, record| {
         let bundle = bundle_of(&call, record)?;
-        let none = || Refusal::new(404, format!("bundle {bundle} has no resource quota of its own"));
+        let none = || ApiError::new(404, format!("bundle {bundle} has no resource quota of its own"));
         record.local.resource_quotas.remove(&bundle).map(drop).ok_or_else(none)
     })
 }
 
-fn bundle_of(call: &Call, record: &PolicyRecord) -> Result<String, Refusal> {
+fn bundle_of(call: &Call, record: &PolicyRecord) -> Result<String, ApiError> {
     let text = call.param("bundle");
     let range = BundleRange::parse(text).filter(|range| record.policies.bundles.ranges().any(|own| own == *range));
     let none = || {
-        Refusal::bad_value(format!("Invalid bundle range: {text:.64}; `namespaces bundles` lists those that there are"))
+        ApiError::bad_value(format!(
+            "Invalid bundle range: {text:.64}; `namespaces bundles` lists those that there are"
+        ))
     };
     range.map(|range| range.to_string()).ok_or_else(none)
 }
 
-fn quota_of(call: &Call) -> Result<ResourceQuota, Refusal> {
+fn quota_of(call: &Call) -> Result<ResourceQuota, ApiError> {
     let quota: ResourceQuota = call.required("ResourceQuota")?;
-    let figures = [
+    let values = [
         ("msgRateIn", quota.msg_rate_in),
         ("msgRateOut", quota.msg_rate_out),
         ("bandwidthIn", quota.bandwidth_in),
         ("bandwidthOut", quota.bandwidth_out),
         ("memory", quota.memory),
     ];
-    match figures.iter().find(|(_, figure)| !(0.0..=FIGURE_MAX).contains(figure)) {
+    match values.iter().find(|(_, value)| !(0.0..=VALUE_MAX).contains(value)) {
         Some((name, _)) => {
-            Err(Refusal::bad_value(format!("{name} of a resource quota must be from 0 to {FIGURE_MAX:e}")))
+            Err(ApiError::bad_value(format!("{name} of a resource quota must be from 0 to {VALUE_MAX:e}")))
         }
         None => Ok(quota),
     }

@@ -1,6 +1,6 @@
 //! Rows of what the console's pages ask.
 
-use crate::console::{figures, lags, messages, names, session};
+use crate::console::{lags, messages, names, session, stats};
 use crate::routes::Route;
 
 pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
@@ -10,9 +10,9 @@ pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
     Get "/topics" (Broker ReadBroker) names::page;
     Get "/topics/:tenant" (Tenant ListNamespaces) names::page;
     Get "/topics/:tenant/:namespace" (Namespace ListTopics) names::page;
-    Get "/figures" (Broker ReadBroker) figures::get;
-    Get "/figures/:tenant" (Tenant ListNamespaces) figures::get;
-    Get "/figures/:tenant/:namespace" (Namespace ListTopics) figures::get;
+    Get "/figures" (Broker ReadBroker) stats::get;
+    Get "/figures/:tenant" (Tenant ListNamespaces) stats::get;
+    Get "/figures/:tenant/:namespace" (Namespace ListTopics) stats::get;
     Get "/lags" (Broker ReadBroker) lags::get;
     Get "/lags/:tenant" (Tenant ListNamespaces) lags::get;
     Get "/messages/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) messages::of_topic;

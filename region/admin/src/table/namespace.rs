@@ -2,7 +2,7 @@
 
 use crate::routes::Route;
 use crate::{
-    backlog_quota, bundles, namespace_policies, namespace_work, namespaces, permissions, policy_sheet, properties,
+    all_policies, backlog_quota, bundles, namespace_ops, namespace_policies, namespaces, permissions, properties,
     topic_list, topic_policies,
 };
 
@@ -32,20 +32,20 @@ pub(super) const NAMESPACES: &[Route] = rows! { "admin/v2/namespaces/:tenant";
     Delete "/:namespace/property/:key" (Namespace WriteNamespacePolicies) properties::remove_one_of_namespace;
 };
 
-pub(super) const NAMESPACE_WORK: &[Route] = rows! { "admin/v2/namespaces/:tenant/:namespace";
+pub(super) const NAMESPACE_OPS: &[Route] = rows! { "admin/v2/namespaces/:tenant/:namespace";
     Put "/unload" (Namespace UnloadNamespace) namespaces::unload;
     Put "/:bundle/unload" (Namespace UnloadNamespace) bundles::unload;
     Put "/:bundle/split" (Namespace UnloadNamespace) bundles::split;
     Get "/:bundle/topicHashPositions" (Namespace ReadNamespacePolicies) bundles::hash_positions;
-    Post "/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
-    Post "/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
-    Post "/:bundle/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
-    Post "/:bundle/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::clear_backlog;
-    Post "/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
-    Post "/:bundle/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_work::unsubscribe;
-    Post "/resourcegroup/:name" (Broker WriteBroker) namespace_work::set_resource_group;
-    Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) namespace_work::remove_offload_policies;
-    Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) namespace_work::scan_offloaded;
+    Post "/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
+    Post "/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
+    Post "/:bundle/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
+    Post "/:bundle/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
+    Post "/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::unsubscribe;
+    Post "/:bundle/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::unsubscribe;
+    Post "/resourcegroup/:name" (Broker WriteBroker) namespace_ops::set_resource_group;
+    Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) namespace_ops::remove_offload_policies;
+    Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) namespace_ops::scan_offloaded;
 };
 
 pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:tenant/:namespace";
@@ -63,7 +63,7 @@ pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:te
 };
 
 pub(super) const TOPIC_POLICIES: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace/:topic";
-    Get "/policies" (Topic ReadTopicPolicies) policy_sheet::get;
+    Get "/policies" (Topic ReadTopicPolicies) all_policies::get;
     Delete "/policies" (Topic WriteTopicPolicies) topic_policies::remove_all;
     Get "/backlogQuotaMap" (Topic ReadTopicPolicies) backlog_quota::of_topic;
     Post "/backlogQuota" (Topic WriteTopicPolicies) backlog_quota::set_of_topic;

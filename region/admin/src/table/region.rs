@@ -2,14 +2,14 @@
 
 use crate::placement::{affinity, bookies, domains, isolation, quotas};
 use crate::routes::Route;
-use crate::{broker_work, brokers, clusters, geo, homes, leaving, metrics, nodes, probes, revoked, tenants};
+use crate::{broker_ops, brokers, clusters, geo, metrics, nodes, primaries, probes, revocations, switchover, tenants};
 
 pub(super) const PROBES: &[Route] = rows! { "";
     Get "metrics" metrics metrics::page;
     Get "status.html" open probes::status;
     Get "livez" open probes::ok;
     Get "readyz" open probes::ok;
-    Get "admin/v2/brokers/health" open broker_work::health;
+    Get "admin/v2/brokers/health" open broker_ops::health;
     Get "admin/v2/brokers/ready" open probes::ok;
 };
 
@@ -68,8 +68,8 @@ pub(super) const BROKERS: &[Route] = rows! { "admin/v2/brokers";
     Get "/version" any brokers::version;
     Get "/leaderBroker" (Broker ReadBroker) brokers::leader;
     Get "/internal-configuration" (Broker ReadBroker) brokers::internal_configuration;
-    Get "/backlog-quota-check" (Broker WriteBroker) broker_work::check_backlogs;
-    Post "/shutdown" (Broker WriteBroker) broker_work::shut_down;
+    Get "/backlog-quota-check" (Broker WriteBroker) broker_ops::check_backlogs;
+    Post "/shutdown" (Broker WriteBroker) broker_ops::shut_down;
     Get "/configuration" (Broker ReadBroker) crate::settings::dynamic_names;
     Get "/configuration/values" (Broker ReadBroker) crate::settings::dynamic_values;
     Get "/configuration/runtime" (Broker ReadBroker) crate::settings::runtime_values;
@@ -85,9 +85,9 @@ pub(super) const NODES: &[Route] = rows! { "admin/v2/cluster";
 };
 
 pub(super) const REVOKED: &[Route] = rows! { "admin/v2/meridian/revoked-tokens";
-    Get "" (Broker ReadBroker) revoked::list;
-    Put "" (Broker WriteBroker) revoked::revoke;
-    Delete "" (Broker WriteBroker) revoked::restore;
+    Get "" (Broker ReadBroker) revocations::list;
+    Put "" (Broker WriteBroker) revocations::revoke;
+    Delete "" (Broker WriteBroker) revocations::restore;
 };
 
 pub(super) const GEO: &[Route] = rows! { "admin/v2/meridian/geo";
@@ -95,13 +95,13 @@ pub(super) const GEO: &[Route] = rows! { "admin/v2/meridian/geo";
     Get "/status/:tenant" (Tenant ReadTenant) geo::of_tenant;
     Get "/status/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::of_namespace;
     Get "/status/:domain/:tenant/:namespace/:topic" (Topic ReadStats) geo::of_topic;
-    Get "/homes" (Broker ReadBroker) homes::list;
-    Get "/homes/:tenant/:namespace" (Namespace ReadNamespacePolicies) homes::get;
-    Post "/homes/:tenant/:namespace" (Namespace WriteNamespacePolicies) homes::change;
+    Get "/homes" (Broker ReadBroker) primaries::list;
+    Get "/homes/:tenant/:namespace" (Namespace ReadNamespacePolicies) primaries::get;
+    Post "/homes/:tenant/:namespace" (Namespace WriteNamespacePolicies) primaries::change;
     Get "/deleted/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::deleted;
     Get "/policies/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::policies;
-    Get "/drain/:tenant/:namespace" (Namespace ReadNamespacePolicies) leaving::drain;
-    Get "/heard/:tenant/:namespace" (Namespace ReadNamespacePolicies) leaving::heard;
+    Get "/drain/:tenant/:namespace" (Namespace ReadNamespacePolicies) switchover::drain;
+    Get "/heard/:tenant/:namespace" (Namespace ReadNamespacePolicies) switchover::last_received;
     Post "/digest/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) geo::digest;
     Post "/acked/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) geo::acked;
 };

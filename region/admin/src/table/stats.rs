@@ -1,7 +1,7 @@
 //! Rows of what the node that is asked tells of itself, and of what the tools for finding faults ask.
 
 use crate::routes::Route;
-use crate::{broker_stats, busiest, insight, no_effect};
+use crate::{broker_stats, diagnostics, no_effect, top_topics};
 
 pub(super) const BROKER_STATS: &[Route] = rows! { "admin/v2/broker-stats";
     Get "/metrics" (Broker ReadBroker) broker_stats::metrics;
@@ -13,12 +13,12 @@ pub(super) const BROKER_STATS: &[Route] = rows! { "admin/v2/broker-stats";
     Get "/broker-resource-availability/:tenant/:namespace" (Broker ReadBroker) broker_stats::availability;
 };
 
-pub(super) const INSIGHT: &[Route] = rows! { "admin/v2/meridian";
-    Get "/top" (Broker ReadBroker) busiest::of_node;
-    Get "/top/:tenant" (Tenant ListNamespaces) busiest::of_tenant;
-    Get "/dispatch/:domain/:tenant/:namespace/:topic/:subscription" (Subscription Peek) insight::dispatch;
-    Get "/consumers/:domain/:tenant/:namespace/:topic/:subscription" (Topic ReadTopicPermissions) insight::consumers;
-    Get "/message/:domain/:tenant/:namespace/:topic/:ledger/:entry" (Topic ReadMessages) insight::message;
-    Get "/ledger/:ledger" (Broker ReadBroker) insight::ledger;
+pub(super) const DIAGNOSTICS: &[Route] = rows! { "admin/v2/meridian";
+    Get "/top" (Broker ReadBroker) top_topics::of_node;
+    Get "/top/:tenant" (Tenant ListNamespaces) top_topics::of_tenant;
+    Get "/dispatch/:domain/:tenant/:namespace/:topic/:subscription" (Subscription Peek) diagnostics::dispatch;
+    Get "/consumers/:domain/:tenant/:namespace/:topic/:subscription" (Topic ReadTopicPermissions) diagnostics::consumers;
+    Get "/message/:domain/:tenant/:namespace/:topic/:ledger/:entry" (Topic ReadMessages) diagnostics::message;
+    Get "/ledger/:ledger" (Broker ReadBroker) diagnostics::ledger;
     Get "/policies-without-effect" (Broker ReadBroker) no_effect::list;
 };

@@ -3,7 +3,7 @@
 use crate::routes::Route;
 use crate::{
     entry, lookup, permissions, schemas, subscriptions, topic_list, topic_log, topic_properties, topic_state,
-    topic_stats, topic_unoffered, topics,
+    topic_stats, topic_unsupported, topics,
 };
 
 pub(super) const LOOKUP: &[Route] = rows! { "lookup/v2/topic/:domain/:tenant/:namespace/:topic";
@@ -50,13 +50,13 @@ pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace
     Get "/:topic/examinemessage" (Topic ReadMessages) entry::examine;
     Get "/:topic/compaction" (Topic CompactTopic) topic_state::compaction;
     Put "/:topic/compaction" (Topic CompactTopic) topic_state::compact;
-    Get "/:topic/offload" (Topic OffloadTopic) topic_unoffered::offload_status;
-    Put "/:topic/offload" (Topic OffloadTopic) topic_unoffered::offload;
+    Get "/:topic/offload" (Topic OffloadTopic) topic_unsupported::offload_status;
+    Put "/:topic/offload" (Topic OffloadTopic) topic_unsupported::offload;
     Post "/:topic/trim" (Topic TruncateTopic) topic_log::trim;
     Delete "/:topic/truncate" (Topic TruncateTopic) topic_log::truncate;
-    Get "/:topic/shadowTopics" (Topic ReadTopicPolicies) topic_unoffered::shadows;
-    Put "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unoffered::set_shadows;
-    Delete "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unoffered::remove_shadows;
+    Get "/:topic/shadowTopics" (Topic ReadTopicPolicies) topic_unsupported::shadows;
+    Put "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unsupported::set_shadows;
+    Delete "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unsupported::remove_shadows;
     Get "/:topic/properties" (Topic ReadTopicPolicies) topic_properties::get;
     Put "/:topic/properties" (Topic UpdateTopic) topic_properties::add;
     Delete "/:topic/properties" (Topic UpdateTopic) topic_properties::remove;

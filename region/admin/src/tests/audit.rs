@@ -1,6 +1,6 @@
 //! What the audit log is told of requests, and what it never is.
 
-use super::bed::Bed;
+use super::fixture::Fixture;
 use crate::{HttpRequest, Method};
 use auth::{AuditEvent, AuditKind, AuditResult};
 use bytes::Bytes;
@@ -8,81 +8,81 @@ use bytes::Bytes;
 const CANARY: &str = "canary-7f3a9";
 
 /// What was told since the last look.
-fn told(bed: &mut Bed) -> Vec<AuditEvent> {
-    std::mem::take(&mut bed.audited)
+fn take_events(fixture: &mut Fixture) -> Vec<AuditEvent> {
+    std::mem::take(&mut fixture.audited)
 }
 
-fn only(bed: &mut Bed) -> AuditEvent {
-    let mut events = told(bed);
+fn only(fixture: &mut Fixture) -> AuditEvent {
+    let mut events = take_events(fixture);
     assert_eq!(events.len(), 1, "{events:?}");
     events.remove(0)
 }
 
 #[test]
-fn a_change_is_told_with_who_what_where_and_the_answer() {
-    let mut bed = Bed::furnished();
-    told(&mut bed);
-    bed.become_role(Some("boss"));
-    bed.ok(Method::Put, "/admin/v2/namespaces/acme/new", "");
-    let event = only(&mut bed);
+fn a_change_is_audited_with_caller_operation_object_and_status() {
+    let mut fixture = Fixture::seeded();
+    take_events(&mut fixture);
+    fixture.set_role(Some("boss"));
+    fixture.ok(Method::Put, "/admin/v2/namespaces/acme/new", "");
+    let event = only(&mut fixture);
     assert_eq!((event.kind, event.result, event.code.as_str()), (AuditKind::Change, AuditResult::Allowed, "204"));
     assert_eq!((event.caller.role.as_deref(), event.caller.method), (Some("boss"), Some("tls")));
     assert_eq!((event.operation.as_str(), event.object.as_str()), ("CreateNamespace", "namespace acme/new"));
     assert_eq!((event.request.as_str(), event.peer.as_str()), ("PUT /admin/v2/namespaces/acme/new", "10.0.0.7:51234"));
-    bed.refused(Method::Put, "/admin/v2/namespaces/acme/new", "");
-    let event = only(&mut bed);
+    fixture.rejected(Method::Put, "/admin/v2/namespaces/acme/new", "");
+    let event = only(&mut fixture);
     assert_eq!((event.result, event.code.as_str()), (AuditResult::Failed, "409"));
     assert!(!event.reason.is_empty());
 }
 
 #[test]
-fn a_refused_right_and_a_refused_login_are_told_whatever_was_asked() {
-    let mut bed = Bed::furnished();
-    told(&mut bed);
-    bed.become_role(Some("producer"));
-    bed.refused(Method::Get, "/admin/v2/namespaces/acme/orders", "");
-    let event = only(&mut bed);
+fn authentication_and_authorization_failures_are_always_audited() {
+    let mut fixture = Fixture::seeded();
+    take_events(&mut fixture);
+    fixture.set_role(Some("producer"));
+    fixture.rejected(Method::Get, "/admin/v2/namespaces/acme/orders", "");
+    let event = only(&mut fixture);
     assert_eq!((event.kind, event.result, event.code.as_str()), (AuditKind::Right, AuditResult::Refused, "403"));
     assert_eq!((event.caller.role.as_deref(), event.operation.as_str()), (Some("producer"), "ReadNamespacePolicies"));
-    bed.become_role(None);
+    fixture.set_role(None);
     for path in ["/admin/v2/tenants", "/admin/v2/nonsense"] {
-        bed.refused(Method::Get, path, "");
-        let event = only(&mut bed);
+        fixture.rejected(Method::Get, path, "");
+        let event = only(&mut fixture);
         assert_eq!((event.kind, event.result, event.code.as_str()), (AuditKind::Login, AuditResult::Refused, "401"));
         assert_eq!(event.caller.role, None);
     }
 }
 
 #[test]
-fn what_only_asks_and_is_allowed_is_not_told() {
-    let mut bed = Bed::furnished();
-    told(&mut bed);
-    bed.get("/admin/v2/tenants");
-    bed.ok(Method::Get, "/metrics", "");
+fn authorized_reads_are_not_audited() {
+    let mut fixture = Fixture::seeded();
+    take_events(&mut fixture);
+    fixture.get("/admin/v2/tenants");
+    fixture.ok(Method::Get, "/metrics", "");
     let schema = r#"{"type":"STRING","schema":"","properties":{}}"#;
-    bed.ask(Method::Post, "/admin/v2/schemas/acme/orders/t/compatibility", schema);
-    assert_eq!(told(&mut bed), []);
+    fixture.exec(Method::Post, "/admin/v2/schemas/acme/orders/t/compatibility", schema);
+    assert_eq!(take_events(&mut fixture), []);
 }
 
 #[test]
-fn every_change_of_the_table_is_told_once() {
+fn every_mutating_route_is_audited_once() {
     use crate::routes::{Access, all};
     for route in all().filter(|route| route.method != Method::Get) {
         let Access::On(operation, _) = route.access else { continue };
-        let mut bed = Bed::furnished();
-        told(&mut bed);
+        let mut fixture = Fixture::seeded();
+        take_events(&mut fixture);
         let path = super::matrix::path_of(route);
-        let answered = bed.call(route.method, &path, super::matrix::body_of(route)).is_some();
-        let events = told(&mut bed);
-        let expected = usize::from(answered && crate::deed::is_change(route.method, operation));
+        let response = fixture.call(route.method, &path, super::matrix::body_of(route)).is_some();
+        let events = take_events(&mut fixture);
+        let expected = usize::from(response && crate::audit::is_change(route.method, operation));
         assert_eq!(events.len(), expected, "{:?} {path}: {events:?}", route.method);
     }
 }
 
 #[test]
-fn nothing_that_was_sent_is_told() {
-    let mut bed = Bed::furnished();
-    told(&mut bed);
+fn client_input_is_never_audited() {
+    let mut fixture = Fixture::seeded();
+    take_events(&mut fixture);
     let body = format!(r#"{{"brokerClientAuthenticationParameters":"{CANARY}","retentionTimeInMinutes":"{CANARY}"}}"#);
     let changes = [
         (Method::Put, "/admin/v2/clusters/west".to_owned(), body.clone()),
@@ -94,9 +94,9 @@ fn nothing_that_was_sent_is_told() {
         (Method::Put, format!("/admin/v2/nonsense/{CANARY}"), String::new()),
     ];
     for role in [Some("super"), Some("producer"), None] {
-        bed.become_role(role);
+        fixture.set_role(role);
         for (method, path, body) in &changes {
-            bed.ask(*method, path, body);
+            fixture.exec(*method, path, body);
         }
     }
     for header in [format!("Bearer {CANARY}"), format!("Basic {CANARY}"), CANARY.to_owned()] {
@@ -112,9 +112,9 @@ fn nothing_that_was_sent_is_told() {
             tls_common_name: None,
             body: Bytes::new(),
         };
-        bed.send(request);
+        fixture.send(request);
     }
-    let events = told(&mut bed);
+    let events = take_events(&mut fixture);
     assert!(events.len() > 15, "{}", events.len());
     for event in events {
         let line = event.line("", None);

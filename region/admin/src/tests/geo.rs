@@ -1,6 +1,6 @@
 //! Other regions, watched from one: who is behind, and proofs of logs.
 
-use super::bed::Bed;
+use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
 use base::{NamespaceName, RegionName};
 use broker::io::{BrokerInput, RegionEvent};
@@ -14,8 +14,8 @@ fn west() -> RegionName {
 }
 
 /// `acme/orders` lives in `west` as well; `globex/events` does not.
-fn bed() -> Bed {
-    let mut bed = Bed::furnished();
+fn fixture() -> Fixture {
+    let mut bed = Fixture::seeded();
     let west = r#"{"serviceUrl":"http://west:8080","replicatorUrl":"quic://west:6660","regionNumber":2}"#;
     bed.ok(Put, "/admin/v2/clusters/west", west);
     bed.ok(Post, "/admin/v2/tenants/acme", r#"{"adminRoles":["boss"],"allowedClusters":["east","west"]}"#);
@@ -26,16 +26,16 @@ fn bed() -> Bed {
 
 #[test]
 fn a_region_that_is_not_connected_is_named_with_the_reason_and_what_to_do() {
-    let mut bed = bed();
+    let mut bed = fixture();
     let refused = |reason: &str| RegionEvent::Unreachable { region: west(), reason: reason.to_owned() };
-    bed.tell(BrokerInput::Region(refused("its certificate is another one")));
+    bed.feed_broker(BrokerInput::Region(refused("its certificate is another one")));
     let status = bed.get(STATUS);
     let of_west = &status["regions"]["west"];
     assert_eq!((&status["region"], &of_west["isWell"], &of_west["topics"]), (&json!("east"), &json!(false), &json!(1)));
     let state = "not connected since this node started: its certificate is another one";
     assert_eq!(of_west["state"], json!(state));
     assert!(of_west["advice"].as_str().unwrap().contains("quic://west:6660"), "{of_west}");
-    bed.tell(BrokerInput::Region(RegionEvent::Up { region: west() }));
+    bed.feed_broker(BrokerInput::Region(RegionEvent::Up { region: west() }));
     let status = bed.get(STATUS);
     let of_west = &status["regions"]["west"];
     assert_eq!((&of_west["isWell"], &of_west["state"]), (&json!(true), &json!("connected, nothing waits")));
@@ -44,66 +44,66 @@ fn a_region_that_is_not_connected_is_named_with_the_reason_and_what_to_do() {
 
 #[test]
 fn the_status_is_of_a_tenant_a_namespace_or_a_topic_when_the_path_names_one() {
-    let mut bed = bed();
+    let mut bed = fixture();
     let mut topics = |path: &str| bed.get(&format!("{STATUS}/{path}"))["regions"]["west"]["topics"].clone();
     assert_eq!(["acme", "acme/orders", "persistent/acme/orders/t"].map(&mut topics), [json!(1), json!(1), json!(1)]);
     assert_eq!(["globex", "globex/events"].map(&mut topics), [json!(0), json!(0)]);
     let alone = bed.get(&format!("{STATUS}/globex"));
     assert_eq!(alone["regions"]["west"]["state"], json!("nothing is replicated there"));
     for path in ["none", "acme/none", "persistent/acme/orders/none"] {
-        assert_eq!(bed.refused(Get, &format!("{STATUS}/{path}"), "").0, 404, "{path}");
+        assert_eq!(bed.rejected(Get, &format!("{STATUS}/{path}"), "").0, 404, "{path}");
     }
-    assert_eq!(bed.refused(Get, &format!("{STATUS}?topics=many"), "").0, 412);
+    assert_eq!(bed.rejected(Get, &format!("{STATUS}?topics=many"), "").0, 412);
 }
 
 #[test]
-fn a_node_names_the_others_which_serve_other_topics() {
-    let status = Bed::of_nodes(3).get(STATUS);
+fn the_status_lists_the_other_nodes() {
+    let status = Fixture::of_nodes(3).get(STATUS);
     let nodes: Vec<_> = status["otherNodes"].as_array().unwrap().iter().map(|node| node["httpUrl"].clone()).collect();
     assert_eq!(nodes, [json!("http://10.0.0.2:8080"), json!("http://10.0.0.3:8080")]);
 }
 
 #[test]
-fn proofs_are_made_for_regions_that_have_a_number() {
-    let mut bed = bed();
+fn digests_require_regions_with_a_number() {
+    let mut bed = fixture();
     let piece = bed.ok(Post, DIGEST, r#"{"among":["east","west"]}"#).json();
     assert_eq!((&piece["isEnd"], &piece["region"], &piece["blocks"]), (&json!(true), &json!(1), &json!([])));
     assert_eq!(piece["numbers"], json!({ "east": 1, "west": 2 }));
-    let (status, reason) = bed.refused(Post, DIGEST, r#"{"among":["east","north"]}"#);
+    let (status, reason) = bed.rejected(Post, DIGEST, r#"{"among":["east","north"]}"#);
     assert!(status == 412 && reason.contains("region north has no number here"), "{status} {reason}");
     for body in
         ["", "{}", r#"{"among":[]}"#, r#"{"among":["east"],"blockEntries":0}"#, r#"{"among":["east"],"open":7}"#]
     {
-        assert!(matches!(bed.refused(Post, DIGEST, body).0, 400 | 412), "{body}");
+        assert!(matches!(bed.rejected(Post, DIGEST, body).0, 400 | 412), "{body}");
     }
-    assert_eq!(bed.refused(Post, &DIGEST.replace("orders/t", "orders/none"), r#"{"among":["east"]}"#).0, 404);
-    bed.become_role(Some("producer"));
+    assert_eq!(bed.rejected(Post, &DIGEST.replace("orders/t", "orders/none"), r#"{"among":["east"]}"#).0, 404);
+    bed.set_role(Some("producer"));
     assert_eq!(
-        bed.refused(Post, DIGEST, r#"{"among":["east"]}"#).0,
+        bed.rejected(Post, DIGEST, r#"{"among":["east"]}"#).0,
         403,
         "who may not read learns nothing of contents"
     );
 }
 
 #[test]
-fn what_is_acknowledged_is_told_to_those_who_may_read_the_topic() {
-    let mut bed = bed();
+fn ack_state_requires_read_permission() {
+    let mut bed = fixture();
     let path = DIGEST.replace("/digest/", "/acked/");
-    let answer = bed.ok(Post, &path, "{}").json();
-    assert_eq!(answer["subscriptions"], json!([]));
-    let answer = bed.ok(Post, &path, r#"{"subscription":"s","claim":"00"}"#).json();
-    assert_eq!(answer["lacks"], json!("subscription"));
-    assert!(matches!(bed.refused(Post, &path, r#"{"subscription":"s","claim":"xy"}"#).0, 400 | 412));
-    bed.become_role(Some("producer"));
-    assert_eq!(bed.refused(Post, &path, "{}").0, 403);
+    let response = bed.ok(Post, &path, "{}").json();
+    assert_eq!(response["subscriptions"], json!([]));
+    let response = bed.ok(Post, &path, r#"{"subscription":"s","claim":"00"}"#).json();
+    assert_eq!(response["lacks"], json!("subscription"));
+    assert!(matches!(bed.rejected(Post, &path, r#"{"subscription":"s","claim":"xy"}"#).0, 400 | 412));
+    bed.set_role(Some("producer"));
+    assert_eq!(bed.rejected(Post, &path, "{}").0, 403);
 }
 
 #[test]
-fn what_is_deleted_here_is_told_and_comes_back_as_other_regions_have_it() {
-    let mut bed = bed();
-    let deleted = |bed: &mut Bed| {
-        let told = bed.get("/admin/v2/meridian/geo/deleted/acme/orders");
-        told.as_object().unwrap().keys().map(|name| name.rsplit('/').next().unwrap().to_owned()).collect::<Vec<_>>()
+fn deleted_topics_are_listed_and_recreated_to_match_other_regions() {
+    let mut bed = fixture();
+    let deleted = |bed: &mut Fixture| {
+        let listed = bed.get("/admin/v2/meridian/geo/deleted/acme/orders");
+        listed.as_object().unwrap().keys().map(|name| name.rsplit('/').next().unwrap().to_owned()).collect::<Vec<_>>()
     };
     let topic = |name: &str| format!("/admin/v2/persistent/acme/orders/{name}");
     bed.ok(Put, &topic("p/partitions"), "3");
@@ -116,7 +116,7 @@ fn what_is_deleted_here_is_told_and_comes_back_as_other_regions_have_it() {
     bed.ok(Put, &topic("t"), "");
     assert!(deleted(&mut bed).is_empty());
 
-    let version = |bed: &Bed| {
+    let version = |bed: &Fixture| {
         let name = NamespaceName::parse("acme/orders").unwrap();
         bed.broker.core().directory.namespace_record(&name).unwrap().version
     };
@@ -128,7 +128,7 @@ fn what_is_deleted_here_is_told_and_comes_back_as_other_regions_have_it() {
 
 #[test]
 fn a_topic_that_is_not_loaded_is_reported_as_unknown() {
-    let mut bed = bed();
+    let mut bed = fixture();
     bed.ok(Put, "/admin/v2/persistent/acme/orders/t/unload", "");
     let unknown = json!({ "unloaded": 1, "unowned": 0, "first": "persistent://acme/orders/t" });
     assert_eq!(bed.get(STATUS)["unknown"], unknown);
@@ -137,7 +137,7 @@ fn a_topic_that_is_not_loaded_is_reported_as_unknown() {
 
 #[test]
 fn policies_list_the_topics_that_differ_from_their_namespace() {
-    let mut bed = bed();
+    let mut bed = fixture();
     let path = "/admin/v2/meridian/geo/policies/acme/orders";
     bed.ok(Post, "/admin/v2/persistent/acme/orders/t/maxProducers", "5");
     let namespace = json!({ "regions": ["east", "west"], "geoDurability": { "mode": "async" } });
@@ -148,8 +148,8 @@ fn policies_list_the_topics_that_differ_from_their_namespace() {
 }
 
 #[test]
-fn of_two_kinds_under_one_name_the_plain_topic_blocks_a_move_and_can_be_deleted_alone() {
-    let mut bed = bed();
+fn a_plain_topic_with_a_partitioned_name_blocks_switchover_until_deleted() {
+    let mut bed = fixture();
     let (path, drain) = ("/admin/v2/persistent/acme/orders/t", "/admin/v2/meridian/geo/drain/acme/orders");
     bed.ok(Post, &format!("{path}/maxProducers"), "5");
     let topic = base::TopicName::parse("acme/orders/t").unwrap();
@@ -159,5 +159,5 @@ fn of_two_kinds_under_one_name_the_plain_topic_blocks_a_move_and_can_be_deleted_
     assert_eq!(bed.get(drain)["blocked"], json!({}));
     assert_eq!(bed.get(&format!("{path}/partitions"))["partitions"], json!(2));
     assert_eq!(bed.get(&format!("{path}/maxProducers")), json!(5));
-    assert_eq!(bed.refused(Delete, path, "").0, 409);
+    assert_eq!(bed.rejected(Delete, path, "").0, 409);
 }

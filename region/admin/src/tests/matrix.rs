@@ -1,9 +1,9 @@
 //! Every row of the table × who asks, against what the row's operation allows; and that no row is forgotten.
 
-use super::bed::Bed;
+use super::fixture::Fixture;
 use crate::Method;
 use crate::call::segments;
-use crate::routes::{Access, Found, Route, Target, all, find};
+use crate::routes::{Access, Route, RouteMatch, Target, all, find};
 use std::collections::BTreeSet;
 use tenancy::Operation;
 
@@ -11,7 +11,7 @@ const TOPIC: &str = "t";
 
 /// The path of a row, all names filled in inside of `acme/orders`.
 pub(super) fn path_of(route: &Route) -> String {
-    let words = route.pattern.split('/').map(|word| match word {
+    let parts = route.pattern.split('/').map(|word| match word {
         ":cluster" => "east",
         ":tenant" => "acme",
         ":namespace" => "orders",
@@ -25,7 +25,7 @@ pub(super) fn path_of(route: &Route) -> String {
         "*" => "anything",
         word => word.strip_prefix(':').unwrap_or(word),
     });
-    format!("/{}", words.collect::<Vec<_>>().join("/"))
+    format!("/{}", parts.collect::<Vec<_>>().join("/"))
 }
 
 /// What a row needs in its body to know whom it is about.
@@ -43,7 +43,7 @@ fn may(role: &str, access: Access) -> bool {
     if role == "super" {
         return true;
     }
-    let (super_only, anybody) = match operation {
+    let (super_only, any_role) = match operation {
         O::ListClusters => (false, true),
         O::WriteTenant | O::ListTenants | O::ReadCluster | O::WriteCluster | O::ReadBroker | O::WriteBroker => {
             (true, false)
@@ -69,7 +69,7 @@ fn may(role: &str, access: Access) -> bool {
             | O::ExpireMessages
             | O::ResetCursor
     );
-    anybody
+    any_role
         || match role {
             "boss" => !super_only,
             "producer" => produce,
@@ -79,43 +79,47 @@ fn may(role: &str, access: Access) -> bool {
 }
 
 #[test]
-fn every_row_lets_in_exactly_who_may() {
+fn every_route_admits_exactly_the_authorized_roles() {
     for route in all() {
         let path = path_of(route);
         for role in [None, Some("other-boss"), Some("producer"), Some("consumer"), Some("boss"), Some("super")] {
-            let mut bed = Bed::furnished();
-            bed.become_role(role);
-            let answer = bed.ask(route.method, &path, body_of(route));
-            let refused = answer.status == 401 || answer.status == 403;
+            let mut fixture = Fixture::seeded();
+            fixture.set_role(role);
+            let response = fixture.exec(route.method, &path, body_of(route));
+            let refused = response.status == 401 || response.status == 403;
             let expected = match (role, route.access) {
                 (_, Access::Open | Access::Metrics) => true,
                 (None, _) => false,
                 (Some(role), access) => may(role, access),
             };
-            assert_eq!(!refused, expected, "{:?} {path} as {role:?}: {} {}", route.method, answer.status, answer.body);
+            assert_eq!(
+                !refused, expected,
+                "{:?} {path} as {role:?}: {} {}",
+                route.method, response.status, response.body
+            );
             if role.is_none() && refused {
-                assert_eq!(answer.status, 401, "{:?} {path}", route.method);
+                assert_eq!(response.status, 401, "{:?} {path}", route.method);
             }
         }
     }
 }
 
 #[test]
-fn a_refused_request_changes_nothing_and_asks_nobody() {
+fn a_rejected_request_has_no_side_effects() {
     for route in all().filter(|route| !matches!(route.access, Access::Open | Access::Metrics)) {
-        let mut bed = Bed::furnished();
-        let before = bed.meta.clone();
+        let mut fixture = Fixture::seeded();
+        let before = fixture.meta.clone();
         for role in [None, Some("stranger")] {
-            bed.become_role(role);
-            bed.ask(route.method, &path_of(route), "[]");
+            fixture.set_role(role);
+            fixture.exec(route.method, &path_of(route), "[]");
         }
-        assert_eq!(bed.meta, before, "{:?} {}", route.method, route.pattern);
-        assert_eq!(bed.api.pending(), 0);
+        assert_eq!(fixture.meta, before, "{:?} {}", route.method, route.pattern);
+        assert_eq!(fixture.api.pending(), 0);
     }
 }
 
 #[test]
-fn the_target_of_each_row_is_named_by_its_path() {
+fn every_route_path_names_its_authorization_target() {
     for route in all() {
         let Access::On(_, target) = route.access else { continue };
         let needs: &[&str] = match target {
@@ -126,48 +130,48 @@ fn the_target_of_each_row_is_named_by_its_path() {
             Target::Topic => &[":tenant", ":namespace", ":topic"],
             Target::Subscription => &[":tenant", ":namespace", ":topic", ":subscription"],
         };
-        let words: BTreeSet<&str> = route.pattern.split('/').collect();
-        assert!(needs.iter().all(|name| words.contains(name)), "{}", route.pattern);
+        let parts: BTreeSet<&str> = route.pattern.split('/').collect();
+        assert!(needs.iter().all(|name| parts.contains(name)), "{}", route.pattern);
     }
 }
 
 #[test]
-fn no_row_hides_behind_another() {
+fn no_route_is_shadowed() {
     for route in all() {
         let path = segments(&path_of(route)).unwrap();
-        let Found::Route(found, _) = find(route.method, &path) else { panic!("{} is not found", route.pattern) };
+        let RouteMatch::Route(found, _) = find(route.method, &path) else { panic!("{} is not found", route.pattern) };
         assert_eq!((found.method, found.pattern), (route.method, route.pattern));
     }
 }
 
 #[test]
 fn the_wrong_method_is_405_and_an_unknown_path_404() {
-    let mut bed = Bed::furnished();
-    assert_eq!(bed.refused(Method::Post, "/metrics", "").0, 405);
-    assert_eq!(bed.refused(Method::Post, "/admin/v2/tenants", "").0, 405);
-    let (status, reason) = bed.refused(Method::Get, "/admin/v2/nonsense", "");
+    let mut fixture = Fixture::seeded();
+    assert_eq!(fixture.rejected(Method::Post, "/metrics", "").0, 405);
+    assert_eq!(fixture.rejected(Method::Post, "/admin/v2/tenants", "").0, 405);
+    let (status, reason) = fixture.rejected(Method::Get, "/admin/v2/nonsense", "");
     assert_eq!(status, 404);
     assert!(reason.contains("/admin/v2/nonsense"), "{reason}");
     assert!(reason.contains("after /admin/v2 comes ") && reason.contains(" tenants"), "{reason}");
-    let (_, reason) = bed.refused(Method::Get, "/metric", "");
+    let (_, reason) = fixture.rejected(Method::Get, "/metric", "");
     assert!(reason.contains("a path begins with ") && reason.contains(" metrics"), "{reason}");
-    let (_, reason) = bed.refused(Method::Get, "/admin/v2/clusters/east/peers/more", "");
+    let (_, reason) = fixture.rejected(Method::Get, "/admin/v2/clusters/east/peers/more", "");
     assert!(reason.ends_with("after /admin/v2/clusters/east/peers comes nothing"), "{reason}");
-    assert_eq!(bed.refused(Method::Get, "/admin/v2/tenants/%zz", "").0, 400);
+    assert_eq!(fixture.rejected(Method::Get, "/admin/v2/tenants/%zz", "").0, 400);
 }
 
 #[test]
-fn what_is_not_built_says_so_by_name() {
-    let mut bed = Bed::furnished();
-    assert_eq!(bed.refused(Method::Get, "/admin/v3/functions/acme/orders", "").0, 501);
+fn an_unsupported_feature_is_501() {
+    let mut fixture = Fixture::seeded();
+    assert_eq!(fixture.rejected(Method::Get, "/admin/v3/functions/acme/orders", "").0, 501);
 }
 
 #[test]
-fn a_name_that_is_no_name_is_412_and_never_reaches_a_handler() {
-    let mut bed = Bed::furnished();
+fn an_invalid_name_is_412_and_never_reaches_a_handler() {
+    let mut fixture = Fixture::seeded();
     for path in
         ["/admin/v2/tenants/a%2Fb", "/admin/v2/namespaces/acme/..", "/admin/v2/persistent/acme/orders/a%2Fb/stats"]
     {
-        assert_eq!(bed.refused(Method::Get, path, "").0, 412, "{path}");
+        assert_eq!(fixture.rejected(Method::Get, path, "").0, 412, "{path}");
     }
 }

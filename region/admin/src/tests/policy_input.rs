@@ -1,8 +1,8 @@
 //! Bad and unusual input, through each door that a policy has.
 
-use super::bed::Bed;
+use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
-use crate::policy::{Place, Setter};
+use crate::policy::{Location, Setter};
 use crate::{HttpRequest, namespace_policies, topic_policies};
 use serde_json::{Value, json};
 use tenancy::BrokerDefaults;
@@ -40,32 +40,37 @@ const WITHOUT_EFFECT: [(&str, &str, &str); 13] = [
 ];
 
 /// The requests that set a policy: on a namespace, on a new one, and on a topic where topics have it.
-fn doors(path: &str, body: &str) -> Vec<(crate::Method, String, String)> {
+fn setters(path: &str, body: &str) -> Vec<(crate::Method, String, String)> {
     let method = |setter| if setter == Setter::Post { Post } else { Put };
     let row = namespace_policies::TABLE.iter().find(|row| row.path == path).unwrap();
     let value: Value = body.parse().unwrap();
-    let value = if row.place == Place::Field { value } else { json!({"east": value}) };
-    let mut doors = vec![
+    let value = if row.location == Location::Field { value } else { json!({"east": value}) };
+    let mut requests = vec![
         (method(row.setter), format!("{NS}/{path}"), body.to_owned()),
         (Put, NEW.to_owned(), json!({row.key.to_uppercase(): value}).to_string()),
     ];
     let own = topic_policies::TABLE.iter().find(|own| own.namespace == path);
-    doors.extend(own.map(|own| (method(own.policy.setter), format!("{TP}/{}", own.policy.path), body.to_owned())));
-    doors
+    requests.extend(own.map(|own| (method(own.policy.setter), format!("{TP}/{}", own.policy.path), body.to_owned())));
+    requests
 }
 
-fn assert_refused(bed: &mut Bed, (method, path, body): (crate::Method, String, String), status: u16, words: &str) {
-    let before = bed.meta.clone();
-    let (got, reason) = bed.refused(method, &path, &body);
-    assert!(got == status && reason.contains(words), "{path} {body}: {got} {reason}");
-    assert_eq!(bed.meta, before);
+fn assert_rejected(
+    fixture: &mut Fixture,
+    (method, path, body): (crate::Method, String, String),
+    status: u16,
+    text: &str,
+) {
+    let before = fixture.meta.clone();
+    let (got, reason) = fixture.rejected(method, &path, &body);
+    assert!(got == status && reason.contains(text), "{path} {body}: {got} {reason}");
+    assert_eq!(fixture.meta, before);
 }
 
 #[test]
-fn each_door_refuses_a_bad_value_in_the_same_words() {
-    let mut bed = Bed::furnished();
-    bed.ok(Put, TP, "");
-    for (path, body, status, words) in [
+fn every_route_rejects_a_bad_value_with_the_same_message() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, TP, "");
+    for (path, body, status, text) in [
         ("offloadPolicies", r#"{"a":[[[[[[[[1]]]]]]]]}"#, 412, "8 levels of nesting"),
         ("messageTTL", "99999999999", 400, "99999999999"),
         ("messageTTL", r#""soon""#, 400, "a whole number"),
@@ -77,29 +82,30 @@ fn each_door_refuses_a_bad_value_in_the_same_words() {
         ("schemaCompatibilityStrategy", r#""SOME""#, 400, "FULL_TRANSITIVE"),
         ("schemaAutoUpdateCompatibilityStrategy", r#""Some""#, 400, "FullTransitive"),
     ] {
-        doors(path, body).into_iter().for_each(|door| assert_refused(&mut bed, door, status, words));
+        setters(path, body).into_iter().for_each(|request| assert_rejected(&mut fixture, request, status, text));
     }
 }
 
 #[test]
 fn a_policy_without_effect_is_stored_and_read_back_with_a_warning() {
-    let mut bed = Bed::furnished();
-    bed.ok(Put, TP, "");
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, TP, "");
     for (policy, on, off) in WITHOUT_EFFECT {
         for (body, count) in [(on, 1), (off, 0)] {
-            for (method, path, sent) in doors(policy, body) {
-                let set = bed.ok(method, &path, &sent);
+            for (method, path, sent) in setters(policy, body) {
+                let set = fixture.ok(method, &path, &sent);
                 assert_eq!(set.warnings().len(), count, "{path} {sent}: {:?}", set.warnings());
                 assert!(set.warnings().iter().all(|text| text.starts_with("299 - \"") && text.contains("no effect")));
-                let read = bed.ok(Get, &if path == NEW { format!("{NEW}/{policy}") } else { path.clone() }, "");
+                let read = fixture.ok(Get, &if path == NEW { format!("{NEW}/{policy}") } else { path.clone() }, "");
                 assert_eq!((read.json(), read.warnings()), (body.parse().unwrap(), set.warnings()), "{path}");
-                bed.ok(Delete, &path, "");
+                fixture.ok(Delete, &path, "");
             }
         }
     }
-    assert_eq!(bed.logged.len(), WITHOUT_EFFECT.len(), "each is logged once: {:#?}", bed.logged);
-    let set = bed.ok(Post, &format!("{NS}/isAllowAutoUpdateSchema?allowAutoUpdateSchemaWithReplicator=false"), "false");
-    let read = bed.get(NS);
+    assert_eq!(fixture.logged.len(), WITHOUT_EFFECT.len(), "each is logged once: {:#?}", fixture.logged);
+    let set =
+        fixture.ok(Post, &format!("{NS}/isAllowAutoUpdateSchema?allowAutoUpdateSchemaWithReplicator=false"), "false");
+    let read = fixture.get(NS);
     let flags = json!([read["is_allow_auto_update_schema"], read["is_allow_auto_update_schema_with_replicator"]]);
     assert_eq!((flags, set.warnings().len()), (json!([false, false]), 1));
 }
@@ -107,48 +113,52 @@ fn a_policy_without_effect_is_stored_and_read_back_with_a_warning() {
 #[test]
 fn the_region_lists_its_policies_without_effect_over_several_steps() {
     const LIST: &str = "/admin/v2/meridian/policies-without-effect";
-    let mut bed = Bed::furnished();
-    assert_eq!(bed.get(LIST), json!([]));
-    bed.ok(Post, "/admin/v2/namespaces/globex/events/dispatcherPauseOnAckStatePersistent", "");
-    bed.ok(Put, &format!("{NS}/offloadThreshold"), "0");
+    let mut fixture = Fixture::seeded();
+    assert_eq!(fixture.get(LIST), json!([]));
+    fixture.ok(Post, "/admin/v2/namespaces/globex/events/dispatcherPauseOnAckStatePersistent", "");
+    fixture.ok(Put, &format!("{NS}/offloadThreshold"), "0");
     for number in 0..600 {
         let topic = base::TopicName::parse(&format!("acme/orders/t{number:03}")).unwrap();
         let record = r#"{"policies":{"dispatcherPauseOnAckStatePersistent":true}}"#;
-        bed.put(tenancy::keys::topic_policies_key(&topic), record.into());
+        fixture.put(tenancy::keys::topic_policies_key(&topic), record.into());
     }
-    let id = bed.start(Get, LIST, "");
-    assert_eq!(bed.answer_to(id), None);
-    bed.pass(std::time::Duration::ZERO);
-    let list = bed.answer_to(id).unwrap().json();
+    let id = fixture.start(Get, LIST, "");
+    assert_eq!(fixture.response_to(id), None);
+    fixture.advance(std::time::Duration::ZERO);
+    let list = fixture.response_to(id).unwrap().json();
     let row = |row: &Value| json!([row["policy"], row["count"], row["examples"].as_array().unwrap().last()]);
     assert_eq!(row(&list[0]), json!(["dispatcherPauseOnAckStatePersistent", 601, "persistent://acme/orders/t004"]));
     assert_eq!(row(&list[1]), json!(["offloadThreshold", 1, "acme/orders"]));
 }
 
-fn assert_warned(bed: &mut Bed, (method, path, body): (crate::Method, String, String), words: &str) {
-    let answer = bed.ok(method, &path, &body);
-    assert!(matches!(answer.warnings()[..], [text] if text.contains(words)), "{path} {body}: {:?}", answer.warnings());
+fn assert_warned(fixture: &mut Fixture, (method, path, body): (crate::Method, String, String), expected: &str) {
+    let response = fixture.ok(method, &path, &body);
+    assert!(
+        matches!(response.warnings()[..], [text] if text.contains(expected)),
+        "{path} {body}: {:?}",
+        response.warnings()
+    );
     if path == NEW {
-        bed.ok(Delete, NEW, "");
+        fixture.ok(Delete, NEW, "");
     }
 }
 
 #[test]
 fn misspelt_fields_and_numbers_below_minus_one_are_accepted_with_a_warning() {
-    let mut bed = Bed::furnished();
-    bed.ok(Put, TP, "");
-    for (path, body, words) in [
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, TP, "");
+    for (path, body, text) in [
         ("retention", r#"{"days":5}"#, "'days' is ignored; known are retentionTimeInMinutes"),
         ("delayedDelivery", r#"{"tickTime":5,"actve":false}"#, "did you mean active?"),
         ("delayedDelivery", r#"{"tickTime":-2}"#, "tickTime of delayedDelivery is -2"),
         ("inactiveTopicPolicies", r#"{"deleteWhileInactive":true,"maxInactiveDurationSeconds":-5}"#, "like -1"),
         ("dispatchRate", r#"{"dispatchThrottlingRateInMsg":-7}"#, "like -1"),
     ] {
-        doors(path, body).into_iter().for_each(|door| assert_warned(&mut bed, door, words));
+        setters(path, body).into_iter().for_each(|request| assert_warned(&mut fixture, request, text));
     }
-    assert_eq!(bed.get(&format!("{NS}/dispatchRate"))["dispatchThrottlingRateInMsg"], -7);
+    assert_eq!(fixture.get(&format!("{NS}/dispatchRate"))["dispatchThrottlingRateInMsg"], -7);
     let tenant = r#"{"allowedClusters":["east"],"publishRate":{"publishThrottlingRateInMsg":-2}}"#;
-    for (method, path, body, words) in [
+    for (method, path, body, text) in [
         (Post, "/admin/v2/tenants/acme".to_owned(), tenant, "like -1"),
         (Post, format!("{TP}/s/dispatchRate"), r#"{"dispatchThrottlingRateInByte":-2}"#, "like -1"),
         (Post, format!("{NS}/backlogQuota"), r#"{"limitTime":9}"#, "message_age"),
@@ -157,53 +167,58 @@ fn misspelt_fields_and_numbers_below_minus_one_are_accepted_with_a_warning() {
         (Get, format!("{NS}/topics?mode=some"), "", "mode is ignored"),
         (Get, "/admin/v2/persistent/acme/orders?bundle=some".to_owned(), "", "bundle is ignored"),
     ] {
-        assert_warned(&mut bed, (method, path, body.to_owned()), words);
+        assert_warned(&mut fixture, (method, path, body.to_owned()), text);
     }
     // The ignored field is the cause of this refusal.
-    let refused = bed.ask(Post, &format!("{NS}/retention"), r#"{"retentionTimeInMinutes":5,"retentionSizeInGB":1}"#);
+    let refused =
+        fixture.exec(Post, &format!("{NS}/retention"), r#"{"retentionTimeInMinutes":5,"retentionSizeInGB":1}"#);
     assert!(refused.status == 400 && refused.warnings()[0].contains("did you mean retentionSizeInMB?"), "{refused:?}");
 }
 
 #[test]
 fn an_admin_role_with_surrounding_whitespace_is_stored_with_a_warning() {
-    let mut bed = Bed::furnished();
-    let mut tenant = bed.ok(Get, "/admin/v2/tenants/acme", "").json();
+    let mut fixture = Fixture::seeded();
+    let mut tenant = fixture.ok(Get, "/admin/v2/tenants/acme", "").json();
     tenant["adminRoles"] = json!([" ops"]);
-    assert!(bed.ok(Post, "/admin/v2/tenants/acme", &tenant.to_string()).warnings()[0].contains("' ops'"));
-    assert_eq!(bed.ok(Get, "/admin/v2/tenants/acme", "").json()["adminRoles"], json!([" ops"]));
+    assert!(fixture.ok(Post, "/admin/v2/tenants/acme", &tenant.to_string()).warnings()[0].contains("' ops'"));
+    assert_eq!(fixture.ok(Get, "/admin/v2/tenants/acme", "").json()["adminRoles"], json!([" ops"]));
 }
 
 #[test]
 fn a_malformed_number_in_offload_policies_is_dropped_with_a_warning() {
-    let (mut bed, path) = (Bed::furnished(), format!("{NS}/offloadPolicies"));
+    let (mut fixture, path) = (Fixture::seeded(), format!("{NS}/offloadPolicies"));
     let body = r#"{"managedLedgerOffloadThresholdInBytes":"lots","managedLedgerOffloadMaxThreads":2}"#;
-    assert!(bed.ok(Post, &path, body).warnings().iter().any(|text| text.contains("ThresholdInBytes")));
-    assert_eq!(bed.ok(Get, &path, "").json(), json!({ "managedLedgerOffloadMaxThreads": 2 }));
+    assert!(fixture.ok(Post, &path, body).warnings().iter().any(|text| text.contains("ThresholdInBytes")));
+    assert_eq!(fixture.ok(Get, &path, "").json(), json!({ "managedLedgerOffloadMaxThreads": 2 }));
 }
 
 #[test]
 fn creating_a_topic_beside_leftover_partitions_of_its_name_warns() {
-    let (mut bed, path) = (Bed::furnished(), "/admin/v2/persistent/acme/orders/left");
-    assert!(bed.ok(Put, &format!("{path}-partition-0"), "").warnings().is_empty());
-    assert!(bed.ok(Put, path, "").warnings()[0].contains("left-partition-0 is a separate topic"));
+    let (mut fixture, path) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/left");
+    assert!(fixture.ok(Put, &format!("{path}-partition-0"), "").warnings().is_empty());
+    assert!(fixture.ok(Put, path, "").warnings()[0].contains("left-partition-0 is a separate topic"));
 }
 
 #[test]
 fn warnings_are_few_and_hold_only_printable_text() {
-    let mut bed = Bed::furnished();
+    let mut fixture = Fixture::seeded();
     let path = format!("{NS}/publishRate");
-    let answer = bed.ok(Post, &path, r#"{"a\"\r\nX: \\é":1}"#);
+    let response = fixture.ok(Post, &path, r#"{"a\"\r\nX: \\é":1}"#);
     let start = r#"299 - "unknown field 'a\"\\r\\nX: \\\\u{e9}' is ignored; known are "#;
-    assert!(answer.warnings()[0].starts_with(start), "{:?}", answer.warnings());
+    assert!(response.warnings()[0].starts_with(start), "{:?}", response.warnings());
     let many: Value = (0..1000).map(|number| (format!("field{number}"), json!(1))).collect();
-    assert_eq!(bed.ok(Post, &path, &many.to_string()).warnings().len(), 16);
-    assert!(matches!(&bed.logged[..], [line] if line.contains(&path) && !line.contains('\n')), "{:?}", bed.logged);
+    assert_eq!(fixture.ok(Post, &path, &many.to_string()).warnings().len(), 16);
+    assert!(
+        matches!(&fixture.logged[..], [line] if line.contains(&path) && !line.contains('\n')),
+        "{:?}",
+        fixture.logged
+    );
 }
 
 #[test]
 fn a_namespace_is_created_with_a_warning_for_each_part_that_is_ignored() {
-    let mut bed = Bed::furnished();
-    for (body, words) in [
+    let mut fixture = Fixture::seeded();
+    for (body, text) in [
         (r#"{"bundles":null,"retention":{}}"#, "did you mean retention_policies?"),
         (r#"{"bundles":null,"messageTtlInSeconds":5}"#, "did you mean message_ttl_in_seconds?"),
         (r#"{"max_producers_per_topic":-1}"#, "max_producers_per_topic is ignored"),
@@ -213,30 +228,40 @@ fn a_namespace_is_created_with_a_warning_for_each_part_that_is_ignored() {
         (r#"{"backlog_quota_map":{"destination_storage":{"limitTime":9}}}"#, "message_age"),
         (r#"{"auth_policies":{"destination_auth":{"globex/events/t":{"a":["consume"]}}}}"#, "no effect in acme/new"),
     ] {
-        assert_warned(&mut bed, (Put, NEW.to_owned(), body.to_owned()), words);
+        assert_warned(&mut fixture, (Put, NEW.to_owned(), body.to_owned()), text);
     }
-    for (body, status, words) in [
+    for (body, status, text) in [
         (r#"{"bundles":{"numBundles":1025}}"#, 400, "give 1 to 1024"),
         (r#"{"bundles":"#, 400, "no JSON"),
         (r#"{"allowed_clusters":["mars"]}"#, 403, "Invalid cluster id"),
     ] {
-        assert_refused(&mut bed, (Put, NEW.to_owned(), body.to_owned()), status, words);
+        assert_rejected(&mut fixture, (Put, NEW.to_owned(), body.to_owned()), status, text);
     }
-    assert_refused(&mut bed, (Post, format!("{NS}/messageTTL"), "-1".to_owned()), 412, "Invalid value for message TTL");
-    assert_refused(&mut bed, (Post, format!("{NS}/maxProducersPerTopic"), "-1".to_owned()), 412, "must be 0 or more");
+    assert_rejected(
+        &mut fixture,
+        (Post, format!("{NS}/messageTTL"), "-1".to_owned()),
+        412,
+        "Invalid value for message TTL",
+    );
+    assert_rejected(
+        &mut fixture,
+        (Post, format!("{NS}/maxProducersPerTopic"), "-1".to_owned()),
+        412,
+        "must be 0 or more",
+    );
 }
 
 #[test]
 fn the_go_client_creates_a_namespace_with_many_bundles() {
-    let mut bed = Bed::furnished();
+    let mut fixture = Fixture::seeded();
     let body = json!({
         "bundles": {"boundaries": null, "numBundles": 1024}, "persistence": null, "deleted": false, "offload_threshold": 0,
         "antiAffinityGroup": "", "replication_clusters": null, "backlog_quota_map": null, "topicDispatchRate": null,
         "schema_auto_update_compatibility_strategy": "", "subscription_auth_mode": "",
         "auth_policies": {"namespace_auth": null, "destination_auth": null, "subscription_auth_roles": null}
     });
-    bed.ok(Put, NEW, &body.to_string());
-    let (mut made, mut plain) = (bed.get(NEW), bed.get("/admin/v2/namespaces/globex/events"));
+    fixture.ok(Put, NEW, &body.to_string());
+    let (mut made, mut plain) = (fixture.get(NEW), fixture.get("/admin/v2/namespaces/globex/events"));
     assert_eq!(made["bundles"].take()["numBundles"], 1024);
     plain["bundles"].take();
     plain["offload_threshold"] = json!(0);
@@ -245,35 +270,35 @@ fn the_go_client_creates_a_namespace_with_many_bundles() {
 
 #[test]
 fn letter_case_and_byte_order_marks_change_nothing() {
-    let mut bed = Bed::furnished();
+    let mut fixture = Fixture::seeded();
     let body = r#"{"subscription_types_enabled":["Key_Shared"], "subscription_auth_mode":"Prefix",
         "properties":{"KEY":"V"}, "auth_policies":{"namespace_auth":{"ROLE":["produce"]}},
         "backlog_quota_map":{"message_age":{"limitTime":5,"policy":"producer_exception"}},
         "autoTopicCreationOverride":{"allowAutoTopicCreation":"true","topicType":"non-partitioned"},
         "schema_auto_update_compatibility_strategy":"Full", "geoDurability":{"mode":"async"}}"#;
-    bed.ok(Put, NEW, body);
-    let (wanted, marked) = (bed.get(NEW), format!("\u{feff}{body}\r\n"));
+    fixture.ok(Put, NEW, body);
+    let (wanted, marked) = (fixture.get(NEW), format!("\u{feff}{body}\r\n"));
     assert_eq!(wanted["properties"], json!({"KEY": "V"}));
     let wide: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for body in [body.to_uppercase().into(), marked.into(), wide.into(), wanted.to_string().into()] {
-        bed.ok(Delete, NEW, "");
-        bed.send(HttpRequest { body, ..bed.request(Put, NEW, "") });
-        assert_eq!(bed.get(NEW), wanted);
+        fixture.ok(Delete, NEW, "");
+        fixture.send(HttpRequest { body, ..fixture.request(Put, NEW, "") });
+        assert_eq!(fixture.get(NEW), wanted);
     }
-    let id = bed.send(HttpRequest { body: b"{\"a\":\"\xe4\"}"[..].into(), ..bed.request(Put, NEW, "") });
-    assert!(bed.answer_to(id).unwrap().reason().contains("UTF-8"));
+    let id = fixture.send(HttpRequest { body: b"{\"a\":\"\xe4\"}"[..].into(), ..fixture.request(Put, NEW, "") });
+    assert!(fixture.response_to(id).unwrap().reason().contains("UTF-8"));
 }
 
 #[test]
 fn a_harmless_unknown_field_is_refused_only_where_the_settings_say_so() {
     let mut strict =
-        Bed::with_defaults(BrokerDefaults { fail_on_unknown_properties: true, ..BrokerDefaults::standalone() });
-    let mut lenient = Bed::furnished();
-    for bed in [&mut strict, &mut lenient] {
-        bed.ok(Put, TP, "");
+        Fixture::with_defaults(BrokerDefaults { fail_on_unknown_properties: true, ..BrokerDefaults::standalone() });
+    let mut lenient = Fixture::seeded();
+    for fixture in [&mut strict, &mut lenient] {
+        fixture.ok(Put, TP, "");
     }
-    for door in doors("publishRate", r#"{"publishThrottlingRateInMsg":5,"note":"x"}"#) {
-        lenient.ok(door.0, &door.1, &door.2);
-        assert_refused(&mut strict, door, 400, "Unknown property note");
+    for request in setters("publishRate", r#"{"publishThrottlingRateInMsg":5,"note":"x"}"#) {
+        lenient.ok(request.0, &request.1, &request.2);
+        assert_rejected(&mut strict, request, 400, "Unknown property note");
     }
 }

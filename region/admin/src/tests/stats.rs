@@ -1,6 +1,6 @@
 //! Stats of topics and of the node, in the forms that Pulsar's tools read.
 
-use super::bed::Bed;
+use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Put};
 use serde_json::json;
 
@@ -8,16 +8,16 @@ const TP: &str = "/admin/v2/persistent/acme/orders/t";
 const FULL: &str = "persistent://acme/orders/t";
 const NODE: &str = "/admin/v2/broker-stats";
 
-fn bed() -> Bed {
-    let mut bed = Bed::furnished();
+fn fixture() -> Fixture {
+    let mut bed = Fixture::seeded();
     bed.ok(Put, TP, r#"{"team":""}"#);
     bed.ok(Put, &format!("{TP}/subscription/s"), "");
     bed
 }
 
 #[test]
-fn what_has_no_value_has_no_key_and_what_was_not_asked_for_is_minus_one() {
-    let mut bed = bed();
+fn nulls_are_omitted_and_unrequested_values_are_minus_one() {
+    let mut bed = fixture();
     for path in ["stats", "internalStats"] {
         let body = bed.ok(Get, &format!("{TP}/{path}"), "").body;
         assert!(!body.contains("null"), "{body}");
@@ -25,24 +25,24 @@ fn what_has_no_value_has_no_key_and_what_was_not_asked_for_is_minus_one() {
     assert_eq!(bed.get(&format!("{TP}/internalStats"))["properties"], json!({"team": ""}));
     for (query, value) in [("", 0), ("?subscriptionBacklogSize=False&getEarliestTimeInBacklog=TRUE", -1)] {
         let sub = bed.get(&format!("{TP}/stats{query}"))["subscriptions"]["s"].take();
-        let told = json!([sub["type"], sub["backlogSize"], sub["earliestMsgPublishTimeInBacklog"]]);
-        assert_eq!(told, json!(["None", value, value]));
+        let values = json!([sub["type"], sub["backlogSize"], sub["earliestMsgPublishTimeInBacklog"]]);
+        assert_eq!(values, json!(["None", value, value]));
     }
 }
 
 #[test]
 fn the_wrong_kind_of_stats_names_the_right_one() {
-    let mut bed = Bed::furnished();
-    bed.ok(Put, &format!("{TP}/partitions"), "2");
-    let (status, reason) = bed.refused(Get, &format!("{TP}/internalStats"), "");
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, &format!("{TP}/partitions"), "2");
+    let (status, reason) = fixture.rejected(Get, &format!("{TP}/internalStats"), "");
     assert!(status == 404 && reason.ends_with("partitioned-internalStats"), "{status} {reason}");
-    let (status, reason) = bed.refused(Get, &format!("{TP}-partition-0/partitioned-stats"), "");
+    let (status, reason) = fixture.rejected(Get, &format!("{TP}-partition-0/partitioned-stats"), "");
     assert!(status == 412 && reason.ends_with(FULL), "{status} {reason}");
 }
 
 #[test]
-fn a_node_tells_of_a_topic_until_that_ends() {
-    let mut bed = bed();
+fn broker_stats_list_a_topic_until_it_is_deleted() {
+    let mut bed = fixture();
     let report = bed.get(&format!("{NODE}/load-report"));
     let bundle = report["bundles"][0].as_str().unwrap();
     assert_eq!(json!([report["numTopics"], report["lastStats"][bundle]["topics"]]), json!([1, 1]));
@@ -62,7 +62,7 @@ fn a_node_tells_of_a_topic_until_that_ends() {
 
 #[test]
 fn a_cursor_has_its_ledger_switch_time_also_after_its_topic_is_loaded_again() {
-    let mut bed = bed();
+    let mut bed = fixture();
     bed.ok(Put, &format!("{TP}/unload"), "");
     let time = bed.get(&format!("{TP}/internalStats"))["cursors"]["s"]["lastLedgerSwitchTimestamp"].take();
     assert_eq!(time, broker::stats::iso_time(bed.now.wall_ms));
@@ -70,12 +70,12 @@ fn a_cursor_has_its_ledger_switch_time_also_after_its_topic_is_loaded_again() {
 
 #[test]
 fn a_partitioned_topic_has_its_creation_time_before_and_after_its_first_use() {
-    let mut bed = Bed::furnished();
-    let (created_ms, stats) = (bed.now.wall_ms, format!("{TP}/partitioned-stats"));
-    bed.ok(Put, &format!("{TP}/partitions"), "2");
-    assert_eq!(bed.get(&stats)["topicCreationTimeStamp"], created_ms);
-    bed.pass(std::time::Duration::from_secs(1));
-    bed.ok(crate::Method::Post, &format!("{TP}/partitions"), "3");
-    bed.ok(Put, &format!("{TP}/subscription/s"), "");
-    assert_eq!(bed.get(&stats)["topicCreationTimeStamp"], created_ms);
+    let mut fixture = Fixture::seeded();
+    let (created_ms, stats) = (fixture.now.wall_ms, format!("{TP}/partitioned-stats"));
+    fixture.ok(Put, &format!("{TP}/partitions"), "2");
+    assert_eq!(fixture.get(&stats)["topicCreationTimeStamp"], created_ms);
+    fixture.advance(std::time::Duration::from_secs(1));
+    fixture.ok(crate::Method::Post, &format!("{TP}/partitions"), "3");
+    fixture.ok(Put, &format!("{TP}/subscription/s"), "");
+    assert_eq!(fixture.get(&stats)["topicCreationTimeStamp"], created_ms);
 }

@@ -3,13 +3,13 @@
 //! **Invariants**
 //! - I1  one transaction is under way at a time. One of unknown outcome is sent again as it was; each replaces the node's own key, so
 //!   finding there what it wrote proves that it committed, and finding anything else that it never will.
-//! - I2  unless somebody waits, a topic is written [`WRITE_AFTER`] after it changed, and there is a [`PAUSE`] between transactions.
+//! - I2  unless somebody waits, a topic is written [`WRITE_DELAY`] after it changed, and there is a [`PAUSE`] between transactions.
 //!
 //! **Not here**  What a topic claims (`mark`), asking the topics (`writing`).
 
 use super::Usage;
-use super::mark::{Balance, Claim, Standing, Verdict};
-use crate::core::Core;
+use super::mark::{LogSummary, MarkUpdate, PendingUsage, UpdateOutcome};
+use crate::context::BrokerContext;
 use base::{Mono, NamespaceName, Now, OwnerId, TopicName};
 use bytes::Bytes;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
@@ -17,17 +17,17 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tenancy::keys;
 
-const WRITE_AFTER: Duration = Duration::from_secs(1);
+const WRITE_DELAY: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(100);
 /// Topics and namespaces of one transaction: each takes up to three of its conditions.
-const TOGETHER_MAX: usize = 256;
+const TXN_ITEMS_MAX: usize = 256;
 /// After a transaction that was refused, or whose outcome is unknown.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What has something to add.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Item {
+pub(super) enum DirtyItem {
     Topic(OwnerId),
     /// By what no mark keeps.
     Namespace(Box<NamespaceName>),
@@ -35,20 +35,20 @@ pub(super) enum Item {
 
 /// A topic that is not loaded, and its last word.
 #[derive(Debug)]
-pub(crate) struct Ended {
+pub(crate) struct UnloadedTopic {
     pub name: TopicName,
-    pub balance: Balance,
-    pub standing: Standing,
+    pub pending: PendingUsage,
+    pub summary: LogSummary,
 }
 
 #[derive(Debug)]
-struct Batch {
+struct UsageTxn {
     request: MetaRequest,
     /// What it puts under the node's key (I1).
-    name: Bytes,
+    token: Bytes,
     totals: Vec<(NamespaceName, Usage)>,
-    claims: Vec<(OwnerId, Claim)>,
-    loose: Vec<(NamespaceName, Usage)>,
+    updates: Vec<(OwnerId, MarkUpdate)>,
+    unmarked: Vec<(NamespaceName, Usage)>,
     /// When it is sent again.
     due: Mono,
 }
@@ -57,41 +57,41 @@ struct Batch {
 #[derive(Debug)]
 pub(crate) struct Accountant {
     /// Tells this process from former ones.
-    life: u64,
+    incarnation: u64,
     /// Of the last request.
     seq: u64,
     /// Of the node's key.
     version: Option<u64>,
     /// This node's records, where it knows better than the book.
-    own: BTreeMap<NamespaceName, Option<(u64, Usage)>>,
-    loose: BTreeMap<NamespaceName, Usage>,
-    pub(super) ended: BTreeMap<OwnerId, Ended>,
-    hurried: VecDeque<Item>,
-    listed: VecDeque<(Mono, Item)>,
+    own_records: BTreeMap<NamespaceName, Option<(u64, Usage)>>,
+    unmarked: BTreeMap<NamespaceName, Usage>,
+    pub(super) unloaded: BTreeMap<OwnerId, UnloadedTopic>,
+    urgent: VecDeque<DirtyItem>,
+    scheduled: VecDeque<(Mono, DirtyItem)>,
     /// Nothing that is listed is written before this.
     paused_until: Mono,
     /// Items of the next transaction: fewer after a conflict, so that busy topics do not fail each other for ever.
-    room: usize,
-    batch: Option<Batch>,
+    items_max: usize,
+    in_flight: Option<UsageTxn>,
     is_stopping: bool,
     /// The outcome of a transaction will never be known, so no other may follow (I1).
     has_given_up: bool,
 }
 
 impl Accountant {
-    pub(crate) fn new(life: u64) -> Self {
+    pub(crate) fn new(incarnation: u64) -> Self {
         Self {
-            life,
+            incarnation,
             seq: 0,
             version: None,
-            own: BTreeMap::new(),
-            loose: BTreeMap::new(),
-            ended: BTreeMap::new(),
-            hurried: VecDeque::new(),
-            listed: VecDeque::new(),
+            own_records: BTreeMap::new(),
+            unmarked: BTreeMap::new(),
+            unloaded: BTreeMap::new(),
+            urgent: VecDeque::new(),
+            scheduled: VecDeque::new(),
             paused_until: Mono(0),
-            room: TOGETHER_MAX,
-            batch: None,
+            items_max: TXN_ITEMS_MAX,
+            in_flight: None,
             is_stopping: false,
             has_given_up: false,
         }
@@ -99,17 +99,17 @@ impl Accountant {
 
     // ---- what is to be written ----
 
-    pub(crate) fn list(&mut self, now: Mono, slot: OwnerId) {
-        self.listed.push_back((now + WRITE_AFTER, Item::Topic(slot))); // I2
+    pub(crate) fn schedule(&mut self, now: Mono, slot: OwnerId) {
+        self.scheduled.push_back((now + WRITE_DELAY, DirtyItem::Topic(slot))); // I2
     }
 
-    pub(crate) fn hurry(&mut self, slot: OwnerId) {
-        self.hurried.push_back(Item::Topic(slot));
+    pub(crate) fn schedule_now(&mut self, slot: OwnerId) {
+        self.urgent.push_back(DirtyItem::Topic(slot));
     }
 
-    pub(crate) fn take_over(&mut self, slot: OwnerId, ended: Ended) {
-        self.ended.insert(slot, ended);
-        self.hurry(slot);
+    pub(crate) fn adopt_unloaded(&mut self, slot: OwnerId, unloaded: UnloadedTopic) {
+        self.unloaded.insert(slot, unloaded);
+        self.schedule_now(slot);
     }
 
     /// Takes what a crash would lose.
@@ -117,11 +117,11 @@ impl Accountant {
         if usage == Usage::default() {
             return;
         }
-        match self.loose.get_mut(namespace) {
+        match self.unmarked.get_mut(namespace) {
             Some(sum) => *sum += usage,
             None => {
-                self.loose.insert(namespace.clone(), usage);
-                self.listed.push_back((now + WRITE_AFTER, Item::Namespace(Box::new(namespace.clone()))));
+                self.unmarked.insert(namespace.clone(), usage);
+                self.scheduled.push_back((now + WRITE_DELAY, DirtyItem::Namespace(Box::new(namespace.clone()))));
             }
         }
     }
@@ -129,13 +129,13 @@ impl Accountant {
     /// The node stops: everything is written at once, and given up when the metadata does not take it.
     pub(crate) fn stop(&mut self) {
         self.is_stopping = true;
-        if let Some(batch) = &mut self.batch {
-            batch.due = batch.due.min(self.paused_until + RETRY_AFTER);
+        if let Some(txn) = &mut self.in_flight {
+            txn.due = txn.due.min(self.paused_until + RETRY_AFTER);
         }
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.has_given_up || (self.batch.is_none() && self.ended.is_empty() && self.loose.is_empty())
+        self.has_given_up || (self.in_flight.is_none() && self.unloaded.is_empty() && self.unmarked.is_empty())
     }
 
     // ---- transactions ----
@@ -144,37 +144,37 @@ impl Accountant {
         if self.has_given_up {
             return None;
         }
-        if let Some(batch) = &self.batch {
-            return Some(batch.due);
+        if let Some(txn) = &self.in_flight {
+            return Some(txn.due);
         }
-        let listed =
-            self.listed.front().map(|(due, _)| if self.is_stopping { Mono(0) } else { self.paused_until.max(*due) });
-        if self.hurried.is_empty() { listed } else { Some(Mono(0)) }
+        let scheduled =
+            self.scheduled.front().map(|(due, _)| if self.is_stopping { Mono(0) } else { self.paused_until.max(*due) });
+        if self.urgent.is_empty() { scheduled } else { Some(Mono(0)) }
     }
 
     /// At the deadline: the transaction under way once more (I1), if there is one.
     pub(super) fn resend(&mut self, now: Mono) -> Option<(u64, MetaRequest)> {
-        self.batch.as_ref()?;
+        self.in_flight.as_ref()?;
         // What is left has its mark, from which the next owner counts.
         self.has_given_up = self.is_stopping;
         self.send(now)
     }
 
     fn send(&mut self, now: Mono) -> Option<(u64, MetaRequest)> {
-        let batch = self.batch.as_mut()?;
-        batch.due = now + if self.is_stopping { RETRY_AFTER } else { ANSWER_WITHIN };
+        let txn = self.in_flight.as_mut()?;
+        txn.due = now + if self.is_stopping { RETRY_AFTER } else { RESPONSE_TIMEOUT };
         self.seq += 1;
-        Some((self.seq, batch.request.clone()))
+        Some((self.seq, txn.request.clone()))
     }
 
     /// At the deadline, with no transaction under way: what the next is made of.
-    pub(super) fn take_items(&mut self) -> BTreeSet<Item> {
-        let items = match self.hurried.is_empty() {
-            true => self.listed.drain(..self.room.min(self.listed.len())).map(|(_, item)| item).collect(),
-            false => self.hurried.drain(..self.room.min(self.hurried.len())).collect(),
+    pub(super) fn take_items(&mut self) -> BTreeSet<DirtyItem> {
+        let items = match self.urgent.is_empty() {
+            true => self.scheduled.drain(..self.items_max.min(self.scheduled.len())).map(|(_, item)| item).collect(),
+            false => self.urgent.drain(..self.items_max.min(self.urgent.len())).collect(),
         };
-        base::release_if_empty(&mut self.listed);
-        base::release_if_empty(&mut self.hurried);
+        base::release_if_empty(&mut self.scheduled);
+        base::release_if_empty(&mut self.urgent);
         items
     }
 
@@ -182,41 +182,42 @@ impl Accountant {
     pub(super) fn begin(
         &mut self,
         now: Now,
-        claims: Vec<(OwnerId, TopicName, Claim)>,
+        updates: Vec<(OwnerId, TopicName, MarkUpdate)>,
         namespaces: Vec<NamespaceName>,
-        core: &Core,
+        core: &BrokerContext,
     ) -> Option<(u64, MetaRequest)> {
-        let loose: Vec<_> = namespaces.iter().filter_map(|namespace| self.loose.remove_entry(namespace)).collect();
-        if claims.is_empty() && loose.is_empty() {
+        let unmarked: Vec<_> =
+            namespaces.iter().filter_map(|namespace| self.unmarked.remove_entry(namespace)).collect();
+        if updates.is_empty() && unmarked.is_empty() {
             return None;
         }
-        let mut sums: BTreeMap<NamespaceName, Usage> = loose.iter().cloned().collect();
-        for (_, topic, claim) in claims.iter().filter(|(_, _, claim)| claim.usage != Usage::default()) {
-            *sums.entry(topic.namespace().clone()).or_default() += claim.usage;
+        let mut sums: BTreeMap<NamespaceName, Usage> = unmarked.iter().cloned().collect();
+        for (_, topic, update) in updates.iter().filter(|(_, _, update)| update.usage != Usage::default()) {
+            *sums.entry(topic.namespace().clone()).or_default() += update.usage;
         }
         let node = core.options.node;
-        let name = Bytes::from(format!("\"{:x}-{}-{}\"", self.life, now.wall_ms, self.seq));
+        let token = Bytes::from(format!("\"{:x}-{}-{}\"", self.incarnation, now.wall_ms, self.seq));
         let mut compare = vec![unchanged(keys::accountant_key(node), self.version)];
-        let mut writes = vec![Write::Put { key: keys::accountant_key(node), value: name.clone() }];
+        let mut writes = vec![Write::Put { key: keys::accountant_key(node), value: token.clone() }];
         for (namespace, sum) in &mut sums {
-            let known = self.own.get(namespace).copied().unwrap_or_else(|| core.usage.record(namespace, node));
+            let known = self.own_records.get(namespace).copied().unwrap_or_else(|| core.usage.record(namespace, node));
             *sum += known.map(|(_, usage)| usage).unwrap_or_default();
             compare.push(unchanged(keys::usage_key(namespace, node), known.map(|(version, _)| version)));
             writes.push(Write::Put { key: keys::usage_key(namespace, node), value: sum.encode() });
         }
-        for (_, topic, claim) in &claims {
+        for (_, topic, update) in &updates {
             let key = keys::usage_mark_key(topic);
-            compare.push(unchanged(keys::managed_ledger_key(topic), claim.log_version));
-            compare.push(unchanged(key.clone(), claim.mark_version));
-            writes.push(match claim.log_version {
+            compare.push(unchanged(keys::managed_ledger_key(topic), update.log_version));
+            compare.push(unchanged(key.clone(), update.mark_version));
+            writes.push(match update.log_version {
                 // Numbers always serialise.
-                Some(_) => Write::Put { key, value: serde_json::to_vec(&claim.mark).unwrap_or_default().into() },
+                Some(_) => Write::Put { key, value: serde_json::to_vec(&update.mark).unwrap_or_default().into() },
                 None => Write::Delete { key },
             });
         }
         let (request, totals) = (MetaRequest::Txn { compare, writes }, sums.into_iter().collect());
-        let claims = claims.into_iter().map(|(slot, _, claim)| (slot, claim)).collect();
-        let before = self.batch.replace(Batch { request, name, totals, claims, loose, due: now.mono });
+        let updates = updates.into_iter().map(|(slot, _, update)| (slot, update)).collect();
+        let before = self.in_flight.replace(UsageTxn { request, token, totals, updates, unmarked, due: now.mono });
         assert!(before.is_none(), "Accountant I1: one transaction at a time");
         self.paused_until = now.mono + PAUSE;
         self.send(now.mono)
@@ -228,53 +229,62 @@ impl Accountant {
         now: Mono,
         seq: u64,
         response: MetaResponse,
-    ) -> Vec<(OwnerId, Claim, Verdict)> {
-        let Some(mut batch) = self.batch.take_if(|_| seq == self.seq) else { return Vec::new() };
-        let mut blamed = match response {
-            MetaResponse::Committed { revision } => return self.finish(batch, revision),
-            MetaResponse::Conflict { index: 0, actual: Some(found) } if found.value == batch.name => {
-                return self.finish(batch, found.version); // I1
+    ) -> Vec<(OwnerId, MarkUpdate, UpdateOutcome)> {
+        let Some(mut txn) = self.in_flight.take_if(|_| seq == self.seq) else { return Vec::new() };
+        let mut conflicting = match response {
+            MetaResponse::Committed { revision } => return self.finish(txn, revision),
+            MetaResponse::Conflict { index: 0, actual: Some(found) } if found.value == txn.token => {
+                return self.finish(txn, found.version); // I1
             }
-            MetaResponse::Conflict { index, actual } => self.learn(&batch, index as usize, actual),
+            MetaResponse::Conflict { index, actual } => self.handle_conflict(&txn, index as usize, actual),
             // A full store refuses what it may have taken when it was first sent.
             MetaResponse::Refused { .. }
             | MetaResponse::Unavailable { .. }
             | MetaResponse::Value(_)
             | MetaResponse::Range { .. }
             | MetaResponse::Reserved { .. } => {
-                batch.due = now + RETRY_AFTER;
-                self.batch = Some(batch);
+                txn.due = now + RETRY_AFTER;
+                self.in_flight = Some(txn);
                 return Vec::new();
             }
         };
-        for (namespace, usage) in batch.loose {
-            *self.loose.entry(namespace.clone()).or_default() += usage;
-            self.hurried.push_back(Item::Namespace(Box::new(namespace)));
+        for (namespace, usage) in txn.unmarked {
+            *self.unmarked.entry(namespace.clone()).or_default() += usage;
+            self.urgent.push_back(DirtyItem::Namespace(Box::new(namespace)));
         }
-        let mut verdict = |place| blamed.take_if(|(own, _)| *own == place).map_or(Verdict::Again, |(_, own)| own);
-        batch.claims.into_iter().enumerate().map(|(place, (slot, claim))| (slot, claim, verdict(place))).collect()
+        let mut outcome =
+            |nth| conflicting.take_if(|(own, _)| *own == nth).map_or(UpdateOutcome::Retry, |(_, own)| own);
+        txn.updates.into_iter().enumerate().map(|(nth, (slot, update))| (slot, update, outcome(nth))).collect()
     }
 
-    fn finish(&mut self, batch: Batch, version: u64) -> Vec<(OwnerId, Claim, Verdict)> {
-        (self.version, self.room) = (Some(version), (self.room * 2).min(TOGETHER_MAX));
-        self.own.extend(batch.totals.into_iter().map(|(namespace, usage)| (namespace, Some((version, usage)))));
-        batch.claims.into_iter().map(|(slot, claim)| (slot, claim, Verdict::Written { version })).collect()
+    fn finish(&mut self, txn: UsageTxn, version: u64) -> Vec<(OwnerId, MarkUpdate, UpdateOutcome)> {
+        (self.version, self.items_max) = (Some(version), (self.items_max * 2).min(TXN_ITEMS_MAX));
+        self.own_records.extend(txn.totals.into_iter().map(|(namespace, usage)| (namespace, Some((version, usage)))));
+        txn.updates.into_iter().map(|(slot, update)| (slot, update, UpdateOutcome::Written { version })).collect()
     }
 
     /// Condition `index` did not hold. When it is a claim's: its place, and what it is told.
-    fn learn(&mut self, batch: &Batch, index: usize, actual: Option<Versioned>) -> Option<(usize, Verdict)> {
+    fn handle_conflict(
+        &mut self,
+        txn: &UsageTxn,
+        index: usize,
+        actual: Option<Versioned>,
+    ) -> Option<(usize, UpdateOutcome)> {
         let Some(index) = index.checked_sub(1) else {
             self.version = actual.map(|found| found.version);
             return None;
         };
-        if let Some((namespace, _)) = batch.totals.get(index) {
+        if let Some((namespace, _)) = txn.totals.get(index) {
             let found = actual.map(|found| (found.version, Usage::decode(&found.value).unwrap_or_default()));
-            self.own.insert(namespace.clone(), found);
+            self.own_records.insert(namespace.clone(), found);
             return None;
         }
-        self.room = (self.room / 2).max(1);
-        let index = index - batch.totals.len();
-        Some((index / 2, if index.is_multiple_of(2) { Verdict::Outdated } else { Verdict::OtherMark(actual) }))
+        self.items_max = (self.items_max / 2).max(1);
+        let index = index - txn.totals.len();
+        Some((
+            index / 2,
+            if index.is_multiple_of(2) { UpdateOutcome::Outdated } else { UpdateOutcome::MarkConflict(actual) },
+        ))
     }
 }
 

@@ -12,14 +12,14 @@ use serde::{Deserialize, Serialize};
 
 /// The record beside a topic's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Mark {
+pub(crate) struct UsageMark {
     /// Entries up to this one have been counted as they came in.
     pub position: Position,
     /// The bytes of its ledger up to it, if that is not trimmed.
     pub tail: u64,
     pub stored: Amount,
-    #[serde(default, skip_serializing_if = "Passed::is_none")]
-    pub passed: Passed,
+    #[serde(default, skip_serializing_if = "OutflowTotals::is_none")]
+    pub passed: OutflowTotals,
     /// A cursor ledger that is not written any more, and of which nothing is left to count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<LedgerId>,
@@ -27,7 +27,7 @@ pub(crate) struct Mark {
 
 /// What the cursors of a topic have passed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Passed {
+pub(crate) struct OutflowTotals {
     /// Sums begin anew, under another number, after a version that does not count has written the cursors.
     pub series: u64,
     pub out: Amount,
@@ -36,8 +36,8 @@ pub(crate) struct Passed {
 
 /// A mark, and what has come in since.
 #[derive(Debug)]
-pub(crate) struct Balance {
-    pub mark: Mark,
+pub(crate) struct PendingUsage {
+    pub mark: UsageMark,
     /// `None`: the metadata has no mark yet.
     pub version: Option<u64>,
     /// The last entry that came in.
@@ -48,19 +48,19 @@ pub(crate) struct Balance {
 
 /// What is durable of a log.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Standing {
+pub(crate) struct LogSummary {
     /// `None`: the log is gone, and the mark is to go too.
     pub log_version: Option<u64>,
     pub tail: u64,
     pub stored: Amount,
-    pub passed: Option<Passed>,
+    pub outflow: Option<OutflowTotals>,
     pub sealed: Option<LedgerId>,
 }
 
 /// A move of one mark.
 #[derive(Debug)]
-pub(crate) struct Claim {
-    pub mark: Mark,
+pub(crate) struct MarkUpdate {
+    pub mark: UsageMark,
     /// What it adds to the totals.
     pub usage: Usage,
     pub mark_version: Option<u64>,
@@ -70,26 +70,26 @@ pub(crate) struct Claim {
 
 /// What became of a claim.
 #[derive(Debug)]
-pub(crate) enum Verdict {
+pub(crate) enum UpdateOutcome {
     Written {
         version: u64,
     },
     /// The log's record has changed (I1).
     Outdated,
     /// The metadata has another mark, which a former topic of that name has left.
-    OtherMark(Option<Versioned>),
+    MarkConflict(Option<Versioned>),
     /// Nothing was written, for no reason of its own.
-    Again,
+    Retry,
 }
 
-impl Default for Mark {
+impl Default for UsageMark {
     fn default() -> Self {
-        let (stored, passed) = (Amount::default(), Passed::default());
+        let (stored, passed) = (Amount::default(), OutflowTotals::default());
         Self { position: Position::EARLIEST, tail: 0, stored, passed, sealed: None }
     }
 }
 
-impl Mark {
+impl UsageMark {
     /// A damaged one counts as the mark of a log that is counted up to its end: nothing may be counted twice.
     pub(crate) fn decode(record: &[u8], end: Position) -> Self {
         serde_json::from_slice(record).unwrap_or_else(|_| Self { position: end, ..Self::default() })
@@ -107,63 +107,63 @@ impl Mark {
     }
 }
 
-impl Passed {
+impl OutflowTotals {
     fn is_none(&self) -> bool {
         *self == Self::default()
     }
 }
 
-impl Default for Balance {
+impl Default for PendingUsage {
     fn default() -> Self {
-        let nothing = Amount::default();
+        let zero = Amount::default();
         let position = Position::EARLIEST;
-        Self { mark: Mark::default(), version: None, position, published: nothing, replicated: nothing }
+        Self { mark: UsageMark::default(), version: None, position, published: zero, replicated: zero }
     }
 }
 
-impl Balance {
+impl PendingUsage {
     /// `None` when the mark says all there is to say.
-    pub(crate) fn claim(&self, standing: &Standing) -> Option<Claim> {
+    pub(crate) fn next_update(&self, summary: &LogSummary) -> Option<MarkUpdate> {
         let old = self.mark;
         // Cursors that were lost or put back take nothing back.
-        let is_behind = |new: &Passed| {
+        let is_behind = |new: &OutflowTotals| {
             new.series == old.passed.series
                 && (new.out.0 < old.passed.out.0 || new.replicated.0 < old.passed.replicated.0)
         };
-        let passed = standing.passed.filter(|new| !is_behind(new)).unwrap_or(old.passed);
-        let Standing { tail, stored, sealed, .. } = *standing;
-        let mark = Mark { position: self.position, tail, stored, passed, sealed };
-        let is_news = match self.version {
+        let passed = summary.outflow.filter(|new| !is_behind(new)).unwrap_or(old.passed);
+        let LogSummary { tail, stored, sealed, .. } = *summary;
+        let mark = UsageMark { position: self.position, tail, stored, passed, sealed };
+        let has_changed = match self.version {
             None => self.position != Position::EARLIEST,
             // A cursor ledger that is written again is another one than the mark names.
-            Some(_) => standing.log_version.is_none() || Mark { sealed: mark.sealed.or(old.sealed), ..mark } != old,
+            Some(_) => summary.log_version.is_none() || UsageMark { sealed: mark.sealed.or(old.sealed), ..mark } != old,
         };
-        if !is_news {
+        if !has_changed {
             return None;
         }
-        let before = if old.passed.series == passed.series { old.passed } else { Passed::default() };
+        let before = if old.passed.series == passed.series { old.passed } else { OutflowTotals::default() };
         let mut usage = Usage::default();
         (usage[Meter::In], usage[Meter::ReplicatedIn]) = (self.published, self.replicated);
         usage[Meter::Out] = passed.out - before.out;
         usage[Meter::ReplicatedOut] = passed.replicated - before.replicated;
         usage[Meter::Stored] = mark.stored - old.stored;
-        Some(Claim { mark, usage, mark_version: self.version, log_version: standing.log_version })
+        Some(MarkUpdate { mark, usage, mark_version: self.version, log_version: summary.log_version })
     }
 
-    pub(crate) fn settle(&mut self, claim: &Claim, verdict: &Verdict) {
-        match verdict {
-            Verdict::Written { version } => {
-                assert_eq!(self.version, claim.mark_version, "Balance I1: a claim is made of the mark that it moves");
-                (self.mark, self.version) = (claim.mark, Some(*version));
-                self.published = self.published - claim.usage[Meter::In];
-                self.replicated = self.replicated - claim.usage[Meter::ReplicatedIn];
+    pub(crate) fn apply_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome) {
+        match outcome {
+            UpdateOutcome::Written { version } => {
+                assert_eq!(self.version, update.mark_version, "Balance I1: a claim is made of the mark that it moves");
+                (self.mark, self.version) = (update.mark, Some(*version));
+                self.published = self.published - update.usage[Meter::In];
+                self.replicated = self.replicated - update.usage[Meter::ReplicatedIn];
             }
-            Verdict::OtherMark(found) => {
-                let other = found.as_ref().map(|found| Mark::decode(&found.value, self.position));
+            UpdateOutcome::MarkConflict(found) => {
+                let other = found.as_ref().map(|found| UsageMark::decode(&found.value, self.position));
                 self.mark.stored = other.unwrap_or_default().stored;
                 self.version = found.as_ref().map(|found| found.version);
             }
-            Verdict::Outdated | Verdict::Again => (),
+            UpdateOutcome::Outdated | UpdateOutcome::Retry => (),
         }
     }
 }

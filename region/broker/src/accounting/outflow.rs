@@ -11,11 +11,11 @@
 //!
 //! **Not here**  Reading what is owed (`topic::account`).
 
-use super::mark::Passed;
+use super::mark::OutflowTotals;
 use super::{Amount, Meter, Usage};
-use crate::rare::untouched;
+use crate::lazy_box::untouched;
 use crate::subscription::SubType;
-use crate::topic::links::chosen;
+use crate::topic::links::forward_to;
 use base::{Effects, Now, Position, RegionName};
 use link::{Forward, LinkEntry};
 use managed::{AckSet, Cursor, CursorId, CursorKind, Entry, ManagedEffect, ManagedLedger};
@@ -25,7 +25,7 @@ use wire::stored::StoredHead;
 
 const OWED_MAX: usize = 4_000;
 /// While more ranges than these are owed, so many are paid before that is written.
-const NOTED_EVERY: usize = 128;
+const SAVE_EVERY: usize = 128;
 /// Sizes that are remembered for a cursor that is acknowledged in order, besides one per hole: beyond them one range is owed.
 const SIZES_IN_ORDER_MAX: usize = 50_000;
 /// The same where acknowledgements come in any order: as many as may lie with consumers.
@@ -35,7 +35,7 @@ const SIZES_MAX: usize = 1_000_000;
 pub(crate) type Span = (Position, Position);
 
 /// A log, and what its operations need.
-pub(crate) struct Log<'a> {
+pub(crate) struct LogAccess<'a> {
     pub now: Now,
     pub ledger: &'a mut ManagedLedger,
     pub fx: &'a mut Effects<ManagedEffect>,
@@ -44,8 +44,8 @@ pub(crate) struct Log<'a> {
 /// What is saved with the cursors.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Note {
-    pub passed: Passed,
+pub(crate) struct OutflowRecord {
+    pub passed: OutflowTotals,
     /// Up to where each region is counted (I2).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     links: BTreeMap<RegionName, Position>,
@@ -57,21 +57,21 @@ pub(crate) struct Note {
 /// Of one topic.
 #[derive(Debug, Default)]
 pub(crate) struct Outflow {
-    pub note: Note,
+    pub record: OutflowRecord,
     /// Of entries that were sent and are not acknowledged.
     sizes: BTreeMap<CursorId, BTreeMap<Position, Amount>>,
     /// What no cursor keeps, since the accountant last took it.
     egress: Amount,
-    read: Amount,
+    reader_out: Amount,
     /// Something is owed, here or in the durable note.
     pub may_owe: bool,
 }
 
 untouched!(Outflow);
 
-impl Note {
+impl OutflowRecord {
     pub(crate) fn durable(ledger: &ManagedLedger) -> Option<Self> {
-        serde_json::from_str(ledger.durable_note()?).ok()
+        serde_json::from_str(ledger.durable_annotation()?).ok()
     }
 
     /// The oldest entry that is owed.
@@ -88,7 +88,7 @@ impl Note {
         *(if region.is_some() { &mut self.passed.replicated } else { &mut self.passed.out }) += amount;
     }
 
-    fn owe(&mut self, (first, last): Span, region: Option<&RegionName>, ledger: &ManagedLedger) {
+    fn add_owed(&mut self, (first, last): Span, region: Option<&RegionName>, ledger: &ManagedLedger) {
         let before = self
             .owed
             .last_mut()
@@ -116,20 +116,20 @@ impl Outflow {
         let sent = Amount::of(messages, entry.data.body.len());
         self.egress += sent;
         let Some(acks) = durable(ledger, cursor) else {
-            self.read += sent;
+            self.reader_out += sent;
             return;
         };
-        let most = match kind {
+        let max = match kind {
             SubType::Exclusive | SubType::Failover => SIZES_IN_ORDER_MAX + acks.holes(),
             SubType::Shared | SubType::KeyShared => SIZES_MAX,
         };
         // Entries that a consumer has passed over make room: otherwise every later entry would have to be read a second time.
-        if let Some(sizes) = self.sizes.get_mut(&cursor).filter(|sizes| sizes.len() >= most && acks.holes() > 0)
+        if let Some(sizes) = self.sizes.get_mut(&cursor).filter(|sizes| sizes.len() >= max && acks.holes() > 0)
             && let Some(oldest) = sizes.first_entry().filter(|oldest| *oldest.key() < acks.last_acked())
         {
             oldest.remove();
         }
-        self.remember(cursor, entry.position, Amount::of_entry(&entry.data), most);
+        self.remember(cursor, entry.position, Amount::of_entry(&entry.data), max);
     }
 
     pub(crate) fn count_egress(&mut self, sent: Amount) {
@@ -137,7 +137,7 @@ impl Outflow {
     }
 
     /// A link has read these.
-    pub(crate) fn note_link_read(&mut self, cursor: CursorId, entries: &[LinkEntry]) {
+    pub(crate) fn record_link_read(&mut self, cursor: CursorId, entries: &[LinkEntry]) {
         for entry in entries {
             let size = if entry.forward == Forward::Yes { Amount::of_entry(&entry.data) } else { Amount::default() };
             self.remember(cursor, entry.position, size, SIZES_IN_ORDER_MAX);
@@ -145,28 +145,29 @@ impl Outflow {
     }
 
     /// The subscription acknowledges this entry by itself.
-    pub(crate) fn note_dropped(&mut self, cursor: CursorId, position: Position) {
+    pub(crate) fn record_dropped(&mut self, cursor: CursorId, position: Position) {
         self.remember(cursor, position, Amount::default(), usize::MAX);
     }
 
-    fn remember(&mut self, cursor: CursorId, position: Position, size: Amount, most: usize) {
+    fn remember(&mut self, cursor: CursorId, position: Position, size: Amount, max: usize) {
         let sizes = self.sizes.entry(cursor).or_default();
-        if sizes.len() < most {
+        if sizes.len() < max {
             sizes.insert(position, size);
         }
     }
 
     /// Egress, and what went to readers, since the last call.
-    pub(crate) fn take_loose(&mut self) -> Usage {
+    pub(crate) fn take_unmarked(&mut self) -> Usage {
         let mut usage = Usage::default();
-        (usage[Meter::Egress], usage[Meter::Out]) = (std::mem::take(&mut self.egress), std::mem::take(&mut self.read));
+        (usage[Meter::Egress], usage[Meter::Out]) =
+            (std::mem::take(&mut self.egress), std::mem::take(&mut self.reader_out));
         usage
     }
 
     // ---- acknowledging ----
 
     /// [`ManagedLedger::ack_each`], of different entries.
-    pub(crate) fn ack_each(&mut self, log: Log<'_>, id: CursorId, acks: &[(Position, Option<AckSet>)], ctx: u64) {
+    pub(crate) fn ack_each(&mut self, log: LogAccess<'_>, id: CursorId, acks: &[(Position, Option<AckSet>)], ctx: u64) {
         let is_open = |position: &Position| durable(log.ledger, id).is_some_and(|cursor| !cursor.is_acked(*position));
         let spans: Vec<Span> = acks.iter().map(|(position, _)| *position).filter(is_open).map(|at| (at, at)).collect();
         log.ledger.hold_records();
@@ -175,7 +176,14 @@ impl Outflow {
     }
 
     /// [`ManagedLedger::ack_up_to`].
-    pub(crate) fn ack_up_to(&mut self, log: Log<'_>, id: CursorId, last: Position, left: Option<AckSet>, ctx: u64) {
+    pub(crate) fn ack_up_to(
+        &mut self,
+        log: LogAccess<'_>,
+        id: CursorId,
+        last: Position,
+        left: Option<AckSet>,
+        ctx: u64,
+    ) {
         let spans = durable(log.ledger, id).map(|cursor| unacked_up_to(cursor, last, log.ledger)).unwrap_or_default();
         log.ledger.hold_records();
         log.ledger.ack_up_to(log.now, id, last, left, ctx, log.fx);
@@ -183,8 +191,8 @@ impl Outflow {
     }
 
     /// The same for the cursor of a link: its region has everything up to `last`.
-    pub(crate) fn pass_link(&mut self, log: Log<'_>, region: &RegionName, id: CursorId, last: Position, ctx: u64) {
-        let passed = log.ledger.cursor(id).map(Cursor::mark_delete).max(self.note.links.get(region).copied()); // I2
+    pub(crate) fn ack_link(&mut self, log: LogAccess<'_>, region: &RegionName, id: CursorId, last: Position, ctx: u64) {
+        let passed = log.ledger.cursor(id).map(Cursor::mark_delete).max(self.record.links.get(region).copied()); // I2
         let span = (log.ledger.next_position(passed.unwrap_or(last)), last);
         log.ledger.hold_records();
         log.ledger.ack_up_to(log.now, id, last, None, ctx, log.fx);
@@ -192,7 +200,7 @@ impl Outflow {
     }
 
     /// Counts those spans that the cursor has acknowledged by now (I1), and lets the record go.
-    fn count(&mut self, log: Log<'_>, id: CursorId, region: Option<&RegionName>, mut spans: Vec<Span>) {
+    fn count(&mut self, log: LogAccess<'_>, id: CursorId, region: Option<&RegionName>, mut spans: Vec<Span>) {
         let ledger = &*log.ledger;
         spans.retain(|(_, last)| ledger.cursor(id).is_some_and(|cursor| cursor.is_acked(*last)));
         let sizes = self.sizes.entry(id).or_default();
@@ -200,55 +208,58 @@ impl Outflow {
             while next <= last {
                 let mut end = next;
                 if let Some(size) = sizes.remove(&next) {
-                    self.note.add(region, size);
+                    self.record.add(region, size);
                 } else {
                     end = sizes.range(next..=last).next().map_or(last, |(known, _)| ledger.previous_position(*known));
-                    self.note.owe((next, end), region, ledger);
+                    self.record.add_owed((next, end), region, ledger);
                     self.may_owe = true;
                 }
                 next = ledger.next_position(end).max(end.next());
             }
             if let Some(region) = region {
-                self.note.links.insert(region.clone(), last);
+                self.record.links.insert(region.clone(), last);
             }
         }
-        forget_passed(sizes, ledger.cursor(id));
-        assert!(self.note.owed.len() <= OWED_MAX, "Outflow I3");
-        let note = (!spans.is_empty()).then(|| self.text(ledger));
+        forget_acked(sizes, ledger.cursor(id));
+        assert!(self.record.owed.len() <= OWED_MAX, "Outflow I3");
+        let note = (!spans.is_empty()).then(|| self.encode_record(ledger));
         log.ledger.release_records(log.now, note, log.fx);
     }
 
     /// What was owed first is read up to `through`; `entries` are those of it that the log still has.
-    pub(crate) fn pay(&mut self, log: Log<'_>, entries: &[Entry], through: Position) {
-        let Some(((_, last), region)) = self.note.owed.first().cloned() else { return };
-        let goes = |entry: &&Entry| {
+    pub(crate) fn count_owed(&mut self, log: LogAccess<'_>, entries: &[Entry], through: Position) {
+        let Some(((_, last), region)) = self.record.owed.first().cloned() else { return };
+        let is_sent = |entry: &&Entry| {
             let is_own = || StoredHead::decode(&entry.data.head).is_ok_and(|head| head.origin.is_none());
-            region.as_ref().is_none_or(|region| is_own() && chosen(entry, region) == Forward::Yes)
+            region.as_ref().is_none_or(|region| is_own() && forward_to(entry, region) == Forward::Yes)
         };
-        entries.iter().filter(goes).for_each(|entry| self.note.add(region.as_ref(), Amount::of_entry(&entry.data)));
+        entries
+            .iter()
+            .filter(is_sent)
+            .for_each(|entry| self.record.add(region.as_ref(), Amount::of_entry(&entry.data)));
         if through < last {
-            self.note.owed[0].0.0 = through.next();
+            self.record.owed[0].0.0 = through.next();
         } else {
-            self.note.owed.remove(0);
+            self.record.owed.remove(0);
         }
         // The note is as long as what is owed: writing it each time would take the square of that.
-        let owed = self.note.owed.len();
-        let note = (owed < NOTED_EVERY || owed.is_multiple_of(NOTED_EVERY)).then(|| self.text(log.ledger));
+        let owed = self.record.owed.len();
+        let note = (owed < SAVE_EVERY || owed.is_multiple_of(SAVE_EVERY)).then(|| self.encode_record(log.ledger));
         log.ledger.release_records(log.now, note, log.fx);
     }
 
-    fn text(&mut self, ledger: &ManagedLedger) -> String {
-        if self.note.passed.series == 0 {
-            self.note.passed.series = ledger.record_version();
+    fn encode_record(&mut self, ledger: &ManagedLedger) -> String {
+        if self.record.passed.series == 0 {
+            self.record.passed.series = ledger.record_version();
         }
         // Names and numbers always serialise.
-        serde_json::to_string(&self.note).unwrap_or_default()
+        serde_json::to_string(&self.record).unwrap_or_default()
     }
 
     /// Forgets the sizes of what was skipped, has expired, or belongs to a cursor that is gone.
-    pub(crate) fn tidy(&mut self, ledger: &ManagedLedger) {
+    pub(crate) fn prune(&mut self, ledger: &ManagedLedger) {
         self.sizes.retain(|id, sizes| {
-            forget_passed(sizes, ledger.cursor(*id));
+            forget_acked(sizes, ledger.cursor(*id));
             !sizes.is_empty()
         });
         if self.sizes.is_empty() {
@@ -261,7 +272,7 @@ fn durable(ledger: &ManagedLedger, id: CursorId) -> Option<&Cursor> {
     ledger.cursor(id).filter(|cursor| cursor.kind() == CursorKind::Durable)
 }
 
-fn forget_passed(sizes: &mut BTreeMap<Position, Amount>, cursor: Option<&Cursor>) {
+fn forget_acked(sizes: &mut BTreeMap<Position, Amount>, cursor: Option<&Cursor>) {
     let passed = cursor.map_or(Position::LATEST, Cursor::mark_delete);
     while let Some(first) = sizes.first_entry().filter(|first| *first.key() <= passed) {
         first.remove();

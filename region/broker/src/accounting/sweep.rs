@@ -5,17 +5,17 @@
 //! counted, and left alone if it was closed in order. A mark whose log is gone is removed, and what it says is stored with it.
 //!
 //! **Invariants**
-//! - I1  at most [`VISITS_MAX`] topics are being counted at a time, so that those of clients find storage free.
+//! - I1  at most [`COUNTING_MAX`] topics are being counted at a time, so that those of clients find storage free.
 //! - I2  a sweep that found something is followed by another, ever later; one that found nothing by none.
 
-use super::accountant::Ended;
-use super::mark::{Balance, Mark, Standing};
-use super::writing::OF_SWEEP;
+use super::accountant::UnloadedTopic;
+use super::flush::SWEEP_REQUEST;
+use super::mark::{LogSummary, PendingUsage, UsageMark};
 use crate::broker::Broker;
-use crate::core::Core;
-use crate::fact::Why;
+use crate::context::BrokerContext;
+use crate::event::ErrorCode;
+use crate::maintenance::loader::has_work;
 use crate::topic::open::CreateTopic;
-use crate::upkeep::rounds::has_work;
 use base::{LedgerId, Mono, Now, OwnerId, Position, TopicName, earliest};
 use cluster::Owner;
 use managed::ManagedRecord;
@@ -23,15 +23,15 @@ use meta_api::{MetaRequest, MetaResponse, Versioned};
 use std::time::Duration;
 use tenancy::keys::{self, Key};
 
-const SOON: Duration = Duration::from_secs(2);
+const START_DELAY: Duration = Duration::from_secs(2);
 /// So often the time to the next sweep is doubled (I2).
 const DOUBLINGS_MAX: u32 = 8;
 /// From one portion to the next.
-const REST: Duration = Duration::from_millis(20);
+const STEP_INTERVAL: Duration = Duration::from_millis(20);
 /// For an answer of the metadata, and for a topic.
-const PATIENCE: Duration = Duration::from_secs(10);
-const RECORDS_AT_ONCE: u32 = 512;
-const VISITS_MAX: usize = 16;
+const TIMEOUT: Duration = Duration::from_secs(10);
+const PAGE_RECORDS: u32 = 512;
+const COUNTING_MAX: usize = 16;
 
 /// The sweep that is under way, and the next.
 #[derive(Debug, Default)]
@@ -39,49 +39,49 @@ pub(crate) struct Sweep {
     has_started: bool,
     next: Option<Mono>,
     /// Sweeps in a row that found something.
-    finds: u32,
+    streak: u32,
     /// Of the last request.
     seq: u64,
-    round: Option<Round>,
+    pass: Option<SweepPass>,
 }
 
 #[derive(Debug, Default)]
-struct Round {
+struct SweepPass {
     due: Mono,
     /// The last key that was read.
     after: Option<String>,
-    is_read: bool,
+    is_scanned: bool,
     has_found: bool,
-    waiting: Vec<TopicName>,
+    to_load: Vec<TopicName>,
     /// Topics that are being counted, and until when they are waited for.
-    visits: Vec<(OwnerId, Mono)>,
+    counting: Vec<(OwnerId, Mono)>,
 }
 
 impl Sweep {
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        self.round.as_ref().map(|round| round.due).or(self.next)
+        self.pass.as_ref().map(|pass| pass.due).or(self.next)
     }
 
     /// The node hears of the metadata, perhaps for the first time.
-    pub(crate) fn note_start(&mut self, now: Mono) {
+    pub(crate) fn ensure_started(&mut self, now: Mono) {
         if !std::mem::replace(&mut self.has_started, true) {
-            self.begin_soon(now);
+            self.schedule(now);
         }
     }
 
-    pub(crate) fn begin_soon(&mut self, now: Mono) {
-        self.next = earliest(self.next, Some(now + SOON));
+    pub(crate) fn schedule(&mut self, now: Mono) {
+        self.next = earliest(self.next, Some(now + START_DELAY));
     }
 
-    fn finish(&mut self, now: Mono, round: &Round) {
-        if round.has_found {
-            self.next = earliest(self.next, Some(now + SOON * (1 << self.finds.min(DOUBLINGS_MAX)))); // I2
+    fn finish(&mut self, now: Mono, pass: &SweepPass) {
+        if pass.has_found {
+            self.next = earliest(self.next, Some(now + START_DELAY * (1 << self.streak.min(DOUBLINGS_MAX)))); // I2
         }
-        self.finds = if round.has_found { self.finds + 1 } else { 0 };
+        self.streak = if pass.has_found { self.streak + 1 } else { 0 };
     }
 }
 
-impl Core {
+impl BrokerContext {
     /// Whether a log may have a backlog that is to be seen. One that never had a cursor has none, and loading it would trim what a
     /// first subscriber could still find.
     pub(crate) fn keeps_loaded(&self, entries: u64, cursor_ledger: Option<LedgerId>) -> bool {
@@ -95,69 +95,69 @@ impl Broker {
         if sweep.next_deadline().is_none_or(|due| due > now.mono) {
             return;
         }
-        let mut round = sweep.round.take().unwrap_or_else(|| {
+        let mut pass = sweep.pass.take().unwrap_or_else(|| {
             sweep.next = None;
-            Round::default()
+            SweepPass::default()
         });
-        self.begin_homes(now);
+        self.start_primary_tracking(now);
         let is_busy = |slot: &OwnerId| self.topics.by_slot.get(slot).is_some_and(|topic| !topic.account.is_current());
-        round.visits.retain(|(slot, until)| now.mono < *until && is_busy(slot));
-        while round.visits.len() < VISITS_MAX
+        pass.counting.retain(|(slot, until)| now.mono < *until && is_busy(slot));
+        while pass.counting.len() < COUNTING_MAX
             && !self.bundles.is_assigning_many()
-            && let Some(name) = round.waiting.pop()
+            && let Some(name) = pass.to_load.pop()
         {
-            round.visits.extend(self.load_to_count(now, &name).map(|slot| (slot, now.mono + PATIENCE))); // I1
+            pass.counting.extend(self.load_to_count(now, &name).map(|slot| (slot, now.mono + TIMEOUT))); // I1
         }
         let sweep = &mut self.topics.sweep;
-        round.due = now.mono + REST;
-        if round.waiting.is_empty() {
-            if round.is_read {
-                return sweep.finish(now.mono, &round);
+        pass.due = now.mono + STEP_INTERVAL;
+        if pass.to_load.is_empty() {
+            if pass.is_scanned {
+                return sweep.finish(now.mono, &pass);
             }
-            (sweep.seq, round.due) = (sweep.seq + 1, now.mono + PATIENCE);
-            let (prefix, after) = (keys::MANAGED_LEDGERS.to_owned(), round.after.clone());
-            let request = MetaRequest::Range { prefix, after, limit: RECORDS_AT_ONCE };
-            self.out.ask_for_accounts(OF_SWEEP | sweep.seq, request);
+            (sweep.seq, pass.due) = (sweep.seq + 1, now.mono + TIMEOUT);
+            let (prefix, after) = (keys::MANAGED_LEDGERS.to_owned(), pass.after.clone());
+            let request = MetaRequest::Range { prefix, after, limit: PAGE_RECORDS };
+            self.out.send_usage_request(SWEEP_REQUEST | sweep.seq, request);
         }
-        sweep.round = Some(round);
+        sweep.pass = Some(pass);
     }
 
     pub(super) fn handle_sweep_page(&mut self, now: Now, seq: u64, response: MetaResponse) {
         let sweep = &mut self.topics.sweep;
-        let Some(mut round) = sweep.round.take_if(|_| seq == sweep.seq) else { return };
-        round.due = now.mono + SOON;
+        let Some(mut pass) = sweep.pass.take_if(|_| seq == sweep.seq) else { return };
+        pass.due = now.mono + START_DELAY;
         if let MetaResponse::Range { mut items, more } = response {
             if more && items.len() > 1 {
                 items.pop_if(|(key, _)| !key.ends_with(keys::USAGE_MARK)); // It comes again, with its mark.
             }
-            (round.after, round.is_read) = (items.last().map(|(key, _)| key.clone()), !more);
-            round.due = now.mono + REST;
-            self.look_through(items, &mut round);
+            (pass.after, pass.is_scanned) = (items.last().map(|(key, _)| key.clone()), !more);
+            pass.due = now.mono + STEP_INTERVAL;
+            self.scan_page(items, &mut pass);
         }
-        self.topics.sweep.round = Some(round);
+        self.topics.sweep.pass = Some(pass);
     }
 
-    fn look_through(&mut self, items: Vec<(String, Versioned)>, round: &mut Round) {
+    fn scan_page(&mut self, items: Vec<(String, Versioned)>, pass: &mut SweepPass) {
         let mut items = items.into_iter().peekable();
         while let Some((key, record)) = items.next() {
             let of_mark = key.strip_suffix(keys::USAGE_MARK);
             let mark = items.next_if(|(next, _)| next.strip_suffix(keys::USAGE_MARK) == Some(&key));
             let Some(Key::ManagedLedger(name)) = Key::parse(of_mark.unwrap_or(&key)) else { continue };
-            if self.topics.has(&name) || matches!(self.core.owner_of(&name), Owner::By(_)) {
+            if self.topics.has(&name) || matches!(self.core.owner_of(&name), Owner::Remote(_)) {
                 continue;
             }
             if of_mark.is_some() {
                 self.remove_mark(name, &record);
                 continue;
             }
-            let mark = mark.map(|(_, mark)| Mark::decode(&mark.value, Position::EARLIEST)).unwrap_or_default();
+            let mark = mark.map(|(_, mark)| UsageMark::decode(&mark.value, Position::EARLIEST)).unwrap_or_default();
             let is_wanted = ManagedRecord::read(&record.value).is_some_and(|log| {
                 let stays = self.core.keeps_loaded(mark.stored.0, log.cursor_ledger);
                 (stays || !mark.covers(&log)) && !self.is_locked(&name, &log)
             });
             if is_wanted && self.core.directory.has_topic(&name) {
-                round.has_found = true;
-                round.waiting.push(name);
+                pass.has_found = true;
+                pass.to_load.push(name);
             }
         }
     }
@@ -167,29 +167,29 @@ impl Broker {
         let (keyring, tenant) = (&self.core.keyring, name.tenant());
         let oldest = log.ledgers.iter().find_map(|ledger| Some(ledger.key?.version));
         let missing = oldest.filter(|version| !keyring.log_keys(tenant).is_some_and(|keys| keys.has(*version)));
-        matches!(keyring.obstacle(tenant, missing), Some((Why::NotAllowed, _)))
+        matches!(keyring.key_error(tenant, missing), Some((ErrorCode::NotAllowed, _)))
     }
 
     fn remove_mark(&mut self, name: TopicName, found: &Versioned) {
-        let mark = Mark::decode(&found.value, Position::EARLIEST);
-        let balance = Balance { mark, version: Some(found.version), ..Balance::default() };
+        let mark = UsageMark::decode(&found.value, Position::EARLIEST);
+        let pending = PendingUsage { mark, version: Some(found.version), ..PendingUsage::default() };
         let slot = self.topics.new_slot();
-        self.topics.accountant.take_over(slot, Ended { name, balance, standing: Standing::default() });
+        self.topics.accountant.adopt_unloaded(slot, UnloadedTopic { name, pending, summary: LogSummary::default() });
     }
 
     /// The slot of the topic when it is loaded by this. The leader finds an owner for one that has none.
     fn load_to_count(&mut self, now: Now, name: &TopicName) -> Option<OwnerId> {
         let policies = self.core.directory.effective(name).filter(|_| !self.topics.has(name))?;
-        if self.core.owner_of(name) == Owner::Nobody {
+        if self.core.owner_of(name) == Owner::Unowned {
             let bundle = self.core.bundle_of(name).filter(|_| self.core.leader == Some(self.core.options.node))?;
             self.with_bundles(now, |bundles, env| bundles.assign(&bundle, env));
             return None;
         }
-        self.bundles.require_ours(&self.core, name).and_then(|()| self.core.require_copies(name)).ok()?;
+        self.bundles.require_owned(&self.core, name).and_then(|()| self.core.require_bookies(name)).ok()?;
         let is_visit = !has_work(&policies, &self.core);
         let (topics, mut env) = self.topics_at(now);
         let slot = topics.open(name, CreateTopic::Never, &mut env);
-        topics.by_slot.get_mut(&slot)?.account.is_visit = is_visit;
+        topics.by_slot.get_mut(&slot)?.account.is_sweep_load = is_visit;
         Some(slot)
     }
 }

@@ -2,70 +2,70 @@
 
 use super::*;
 use crate::admin_command::AdminCommand;
-use crate::bed::{Bed, options};
+use crate::fixture::{TestBroker, options};
 
-fn said(replies: Vec<AdminReply>) -> Vec<String> {
-    let word = |reply| if let AdminReply::Failed(failure) = reply { failure.reason } else { "ok".to_owned() };
-    replies.into_iter().map(word).collect()
+fn results(replies: Vec<AdminReply>) -> Vec<String> {
+    let text = |reply| if let AdminReply::Failed(failure) = reply { failure.reason } else { "ok".to_owned() };
+    replies.into_iter().map(text).collect()
 }
 
 /// A check for which no earlier verdict holds.
-fn check(bed: &mut Bed) -> Vec<String> {
-    bed.pass(VERDICT_HOLDS);
-    said(bed.command(AdminCommand::CheckHealth))
+fn check(fixture: &mut TestBroker) -> Vec<String> {
+    fixture.advance(RESULT_TTL);
+    results(fixture.command(AdminCommand::CheckHealth))
 }
 
 #[test]
 fn i1_checks_share_one_entry_which_is_read_from_the_bookie() {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.hold_storage = true;
-    (0..WAITERS_MAX).for_each(|_| assert!(bed.command(AdminCommand::CheckHealth).is_empty()));
-    assert!(check(&mut bed)[0].contains("wait already"), "I2");
-    bed.release_storage_at_once();
-    assert_eq!(said(bed.replies()), ["ok"; WAITERS_MAX]);
-    assert_eq!(said(bed.command(AdminCommand::CheckHealth)), ["ok"]);
-    assert_eq!(check(&mut bed), ["ok"]);
-    let (_, log) = bed.broker.health.log.as_mut().unwrap();
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.hold_storage = true;
+    (0..WAITERS_MAX).for_each(|_| assert!(fixture.command(AdminCommand::CheckHealth).is_empty()));
+    assert!(check(&mut fixture)[0].contains("wait already"), "I2");
+    fixture.release_storage_at_once();
+    assert_eq!(results(fixture.replies()), ["ok"; WAITERS_MAX]);
+    assert_eq!(results(fixture.command(AdminCommand::CheckHealth)), ["ok"]);
+    assert_eq!(check(&mut fixture), ["ok"]);
+    let (_, log) = fixture.broker.health.log.as_mut().unwrap();
     assert_eq!((log.total_entries(), log.take_read_counts().miss_entries), (2, 2));
 }
 
 #[test]
-fn i2_what_keeps_a_message_from_being_stored_is_said_and_passes() {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.no_meta = true;
-    assert!(check(&mut bed)[0].contains("metadata"));
-    (bed.no_meta, bed.hold_storage) = (false, true);
-    assert!(check(&mut bed).is_empty());
-    bed.pass(PROBE_TIME_MAX);
-    assert!(said(bed.replies())[0].contains("within 10 s"));
-    assert!(check(&mut bed).is_empty());
-    bed.broker.set_apart(bed.now, true);
-    assert_eq!(said(bed.command(AdminCommand::CheckHealth)), [APART; 2], "who waited is told at once");
-    bed.release_storage();
-    assert_eq!(check(&mut bed), ["ok"]);
-    bed.set_disk_full(true);
-    assert_eq!(check(&mut bed), [LOG_FULL]);
-    bed.set_disk_full(false);
-    bed.fence();
-    assert_eq!(check(&mut bed), ["ok"]);
-    bed.command(AdminCommand::Stop { bundles_per_s: None });
-    assert!(!bed.stopped, "the answer leaves first");
-    assert_eq!(check(&mut bed), ["the server is stopping"]);
-    assert!(bed.stopped);
+fn i2_storage_failures_are_reported_and_recover() {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.meta_unavailable = true;
+    assert!(check(&mut fixture)[0].contains("metadata"));
+    (fixture.meta_unavailable, fixture.hold_storage) = (false, true);
+    assert!(check(&mut fixture).is_empty());
+    fixture.advance(PROBE_TIME_MAX);
+    assert!(results(fixture.replies())[0].contains("within 10 s"));
+    assert!(check(&mut fixture).is_empty());
+    fixture.broker.set_isolated(fixture.now, true);
+    assert_eq!(results(fixture.command(AdminCommand::CheckHealth)), [ISOLATED; 2], "who waited is told at once");
+    fixture.release_storage();
+    assert_eq!(check(&mut fixture), ["ok"]);
+    fixture.set_disk_full(true);
+    assert_eq!(check(&mut fixture), [LOG_FULL]);
+    fixture.set_disk_full(false);
+    fixture.fence();
+    assert_eq!(check(&mut fixture), ["ok"]);
+    fixture.command(AdminCommand::Stop { bundles_per_s: None });
+    assert!(!fixture.stopped, "the answer leaves first");
+    assert_eq!(check(&mut fixture), ["the server is stopping"]);
+    assert!(fixture.stopped);
 }
 
 #[test]
 fn i3_neither_hours_nor_restarts_leave_anything_behind() {
-    let mut bed = Bed::new(options(), |_| ());
+    let mut fixture = TestBroker::new(options(), |_| ());
     for round in 1..200 {
         if round % 70 == 0 {
-            bed.restart();
+            fixture.restart();
         }
-        assert_eq!(check(&mut bed), ["ok"]);
-        bed.pass(Duration::from_secs(59));
-        assert!(bed.storage.stored_ledgers().len() <= 2, "round {round}");
+        assert_eq!(check(&mut fixture), ["ok"]);
+        fixture.advance(Duration::from_secs(59));
+        assert!(fixture.storage.stored_ledgers().len() <= 2, "round {round}");
     }
-    bed.pass(LEDGER_AGE_MAX * 2);
-    assert_eq!((bed.storage.stored_ledgers().len(), bed.meta.iter_prefix(keys::LEDGERS).count()), (0, 0));
-    assert_eq!(bed.broker.health.next_deadline(), None);
+    fixture.advance(LEDGER_AGE_MAX * 2);
+    assert_eq!((fixture.storage.stored_ledgers().len(), fixture.meta.iter_prefix(keys::LEDGERS).count()), (0, 0));
+    assert_eq!(fixture.broker.health.next_deadline(), None);
 }

@@ -8,7 +8,7 @@
 //!
 //! **Not here**  How shares are found (`tenancy::SharedRate`), telling other nodes (`telling`).
 
-use super::bites::Place;
+use super::throttle_history::LimitScope;
 use base::{FixedMap, Mono, OwnerId, TenantName};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,16 +18,16 @@ use tenancy::{Directory, EffectiveRates, Rate, RateLimiter, SharedRate, Thousand
 const TURNS: u64 = 100_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Name {
+pub(super) enum PoolName {
     Group(String),
     Tenant(TenantName),
 }
 
-impl Name {
-    fn place(&self) -> Place {
+impl PoolName {
+    fn scope(&self) -> LimitScope {
         match self {
-            Self::Group(_) => Place::Group,
-            Self::Tenant(_) => Place::Tenant,
+            Self::Group(_) => LimitScope::Group,
+            Self::Tenant(_) => LimitScope::Tenant,
         }
     }
 }
@@ -38,7 +38,7 @@ struct Pool {
     dispatch: SharedRate,
     topics: usize,
     /// The others last heard that nothing is used here; they need not hear it again.
-    is_quiet: bool,
+    is_idle: bool,
 }
 
 /// All such rates.
@@ -46,13 +46,13 @@ struct Pool {
 pub(crate) struct Pools {
     node_publish: Option<RateLimiter>,
     node_dispatch: Option<RateLimiter>,
-    pools: BTreeMap<Name, Pool>,
+    pools: BTreeMap<PoolName, Pool>,
     /// Of the topics that have any.
-    pools_of: FixedMap<OwnerId, Box<[Name]>>,
+    pools_of: FixedMap<OwnerId, Box<[PoolName]>>,
     /// Counts how often another topic than the one before was served.
     turn: u64,
     last_turns: FixedMap<OwnerId, u64>,
-    beat_due: Mono,
+    heartbeat_due: Mono,
 }
 
 impl Pools {
@@ -78,11 +78,11 @@ impl Pools {
         if let Some((name, group)) =
             rates.resource_group.as_ref().and_then(|name| Some((name, directory.resource_group(name)?)))
         {
-            names.push(self.enter(now, Name::Group(name.clone()), [group.publish(), group.dispatch()], 0));
+            names.push(self.enter(now, PoolName::Group(name.clone()), [group.publish(), group.dispatch()], 0));
         }
         if !rates.tenant_publish.is_none() || !rates.tenant_dispatch.is_none() {
             let both = [rates.tenant_publish, rates.tenant_dispatch];
-            names.push(self.enter(now, Name::Tenant(tenant.clone()), both, rates.tenant_burst_s));
+            names.push(self.enter(now, PoolName::Tenant(tenant.clone()), both, rates.tenant_burst_s));
         }
         self.leave(slot); // Afterwards: a pool keeps its debt when its only topic stays.
         if !names.is_empty() {
@@ -90,9 +90,9 @@ impl Pools {
         }
     }
 
-    fn enter(&mut self, now: Mono, name: Name, [publish, dispatch]: [Rate; 2], burst_s: u32) -> Name {
+    fn enter(&mut self, now: Mono, name: PoolName, [publish, dispatch]: [Rate; 2], burst_s: u32) -> PoolName {
         let fresh =
-            || Pool { publish: SharedRate::new(now), dispatch: SharedRate::new(now), topics: 0, is_quiet: false };
+            || Pool { publish: SharedRate::new(now), dispatch: SharedRate::new(now), topics: 0, is_idle: false };
         let pool = self.pools.entry(name.clone()).or_insert_with(fresh);
         pool.publish.set_burst(now, burst_s);
         pool.publish.reconfigure(now, publish);
@@ -124,12 +124,12 @@ impl Pools {
     }
 
     /// Until when the publish rate that is the most in debt is, and whose it is.
-    pub(super) fn publish_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, Place)> {
+    pub(super) fn publish_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, LimitScope)> {
         self.longest_wait(now, slot, self.node_publish.as_ref(), |pool| &pool.publish)
     }
 
     /// The same of dispatch rates.
-    pub(super) fn dispatch_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, Place)> {
+    pub(super) fn dispatch_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, LimitScope)> {
         self.longest_wait(now, slot, self.node_dispatch.as_ref(), |pool| &pool.dispatch)
     }
 
@@ -139,10 +139,10 @@ impl Pools {
         slot: OwnerId,
         of_node: Option<&RateLimiter>,
         rate: fn(&Pool) -> &SharedRate,
-    ) -> Option<(Mono, Place)> {
+    ) -> Option<(Mono, LimitScope)> {
         let names = self.pools_of.get(&slot).into_iter().flatten();
-        let pooled = names.filter_map(|name| Some((rate(self.pools.get(name)?).wait_until(now), name.place())));
-        let of_node = of_node.map(|limiter| (limiter.wait_until(now), Place::Node));
+        let pooled = names.filter_map(|name| Some((rate(self.pools.get(name)?).wait_until(now), name.scope())));
+        let of_node = of_node.map(|limiter| (limiter.wait_until(now), LimitScope::Node));
         pooled.chain(of_node).max().filter(|(until, _)| *until > now)
     }
 
@@ -172,25 +172,25 @@ impl Pools {
     }
 
     pub(super) fn used_by(&self, tenant: &TenantName) -> [[u64; 2]; 2] {
-        let pool = self.pools.get(&Name::Tenant(tenant.clone()));
+        let pool = self.pools.get(&PoolName::Tenant(tenant.clone()));
         pool.map(|pool| [pool.publish.used(), pool.dispatch.used()]).unwrap_or_default()
     }
 
-    pub(super) fn next_beat(&self) -> Option<Mono> {
-        (!self.pools.is_empty()).then_some(self.beat_due)
+    pub(super) fn next_heartbeat(&self) -> Option<Mono> {
+        (!self.pools.is_empty()).then_some(self.heartbeat_due)
     }
 
     /// What each pool has used of publishing and of dispatch, when it is time to tell.
-    pub(super) fn take_use(&mut self, now: Mono) -> Vec<(Name, [Thousandths; 2])> {
-        if now < self.beat_due {
+    pub(super) fn take_usage(&mut self, now: Mono) -> Vec<(PoolName, [Thousandths; 2])> {
+        if now < self.heartbeat_due {
             return Vec::new();
         }
-        self.beat_due = now + SharedRate::BEAT;
+        self.heartbeat_due = now + SharedRate::REPORT_INTERVAL;
         let mut used = Vec::new();
         for (name, pool) in &mut self.pools {
-            let both = [pool.publish.on_beat(now), pool.dispatch.on_beat(now)];
+            let both = [pool.publish.take_report(now), pool.dispatch.take_report(now)];
             let is_quiet = both == [[0; 2]; 2];
-            if !(std::mem::replace(&mut pool.is_quiet, is_quiet) && is_quiet) {
+            if !(std::mem::replace(&mut pool.is_idle, is_quiet) && is_quiet) {
                 used.push((name.clone(), both));
             }
         }
@@ -198,7 +198,7 @@ impl Pools {
     }
 
     /// The rates of publishing and of dispatch of a pool that is kept here.
-    pub(super) fn rates(&mut self, name: &Name) -> Option<[&mut SharedRate; 2]> {
+    pub(super) fn rates(&mut self, name: &PoolName) -> Option<[&mut SharedRate; 2]> {
         self.pools.get_mut(name).map(|pool| [&mut pool.publish, &mut pool.dispatch])
     }
 }

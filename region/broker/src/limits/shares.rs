@@ -14,7 +14,7 @@
 //!
 //! **Tests**  `session/tests/shares.rs`.
 
-use crate::payers::SHARED_FOR;
+use crate::scheduling::SHARED_FOR;
 use crate::topic::producers::ProducerKey;
 use base::{FixedMap, Mono, OwnerId, TenantName};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,7 +23,7 @@ use std::time::Duration;
 const STUCK_AFTER: Duration = Duration::from_millis(250);
 
 /// A message that wants to be under way.
-pub(crate) struct Claim<'a> {
+pub(crate) struct ShareClaim<'a> {
     pub tenant: &'a TenantName,
     pub weight: u32,
     pub slot: OwnerId,
@@ -33,16 +33,16 @@ pub(crate) struct Claim<'a> {
 
 /// What one topic has under way, and when that last became less.
 #[derive(Debug)]
-struct Flight {
+struct InFlight {
     bytes: u64,
-    moved_at: Mono,
+    progress_at: Mono,
 }
 
 #[derive(Debug, Default)]
 struct Account {
     weight: u64,
     bytes: u64,
-    flights: BTreeMap<OwnerId, Flight>,
+    in_flight: BTreeMap<OwnerId, InFlight>,
     waiting: VecDeque<ProducerKey>,
 }
 
@@ -61,14 +61,14 @@ pub(crate) struct Shares {
     turn: Option<ProducerKey>,
     /// Topics that make no progress, and what they have under way (I3).
     stuck: FixedMap<OwnerId, u64>,
-    look_at: Option<Mono>,
+    check_at: Option<Mono>,
 }
 
 impl Shares {
     /// Counts the message if it may go; otherwise its producer waits for a turn.
-    pub(crate) fn try_take(&mut self, now: Mono, window: u64, claim: &Claim<'_>) -> bool {
+    pub(crate) fn try_take(&mut self, now: Mono, window: u64, claim: &ShareClaim<'_>) -> bool {
         self.window = window;
-        self.note_publisher(now, claim.tenant);
+        self.record_publisher(now, claim.tenant);
         if !self.is_shared(now) || self.stuck.contains_key(&claim.slot) {
             return true;
         }
@@ -79,13 +79,13 @@ impl Shares {
         let may_go = is_next && self.has_room(now, claim.tenant);
         let Some(account) = self.accounts.get_mut(claim.tenant) else { return true };
         if may_go {
-            account.flights.entry(claim.slot).or_insert(Flight { bytes: 0, moved_at: now }).bytes += claim.bytes;
+            account.in_flight.entry(claim.slot).or_insert(InFlight { bytes: 0, progress_at: now }).bytes += claim.bytes;
             account.bytes += claim.bytes;
             self.bytes += claim.bytes;
         } else {
             account.waiting.push_back(claim.producer);
             self.waiting.insert(claim.tenant.clone());
-            self.look_at.get_or_insert(now + STUCK_AFTER);
+            self.check_at.get_or_insert(now + STUCK_AFTER);
         }
         may_go
     }
@@ -99,15 +99,15 @@ impl Shares {
             return;
         }
         let Some(account) = self.accounts.get_mut(tenant) else { return };
-        let Some(flight) = account.flights.get_mut(&slot) else { return };
+        let Some(flight) = account.in_flight.get_mut(&slot) else { return };
         let before = std::mem::replace(&mut flight.bytes, bytes);
         if bytes < before {
-            flight.moved_at = now;
+            flight.progress_at = now;
         }
         account.bytes = account.bytes + bytes - before;
         self.bytes = self.bytes + bytes - before;
         if bytes == 0 {
-            account.flights.remove(&slot);
+            account.in_flight.remove(&slot);
             self.close_if_empty(tenant);
         }
     }
@@ -129,18 +129,19 @@ impl Shares {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.look_at
+        self.check_at
     }
 
     /// Finds the topics that make no progress (I3).
     pub(crate) fn on_deadline(&mut self, now: Mono) {
-        if self.look_at.is_none_or(|at| at > now) {
+        if self.check_at.is_none_or(|at| at > now) {
             return;
         }
-        self.look_at = (!self.waiting.is_empty()).then_some(now + STUCK_AFTER);
+        self.check_at = (!self.waiting.is_empty()).then_some(now + STUCK_AFTER);
         for tenant in self.accounts.keys().cloned().collect::<Vec<_>>() {
             let Some(account) = self.accounts.get_mut(&tenant) else { continue };
-            for (slot, flight) in account.flights.extract_if(.., |_, flight| flight.moved_at + STUCK_AFTER <= now) {
+            for (slot, flight) in account.in_flight.extract_if(.., |_, flight| flight.progress_at + STUCK_AFTER <= now)
+            {
                 account.bytes -= flight.bytes;
                 self.bytes -= flight.bytes;
                 self.stuck.insert(slot, flight.bytes);
@@ -149,7 +150,7 @@ impl Shares {
         }
     }
 
-    fn note_publisher(&mut self, now: Mono, tenant: &TenantName) {
+    fn record_publisher(&mut self, now: Mono, tenant: &TenantName) {
         match &mut self.last {
             Some((last, at)) if last == tenant => *at = now,
             last => {
@@ -172,7 +173,7 @@ impl Shares {
     }
 
     fn close_if_empty(&mut self, tenant: &TenantName) {
-        let is_empty = |account: &Account| account.flights.is_empty() && account.waiting.is_empty();
+        let is_empty = |account: &Account| account.in_flight.is_empty() && account.waiting.is_empty();
         if self.accounts.get(tenant).is_some_and(is_empty)
             && let Some(account) = self.accounts.remove(tenant)
         {

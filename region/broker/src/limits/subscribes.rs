@@ -3,7 +3,7 @@
 //! **What**  A consumer is known by topic, host, name and number, as in Pulsar: it stays the same over new connections. Its period
 //! begins with its first subscribe. Refused ones do not count.
 
-use crate::fact::{Refusal, Why};
+use crate::event::{BrokerError, ErrorCode};
 use crate::subscription::ConsumerSpec;
 use base::{FixedMap, Mono, TopicName};
 use std::collections::BTreeSet;
@@ -14,17 +14,17 @@ use tenancy::Rate;
 /// Consumers that are remembered; beyond that, those whose periods end first are forgotten.
 const CONSUMERS_MAX: usize = 100_000;
 /// Periods that are over and are forgotten with one subscribe.
-const FORGOTTEN_AT_ONCE: usize = 8;
+const EXPIRED_AT_ONCE: usize = 8;
 
 /// The consumers that subscribed lately, by hashes: their names may be long.
 #[derive(Debug, Default)]
-pub(crate) struct Subscribes {
+pub(crate) struct SubscribeLimiter {
     /// When the period ends, and the subscribes in it.
     periods: FixedMap<u64, (Mono, u64)>,
     by_end: BTreeSet<(Mono, u64)>,
 }
 
-impl Subscribes {
+impl SubscribeLimiter {
     /// Counts a subscribe.
     ///
     /// # Errors
@@ -35,37 +35,37 @@ impl Subscribes {
         topic: &TopicName,
         consumer: &ConsumerSpec,
         rate: Rate,
-    ) -> Result<(), Refusal> {
-        let Some(most) = rate.messages else { return Ok(()) };
-        self.forget(now);
+    ) -> Result<(), BrokerError> {
+        let Some(limit) = rate.messages else { return Ok(()) };
+        self.expire(now);
         let host = consumer.address.rsplit_once(':').map_or(consumer.address.as_str(), |(host, _)| host);
         let mut hasher = DefaultHasher::new();
         (topic, host, &consumer.name, consumer.key.consumer_id, rate.period_s).hash(&mut hasher);
-        let who = hasher.finish();
-        let (end, count) = self.periods.entry(who).or_default();
+        let key = hasher.finish();
+        let (end, count) = self.periods.entry(key).or_default();
         if *end <= now {
-            self.by_end.remove(&(*end, who));
+            self.by_end.remove(&(*end, key));
             (*end, *count) = (now + Duration::from_secs(rate.period_s.into()), 0);
-            self.by_end.insert((*end, who));
+            self.by_end.insert((*end, key));
         }
-        if *count >= most {
+        if *count >= limit {
             let text = format!(
-                "Subscribe limited by subscribe rate limit per consumer. Topic {topic} allows {most} in {} s: try again in {} s, \
+                "Subscribe limited by subscribe rate limit per consumer. Topic {topic} allows {limit} in {} s: try again in {} s, \
                  or raise subscribeRate",
                 rate.period_s,
                 end.since(now).as_millis().div_ceil(1_000)
             );
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
         *count += 1;
         Ok(())
     }
 
-    fn forget(&mut self, now: Mono) {
-        for _ in 0..FORGOTTEN_AT_ONCE {
+    fn expire(&mut self, now: Mono) {
+        for _ in 0..EXPIRED_AT_ONCE {
             let is_full = self.periods.len() >= CONSUMERS_MAX;
-            let Some((_, who)) = self.by_end.first().filter(|(end, _)| is_full || *end <= now) else { return };
-            self.periods.remove(who);
+            let Some((_, key)) = self.by_end.first().filter(|(end, _)| is_full || *end <= now) else { return };
+            self.periods.remove(key);
             self.by_end.pop_first();
         }
     }

@@ -11,14 +11,14 @@
 //!
 //! **Not here**  Which bundle moves where (`cluster::Balancer`).
 
-use crate::admin_command::SplitHow;
+use crate::admin_command::SplitStrategy;
 use crate::broker::Broker;
-use crate::core::Core;
+use crate::context::BrokerContext;
 use crate::ownership::{BundleEnv, Bundles};
 use crate::topic::Topic;
 use crate::topics::Topics;
 use base::{NamespaceName, NodeId, Now};
-use cluster::{BUNDLES_SAID_MAX, BundleId, NodeLoad};
+use cluster::{BundleId, NodeLoad, REPORTED_BUNDLES_MAX};
 use std::collections::BTreeMap;
 use tenancy::{Balancing, BundleRange};
 
@@ -29,13 +29,13 @@ const MIB: f64 = 1024.0 * 1024.0;
 
 /// What one bundle carries.
 #[derive(Clone, Copy, Debug, Default)]
-struct Carried {
+struct BundleLoad {
     topics: u64,
     messages: f64,
     bytes: f64,
 }
 
-impl Carried {
+impl BundleLoad {
     fn units(&self) -> u64 {
         (self.messages + self.bytes / KIB).round() as u64
     }
@@ -49,7 +49,7 @@ impl Carried {
 
 /// What is remembered from beat to beat.
 #[derive(Debug, Default)]
-pub(super) struct BundleWatch {
+pub(super) struct OverloadTracker {
     /// Bundles that are too large, and for how many beats in a row.
     over: BTreeMap<BundleId, u32>,
 }
@@ -64,21 +64,21 @@ impl Broker {
 
     /// What this node serves now. A bundle that has been too large for some beats begins to be divided.
     pub fn sample_load(&mut self, now: Now) -> NodeLoad {
-        let carried = self.topics.carried(&self.core, now);
-        self.with_bundles(now, |bundles, env| bundles.split_largest(&carried, env));
+        let loads = self.topics.bundle_loads(&self.core, now);
+        self.with_bundles(now, |bundles, env| bundles.split_largest(&loads, env));
         self.settle(now);
         let mut bundles: Vec<(BundleId, u64)> =
-            carried.into_iter().map(|(bundle, carried)| (bundle, carried.units())).collect();
+            loads.into_iter().map(|(bundle, loads)| (bundle, loads.units())).collect();
         bundles.retain(|(_, units)| *units > 0);
         bundles.sort_by(|(one, more), (other, less)| less.cmp(more).then_with(|| one.cmp(other)));
         let units = bundles.iter().map(|(_, units)| units).sum();
-        bundles.truncate(BUNDLES_SAID_MAX);
+        bundles.truncate(REPORTED_BUNDLES_MAX);
         NodeLoad { units, read_only: false, bundles }
     }
 
     /// The bundle of a namespace with the most traffic, as far as its owners have said; `None` without any traffic.
     pub fn hottest_bundle(&self, now: Now, namespace: &NamespaceName) -> Option<BundleRange> {
-        let own = self.topics.carried(&self.core, now).into_iter().map(|(bundle, carried)| (carried.units(), bundle));
+        let own = self.topics.bundle_loads(&self.core, now).into_iter().map(|(bundle, loads)| (loads.units(), bundle));
         let view = self.core.cluster.view();
         let others = view.into_iter().flat_map(|view| view.live_nodes().filter_map(|node| view.load(node)));
         let others = others.flat_map(|load| load.bundles.iter().map(|(bundle, units)| (*units, bundle.clone())));
@@ -92,49 +92,50 @@ impl Broker {
 
 impl Topics {
     /// What each bundle with loaded topics carries.
-    fn carried(&self, core: &Core, now: Now) -> BTreeMap<BundleId, Carried> {
-        let mut carried: BTreeMap<BundleId, Carried> = BTreeMap::new();
+    fn bundle_loads(&self, core: &BrokerContext, now: Now) -> BTreeMap<BundleId, BundleLoad> {
+        let mut loads: BTreeMap<BundleId, BundleLoad> = BTreeMap::new();
         for topic in self.by_slot.values() {
             let Some(bundle) = core.bundle_of(&topic.name) else { continue };
-            let sum = carried.entry(bundle).or_default();
+            let sum = loads.entry(bundle).or_default();
             let (messages, bytes) = topic.traffic(now);
             sum.topics += 1;
             sum.messages += messages;
             sum.bytes += bytes;
         }
-        for topic in self.fleeting.values() {
+        for topic in self.non_persistent.values() {
             let Some(bundle) = core.bundle_of(&topic.name) else { continue };
-            let sum = carried.entry(bundle).or_default();
+            let sum = loads.entry(bundle).or_default();
             let (messages, bytes) = topic.traffic(now);
             sum.topics += 1;
             sum.messages += messages;
             sum.bytes += bytes;
         }
-        carried
+        loads
     }
 }
 
 impl Bundles {
     /// Divides the largest of the bundles that have been too large for some beats.
-    fn split_largest(&mut self, carried: &BTreeMap<BundleId, Carried>, env: &mut BundleEnv<'_>) {
+    fn split_largest(&mut self, loads: &BTreeMap<BundleId, BundleLoad>, env: &mut BundleEnv<'_>) {
         let (over, limits) = (&mut self.watch.over, &env.core.directory.defaults().balancing);
-        let shared = env.core.cluster.view().is_some_and(|view| !view.is_apart());
+        let shared = env.core.cluster.view().is_some_and(|view| !view.is_isolated());
         if !limits.enabled || !limits.split || !shared || env.core.is_bookie_full() {
             return over.clear(); // I2
         }
-        over.retain(|bundle, _| carried.get(bundle).is_some_and(|carried| carried.is_over(limits)));
-        for (bundle, _) in carried.iter().filter(|(_, carried)| carried.is_over(limits)) {
+        over.retain(|bundle, _| loads.get(bundle).is_some_and(|loads| loads.is_over(limits)));
+        for (bundle, _) in loads.iter().filter(|(_, loads)| loads.is_over(limits)) {
             *over.entry(bundle.clone()).or_default() += 1;
         }
-        let few = |bundle: &BundleId| {
+        let below_max = |bundle: &BundleId| {
             let policies = env.core.directory.namespace(&bundle.0);
             policies.is_some_and(|policies| (policies.bundles.ranges().count() as u64) < limits.bundles_max)
         };
-        let ripe = over.iter().filter(|(bundle, beats)| **beats >= SAMPLES && few(bundle)).map(|(bundle, _)| bundle);
-        let weight = |bundle: &BundleId| carried.get(bundle).map_or((0, 0), |c| (c.units(), c.topics));
-        let Some(bundle) = ripe.max_by_key(|bundle| weight(bundle)).cloned() else { return };
+        let candidates =
+            over.iter().filter(|(bundle, samples)| **samples >= SAMPLES && below_max(bundle)).map(|(bundle, _)| bundle);
+        let weight = |bundle: &BundleId| loads.get(bundle).map_or((0, 0), |c| (c.units(), c.topics));
+        let Some(bundle) = candidates.max_by_key(|bundle| weight(bundle)).cloned() else { return };
         over.remove(&bundle); // I1
-        self.split(None, &bundle, SplitHow::TopicCount, true, env);
+        self.split(None, &bundle, SplitStrategy::TopicCount, true, env);
     }
 }
 

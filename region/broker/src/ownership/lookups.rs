@@ -13,10 +13,10 @@
 //! **Not here**  Deciding that a node is dead (`cluster::Controller`).
 
 use crate::admin_command::{AdminReply, FailureKind};
-use crate::core::Core;
-use crate::fact::{Fact, Home, Why};
+use crate::context::BrokerContext;
+use crate::event::{ClientEvent, ErrorCode, LookupResult};
 use crate::io::{AdminId, ConnId};
-use crate::ownership::{Asked, BundleEnv, Bundles};
+use crate::ownership::{BundleEnv, BundleRequest, Bundles};
 use crate::topic::admin;
 use base::{Mono, NamespaceName, NodeId, TopicName, earliest};
 use cluster::{BundleId, Owner};
@@ -28,7 +28,7 @@ use tenancy::keys;
 /// Lookups that may wait.
 const WAITING_MAX: usize = 10_000;
 /// Assignments at once that no client waits for.
-const UNHURRIED_MAX: usize = 4;
+const BACKGROUND_ASSIGNMENTS_MAX: usize = 4;
 
 /// How long a lookup waits for the takeover of a bundle whose owner is not connected.
 pub(crate) const TAKEOVER_MAX: Duration = Duration::from_secs(5);
@@ -36,17 +36,17 @@ pub(crate) const TAKEOVER_MAX: Duration = Duration::from_secs(5);
 /// Which condition of an assignment is that of the namespace's record.
 const NAMESPACE_CONDITION: u32 = 2;
 
-const APART: &str = "this node has lost the majority of its region; try another node, or again";
+const ISOLATED: &str = "this node has lost the majority of its region; try another node, or again";
 
 /// Who asks for the owner of a topic's bundle.
 #[derive(Clone, Debug)]
-struct Asker {
-    who: Who,
+struct PendingLookup {
+    reply_to: ReplyTo,
     topic: TopicName,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Who {
+enum ReplyTo {
     Client { conn: ConnId, request_id: u64 },
     Admin(AdminId),
 }
@@ -55,11 +55,11 @@ enum Who {
 #[derive(Debug, Default)]
 pub(super) struct Lookups {
     /// Assignments under way (I2).
-    assigning: BTreeMap<BundleId, Vec<Asker>>,
+    assigning: BTreeMap<BundleId, Vec<PendingLookup>>,
     /// Where they go, so that the next goes elsewhere.
-    promised: BTreeMap<BundleId, NodeId>,
+    targets: BTreeMap<BundleId, NodeId>,
     /// Lookups of bundles whose owner is not connected, and until when they wait (I5).
-    doubted: BTreeMap<BundleId, Vec<(Mono, Asker)>>,
+    awaiting_takeover: BTreeMap<BundleId, Vec<(Mono, PendingLookup)>>,
     /// When the first of them has waited long enough.
     due: Option<Mono>,
     /// How many lookups wait in all.
@@ -71,10 +71,10 @@ pub(super) struct Lookups {
 }
 
 impl Lookups {
-    fn wait(&mut self, bundle: BundleId, until: Mono, asker: Asker) {
+    fn wait(&mut self, bundle: BundleId, until: Mono, lookup: PendingLookup) {
         self.waiting += 1;
         self.due = earliest(self.due, Some(until));
-        self.doubted.entry(bundle).or_default().push((until, asker)); // I5
+        self.awaiting_takeover.entry(bundle).or_default().push((until, lookup)); // I5
     }
 }
 
@@ -82,69 +82,69 @@ impl Bundles {
     /// Answers a lookup: at once, or when the bundle was assigned.
     pub(crate) fn look_up(&mut self, conn: ConnId, request_id: u64, topic: &TopicName, env: &mut BundleEnv<'_>) {
         let Some(bundle) = env.core.bundle_of(topic).filter(|_| env.core.cluster.view().is_some()) else {
-            let owner = Home { stay: env.core.clients_stay, ..env.core.home_here() };
-            return env.out.tell(conn, Fact::Owner { request_id, outcome: Ok(owner) });
+            let owner = LookupResult { keep_address: env.core.keep_client_address, ..env.core.local_lookup_result() };
+            return env.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Ok(owner) });
         };
-        let asker = Asker { who: Who::Client { conn, request_id }, topic: topic.clone() };
-        self.find(asker, bundle, env.now.mono + TAKEOVER_MAX, env);
+        let lookup = PendingLookup { reply_to: ReplyTo::Client { conn, request_id }, topic: topic.clone() };
+        self.find(lookup, bundle, env.now.mono + TAKEOVER_MAX, env);
     }
 
     /// An operator's request needs to know who serves a topic.
     pub(crate) fn find_owner(&mut self, id: AdminId, topic: &TopicName, env: &mut BundleEnv<'_>) {
         match env.core.bundle_of(topic).filter(|_| env.core.cluster.view().is_some()) {
             Some(bundle) => {
-                let asker = Asker { who: Who::Admin(id), topic: topic.clone() };
-                self.find(asker, bundle, env.now.mono + TAKEOVER_MAX, env);
+                let lookup = PendingLookup { reply_to: ReplyTo::Admin(id), topic: topic.clone() };
+                self.find(lookup, bundle, env.now.mono + TAKEOVER_MAX, env);
             }
             None => admin::reply(env.out, id, AdminReply::Done),
         }
     }
 
-    fn find(&mut self, asker: Asker, bundle: BundleId, until: Mono, env: &mut BundleEnv<'_>) {
-        let apart = env.core.cluster.view().is_some_and(|view| view.is_apart());
+    fn find(&mut self, lookup: PendingLookup, bundle: BundleId, until: Mono, env: &mut BundleEnv<'_>) {
+        let isolated = env.core.cluster.view().is_some_and(|view| view.is_isolated());
         let lookups = &mut self.lookups;
         let owner = env.core.cluster.owner(&bundle);
         let changes = match owner {
-            Owner::By(node) => lookups.lost.contains(&node),
-            Owner::Us { moving_to, .. } => moving_to.is_some() || self.leaving.contains_key(&bundle),
-            Owner::Nobody => false,
+            Owner::Remote(node) => lookups.lost.contains(&node),
+            Owner::Local { moving_to, .. } => moving_to.is_some() || self.releasing.contains_key(&bundle),
+            Owner::Unowned => false,
         };
-        if changes && !apart && env.now.mono < until && lookups.waiting < WAITING_MAX {
-            lookups.wait(bundle, until, asker);
-        } else if owner != Owner::Nobody {
-            self.answer_owner(asker.who, &bundle, "", env);
+        if changes && !isolated && env.now.mono < until && lookups.waiting < WAITING_MAX {
+            lookups.wait(bundle, until, lookup);
+        } else if owner != Owner::Unowned {
+            self.respond_lookup(lookup.reply_to, &bundle, "", env);
         } else if lookups.waiting >= WAITING_MAX {
             let text = format!("{WAITING_MAX} lookups already wait for owners of bundles; try again");
-            self.answer_owner(asker.who, &bundle, &text, env);
+            self.respond_lookup(lookup.reply_to, &bundle, &text, env);
         } else if self.assign(&bundle, env) {
             self.lookups.waiting += 1;
-            self.lookups.assigning.entry(bundle).or_default().push(asker);
+            self.lookups.assigning.entry(bundle).or_default().push(lookup);
         } else {
-            self.answer_owner(asker.who, &bundle, why_nobody(&bundle, env.core), env);
+            self.respond_lookup(lookup.reply_to, &bundle, no_owner_reason(&bundle, env.core), env);
         }
     }
 
     /// A connection with another node exists, or has ended.
-    pub(crate) fn note_peer(&mut self, node: NodeId, connected: bool, env: &mut BundleEnv<'_>) {
+    pub(crate) fn set_peer(&mut self, node: NodeId, connected: bool, env: &mut BundleEnv<'_>) {
         if connected {
             self.lookups.lost.remove(&node);
-            self.look_all_again(env);
+            self.retry_all_lookups(env);
         } else {
             self.lookups.lost.insert(node);
         }
     }
 
     /// Something changed that the waiting lookups of a bundle may wait for.
-    pub(super) fn look_again(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
+    pub(super) fn retry_lookups(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
         if let Some(batch) = &mut self.lookups.batch {
             batch.insert(bundle.clone());
             return;
         }
-        let doubted = self.lookups.doubted.remove(bundle).unwrap_or_default();
-        self.lookups.waiting -= doubted.len();
-        for (until, asker) in doubted {
-            let bundle = bundle_now(&asker, bundle, env.core);
-            self.find(asker, bundle, until, env);
+        let waiters = self.lookups.awaiting_takeover.remove(bundle).unwrap_or_default();
+        self.lookups.waiting -= waiters.len();
+        for (until, lookup) in waiters {
+            let bundle = current_bundle(&lookup, bundle, env.core);
+            self.find(lookup, bundle, until, env);
         }
     }
 
@@ -156,16 +156,16 @@ impl Bundles {
     /// All of them are taken over; those of a namespace concern every lookup of its topics.
     pub(crate) fn end_batch(&mut self, namespaces: &BTreeSet<NamespaceName>, env: &mut BundleEnv<'_>) {
         let mut bundles = self.lookups.batch.take().unwrap_or_default();
-        let doubted = self.lookups.doubted.keys();
-        bundles.extend(doubted.filter(|bundle| namespaces.contains(&bundle.0)).cloned());
+        let waiters = self.lookups.awaiting_takeover.keys();
+        bundles.extend(waiters.filter(|bundle| namespaces.contains(&bundle.0)).cloned());
         for bundle in bundles {
-            self.look_again(&bundle, env);
+            self.retry_lookups(&bundle, env);
         }
     }
 
-    pub(super) fn look_all_again(&mut self, env: &mut BundleEnv<'_>) {
-        for bundle in self.lookups.doubted.keys().cloned().collect::<Vec<_>>() {
-            self.look_again(&bundle, env);
+    pub(super) fn retry_all_lookups(&mut self, env: &mut BundleEnv<'_>) {
+        for bundle in self.lookups.awaiting_takeover.keys().cloned().collect::<Vec<_>>() {
+            self.retry_lookups(&bundle, env);
         }
     }
 
@@ -176,10 +176,10 @@ impl Bundles {
 
     /// Answers the lookups that have waited long enough with what is known.
     pub(crate) fn on_deadline(&mut self, env: &mut BundleEnv<'_>) {
-        self.go_on_stopping(env);
+        self.continue_stop(env);
         if self.lookups.due.is_some_and(|due| due <= env.now.mono) {
-            self.look_all_again(env);
-            let waiting = self.lookups.doubted.values().flatten().map(|(until, _)| *until);
+            self.retry_all_lookups(env);
+            let waiting = self.lookups.awaiting_takeover.values().flatten().map(|(until, _)| *until);
             let due = waiting.min();
             assert!(due.is_none_or(|due| due > env.now.mono), "Lookups I5: who has waited long enough is answered");
             self.lookups.due = due;
@@ -188,7 +188,7 @@ impl Bundles {
 
     /// Whether nobody should ask for more owners who can wait: each choice looks at all bundles of the region.
     pub(crate) fn is_assigning_many(&self) -> bool {
-        self.lookups.assigning.len() >= UNHURRIED_MAX
+        self.lookups.assigning.len() >= BACKGROUND_ASSIGNMENTS_MAX
     }
 
     /// Finds an owner for a bundle that has none, unless that is under way; false when no node can take it.
@@ -197,7 +197,7 @@ impl Bundles {
             return true;
         }
         let Some(view) = env.core.cluster.view() else { return false };
-        let Some(assignment) = view.assign(bundle, &self.lookups.promised) else { return false };
+        let Some(assignment) = view.assign(bundle, &self.lookups.targets) else { return false };
         let node = assignment.record.node;
         let mut request = assignment.request;
         let namespace = env.core.version_of(&keys::namespace_key(&bundle.0));
@@ -207,12 +207,12 @@ impl Bundles {
             // I6: the absent record may be that of a bundle which was divided.
             compare.push(Compare::Version { key: keys::namespace_key(&bundle.0), version });
         }
-        let asked = Asked::Assigned { bundle: bundle.clone(), namespace, request: request.clone() };
-        if !self.ask(request, asked, env) {
+        let pending = BundleRequest::Assign { bundle: bundle.clone(), namespace, request: request.clone() };
+        if !self.request_meta(request, pending, env) {
             return false;
         }
         self.lookups.assigning.insert(bundle.clone(), Vec::new()); // I2
-        self.lookups.promised.insert(bundle.clone(), node);
+        self.lookups.targets.insert(bundle.clone(), node);
         true
     }
 
@@ -226,56 +226,58 @@ impl Bundles {
         env: &mut BundleEnv<'_>,
     ) {
         let changed = matches!(response, MetaResponse::Conflict { index: NAMESPACE_CONDITION, .. });
-        self.lookups.promised.remove(bundle);
-        let trouble = self.take_written(request, response, env);
-        let askers = self.lookups.assigning.remove(bundle).unwrap_or_default();
-        self.lookups.waiting -= askers.len();
+        self.lookups.targets.remove(bundle);
+        let error = self.apply_written(request, response, env);
+        let waiters = self.lookups.assigning.remove(bundle).unwrap_or_default();
+        self.lookups.waiting -= waiters.len();
         let (until, shown) =
             (env.now.mono + TAKEOVER_MAX, env.core.version_of(&keys::namespace_key(&bundle.0)) != namespace);
-        for asker in askers {
-            let bundle = bundle_now(&asker, bundle, env.core);
-            match &trouble {
-                Some(trouble) => self.answer_owner(asker.who, &bundle, trouble, env),
+        for lookup in waiters {
+            let bundle = current_bundle(&lookup, bundle, env.core);
+            match &error {
+                Some(error) => self.respond_lookup(lookup.reply_to, &bundle, error, env),
                 // The change of the namespace is on its way here.
-                None if changed && !shown => self.lookups.wait(bundle, until, asker),
-                None if !changed && env.core.cluster.owner(&bundle) == Owner::Nobody => {
-                    self.answer_owner(asker.who, &bundle, "its owner changes; try again", env);
+                None if changed && !shown => self.lookups.wait(bundle, until, lookup),
+                None if !changed && env.core.cluster.owner(&bundle) == Owner::Unowned => {
+                    self.respond_lookup(lookup.reply_to, &bundle, "its owner changes; try again", env);
                 }
-                None => self.find(asker, bundle, until, env),
+                None => self.find(lookup, bundle, until, env),
             }
         }
     }
 
-    fn answer_owner(&self, who: Who, bundle: &BundleId, trouble: &str, env: &mut BundleEnv<'_>) {
-        let (conn, request_id) = match who {
-            Who::Client { conn, request_id } => (conn, request_id),
-            Who::Admin(id) if env.core.cluster.owner(bundle) == Owner::Nobody => {
-                let text = format!("no node serves bundle {}/{} now: {trouble}", bundle.0, bundle.1);
+    fn respond_lookup(&self, reply_to: ReplyTo, bundle: &BundleId, error: &str, env: &mut BundleEnv<'_>) {
+        let (conn, request_id) = match reply_to {
+            ReplyTo::Client { conn, request_id } => (conn, request_id),
+            ReplyTo::Admin(id) if env.core.cluster.owner(bundle) == Owner::Unowned => {
+                let text = format!("no node serves bundle {}/{} now: {error}", bundle.0, bundle.1);
                 return admin::fail(env.out, id, FailureKind::Unavailable, text);
             }
-            Who::Admin(id) => return admin::reply(env.out, id, AdminReply::Done),
+            ReplyTo::Admin(id) => return admin::reply(env.out, id, AdminReply::Done),
         };
         let outcome = match env.core.cluster.owner(bundle) {
-            Owner::Us { moving_to: None, .. } if !self.leaving.contains_key(bundle) => Ok(env.core.home_here()),
-            Owner::By(node) => Ok(env.core.home_of(node)),
-            Owner::Us { .. } => {
-                let text = "the topic's bundle is moving to another node; try again";
-                Err((Why::NotReady, text.to_owned()))
+            Owner::Local { moving_to: None, .. } if !self.releasing.contains_key(bundle) => {
+                Ok(env.core.local_lookup_result())
             }
-            Owner::Nobody => {
-                let text = format!("no node serves bundle {}/{} now: {trouble}", bundle.0, bundle.1);
-                let apart = env.core.cluster.view().is_some_and(|view| view.is_apart());
-                Err((if apart { Why::NodeApart } else { Why::NotReady }, text))
+            Owner::Remote(node) => Ok(env.core.lookup_result_for(node)),
+            Owner::Local { .. } => {
+                let text = "the topic's bundle is moving to another node; try again";
+                Err((ErrorCode::NotReady, text.to_owned()))
+            }
+            Owner::Unowned => {
+                let text = format!("no node serves bundle {}/{} now: {error}", bundle.0, bundle.1);
+                let isolated = env.core.cluster.view().is_some_and(|view| view.is_isolated());
+                Err((if isolated { ErrorCode::NodeUnavailable } else { ErrorCode::NotReady }, text))
             }
         };
-        env.out.tell(conn, Fact::Owner { request_id, outcome });
+        env.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
     }
 }
 
 /// Why no node can be given a bundle.
-fn why_nobody(bundle: &BundleId, core: &Core) -> &'static str {
+fn no_owner_reason(bundle: &BundleId, core: &BrokerContext) -> &'static str {
     match core.cluster.view() {
-        Some(view) if view.is_apart() => APART,
+        Some(view) if view.is_isolated() => ISOLATED,
         Some(view) if view.open_nodes().next().is_some() && view.allowed(&bundle.0).is_empty() => {
             "isolation policies keep its namespace off every node that is up; start one of its nodes, or change the policies"
         }
@@ -284,6 +286,6 @@ fn why_nobody(bundle: &BundleId, core: &Core) -> &'static str {
 }
 
 /// The bundle of a topic that was in this one when it was asked for: it may have been divided since.
-fn bundle_now(asker: &Asker, then: &BundleId, core: &Core) -> BundleId {
-    core.bundle_of(&asker.topic).unwrap_or_else(|| then.clone())
+fn current_bundle(lookup: &PendingLookup, then: &BundleId, core: &BrokerContext) -> BundleId {
+    core.bundle_of(&lookup.topic).unwrap_or_else(|| then.clone())
 }

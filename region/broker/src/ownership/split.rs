@@ -14,10 +14,10 @@
 //!
 //! **Not here**  Where it is divided best (`tenancy::BundleRange`), who gets the parts (`cluster::View`).
 
-use crate::admin_command::{AdminReply, FailureKind, SplitHow};
-use crate::core::Core;
+use crate::admin_command::{AdminReply, FailureKind, SplitStrategy};
+use crate::context::BrokerContext;
 use crate::io::{AdminId, BrokerEffect};
-use crate::ownership::{Asked, BundleEnv, Bundles, Want, load_replicated};
+use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
 use crate::topic::admin;
 use base::Domain;
 use cluster::{BundleId, Owner, OwnerChange};
@@ -30,7 +30,7 @@ const TRIES_MAX: u32 = 8;
 /// A division under way.
 #[derive(Debug)]
 pub(super) struct Split {
-    asked_by: Option<AdminId>,
+    admin_id: Option<AdminId>,
     at: Vec<u32>,
     spread: bool,
     tries: u32,
@@ -39,23 +39,23 @@ pub(super) struct Split {
 type Failure = (FailureKind, String);
 
 impl Bundles {
-    /// Divides a bundle; `asked_by` hears how it went, or the log when nobody asked.
+    /// Divides a bundle; `admin_id` hears how it went, or the log when nobody asked.
     pub(crate) fn split(
         &mut self,
-        asked_by: Option<AdminId>,
+        admin_id: Option<AdminId>,
         bundle: &BundleId,
-        how: SplitHow,
+        strategy: SplitStrategy,
         unload: bool,
         env: &mut BundleEnv<'_>,
     ) {
-        let at = match self.may_split(bundle, how, env.core) {
+        let at = match self.split_points(bundle, strategy, env.core) {
             Ok(at) => at,
-            Err(failure) => return tell_split(asked_by, bundle, Err(failure), env),
+            Err(failure) => return report_split(admin_id, bundle, Err(failure), env),
         };
-        self.splitting.insert(bundle.clone(), Split { asked_by, at, spread: unload, tries: 0 });
+        self.splitting.insert(bundle.clone(), Split { admin_id, at, spread: unload, tries: 0 });
         match env.core.cluster.view() {
-            Some(_) if env.core.cluster.owner(bundle) != Owner::Nobody => return self.leave(bundle, env),
-            None if unload => env.want(Want::Close(bundle.clone())),
+            Some(_) if env.core.cluster.owner(bundle) != Owner::Unowned => return self.begin_release(bundle, env),
+            None if unload => env.push(OwnershipAction::Close(bundle.clone())),
             // I7: nobody serves it, or nobody else is there to be mistaken for its owner.
             None | Some(_) => (),
         }
@@ -65,39 +65,46 @@ impl Bundles {
     }
 
     /// Where the bundle is divided, when it can be.
-    fn may_split(&self, bundle: &BundleId, how: SplitHow, core: &Core) -> Result<Vec<u32>, Failure> {
+    fn split_points(
+        &self,
+        bundle: &BundleId,
+        strategy: SplitStrategy,
+        core: &BrokerContext,
+    ) -> Result<Vec<u32>, Failure> {
         let Some(policies) = core.directory.namespace(&bundle.0) else {
             return Err((FailureKind::NotFound, "Namespace does not exist".to_owned()));
         };
-        let refused = |text: String| (FailureKind::Precondition, text);
-        let at = match how {
-            SplitHow::At(at) => at,
-            SplitHow::Range => {
-                let smallest = || refused(format!("bundle {} is the smallest there is: it cannot be split", bundle.1));
+        let rejected = |text: String| (FailureKind::Precondition, text);
+        let at = match strategy {
+            SplitStrategy::At(at) => at,
+            SplitStrategy::Range => {
+                let smallest = || rejected(format!("bundle {} is the smallest there is: it cannot be split", bundle.1));
                 vec![bundle.1.middle().ok_or_else(smallest)?]
             }
-            SplitHow::TopicCount => {
-                let few = || refused(format!("bundle {} has fewer than two topics: nothing to divide", bundle.1));
+            SplitStrategy::TopicCount => {
+                let few = || rejected(format!("bundle {} has fewer than two topics: nothing to divide", bundle.1));
                 let domains = [Domain::Persistent, Domain::NonPersistent];
                 let known =
                     domains.iter().flat_map(|domain| core.directory.topics_of(&bundle.0, *domain, None, usize::MAX));
-                vec![bundle.1.middle_of(known.map(|topic| topic_hash(&topic))).ok_or_else(few)?]
+                vec![bundle.1.median_of(known.map(|topic| topic_hash(&topic))).ok_or_else(few)?]
             }
         };
-        policies.bundles.split(bundle.1, &at).map_err(|error| refused(error.to_string()))?;
-        let busy = self.splitting.contains_key(bundle) || self.leaving.contains_key(bundle);
+        policies.bundles.split(bundle.1, &at).map_err(|error| rejected(error.to_string()))?;
+        let busy = self.splitting.contains_key(bundle) || self.releasing.contains_key(bundle);
         match core.cluster.owner(bundle) {
-            Owner::By(_) => Err((FailureKind::Unavailable, "another node serves the bundle: ask that one".to_owned())),
-            Owner::Us { moving_to: Some(_), .. } => Err(moving()),
-            Owner::Us { .. } | Owner::Nobody if busy => Err(moving()),
-            Owner::Us { .. } | Owner::Nobody => Ok(at),
+            Owner::Remote(_) => {
+                Err((FailureKind::Unavailable, "another node serves the bundle: ask that one".to_owned()))
+            }
+            Owner::Local { moving_to: Some(_), .. } => Err(moving()),
+            Owner::Local { .. } | Owner::Unowned if busy => Err(moving()),
+            Owner::Local { .. } | Owner::Unowned => Ok(at),
         }
     }
 
     /// The bundle's topics are closed: what its namespace's record says now is what the transaction changes.
     pub(super) fn read_for_split(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) -> bool {
         let key = keys::namespace_key(&bundle.0);
-        self.ask(MetaRequest::Get { key }, Asked::SplitRead { bundle: bundle.clone() }, env)
+        self.request_meta(MetaRequest::Get { key }, BundleRequest::SplitRead { bundle: bundle.clone() }, env)
     }
 
     pub(super) fn handle_split_read(&mut self, bundle: &BundleId, response: MetaResponse, env: &mut BundleEnv<'_>) {
@@ -107,11 +114,11 @@ impl Bundles {
                 let gone = (FailureKind::NotFound, "Namespace does not exist".to_owned());
                 return self.end_split(bundle, Err(gone), env);
             }
-            other => return self.end_split(bundle, Err(unanswered(&other)), env),
+            other => return self.end_split(bundle, Err(meta_failure(&other)), env),
         };
         match self.split_request(bundle, &found, env) {
             Ok(request) => {
-                if !self.ask(request, Asked::Split { bundle: bundle.clone() }, env) {
+                if !self.request_meta(request, BundleRequest::Split { bundle: bundle.clone() }, env) {
                     self.end_split(bundle, Err(busy()), env);
                 }
             }
@@ -122,10 +129,11 @@ impl Bundles {
     /// The namespace's record comes first, so that whoever hears of the change knows the parts before their owners.
     fn split_request(&self, bundle: &BundleId, found: &Versioned, env: &BundleEnv<'_>) -> Result<MetaRequest, Failure> {
         let split = self.splitting.get(bundle).ok_or_else(moving)?;
-        let refused = |text: String| (FailureKind::Precondition, text);
+        let rejected = |text: String| (FailureKind::Precondition, text);
         let mut record: PolicyRecord = serde_json::from_slice(&found.value)
             .map_err(|error| (FailureKind::Internal, format!("the namespace's record cannot be read: {error}")))?;
-        let divided = record.policies.bundles.split(bundle.1, &split.at).map_err(|error| refused(error.to_string()))?;
+        let divided =
+            record.policies.bundles.split(bundle.1, &split.at).map_err(|error| rejected(error.to_string()))?;
         record.policies.bundles = divided;
         // The version stays: other regions have bundles of their own.
         let value = serde_json::to_vec(&record)
@@ -157,7 +165,7 @@ impl Bundles {
             MetaResponse::Committed { .. } => self.end_split(bundle, Ok(()), env),
             MetaResponse::Conflict { index: 0, .. } if again && self.read_for_split(bundle, env) => (),
             MetaResponse::Conflict { .. } => self.end_split(bundle, Err(moving()), env),
-            other => self.end_split(bundle, Err(unanswered(&other)), env),
+            other => self.end_split(bundle, Err(meta_failure(&other)), env),
         }
     }
 
@@ -165,29 +173,29 @@ impl Bundles {
     fn end_split(&mut self, bundle: &BundleId, result: Result<(), Failure>, env: &mut BundleEnv<'_>) {
         let Some(split) = self.splitting.remove(bundle) else { return };
         let failed = result.is_err();
-        tell_split(split.asked_by, bundle, result, env);
+        report_split(split.admin_id, bundle, result, env);
         if !failed {
             return;
         }
-        self.leaving.remove(bundle);
+        self.releasing.remove(bundle);
         match env.core.cluster.owner(bundle) {
-            Owner::Us { moving_to: None, .. } if !self.draining => load_replicated(bundle, env),
-            Owner::Us { .. } => self.leave(bundle, env),
-            Owner::By(_) | Owner::Nobody => (),
+            Owner::Local { moving_to: None, .. } if !self.draining => load_replicated(bundle, env),
+            Owner::Local { .. } => self.begin_release(bundle, env),
+            Owner::Remote(_) | Owner::Unowned => (),
         }
-        self.look_again(bundle, env);
+        self.retry_lookups(bundle, env);
     }
 
     /// The bundle was lost or is given away while its topics closed: it is not divided.
-    pub(super) fn give_up_split(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
+    pub(super) fn abort_split(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
         if let Some(split) = self.splitting.remove(bundle) {
-            tell_split(split.asked_by, bundle, Err(moving()), env);
+            report_split(split.admin_id, bundle, Err(moving()), env);
         }
     }
 }
 
-fn tell_split(asked_by: Option<AdminId>, bundle: &BundleId, result: Result<(), Failure>, env: &mut BundleEnv<'_>) {
-    match (asked_by, result) {
+fn report_split(admin_id: Option<AdminId>, bundle: &BundleId, result: Result<(), Failure>, env: &mut BundleEnv<'_>) {
+    match (admin_id, result) {
         (Some(id), Ok(())) => admin::reply(env.out, id, AdminReply::Done),
         (Some(id), Err((kind, text))) => admin::fail(env.out, id, kind, text),
         (None, Ok(())) => (),
@@ -206,7 +214,7 @@ fn busy() -> Failure {
     (FailureKind::Unavailable, "too many bundles of this node are changing: try again".to_owned())
 }
 
-fn unanswered(response: &MetaResponse) -> Failure {
+fn meta_failure(response: &MetaResponse) -> Failure {
     let text = match response {
         MetaResponse::Unavailable { reason } => {
             format!("the metadata store gave no answer ({reason}): look at the namespace's bundles, then try again")

@@ -10,25 +10,25 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 /// Time for the answer to reach whoever asked.
-const LAST_WORD: Duration = Duration::from_millis(500);
+const REPLY_GRACE: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
 pub(super) struct Stopping {
     /// When the next bundle leaves, or the process ends; `None` once it was told to.
     pub(super) due: Option<Mono>,
-    every: Duration,
-    left: Vec<BundleId>,
+    interval: Duration,
+    remaining: Vec<BundleId>,
 }
 
 impl Bundles {
     /// Without a pace all bundles leave at once. Asking again sets the pace anew.
     pub(crate) fn stop(&mut self, bundles_per_s: Option<NonZeroU32>, env: &mut BundleEnv<'_>) {
-        self.say_draining(env);
-        let (every, left) = match bundles_per_s {
-            Some(pace) => (Duration::from_secs(1) / pace.get(), self.ours.keys().cloned().collect()),
+        self.announce_draining(env);
+        let (interval, remaining) = match bundles_per_s {
+            Some(pace) => (Duration::from_secs(1) / pace.get(), self.owned.keys().cloned().collect()),
             None => (Duration::ZERO, Vec::new()),
         };
-        self.stopping = Some(Stopping { due: Some(env.now.mono + LAST_WORD), every, left });
+        self.stopping = Some(Stopping { due: Some(env.now.mono + REPLY_GRACE), interval, remaining });
     }
 
     /// Whether the node ends, for whatever reason.
@@ -36,11 +36,11 @@ impl Bundles {
         self.draining || self.stopping.is_some()
     }
 
-    pub(super) fn go_on_stopping(&mut self, env: &mut BundleEnv<'_>) {
+    pub(super) fn continue_stop(&mut self, env: &mut BundleEnv<'_>) {
         let now = env.now.mono;
         let Some(stopping) = self.stopping.as_mut().filter(|it| it.due.is_some_and(|due| due <= now)) else { return };
-        let next = stopping.left.pop();
-        stopping.due = next.is_some().then(|| now + stopping.every);
+        let next = stopping.remaining.pop();
+        stopping.due = next.is_some().then(|| now + stopping.interval);
         match next {
             Some(bundle) => self.unload(bundle, env),
             None => env.out.effect(BrokerEffect::Stop),

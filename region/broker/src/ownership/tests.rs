@@ -1,14 +1,14 @@
 //! One broker of two nodes, told by a store in memory who is alive and who owns what.
 
-mod answers;
-mod fleeting;
 mod late;
+mod lookups;
+mod non_persistent;
 mod settings;
 
 use super::lookups::TAKEOVER_MAX;
-use crate::admin_command::{AdminCommand, AdminReply, SplitHow, TopicOp};
+use crate::admin_command::{AdminCommand, AdminReply, SplitStrategy, TopicOp};
 use crate::io::{AdminId, BrokerEffect, BrokerInput, ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
-use crate::{Broker, BrokerOptions, Core};
+use crate::{Broker, BrokerContext, BrokerOptions};
 use auth::Authenticator;
 use base::{Mono, NodeId, Now, RegionId, RegionName, Rng, TopicName};
 use cluster::{AliveRecord, NodeRecord, Owner};
@@ -25,17 +25,17 @@ use wire::pulsar::{
 const CONN: ConnId = ConnId(1);
 const NOW: Now = Now { mono: Mono(1_000_000_000), wall_ms: 1_700_000_000_000 };
 
-struct Bed {
+struct TwoNodeBroker {
     broker: Broker,
     store: MetaState,
     replies: Vec<AdminReply>,
-    answers: Vec<Command>,
+    responses: Vec<Command>,
     /// Answers of the metadata wait here while it is slow.
-    slow: Option<Vec<BrokerInput>>,
-    asked: u64,
+    delayed: Option<Vec<BrokerInput>>,
+    last_admin_id: u64,
 }
 
-impl Bed {
+impl TwoNodeBroker {
     /// Node 1, alive when `alive`, and node 2, which is.
     fn new(alive: bool) -> Self {
         let options = BrokerOptions {
@@ -45,19 +45,19 @@ impl Bed {
             http_url: "http://one:8080".to_owned(),
             ..BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1))
         };
-        let core = Core::new(options, BrokerDefaults::standalone(), Authenticator::Off, Authorization::Off);
-        let mut bed = Self {
+        let core = BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::Off, Authorization::Off);
+        let mut fixture = Self {
             broker: Broker::new(core, Rng::new(1)),
             store: MetaState::new(),
             replies: Vec::new(),
-            answers: Vec::new(),
-            slow: None,
-            asked: 0,
+            responses: Vec::new(),
+            delayed: None,
+            last_admin_id: 0,
         };
         let region = RegionName::parse("east").unwrap();
         let record = PolicyRecord { policies: Policies::default().at_creation(&region), ..PolicyRecord::default() };
         let namespace = keys::namespace_key(topic().namespace());
-        bed.put(namespace, serde_json::to_vec(&record).unwrap().into());
+        fixture.put(namespace, serde_json::to_vec(&record).unwrap().into());
         for (node, host) in [(1, "one"), (2, "two")] {
             let record = NodeRecord {
                 incarnation: 1,
@@ -65,12 +65,12 @@ impl Bed {
                 http_url: format!("http://{host}:8080"),
                 ..NodeRecord::default()
             };
-            bed.put(keys::node_key(NodeId(node)), record.encode());
+            fixture.put(keys::node_key(NodeId(node)), record.encode());
             if alive || node == 2 {
-                bed.put(keys::alive_key(NodeId(node)), AliveRecord { incarnation: 1 }.encode());
+                fixture.put(keys::alive_key(NodeId(node)), AliveRecord { incarnation: 1 }.encode());
             }
         }
-        bed
+        fixture
     }
 
     fn put(&mut self, key: String, value: bytes::Bytes) {
@@ -83,9 +83,9 @@ impl Bed {
         self.settle();
     }
 
-    fn ask(&mut self, command: AdminCommand) -> Vec<AdminReply> {
-        self.asked += 1;
-        self.broker.handle(NOW, BrokerInput::Admin { id: AdminId(self.asked), command });
+    fn admin(&mut self, command: AdminCommand) -> Vec<AdminReply> {
+        self.last_admin_id += 1;
+        self.broker.handle(NOW, BrokerInput::Admin { id: AdminId(self.last_admin_id), command });
         self.settle();
         std::mem::take(&mut self.replies)
     }
@@ -102,13 +102,13 @@ impl Bed {
                     BrokerEffect::Meta { id, request } => {
                         let (response, events) = self.store.apply(&request);
                         let inputs = [BrokerInput::Meta { id, response }, BrokerInput::MetaEvents(events)];
-                        match &mut self.slow {
+                        match &mut self.delayed {
                             Some(later) => later.extend(inputs),
                             None => inputs.into_iter().for_each(|input| self.broker.handle(NOW, input)),
                         }
                     }
                     BrokerEffect::Client(ClientEffect::Send { bytes: Outgoing::One(frame), .. }) => {
-                        self.answers.extend(decode_command(&frame.slice(8..)).unwrap().command);
+                        self.responses.extend(decode_command(&frame.slice(8..)).unwrap().command);
                     }
                     BrokerEffect::Admin { reply, .. } => self.replies.push(reply),
                     _ => (),
@@ -117,22 +117,22 @@ impl Bed {
         }
     }
 
-    fn hear(&mut self, input: BrokerInput) {
+    fn handle(&mut self, input: BrokerInput) {
         self.broker.handle(NOW, input);
         self.settle();
     }
 
     fn frame(&mut self, command: impl Into<BaseCommand>) {
         let frame = RawFrame { command: encode_command(&command.into()).slice(8..), payload: None };
-        self.hear(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames: vec![frame] }));
+        self.handle(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames: vec![frame] }));
     }
 
     /// A client that has found its way here and subscribes, or makes a producer.
     fn connect(&mut self) {
         let info = ConnInfo { peer: "127.0.0.1:9".to_owned(), tls_common_name: None, tls: false };
-        self.hear(BrokerInput::Client(ClientInput::Opened { conn: CONN, info }));
+        self.handle(BrokerInput::Client(ClientInput::Opened { conn: CONN, info }));
         self.frame(CommandConnect { protocol_version: Some(21), ..CommandConnect::default() });
-        self.answers.clear();
+        self.responses.clear();
     }
 
     fn subscribe(&mut self) {
@@ -150,16 +150,16 @@ impl Bed {
     }
 
     /// Gives the topic's bundle to a node.
-    fn give(&mut self, node: u64) {
-        let events = self.give_unheard(node);
-        self.hear(BrokerInput::MetaEvents(events));
+    fn assign_to(&mut self, node: u64) {
+        let events = self.assign_unnotified(node);
+        self.handle(BrokerInput::MetaEvents(events));
     }
 
     /// Gives the topic's bundle to a node; the broker has not heard of it yet.
-    fn give_unheard(&mut self, node: u64) -> Vec<MetaEvent> {
+    fn assign_unnotified(&mut self, node: u64) -> Vec<MetaEvent> {
         let bundle = self.broker.core().bundle_of(&topic()).unwrap();
         let view = self.broker.core().cluster.view().unwrap();
-        let request = view.give(&bundle, NodeId(node)).unwrap().request;
+        let request = view.assign_to(&bundle, NodeId(node)).unwrap().request;
         let (response, events) = self.store.apply(&request);
         assert!(matches!(response, MetaResponse::Committed { .. }));
         events
@@ -175,82 +175,82 @@ fn create() -> AdminCommand {
 }
 
 #[test]
-fn a_bundle_that_nobody_serves_is_assigned_when_somebody_asks() {
-    let mut bed = Bed::new(true);
-    assert_eq!(bed.owner(), Owner::Nobody);
+fn an_unowned_bundle_is_assigned_on_lookup() {
+    let mut fixture = TwoNodeBroker::new(true);
+    assert_eq!(fixture.owner(), Owner::Unowned);
     let find = || AdminCommand::FindOwner { topic: topic() };
-    assert!(matches!(bed.ask(find())[..], [AdminReply::Done]));
-    assert!(matches!(bed.owner(), Owner::Us { epoch: 1, .. }));
-    let mut alone = Bed::new(false);
-    assert!(matches!(alone.ask(find())[..], [AdminReply::Done]));
-    assert_eq!(alone.owner(), Owner::By(NodeId(2)));
+    assert!(matches!(fixture.admin(find())[..], [AdminReply::Done]));
+    assert!(matches!(fixture.owner(), Owner::Local { epoch: 1, .. }));
+    let mut alone = TwoNodeBroker::new(false);
+    assert!(matches!(alone.admin(find())[..], [AdminReply::Done]));
+    assert_eq!(alone.owner(), Owner::Remote(NodeId(2)));
     assert_eq!(alone.broker.core().urls_of(NodeId(2)).plain.as_deref(), Some("pulsar://two:6650"));
 }
 
 #[test]
 fn i1_a_topic_of_another_node_is_refused_and_not_loaded() {
-    let mut bed = Bed::new(true);
-    bed.give(2);
-    let replies = bed.ask(create());
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(2);
+    let replies = fixture.admin(create());
     let [AdminReply::Failed(failure)] = &replies[..] else { panic!("{replies:?}") };
     assert!(failure.reason.contains("not served by this instance"), "{failure:?}");
-    assert_eq!(bed.broker.stats(NOW).topics, 0, "I1");
+    assert_eq!(fixture.broker.stats(NOW).topics, 0, "I1");
 }
 
 #[test]
 fn i1_a_lost_bundle_is_closed() {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    bed.ask(create());
-    assert_eq!(bed.broker.stats(NOW).topics, 1);
-    bed.change(vec![Write::Delete { key: keys::alive_key(NodeId(1)) }]);
-    assert_eq!((bed.owner(), bed.broker.stats(NOW).topics), (Owner::Nobody, 0), "I1");
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.admin(create());
+    assert_eq!(fixture.broker.stats(NOW).topics, 1);
+    fixture.change(vec![Write::Delete { key: keys::alive_key(NodeId(1)) }]);
+    assert_eq!((fixture.owner(), fixture.broker.stats(NOW).topics), (Owner::Unowned, 0), "I1");
 }
 
 #[test]
-fn i3_a_node_that_ends_gives_its_bundles_up_and_gets_no_new_ones() {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    bed.ask(create());
-    bed.broker.begin_shutdown(NOW);
-    bed.settle();
-    assert!(bed.broker.is_idle(), "I3");
-    assert_eq!(bed.owner(), Owner::Nobody);
-    assert!(matches!(bed.ask(AdminCommand::FindOwner { topic: topic() })[..], [AdminReply::Done]));
-    assert_eq!(bed.owner(), Owner::By(NodeId(2)));
+fn i3_a_stopping_node_releases_its_bundles_and_gets_no_new_ones() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.admin(create());
+    fixture.broker.begin_shutdown(NOW);
+    fixture.settle();
+    assert!(fixture.broker.is_idle(), "I3");
+    assert_eq!(fixture.owner(), Owner::Unowned);
+    assert!(matches!(fixture.admin(AdminCommand::FindOwner { topic: topic() })[..], [AdminReply::Done]));
+    assert_eq!(fixture.owner(), Owner::Remote(NodeId(2)));
 }
 
 #[test]
-fn a_bundle_on_its_way_to_a_node_that_went_down_is_free_for_whoever_is_asked_next() {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    bed.ask(create());
-    let bundle = bed.broker.core().bundle_of(&topic()).unwrap();
-    let wish = bed.broker.core().cluster.view().unwrap().move_bundle(&bundle, NodeId(2)).unwrap();
+fn a_bundle_moving_to_a_dead_node_is_released() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.admin(create());
+    let bundle = fixture.broker.core().bundle_of(&topic()).unwrap();
+    let move_txn = fixture.broker.core().cluster.view().unwrap().move_bundle(&bundle, NodeId(2)).unwrap();
     // Node 2 goes down, and this one hears of the wish first.
     let writes = vec![Write::Delete { key: keys::alive_key(NodeId(2)) }];
-    bed.store.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
-    let (_, events) = bed.store.apply(&wish);
-    bed.hear(BrokerInput::MetaEvents(events));
-    assert_eq!(bed.owner(), Owner::Nobody);
+    fixture.store.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
+    let (_, events) = fixture.store.apply(&move_txn);
+    fixture.handle(BrokerInput::MetaEvents(events));
+    assert_eq!(fixture.owner(), Owner::Unowned);
 }
 
 #[test]
-fn an_unloaded_bundle_is_free_for_whoever_is_asked_next() {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    let (namespace, bundle) = bed.broker.core().bundle_of(&topic()).unwrap();
-    bed.ask(AdminCommand::UnloadBundle { namespace, bundle });
-    assert_eq!(bed.owner(), Owner::Nobody);
+fn an_unloaded_bundle_has_no_owner() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    let (namespace, bundle) = fixture.broker.core().bundle_of(&topic()).unwrap();
+    fixture.admin(AdminCommand::UnloadBundle { namespace, bundle });
+    assert_eq!(fixture.owner(), Owner::Unowned);
 }
 
 #[test]
 fn a_client_that_knows_the_new_owner_before_the_owner_does_is_served() {
-    let mut bed = Bed::new(true);
-    bed.give(2);
-    bed.connect();
-    bed.give_unheard(1);
-    assert_eq!(bed.owner(), Owner::By(NodeId(2)), "the change has not arrived");
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(2);
+    fixture.connect();
+    fixture.assign_unnotified(1);
+    assert_eq!(fixture.owner(), Owner::Remote(NodeId(2)), "the change has not arrived");
     let producer = CommandProducer {
         topic: topic().to_string(),
         producer_id: 1,
@@ -258,177 +258,184 @@ fn a_client_that_knows_the_new_owner_before_the_owner_does_is_served() {
         producer_name: Some("p".to_owned()),
         ..CommandProducer::default()
     };
-    bed.frame(producer);
-    bed.subscribe();
-    assert!(matches!(bed.owner(), Owner::Us { .. }));
-    assert_eq!(bed.broker.stats(NOW).topics, 1);
+    fixture.frame(producer);
+    fixture.subscribe();
+    assert!(matches!(fixture.owner(), Owner::Local { .. }));
+    assert_eq!(fixture.broker.stats(NOW).topics, 1);
     // The subscription waits for its cursor, and bookies are silent here.
-    assert!(matches!(bed.answers[..], [Command::ProducerSuccess(_)]), "{:?}", bed.answers);
+    assert!(matches!(fixture.responses[..], [Command::ProducerSuccess(_)]), "{:?}", fixture.responses);
 }
 
 #[test]
-fn a_client_that_was_sent_here_wrongly_is_refused_after_the_metadata_was_asked() {
-    let mut bed = Bed::new(true);
-    bed.give(2);
-    bed.connect();
-    bed.subscribe();
-    let [Command::Error(error)] = &bed.answers[..] else { panic!("{:?}", bed.answers) };
+fn a_misdirected_client_is_rejected_after_an_ownership_check() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(2);
+    fixture.connect();
+    fixture.subscribe();
+    let [Command::Error(error)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
     assert_eq!((error.request_id, error.error), (7, ServerError::ServiceNotReady as i32));
-    assert_eq!(bed.broker.stats(NOW).topics, 0, "I1");
+    assert_eq!(fixture.broker.stats(NOW).topics, 0, "I1");
 }
 
 #[test]
 fn i4_a_held_command_is_dropped_when_its_consumer_or_its_connection_closes() {
     for whole in [false, true] {
-        let mut bed = Bed::new(true);
-        bed.give(2);
-        bed.connect();
-        bed.give_unheard(1);
-        bed.slow = Some(Vec::new());
-        bed.subscribe();
+        let mut fixture = TwoNodeBroker::new(true);
+        fixture.assign_to(2);
+        fixture.connect();
+        fixture.assign_unnotified(1);
+        fixture.delayed = Some(Vec::new());
+        fixture.subscribe();
         if whole {
-            bed.hear(BrokerInput::Client(ClientInput::Closed { conn: CONN }));
+            fixture.handle(BrokerInput::Client(ClientInput::Closed { conn: CONN }));
         } else {
-            bed.frame(CommandCloseConsumer { consumer_id: 1, request_id: 8, ..CommandCloseConsumer::default() });
+            fixture.frame(CommandCloseConsumer { consumer_id: 1, request_id: 8, ..CommandCloseConsumer::default() });
         }
-        bed.answers.clear();
-        while let Some(later) = bed.slow.replace(Vec::new()).filter(|later| !later.is_empty()) {
-            later.into_iter().for_each(|input| bed.hear(input));
+        fixture.responses.clear();
+        while let Some(later) = fixture.delayed.replace(Vec::new()).filter(|later| !later.is_empty()) {
+            later.into_iter().for_each(|input| fixture.handle(input));
         }
-        assert_eq!((bed.broker.stats(NOW).topics, bed.answers.len()), (0, 0), "I4");
+        assert_eq!((fixture.broker.stats(NOW).topics, fixture.responses.len()), (0, 0), "I4");
     }
 }
 
 #[test]
-fn a_node_that_is_cut_off_ends_its_topics_and_serves_them_again_when_nobody_took_them() {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    bed.ask(create());
-    bed.connect();
-    bed.frame(CommandProducer {
+fn an_isolated_node_drops_its_topics_and_resumes_if_not_taken_over() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.admin(create());
+    fixture.connect();
+    fixture.frame(CommandProducer {
         topic: topic().to_string(),
         producer_id: 1,
         request_id: 6,
         producer_name: Some("p".to_owned()),
         ..CommandProducer::default()
     });
-    bed.answers.clear();
-    bed.broker.set_apart(NOW, true);
-    bed.settle();
-    assert!(matches!(bed.answers[..], [Command::CloseProducer(_)]), "its clients go elsewhere: {:?}", bed.answers);
-    assert_eq!(bed.broker.stats(NOW).topics, 0);
-    let replies = bed.ask(AdminCommand::FindOwner { topic: topic() });
+    fixture.responses.clear();
+    fixture.broker.set_isolated(NOW, true);
+    fixture.settle();
+    assert!(
+        matches!(fixture.responses[..], [Command::CloseProducer(_)]),
+        "its clients go elsewhere: {:?}",
+        fixture.responses
+    );
+    assert_eq!(fixture.broker.stats(NOW).topics, 0);
+    let replies = fixture.admin(AdminCommand::FindOwner { topic: topic() });
     let [AdminReply::Failed(failure)] = &replies[..] else { panic!("{replies:?}") };
     assert!(failure.reason.contains("lost the majority of its region"), "{failure:?}");
-    bed.broker.set_apart(NOW, false);
-    bed.settle();
-    assert!(matches!(bed.owner(), Owner::Us { epoch: 1, .. }));
+    fixture.broker.set_isolated(NOW, false);
+    fixture.settle();
+    assert!(matches!(fixture.owner(), Owner::Local { epoch: 1, .. }));
 }
 
-fn look_up(bed: &mut Bed) {
-    bed.frame(CommandLookupTopic { topic: topic().to_string(), request_id: 9, ..CommandLookupTopic::default() });
+fn look_up(fixture: &mut TwoNodeBroker) {
+    fixture.frame(CommandLookupTopic { topic: topic().to_string(), request_id: 9, ..CommandLookupTopic::default() });
 }
 
 #[test]
 fn i5_a_lookup_of_a_lost_node_waits_for_the_takeover() {
-    let mut bed = Bed::new(true);
-    bed.give(2);
-    bed.connect();
-    bed.broker.set_peer(NOW, NodeId(2), false);
-    look_up(&mut bed);
-    assert!(bed.answers.is_empty(), "{:?}", bed.answers);
-    bed.change(vec![Write::Delete { key: keys::alive_key(NodeId(2)) }]);
-    let [Command::LookupTopicResponse(found)] = &bed.answers[..] else { panic!("{:?}", bed.answers) };
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(2);
+    fixture.connect();
+    fixture.broker.set_peer(NOW, NodeId(2), false);
+    look_up(&mut fixture);
+    assert!(fixture.responses.is_empty(), "{:?}", fixture.responses);
+    fixture.change(vec![Write::Delete { key: keys::alive_key(NodeId(2)) }]);
+    let [Command::LookupTopicResponse(found)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
     assert_eq!(found.broker_service_url.as_deref(), Some("pulsar://one:6650"), "I5");
 }
 
 #[test]
 fn i5_a_lookup_is_answered_when_the_node_is_back_and_in_the_end_in_any_case() {
     for comes_back in [true, false] {
-        let mut bed = Bed::new(true);
-        bed.give(2);
-        bed.connect();
-        bed.broker.set_peer(NOW, NodeId(2), false);
-        look_up(&mut bed);
-        assert!(bed.answers.is_empty(), "{:?}", bed.answers);
+        let mut fixture = TwoNodeBroker::new(true);
+        fixture.assign_to(2);
+        fixture.connect();
+        fixture.broker.set_peer(NOW, NodeId(2), false);
+        look_up(&mut fixture);
+        assert!(fixture.responses.is_empty(), "{:?}", fixture.responses);
         if comes_back {
-            bed.broker.set_peer(NOW, NodeId(2), true);
+            fixture.broker.set_peer(NOW, NodeId(2), true);
         } else {
             let late = Now { mono: NOW.mono + TAKEOVER_MAX, ..NOW };
-            assert!(bed.broker.next_deadline().is_some_and(|at| at <= late.mono), "I5");
-            bed.broker.on_deadline(late);
+            assert!(fixture.broker.next_deadline().is_some_and(|at| at <= late.mono), "I5");
+            fixture.broker.on_deadline(late);
         }
-        bed.settle();
-        let [Command::LookupTopicResponse(found)] = &bed.answers[..] else { panic!("{:?}", bed.answers) };
+        fixture.settle();
+        let [Command::LookupTopicResponse(found)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
         assert_eq!(found.broker_service_url.as_deref(), Some("pulsar://two:6650"), "I5");
     }
 }
 
-fn split(bed: &mut Bed) -> Vec<AdminReply> {
-    let (namespace, bundle) = bed.broker.core().bundle_of(&topic()).unwrap();
-    bed.ask(AdminCommand::SplitBundle { namespace, bundle, how: SplitHow::Range, unload: false })
+fn split(fixture: &mut TwoNodeBroker) -> Vec<AdminReply> {
+    let (namespace, bundle) = fixture.broker.core().bundle_of(&topic()).unwrap();
+    fixture.admin(AdminCommand::SplitBundle { namespace, bundle, strategy: SplitStrategy::Range, unload: false })
 }
 
 /// Answers what the metadata was asked, and what is asked because of that, until all is answered.
-fn hurry(bed: &mut Bed) {
-    while let Some(later) = bed.slow.replace(Vec::new()).filter(|later| !later.is_empty()) {
-        later.into_iter().for_each(|input| bed.hear(input));
+fn flush_meta(fixture: &mut TwoNodeBroker) {
+    while let Some(later) = fixture.delayed.replace(Vec::new()).filter(|later| !later.is_empty()) {
+        later.into_iter().for_each(|input| fixture.handle(input));
     }
-    bed.slow = None;
+    fixture.delayed = None;
 }
 
 #[test]
-fn i7_i8_topics_of_a_bundle_close_before_it_is_divided_and_open_under_the_parts_owner() {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    bed.ask(create());
-    assert_eq!(bed.broker.stats(NOW).topics, 1);
-    let (whole, guard) = (bed.broker.core().bundle_of(&topic()).unwrap(), bed.broker.core().guard_of(&topic()));
-    assert!(matches!(split(&mut bed)[..], [AdminReply::Done]), "I8");
-    assert_eq!(bed.broker.stats(NOW).topics, 0, "I7");
-    let part = bed.broker.core().bundle_of(&topic()).unwrap();
+fn i7_i8_topics_close_before_a_split_and_reopen_under_the_new_bundle() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.admin(create());
+    assert_eq!(fixture.broker.stats(NOW).topics, 1);
+    let (whole, guard) = (fixture.broker.core().bundle_of(&topic()).unwrap(), fixture.broker.core().guard_of(&topic()));
+    assert!(matches!(split(&mut fixture)[..], [AdminReply::Done]), "I8");
+    assert_eq!(fixture.broker.stats(NOW).topics, 0, "I7");
+    let part = fixture.broker.core().bundle_of(&topic()).unwrap();
     assert!(part != whole && whole.1.contains(part.1.lower), "{part:?} of {whole:?}");
-    assert!(matches!(bed.owner(), Owner::Us { epoch: 2, .. }));
-    assert_ne!(bed.broker.core().guard_of(&topic()), guard);
+    assert!(matches!(fixture.owner(), Owner::Local { epoch: 2, .. }));
+    assert_ne!(fixture.broker.core().guard_of(&topic()), guard);
     let late = MetaRequest::Txn { compare: guard.into_iter().collect(), writes: Vec::new() };
-    assert!(matches!(bed.store.apply(&late).0, MetaResponse::Conflict { .. }), "an old topic writes nothing any more");
+    assert!(
+        matches!(fixture.store.apply(&late).0, MetaResponse::Conflict { .. }),
+        "an old topic writes nothing any more"
+    );
     let stats = AdminCommand::Topic { topic: topic(), op: TopicOp::Stats };
-    bed.ask(stats);
-    assert_eq!(bed.broker.stats(NOW).topics, 1, "it opens again");
+    fixture.admin(stats);
+    assert_eq!(fixture.broker.stats(NOW).topics, 1, "it opens again");
 }
 
 #[test]
-fn a_lookup_during_a_division_is_answered_once_the_parts_are_known() {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    bed.connect();
-    bed.slow = Some(Vec::new());
-    assert!(split(&mut bed).is_empty());
-    look_up(&mut bed);
-    assert!(bed.answers.is_empty(), "{:?}", bed.answers);
-    hurry(&mut bed);
-    let [Command::LookupTopicResponse(found)] = &bed.answers[..] else { panic!("{:?}", bed.answers) };
+fn a_lookup_during_a_split_is_answered_once_the_parts_are_known() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.connect();
+    fixture.delayed = Some(Vec::new());
+    assert!(split(&mut fixture).is_empty());
+    look_up(&mut fixture);
+    assert!(fixture.responses.is_empty(), "{:?}", fixture.responses);
+    flush_meta(&mut fixture);
+    let [Command::LookupTopicResponse(found)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
     assert_eq!(found.broker_service_url.as_deref(), Some("pulsar://one:6650"));
-    assert!(matches!(bed.replies[..], [AdminReply::Done]), "I8");
+    assert!(matches!(fixture.replies[..], [AdminReply::Done]), "I8");
 }
 
 #[test]
-fn a_division_goes_on_over_a_change_of_policies_and_not_over_a_loss_of_the_bundle() {
+fn a_split_survives_a_policy_change_but_not_the_loss_of_the_bundle() {
     for lost in [false, true] {
-        let mut bed = Bed::new(true);
-        bed.give(1);
-        bed.slow = Some(Vec::new());
-        assert!(split(&mut bed).is_empty());
+        let mut fixture = TwoNodeBroker::new(true);
+        fixture.assign_to(1);
+        fixture.delayed = Some(Vec::new());
+        assert!(split(&mut fixture).is_empty());
         if lost {
-            bed.change(vec![Write::Delete { key: keys::alive_key(NodeId(1)) }]);
+            fixture.change(vec![Write::Delete { key: keys::alive_key(NodeId(1)) }]);
         } else {
             let key = keys::namespace_key(topic().namespace());
-            let value = bed.store.get(&key).unwrap().value.clone();
-            bed.put(key, value);
+            let value = fixture.store.get(&key).unwrap().value.clone();
+            fixture.put(key, value);
         }
-        hurry(&mut bed);
-        let count = bed.broker.core().directory.namespace(topic().namespace()).unwrap().bundles.ranges().count();
-        let replies = std::mem::take(&mut bed.replies);
+        flush_meta(&mut fixture);
+        let count = fixture.broker.core().directory.namespace(topic().namespace()).unwrap().bundles.ranges().count();
+        let replies = std::mem::take(&mut fixture.replies);
         if lost {
             let [AdminReply::Failed(failure)] = &replies[..] else { panic!("I8: {replies:?}") };
             assert!(failure.reason.contains("moving or being split"), "{failure:?}");
@@ -440,21 +447,21 @@ fn a_division_goes_on_over_a_change_of_policies_and_not_over_a_loss_of_the_bundl
 }
 
 #[test]
-fn i6_a_node_that_has_not_heard_of_a_division_assigns_nothing_of_the_whole() {
-    let mut bed = Bed::new(true);
-    bed.connect();
+fn i6_a_node_with_a_stale_view_does_not_assign_a_split_bundle() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.connect();
     let key = keys::namespace_key(topic().namespace());
-    let whole = bed.broker.core().bundle_of(&topic()).unwrap();
-    let mut record: PolicyRecord = serde_json::from_slice(&bed.store.get(&key).unwrap().value).unwrap();
+    let whole = fixture.broker.core().bundle_of(&topic()).unwrap();
+    let mut record: PolicyRecord = serde_json::from_slice(&fixture.store.get(&key).unwrap().value).unwrap();
     record.policies.bundles = record.policies.bundles.split(whole.1, &[whole.1.middle().unwrap()]).unwrap();
     let value = serde_json::to_vec(&record).unwrap().into();
     let put = MetaRequest::Txn { compare: Vec::new(), writes: vec![Write::Put { key, value }] };
-    let (_, unheard) = bed.store.apply(&put);
-    look_up(&mut bed);
-    assert!(bed.answers.is_empty(), "I6: it waits for the change: {:?}", bed.answers);
-    assert_eq!(bed.store.get(&keys::owner_key(&whole.0, whole.1)), None, "I6");
-    bed.hear(BrokerInput::MetaEvents(unheard));
-    let [Command::LookupTopicResponse(found)] = &bed.answers[..] else { panic!("{:?}", bed.answers) };
+    let (_, events) = fixture.store.apply(&put);
+    look_up(&mut fixture);
+    assert!(fixture.responses.is_empty(), "I6: it waits for the change: {:?}", fixture.responses);
+    assert_eq!(fixture.store.get(&keys::owner_key(&whole.0, whole.1)), None, "I6");
+    fixture.handle(BrokerInput::MetaEvents(events));
+    let [Command::LookupTopicResponse(found)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
     assert!(found.broker_service_url.is_some());
-    assert!(matches!(bed.owner(), Owner::Us { epoch: 1, .. }));
+    assert!(matches!(fixture.owner(), Owner::Local { epoch: 1, .. }));
 }

@@ -2,8 +2,8 @@
 //!
 //! **Not here**  Storing it, and again when something came between (`policy_sync`); merging field by field (`tenancy`).
 
-use crate::core::Core;
-use crate::home;
+use crate::context::BrokerContext;
+use crate::primary;
 use base::{NamespaceName, RegionName, TenantName, TopicName};
 use parity::Divergence;
 use serde::Serialize;
@@ -14,33 +14,33 @@ use tenancy::{PartitionedRecord, PolicyRecord, TenantInfo, TopicPolicyRecord};
 pub(super) type Merged = Result<Option<Vec<u8>>, String>;
 
 /// Whether the namespace replicates with that region (`policy_sync` I1).
-pub(super) fn is_shared(namespace: &NamespaceName, with: &RegionName, core: &Core) -> bool {
+pub(super) fn is_shared(namespace: &NamespaceName, with: &RegionName, core: &BrokerContext) -> bool {
     let record = core.directory.namespace_record(namespace);
     record.is_some_and(|record| record.policies.replication_clusters.contains(with))
 }
 
 /// The same for a topic, which may live in other regions than its namespace.
-pub(super) fn is_topic_shared(topic: &TopicName, with: &RegionName, core: &Core) -> bool {
+pub(super) fn is_topic_shared(topic: &TopicName, with: &RegionName, core: &BrokerContext) -> bool {
     core.directory.effective(topic).is_some_and(|policies| policies.replication_clusters.contains(with))
 }
 
 /// Whether the record is about something that was deleted here and is not there again.
-pub(super) fn is_deleted(key: &Key, core: &Core) -> bool {
+pub(super) fn is_deleted(key: &Key, core: &BrokerContext) -> bool {
     let directory = &core.directory;
     match key {
         Key::Namespace(name) => {
-            directory.deleted().namespace(name).is_some() && directory.namespace_record(name).is_none()
+            directory.tombstones().namespace(name).is_some() && directory.namespace_record(name).is_none()
         }
-        Key::Partitioned(topic) if !directory.deleted().was_partitioned(topic) => false,
+        Key::Partitioned(topic) if !directory.tombstones().was_partitioned(topic) => false,
         Key::TopicPolicies(topic) | Key::Partitioned(topic) => {
-            directory.deleted().covers(topic) && !directory.has_topic(topic) && directory.partitions(topic).is_none()
+            directory.tombstones().covers(topic) && !directory.has_topic(topic) && directory.partitions(topic).is_none()
         }
         _ => false,
     }
 }
 
 /// What holds here when region `from` has this record.
-pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &Core) -> Merged {
+pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerContext) -> Merged {
     match key {
         Key::Tenant(name) => merge_tenant(from, name, value, core),
         Key::Namespace(namespace) => merge_namespace(from, namespace, value, core),
@@ -48,8 +48,8 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &Core) -> 
         Key::Partitioned(topic) if is_shared(topic.namespace(), from, core) || is_topic_shared(topic, from, core) => {
             merge_partitions(from, topic, value, core)
         }
-        Key::Home(namespace) if is_shared(namespace, from, core) => {
-            home::merge(core.directory.home(namespace), value, core)
+        Key::Primary(namespace) if is_shared(namespace, from, core) => {
+            primary::merge(core.directory.primary(namespace), value, core)
         }
         Key::Schema(topic, _) if is_topic_shared(topic, from, core) => Ok(Some(value.to_vec())),
         _ => Ok(None),
@@ -65,7 +65,7 @@ fn changed<T: Serialize + PartialEq>(ours: &T, merged: &T) -> Merged {
 }
 
 /// A tenant is created in each region; one that does not let the other region in takes nothing from it.
-fn merge_tenant(from: &RegionName, name: &TenantName, value: &[u8], core: &Core) -> Merged {
+fn merge_tenant(from: &RegionName, name: &TenantName, value: &[u8], core: &BrokerContext) -> Merged {
     match core.directory.tenant(name) {
         Some(ours) if ours.allowed_clusters.contains(from) => {
             let theirs: TenantInfo = serde_json::from_slice(value).map_err(text_of)?;
@@ -75,7 +75,7 @@ fn merge_tenant(from: &RegionName, name: &TenantName, value: &[u8], core: &Core)
     }
 }
 
-fn merge_namespace(from: &RegionName, namespace: &NamespaceName, value: &[u8], core: &Core) -> Merged {
+fn merge_namespace(from: &RegionName, namespace: &NamespaceName, value: &[u8], core: &BrokerContext) -> Merged {
     let theirs: PolicyRecord = serde_json::from_slice(value).map_err(text_of)?;
     if !theirs.policies.replication_clusters.contains(from) {
         return Ok(None); // I1
@@ -91,7 +91,7 @@ fn merge_namespace(from: &RegionName, namespace: &NamespaceName, value: &[u8], c
     if merged.policies.replication_clusters.contains(from) { changed(ours, &merged) } else { Ok(None) }
 }
 
-fn merge_topic(topic: &TopicName, value: &[u8], core: &Core) -> Merged {
+fn merge_topic(topic: &TopicName, value: &[u8], core: &BrokerContext) -> Merged {
     let theirs: TopicPolicyRecord = serde_json::from_slice(value).map_err(text_of)?;
     match core.directory.topic_policies(topic) {
         Some(ours) => changed(ours, &ours.merged(&theirs).map_err(text_of)?),
@@ -100,7 +100,7 @@ fn merge_topic(topic: &TopicName, value: &[u8], core: &Core) -> Merged {
 }
 
 /// Partitions are only ever added, so the larger number holds.
-fn merge_partitions(from: &RegionName, topic: &TopicName, value: &[u8], core: &Core) -> Merged {
+fn merge_partitions(from: &RegionName, topic: &TopicName, value: &[u8], core: &BrokerContext) -> Merged {
     let theirs: PartitionedRecord = serde_json::from_slice(value).map_err(text_of)?;
     if core.directory.has_topic(topic) {
         return Err(Divergence::Partitioning { partitioned: from, plain: &core.options.region_name }.explain(topic));

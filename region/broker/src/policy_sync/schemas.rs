@@ -4,12 +4,12 @@
 //! regions meet. Numbers of versions name the region that gave them (`schema::SchemaRegistry`), so two regions never mean two
 //! schemas by one number, and a message's version is understood wherever the message is.
 //!
-//! **Not here**  Clients that ask for a version on its way (`schema_questions`).
+//! **Not here**  Clients that ask for a version on its way (`schema_queries`).
 //!
 //! **Tests**  `tests/schemas.rs`.
 
 use crate::broker::Broker;
-use crate::core::Core;
+use crate::context::BrokerContext;
 use crate::io::BrokerEffect;
 use crate::outbox::Outbox;
 use crate::policy_sync::merge::is_topic_shared;
@@ -24,7 +24,7 @@ use wire::region::RegionFrame;
 const VERSION_UNITS: u64 = 4;
 const BYTES_PER_UNIT: usize = 1024;
 
-pub(super) fn send(topic: &TopicName, stored: &StoredSchema, to: &RegionName, core: &Core, out: &mut Outbox) {
+pub(super) fn send(topic: &TopicName, stored: &StoredSchema, to: &RegionName, core: &BrokerContext, out: &mut Outbox) {
     let (key, version, writer) =
         (Key::Schema(topic.clone(), stored.version).text(), stored.version, core.options.region);
     let value = Some(encode(&stored.schema, stored.registered_ms));
@@ -36,14 +36,14 @@ pub(super) fn send(topic: &TopicName, stored: &StoredSchema, to: &RegionName, co
 }
 
 /// The connected regions, without this one, that a topic replicates to.
-fn regions_of(topic: &TopicName, core: &Core) -> Vec<RegionName> {
+fn regions_of(topic: &TopicName, core: &BrokerContext) -> Vec<RegionName> {
     let policies = core.directory.effective(topic).filter(|_| core.is_gateway);
     let regions = policies.into_iter().flat_map(|policies| policies.replication_clusters);
     regions.filter(|region| region != core.directory.cluster_name() && core.is_region_up(region)).collect()
 }
 
 /// A schema is in the metadata: others hear of it if it was registered here.
-pub(crate) fn send_registered(key: &str, known: &SchemaRegistry, core: &Core, out: &mut Outbox) {
+pub(crate) fn send_registered(key: &str, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) {
     let Some(Key::Schema(topic, version)) = Key::parse(key) else { return };
     if let Some(stored) = known.registered(&topic, version).filter(|_| region_of(version) == Some(core.options.region))
     {
@@ -53,7 +53,7 @@ pub(crate) fn send_registered(key: &str, known: &SchemaRegistry, core: &Core, ou
 
 /// Which schemas are to be sent.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Scope {
+pub(crate) enum TransferScope {
     /// All, to a region that has connected.
     Region(RegionName),
     /// Those of a namespace whose regions have changed.
@@ -62,7 +62,7 @@ pub(crate) enum Scope {
 
 #[derive(Debug)]
 struct Transfer {
-    scope: Scope,
+    scope: TransferScope,
     /// The key of the topic and the version that come next.
     next: (String, u64),
 }
@@ -77,11 +77,18 @@ pub(crate) struct SchemaTransfers {
 
 impl SchemaTransfers {
     /// Starts a transfer, or restarts the one with this scope: a lost connection may have dropped what that has sent.
-    pub(crate) fn start(&mut self, now: Mono, scope: Scope, known: &SchemaRegistry, core: &Core, out: &mut Outbox) {
+    pub(crate) fn start(
+        &mut self,
+        now: Mono,
+        scope: TransferScope,
+        known: &SchemaRegistry,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) {
         self.queue.retain(|transfer| transfer.scope != scope);
         let first_key = match &scope {
-            Scope::Region(_) => String::new(),
-            Scope::Namespace(namespace) => schemas_prefix(namespace),
+            TransferScope::Region(_) => String::new(),
+            TransferScope::Namespace(namespace) => schemas_prefix(namespace),
         };
         self.queue.push_front(Transfer { scope, next: (first_key, 0) });
         self.advance(now, known, core, out);
@@ -91,7 +98,7 @@ impl SchemaTransfers {
         self.queue.front().map(|_| self.due)
     }
 
-    pub(crate) fn advance(&mut self, now: Mono, known: &SchemaRegistry, core: &Core, out: &mut Outbox) {
+    pub(crate) fn advance(&mut self, now: Mono, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) {
         let Some(transfer) = self.queue.pop_front() else { return };
         if let Some(next) = transfer.send_some(known, core, out) {
             self.queue.push_back(Transfer { next, ..transfer });
@@ -102,13 +109,13 @@ impl SchemaTransfers {
 
 impl Transfer {
     /// Returns where to continue if the budget is spent before the end.
-    fn send_some(&self, known: &SchemaRegistry, core: &Core, out: &mut Outbox) -> Option<(String, u64)> {
+    fn send_some(&self, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) -> Option<(String, u64)> {
         for (topic, versions) in known.topics_from(self.next.0.clone()) {
             let mut regions = regions_of(&topic, core);
             match &self.scope {
-                Scope::Region(only) => regions.retain(|region| region == only),
-                Scope::Namespace(only) if only == topic.namespace() => (),
-                Scope::Namespace(_) => return None,
+                TransferScope::Region(only) => regions.retain(|region| region == only),
+                TransferScope::Namespace(only) if only == topic.namespace() => (),
+                TransferScope::Namespace(_) => return None,
             }
             let key = schema_key(&topic);
             let first = if key == self.next.0 { self.next.1 } else { 0 };
@@ -129,9 +136,10 @@ impl Transfer {
 
 impl Broker {
     /// Another region has a record.
-    pub(crate) fn take_record(&mut self, from: &RegionName, key: String, value: Option<Bytes>) {
+    pub(crate) fn receive_record(&mut self, from: &RegionName, key: String, value: Option<Bytes>) {
         if let Some(Key::Schema(topic, version)) = Key::parse(&key)
-            && let Some(is_same) = self.schemas.known.holds(&topic, version, value.as_deref().unwrap_or_default())
+            && let Some(is_same) =
+                self.schemas.registry.matches_version(&topic, version, value.as_deref().unwrap_or_default())
         {
             if !is_same && value.is_some() && is_topic_shared(&topic, from, &self.core) {
                 let text = format!(
@@ -142,6 +150,6 @@ impl Broker {
             }
             return;
         }
-        self.policy_sync.take_record(from, key, value, &self.core, &mut self.out);
+        self.policy_sync.receive_record(from, key, value, &self.core, &mut self.out);
     }
 }

@@ -3,7 +3,7 @@
 mod schemas;
 
 use crate::broker::Broker;
-use crate::core::{BrokerOptions, Core};
+use crate::context::{BrokerContext, BrokerOptions};
 use crate::io::{BrokerEffect, BrokerInput, RegionEvent};
 use crate::policy_sync::STORING_MAX;
 use auth::{Action, Authenticator};
@@ -11,9 +11,9 @@ use base::{Mono, NamespaceName, Now, RegionId, RegionName, RequestId, Rng, Topic
 use meta_api::{MetaEvent, MetaRequest, MetaState, Write};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use tenancy::keys::{home_key, namespace_key, partitioned_key, tenant_key, topic_policies_key};
+use tenancy::keys::{namespace_key, partitioned_key, primary_key, tenant_key, topic_policies_key};
 use tenancy::{
-    Authorization, BrokerDefaults, HomeRecord, PartitionedRecord, Policies, PolicyRecord, TenantInfo, TopicPolicies,
+    Authorization, BrokerDefaults, PartitionedRecord, Policies, PolicyRecord, PrimaryRecord, TenantInfo, TopicPolicies,
     TopicPolicyRecord,
 };
 use wire::region::RegionFrame;
@@ -50,7 +50,7 @@ impl Region {
     /// A region with the tenant `acme`, in contact with `other`.
     fn new(name: &str, number: u8, other: &str) -> Self {
         let options = BrokerOptions::standard(region(name), RegionId(number));
-        let core = Core::new(options, BrokerDefaults::standalone(), Authenticator::Off, Authorization::Off);
+        let core = BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::Off, Authorization::Off);
         let mut made = Self {
             name: region(name),
             broker: Broker::new(core, Rng::new(7)),
@@ -61,7 +61,7 @@ impl Region {
             slow: None,
         };
         made.put(&tenant_key(namespace().tenant()), &TenantInfo::default());
-        made.hear(BrokerInput::Region(RegionEvent::Up { region: region(other) }));
+        made.handle(BrokerInput::Region(RegionEvent::Up { region: region(other) }));
         made
     }
 
@@ -74,24 +74,24 @@ impl Region {
     fn write(&mut self, writes: Vec<Write>) {
         let (_, events) = self.meta.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
         self.events.extend(events);
-        self.tell();
+        self.deliver_events();
     }
 
     /// Tells the broker of every change.
-    fn tell(&mut self) {
+    fn deliver_events(&mut self) {
         while let Some(event) = self.events.pop_front() {
-            self.hear(BrokerInput::MetaEvents(vec![event]));
+            self.handle(BrokerInput::MetaEvents(vec![event]));
         }
     }
 
-    /// Hands an input in and carries out what comes of it; changes wait for [`Self::tell`].
-    fn hear(&mut self, input: BrokerInput) {
+    /// Hands an input in and carries out what comes of it; changes wait for [`Self::deliver_events`].
+    fn handle(&mut self, input: BrokerInput) {
         self.broker.handle(NOW, input);
         for effect in self.broker.take_effects() {
             match effect {
                 BrokerEffect::Meta { id, request } => match &mut self.slow {
                     Some(slow) => slow.push_back((id, request)),
-                    None => self.answer(id, &request),
+                    None => self.execute_meta(id, &request),
                 },
                 BrokerEffect::Region { frame, .. } => self.sent.push_back(frame),
                 BrokerEffect::Alarm { text } => self.alarms.push(text),
@@ -100,16 +100,16 @@ impl Region {
         }
     }
 
-    fn answer(&mut self, id: RequestId, request: &MetaRequest) {
+    fn execute_meta(&mut self, id: RequestId, request: &MetaRequest) {
         let (response, events) = self.meta.apply(request);
         self.events.extend(events);
-        self.hear(BrokerInput::Meta { id, response });
+        self.handle(BrokerInput::Meta { id, response });
     }
 
     /// Takes a frame of `from` in.
     fn receive(&mut self, from: &str, frame: RegionFrame) {
-        self.hear(BrokerInput::Region(RegionEvent::Frame { from: region(from), frame }));
-        self.tell();
+        self.handle(BrokerInput::Region(RegionEvent::Frame { from: region(from), frame }));
+        self.deliver_events();
     }
 
     fn namespace(&self) -> Option<PolicyRecord> {
@@ -143,7 +143,7 @@ fn pair() -> (Region, Region) {
 }
 
 /// Two regions that both have the namespace, which replicates between them.
-fn met() -> (Region, Region) {
+fn synced_pair() -> (Region, Region) {
     let (mut east, mut west) = pair();
     east.put(&namespace_key(&namespace()), &policies(1, "east", &["east", "west"], 0));
     exchange(&mut east, &mut west);
@@ -169,7 +169,7 @@ fn frame(key: String, record: &impl Serialize) -> RegionFrame {
 
 #[test]
 fn records_follow_to_the_regions_of_their_namespace() {
-    let (mut east, mut west) = met();
+    let (mut east, mut west) = synced_pair();
     assert_eq!(west.namespace(), east.namespace());
     east.put(&topic_policies_key(&topic()), &overrides(1, "east", 60));
     east.put(&partitioned_key(&topic()), &PartitionedRecord { partitions: 4, ..PartitionedRecord::default() });
@@ -191,16 +191,16 @@ fn records_of_a_namespace_that_begins_to_replicate_follow_it() {
 }
 
 #[test]
-fn records_that_were_written_while_the_regions_were_apart_come_when_they_meet() {
-    let (mut east, mut west) = met();
+fn records_written_during_a_partition_arrive_on_reconnect() {
+    let (mut east, mut west) = synced_pair();
     let down = |name| BrokerInput::Region(RegionEvent::Down { region: region(name), reason: "cut".to_owned() });
-    east.hear(down("west"));
-    west.hear(down("east"));
+    east.handle(down("west"));
+    west.handle(down("east"));
     east.put(&topic_policies_key(&topic()), &overrides(1, "east", 60));
     west.put(&namespace_key(&namespace()), &policies(2, "west", &["east", "west"], 7));
     assert!(east.sent.is_empty() && west.sent.is_empty());
-    east.hear(BrokerInput::Region(RegionEvent::Up { region: region("west") }));
-    west.hear(BrokerInput::Region(RegionEvent::Up { region: region("east") }));
+    east.handle(BrokerInput::Region(RegionEvent::Up { region: region("west") }));
+    west.handle(BrokerInput::Region(RegionEvent::Up { region: region("east") }));
     exchange(&mut east, &mut west);
     assert_eq!(east.namespace(), Some(policies(2, "west", &["east", "west"], 7)));
     assert_eq!((west.namespace(), west.topic()), (east.namespace(), east.topic()));
@@ -211,7 +211,7 @@ fn the_newer_record_wins_by_version_and_then_by_writer_in_whatever_order_they_co
     // (version, writer) from the oldest to the newest; the TTL says which one it is.
     let ranked = [(1, "west"), (2, "east"), (2, "west"), (3, "east")];
     for (first, second) in (0..ranked.len()).flat_map(|a| (0..ranked.len()).map(move |b| (a, b))) {
-        let (mut east, _) = met();
+        let (mut east, _) = synced_pair();
         let ttl = |rank: usize| i32::try_from(rank).unwrap() + 100;
         for rank in [first, second] {
             let (version, writer) = ranked[rank];
@@ -227,7 +227,7 @@ fn the_newer_record_wins_by_version_and_then_by_writer_in_whatever_order_they_co
 
 #[test]
 fn an_older_or_the_same_record_changes_nothing() {
-    let (mut east, _) = met();
+    let (mut east, _) = synced_pair();
     east.put(&topic_policies_key(&topic()), &overrides(5, "east", 60));
     let before = east.meta.revision();
     for version in [0, 1] {
@@ -247,7 +247,7 @@ fn of_two_partition_counts_the_larger_wins_and_properties_stay_a_regions_own() {
         properties: BTreeMap::from([("owner".to_owned(), owner.to_owned())]),
     };
     let key = partitioned_key(&topic());
-    let (mut east, mut west) = met();
+    let (mut east, mut west) = synced_pair();
     east.put(&key, &own(4, "east"));
     exchange(&mut east, &mut west);
     west.put(&key, &own(6, "west"));
@@ -259,8 +259,8 @@ fn of_two_partition_counts_the_larger_wins_and_properties_stay_a_regions_own() {
 }
 
 #[test]
-fn what_is_one_regions_own_survives_a_newer_record() {
-    let (mut east, _) = met();
+fn region_local_data_survives_a_newer_record() {
+    let (mut east, _) = synced_pair();
     let mut ours = policies(2, "east", &["east", "west"], 0);
     ours.local.anti_affinity_group = Some("ours".to_owned());
     east.put(&namespace_key(&namespace()), &ours);
@@ -294,8 +294,8 @@ fn a_namespace_of_an_unknown_tenant_is_refused_with_a_reason() {
 }
 
 #[test]
-fn a_record_that_came_between_is_compared_too() {
-    let (mut east, _) = met();
+fn a_concurrent_local_write_is_merged_too() {
+    let (mut east, _) = synced_pair();
     // Written here, and the broker does not know yet.
     let ours = overrides(5, "east", 60);
     let value = serde_json::to_vec(&ours).unwrap().into();
@@ -318,32 +318,36 @@ fn every_record_is_stored_however_many_come_before_the_metadata_answers() {
     }
     east.receive("west", frame(namespace_key(&namespace()), &policies(1, "west", &["east", "west"], 0)));
     while let Some((id, request)) = east.slow.as_mut().and_then(VecDeque::pop_front) {
-        east.answer(id, &request);
-        east.tell();
+        east.execute_meta(id, &request);
+        east.deliver_events();
     }
     let missing = (0..topics).find(|index| east.broker.core().directory.partitions(&topic(*index)) != Some(2));
     assert_eq!(missing, None);
 }
 
 #[test]
-fn a_home_reaches_regions_that_its_writer_cannot_reach() {
-    let (mut east, mut west) = met();
+fn a_primary_record_reaches_regions_that_its_writer_cannot_reach() {
+    let (mut east, mut west) = synced_pair();
     // Written by a third region, and told to west alone.
-    let home =
-        HomeRecord { term: 1, home: Some(region("west")), writer: Some(region("north")), ..HomeRecord::default() };
-    west.put(&home_key(&namespace()), &home);
+    let primary = PrimaryRecord {
+        term: 1,
+        home: Some(region("west")),
+        writer: Some(region("north")),
+        ..PrimaryRecord::default()
+    };
+    west.put(&primary_key(&namespace()), &primary);
     exchange(&mut east, &mut west);
-    assert_eq!(east.broker.core().directory.home(&namespace()), Some(&home));
-    let older = HomeRecord { term: 0, step: 9, home: Some(region("east")), ..home.clone() };
+    assert_eq!(east.broker.core().directory.primary(&namespace()), Some(&primary));
+    let older = PrimaryRecord { term: 0, step: 9, home: Some(region("east")), ..primary.clone() };
     let before = east.meta.revision();
-    east.receive("west", frame(home_key(&namespace()), &older));
+    east.receive("west", frame(primary_key(&namespace()), &older));
     assert_eq!(east.meta.revision(), before, "what a failover has decided stays");
 }
 
 fn down(one: &mut Region, two: &mut Region) {
     let names = [two.name.clone(), one.name.clone()];
     for (region, other) in [&mut *one, &mut *two].into_iter().zip(names) {
-        region.hear(BrokerInput::Region(RegionEvent::Down { region: other, reason: "cut".to_owned() }));
+        region.handle(BrokerInput::Region(RegionEvent::Down { region: other, reason: "cut".to_owned() }));
         region.sent.clear();
     }
 }
@@ -351,7 +355,7 @@ fn down(one: &mut Region, two: &mut Region) {
 fn up(one: &mut Region, two: &mut Region) {
     let names = [two.name.clone(), one.name.clone()];
     for (region, other) in [&mut *one, &mut *two].into_iter().zip(names) {
-        region.hear(BrokerInput::Region(RegionEvent::Up { region: other }));
+        region.handle(BrokerInput::Region(RegionEvent::Up { region: other }));
     }
     exchange(one, two);
 }
@@ -362,14 +366,14 @@ fn edit(at: &mut Region, change: impl FnOnce(&mut Policies)) {
     let mut after = before.clone();
     change(&mut after.policies);
     let name = at.name.clone();
-    at.put(&namespace_key(&namespace()), &after.signed(&before, &name));
+    at.put(&namespace_key(&namespace()), &after.versioned(&before, &name));
 }
 
 #[test]
-fn what_two_regions_changed_while_they_were_apart_holds_in_both_and_a_revoked_right_stays_revoked() {
-    let (mut east, mut west) = met();
-    let rights = BTreeSet::from([Action::Consume]);
-    edit(&mut east, |policies| policies.grants.grant_namespace("app", rights.clone()));
+fn changes_during_a_partition_merge_and_a_revoked_permission_stays_revoked() {
+    let (mut east, mut west) = synced_pair();
+    let actions = BTreeSet::from([Action::Consume]);
+    edit(&mut east, |policies| policies.grants.grant_namespace("app", actions.clone()));
     exchange(&mut east, &mut west);
     down(&mut east, &mut west);
     edit(&mut east, |policies| {
@@ -378,7 +382,7 @@ fn what_two_regions_changed_while_they_were_apart_holds_in_both_and_a_revoked_ri
     for ttl_s in 1..5 {
         edit(&mut west, |policies| policies.message_ttl_s = Some(ttl_s));
     }
-    edit(&mut west, |policies| policies.grants.grant_namespace("other", rights.clone()));
+    edit(&mut west, |policies| policies.grants.grant_namespace("other", actions.clone()));
     up(&mut east, &mut west);
     assert_eq!(east.namespace(), west.namespace());
     let policies = east.namespace().unwrap().policies;
@@ -391,8 +395,8 @@ fn what_two_regions_changed_while_they_were_apart_holds_in_both_and_a_revoked_ri
 }
 
 #[test]
-fn an_administrator_who_is_removed_in_one_region_is_none_in_the_other_either() {
-    let (mut east, mut west) = met();
+fn removing_a_tenant_admin_is_replicated() {
+    let (mut east, mut west) = synced_pair();
     let key = tenant_key(namespace().tenant());
     let tenant = |roles: &[&str], regions: &[&str]| TenantInfo {
         admin_roles: roles.iter().map(|role| (*role).to_owned()).collect(),
@@ -403,13 +407,13 @@ fn an_administrator_who_is_removed_in_one_region_is_none_in_the_other_either() {
     east.put(&key, &before);
     west.put(&key, &before);
     exchange(&mut east, &mut west);
-    east.put(&key, &tenant(&["bob"], &["east", "west"]).signed(&before, &region("east")));
+    east.put(&key, &tenant(&["bob"], &["east", "west"]).versioned(&before, &region("east")));
     exchange(&mut east, &mut west);
     let roles = |at: &Region| at.broker.core().directory.tenant(namespace().tenant()).unwrap().admin_roles.clone();
     assert_eq!((roles(&east), roles(&west)), (BTreeSet::from(["bob".to_owned()]), BTreeSet::from(["bob".to_owned()])));
     let closed = tenant(&["bob"], &["west"]);
     west.put(&key, &closed);
-    east.put(&key, &tenant(&["eve"], &["east", "west"]).signed(&before, &region("east")));
+    east.put(&key, &tenant(&["eve"], &["east", "west"]).versioned(&before, &region("east")));
     exchange(&mut east, &mut west);
     assert_eq!(
         roles(&west),
@@ -419,27 +423,27 @@ fn an_administrator_who_is_removed_in_one_region_is_none_in_the_other_either() {
 }
 
 #[test]
-fn what_was_deleted_here_comes_back_only_when_somebody_here_creates_it() {
-    let (mut east, mut west) = met();
+fn a_local_deletion_is_undone_only_by_a_local_creation() {
+    let (mut east, mut west) = synced_pair();
     west.put(&partitioned_key(&topic()), &PartitionedRecord { partitions: 4, ..PartitionedRecord::default() });
     west.put(&topic_policies_key(&topic()), &overrides(1, "west", 60));
     exchange(&mut east, &mut west);
     let core = east.broker.core();
-    let mut writes = core.mark_topic(NOW, &topic(), Some(4));
+    let mut writes = core.tombstone_topic(NOW, &topic(), Some(4));
     writes.extend([partitioned_key(&topic()), topic_policies_key(&topic())].map(|key| Write::Delete { key }));
     east.write(writes);
     down(&mut east, &mut west);
     up(&mut east, &mut west);
     assert_eq!((east.topic(), east.partitions()), (None, None), "policy_sync I4");
     let core = east.broker.core();
-    assert_eq!(core.directory.deleted().topic(&topic()).unwrap().partitions, Some(4));
-    let mut writes = core.unmark_topic(&topic());
+    assert_eq!(core.directory.tombstones().topic(&topic()).unwrap().partitions, Some(4));
+    let mut writes = core.clear_topic_tombstone(&topic());
     let value = serde_json::to_vec(&PartitionedRecord { partitions: 1, ..Default::default() }).unwrap().into();
     writes.push(Write::Put { key: partitioned_key(&topic()), value });
     east.write(writes);
     assert_eq!((east.partitions(), east.topic().is_some()), (Some(4), true), "with what the other region has");
 
-    let mut writes = east.broker.core().mark_namespace(NOW, &namespace());
+    let mut writes = east.broker.core().tombstone_namespace(NOW, &namespace());
     writes.push(Write::Delete { key: namespace_key(&namespace()) });
     east.write(writes);
     edit(&mut west, |policies| policies.message_ttl_s = Some(5));
@@ -449,12 +453,12 @@ fn what_was_deleted_here_comes_back_only_when_somebody_here_creates_it() {
 
 #[test]
 fn global_policies_of_a_topic_cross_and_local_ones_stay_and_win() {
-    let (mut east, mut west) = met();
+    let (mut east, mut west) = synced_pair();
     let change = |at: &mut Region, edit: fn(&mut TopicPolicyRecord)| {
         let before = at.topic().unwrap_or_default();
         let mut record = before.clone();
         edit(&mut record);
-        let record = record.signed(&before, &at.name);
+        let record = record.versioned(&before, &at.name);
         at.put(&topic_policies_key(&topic()), &record);
     };
     let holds = |at: &Region| {

@@ -27,12 +27,12 @@ struct Tenant<T> {
 pub(super) struct FairQueue<T> {
     tenants: BTreeMap<TenantName, Tenant<T>>,
     /// The tenants with waiting requests, in the order of their turns.
-    turns: VecDeque<TenantName>,
+    round_robin: VecDeque<TenantName>,
 }
 
 impl<T> FairQueue<T> {
     pub(super) fn new() -> Self {
-        Self { tenants: BTreeMap::new(), turns: VecDeque::new() }
+        Self { tenants: BTreeMap::new(), round_robin: VecDeque::new() }
     }
 
     /// Counts a request until [`Self::release`]; false when the tenant has too many (I2).
@@ -62,7 +62,7 @@ impl<T> FairQueue<T> {
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.turns.is_empty()
+        self.round_robin.is_empty()
     }
 
     pub(super) fn has_waiting(&self, name: &TenantName) -> bool {
@@ -73,17 +73,17 @@ impl<T> FairQueue<T> {
     pub(super) fn push(&mut self, name: &TenantName, request: T, is_started: bool) {
         let Some(tenant) = self.tenants.get_mut(name) else { return };
         if tenant.waiting.is_empty() {
-            self.turns.push_back(name.clone());
+            self.round_robin.push_back(name.clone());
         }
         if is_started { tenant.waiting.push_front(request) } else { tenant.waiting.push_back(request) }
     }
 
     /// The first request of the tenant whose turn it is (I1).
     pub(super) fn pop(&mut self) -> Option<T> {
-        let name = self.turns.pop_front()?;
+        let name = self.round_robin.pop_front()?;
         let waiting = &mut self.tenants.get_mut(&name)?.waiting;
         if waiting.len() > 1 {
-            self.turns.push_back(name);
+            self.round_robin.push_back(name);
         }
         waiting.pop_front()
     }

@@ -11,7 +11,7 @@
 //! **Tests**  `registrar/tests.rs`.
 
 use super::{StoredSchema, Versions, same_content};
-use schemas::{Budget, Comparison, Parsed};
+use schemas::{Budget, Comparison, ParsedSchema};
 use std::task::{Poll, ready};
 use tenancy::SchemaCompatibility as Strategy;
 use wire::pulsar::Schema;
@@ -24,7 +24,7 @@ const COMPARED_BYTES: usize = 64;
 
 /// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum SchemaVerdict {
     /// The topic has the schema as this version.
     Registered(u64),
     /// It is compatible with the versions in force.
@@ -56,7 +56,7 @@ pub(crate) struct SchemaCheck {
     /// were registered without Java's tests of defaults and aliases.
     is_stored_reader: bool,
     /// The schema and its fingerprint, once they are needed.
-    parsed: Option<(Parsed, Option<u64>)>,
+    parsed: Option<(ParsedSchema, Option<u64>)>,
     basis: Option<Basis>,
     pass: Pass,
     /// The version that this pass looked at last.
@@ -96,7 +96,7 @@ impl SchemaCheck {
         versions: &Versions,
         strategy: Strategy,
         budget: &mut Budget,
-    ) -> Poll<Verdict> {
+    ) -> Poll<SchemaVerdict> {
         let newest = versions.values().next_back();
         let basis = Some((strategy, versions.len(), newest.map(|stored| (stored.version, stored.registered_ms))));
         self.only_reads = self.is_consumer && newest.is_some_and(|stored| !stored.is_deletion());
@@ -124,8 +124,8 @@ impl SchemaCheck {
         Poll::Pending
     }
 
-    fn begin(&mut self, pass: Pass) {
-        (self.pass, self.last, self.found) = (pass, None, None);
+    fn begin(&mut self, effect: Pass) {
+        (self.pass, self.last, self.found) = (effect, None, None);
     }
 
     fn find_identical(
@@ -134,12 +134,12 @@ impl SchemaCheck {
         next: Option<&StoredSchema>,
         strategy: Strategy,
         budget: &mut Budget,
-    ) -> Option<Verdict> {
+    ) -> Option<SchemaVerdict> {
         let Some(stored) = next else {
             let found = self.found;
             self.is_stored_reader = self.only_reads && found.is_some();
             self.begin(if self.only_reads { compatibility(strategy) } else { Pass::Equivalent });
-            return found.filter(|_| !self.only_reads).map(Verdict::Registered);
+            return found.filter(|_| !self.only_reads).map(SchemaVerdict::Registered);
         };
         self.last = Some(stored.version);
         if is_identical(&stored.schema, schema, budget) {
@@ -154,14 +154,14 @@ impl SchemaCheck {
         next: Option<&StoredSchema>,
         strategy: Strategy,
         budget: &mut Budget,
-    ) -> Option<Verdict> {
+    ) -> Option<SchemaVerdict> {
         let Some((parsed, fingerprint)) = &self.parsed else {
             self.parse_own(schema, budget);
             return None;
         };
         let Some(stored) = next.filter(|_| fingerprint.is_some()) else {
-            let invalid = || parsed.validate().err().map(|invalid| Verdict::Invalid(invalid.to_string()));
-            let verdict = self.found.map(Verdict::Registered).or_else(invalid);
+            let invalid = || parsed.validate().err().map(|invalid| SchemaVerdict::Invalid(invalid.to_string()));
+            let verdict = self.found.map(SchemaVerdict::Registered).or_else(invalid);
             self.begin(compatibility(strategy));
             return verdict;
         };
@@ -181,14 +181,16 @@ impl SchemaCheck {
         next: Option<&StoredSchema>,
         strategy: Strategy,
         budget: &mut Budget,
-    ) -> Poll<Option<Verdict>> {
+    ) -> Poll<Option<SchemaVerdict>> {
         let Pass::Compatible { versions_left, current } = &mut self.pass else { return Poll::Ready(None) };
         if let Some(comparison) = current {
             let result = ready!(comparison.advance(budget));
             *current = None;
-            return Poll::Ready(result.err().map(|error| Verdict::Incompatible(error.to_string())));
+            return Poll::Ready(result.err().map(|error| SchemaVerdict::Incompatible(error.to_string())));
         }
-        let Some(stored) = next.filter(|_| *versions_left > 0) else { return Poll::Ready(Some(Verdict::Compatible)) };
+        let Some(stored) = next.filter(|_| *versions_left > 0) else {
+            return Poll::Ready(Some(SchemaVerdict::Compatible));
+        };
         // The types of a pair's halves are properties, so equal definitions are not enough.
         if schema.r#type() == Type::KeyValue || !is_identical(&stored.schema, schema, budget) {
             let Some((parsed, _)) = &self.parsed else {
@@ -221,7 +223,7 @@ fn is_identical(stored: &Schema, schema: &Schema, budget: &mut Budget) -> bool {
     same_content(stored, schema)
 }
 
-fn parse(schema: &Schema, budget: &mut Budget) -> Parsed {
+fn parse(schema: &Schema, budget: &mut Budget) -> ParsedSchema {
     budget.spend(schema.schema_data.len() + schema.properties.len());
-    Parsed::new(schema)
+    ParsedSchema::new(schema)
 }

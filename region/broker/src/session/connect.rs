@@ -2,18 +2,18 @@
 //!
 //! **States**  CONNECT → (keys of an issuer are fetched →) CONNECTED, or an error that names the rule and the end.
 
-use crate::ask::Credentials;
 use crate::broker::Broker;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::{BrokerEffect, ClientEffect, ConnId};
-use crate::outbox::Speech;
-use crate::session::keys::Unproven;
-use crate::session::login::{Login, audited, claimed};
-use crate::session::{Phase, asks};
+use crate::outbox::Protocol;
+use crate::request::Credentials;
+use crate::session::identity::{ConnIdentity, audit_caller, claimed_caller};
+use crate::session::issuer_keys::PendingAuth;
+use crate::session::{Phase, decoder};
 use ::auth::{AuditCaller, AuthError, RefreshSupport};
 use base::{ErrorClass, Now};
 use std::time::Duration;
-use tenancy::{Authorization, CallerError, Door};
+use tenancy::{Authorization, CallerError, Interface};
 use wire::commands::{self, BrokerUrls};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{CommandConnect, FeatureFlags};
@@ -27,140 +27,154 @@ const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 
 /// What credentials prove.
 #[expect(clippy::large_enum_variant, reason = "a return value that is never stored")]
-enum Proven {
-    Login(Login),
+enum AuthOutcome {
+    Authenticated(ConnIdentity),
     /// Nothing yet: the keys of their issuer are not here.
     KeysWanted {
         issuer: String,
     },
     /// Nothing: the client was told, and its connection ends.
-    Refused,
+    Rejected,
 }
 
 impl Broker {
     pub(crate) fn handle_handshake(&mut self, now: Now, conn: ConnId, command: Command) {
         match command {
             Command::Connect(_) if self.waits_for_keys(conn) => {
-                self.refuse_connection(conn, Why::NotAllowed, "a connection says CONNECT once");
+                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection says CONNECT once");
             }
             Command::Connect(connect) => self.on_connect(now, conn, connect),
             Command::Ping(_) => self.out.command(conn, &commands::pong()),
             Command::Pong(_) => (),
             _ => {
                 let text = "the first command of a connection must be CONNECT";
-                self.refuse_connection(conn, Why::NotAllowed, text);
+                self.reject_connection(conn, ErrorCode::NotAllowed, text);
             }
         }
     }
 
     /// A Pulsar client says who it is; also when the keys that its token needs have come.
     pub(crate) fn on_connect(&mut self, now: Now, conn: ConnId, connect: Box<CommandConnect>) {
-        let credentials = asks::credentials(&connect);
+        let credentials = decoder::credentials(&connect);
         let refresh = match connect.feature_flags.as_ref().is_some_and(|flags| flags.supports_auth_refresh()) {
             true => RefreshSupport::Supported,
             false => RefreshSupport::Unsupported,
         };
-        match self.prove_login(now, conn, &credentials, refresh) {
-            Proven::Login(login) => match self.check_connect(now, &connect, &login) {
-                Ok(()) => self.welcome_pulsar(now, conn, &connect, login),
-                Err((why, text)) => self.refuse_login(conn, audited(Some(login.caller())), why, &text),
+        match self.authenticate(now, conn, &credentials, refresh) {
+            AuthOutcome::Authenticated(identity) => match self.check_connect(now, &connect, &identity) {
+                Ok(()) => self.accept_pulsar(now, conn, &connect, identity),
+                Err((code, text)) => self.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
             },
-            Proven::KeysWanted { issuer } => self.fetch_keys(conn, issuer, Unproven::Connect(connect)),
-            Proven::Refused => (),
+            AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Connect(connect)),
+            AuthOutcome::Rejected => (),
         }
     }
 
     /// The same of a client of another protocol.
-    pub(crate) fn on_login(&mut self, now: Now, conn: ConnId, credentials: Box<Credentials>) {
-        match self.prove_login(now, conn, &credentials, RefreshSupport::Unsupported) {
-            Proven::Login(login) => match self.check_login(now, &login) {
+    pub(crate) fn on_authenticate(&mut self, now: Now, conn: ConnId, credentials: Box<Credentials>) {
+        match self.authenticate(now, conn, &credentials, RefreshSupport::Unsupported) {
+            AuthOutcome::Authenticated(identity) => match self.check_admission(now, &identity) {
                 Ok(()) => {
-                    self.let_in(now, conn, login);
-                    self.out.tell(conn, Fact::Welcome);
+                    self.activate_session(now, conn, identity);
+                    self.out.emit(conn, ClientEvent::Connected);
                 }
-                Err((why, text)) => self.refuse_login(conn, audited(Some(login.caller())), why, &text),
+                Err((code, text)) => self.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
             },
-            Proven::KeysWanted { issuer } => self.fetch_keys(conn, issuer, Unproven::Login(credentials)),
-            Proven::Refused => (),
+            AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials)),
+            AuthOutcome::Rejected => (),
         }
     }
 
-    fn prove_login(&mut self, now: Now, conn: ConnId, credentials: &Credentials, refresh: RefreshSupport) -> Proven {
-        let Some(session) = self.sessions.get(&conn) else { return Proven::Refused };
+    fn authenticate(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        credentials: &Credentials,
+        refresh: RefreshSupport,
+    ) -> AuthOutcome {
+        let Some(session) = self.sessions.get(&conn) else { return AuthOutcome::Rejected };
         let certificate = session.info.tls_common_name.as_deref();
         let core = &self.core;
-        let login = Login::prove(&core.authenticator, credentials, refresh, &session.info, &core.proxies, now.wall_ms);
-        match login {
-            Ok(login) => Proven::Login(login),
-            Err(AuthError::KeysWanted { issuer }) => Proven::KeysWanted { issuer },
+        let identity = ConnIdentity::authenticate(
+            &core.authenticator,
+            credentials,
+            refresh,
+            &session.info,
+            &core.proxies,
+            now.wall_ms,
+        );
+        match identity {
+            Ok(identity) => AuthOutcome::Authenticated(identity),
+            Err(AuthError::KeysNeeded { issuer }) => AuthOutcome::KeysWanted { issuer },
             Err(error) => {
-                let (caller, text) = (claimed(credentials, certificate), words_of(&error, credentials, certificate));
-                self.refuse_login(conn, caller, why_of(&error), &text);
-                Proven::Refused
+                let (caller, text) =
+                    (claimed_caller(credentials, certificate), auth_error_message(&error, credentials, certificate));
+                self.reject_auth(conn, caller, auth_error_code(&error), &text);
+                AuthOutcome::Rejected
             }
         }
     }
 
-    fn refuse_login(&mut self, conn: ConnId, caller: AuditCaller, why: Why, text: &str) {
-        self.audit_login(conn, caller, text);
-        self.refuse_connection(conn, why, text);
+    fn reject_auth(&mut self, conn: ConnId, caller: AuditCaller, code: ErrorCode, text: &str) {
+        self.audit_auth_failure(conn, caller, text);
+        self.reject_connection(conn, code, text);
     }
 
     /// Whether somebody whose credentials are proven may come in.
-    fn check_login(&self, now: Now, login: &Login) -> Result<(), Refusal> {
-        self.core.admit(login.caller(), Door::Binary, now.wall_ms).map_err(|error| {
-            let why = match error {
-                CallerError::Revoked(_) => Why::Unauthenticated,
-                CallerError::NobodyBehind { .. } | CallerError::ProxyBehind { .. } | CallerError::NoProxy { .. } => {
-                    Why::Unauthorized
-                }
+    fn check_admission(&self, now: Now, identity: &ConnIdentity) -> Result<(), BrokerError> {
+        self.core.admit(identity.caller(), Interface::Binary, now.wall_ms).map_err(|error| {
+            let code = match error {
+                CallerError::Revoked(_) => ErrorCode::Unauthenticated,
+                CallerError::NoOriginalPrincipal { .. }
+                | CallerError::OriginalIsProxy { .. }
+                | CallerError::NotAProxy { .. } => ErrorCode::Unauthorized,
             };
-            (why, error.to_string())
+            (code, error.to_string())
         })
     }
 
     /// The same by what a CONNECT says besides. Who wants to be elsewhere hears that first: its role may be known there.
-    fn check_connect(&self, now: Now, connect: &CommandConnect, login: &Login) -> Result<(), Refusal> {
+    fn check_connect(&self, now: Now, connect: &CommandConnect, identity: &ConnIdentity) -> Result<(), BrokerError> {
         let core = &self.core;
         let wanted = connect.proxy_to_broker_url.as_deref().filter(|url| !url.is_empty());
-        if let Some(wanted) = wanted.filter(|url| !is_ours(url, &core.options.urls)) {
+        if let Some(wanted) = wanted.filter(|url| !is_own_address(url, &core.options.urls)) {
             let own = core.options.urls.plain.as_ref().or(core.options.urls.tls.as_ref());
             let text = format!(
                 "this connection asks to be passed on to {wanted}, but this is the broker {}, which passes nothing on: \
                  connect to {wanted} itself, or to a Pulsar proxy",
                 own.map_or("of another address", String::as_str)
             );
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
-        self.check_login(now, login)?;
-        let role = &login.caller().principal.role;
+        self.check_admission(now, identity)?;
+        let role = &identity.caller().principal.role;
         let enforced = core.authorization != Authorization::Off;
         if connect.proxy_version.is_some() && enforced && !core.proxies.roles.contains(role) {
             let text = format!(
                 "role '{role}' connects as a proxy (it names a proxy version), but is not one of proxyRoles: add it to \
                  proxyRoles of the server"
             );
-            return Err((Why::Unauthorized, text));
+            return Err((ErrorCode::Unauthorized, text));
         }
         Ok(())
     }
 
-    fn let_in(&mut self, now: Now, conn: ConnId, login: Login) {
+    fn activate_session(&mut self, now: Now, conn: ConnId, identity: ConnIdentity) {
         if let Some(session) = self.sessions.get_mut(&conn) {
-            session.phase = Phase::Active(Box::new(login));
+            session.phase = Phase::Active(Box::new(identity));
             session.next_auth_check = now.mono + self.core.options.auth_check;
             self.out.effect(BrokerEffect::Client(ClientEffect::Authenticated { conn }));
         }
     }
 
-    fn welcome_pulsar(&mut self, now: Now, conn: ConnId, connect: &CommandConnect, login: Login) {
+    fn accept_pulsar(&mut self, now: Now, conn: ConnId, connect: &CommandConnect, identity: ConnIdentity) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         session.client_version = connect.client_version.chars().filter(|c| !c.is_control()).take(100).collect();
         session.protocol_version = connect.protocol_version().clamp(0, PROTOCOL_VERSION);
         session.features = connect.feature_flags.unwrap_or_default();
         let (version, tls) = (session.protocol_version, session.info.tls);
-        self.let_in(now, conn, login);
-        self.out.open_window(conn, Speech::Pulsar { version, tls });
+        self.activate_session(now, conn, identity);
+        self.out.open_window(conn, Protocol::Pulsar { version, tls });
         self.out.set_client_version(conn, &connect.client_version);
         let flags = FeatureFlags {
             supports_topic_watchers: Some(true),
@@ -188,19 +202,19 @@ impl Broker {
     fn check_session(&mut self, now: Now, conn: ConnId) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         session.closed_producers.retain(|_, until| *until > now.mono);
-        session.sent_away.retain(|_, consumer| consumer.until > now.mono);
+        session.redirected.retain(|_, consumer| consumer.until > now.mono);
         match &session.phase {
             Phase::Closing => (),
             Phase::Handshaking { since } => {
                 if now.mono.since(*since) > HANDSHAKE_MAX {
-                    let (why, text) = match &session.unproven {
+                    let (code, text) = match &session.pending_auth {
                         None => {
                             let text = format!("no CONNECT within {} s", HANDSHAKE_MAX.as_secs());
-                            (Why::Unauthenticated, text)
+                            (ErrorCode::Unauthenticated, text)
                         }
-                        Some(waiting) => (Why::NotReady, waiting.overdue()),
+                        Some(waiting) => (ErrorCode::NotReady, waiting.timeout_message()),
                     };
-                    self.refuse_connection(conn, why, &text);
+                    self.reject_connection(conn, code, &text);
                 }
             }
             Phase::Active(_) => {
@@ -208,27 +222,27 @@ impl Broker {
                     session.next_auth_check = now.mono + self.core.options.auth_check;
                     self.check_credentials(now, conn);
                 }
-                self.check_liveness(now, conn);
+                self.check_keep_alive(now, conn);
             }
         }
     }
 
-    fn check_liveness(&mut self, now: Now, conn: ConnId) {
+    fn check_keep_alive(&mut self, now: Now, conn: ConnId) {
         let keep_alive = self.core.options.keep_alive;
         let session = self.sessions.get_mut(&conn).filter(|session| matches!(session.phase, Phase::Active(_)));
         let Some(session) = session else { return };
-        match session.pinged {
+        match session.pong_deadline {
             Some(deadline) if deadline <= now.mono && self.ingress.is_paused(conn) => {
                 // Its answer may wait where we do not read.
-                session.pinged = Some(now.mono + keep_alive);
+                session.pong_deadline = Some(now.mono + keep_alive);
             }
             Some(deadline) if deadline <= now.mono => {
                 self.end_connection(conn, "no answer to a ping");
             }
             Some(_) => (),
-            None if now.mono.since(session.last_heard) >= keep_alive => {
-                session.pinged = Some(now.mono + keep_alive);
-                self.out.tell(conn, Fact::Ping);
+            None if now.mono.since(session.last_received) >= keep_alive => {
+                session.pong_deadline = Some(now.mono + keep_alive);
+                self.out.emit(conn, ClientEvent::Ping);
             }
             None => (),
         }
@@ -236,7 +250,7 @@ impl Broker {
 }
 
 /// Whether an address that a client wants to be passed on to, `host:port` as a rule, is this node's own.
-fn is_ours(wanted: &str, urls: &BrokerUrls) -> bool {
+fn is_own_address(wanted: &str, urls: &BrokerUrls) -> bool {
     let address = |url: &str| {
         let (_, address) = url.split_once("://").unwrap_or(("", url));
         // Some clients leave the brackets of an IPv6 address out.
@@ -246,15 +260,15 @@ fn is_ours(wanted: &str, urls: &BrokerUrls) -> bool {
 }
 
 /// Clients try again only after the second.
-pub(crate) fn why_of(error: &AuthError) -> Why {
+pub(crate) fn auth_error_code(error: &AuthError) -> ErrorCode {
     match error.class() {
-        ErrorClass::Reject | ErrorClass::Fatal => Why::Unauthenticated,
-        ErrorClass::Retry { .. } => Why::NotReady,
+        ErrorClass::Reject | ErrorClass::Fatal => ErrorCode::Unauthenticated,
+        ErrorClass::Retry { .. } => ErrorCode::NotReady,
     }
 }
 
 /// The reason of a refusal, with the remedy where the credentials that lack are not the client's own fault.
-fn words_of(error: &AuthError, credentials: &Credentials, certificate: Option<&str>) -> String {
+fn auth_error_message(error: &AuthError, credentials: &Credentials, certificate: Option<&str>) -> String {
     let named = !credentials.method.is_empty() && credentials.method != "none";
     let original = credentials.original_principal.as_deref().filter(|_| named);
     match (error, original, certificate) {

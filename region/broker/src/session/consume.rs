@@ -1,17 +1,20 @@
 //! Consumers of a client: coming, everything they say, leaving.
 
 use crate::admin_command::Force;
-use crate::ask::{AckAsk, AckForAsk, BACKUP_READER, FailAsk, GiveBackAsk, SeekAsk, SubscribeAsk};
 use crate::broker::Broker;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::ConnId;
-use crate::ownership::proof::{Held, Proof};
+use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::SchemaWait;
+use crate::request::{
+    AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
+    SubscribeRequest,
+};
 use crate::session::ConsumerHandle;
+use crate::session::error_pacing::is_final;
 use crate::session::produce::{check_handles, check_metadata};
-use crate::session::refusals::is_final;
 use crate::subscription::{ConsumerKey, ConsumerSpec, Durability, SubType, check_rule, distance};
-use crate::topic::call::{Handle, TopicCall};
+use crate::topic::call::{ClientHandle, TopicCall};
 use crate::topic::replicated::is_own_property;
 use crate::topic::subscribe::SubscribeSpec;
 use crate::topic::{Topic, TopicEnv};
@@ -21,52 +24,58 @@ use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
 use wire::pulsar::schema;
 
 impl Broker {
-    pub(crate) fn subscribe(&mut self, now: Now, conn: ConnId, ask: SubscribeAsk, proof: Proof) {
-        let (request_id, consumer_id) = (ask.request_id, ask.consumer_id);
+    pub(crate) fn subscribe(&mut self, now: Now, conn: ConnId, request: SubscribeRequest, check: OwnershipCheck) {
+        let (request_id, consumer_id) = (request.request_id, request.consumer_id);
         self.out.take_redirect(conn, consumer_id);
-        let Err((why, text)) = self.begin_subscribe(now, conn, ask, proof) else { return };
+        let Err((code, text)) = self.begin_subscribe(now, conn, request, check) else { return };
         if self.sessions.get(&conn).is_some_and(|session| session.consumers.contains_key(&consumer_id)) {
-            return self.out.refuse(conn, request_id, (why, text)); // The other consumer goes on.
+            return self.out.reject(conn, request_id, (code, text)); // The other consumer goes on.
         }
-        let refusal = Fact::ConsumerRefused { request_id, consumer_id, why, text };
-        if is_final(why) { self.turn_down(now, conn, refusal) } else { self.out.tell(conn, refusal) }
+        let error = ClientEvent::ConsumerRejected { request_id, consumer_id, code, text };
+        if is_final(code) { self.reject_paced(now, conn, error) } else { self.out.emit(conn, error) }
     }
 
-    fn begin_subscribe(&mut self, now: Now, conn: ConnId, mut ask: SubscribeAsk, proof: Proof) -> Result<(), Refusal> {
-        let backup = self.backup_reader(conn, &ask);
+    fn begin_subscribe(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        mut request: SubscribeRequest,
+        check: OwnershipCheck,
+    ) -> Result<(), BrokerError> {
+        let backup = self.backup_reader(conn, &request);
         let is_backup = backup.is_some();
         let (name, subscription) = match backup {
             Some(names) => names,
-            None => self.permitted_subscription(conn, &ask.topic, &ask.subscription, Operation::Consume)?,
+            None => self.authorize_subscription(conn, &request.topic, &request.subscription, Operation::Consume)?,
         };
-        if self.bundles.must_prove(&self.core, &name, proof) {
-            let held = Held::Subscribe(Box::new(ask));
-            self.with_bundles(now, |bundles, env| bundles.prove(conn, &name, held, env));
+        if self.bundles.needs_check(&self.core, &name, check) {
+            let held = HeldRequest::Subscribe(Box::new(request));
+            self.with_bundles(now, |bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
         }
         let Some(session) = self.sessions.get(&conn) else { return Ok(()) };
-        if let Some(handle) = session.consumers.get(&ask.consumer_id) {
+        if let Some(handle) = session.consumers.get(&request.consumer_id) {
             let same = handle.topic == name && handle.subscription == subscription;
-            return self.repeat_consumer(now, conn, &ask, same);
+            return self.repeat_consumer(now, conn, &request, same);
         }
         check_handles(self.handles(conn))?;
-        if !is_backup && let Err((why, text)) = self.take_connection(now, conn, &name) {
-            let (request_id, consumer_id) = (ask.request_id, ask.consumer_id);
-            self.turn_down(now, conn, Fact::ConsumerRefused { request_id, consumer_id, why, text });
+        if !is_backup && let Err((code, text)) = self.take_connection(now, conn, &name) {
+            let (request_id, consumer_id) = (request.request_id, request.consumer_id);
+            self.reject_paced(now, conn, ClientEvent::ConsumerRejected { request_id, consumer_id, code, text });
             return Ok(());
         }
-        if ask.read_compacted {
-            check_compacted(&name, ask.sub_type)?;
+        if request.read_compacted {
+            check_compacted(&name, request.sub_type)?;
         }
-        let create = self.creation_rule(&name, ask.create_topic, proof)?;
-        let schema = ask.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
-        let spec = self.subscribe_spec(conn, ask, &name, subscription, is_backup)?;
+        let create = self.creation_rule(&name, request.create_topic, check)?;
+        let schema = request.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
+        let spec = self.subscribe_spec(conn, request, &name, subscription, is_backup)?;
         if !is_backup {
             if let Some(policies) = self.core.directory.effective(&name) {
                 Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
                 self.limits.subscribes.try_take(now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
             }
-            self.sessions.count_in(conn, &self.core.directory, name.tenant(), Resource::Consumers)?;
+            self.sessions.admit(conn, &self.core.directory, name.tenant(), Resource::Consumers)?;
         }
         let (key, subscription) = (spec.consumer.key, spec.name.clone());
         let call = TopicCall::Subscribe(Box::new(spec));
@@ -74,43 +83,49 @@ impl Broker {
             Some(schema) => self.with_schema(now, conn, &name, schema, SchemaWait::Call { create, call }),
             None => self.call(now, &name, create, call),
         }
-        self.remember_consumer(key, name, subscription, is_backup);
+        self.register_consumer(key, name, subscription, is_backup);
         Ok(())
     }
 
     /// The topic and subscription of a request that is exempt from the tenant's limits and suspension. Without authorization, every
     /// client is an operator.
-    fn backup_reader(&self, conn: ConnId, ask: &SubscribeAsk) -> Option<(TopicName, SubscriptionName)> {
-        let is_reader = ask.durability == Durability::Volatile && ask.sub_type == SubType::Exclusive;
-        if !is_reader || !ask.metadata.contains_key(BACKUP_READER) {
+    fn backup_reader(&self, conn: ConnId, request: &SubscribeRequest) -> Option<(TopicName, SubscriptionName)> {
+        let is_reader = request.durability == Durability::NonDurable && request.sub_type == SubType::Exclusive;
+        if !is_reader || !request.metadata.contains_key(BACKUP_READER) {
             return None;
         }
         if self.core.authorization != Authorization::Off && !self.is_super_user(conn) {
             return None;
         }
-        let topic = TopicName::parse(&ask.topic).ok().filter(TopicName::is_persistent)?;
-        Some((topic, SubscriptionName::parse(&ask.subscription).ok()?))
+        let topic = TopicName::parse(&request.topic).ok().filter(TopicName::is_persistent)?;
+        Some((topic, SubscriptionName::parse(&request.subscription).ok()?))
     }
 
     /// A repeated SUBSCRIBE succeeds, as in Pulsar. Clients empty their receive queue before they send it, so everything that the
     /// consumer has not acknowledged is redelivered.
-    fn repeat_consumer(&mut self, now: Now, conn: ConnId, ask: &SubscribeAsk, same: bool) -> Result<(), Refusal> {
+    fn repeat_consumer(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        request: &SubscribeRequest,
+        same: bool,
+    ) -> Result<(), BrokerError> {
         let joined =
-            self.with_consumer(now, conn, ask.consumer_id, |topic, name, key, _| topic.has_consumer(name, key));
-        let joined = joined.or_else(|| self.has_fleeting_consumer(now, conn, ask.consumer_id));
+            self.with_consumer(now, conn, request.consumer_id, |topic, name, key, _| topic.has_consumer(name, key));
+        let joined = joined.or_else(|| self.has_non_persistent_consumer(now, conn, request.consumer_id));
         if same && joined == Some(true) {
-            self.out.tell(conn, Fact::Done { request_id: ask.request_id });
-            self.with_consumer(now, conn, ask.consumer_id, |topic, name, key, env| {
+            self.out.emit(conn, ClientEvent::Success { request_id: request.request_id });
+            self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
                 let id = topic.subs.by_name.get(name).copied()?;
-                topic.with_sub(id, env, |sub, env| sub.restart_consumer(key, ask.epoch, env))
+                topic.with_sub(id, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
             });
             return Ok(());
         }
-        let text = format!("consumer id {} is already in use on this connection", ask.consumer_id);
-        Err((Why::NotReady, text))
+        let text = format!("consumer id {} is already in use on this connection", request.consumer_id);
+        Err((ErrorCode::NotReady, text))
     }
 
-    fn check_type_enabled(policies: &EffectivePolicies, name: &TopicName, kind: SubType) -> Result<(), Refusal> {
+    fn check_type_enabled(policies: &EffectivePolicies, name: &TopicName, kind: SubType) -> Result<(), BrokerError> {
         let enabled = &policies.subscription_types_enabled;
         let wanted = match kind {
             SubType::Exclusive => tenancy::SubscriptionKind::Exclusive,
@@ -121,56 +136,56 @@ impl Broker {
         if enabled.is_empty() || enabled.contains(&wanted) {
             return Ok(());
         }
-        Err((Why::NotAllowed, format!("Subscription type {} is not enabled on topic {name}", kind.name())))
+        Err((ErrorCode::NotAllowed, format!("Subscription type {} is not enabled on topic {name}", kind.name())))
     }
 
     fn subscribe_spec(
         &self,
         conn: ConnId,
-        ask: SubscribeAsk,
+        request: SubscribeRequest,
         topic: &TopicName,
         name: SubscriptionName,
         is_backup: bool,
-    ) -> Result<SubscribeSpec, Refusal> {
+    ) -> Result<SubscribeSpec, BrokerError> {
         let Some(session) = self.sessions.get(&conn) else {
-            return Err((Why::NotReady, "the connection is gone".to_owned()));
+            return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
         };
-        check_metadata(&ask.metadata)?;
-        check_metadata(&ask.properties)?;
-        check_rule(&ask.properties).map_err(|text| (Why::NotAllowed, text))?;
-        let is_chosen = ask.sub_type == SubType::Failover;
-        let distance = if is_chosen { distance(topic, &ask.consumer_name) } else { 0 };
+        check_metadata(&request.metadata)?;
+        check_metadata(&request.properties)?;
+        check_rule(&request.properties).map_err(|text| (ErrorCode::NotAllowed, text))?;
+        let is_chosen = request.sub_type == SubType::Failover;
+        let distance = if is_chosen { distance(topic, &request.consumer_name) } else { 0 };
         let consumer = ConsumerSpec {
-            key: ConsumerKey { conn, consumer_id: ask.consumer_id },
-            name: ask.consumer_name,
-            request_id: ask.request_id,
-            sub_type: ask.sub_type,
-            priority_level: ask.priority_level,
+            key: ConsumerKey { conn, consumer_id: request.consumer_id },
+            name: request.consumer_name,
+            request_id: request.request_id,
+            sub_type: request.sub_type,
+            priority_level: request.priority_level,
             distance,
-            key_shared: ask.key_shared,
-            epoch: ask.epoch,
-            read_compacted: ask.read_compacted,
+            key_shared: request.key_shared,
+            epoch: request.epoch,
+            read_compacted: request.read_compacted,
             is_backup,
-            metadata: ask.metadata,
+            metadata: request.metadata,
             address: session.info.peer.clone(),
             client_version: session.client_version.clone(),
             connected_since_ms: session.since_ms,
         };
-        let (durability, start, mut properties) = (ask.durability, ask.start, ask.properties);
+        let (durability, start, mut properties) = (request.durability, request.start, request.properties);
         properties.retain(|name, _| !is_own_property(name));
-        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: ask.replicated })
+        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: request.replicated })
     }
 
-    fn remember_consumer(
+    fn register_consumer(
         &mut self,
         key: ConsumerKey,
         topic: TopicName,
         subscription: SubscriptionName,
         is_backup: bool,
     ) {
-        let slot = self.topics.by_name.get(&topic).copied().unwrap_or(crate::broker::NOBODY);
+        let slot = self.topics.by_name.get(&topic).copied().unwrap_or(crate::broker::NO_REPLY);
         if let Some(session) = self.sessions.get_mut(&key.conn) {
-            session.sent_away.remove(&key.consumer_id);
+            session.redirected.remove(&key.consumer_id);
             session.consumers.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription, is_backup });
         }
     }
@@ -196,53 +211,53 @@ impl Broker {
         let outcome = self
             .with_consumer(now, conn, consumer_id, |topic, name, key, env| topic.handle_flow(name, key, messages, env));
         if let Some(Err(error)) = outcome {
-            self.refuse_connection(conn, Why::NotAllowed, &error.to_string());
+            self.reject_connection(conn, ErrorCode::NotAllowed, &error.to_string());
         }
     }
 
-    pub(crate) fn ack(&mut self, now: Now, conn: ConnId, ask: AckAsk) {
+    pub(crate) fn ack(&mut self, now: Now, conn: ConnId, request: AckRequest) {
         let Some(session) = self.sessions.get(&conn) else { return };
-        let gone = session.sent_away.get(&ask.consumer_id).map(|sent| (sent.slot, sent.subscription.clone()));
+        let gone = session.redirected.get(&request.consumer_id).map(|sent| (sent.slot, sent.subscription.clone()));
         match gone {
             Some((slot, name)) => {
-                self.with_topic(slot, now, |topic, env| topic.handle_late_ack(&name, conn, ask, env));
+                self.with_topic(slot, now, |topic, env| topic.handle_late_ack(&name, conn, request, env));
             }
             None => {
-                self.with_consumer(now, conn, ask.consumer_id, |topic, name, key, env| {
-                    topic.handle_ack(name, key, ask, env);
+                self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
+                    topic.handle_ack(name, key, request, env);
                 });
             }
         }
     }
 
     /// Somebody without a consumer acknowledges.
-    pub(crate) fn ack_for(&mut self, now: Now, conn: ConnId, ask: AckForAsk) {
-        let AckForAsk { request_id, topic, subscription, ids } = ask;
-        let permitted = self.permitted_subscription(conn, &topic, &subscription, Operation::Consume);
+    pub(crate) fn ack_subscription(&mut self, now: Now, conn: ConnId, request: AckSubscriptionRequest) {
+        let AckSubscriptionRequest { request_id, topic, subscription, ids } = request;
+        let permitted = self.authorize_subscription(conn, &topic, &subscription, Operation::Consume);
         let created = permitted.and_then(|(name, subscription)| {
-            Ok((self.creation_rule(&name, false, Proof::Missing)?, name, subscription))
+            Ok((self.creation_rule(&name, false, OwnershipCheck::NotDone)?, name, subscription))
         });
         match created {
             Ok((create, name, subscription)) => {
                 self.call(now, &name, create, TopicCall::AckFor { conn, request_id, subscription, ids });
             }
-            Err(refusal) => self.out.refuse(conn, request_id, refusal),
+            Err(error) => self.out.reject(conn, request_id, error),
         }
     }
 
-    pub(crate) fn give_back(&mut self, now: Now, conn: ConnId, ask: GiveBackAsk) {
-        self.with_consumer(now, conn, ask.consumer_id, |topic, name, key, env| {
-            topic.handle_redeliver(name, key, ask, env);
+    pub(crate) fn redeliver(&mut self, now: Now, conn: ConnId, request: RedeliverRequest) {
+        self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
+            topic.handle_redeliver(name, key, request, env);
         });
     }
 
     /// Where the server does not promise the order, only what is returned counts: its client has it no more.
-    pub(crate) fn fail(&mut self, now: Now, conn: ConnId, mut ask: FailAsk) {
+    pub(crate) fn ordered_nack(&mut self, now: Now, conn: ConnId, mut request: OrderedNackRequest) {
         if !self.core.options.ordered_negative_ack {
-            ask.failed.clear();
+            request.failed.clear();
         }
-        self.with_consumer(now, conn, ask.consumer_id, |topic, name, key, env| {
-            topic.handle_failed(name, key, &ask, env);
+        self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
+            topic.handle_failed(name, key, &request, env);
         });
     }
 
@@ -254,15 +269,15 @@ impl Broker {
     /// The consumer has left its topic, or never came there.
     pub(crate) fn end_consumer(&mut self, conn: ConnId, request_id: u64, consumer_id: u64) {
         let key = ConsumerKey { conn, consumer_id };
-        self.drop_coming(|handle| handle == Handle::Consumer(key));
+        self.cancel_pending(|handle| handle == ClientHandle::Consumer(key));
         self.sessions.forget_consumer(conn, consumer_id);
         self.out.take_redirect(conn, consumer_id);
-        self.out.tell(conn, Fact::Done { request_id });
+        self.out.emit(conn, ClientEvent::Success { request_id });
     }
 
     pub(crate) fn unsubscribe(&mut self, now: Now, conn: ConnId, request_id: u64, consumer_id: u64, force: Force) {
-        if let Err(refusal) = self.permit_consumer(conn, consumer_id, Operation::Unsubscribe) {
-            return self.out.refuse(conn, request_id, refusal);
+        if let Err(error) = self.authorize_consumer(conn, consumer_id, Operation::Unsubscribe) {
+            return self.out.reject(conn, request_id, error);
         }
         self.with_consumer(now, conn, consumer_id, |topic, name, key, env| {
             topic.unsubscribe(name, key, request_id, force, env);
@@ -270,21 +285,26 @@ impl Broker {
     }
 
     /// A consumer's right is asked anew for what changes its subscription.
-    pub(crate) fn permit_consumer(&mut self, conn: ConnId, consumer_id: u64, what: Operation) -> Result<(), Refusal> {
+    pub(crate) fn authorize_consumer(
+        &mut self,
+        conn: ConnId,
+        consumer_id: u64,
+        operation: Operation,
+    ) -> Result<(), BrokerError> {
         let handle = self.sessions.get(&conn).and_then(|session| session.consumers.get(&consumer_id));
         let Some(handle) = handle else {
-            return Err((Why::Invalid, format!("Consumer not found: id {consumer_id}")));
+            return Err((ErrorCode::Invalid, format!("Consumer not found: id {consumer_id}")));
         };
         let (topic, subscription) = (handle.topic.clone(), handle.subscription.clone());
-        self.permit(conn, what, Object::Subscription(&topic, &subscription))
+        self.authorize(conn, operation, Object::Subscription(&topic, &subscription))
     }
 
-    pub(crate) fn seek(&mut self, now: Now, conn: ConnId, ask: SeekAsk) {
-        let SeekAsk { request_id, consumer_id, to, left } = ask;
-        if let Err(refusal) = self.permit_consumer(conn, consumer_id, Operation::Seek) {
-            return self.out.refuse(conn, request_id, refusal);
+    pub(crate) fn seek(&mut self, now: Now, conn: ConnId, request: SeekRequest) {
+        let SeekRequest { request_id, consumer_id, to, ack_set } = request;
+        if let Err(error) = self.authorize_consumer(conn, consumer_id, Operation::Seek) {
+            return self.out.reject(conn, request_id, error);
         }
-        let partial = (!left.is_empty()).then(|| AckSet::from_wire(&left));
+        let partial = (!ack_set.is_empty()).then(|| AckSet::from_wire(&ack_set));
         self.with_consumer(now, conn, consumer_id, |topic, name, key, env| {
             topic.seek(name, key, request_id, (to, partial), env);
         });
@@ -292,11 +312,11 @@ impl Broker {
 }
 
 /// Whether the newest values of a topic can be read so.
-fn check_compacted(name: &TopicName, kind: SubType) -> Result<(), Refusal> {
+fn check_compacted(name: &TopicName, kind: SubType) -> Result<(), BrokerError> {
     let rule = match kind {
         _ if !name.is_persistent() => "on a non-persistent topic, which keeps nothing to compact",
         SubType::Shared | SubType::KeyShared => "by several consumers at once: subscribe as Exclusive or Failover",
         SubType::Exclusive | SubType::Failover => return Ok(()),
     };
-    Err((Why::NotAllowed, format!("readCompacted is not possible {rule}")))
+    Err((ErrorCode::NotAllowed, format!("readCompacted is not possible {rule}")))
 }

@@ -11,7 +11,7 @@
 //! **Tests**  `tests/scalable.rs`.
 
 use crate::budget::TenantBudget;
-use crate::fact::{Refusal, Why};
+use crate::event::{BrokerError, ErrorCode};
 use crate::io::ConnId;
 use crate::session::HANDLES_MAX;
 use base::{Mono, TenantName, TopicName};
@@ -32,7 +32,7 @@ pub(super) type SessionKey = (ConnId, u64);
 
 /// How far a session has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stage {
+pub(super) enum LayoutStage {
     /// Not yet counted against the lookup rate.
     Requested { create_if_missing: bool },
     /// The partitioned topic is being created.
@@ -46,11 +46,11 @@ pub(super) enum Stage {
 #[derive(Debug)]
 struct LayoutSession {
     topic: TopicName,
-    stage: Stage,
+    stage: LayoutStage,
     due: Option<Mono>,
     backoff: Duration,
     /// The number of partitions at the last change of the topic's record.
-    last_noted: Option<u32>,
+    last_partitions: Option<u32>,
 }
 
 /// See the module.
@@ -82,22 +82,27 @@ impl LayoutSessions {
     ///
     /// # Errors
     /// The connection or the tenant has too many sessions.
-    pub(super) fn open(&mut self, key: SessionKey, topic: TopicName, create_if_missing: bool) -> Result<(), Refusal> {
+    pub(super) fn open(
+        &mut self,
+        key: SessionKey,
+        topic: TopicName,
+        create_if_missing: bool,
+    ) -> Result<(), BrokerError> {
         self.close(key);
         let remedy = "close producers and consumers that are no longer used";
         if self.by_conn.get(&key.0).is_some_and(|sessions| sessions.len() >= HANDLES_MAX) {
             let text = format!("this connection has reached its limit of {HANDLES_MAX} lookup sessions; {remedy}");
-            return Err((Why::TooMany, text));
+            return Err((ErrorCode::TooMany, text));
         }
         let tenant = topic.tenant();
         if !self.budget.try_take(tenant, 1) {
             let held = self.budget.held_by(tenant);
             let text = format!("tenant {tenant} has {held} lookup sessions, its whole share of this node; {remedy}");
-            return Err((Why::TooMany, text));
+            return Err((ErrorCode::TooMany, text));
         }
         self.by_topic.entry(topic.clone()).or_default().insert(key);
-        let stage = Stage::Requested { create_if_missing };
-        let session = LayoutSession { topic, stage, due: None, backoff: BACKOFF_MIN, last_noted: None };
+        let stage = LayoutStage::Requested { create_if_missing };
+        let session = LayoutSession { topic, stage, due: None, backoff: BACKOFF_MIN, last_partitions: None };
         self.by_conn.entry(key.0).or_default().insert(key.1, session);
         Ok(())
     }
@@ -120,7 +125,7 @@ impl LayoutSessions {
         }
     }
 
-    pub(super) fn get(&self, key: SessionKey) -> Option<(TopicName, Stage)> {
+    pub(super) fn get(&self, key: SessionKey) -> Option<(TopicName, LayoutStage)> {
         let session = self.by_conn.get(&key.0)?.get(&key.1)?;
         Some((session.topic.clone(), session.stage))
     }
@@ -129,7 +134,7 @@ impl LayoutSessions {
         self.by_conn.get_mut(&key.0)?.get_mut(&key.1)
     }
 
-    pub(super) fn set_stage(&mut self, key: SessionKey, stage: Stage) {
+    pub(super) fn set_stage(&mut self, key: SessionKey, stage: LayoutStage) {
         if let Some(session) = self.get_mut(key) {
             session.stage = stage;
         }
@@ -156,11 +161,11 @@ impl LayoutSessions {
     }
 
     /// The record of a partitioned topic was written or deleted. Only a new number of partitions restarts the delay.
-    pub(crate) fn note_partitioned(&mut self, now: Mono, topic: &TopicName, partitions: Option<u32>) {
+    pub(crate) fn record_partitioned(&mut self, now: Mono, topic: &TopicName, partitions: Option<u32>) {
         for key in self.by_topic.get(topic).cloned().unwrap_or_default() {
             if let Some(session) = self.get_mut(key)
-                && std::mem::replace(&mut session.last_noted, partitions) != partitions
-                && matches!(session.stage, Stage::Sent { .. })
+                && std::mem::replace(&mut session.last_partitions, partitions) != partitions
+                && matches!(session.stage, LayoutStage::Sent { .. })
             {
                 self.set_due(key, Some(now + UPDATE_DELAY));
             }

@@ -3,10 +3,10 @@
 use super::name_scan::NameScan;
 use super::pattern::{PatternError, TopicPattern};
 use super::topic_list::TopicList;
-use crate::ask::TopicsAsk;
 use crate::broker::Broker;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::ConnId;
+use crate::request::ListTopicsRequest;
 use crate::work::WorkMeter;
 use base::{Domain, NamespaceName, Now};
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ use wire::pulsar::{BaseCommand, CommandGetTopicsOfNamespace, CommandWatchTopicLi
 
 /// What a name takes in a command besides its bytes.
 const NAME_START_BYTES: usize = 4;
-/// The names in the response to a [`TopicsAsk`]: more than a thousand of the longest.
+/// The names in the response to a [`ListTopicsRequest`]: more than a thousand of the longest.
 const MATCHED_BYTES_MAX: usize = 2 << 20;
 /// Work units for compiling a pattern.
 pub(super) const PATTERN_UNITS: u64 = 2048;
@@ -33,22 +33,22 @@ pub(crate) struct ListingJob {
 
 #[derive(Debug)]
 pub(super) enum JobKind {
-    List(CommandGetTopicsOfNamespace, Option<Box<Gathering>>),
-    Match(TopicsAsk, Option<Box<Gathering>>),
+    List(CommandGetTopicsOfNamespace, Option<Box<NameCollector>>),
+    Match(ListTopicsRequest, Option<Box<NameCollector>>),
     Watch { command: CommandWatchTopicList, is_closed: bool },
 }
 
 /// The names that a listing has found so far.
 #[derive(Debug)]
-pub(super) struct Gathering {
+pub(super) struct NameCollector {
     scan: NameScan,
     pattern: Option<TopicPattern>,
     names: BTreeSet<Arc<str>>,
     bytes: usize,
 }
 
-impl Gathering {
-    fn start(namespace: &NamespaceName, command: &CommandGetTopicsOfNamespace) -> Result<Self, Refusal> {
+impl NameCollector {
+    fn start(namespace: &NamespaceName, command: &CommandGetTopicsOfNamespace) -> Result<Self, BrokerError> {
         let domains: &[Domain] = match command.mode() {
             Mode::NonPersistent => &[Domain::NonPersistent],
             Mode::Persistent => &[Domain::Persistent],
@@ -56,11 +56,14 @@ impl Gathering {
         };
         let pattern = match command.topics_pattern.as_deref().map(|text| (text, TopicPattern::parse(text))) {
             Some((_, Ok(pattern))) => Some(pattern),
-            Some((text, Err(PatternError::Wrong(why)))) => {
-                return Err((Why::BadName, format!("the topic pattern '{text}' is not a regular expression: {why}")));
+            Some((text, Err(PatternError::Invalid(reason)))) => {
+                return Err((
+                    ErrorCode::InvalidName,
+                    format!("the topic pattern '{text}' is not a regular expression: {reason}"),
+                ));
             }
             // The client chooses itself.
-            Some((_, Err(PatternError::Beyond(_)))) | None => None,
+            Some((_, Err(PatternError::Unsupported(_)))) | None => None,
         };
         Ok(Self::new(namespace, domains, pattern))
     }
@@ -85,31 +88,31 @@ impl Gathering {
     }
 }
 
-/// Continues a [`TopicsAsk`]; `None` when it needs another step. Its client cannot evaluate the pattern itself.
+/// Continues a [`ListTopicsRequest`]; `None` when it needs another step. Its client cannot evaluate the pattern itself.
 fn match_topics(
-    ask: &TopicsAsk,
-    found: &mut Option<Box<Gathering>>,
+    request: &ListTopicsRequest,
+    found: &mut Option<Box<NameCollector>>,
     directory: &Directory,
     work: &mut WorkMeter,
-) -> Result<Option<Vec<String>>, Refusal> {
-    let TopicsAsk { namespace, domain, pattern } = ask;
+) -> Result<Option<Vec<String>>, BrokerError> {
+    let ListTopicsRequest { namespace, domain, pattern } = request;
     if directory.namespace(namespace).is_none() {
-        return Err((Why::NoTopic, format!("namespace {namespace} does not exist; create it first")));
+        return Err((ErrorCode::TopicNotFound, format!("namespace {namespace} does not exist; create it first")));
     }
     let found = match found {
         Some(found) => found,
         None => {
             work.add(PATTERN_UNITS);
             let pattern = TopicPattern::parse(pattern).map_err(|error| match error {
-                PatternError::Wrong(why) => {
-                    (Why::BadName, format!("the topic pattern is not a regular expression: {why}"))
+                PatternError::Invalid(reason) => {
+                    (ErrorCode::InvalidName, format!("the topic pattern is not a regular expression: {reason}"))
                 }
-                PatternError::Beyond(why) => (
-                    Why::NotAllowed,
-                    format!("the topic pattern is not supported: {why}; simplify it, or list the topics"),
+                PatternError::Unsupported(reason) => (
+                    ErrorCode::NotAllowed,
+                    format!("the topic pattern is not supported: {reason}; simplify it, or list the topics"),
                 ),
             })?;
-            found.insert(Box::new(Gathering::new(namespace, &[*domain], Some(pattern))))
+            found.insert(Box::new(NameCollector::new(namespace, &[*domain], Some(pattern))))
         }
     };
     if !found.advance(directory, work, MATCHED_BYTES_MAX) {
@@ -117,7 +120,7 @@ fn match_topics(
     }
     if found.bytes > MATCHED_BYTES_MAX {
         return Err((
-            Why::NotAllowed,
+            ErrorCode::NotAllowed,
             format!("too many topics of namespace {namespace} match; use a narrower pattern"),
         ));
     }
@@ -126,31 +129,31 @@ fn match_topics(
 }
 
 impl Broker {
-    pub(crate) fn find_topics(&mut self, now: Now, conn: ConnId, ask: TopicsAsk) {
-        let bytes = ask.pattern.len();
-        let job = ListingJob { conn, namespace: ask.namespace.clone(), kind: JobKind::Match(ask, None) };
-        if let Err(refusal) = self.queue_listing(now, job, bytes) {
-            self.out.tell(conn, Fact::Topics(Err(refusal)));
+    pub(crate) fn list_matching_topics(&mut self, now: Now, conn: ConnId, request: ListTopicsRequest) {
+        let bytes = request.pattern.len();
+        let job = ListingJob { conn, namespace: request.namespace.clone(), kind: JobKind::Match(request, None) };
+        if let Err(error) = self.queue_listing(now, job, bytes) {
+            self.out.emit(conn, ClientEvent::Topics(Err(error)));
         }
     }
 
     pub(crate) fn on_topics_of_namespace(&mut self, now: Now, conn: ConnId, command: CommandGetTopicsOfNamespace) {
         let bytes = command.topics_pattern().len() + command.topics_hash().len();
-        let (request_id, namespace) = (command.request_id, name_of(&command.namespace));
+        let (request_id, namespace) = (command.request_id, parse_namespace(&command.namespace));
         let job = namespace.map(|namespace| ListingJob { conn, namespace, kind: JobKind::List(command, None) });
-        if let Err(refusal) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
-            self.out.refuse(conn, request_id, refusal);
+        if let Err(error) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
+            self.out.reject(conn, request_id, error);
         }
     }
 
     /// Checks the permission and queues a job whose texts have `bytes`. A small one is finished at once.
-    pub(super) fn queue_listing(&mut self, now: Now, job: ListingJob, bytes: usize) -> Result<(), Refusal> {
-        self.permit(job.conn, Operation::ListTopics, Object::Namespace(&job.namespace))?;
+    pub(super) fn queue_listing(&mut self, now: Now, job: ListingJob, bytes: usize) -> Result<(), BrokerError> {
+        self.authorize(job.conn, Operation::ListTopics, Object::Namespace(&job.namespace))?;
         let namespace = job.namespace.clone();
-        let payer = self.limits.payers.enter(namespace.tenant(), &self.core.directory);
-        if !self.sessions.listings.push(now.mono, payer, job, bytes) {
+        let class = self.limits.classes.register(namespace.tenant(), &self.core.directory);
+        if !self.sessions.listings.push(now.mono, class, job, bytes) {
             let text = format!("too many topic listings of tenant {} are waiting; try again later", namespace.tenant());
-            return Err((Why::TooMany, text));
+            return Err((ErrorCode::TooMany, text));
         }
         self.continue_listings(now);
         Ok(())
@@ -163,9 +166,9 @@ impl Broker {
             let ListingJob { conn, namespace, kind } = &mut turn.job;
             let (request_id, outcome) = match kind {
                 JobKind::List(..) | JobKind::Match(..) if !self.out.is_open(*conn) => continue,
-                JobKind::Match(ask, found) => {
-                    match match_topics(ask, found, &self.core.directory, &mut self.out.work).transpose() {
-                        Some(outcome) => self.out.tell(*conn, Fact::Topics(outcome)),
+                JobKind::Match(request, found) => {
+                    match match_topics(request, found, &self.core.directory, &mut self.out.work).transpose() {
+                        Some(outcome) => self.out.emit(*conn, ClientEvent::Topics(outcome)),
                         None => self.sessions.listings.put_back(now.mono, turn),
                     }
                     continue;
@@ -178,7 +181,7 @@ impl Broker {
             match outcome {
                 Ok(Some(response)) => self.out.command(*conn, &response),
                 Ok(None) => self.sessions.listings.put_back(now.mono, turn),
-                Err(refusal) => self.out.refuse(*conn, request_id, refusal),
+                Err(error) => self.out.reject(*conn, request_id, error),
             }
         }
     }
@@ -188,13 +191,13 @@ impl Broker {
         &mut self,
         namespace: &NamespaceName,
         command: &CommandGetTopicsOfNamespace,
-        found: &mut Option<Box<Gathering>>,
-    ) -> Result<Option<BaseCommand>, Refusal> {
+        found: &mut Option<Box<NameCollector>>,
+    ) -> Result<Option<BaseCommand>, BrokerError> {
         let found = match found {
             Some(found) => found,
             None => {
                 self.out.work.add(if command.topics_pattern.is_some() { PATTERN_UNITS } else { 0 });
-                found.insert(Box::new(Gathering::start(namespace, command)?))
+                found.insert(Box::new(NameCollector::start(namespace, command)?))
             }
         };
         // A client that has a list already, which a watcher may have grown, can hear that it is unchanged even if it is too long to send.
@@ -216,12 +219,16 @@ impl Broker {
     }
 }
 
-pub(super) fn name_of(namespace: &str) -> Result<NamespaceName, Refusal> {
-    NamespaceName::parse(namespace).map_err(|error| (Why::BadName, error.to_string()))
+pub(super) fn parse_namespace(namespace: &str) -> Result<NamespaceName, BrokerError> {
+    NamespaceName::parse(namespace).map_err(|error| (ErrorCode::InvalidName, error.to_string()))
 }
 
 /// The protocol has no pages, and clients take no frame that is larger than the largest message.
-pub(super) fn require_sendable(namespace: &NamespaceName, names: &[Arc<str>], bytes_max: u32) -> Result<(), Refusal> {
+pub(super) fn require_sendable(
+    namespace: &NamespaceName,
+    names: &[Arc<str>],
+    bytes_max: u32,
+) -> Result<(), BrokerError> {
     let bytes: usize = names.iter().map(|name| name.len() + NAME_START_BYTES).sum();
     if u64::try_from(bytes).is_ok_and(|bytes| bytes <= u64::from(bytes_max)) {
         return Ok(());
@@ -231,5 +238,5 @@ pub(super) fn require_sendable(namespace: &NamespaceName, names: &[Arc<str>], by
          narrower pattern",
         names.len()
     );
-    Err((Why::TooMany, text))
+    Err((ErrorCode::TooMany, text))
 }

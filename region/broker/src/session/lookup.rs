@@ -1,11 +1,11 @@
 //! Lookup and partition metadata, with automatic creation.
 
 use crate::broker::{Broker, PARTITIONS};
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::ConnId;
-use crate::ownership::proof::Proof;
+use crate::ownership::check::OwnershipCheck;
+use crate::pending_meta::PendingMeta;
 use crate::topic::open::CreateTopic;
-use crate::waits::Waits;
 use base::{Now, RequestId, TopicName};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
@@ -30,8 +30,8 @@ pub(super) enum Requester {
     ScalableLookup { session_id: u64 },
 }
 
-pub(crate) fn waits() -> Waits<Creation> {
-    Waits::new(PARTITIONS, CREATIONS_MAX)
+pub(crate) fn pending_creations() -> PendingMeta<Creation> {
+    PendingMeta::new(PARTITIONS, CREATIONS_MAX)
 }
 
 /// How many partitions a topic has.
@@ -42,15 +42,15 @@ pub(super) enum Partitions {
 }
 
 impl Broker {
-    pub(crate) fn find_owner_for(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str) {
-        let name = self.permitted_topic(conn, topic, Operation::Lookup);
-        if let Err(refusal) = self.take_lookup(now, conn, &name) {
-            return self.turn_down(now, conn, Fact::Owner { request_id, outcome: Err(refusal) });
+    pub(crate) fn handle_lookup(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str) {
+        let name = self.authorize_topic(conn, topic, Operation::Lookup);
+        if let Err(error) = self.take_lookup(now, conn, &name) {
+            return self.reject_paced(now, conn, ClientEvent::Lookup { request_id, outcome: Err(error) });
         }
         match name.and_then(|name| self.require_namespace(&name).map(|()| name)) {
-            Ok(name) if self.look_elsewhere(now, conn, request_id, &name) => (),
+            Ok(name) if self.redirect_lookup(now, conn, request_id, &name) => (),
             Ok(name) => self.with_bundles(now, |bundles, env| bundles.look_up(conn, request_id, &name, env)),
-            Err(refusal) => self.out.tell(conn, Fact::Owner { request_id, outcome: Err(refusal) }),
+            Err(error) => self.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Err(error) }),
         }
     }
 
@@ -59,23 +59,23 @@ impl Broker {
         &mut self,
         now: Now,
         conn: ConnId,
-        name: &Result<TopicName, Refusal>,
-    ) -> Result<(), Refusal> {
+        name: &Result<TopicName, BrokerError>,
+    ) -> Result<(), BrokerError> {
         let name = name.as_ref().ok().filter(|_| !self.is_super_user(conn));
         name.map_or(Ok(()), |name| self.limits.take_lookup(now, name, &self.core.directory))
     }
 
-    pub(crate) fn require_namespace(&self, name: &TopicName) -> Result<(), Refusal> {
+    pub(crate) fn require_namespace(&self, name: &TopicName) -> Result<(), BrokerError> {
         if self.core.directory.namespace(name.namespace()).is_some() {
             return Ok(());
         }
-        Err((Why::NoTopic, format!("namespace {} does not exist; create it first", name.namespace())))
+        Err((ErrorCode::TopicNotFound, format!("namespace {} does not exist; create it first", name.namespace())))
     }
 
-    pub(crate) fn find_partitions(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str, create: bool) {
-        let name = self.permitted_topic(conn, topic, Operation::Lookup);
-        if let Err(refusal) = self.take_lookup(now, conn, &name) {
-            return self.turn_down(now, conn, Fact::Partitions { request_id, outcome: Err(refusal) });
+    pub(crate) fn handle_get_partitions(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &str, create: bool) {
+        let name = self.authorize_topic(conn, topic, Operation::Lookup);
+        if let Err(error) = self.take_lookup(now, conn, &name) {
+            return self.reject_paced(now, conn, ClientEvent::Partitions { request_id, outcome: Err(error) });
         }
         let outcome = match name.and_then(|name| self.partitions_of(&name, create)) {
             Ok(Partitions::Known(partitions)) => Ok(partitions),
@@ -83,12 +83,12 @@ impl Broker {
                 let requester = Requester::PartitionMetadata { request_id };
                 return self.create_partitioned(now, conn, requester, &topic, partitions);
             }
-            Err(refusal) => Err(refusal),
+            Err(error) => Err(error),
         };
-        self.out.tell(conn, Fact::Partitions { request_id, outcome });
+        self.out.emit(conn, ClientEvent::Partitions { request_id, outcome });
     }
 
-    pub(super) fn partitions_of(&self, name: &TopicName, may_create: bool) -> Result<Partitions, Refusal> {
+    pub(super) fn partitions_of(&self, name: &TopicName, may_create: bool) -> Result<Partitions, BrokerError> {
         let directory = &self.core.directory;
         match (name.partition(), directory.partitions(name)) {
             (Some(_), _) => return Ok(Partitions::Known(0)),
@@ -100,10 +100,10 @@ impl Broker {
         }
         let creation = directory.effective_of_namespace(name.namespace()).map(|policies| policies.auto_topic_creation);
         let Some(creation) = creation.filter(|creation| may_create && creation.allow_auto_topic_creation) else {
-            return Err((Why::NoTopic, String::new()));
+            return Err((ErrorCode::TopicNotFound, String::new()));
         };
         // What was deleted here comes back as it is in other regions.
-        if let Some(count) = directory.deleted().topic(name).and_then(|deleted| deleted.partitions) {
+        if let Some(count) = directory.tombstones().topic(name).and_then(|deleted| deleted.partitions) {
             return Ok(Partitions::ToCreate(name.clone(), count));
         }
         let partitioned = creation.topic_type.as_deref() == Some("partitioned");
@@ -125,8 +125,8 @@ impl Broker {
         partitions: u32,
     ) {
         let creation = Creation { conn, requester, topic: name.clone(), partitions };
-        if let Err(refusal) = self.endings.require_open(now.mono, name.namespace()) {
-            return self.finish_creation(now, &creation, Err(refusal));
+        if let Err(error) = self.deleting_namespaces.require_open(now.mono, name.namespace()) {
+            return self.finish_creation(now, &creation, Err(error));
         }
         let record = PartitionedRecord { partitions, created_ms: Some(now.wall_ms), properties: BTreeMap::new() };
         let key = keys::partitioned_key(name);
@@ -134,13 +134,13 @@ impl Broker {
         let namespace = keys::namespace_key(name.namespace());
         let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }];
         let mut writes = vec![Write::Put { key, value }];
-        writes.extend(self.core.unmark_topic(name));
+        writes.extend(self.core.clear_topic_tombstone(name));
         let request = MetaRequest::Txn { compare, writes };
-        self.topics.coming.begin(name);
+        self.topics.creating.begin(name);
         if let Err(creation) =
-            self.sessions.creations.ask_for(Some(name.tenant().clone()), request, creation, &mut self.out)
+            self.sessions.creations.send_for(Some(name.tenant().clone()), request, creation, &mut self.out)
         {
-            self.refuse_creation(now, &creation, "too many topics are being created; try again");
+            self.fail_creation(now, &creation, "too many topics are being created; try again");
         }
     }
 
@@ -149,24 +149,24 @@ impl Broker {
         let partitions = match response {
             MetaResponse::Committed { .. } => creation.partitions,
             MetaResponse::Conflict { .. } => {
-                self.topics.coming.end(&creation.topic);
+                self.topics.creating.end(&creation.topic);
                 self.core.directory.partitions(&creation.topic).unwrap_or(creation.partitions)
             }
-            other => return self.refuse_creation(now, &creation, &format!("{other:?}")),
+            other => return self.fail_creation(now, &creation, &format!("{other:?}")),
         };
         self.finish_creation(now, &creation, Ok(partitions));
     }
 
-    fn refuse_creation(&mut self, now: Now, creation: &Creation, reason: &str) {
-        self.topics.coming.end(&creation.topic);
+    fn fail_creation(&mut self, now: Now, creation: &Creation, reason: &str) {
+        self.topics.creating.end(&creation.topic);
         let text = format!("topic {} could not be created: {reason}", creation.topic);
-        self.finish_creation(now, creation, Err((Why::NotReady, text)));
+        self.finish_creation(now, creation, Err((ErrorCode::NotReady, text)));
     }
 
-    fn finish_creation(&mut self, now: Now, creation: &Creation, outcome: Result<u32, Refusal>) {
+    fn finish_creation(&mut self, now: Now, creation: &Creation, outcome: Result<u32, BrokerError>) {
         match creation.requester {
             Requester::PartitionMetadata { request_id } => {
-                self.out.tell(creation.conn, Fact::Partitions { request_id, outcome });
+                self.out.emit(creation.conn, ClientEvent::Partitions { request_id, outcome });
             }
             Requester::ScalableLookup { session_id } => {
                 self.on_layout_topic_created(now, (creation.conn, session_id), &creation.topic, outcome);
@@ -177,15 +177,15 @@ impl Broker {
     /// Whether a topic may be opened, and what to do when it does not exist.
     ///
     /// # Errors
-    /// `NoTopic`, or the limit that a new topic would pass.
+    /// `TopicNotFound`, or the limit that a new topic would pass.
     pub(crate) fn creation_rule(
         &self,
         name: &TopicName,
         may_create: bool,
-        proof: Proof,
-    ) -> Result<CreateTopic, Refusal> {
+        check: OwnershipCheck,
+    ) -> Result<CreateTopic, BrokerError> {
         self.require_namespace(name)?;
-        self.bundles.require_ours(&self.core, name)?;
+        self.bundles.require_owned(&self.core, name)?;
         let directory = &self.core.directory;
         let exists = directory.has_topic(name) || self.topics.by_name.contains_key(name);
         if exists && name.is_persistent() {
@@ -203,26 +203,28 @@ impl Broker {
         }
         if directory.partitions(name).is_some_and(|count| count > 0) {
             let text = format!("topic {name} is partitioned; use its partitions");
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
         if !allowed {
-            return Err((Why::NoTopic, format!("Topic {name} does not exist; create it first")));
+            return Err((ErrorCode::TopicNotFound, format!("Topic {name} does not exist; create it first")));
         }
         if self.core.is_surplus_partition(name) {
-            return Err(self.refuse_partition(name, proof));
+            return Err(self.surplus_partition_error(name, check));
         }
         self.check_topic_limits(name, 1)?;
         Ok(fresh)
     }
 
     /// A partition beyond the last one is no topic of its own. It may be new, and then its client asks again.
-    fn refuse_partition(&self, name: &TopicName, proof: Proof) -> Refusal {
+    fn surplus_partition_error(&self, name: &TopicName, check: OwnershipCheck) -> BrokerError {
         let topic = name.partitioned();
         let count = self.core.directory.partitions(&topic).unwrap_or(0);
         let text = format!("topic {topic} has {count} partitions, from 0, and {name} is none of them");
-        match proof {
-            Proof::Had => (Why::NotAllowed, format!("{text}: raise their number first")),
-            Proof::Missing | Proof::Denied => (Why::NotReady, format!("{text} as far as this node knows: try again")),
+        match check {
+            OwnershipCheck::Done => (ErrorCode::NotAllowed, format!("{text}: raise their number first")),
+            OwnershipCheck::NotDone | OwnershipCheck::Failed => {
+                (ErrorCode::NotReady, format!("{text} as far as this node knows: try again"))
+            }
         }
     }
 }

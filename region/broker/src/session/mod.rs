@@ -10,45 +10,45 @@
 //!
 //! **Tests**  `tests/`: a broker with its metadata and storage, to which clients are connected.
 
-pub(crate) mod asks;
 mod connect;
 mod consume;
-mod held;
-pub(crate) mod keys;
-pub(crate) mod lanes;
+pub(crate) mod decoder;
+pub(crate) mod encoder;
+pub(crate) mod error_pacing;
+mod identity;
+pub(crate) mod issuer_keys;
 pub(crate) mod layouts;
 pub(crate) mod listing;
 pub(crate) mod listing_queue;
-mod login;
 pub(crate) mod lookup;
 mod name_scan;
 pub(crate) mod pattern;
 mod produce;
 mod pulsar;
 mod queries;
-pub(crate) mod refusals;
 mod renewal;
-pub(crate) mod revoked;
+pub(crate) mod revocation;
 mod scalable;
 pub(crate) mod schema;
-pub(crate) mod speech;
 pub(crate) mod teardown;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
 mod tests_matrix;
+mod throttle;
+pub(crate) mod throttle_queue;
 mod topic_list;
 mod watch_topics;
 pub(crate) mod watchers;
 
-use crate::ask::Ask;
 use crate::broker::Broker;
-use crate::fact::{Fact, Why};
+use crate::event::{ClientEvent, ErrorCode};
 use crate::io::{BrokerEffect, ClientEffect, ConnId, ConnInfo};
-use crate::outbox::Speech;
-use crate::ownership::proof::Proof;
-use crate::payers::Payer;
-use crate::topic::call::Handle;
+use crate::outbox::Protocol;
+use crate::ownership::check::OwnershipCheck;
+use crate::request::ClientRequest;
+use crate::scheduling::SchedulingClass;
+use crate::topic::call::ClientHandle;
 use crate::work::HANDLE_UNITS;
 use ::auth::AuditCaller;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName, TopicName};
@@ -64,7 +64,7 @@ pub(crate) const HANDLES_MAX: usize = 10_000;
 #[derive(Debug)]
 pub(crate) enum Phase {
     Handshaking { since: Mono },
-    Active(Box<login::Login>),
+    Active(Box<identity::ConnIdentity>),
     Closing,
 }
 
@@ -87,7 +87,7 @@ pub(crate) struct ConsumerHandle {
 
 /// A consumer that the connection had.
 #[derive(Debug)]
-pub(crate) struct SentAway {
+pub(crate) struct RedirectedConsumer {
     pub slot: OwnerId,
     pub subscription: SubscriptionName,
     pub until: Mono,
@@ -106,35 +106,35 @@ pub(crate) struct Session {
     /// Producers closed from our side lately: what was already under way for them is dropped, not an error.
     pub closed_producers: BTreeMap<u64, Mono>,
     /// Consumers that were sent to another region lately: they may acknowledge what they got.
-    pub sent_away: BTreeMap<u64, SentAway>,
+    pub redirected: BTreeMap<u64, RedirectedConsumer>,
     /// Tenants that count this connection.
     pub tenants: BTreeSet<TenantName>,
-    pub payer: Payer,
-    pub last_heard: Mono,
-    pub pinged: Option<Mono>,
+    pub class: SchedulingClass,
+    pub last_received: Mono,
+    pub pong_deadline: Option<Mono>,
     pub next_auth_check: Mono,
     pub since_ms: u64,
     /// Credentials that wait for keys.
-    pub unproven: Option<keys::Waiting>,
+    pub pending_auth: Option<issuer_keys::KeyWait>,
 }
 
 impl Session {
     /// Who has proven to be at the other end.
     pub(crate) fn caller(&self) -> Option<Caller<'_>> {
         match &self.phase {
-            Phase::Active(login) => Some(login.caller()),
+            Phase::Active(identity) => Some(identity.caller()),
             Phase::Handshaking { .. } | Phase::Closing => None,
         }
     }
 
     pub(crate) fn audit_caller(&self) -> AuditCaller {
-        login::audited(self.caller())
+        identity::audit_caller(self.caller())
     }
 }
 
 impl Broker {
-    pub(crate) fn open_session(&mut self, now: Now, conn: ConnId, info: ConnInfo, speech: Speech) {
-        self.out.open_window(conn, speech);
+    pub(crate) fn open_session(&mut self, now: Now, conn: ConnId, info: ConnInfo, protocol: Protocol) {
+        self.out.open_window(conn, protocol);
         self.ingress.open(conn);
         let over = self.sessions.len() as u64 >= self.core.options.connections_max;
         let session = Session {
@@ -146,14 +146,14 @@ impl Broker {
             producers: BTreeMap::new(),
             consumers: BTreeMap::new(),
             closed_producers: BTreeMap::new(),
-            sent_away: BTreeMap::new(),
+            redirected: BTreeMap::new(),
             tenants: BTreeSet::new(),
-            payer: Payer::NOBODY,
-            last_heard: now.mono,
-            pinged: None,
+            class: SchedulingClass::UNASSIGNED,
+            last_received: now.mono,
+            pong_deadline: None,
             next_auth_check: now.mono + self.core.options.auth_check,
             since_ms: now.wall_ms,
-            unproven: None,
+            pending_auth: None,
         };
         self.sessions.insert(now, conn, session);
         if over {
@@ -161,19 +161,19 @@ impl Broker {
                 "this broker has reached its limit of {} connections; close some or connect to another",
                 self.core.options.connections_max
             );
-            self.refuse_connection(conn, Why::TooMany, &text);
+            self.reject_connection(conn, ErrorCode::TooMany, &text);
         }
     }
 
     pub(crate) fn close_session(&mut self, now: Now, conn: ConnId) {
-        self.sessions.lanes.close(conn);
+        self.sessions.throttled.close(conn);
         let Some(session) = self.sessions.remove(&conn) else { return };
         self.out.drop_window(conn);
         self.ingress.close(conn, &mut self.out);
         self.close_handles(now, conn, session.producers, session.consumers);
         self.sessions.watchers.close_all_of(conn);
         self.sessions.layouts.close_all_of(conn);
-        self.note_ended(now, conn);
+        self.record_ended(now, conn);
         for tenant in session.tenants {
             self.sessions.usage.release_connection(&tenant);
         }
@@ -201,25 +201,25 @@ impl Broker {
             match orphan {
                 Orphan::Producer(slot, key) => {
                     self.with_topic(slot, now, |topic, env| topic.remove_producer(key, env));
-                    self.with_fleeting(slot, now, |topic, env| topic.remove_producer(key, env));
+                    self.with_non_persistent(slot, now, |topic, env| topic.remove_producer(key, env));
                 }
                 Orphan::Consumer(slot, name, key) => {
                     self.with_topic(slot, now, |topic, env| topic.close_consumer(&name, key, env));
-                    self.with_fleeting(slot, now, |topic, env| topic.close_consumer(&name, key, env));
+                    self.with_non_persistent(slot, now, |topic, env| topic.close_consumer(&name, key, env));
                 }
             }
         }
     }
 
     /// Producers and consumers that ended before they came to their topics: nothing is to come of them any more.
-    pub(crate) fn drop_coming(&mut self, has_ended: impl Fn(Handle) -> bool) {
-        self.schemas.drop_coming(&has_ended);
+    pub(crate) fn cancel_pending(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
+        self.schemas.cancel_pending(&has_ended);
         self.bundles.drop_held(has_ended);
     }
 
     /// Says why and closes: an answer that nobody asked for, then the end.
-    pub(crate) fn refuse_connection(&mut self, conn: ConnId, why: Why, text: &str) {
-        self.out.tell(conn, Fact::Trouble { why, text: text.to_owned() });
+    pub(crate) fn reject_connection(&mut self, conn: ConnId, code: ErrorCode, text: &str) {
+        self.out.emit(conn, ClientEvent::ConnectionError { code, text: text.to_owned() });
         self.end_connection(conn, text);
     }
 
@@ -236,48 +236,60 @@ impl Broker {
     }
 
     /// A client of another protocol wants something.
-    pub(crate) fn handle_asker(&mut self, now: Now, conn: ConnId, ask: Ask) {
-        self.note_heard(now, conn);
-        self.note_at_work(now.mono, conn);
+    pub(crate) fn handle_api_request(&mut self, now: Now, conn: ConnId, request: ClientRequest) {
+        self.record_alive(now, conn);
+        self.record_activity(now.mono, conn);
         let Some(session) = self.sessions.get_mut(&conn) else { return };
-        session.last_heard = now.mono;
-        session.pinged = None;
-        match (&session.phase, ask) {
-            (Phase::Closing, _) | (_, Ask::Here) => (),
-            (Phase::Handshaking { .. }, Ask::Login(credentials)) => self.on_login(now, conn, credentials),
-            (Phase::Handshaking { .. }, _) => {
-                self.refuse_connection(conn, Why::NotAllowed, "a client logs in before it asks for anything else");
+        session.last_received = now.mono;
+        session.pong_deadline = None;
+        match (&session.phase, request) {
+            (Phase::Closing, _) | (_, ClientRequest::Pong) => (),
+            (Phase::Handshaking { .. }, ClientRequest::Authenticate(credentials)) => {
+                self.on_authenticate(now, conn, credentials)
             }
-            (Phase::Active(_), ask) => self.handle_ask(now, conn, ask),
+            (Phase::Handshaking { .. }, _) => {
+                self.reject_connection(
+                    conn,
+                    ErrorCode::NotAllowed,
+                    "a client logs in before it asks for anything else",
+                );
+            }
+            (Phase::Active(_), request) => self.handle_request(now, conn, request),
         }
     }
 
     /// What any client that has logged in may want.
-    pub(crate) fn handle_ask(&mut self, now: Now, conn: ConnId, ask: Ask) {
-        let Some(ask) = self.hold(conn, ask) else { return };
-        let Some(ask) = self.ask_fleeting(now, conn, ask) else { return };
-        match ask {
-            Ask::Publish(ask) => self.publish_or_hold(now, conn, ask),
-            Ask::Ack(ask) => self.ack(now, conn, ask),
-            Ask::AckFor(ask) => self.ack_for(now, conn, *ask),
-            Ask::Flow { consumer_id, messages } => self.flow(now, conn, consumer_id, messages),
-            Ask::GiveBack(ask) => self.give_back(now, conn, ask),
-            Ask::Fail(ask) => self.fail(now, conn, ask),
-            Ask::Owner { request_id, topic } => self.find_owner_for(now, conn, request_id, &topic),
-            Ask::Partitions { request_id, topic, create } => {
-                self.find_partitions(now, conn, request_id, &topic, create)
+    pub(crate) fn handle_request(&mut self, now: Now, conn: ConnId, request: ClientRequest) {
+        let Some(request) = self.queue_if_throttled(conn, request) else { return };
+        let Some(request) = self.route_non_persistent(now, conn, request) else { return };
+        match request {
+            ClientRequest::Publish(request) => self.publish_or_queue(now, conn, request),
+            ClientRequest::Ack(request) => self.ack(now, conn, request),
+            ClientRequest::AckSubscription(request) => self.ack_subscription(now, conn, *request),
+            ClientRequest::Flow { consumer_id, messages } => self.flow(now, conn, consumer_id, messages),
+            ClientRequest::Redeliver(request) => self.redeliver(now, conn, request),
+            ClientRequest::OrderedNack(request) => self.ordered_nack(now, conn, request),
+            ClientRequest::Lookup { request_id, topic } => self.handle_lookup(now, conn, request_id, &topic),
+            ClientRequest::GetPartitions { request_id, topic, create } => {
+                self.handle_get_partitions(now, conn, request_id, &topic, create)
             }
-            Ask::Topics(ask) => self.find_topics(now, conn, *ask),
-            Ask::Produce(ask) => self.produce(now, conn, *ask, Proof::Missing),
-            Ask::CloseProducer { request_id, producer_id } => self.close_producer(now, conn, request_id, producer_id),
-            Ask::Subscribe(ask) => self.subscribe(now, conn, *ask, Proof::Missing),
-            Ask::CloseConsumer { request_id, consumer_id } => self.close_consumer(now, conn, request_id, consumer_id),
-            Ask::Unsubscribe { request_id, consumer_id, force } => {
+            ClientRequest::ListTopics(request) => self.list_matching_topics(now, conn, *request),
+            ClientRequest::CreateProducer(request) => self.produce(now, conn, *request, OwnershipCheck::NotDone),
+            ClientRequest::CloseProducer { request_id, producer_id } => {
+                self.close_producer(now, conn, request_id, producer_id)
+            }
+            ClientRequest::Subscribe(request) => self.subscribe(now, conn, *request, OwnershipCheck::NotDone),
+            ClientRequest::CloseConsumer { request_id, consumer_id } => {
+                self.close_consumer(now, conn, request_id, consumer_id)
+            }
+            ClientRequest::Unsubscribe { request_id, consumer_id, force } => {
                 self.unsubscribe(now, conn, request_id, consumer_id, force);
             }
-            Ask::Seek(ask) => self.seek(now, conn, ask),
-            Ask::Here => (),
-            Ask::Login(_) => self.refuse_connection(conn, Why::NotAllowed, "a connection logs in once"),
+            ClientRequest::Seek(request) => self.seek(now, conn, request),
+            ClientRequest::Pong => (),
+            ClientRequest::Authenticate(_) => {
+                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection logs in once")
+            }
         }
     }
 
@@ -293,8 +305,8 @@ impl Broker {
                 }
             });
         }
-        self.sessions.watchers.note_writable(now, conn);
-        self.tell_watchers(now);
+        self.sessions.watchers.record_writable(now, conn);
+        self.notify_watchers(now);
     }
 
     fn handles(&self, conn: ConnId) -> usize {

@@ -35,9 +35,9 @@ pub(crate) struct TopicPattern {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum PatternError {
     /// Only its client can evaluate it.
-    Beyond(String),
+    Unsupported(String),
     /// Nobody can.
-    Wrong(String),
+    Invalid(String),
 }
 
 impl TopicPattern {
@@ -45,7 +45,7 @@ impl TopicPattern {
     /// [`PatternError`] with the broken rule.
     pub(crate) fn parse(text: &str) -> Result<Self, PatternError> {
         if text.len() > PATTERN_BYTES_MAX {
-            return Err(PatternError::Beyond(format!("it is longer than {PATTERN_BYTES_MAX} bytes")));
+            return Err(PatternError::Unsupported(format!("it is longer than {PATTERN_BYTES_MAX} bytes")));
         }
         let bare = without_domain(text);
         let ast = Parser::new().parse(&bare).map_err(|error| match error.kind() {
@@ -56,11 +56,11 @@ impl TopicPattern {
             | ErrorKind::GroupUnopened
             | ErrorKind::RepetitionCountInvalid
             | ErrorKind::RepetitionCountUnclosed
-            | ErrorKind::RepetitionMissing => PatternError::Wrong(error.kind().to_string()),
-            other => PatternError::Beyond(other.to_string()),
+            | ErrorKind::RepetitionMissing => PatternError::Invalid(error.kind().to_string()),
+            other => PatternError::Unsupported(other.to_string()),
         })?;
-        let scan = ast::visit(&ast, Scan::default()).map_err(PatternError::Beyond)?;
-        let dfa = compile(&format!("(?:{})$", scan.with_ascii_classes(&bare))).map_err(PatternError::Beyond)?;
+        let scan = ast::visit(&ast, Scan::default()).map_err(PatternError::Unsupported)?;
+        let dfa = compile(&format!("(?:{})$", scan.with_ascii_classes(&bare))).map_err(PatternError::Unsupported)?;
         Ok(Self { dfa, domain: domain_of(text) })
     }
 
@@ -115,7 +115,7 @@ struct Scan {
 }
 
 impl Scan {
-    fn note_class(&mut self, class: &ast::ClassPerl) {
+    fn record_class(&mut self, class: &ast::ClassPerl) {
         let name = match class.kind {
             ClassPerlKind::Digit => "digit",
             ClassPerlKind::Space => "space",
@@ -124,7 +124,7 @@ impl Scan {
         self.replacements.push((class.span, format!("[{}[:{name}:]]", if class.negated { "^" } else { "" })));
     }
 
-    fn note_flags(&mut self, flags: Option<&ast::Flags>) {
+    fn record_flags(&mut self, flags: Option<&ast::Flags>) {
         self.ignores_case |= flags.and_then(|flags| flags.flag_state(Flag::CaseInsensitive)) == Some(true);
     }
 
@@ -150,10 +150,10 @@ impl ast::Visitor for Scan {
 
     fn visit_pre(&mut self, ast: &Ast) -> Result<(), String> {
         match ast {
-            Ast::ClassPerl(class) => self.note_class(class),
+            Ast::ClassPerl(class) => self.record_class(class),
             Ast::ClassUnicode(_) => self.wide_classes += 1,
-            Ast::Flags(set) => self.note_flags(Some(&set.flags)),
-            Ast::Group(group) => self.note_flags(group.flags()),
+            Ast::Flags(set) => self.record_flags(Some(&set.flags)),
+            Ast::Group(group) => self.record_flags(group.flags()),
             Ast::Assertion(assertion) if assertion.kind == AssertionKind::WordBoundary => {
                 self.replacements.push((assertion.span, r"(?-u:\b)".to_owned()));
             }
@@ -165,7 +165,7 @@ impl ast::Visitor for Scan {
     fn visit_class_set_item_pre(&mut self, item: &ClassSetItem) -> Result<(), String> {
         let is_wide = match item {
             ClassSetItem::Perl(class) => {
-                self.note_class(class);
+                self.record_class(class);
                 class.negated
             }
             ClassSetItem::Ascii(class) => class.negated,
@@ -209,7 +209,7 @@ mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
 
-    fn why(text: &str) -> PatternError {
+    fn parse_error(text: &str) -> PatternError {
         TopicPattern::parse(text).unwrap_err()
     }
 
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn the_domain_is_no_part_of_a_pattern_and_what_stands_before_it_is() {
+    fn the_domain_is_stripped_and_its_prefix_is_kept() {
         for (text, expected) in [
             ("persistent://a/b/c", "a/b/c"),
             ("^non-persistent://a/b/c$", "^a/b/c$"),
@@ -239,13 +239,19 @@ mod tests {
     }
 
     #[test]
-    fn what_only_clients_can_evaluate_is_told_from_what_nobody_can() {
-        for beyond in ["a/b/(?!x).*", "a/b/(?<=x)y", r"a/b/(x)\1", r"a/b/\Qx.y\E", "a/b/(?>x*)", r"a/b/\w{9000}"] {
-            assert!(matches!(why(beyond), PatternError::Beyond(_)), "{beyond}: {:?}", why(beyond));
+    fn unsupported_patterns_are_distinguished_from_invalid_ones() {
+        for unsupported in ["a/b/(?!x).*", "a/b/(?<=x)y", r"a/b/(x)\1", r"a/b/\Qx.y\E", "a/b/(?>x*)", r"a/b/\w{9000}"] {
+            assert!(
+                matches!(parse_error(unsupported), PatternError::Unsupported(_)),
+                "{unsupported}: {:?}",
+                parse_error(unsupported)
+            );
         }
-        assert!(matches!(why(&"x".repeat(1_001)), PatternError::Beyond(text) if text.contains("1000 bytes")));
-        for wrong in ["a/b/(", "a/b/)", "a/b/[x", "*", "a/b/[z-a]", r"a/b/\", "a/b/x{2,1}"] {
-            assert!(matches!(why(wrong), PatternError::Wrong(_)), "{wrong}: {:?}", why(wrong));
+        assert!(
+            matches!(parse_error(&"x".repeat(1_001)), PatternError::Unsupported(text) if text.contains("1000 bytes"))
+        );
+        for invalid in ["a/b/(", "a/b/)", "a/b/[x", "*", "a/b/[z-a]", r"a/b/\", "a/b/x{2,1}"] {
+            assert!(matches!(parse_error(invalid), PatternError::Invalid(_)), "{invalid}: {:?}", parse_error(invalid));
         }
     }
 
@@ -253,9 +259,12 @@ mod tests {
     fn patterns_that_cost_too_much_are_left_to_the_client() {
         let folded = format!("(?i){}", r"[\s\S]".repeat(100));
         for costly in [".*a.{20}", "a{0,900}[^a](?:b?){2000}", "((a{1000}){1000}){1000}", &folded] {
-            assert!(matches!(why(costly), PatternError::Beyond(_)), "{costly}");
+            assert!(matches!(parse_error(costly), PatternError::Unsupported(_)), "{costly}");
         }
-        assert!(matches!(why(&format!("{}{}", "(".repeat(400), ")".repeat(400))), PatternError::Beyond(_)));
+        assert!(matches!(
+            parse_error(&format!("{}{}", "(".repeat(400), ")".repeat(400))),
+            PatternError::Unsupported(_)
+        ));
     }
 
     #[test]
@@ -296,7 +305,7 @@ mod tests {
     #[test]
     fn common_patterns_fit_in_their_memory() {
         for text in [r"a/b/\w+-\d+", r"a/b/(eu|us)-\w+-events-\d{4}-\d{2}", r"a/b/[^-]+-[^-]+-.*", r"a/b/\S+\.\S+"] {
-            assert!(TopicPattern::parse(text).is_ok(), "{text}: {:?}", why(text));
+            assert!(TopicPattern::parse(text).is_ok(), "{text}: {:?}", parse_error(text));
         }
     }
 }

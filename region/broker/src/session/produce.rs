@@ -1,15 +1,15 @@
 //! Producers of a client: coming, publishing, leaving.
 
-use crate::ask::{ProduceAsk, PublishAsk};
 use crate::broker::Broker;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::ConnId;
-use crate::limits::{Charge, Wait};
-use crate::ownership::proof::{Held, Proof};
+use crate::limits::{Charge, Throttle};
+use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::SchemaWait;
-use crate::session::refusals::is_final;
+use crate::request::{CreateProducer, PublishRequest};
+use crate::session::error_pacing::is_final;
 use crate::session::{HANDLES_MAX, ProducerHandle};
-use crate::topic::call::{Handle, TopicCall};
+use crate::topic::call::{ClientHandle, TopicCall};
 use crate::topic::producers::{ProducerKey, ProducerSpec};
 use base::{Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
@@ -22,60 +22,69 @@ const NAME_BYTES_MAX: usize = 256;
 
 /// # Errors
 /// The metadata of a producer or consumer is too large.
-pub(crate) fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<(), Refusal> {
+pub(crate) fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<(), BrokerError> {
     let bytes: usize = metadata.iter().map(|(key, value)| key.len() + value.len()).sum();
     if bytes > METADATA_BYTES_MAX {
         let text = format!("the metadata has {bytes} bytes, the limit is {METADATA_BYTES_MAX}");
-        return Err((Why::Invalid, text));
+        return Err((ErrorCode::Invalid, text));
     }
     Ok(())
 }
 
 /// # Errors
 /// The connection has as many producers and consumers as it may.
-pub(crate) fn check_handles(count: usize) -> Result<(), Refusal> {
+pub(crate) fn check_handles(count: usize) -> Result<(), BrokerError> {
     if count >= HANDLES_MAX {
         let text = format!("a connection may have {HANDLES_MAX} producers and consumers; open another one");
-        return Err((Why::NotAllowed, text));
+        return Err((ErrorCode::NotAllowed, text));
     }
     Ok(())
 }
 
 impl Broker {
-    pub(crate) fn produce(&mut self, now: Now, conn: ConnId, ask: ProduceAsk, proof: Proof) {
-        let request_id = ask.request_id;
-        match self.begin_producer(now, conn, ask, proof) {
+    pub(crate) fn produce(&mut self, now: Now, conn: ConnId, request: CreateProducer, check: OwnershipCheck) {
+        let request_id = request.request_id;
+        match self.begin_producer(now, conn, request, check) {
             Ok(()) => (),
-            Err((why, text)) if is_final(why) => self.turn_down(now, conn, Fact::Refused { request_id, why, text }),
-            Err(refusal) => self.out.refuse(conn, request_id, refusal),
+            Err((code, text)) if is_final(code) => {
+                self.reject_paced(now, conn, ClientEvent::Rejected { request_id, code, text })
+            }
+            Err(error) => self.out.reject(conn, request_id, error),
         }
     }
 
-    fn begin_producer(&mut self, now: Now, conn: ConnId, mut ask: ProduceAsk, proof: Proof) -> Result<(), Refusal> {
-        let name = self.permitted_topic(conn, &ask.topic, Operation::Produce)?;
-        if self.bundles.must_prove(&self.core, &name, proof) {
-            let held = Held::Produce(Box::new(ask));
-            self.with_bundles(now, |bundles, env| bundles.prove(conn, &name, held, env));
+    fn begin_producer(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        mut request: CreateProducer,
+        check: OwnershipCheck,
+    ) -> Result<(), BrokerError> {
+        let name = self.authorize_topic(conn, &request.topic, Operation::Produce)?;
+        if self.bundles.needs_check(&self.core, &name, check) {
+            let held = HeldRequest::Produce(Box::new(request));
+            self.with_bundles(now, |bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
         }
-        if let Some(subscription) = &ask.initial_subscription {
-            let (_, subscription) = self.permitted_subscription(conn, &ask.topic, subscription, Operation::Consume)?;
-            self.permit(conn, Operation::CreateSubscription, Object::Subscription(&name, &subscription))?;
+        if let Some(subscription) = &request.initial_subscription {
+            let (_, subscription) =
+                self.authorize_subscription(conn, &request.topic, subscription, Operation::Consume)?;
+            self.authorize(conn, Operation::CreateSubscription, Object::Subscription(&name, &subscription))?;
         }
         let Some(session) = self.sessions.get(&conn) else { return Ok(()) };
-        if let Some(slot) = session.producers.get(&ask.producer_id).map(|handle| handle.slot) {
-            return self.repeat_producer(now, conn, slot, &name, &ask);
+        if let Some(slot) = session.producers.get(&request.producer_id).map(|handle| handle.slot) {
+            return self.repeat_producer(now, conn, slot, &name, &request);
         }
         check_handles(self.handles(conn))?;
-        if let Err((why, text)) = self.take_connection(now, conn, &name) {
-            self.turn_down(now, conn, Fact::Refused { request_id: ask.request_id, why, text });
+        if let Err((code, text)) = self.take_connection(now, conn, &name) {
+            self.reject_paced(now, conn, ClientEvent::Rejected { request_id: request.request_id, code, text });
             return Ok(());
         }
-        let create = self.creation_rule(&name, true, proof)?;
-        let schema = ask.schema.take();
-        self.check_schema_is_there(&name, schema.as_ref())?;
-        let spec = self.producer_spec(conn, ask)?;
-        self.sessions.count_in(conn, &self.core.directory, name.tenant(), Resource::Producers)?;
+        let create = self.creation_rule(&name, true, check)?;
+        let schema = request.schema.take();
+        self.require_schema(&name, schema.as_ref())?;
+        let spec = self.producer_spec(conn, request)?;
+        self.sessions.admit(conn, &self.core.directory, name.tenant(), Resource::Producers)?;
         let key = spec.key;
         let call = TopicCall::Produce(Box::new(spec));
         match schema {
@@ -85,7 +94,7 @@ impl Broker {
             }
             None => self.call(now, &name, create, call),
         }
-        self.remember_producer(key, &name);
+        self.register_producer(key, &name);
         Ok(())
     }
 
@@ -96,50 +105,53 @@ impl Broker {
         conn: ConnId,
         slot: OwnerId,
         name: &TopicName,
-        ask: &ProduceAsk,
-    ) -> Result<(), Refusal> {
-        let key = ProducerKey { conn, producer_id: ask.producer_id };
-        let repeated =
-            self.with_topic(slot, now, |topic, env| topic.repeat_producer(key, name, ask.request_id, env)).or_else(
-                || self.with_fleeting(slot, now, |topic, env| topic.repeat_producer(key, name, ask.request_id, env)),
-            );
+        request: &CreateProducer,
+    ) -> Result<(), BrokerError> {
+        let key = ProducerKey { conn, producer_id: request.producer_id };
+        let repeated = self
+            .with_topic(slot, now, |topic, env| topic.repeat_producer(key, name, request.request_id, env))
+            .or_else(|| {
+                self.with_non_persistent(slot, now, |topic, env| {
+                    topic.repeat_producer(key, name, request.request_id, env)
+                })
+            });
         match repeated {
             Some(true) => Ok(()),
             Some(false) | None => {
-                let text = format!("producer id {} is already in use on this connection", ask.producer_id);
-                Err((Why::NotReady, text))
+                let text = format!("producer id {} is already in use on this connection", request.producer_id);
+                Err((ErrorCode::NotReady, text))
             }
         }
     }
 
-    fn producer_spec(&mut self, conn: ConnId, ask: ProduceAsk) -> Result<ProducerSpec, Refusal> {
-        check_metadata(&ask.metadata)?;
-        if ask.name.as_ref().is_some_and(|name| name.len() > NAME_BYTES_MAX) {
-            return Err((Why::NotAllowed, format!("a producer name has at most {NAME_BYTES_MAX} bytes")));
+    fn producer_spec(&mut self, conn: ConnId, request: CreateProducer) -> Result<ProducerSpec, BrokerError> {
+        check_metadata(&request.metadata)?;
+        if request.name.as_ref().is_some_and(|name| name.len() > NAME_BYTES_MAX) {
+            return Err((ErrorCode::NotAllowed, format!("a producer name has at most {NAME_BYTES_MAX} bytes")));
         }
-        let name = ask.name.unwrap_or_else(|| self.sessions.name_producer(&self.core.options));
+        let name = request.name.unwrap_or_else(|| self.sessions.name_producer(&self.core.options));
         let Some(session) = self.sessions.get(&conn) else {
-            return Err((Why::NotReady, "the connection is gone".to_owned()));
+            return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
         };
         Ok(ProducerSpec {
-            key: ProducerKey { conn, producer_id: ask.producer_id },
-            request_id: ask.request_id,
+            key: ProducerKey { conn, producer_id: request.producer_id },
+            request_id: request.request_id,
             name,
-            epoch: ask.epoch,
-            access: ask.access,
-            topic_epoch: ask.topic_epoch,
+            epoch: request.epoch,
+            access: request.access,
+            topic_epoch: request.topic_epoch,
             schema_version: None,
-            metadata: ask.metadata,
+            metadata: request.metadata,
             address: session.info.peer.clone(),
             client_version: session.client_version.clone(),
             connected_since_ms: session.since_ms,
-            initial_subscription: ask.initial_subscription,
-            encrypted: ask.encrypted,
+            initial_subscription: request.initial_subscription,
+            encrypted: request.encrypted,
         })
     }
 
-    fn remember_producer(&mut self, key: ProducerKey, name: &TopicName) {
-        let slot = self.topics.by_name.get(name).copied().unwrap_or(crate::broker::NOBODY);
+    fn register_producer(&mut self, key: ProducerKey, name: &TopicName) {
+        let slot = self.topics.by_name.get(name).copied().unwrap_or(crate::broker::NO_REPLY);
         if let Some(session) = self.sessions.get_mut(&key.conn) {
             session.closed_producers.remove(&key.producer_id);
             session.producers.insert(key.producer_id, ProducerHandle { slot, topic: name.clone() });
@@ -148,20 +160,26 @@ impl Broker {
 
     /// # Errors
     /// What the message has to wait for.
-    pub(crate) fn publish(&mut self, now: Now, conn: ConnId, ask: &PublishAsk, charge: Charge) -> Result<(), Wait> {
+    pub(crate) fn publish(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        request: &PublishRequest,
+        charge: Charge,
+    ) -> Result<(), Throttle> {
         let Some(session) = self.sessions.get(&conn) else { return Ok(()) };
-        let Some(handle) = session.producers.get(&ask.producer_id) else {
-            if !session.closed_producers.contains_key(&ask.producer_id) {
-                let text = format!("producer {} had already been closed", ask.producer_id);
-                self.refuse_connection(conn, Why::Failed, &text);
+        let Some(handle) = session.producers.get(&request.producer_id) else {
+            if !session.closed_producers.contains_key(&request.producer_id) {
+                let text = format!("producer {} had already been closed", request.producer_id);
+                self.reject_connection(conn, ErrorCode::Failed, &text);
             }
             return Ok(());
         };
-        let (slot, key) = (handle.slot, ProducerKey { conn, producer_id: ask.producer_id });
+        let (slot, key) = (handle.slot, ProducerKey { conn, producer_id: request.producer_id });
         let wait = if handle.topic.is_persistent() {
-            self.with_topic(slot, now, |topic, env| topic.handle_publish(key, ask, charge, env))
+            self.with_topic(slot, now, |topic, env| topic.handle_publish(key, request, charge, env))
         } else {
-            self.with_fleeting(slot, now, |topic, env| topic.handle_publish(key, ask, charge, env))
+            self.with_non_persistent(slot, now, |topic, env| topic.handle_publish(key, request, charge, env))
         };
         wait.unwrap_or(Ok(()))
     }
@@ -169,15 +187,15 @@ impl Broker {
     pub(crate) fn close_producer(&mut self, now: Now, conn: ConnId, request_id: u64, producer_id: u64) {
         let key = ProducerKey { conn, producer_id };
         let handle = self.sessions.get_mut(&conn).and_then(|session| session.producers.remove(&producer_id));
-        self.drop_coming(|handle| handle == Handle::Producer(key));
+        self.cancel_pending(|handle| handle == ClientHandle::Producer(key));
         let Some(handle) = handle else {
-            return self.out.tell(conn, Fact::Done { request_id });
+            return self.out.emit(conn, ClientEvent::Success { request_id });
         };
         self.sessions.usage.release_producer(handle.topic.tenant());
-        self.with_fleeting(handle.slot, now, |topic, env| topic.remove_producer(key, env));
+        self.with_non_persistent(handle.slot, now, |topic, env| topic.remove_producer(key, env));
         let answered = self.with_topic(handle.slot, now, |topic, env| topic.close_producer(key, request_id, env));
         if answered.is_none() {
-            self.out.tell(conn, Fact::Done { request_id });
+            self.out.emit(conn, ClientEvent::Success { request_id });
         }
     }
 }

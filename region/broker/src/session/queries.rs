@@ -1,7 +1,7 @@
 //! What Pulsar's clients ask of a consumer besides messages.
 
 use crate::broker::Broker;
-use crate::fact::Why;
+use crate::event::ErrorCode;
 use crate::io::ConnId;
 use crate::subscription::ConsumerReport;
 use base::Now;
@@ -11,15 +11,15 @@ use wire::pulsar::{CommandConsumerStats, CommandConsumerStatsResponse, CommandGe
 impl Broker {
     pub(crate) fn on_last_message_id(&mut self, now: Now, conn: ConnId, command: CommandGetLastMessageId) {
         let request_id = command.request_id;
-        if let Some(text) = self.why_no_last_message(conn, command.consumer_id) {
-            return self.out.refuse(conn, request_id, (Why::NotAllowed, text));
+        if let Some(text) = self.last_message_error(conn, command.consumer_id) {
+            return self.out.reject(conn, request_id, (ErrorCode::NotAllowed, text));
         }
-        let asked = self.with_consumer(now, conn, command.consumer_id, |topic, name, key, env| {
-            topic.ask_last_message(key, request_id, name, env);
+        let handled = self.with_consumer(now, conn, command.consumer_id, |topic, name, key, env| {
+            topic.handle_last_message(key, request_id, name, env);
         });
-        if asked.is_none() {
+        if handled.is_none() {
             let text = format!("Consumer not found: id {}", command.consumer_id);
-            self.out.refuse(conn, request_id, (Why::Invalid, text));
+            self.out.reject(conn, request_id, (ErrorCode::Invalid, text));
         }
     }
 
@@ -27,7 +27,7 @@ impl Broker {
         let request_id = command.request_id;
         let report = self
             .with_consumer(now, conn, command.consumer_id, |topic, name, key, _| topic.consumer_stats(name, key, now));
-        let own = || self.fleeting_consumer_stats(now, conn, command.consumer_id);
+        let own = || self.non_persistent_consumer_stats(now, conn, command.consumer_id);
         let reply = match report.flatten().or_else(own) {
             Some(report) => stats_response(request_id, report).into(),
             None => {

@@ -4,16 +4,16 @@
 //! that can is asked for new ones, once; without an answer until the next look the connection ends, as in Pulsar.
 
 use crate::broker::Broker;
-use crate::fact::Why;
+use crate::event::ErrorCode;
 use crate::io::ConnId;
-use crate::session::connect::why_of;
-use crate::session::keys::Unproven;
-use crate::session::login::{Login, audited};
+use crate::session::connect::auth_error_code;
+use crate::session::identity::{ConnIdentity, audit_caller};
+use crate::session::issuer_keys::PendingAuth;
 use crate::session::{Phase, Session};
-use ::auth::{AuthError, SessionVerdict};
+use ::auth::{AuthError, SessionCheck};
 use base::Now;
 use bytes::Bytes;
-use tenancy::Door;
+use tenancy::Interface;
 use wire::commands;
 use wire::pulsar::CommandAuthResponse;
 
@@ -23,29 +23,30 @@ const REFRESH: &[u8] = b"PulsarAuthRefresh";
 impl Broker {
     /// The regular look at a connection's credentials.
     pub(crate) fn check_credentials(&mut self, now: Now, conn: ConnId) {
-        let Some(Session { phase: Phase::Active(login), protocol_version, .. }) = self.sessions.get_mut(&conn) else {
+        let Some(Session { phase: Phase::Active(identity), protocol_version, .. }) = self.sessions.get_mut(&conn)
+        else {
             return;
         };
-        match login.watched().check(now.wall_ms) {
-            SessionVerdict::StillValid => self.suspect(now, conn),
-            SessionVerdict::SendChallenge => {
-                let method = login.watched().principal().method.as_str();
+        match identity.expiring_session().check(now.wall_ms) {
+            SessionCheck::StillValid => self.schedule_recheck(now, conn),
+            SessionCheck::SendChallenge => {
+                let method = identity.expiring_session().principal().method.as_str();
                 let (server, data) = (&self.core.options.server_version, Bytes::from_static(REFRESH));
                 self.out.command(conn, &commands::auth_challenge(server, *protocol_version, method, data));
             }
-            SessionVerdict::Disconnect => {
-                let text = match **login {
-                    Login::Direct(_) | Login::Proven { .. } => {
+            SessionCheck::Disconnect => {
+                let text = match **identity {
+                    ConnIdentity::Direct(_) | ConnIdentity::ProxiedVerified { .. } => {
                         "the credentials of this connection have expired; connect again with fresh ones"
                     }
-                    Login::Named { .. } => {
+                    ConnIdentity::Proxied { .. } => {
                         "the credentials of the proxy have expired, and it does not pass on those of its client; connect \
                          again, or let the proxy forward them (forwardAuthorizationCredentials)"
                     }
                 };
-                let caller = audited(Some(login.caller()));
-                self.audit_login(conn, caller, text);
-                self.refuse_connection(conn, Why::Unauthenticated, text);
+                let caller = audit_caller(Some(identity.caller()));
+                self.audit_auth_failure(conn, caller, text);
+                self.reject_connection(conn, ErrorCode::Unauthenticated, text);
             }
         }
     }
@@ -53,25 +54,25 @@ impl Broker {
     /// A client answers a challenge; also when the keys that its token needs have come.
     pub(crate) fn on_auth_response(&mut self, now: Now, conn: ConnId, response: CommandAuthResponse) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
-        let Phase::Active(login) = &mut session.phase else { return };
+        let Phase::Active(identity) = &mut session.phase else { return };
         let data = response.response.as_ref().and_then(|answer| answer.auth_data.clone()).unwrap_or_default();
-        let renewed = login.renew(&self.core.authenticator, &data, &session.info, now.wall_ms);
+        let renewed = identity.renew(&self.core.authenticator, &data, &session.info, now.wall_ms);
         let outcome = match renewed {
-            Err(AuthError::KeysWanted { issuer }) => {
-                return self.fetch_keys(conn, issuer, Unproven::Answer(response));
+            Err(AuthError::KeysNeeded { issuer }) => {
+                return self.fetch_keys(conn, issuer, PendingAuth::AuthResponse(response));
             }
-            Err(error) => Err((why_of(&error), error.to_string())),
+            Err(error) => Err((auth_error_code(&error), error.to_string())),
             Ok(()) => {
-                let admitted = self.core.admit(login.caller(), Door::Binary, now.wall_ms);
-                admitted.map_err(|error| (Why::Unauthenticated, error.to_string()))
+                let admitted = self.core.admit(identity.caller(), Interface::Binary, now.wall_ms);
+                admitted.map_err(|error| (ErrorCode::Unauthenticated, error.to_string()))
             }
         };
-        if let Err((why, text)) = outcome {
-            let caller = audited(Some(login.caller()));
-            self.audit_login(conn, caller, &text);
-            return self.refuse_connection(conn, why, &text);
+        if let Err((code, text)) = outcome {
+            let caller = audit_caller(Some(identity.caller()));
+            self.audit_auth_failure(conn, caller, &text);
+            return self.reject_connection(conn, code, &text);
         }
         // The new token may lack a role that open producers and consumers depend on.
-        self.suspect(now, conn);
+        self.schedule_recheck(now, conn);
     }
 }

@@ -12,11 +12,11 @@
 //!
 //! **Tests**  `tests/scalable.rs`.
 
-use super::layouts::{SessionKey, Stage};
+use super::encoder::server_error;
+use super::layouts::{LayoutStage, SessionKey};
 use super::lookup::{Partitions, Requester};
-use super::speech::code;
 use crate::broker::Broker;
-use crate::fact::{Refusal, Why};
+use crate::event::{BrokerError, ErrorCode};
 use crate::io::{ConnId, Outgoing};
 use base::{Now, TopicName};
 use tenancy::{Object, Operation};
@@ -36,13 +36,13 @@ const BYTES_PER_UNIT: usize = 64;
 impl Broker {
     pub(super) fn on_scalable_lookup(&mut self, now: Now, conn: ConnId, lookup: &CommandScalableTopicLookup) {
         let key = (conn, lookup.session_id);
-        let opened = self.permitted_topic(conn, &lookup.topic, Operation::Lookup).and_then(|topic| {
+        let opened = self.authorize_topic(conn, &lookup.topic, Operation::Lookup).and_then(|topic| {
             require_whole_persistent_topic(&topic)?;
             self.sessions.layouts.open(key, topic, lookup.create_if_missing())
         });
         match opened {
             Ok(()) => self.serve_layout(now, key),
-            Err(refusal) => self.fail_layout(key, refusal),
+            Err(error) => self.fail_layout(key, error),
         }
     }
 
@@ -51,18 +51,18 @@ impl Broker {
         now: Now,
         key: SessionKey,
         topic: &TopicName,
-        outcome: Result<u32, Refusal>,
+        outcome: Result<u32, BrokerError>,
     ) {
         // The client may have closed the session, or reused its id.
-        if self.sessions.layouts.get(key) != Some((topic.clone(), Stage::Creating)) {
+        if self.sessions.layouts.get(key) != Some((topic.clone(), LayoutStage::Creating)) {
             return;
         }
         match outcome {
             Ok(partitions) => {
-                self.sessions.layouts.set_stage(key, Stage::Created { partitions });
+                self.sessions.layouts.set_stage(key, LayoutStage::Created { partitions });
                 self.serve_layout(now, key);
             }
-            Err(refusal) => self.fail_layout(key, refusal),
+            Err(error) => self.fail_layout(key, error),
         }
     }
 
@@ -94,25 +94,31 @@ impl Broker {
         }
         let current = self.core.directory.partitions(&topic);
         let outcome = match stage {
-            Stage::Requested { create_if_missing } => self.resolve_layout(now, key, &topic, create_if_missing),
-            Stage::Creating => Ok(()),
-            Stage::Created { partitions } => self.send_layout(now, key, &topic, current.unwrap_or(partitions)),
-            Stage::Sent { partitions } => match current {
+            LayoutStage::Requested { create_if_missing } => self.resolve_layout(now, key, &topic, create_if_missing),
+            LayoutStage::Creating => Ok(()),
+            LayoutStage::Created { partitions } => self.send_layout(now, key, &topic, current.unwrap_or(partitions)),
+            LayoutStage::Sent { partitions } => match current {
                 Some(current) if current != partitions => self.send_layout(now, key, &topic, current),
                 // The clients of a deleted topic learn that from its partitions.
                 Some(_) | None => Ok(()),
             },
         };
-        if let Err(refusal) = outcome {
-            self.fail_layout(key, refusal);
+        if let Err(error) = outcome {
+            self.fail_layout(key, error);
         }
     }
 
     /// A missing topic that the policy makes partitioned is created here: the client would create it anyway when it attaches to
     /// the only segment, and then use all partitions through that one.
-    fn resolve_layout(&mut self, now: Now, key: SessionKey, topic: &TopicName, create: bool) -> Result<(), Refusal> {
+    fn resolve_layout(
+        &mut self,
+        now: Now,
+        key: SessionKey,
+        topic: &TopicName,
+        create: bool,
+    ) -> Result<(), BrokerError> {
         let (conn, session_id) = key;
-        self.permit(conn, Operation::Lookup, Object::Topic(topic))?;
+        self.authorize(conn, Operation::Lookup, Object::Topic(topic))?;
         if self.take_lookup(now, conn, &Ok(topic.clone())).is_err() {
             self.sessions.layouts.retry_later(now.mono, key); // I2
             return Ok(());
@@ -121,18 +127,26 @@ impl Broker {
         match self.partitions_of(topic, create) {
             Ok(Partitions::Known(partitions)) => self.send_layout(now, key, topic, partitions),
             Ok(Partitions::ToCreate(_, partitions)) => {
-                self.sessions.layouts.set_stage(key, Stage::Creating);
+                self.sessions.layouts.set_stage(key, LayoutStage::Creating);
                 self.create_partitioned(now, conn, Requester::ScalableLookup { session_id }, topic, partitions);
                 Ok(())
             }
-            Err((Why::NoTopic, _)) => Err((Why::NoTopic, format!("topic {topic} does not exist; create it first"))),
-            Err(refusal) => Err(refusal),
+            Err((ErrorCode::TopicNotFound, _)) => {
+                Err((ErrorCode::TopicNotFound, format!("topic {topic} does not exist; create it first")))
+            }
+            Err(error) => Err(error),
         }
     }
 
-    fn send_layout(&mut self, now: Now, key: SessionKey, topic: &TopicName, partitions: u32) -> Result<(), Refusal> {
+    fn send_layout(
+        &mut self,
+        now: Now,
+        key: SessionKey,
+        topic: &TopicName,
+        partitions: u32,
+    ) -> Result<(), BrokerError> {
         let (conn, session_id) = key;
-        self.permit(conn, Operation::Lookup, Object::Topic(topic))?; // I1
+        self.authorize(conn, Operation::Lookup, Object::Topic(topic))?; // I1
         let update = CommandScalableTopicUpdate {
             session_id,
             dag: Some(synthetic_layout(topic, partitions, now.wall_ms)),
@@ -148,23 +162,23 @@ impl Broker {
                 "the layout of the {partitions} partitions of {topic} has {bytes} bytes, and clients read at most {bytes_max}; \
                  use fewer partitions, or raise the maximum message size"
             );
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
-        self.sessions.layouts.set_stage(key, Stage::Sent { partitions });
+        self.sessions.layouts.set_stage(key, LayoutStage::Sent { partitions });
         self.out.send(conn, Outgoing::One(frame));
         Ok(())
     }
 
     /// An error ends the session on both sides.
-    fn fail_layout(&mut self, key: SessionKey, (why, text): Refusal) {
+    fn fail_layout(&mut self, key: SessionKey, (code, text): BrokerError) {
         self.sessions.layouts.close(key);
-        let (error, message) = (Some(code(why) as i32), Some(text));
+        let (error, message) = (Some(server_error(code) as i32), Some(text));
         let update = CommandScalableTopicUpdate { session_id: key.1, error, message, ..Default::default() };
         self.out.command(key.0, &update.into());
     }
 }
 
-fn require_whole_persistent_topic(topic: &TopicName) -> Result<(), Refusal> {
+fn require_whole_persistent_topic(topic: &TopicName) -> Result<(), BrokerError> {
     let text = if !topic.is_persistent() {
         format!("the v5 client cannot use the non-persistent topic {topic}; use a persistent:// topic")
     } else if topic.partition().is_some() {
@@ -172,7 +186,7 @@ fn require_whole_persistent_topic(topic: &TopicName) -> Result<(), Refusal> {
     } else {
         return Ok(());
     };
-    Err((Why::NotAllowed, text))
+    Err((ErrorCode::NotAllowed, text))
 }
 
 /// One segment for each partition, or one for a topic that has none. The client routes a key to the segment whose id is its hash
@@ -197,7 +211,7 @@ fn synthetic_layout(topic: &TopicName, partitions: u32, created_at_ms: u64) -> S
 }
 
 /// The response to a consumer that wants the broker to assign segments to it. Pulsar does that for scalable topics only.
-pub(super) fn refuse_group(subscribe: &CommandScalableTopicSubscribe) -> BaseCommand {
+pub(super) fn reject_group(subscribe: &CommandScalableTopicSubscribe) -> BaseCommand {
     let kind = match subscribe.consumer_type() {
         ScalableConsumerType::Stream => "a stream consumer",
         ScalableConsumerType::Checkpoint => "a checkpoint consumer with a consumer group",
@@ -216,7 +230,7 @@ pub(super) fn refuse_group(subscribe: &CommandScalableTopicSubscribe) -> BaseCom
 }
 
 /// The response to a consumer of a whole namespace. With an empty list of topics instead, it would silently receive nothing.
-pub(super) fn refuse_namespace(watch: &CommandWatchScalableTopics) -> BaseCommand {
+pub(super) fn reject_namespace(watch: &CommandWatchScalableTopics) -> BaseCommand {
     let message = "a namespace consumer reads only scalable topics, which Meridian does not support; subscribe to each topic, \
         or by a pattern with pulsar-client";
     CommandWatchScalableTopicsUpdate {

@@ -3,7 +3,7 @@
 //! The region has the tenants `acme` (admin `boss`) and `globex` (admin `other-boss`), and the namespace `acme/orders`, where
 //! `producer` may produce, and `consumer` and `unlisted` may consume. Subscription `listed` is for `consumer` alone.
 
-use crate::bed::{Bed, TOPIC, logins};
+use crate::fixture::{TOPIC, TestBroker, authn};
 use ::auth::{Action, AuditKind, Grants};
 use base::{SubscriptionName, TenantName};
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ use wire::pulsar::{
 const CONN: u64 = 1;
 /// Whoever sends commands. `nobody` has not logged in. With a stroke it is a proxy and the one for whom it asks: `proxy` is
 /// known as one and may consume itself, `impostor` is not.
-const WHO: [&str; 10] = [
+const CALLERS: [&str; 10] = [
     "nobody",
     "other-boss",
     "producer",
@@ -38,7 +38,7 @@ const TITLES: &str = "not logged in | admin of another tenant | `produce` | `con
 
 /// What a command is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum About {
+enum Target {
     /// Objects by their names: `cases` says who may.
     Names,
     /// Producers, consumers and watchers of the connection itself, which only they have who had the right.
@@ -50,7 +50,7 @@ enum About {
 }
 
 /// A new command of the protocol does not compile before it is here.
-fn about(kind: Type) -> About {
+fn about(kind: Type) -> Target {
     match kind {
         Type::Lookup
         | Type::PartitionedMetadata
@@ -62,7 +62,7 @@ fn about(kind: Type) -> About {
         | Type::GetTopicsOfNamespace
         | Type::WatchTopicList
         | Type::GetSchema
-        | Type::GetOrCreateSchema => About::Names,
+        | Type::GetOrCreateSchema => Target::Names,
         Type::Send
         | Type::Ack
         | Type::Flow
@@ -73,8 +73,8 @@ fn about(kind: Type) -> About {
         | Type::ConsumerStats
         | Type::WatchTopicListClose
         | Type::ScalableTopicClose
-        | Type::GetLastMessageId => About::Handles,
-        Type::Connect | Type::AuthResponse | Type::Ping | Type::Pong => About::Connection,
+        | Type::GetLastMessageId => Target::Handles,
+        Type::Connect | Type::AuthResponse | Type::Ping | Type::Pong => Target::Connection,
         Type::NewTxn
         | Type::AddPartitionToTxn
         | Type::AddSubscriptionToTxn
@@ -84,8 +84,8 @@ fn about(kind: Type) -> About {
         | Type::TcClientConnectRequest
         | Type::WatchScalableTopicsClose
         | Type::WatchTcAssignments
-        | Type::WatchTcAssignmentsClose => About::Nothing,
-        Type::ScalableTopicSubscribe | Type::ScalableTopicUnsubscribe | Type::WatchScalableTopics => About::Nothing,
+        | Type::WatchTcAssignmentsClose => Target::Nothing,
+        Type::ScalableTopicSubscribe | Type::ScalableTopicUnsubscribe | Type::WatchScalableTopics => Target::Nothing,
         Type::Connected
         | Type::SendReceipt
         | Type::SendError
@@ -118,7 +118,7 @@ fn about(kind: Type) -> About {
         | Type::ScalableTopicSubscribeResponse
         | Type::ScalableTopicAssignmentUpdate
         | Type::WatchScalableTopicsUpdate
-        | Type::WatchTcAssignmentsUpdate => About::Nothing,
+        | Type::WatchTcAssignmentsUpdate => Target::Nothing,
     }
 }
 
@@ -203,16 +203,16 @@ fn cases() -> Vec<Case> {
 }
 
 /// The region, with somebody connected who is on a subscription that was open to all at the time.
-fn bed(who: &str, on: Option<&str>) -> Bed {
-    let mut bed = Bed::with_proxies(false);
+fn setup(caller: &str, on: Option<&str>) -> TestBroker {
+    let mut fixture = TestBroker::with_proxies(false);
     let other = TenantInfo { admin_roles: BTreeSet::from(["other-boss".to_owned()]), ..TenantInfo::default() };
-    bed.put(tenant_key(&TenantName::parse("globex").unwrap()), &other);
-    grant(&mut bed, &WHO.map(|who| (who.split('/').next().unwrap(), Action::Consume)), None);
-    connect(&mut bed, who);
-    if let Some(subscription) = on.filter(|_| bed.ended.is_empty() && who != "nobody") {
-        bed.say(CONN, subscribe(subscription));
-        let answers = bed.taken(CONN);
-        assert!(matches!(answers.last(), Some(Command::Success(_))), "{who}: {answers:?}");
+    fixture.put(tenant_key(&TenantName::parse("globex").unwrap()), &other);
+    grant(&mut fixture, &CALLERS.map(|caller| (caller.split('/').next().unwrap(), Action::Consume)), None);
+    connect(&mut fixture, caller);
+    if let Some(subscription) = on.filter(|_| fixture.closed.is_empty() && caller != "nobody") {
+        fixture.send_command(CONN, subscribe(subscription));
+        let responses = fixture.take_commands(CONN);
+        assert!(matches!(responses.last(), Some(Command::Success(_))), "{caller}: {responses:?}");
     }
     let grants = [
         ("producer", Action::Produce),
@@ -220,12 +220,12 @@ fn bed(who: &str, on: Option<&str>) -> Bed {
         ("unlisted", Action::Consume),
         ("proxy", Action::Consume),
     ];
-    grant(&mut bed, &grants, Some(("listed", "consumer")));
-    bed.taken(CONN);
-    bed
+    grant(&mut fixture, &grants, Some(("listed", "consumer")));
+    fixture.take_commands(CONN);
+    fixture
 }
 
-fn grant(bed: &mut Bed, roles: &[(&str, Action)], list: Option<(&str, &str)>) {
+fn grant(fixture: &mut TestBroker, roles: &[(&str, Action)], list: Option<(&str, &str)>) {
     let mut grants = Grants::default();
     for (role, action) in roles {
         grants.grant_namespace(role, BTreeSet::from([*action]));
@@ -234,53 +234,53 @@ fn grant(bed: &mut Bed, roles: &[(&str, Action)], list: Option<(&str, &str)>) {
         let subscription = SubscriptionName::parse(subscription).unwrap();
         grants.restrict_subscription(&subscription, BTreeSet::from([role.to_owned()]));
     }
-    bed.set_grants(grants);
+    fixture.set_grants(grants);
 }
 
-fn connect(bed: &mut Bed, who: &str) {
-    let (role, original) = who.split_once('/').map_or((who, None), |(role, original)| (role, Some(original)));
-    assert_eq!(bed.arrive(Some(role)), CONN);
-    if who != "nobody" {
+fn connect(fixture: &mut TestBroker, caller: &str) {
+    let (role, original) = caller.split_once('/').map_or((caller, None), |(role, original)| (role, Some(original)));
+    assert_eq!(fixture.open_next(Some(role)), CONN);
+    if caller != "nobody" {
         let original_principal = original.map(str::to_owned);
-        bed.say(CONN, CommandConnect { original_principal, ..logins::connect("tls", "") });
+        fixture.send_command(CONN, CommandConnect { original_principal, ..authn::connect("tls", "") });
     }
 }
 
 /// Rights that the audit log was told to be missing.
-fn told(bed: &Bed) -> usize {
-    bed.audited.iter().filter(|event| event.kind == AuditKind::Right).count()
+fn audited_denials(fixture: &TestBroker) -> usize {
+    fixture.audited.iter().filter(|event| event.kind == AuditKind::Right).count()
 }
 
 /// Whether a command was kept from what it names.
-fn is_refused(bed: &Bed, answers: &[Command]) -> bool {
-    let codes = answers.iter().filter_map(|answer| match answer {
+fn is_rejected(fixture: &TestBroker, responses: &[Command]) -> bool {
+    let codes = responses.iter().filter_map(|response| match response {
         Command::Error(error) => Some(error.error),
-        Command::LookupTopicResponse(answer) => answer.error,
-        Command::PartitionMetadataResponse(answer) => answer.error,
-        Command::ScalableTopicUpdate(answer) => answer.error,
-        Command::GetSchemaResponse(answer) => answer.error_code,
-        Command::GetOrCreateSchemaResponse(answer) => answer.error_code,
+        Command::LookupTopicResponse(response) => response.error,
+        Command::PartitionMetadataResponse(response) => response.error,
+        Command::ScalableTopicUpdate(response) => response.error,
+        Command::GetSchemaResponse(response) => response.error_code,
+        Command::GetOrCreateSchemaResponse(response) => response.error_code,
         _ => None,
     });
     // Whoever lost the right may have lost its consumer by now.
-    let refusals = [ServerError::AuthorizationError as i32, ServerError::MetadataError as i32];
-    !bed.ended.is_empty() || codes.into_iter().any(|code| refusals.contains(&code))
+    let errors = [ServerError::AuthorizationError as i32, ServerError::MetadataError as i32];
+    !fixture.closed.is_empty() || codes.into_iter().any(|code| errors.contains(&code))
 }
 
 #[test]
-fn every_command_reaches_what_it_names_exactly_for_those_who_may() {
+fn every_command_is_allowed_for_exactly_the_permitted_callers() {
     for case in cases() {
         let kind = case.command.r#type();
-        for who in WHO {
-            let mut bed = bed(who, case.on);
-            let before = told(&bed);
-            bed.say(CONN, case.command.clone());
-            let answers = bed.taken(CONN);
-            let context = format!("{kind:?} on {:?} as {who}: {answers:?}", case.on);
-            assert!(!bed.ended.is_empty() || !answers.is_empty(), "no answer: {context}");
-            assert_eq!(!is_refused(&bed, &answers), case.may.contains(&who), "{context}");
-            let by_right = answers.iter().any(|answer| format!("{answer:?}").contains("may not"));
-            assert_eq!(told(&bed) > before, by_right, "the audit log has what was refused: {context}");
+        for caller in CALLERS {
+            let mut fixture = setup(caller, case.on);
+            let before = audited_denials(&fixture);
+            fixture.send_command(CONN, case.command.clone());
+            let responses = fixture.take_commands(CONN);
+            let context = format!("{kind:?} on {:?} as {caller}: {responses:?}", case.on);
+            assert!(!fixture.closed.is_empty() || !responses.is_empty(), "no answer: {context}");
+            assert_eq!(!is_rejected(&fixture, &responses), case.may.contains(&caller), "{context}");
+            let is_denied = responses.iter().any(|response| format!("{response:?}").contains("may not"));
+            assert_eq!(audited_denials(&fixture) > before, is_denied, "the audit log has what was refused: {context}");
         }
     }
 }
@@ -291,7 +291,7 @@ fn no_command_that_names_something_is_forgotten() {
     assert!(kinds.len() >= 70, "{}", kinds.len());
     let tried: BTreeSet<i32> = cases().iter().map(|case| case.command.r#type).collect();
     for kind in kinds {
-        assert_eq!(tried.contains(&(kind as i32)), about(kind) == About::Names, "{kind:?}");
+        assert_eq!(tried.contains(&(kind as i32)), about(kind) == Target::Names, "{kind:?}");
     }
 }
 
@@ -301,7 +301,7 @@ fn table() -> String {
         format!("| command | what it is about | {TITLES} |\n|---|---|---|---|---|---|---|---|---|---|---|---|\n");
     for case in cases() {
         text.push_str(&format!("| {:?} | {} |", case.command.r#type(), case.about));
-        WHO.iter().for_each(|who| text.push_str(if case.may.contains(who) { " yes |" } else { " |" }));
+        CALLERS.iter().for_each(|caller| text.push_str(if case.may.contains(caller) { " yes |" } else { " |" }));
         text.push('\n');
     }
     text

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_knows_a_list_and_the_difference_knows_the_later_one() {
+    fn applying_the_difference_yields_the_later_list() {
         for (old, later) in [("", ""), ("abc", "abc"), ("", "ab"), ("ab", ""), ("abd", "bce"), ("xyz", "abc")] {
             let [old, later] = [old, later].map(|names| names.chars().map(|c| Arc::from(c.to_string())).collect());
             let (old, later) = (TopicList::new(old), TopicList::new(later));

@@ -6,10 +6,10 @@
 //!
 //! **Not here**  Who has heard what (`watchers`), listing without watching (`listing`).
 
-use super::listing::{JobKind, ListingJob, PATTERN_UNITS, name_of, require_sendable};
+use super::listing::{JobKind, ListingJob, PATTERN_UNITS, parse_namespace, require_sendable};
 use super::pattern::{PatternError, TopicPattern};
 use crate::broker::Broker;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::ConnId;
 use base::{NamespaceName, Now};
 use std::collections::BTreeSet;
@@ -24,14 +24,14 @@ const UPDATE_NAMES_MAX: usize = 4_000;
 impl Broker {
     pub(crate) fn on_watch_topic_list(&mut self, now: Now, conn: ConnId, command: CommandWatchTopicList) {
         let bytes = command.topics_pattern.len() + command.topics_hash().len();
-        let (request_id, namespace) = (command.request_id, name_of(&command.namespace));
+        let (request_id, namespace) = (command.request_id, parse_namespace(&command.namespace));
         let job = namespace.map(|namespace| ListingJob {
             conn,
             namespace,
             kind: JobKind::Watch { command, is_closed: false },
         });
-        if let Err(refusal) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
-            self.out.refuse(conn, request_id, refusal);
+        if let Err(error) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
+            self.out.reject(conn, request_id, error);
         }
     }
 
@@ -42,15 +42,15 @@ impl Broker {
         namespace: &NamespaceName,
         command: &CommandWatchTopicList,
         is_closed: bool,
-    ) -> Result<Option<BaseCommand>, Refusal> {
+    ) -> Result<Option<BaseCommand>, BrokerError> {
         let outcome = if is_closed || !self.out.is_open(conn) {
-            Err((Why::NotAllowed, format!("watcher {} was closed before it was ready", command.watcher_id)))
+            Err((ErrorCode::NotAllowed, format!("watcher {} was closed before it was ready", command.watcher_id)))
         } else {
             let (key, text) = ((conn, command.watcher_id), command.topics_pattern.as_str());
             match self.sessions.watchers.prepare(key, (namespace, text), &self.core.directory, &mut self.out.work) {
                 Ok(true) => self.start_watching(conn, namespace, command).map(Some),
                 Ok(false) => Ok(None),
-                Err(limit) => Err((Why::NotAllowed, limit)),
+                Err(limit) => Err((ErrorCode::NotAllowed, limit)),
             }
         };
         outcome.inspect_err(|_| self.sessions.watchers.forget_if_unwatched(namespace))
@@ -61,25 +61,27 @@ impl Broker {
         conn: ConnId,
         namespace: &NamespaceName,
         command: &CommandWatchTopicList,
-    ) -> Result<BaseCommand, Refusal> {
+    ) -> Result<BaseCommand, BrokerError> {
         self.out.work.add(PATTERN_UNITS);
         let text = command.topics_pattern.as_str();
         let pattern = TopicPattern::parse(text).map_err(|error| match error {
-            PatternError::Wrong(why) => (Why::BadName, format!("'{text}' is not a regular expression: {why}")),
-            PatternError::Beyond(why) => {
+            PatternError::Invalid(reason) => {
+                (ErrorCode::InvalidName, format!("'{text}' is not a regular expression: {reason}"))
+            }
+            PatternError::Unsupported(reason) => {
                 let remedy = "list the topics from time to time instead, as clients do by themselves";
-                (Why::NotAllowed, format!("the pattern '{text}' cannot be watched by: {why}; {remedy}"))
+                (ErrorCode::NotAllowed, format!("the pattern '{text}' cannot be watched by: {reason}; {remedy}"))
             }
         })?;
         let (key, directory) = ((conn, command.watcher_id), &self.core.directory);
         let list = self.sessions.watchers.watch(key, namespace, (text, pattern), directory);
-        let list = list.map_err(|limit| (Why::NotAllowed, limit))?;
+        let list = list.map_err(|limit| (ErrorCode::NotAllowed, limit))?;
         self.out.work.add(list.names().len() as u64);
         let is_known = command.topics_hash.as_deref() == Some(list.hash());
         let names = if is_known { &[] } else { list.names() };
-        if let Err(refusal) = require_sendable(namespace, names, self.core.options.message_bytes_max) {
+        if let Err(broker_error) = require_sendable(namespace, names, self.core.options.message_bytes_max) {
             self.sessions.watchers.close(key);
-            return Err(refusal);
+            return Err(broker_error);
         }
         let (names, hash) = (names.iter().map(ToString::to_string).collect(), list.hash().to_owned());
         Ok(commands::watch_topic_list_success(command.request_id, command.watcher_id, names, hash))
@@ -92,31 +94,34 @@ impl Broker {
             }
         }
         self.sessions.watchers.close((conn, command.watcher_id));
-        self.out.tell(conn, Fact::Done { request_id: command.request_id });
+        self.out.emit(conn, ClientEvent::Success { request_id: command.request_id });
     }
 
     /// Tells watchers what is new, when that is due.
-    pub(crate) fn tell_watchers(&mut self, now: Now) {
+    pub(crate) fn notify_watchers(&mut self, now: Now) {
         let mut explained = BTreeSet::new();
         for (key, namespace) in self.sessions.watchers.begin_round(now, &self.core.directory, &mut self.out.work) {
-            let what = Operation::ListTopics;
-            match self.may(key.0, what, Object::Namespace(&namespace)) {
-                Ok(()) if self.out.writable(key.0) => self.tell_watcher(key.0, key.1),
+            let operation = Operation::ListTopics;
+            match self.check_permission(key.0, operation, Object::Namespace(&namespace)) {
+                Ok(()) if self.out.writable(key.0) => self.notify_watcher(key.0, key.1),
                 Ok(()) => (), // It hears the rest when its connection takes bytes again.
                 Err(denied) => {
-                    if self.sessions.watchers.bar(key) && explained.insert((key.0, namespace)) {
-                        self.audit_right(key.0, what, &denied);
-                        self.out.tell(key.0, Fact::Trouble { why: Why::Unauthorized, text: denied.to_string() });
+                    if self.sessions.watchers.deny(key) && explained.insert((key.0, namespace)) {
+                        self.audit_denied(key.0, operation, &denied);
+                        self.out.emit(
+                            key.0,
+                            ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: denied.to_string() },
+                        );
                     }
                 }
             }
         }
     }
 
-    fn tell_watcher(&mut self, conn: ConnId, watcher_id: u64) {
-        let Some((news, hash)) = self.sessions.watchers.catch_up((conn, watcher_id)) else { return };
-        let deleted = news.deleted.iter().map(|name| (false, name));
-        let all: Vec<(bool, &Arc<str>)> = deleted.chain(news.new.iter().map(|name| (true, name))).collect();
+    fn notify_watcher(&mut self, conn: ConnId, watcher_id: u64) {
+        let Some((diff, hash)) = self.sessions.watchers.catch_up((conn, watcher_id)) else { return };
+        let deleted = diff.deleted.iter().map(|name| (false, name));
+        let all: Vec<(bool, &Arc<str>)> = deleted.chain(diff.new.iter().map(|name| (true, name))).collect();
         let mut parts = all.chunks(UPDATE_NAMES_MAX).peekable();
         while let Some(part) = parts.next() {
             let names =

@@ -6,7 +6,7 @@
 //!
 //! **Invariants**
 //! - I1  nothing is kept of namespaces and patterns that nobody watches.
-//! - I2  lists change, and watchers hear of it, at most every [`PAUSE`].
+//! - I2  lists change, and watchers hear of it, at most every [`ROUND_INTERVAL`].
 //!
 //! **Not here**  Who may watch, and frames (`watch_topics`).
 
@@ -31,7 +31,7 @@ const NAMES_MAX: usize = 500_000;
 /// So many names are compared or hashed per work unit.
 const NAMES_PER_UNIT: usize = 8;
 /// Between two rounds of news: a change after a quiet time is told at once, those that follow it together.
-const PAUSE: Duration = Duration::from_millis(100);
+const ROUND_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A watcher: its connection, and the number that the client gave it.
 pub(crate) type WatcherKey = (ConnId, u64);
@@ -40,9 +40,9 @@ pub(crate) type WatcherKey = (ConnId, u64);
 #[derive(Debug)]
 pub(crate) struct Watchers {
     patterns: TenantBudget<TenantName>,
-    namespaces: BTreeMap<NamespaceName, Watched>,
+    namespaces: BTreeMap<NamespaceName, WatchedNamespace>,
     /// What each watches: the namespace, and the pattern's text.
-    places: BTreeMap<WatcherKey, (NamespaceName, Box<str>)>,
+    targets: BTreeMap<WatcherKey, (NamespaceName, Box<str>)>,
     due: Option<Mono>,
     quiet_until: Mono,
 }
@@ -50,22 +50,28 @@ pub(crate) struct Watchers {
 impl Default for Watchers {
     fn default() -> Self {
         let patterns = TenantBudget::new(TENANT_PATTERNS_MAX);
-        Self { patterns, namespaces: BTreeMap::new(), places: BTreeMap::new(), due: None, quiet_until: Mono::default() }
+        Self {
+            patterns,
+            namespaces: BTreeMap::new(),
+            targets: BTreeMap::new(),
+            due: None,
+            quiet_until: Mono::default(),
+        }
     }
 }
 
 /// A namespace that somebody watches.
 #[derive(Debug, Default)]
-struct Watched {
+struct WatchedNamespace {
     names: BTreeSet<Arc<str>>,
     /// While `names` is being loaded.
     loading: Option<NameScan>,
     /// Topics whose records changed since, and partitioned ones.
     changed: BTreeSet<TopicName>,
-    divided: BTreeSet<TopicName>,
+    repartitioned: BTreeSet<TopicName>,
     selections: BTreeMap<Box<str>, Selection>,
     /// Whom the next round looks at.
-    look: Look,
+    visit: Visit,
 }
 
 /// Names that came and went.
@@ -76,9 +82,9 @@ struct Changes {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Look {
+enum Visit {
     #[default]
-    Nobody,
+    Skip,
     /// Those who have not heard everything.
     Behind,
     /// Rights may have changed.
@@ -93,15 +99,15 @@ struct Selection {
     /// What has happened to the namespace since `list` was made, oldest first.
     unapplied: Vec<Arc<Changes>>,
     /// The difference asked for last, and from which list it leads to the current one.
-    news: Option<(Arc<TopicList>, Arc<Difference>)>,
+    last_diff: Option<(Arc<TopicList>, Arc<Difference>)>,
     watchers: BTreeMap<WatcherKey, Watcher>,
 }
 
 #[derive(Debug)]
 struct Watcher {
-    told: Arc<TopicList>,
+    sent: Arc<TopicList>,
     /// It may not know for now, and has been told so.
-    barred: bool,
+    denied: bool,
 }
 
 impl Watchers {
@@ -114,12 +120,12 @@ impl Watchers {
         directory: &Directory,
         work: &mut WorkMeter,
     ) -> Result<bool, String> {
-        if self.places.get(&key).is_some_and(|old| (&old.0, &*old.1) != (namespace, text)) {
+        if self.targets.get(&key).is_some_and(|old| (&old.0, &*old.1) != (namespace, text)) {
             self.close(key);
         }
         let watched = self.namespaces.entry(namespace.clone()).or_insert_with(|| {
             let loading = Some(NameScan::new(namespace, &[Domain::Persistent, Domain::NonPersistent]));
-            Watched { loading, ..Watched::default() }
+            WatchedNamespace { loading, ..WatchedNamespace::default() }
         });
         while let Some(scan) = watched.loading.as_mut().filter(|_| !work.is_spent()) {
             match scan.next_batch(directory, |_| true) {
@@ -154,8 +160,8 @@ impl Watchers {
         (text, pattern): (&str, TopicPattern),
         directory: &Directory,
     ) -> Result<Arc<TopicList>, String> {
-        let place = (namespace.clone(), text.into());
-        if !self.places.contains_key(&key) && self.places_of(key.0).count() >= WATCHERS_MAX {
+        let target = (namespace.clone(), text.into());
+        if !self.targets.contains_key(&key) && self.keys_of(key.0).count() >= WATCHERS_MAX {
             return Err(format!("this connection watches {WATCHERS_MAX} patterns already, which is the limit"));
         }
         let is_known = self.namespaces.get(namespace).is_some_and(|watched| watched.selections.contains_key(text));
@@ -168,20 +174,20 @@ impl Watchers {
             ));
         }
         let Some(watched) = self.namespaces.get_mut(namespace) else { panic!("{namespace} was not prepared") };
-        watched.work_in(directory);
+        watched.apply_directory(directory);
         let selection =
             watched.selections.entry(text.into()).or_insert_with(|| Selection::new(pattern, &watched.names));
         if selection.apply_changes() {
-            watched.look = watched.look.max(Look::Behind);
+            watched.visit = watched.visit.max(Visit::Behind);
         }
-        let told = Arc::clone(&selection.list);
-        selection.watchers.insert(key, Watcher { told: Arc::clone(&told), barred: false });
-        self.places.insert(key, place);
-        Ok(told)
+        let sent = Arc::clone(&selection.list);
+        selection.watchers.insert(key, Watcher { sent: Arc::clone(&sent), denied: false });
+        self.targets.insert(key, target);
+        Ok(sent)
     }
 
     pub(crate) fn close(&mut self, key: WatcherKey) {
-        let Some((namespace, text)) = self.places.remove(&key) else { return };
+        let Some((namespace, text)) = self.targets.remove(&key) else { return };
         let Some(watched) = self.namespaces.get_mut(&namespace) else { return };
         if let Some(selection) = watched.selections.get_mut(&text) {
             selection.watchers.remove(&key);
@@ -195,58 +201,58 @@ impl Watchers {
 
     /// A connection is gone.
     pub(crate) fn close_all_of(&mut self, conn: ConnId) {
-        for key in self.places_of(conn).collect::<Vec<_>>() {
+        for key in self.keys_of(conn).collect::<Vec<_>>() {
             self.close(key);
         }
     }
 
-    fn places_of(&self, conn: ConnId) -> impl Iterator<Item = WatcherKey> {
-        self.places.range((conn, 0)..=(conn, u64::MAX)).map(|(key, _)| *key)
+    fn keys_of(&self, conn: ConnId) -> impl Iterator<Item = WatcherKey> {
+        self.targets.range((conn, 0)..=(conn, u64::MAX)).map(|(key, _)| *key)
     }
 
     // ---- what changes ----
 
     /// The record of a topic, or of a partition, came or went.
-    pub(crate) fn note_topic(&mut self, now: Now, topic: &TopicName) {
+    pub(crate) fn record_topic(&mut self, now: Now, topic: &TopicName) {
         if let Some(watched) = self.namespaces.get_mut(topic.namespace()) {
             watched.changed.insert(topic.clone());
-            self.plan(now);
+            self.schedule_round(now);
         }
     }
 
     /// A partitioned topic came or went, or has another number of partitions.
-    pub(crate) fn note_partitioned(&mut self, now: Now, topic: &TopicName) {
+    pub(crate) fn record_partitioned(&mut self, now: Now, topic: &TopicName) {
         if let Some(watched) = self.namespaces.get_mut(topic.namespace()) {
-            watched.divided.insert(topic.clone());
-            self.plan(now);
+            watched.repartitioned.insert(topic.clone());
+            self.schedule_round(now);
         }
     }
 
     /// Somebody may have been given or have lost the right to know the topics of this tenant.
-    pub(crate) fn note_rights(&mut self, now: Now, tenant: &TenantName) {
+    pub(crate) fn record_permission_change(&mut self, now: Now, tenant: &TenantName) {
         let own = self.namespaces.iter_mut().filter(|(namespace, _)| namespace.tenant() == tenant);
-        let looked_at = own.map(|(_, watched)| watched.look = Look::All).count();
-        if looked_at > 0 {
-            self.plan(now);
+        let visited = own.map(|(_, watched)| watched.visit = Visit::All).count();
+        if visited > 0 {
+            self.schedule_round(now);
         }
     }
 
     /// A connection takes bytes again.
-    pub(crate) fn note_writable(&mut self, now: Now, conn: ConnId) {
+    pub(crate) fn record_writable(&mut self, now: Now, conn: ConnId) {
         let mut behind = false;
-        for (key, (namespace, text)) in self.places.range((conn, 0)..=(conn, u64::MAX)) {
+        for (key, (namespace, text)) in self.targets.range((conn, 0)..=(conn, u64::MAX)) {
             let Some(watched) = self.namespaces.get_mut(namespace) else { continue };
             if watched.selections.get(text).is_some_and(|selection| selection.is_behind(key)) {
-                watched.look = watched.look.max(Look::Behind);
+                watched.visit = watched.visit.max(Visit::Behind);
                 behind = true;
             }
         }
         if behind {
-            self.plan(now);
+            self.schedule_round(now);
         }
     }
 
-    fn plan(&mut self, now: Now) {
+    fn schedule_round(&mut self, now: Now) {
         self.due.get_or_insert_with(|| self.quiet_until.max(now.mono));
     }
 
@@ -266,61 +272,61 @@ impl Watchers {
         if self.due.is_none_or(|due| due > now.mono) {
             return Vec::new();
         }
-        (self.due, self.quiet_until) = (None, now.mono + PAUSE);
-        let mut looked_at = Vec::new();
+        (self.due, self.quiet_until) = (None, now.mono + ROUND_INTERVAL);
+        let mut visited = Vec::new();
         for (namespace, watched) in self.namespaces.iter_mut().filter(|(_, watched)| watched.loading.is_none()) {
             if !watched.update(directory, work) {
                 self.due = Some(now.mono);
-            } else if !watched.changed.is_empty() || !watched.divided.is_empty() {
+            } else if !watched.changed.is_empty() || !watched.repartitioned.is_empty() {
                 self.due.get_or_insert(self.quiet_until);
             }
-            let look = std::mem::take(&mut watched.look);
-            for selection in watched.selections.values().filter(|_| look != Look::Nobody) {
-                let all = selection.watchers.keys().copied().filter(|_| look == Look::All);
-                let behind = selection.behind().filter(|_| look == Look::Behind);
-                looked_at.extend(all.chain(behind).map(|key| (key, namespace.clone())));
+            let visit = std::mem::take(&mut watched.visit);
+            for selection in watched.selections.values().filter(|_| visit != Visit::Skip) {
+                let all = selection.watchers.keys().copied().filter(|_| visit == Visit::All);
+                let behind = selection.behind().filter(|_| visit == Visit::Behind);
+                visited.extend(all.chain(behind).map(|key| (key, namespace.clone())));
             }
         }
-        looked_at
+        visited
     }
 
     /// What a watcher has not heard yet, with the hash of the whole list: from now on it has.
     pub(crate) fn catch_up(&mut self, key: WatcherKey) -> Option<(Arc<Difference>, String)> {
         let selection = self.selection_of(key)?;
         let watcher = selection.watchers.get_mut(&key)?;
-        watcher.barred = false;
-        if Arc::ptr_eq(&watcher.told, &selection.list) {
+        watcher.denied = false;
+        if Arc::ptr_eq(&watcher.sent, &selection.list) {
             return None;
         }
-        let told = std::mem::replace(&mut watcher.told, Arc::clone(&selection.list));
-        let news = match &selection.news {
-            Some((from, news)) if Arc::ptr_eq(from, &told) => Arc::clone(news),
+        let sent = std::mem::replace(&mut watcher.sent, Arc::clone(&selection.list));
+        let diff = match &selection.last_diff {
+            Some((from, diff)) if Arc::ptr_eq(from, &sent) => Arc::clone(diff),
             _ => {
-                let news = Arc::new(told.difference(&selection.list));
-                selection.news = Some((told, Arc::clone(&news)));
-                news
+                let diff = Arc::new(sent.difference(&selection.list));
+                selection.last_diff = Some((sent, Arc::clone(&diff)));
+                diff
             }
         };
-        (!news.is_empty()).then(|| (news, selection.list.hash().to_owned()))
+        (!diff.is_empty()).then(|| (diff, selection.list.hash().to_owned()))
     }
 
     /// A watcher may not know for now; whether that is new.
-    pub(crate) fn bar(&mut self, key: WatcherKey) -> bool {
+    pub(crate) fn deny(&mut self, key: WatcherKey) -> bool {
         let watcher = self.selection_of(key).and_then(|selection| selection.watchers.get_mut(&key));
-        watcher.is_some_and(|watcher| !std::mem::replace(&mut watcher.barred, true))
+        watcher.is_some_and(|watcher| !std::mem::replace(&mut watcher.denied, true))
     }
 
     fn selection_of(&mut self, key: WatcherKey) -> Option<&mut Selection> {
-        let (namespace, text) = self.places.get(&key)?;
+        let (namespace, text) = self.targets.get(&key)?;
         self.namespaces.get_mut(namespace)?.selections.get_mut(text)
     }
 }
 
-impl Watched {
+impl WatchedNamespace {
     /// Updates one list, and more while the budget lasts; true when none is left. New changes wait until all lists have the earlier ones.
     fn update(&mut self, directory: &Directory, work: &mut WorkMeter) -> bool {
         if self.selections.values().all(|selection| selection.unapplied.is_empty()) {
-            self.work_in(directory);
+            self.apply_directory(directory);
         }
         let outdated = self.selections.values_mut().filter(|selection| !selection.unapplied.is_empty());
         for (done, selection) in outdated.enumerate() {
@@ -330,7 +336,7 @@ impl Watched {
             let changed: usize = selection.unapplied.iter().map(|one| one.new.len() + one.deleted.len()).sum();
             work.add((changed / NAMES_PER_UNIT) as u64 + 1);
             if selection.apply_changes() {
-                self.look = self.look.max(Look::Behind);
+                self.visit = self.visit.max(Visit::Behind);
                 work.add((selection.list.names().len() / NAMES_PER_UNIT) as u64);
             }
         }
@@ -338,9 +344,9 @@ impl Watched {
     }
 
     /// Takes over what the directory says of everything that changed.
-    fn work_in(&mut self, directory: &Directory) {
+    fn apply_directory(&mut self, directory: &Directory) {
         let mut changed = std::mem::take(&mut self.changed);
-        for topic in std::mem::take(&mut self.divided) {
+        for topic in std::mem::take(&mut self.repartitioned) {
             let start = topic.with_partition(0).to_string();
             let start = start.trim_end_matches('0');
             let known = self.names.range(Arc::<str>::from(start)..).take_while(|name| name.starts_with(start));
@@ -373,23 +379,23 @@ impl Selection {
             pattern,
             list: Arc::new(TopicList::new(matching)),
             unapplied: Vec::new(),
-            news: None,
+            last_diff: None,
             watchers: BTreeMap::new(),
         }
     }
 
     /// Whether its list is another one now.
     fn apply_changes(&mut self) -> bool {
-        std::mem::take(&mut self.unapplied).iter().filter(|changes| self.work_in(changes)).count() > 0
+        std::mem::take(&mut self.unapplied).iter().filter(|changes| self.apply(changes)).count() > 0
     }
 
-    fn work_in(&mut self, Changes { new, deleted }: &Changes) -> bool {
+    fn apply(&mut self, Changes { new, deleted }: &Changes) -> bool {
         let new: Vec<_> = new.iter().filter(|name| self.pattern.watches(name)).cloned().collect();
         if new.is_empty() && !deleted.iter().any(|name| self.pattern.watches(name)) {
             return false;
         }
         self.list = Arc::new(self.list.changed(new, deleted));
-        self.news = None;
+        self.last_diff = None;
         true
     }
 
@@ -399,7 +405,7 @@ impl Selection {
     }
 
     fn is_behind(&self, key: &WatcherKey) -> bool {
-        self.watchers.get(key).is_some_and(|watcher| !Arc::ptr_eq(&watcher.told, &self.list))
+        self.watchers.get(key).is_some_and(|watcher| !Arc::ptr_eq(&watcher.sent, &self.list))
     }
 }
 
@@ -444,11 +450,11 @@ mod tests {
         watchers.close_all_of(CONN);
         assert_eq!(watchers.patterns.held_by(topic("a").namespace().tenant()), 1, "Watchers I1");
         watchers.close((ConnId(2), 1));
-        assert!(watchers.namespaces.is_empty() && watchers.places.is_empty(), "Watchers I1");
+        assert!(watchers.namespaces.is_empty() && watchers.targets.is_empty(), "Watchers I1");
     }
 
     #[test]
-    fn limits_hold_for_a_connection_and_for_all_together_and_not_for_who_asks_again() {
+    fn limits_apply_per_connection_and_tenant_but_not_to_repeated_watches() {
         let (mut watchers, directory) = (Watchers::default(), directory(&["a"]));
         for id in 0..1_000 {
             assert_eq!(watch(&mut watchers, (CONN, id), &format!("a|x{id}"), &directory), Ok(1));
@@ -467,15 +473,15 @@ mod tests {
     }
 
     #[test]
-    fn rounds_keep_their_distance_and_a_namespace_that_nobody_watches_plans_none() {
+    fn rounds_are_spaced_and_an_unwatched_namespace_schedules_none() {
         let (mut watchers, mut directory) = (Watchers::default(), directory(&[]));
         let at = |ms: u64| Now { mono: Mono(ms * 1_000_000), wall_ms: ms };
-        watchers.note_topic(at(500), &topic("a"));
+        watchers.record_topic(at(500), &topic("a"));
         assert_eq!(watchers.next_deadline(), None);
         watch(&mut watchers, (CONN, 1), ".*", &directory).unwrap();
         for (ms, due, local) in [(500, 500, "a"), (501, 600, "b"), (800, 800, "c")] {
             directory.apply(&keys::topic_key(&topic(local)), Some(b"{}"));
-            watchers.note_topic(at(ms), &topic(local));
+            watchers.record_topic(at(ms), &topic(local));
             assert_eq!(watchers.next_deadline(), Some(at(due).mono), "Watchers I2");
             assert!(due == ms || watchers.begin_round(at(ms), &directory, &mut WorkMeter::default()).is_empty());
             assert_eq!(watchers.begin_round(at(due), &directory, &mut WorkMeter::default()).len(), 1);

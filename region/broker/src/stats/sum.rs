@@ -4,7 +4,7 @@ use super::{
     ConsumerStats, DrainingStats, PublisherStats, ReplicatorStats, SubscriptionBacklog, SubscriptionStats,
     SubscriptionTimes, SubscriptionTraffic, TopicStats, TopicStorage, TopicTraffic,
 };
-use crate::fleeting::Stats as Drops;
+use crate::non_persistent::DropStats as Drops;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 impl TopicStats {
@@ -40,7 +40,7 @@ impl TopicStats {
         if self.publishing_held.is_none() {
             self.publishing_held.clone_from(&other.publishing_held);
         }
-        Drops::add_maybe(&mut self.dropped, other.dropped.as_ref());
+        Drops::add_optional(&mut self.dropped, other.dropped.as_ref());
         self.topic_creation_time_stamp = earlier(self.topic_creation_time_stamp, other.topic_creation_time_stamp);
         self.last_publish_time_stamp = self.last_publish_time_stamp.max(other.last_publish_time_stamp);
     }
@@ -152,7 +152,7 @@ impl PublisherStats {
         self.msg_throughput_in += other.msg_throughput_in;
         self.average_msg_size = self.average_msg_size.max(other.average_msg_size);
         self.chunked_message_rate += other.chunked_message_rate;
-        Drops::add_maybe(&mut self.dropped, other.dropped.as_ref());
+        Drops::add_optional(&mut self.dropped, other.dropped.as_ref());
     }
 }
 
@@ -162,7 +162,7 @@ impl SubscriptionStats {
         self.backlog.add(&other.backlog);
         self.times.add(&other.times);
         self.draining.add(&other.draining);
-        Drops::add_maybe(&mut self.dropped, other.dropped.as_ref());
+        Drops::add_optional(&mut self.dropped, other.dropped.as_ref());
         self.retrying.retrying_hashes_count += other.retrying.retrying_hashes_count;
         self.retrying.retrying_positions_count += other.retrying.retrying_positions_count;
         self.filters.filter_processed_msg_count += other.filters.filter_processed_msg_count;
@@ -268,7 +268,7 @@ impl ReplicatorStats {
         self.bytes_in_count += other.bytes_in_count;
         self.msg_out_count += other.msg_out_count;
         self.bytes_out_count += other.bytes_out_count;
-        Drops::add_maybe(&mut self.dropped, other.dropped.as_ref());
+        Drops::add_optional(&mut self.dropped, other.dropped.as_ref());
         self.replication_delay_in_seconds = self.replication_delay_in_seconds.max(other.replication_delay_in_seconds);
         for (mine, theirs) in [
             (&mut self.inbound_connection, &other.inbound_connection),

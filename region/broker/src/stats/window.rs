@@ -37,9 +37,9 @@ impl<const N: usize> WindowCounts<N> {
             self.previous = std::mem::replace(&mut self.current, [0; N]);
             self.start = self.start + RATE_WINDOW;
         }
-        let class = bounds.iter().position(|bound| value <= *bound).unwrap_or(bounds.len());
-        assert!(class < N, "WindowCounts has a class for every bound and one above: {N} of {}", bounds.len());
-        self.current[class] = self.current[class].saturating_add(1);
+        let bucket = bounds.iter().position(|bound| value <= *bound).unwrap_or(bounds.len());
+        assert!(bucket < N, "WindowCounts has a class for every bound and one above: {N} of {}", bounds.len());
+        self.current[bucket] = self.current[bucket].saturating_add(1);
     }
 
     /// The counts of the window that ends at `now`.
@@ -53,7 +53,9 @@ impl<const N: usize> WindowCounts<N> {
             return [0; N];
         };
         let overlap = 1.0 - elapsed.as_secs_f64() / RATE_WINDOW.as_secs_f64();
-        std::array::from_fn(|class| u64::from(current[class]) + (f64::from(previous[class]) * overlap).round() as u64)
+        std::array::from_fn(|bucket| {
+            u64::from(current[bucket]) + (f64::from(previous[bucket]) * overlap).round() as u64
+        })
     }
 }
 

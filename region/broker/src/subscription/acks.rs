@@ -8,10 +8,10 @@ use super::consumer::ConsumerKey;
 use super::cursor_ops::{AckReply, Op};
 use super::deliver::{cursor, mark_delete};
 use super::{Dispatcher, MoveReply, SubType, Subscription, holes};
-use crate::ask::{AckAsk, Acked, AckedId};
 use crate::env::Env;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::ConnId;
+use crate::request::{AckRequest, AckedId, AckedIds};
 use base::{Mono, Position};
 use managed::{AckSet, CursorError, ManagedLedger};
 use wire::payload::BATCH_MESSAGES_MAX;
@@ -21,9 +21,9 @@ const ACK_WORDS_MAX: usize = BATCH_MESSAGES_MAX.div_ceil(64) as usize;
 
 /// What a message id of an acknowledgement names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Named {
+enum AckTarget {
     /// Nothing that could still be acknowledged.
-    Passed,
+    AlreadyAcked,
     /// An entry, of which the set remains unacknowledged.
     Entry(Position, Option<AckSet>),
 }
@@ -31,64 +31,64 @@ enum Named {
 impl Subscription {
     /// A client acknowledges. When it wants to hear of it, it does once it is durable. Acknowledgements of unknown consumers
     /// are dropped without an answer.
-    pub fn handle_ack(&mut self, key: ConsumerKey, ack: AckAsk, env: &mut Env<'_>) {
+    pub fn handle_ack(&mut self, key: ConsumerKey, ack: AckRequest, env: &mut Env<'_>) {
         let Some(consumer) = self.consumers.get_mut(key) else { return };
         consumer.meters.last_acked_ms = env.now.wall_ms;
-        self.take_ack(key, ack, env);
+        self.apply_ack(key, ack, env);
     }
 
     /// The same of a consumer that was here until a moment ago.
-    pub(crate) fn handle_late_ack(&mut self, conn: ConnId, ack: AckAsk, env: &mut Env<'_>) {
-        self.take_ack(ConsumerKey { conn, consumer_id: ack.consumer_id }, ack, env);
+    pub(crate) fn handle_late_ack(&mut self, conn: ConnId, ack: AckRequest, env: &mut Env<'_>) {
+        self.apply_ack(ConsumerKey { conn, consumer_id: ack.consumer_id }, ack, env);
     }
 
-    fn take_ack(&mut self, key: ConsumerKey, ack: AckAsk, env: &mut Env<'_>) {
+    fn apply_ack(&mut self, key: ConsumerKey, ack: AckRequest, env: &mut Env<'_>) {
         self.meters.traffic.last_acked_ms = env.now.wall_ms;
         let (conn, consumer_id) = (key.conn, key.consumer_id);
         let reply = ack.request_id.map(|request_id| AckReply { conn, consumer_id, request_id });
         let outcome = match &ack.acked {
-            Acked::Each(ids) => {
+            AckedIds::Individual(ids) => {
                 let (entries, outcome) = self.ack_each(ids, env);
                 self.credit_entries(key, entries, env);
                 outcome
             }
-            Acked::UpTo(id) => self.ack_up_to(key, id, env),
+            AckedIds::Cumulative(id) => self.ack_up_to(key, id, env),
         };
         match (outcome, &ack.acked) {
-            (Ok(()), Acked::Each(_)) => self.ops.answer_each(reply),
-            (Ok(()), Acked::UpTo(_)) => self.ops.answer_up_to(reply),
+            (Ok(()), AckedIds::Individual(_)) => self.ops.wait_each(reply),
+            (Ok(()), AckedIds::Cumulative(_)) => self.ops.wait_up_to(reply),
             (Err(failure), _) => {
                 if let Some(reply) = reply {
                     reply.send(Some(failure), env);
                 }
             }
         }
-        self.ops.submit(self.site(), env);
-        self.ops.answer_finished(env);
+        self.ops.submit(self.op_target(), env);
+        self.ops.respond_finished(env);
     }
 
     /// Somebody without a consumer acknowledges single entries, and hears when that is durable.
     pub fn handle_ack_for(&mut self, ids: &[AckedId], reply: MoveReply, env: &mut Env<'_>) {
         self.meters.traffic.last_acked_ms = env.now.wall_ms;
         match self.ack_each(ids, env).1 {
-            Ok(()) => self.ops.answer_each_to(reply),
-            Err(refusal) => reply.refuse(refusal, env),
+            Ok(()) => self.ops.wait_each_for(reply),
+            Err(error) => reply.reject(error, env),
         }
-        self.ops.submit(self.site(), env);
-        self.ops.answer_finished(env);
+        self.ops.submit(self.op_target(), env);
+        self.ops.respond_finished(env);
     }
 
     /// Acknowledges single entries, and says how many. Ids that name nothing fail the answer, not the other ids.
-    fn ack_each(&mut self, ids: &[AckedId], env: &Env<'_>) -> (u64, Result<(), Refusal>) {
+    fn ack_each(&mut self, ids: &[AckedId], env: &Env<'_>) -> (u64, Result<(), BrokerError>) {
         let mut outcome = Ok(());
         let mut entries = 0;
         for id in ids {
-            match self.named(id, env) {
-                Ok(Named::Passed) => self.settle(&[(id.position, None)], env),
-                Ok(Named::Entry(position, left)) => match self.queue_ack(position, left, env) {
+            match self.resolve_id(id, env) {
+                Ok(AckTarget::AlreadyAcked) => self.settle(&[(id.position, None)], env),
+                Ok(AckTarget::Entry(position, left)) => match self.queue_ack(position, left, env) {
                     Ok(()) => entries += 1,
                     Err(rejection) => {
-                        self.ack_warnings.get_or_insert_default().note_rejected(&rejection);
+                        self.ack_warnings.get_or_insert_default().record_rejected(&rejection);
                         outcome = Err(rejection);
                     }
                 },
@@ -98,9 +98,9 @@ impl Subscription {
         (entries, outcome)
     }
 
-    fn queue_ack(&mut self, position: Position, left: Option<AckSet>, env: &Env<'_>) -> Result<(), Refusal> {
+    fn queue_ack(&mut self, position: Position, left: Option<AckSet>, env: &Env<'_>) -> Result<(), BrokerError> {
         holes::admit(env.ledger, self.cursor, &self.ops, position, left.is_some())?;
-        self.ops.add_each(position, left).map_err(|full| (Why::TooMany, full.to_string()))
+        self.ops.add_each(position, left).map_err(|full| (ErrorCode::TooMany, full.to_string()))
     }
 
     /// A warning for the log about a pause or about rejected acknowledgements, if one is due.
@@ -113,20 +113,20 @@ impl Subscription {
 
     /// Acknowledges everything up to the one id given. Shared and Key_Shared have no such acknowledgement: it changes
     /// nothing and is answered with success, as in Pulsar.
-    fn ack_up_to(&mut self, key: ConsumerKey, id: &AckedId, env: &Env<'_>) -> Result<(), Refusal> {
+    fn ack_up_to(&mut self, key: ConsumerKey, id: &AckedId, env: &Env<'_>) -> Result<(), BrokerError> {
         if !matches!(self.kind, Some(SubType::Exclusive | SubType::Failover)) {
             return Ok(());
         }
-        let asked = id.position;
+        let target = id.position;
         let before = mark_delete(env, self.cursor);
-        let (up_to, left) = if asked <= before {
+        let (up_to, left) = if target <= before {
             return Ok(());
-        } else if env.ledger.contains(asked) {
-            (asked, ack_set(id)?)
-        } else if asked < env.ledger.last_confirmed() {
-            (env.ledger.previous_position(asked), None) // Between two ledgers: the last entry before it.
+        } else if env.ledger.contains(target) {
+            (target, ack_set(id)?)
+        } else if target < env.ledger.last_confirmed() {
+            (env.ledger.previous_position(target), None) // Between two ledgers: the last entry before it.
         } else {
-            return Err(unknown_entry(asked, env));
+            return Err(unknown_entry(target, env));
         };
         let entries = env.ledger.entries_after(before).saturating_sub(env.ledger.entries_after(up_to));
         self.ops.add_up_to(up_to, left);
@@ -135,15 +135,15 @@ impl Subscription {
     }
 
     /// Checks one id (I2).
-    fn named(&self, id: &AckedId, env: &Env<'_>) -> Result<Named, Refusal> {
+    fn resolve_id(&self, id: &AckedId, env: &Env<'_>) -> Result<AckTarget, BrokerError> {
         let position = id.position;
         if position <= mark_delete(env, self.cursor) || position < env.ledger.first_position() {
-            return Ok(Named::Passed);
+            return Ok(AckTarget::AlreadyAcked);
         }
         if !env.ledger.contains(position) {
             return Err(unknown_entry(position, env));
         }
-        Ok(Named::Entry(position, ack_set(id)?))
+        Ok(AckTarget::Entry(position, ack_set(id)?))
     }
 
     /// Counts acknowledged entries where nobody keeps track of what was sent; others are counted when they are settled.
@@ -159,30 +159,30 @@ impl Subscription {
     pub fn handle_cursor_done(&mut self, ctx: u64, result: Result<(), CursorError>, env: &mut Env<'_>) {
         let finished = self.ops.finish(ctx, result, env.now.mono);
         if let Some((op, Ok(()))) = &finished {
-            self.note_news(op);
+            self.record_new_acks(op);
         }
         match finished {
             Some((Op::AckEach(acks), Ok(()))) => self.settle(&acks, env),
             Some((Op::Merge(acks), Ok(()))) => {
-                self.note_merged(None, env);
+                self.record_merged(None, env);
                 self.settle(&acks, env);
             }
             Some((Op::MergeUpTo(_), Ok(()))) => {
-                self.note_merged(None, env);
+                self.record_merged(None, env);
                 self.handle_advanced(0, env);
             }
-            Some((op @ (Op::Merge(_) | Op::MergeUpTo(_)), Err(_))) => self.note_merged(Some(op), env),
+            Some((op @ (Op::Merge(_) | Op::MergeUpTo(_)), Err(_))) => self.record_merged(Some(op), env),
             Some((Op::Advance { expired, .. }, Ok(()))) => self.handle_advanced(expired, env),
             Some((Op::Reset { partial, .. }, Ok(()))) => self.handle_reset(ctx, partial, env),
-            Some((Op::ResetPartial { .. }, _)) => self.keep_reset(ctx, env),
-            Some((Op::Reset { .. }, Err(_)) | (Op::Keep(_), _)) => self.end_reset(env),
+            Some((Op::ResetPartial { .. }, _)) => self.store_reset_properties(ctx, env),
+            Some((Op::Reset { .. }, Err(_)) | (Op::SetProperties(_), _)) => self.end_reset(env),
             Some((Op::AckUpTo(..), Ok(())) | (Op::AckEach(_) | Op::AckUpTo(..) | Op::Advance { .. }, Err(_)))
             | None => {}
         }
-        self.note_mark_delete(env);
-        self.ops.answer_finished(env);
-        self.ops.submit(self.site(), env);
-        self.tell_end(env);
+        self.record_mark_delete(env);
+        self.ops.respond_finished(env);
+        self.ops.submit(self.op_target(), env);
+        self.notify_end_of_topic(env);
         self.dispatch(env);
     }
 
@@ -200,7 +200,7 @@ impl Subscription {
     }
 
     /// Notes when the mark-delete moved, and forgets what it covers.
-    fn note_mark_delete(&mut self, env: &Env<'_>) {
+    fn record_mark_delete(&mut self, env: &Env<'_>) {
         let now_at = mark_delete(env, self.cursor);
         if now_at != self.mark_delete_seen {
             self.mark_delete_seen = now_at;
@@ -210,7 +210,7 @@ impl Subscription {
     }
 
     /// Tells consumers that a terminated topic has nothing left for them.
-    pub(super) fn tell_end(&mut self, env: &mut Env<'_>) {
+    pub(super) fn notify_end_of_topic(&mut self, env: &mut Env<'_>) {
         let Some(cursor) = cursor(env, self.cursor).filter(|_| self.terminated && !self.consumers.is_empty()) else {
             return;
         };
@@ -218,24 +218,25 @@ impl Subscription {
             return;
         }
         for ConsumerKey { conn, consumer_id } in self.consumers.take_unaware_of_end() {
-            env.out.tell(conn, Fact::EndOfTopic { consumer_id });
+            env.out.emit(conn, ClientEvent::EndOfTopic { consumer_id });
         }
     }
 }
 
 /// What remains of a batch; `None` for nothing.
-fn ack_set(id: &AckedId) -> Result<Option<AckSet>, Refusal> {
-    if id.left.len() > ACK_WORDS_MAX {
-        let words = format!("an ack set of {} words is longer than any batch: at most {ACK_WORDS_MAX}", id.left.len());
-        return Err((Why::Invalid, words));
+fn ack_set(id: &AckedId) -> Result<Option<AckSet>, BrokerError> {
+    if id.ack_set.len() > ACK_WORDS_MAX {
+        let text =
+            format!("an ack set of {} words is longer than any batch: at most {ACK_WORDS_MAX}", id.ack_set.len());
+        return Err((ErrorCode::Invalid, text));
     }
-    Ok(Some(AckSet::from_wire(&id.left)).filter(|left| !left.is_empty()))
+    Ok(Some(AckSet::from_wire(&id.ack_set)).filter(|left| !left.is_empty()))
 }
 
-fn unknown_entry(position: Position, env: &Env<'_>) -> Refusal {
+fn unknown_entry(position: Position, env: &Env<'_>) -> BrokerError {
     let (first, last) = (env.ledger.first_position(), env.ledger.last_confirmed());
-    let words = format!(
+    let text = format!(
         "entry {position} does not exist in this topic, which holds {first} to {last}; it was not acknowledged"
     );
-    (Why::Invalid, words)
+    (ErrorCode::Invalid, text)
 }

@@ -1,16 +1,16 @@
 //! Counts entries of a backlog as the subscription's filter would judge them. Nothing of the subscription changes.
 
 use super::filter::Filter;
-use crate::log_command::{Analysis, Tally};
+use crate::log_command::{BacklogAnalysis, EntryCounts};
 use managed::{Cursor, Entry};
 use wire::payload::PayloadHints;
 
 /// Counts from the first of `entries` on, for as long as a filter may work at once; `next` says how far that was.
-pub(crate) fn analyze(cursor: &Cursor, entries: &[Entry]) -> Analysis {
-    let (mut analysis, mut filter) = (Analysis::default(), Filter::default());
-    filter.follow(Some(cursor.properties()));
+pub(crate) fn analyze(cursor: &Cursor, entries: &[Entry]) -> BacklogAnalysis {
+    let (mut analysis, mut filter) = (BacklogAnalysis::default(), Filter::default());
+    filter.configure(Some(cursor.properties()));
     for entry in entries {
-        if filter.is_tired() {
+        if filter.is_exhausted() {
             break;
         }
         analysis.next = Some(entry.position.next());
@@ -24,8 +24,8 @@ pub(crate) fn analyze(cursor: &Cursor, entries: &[Entry]) -> Analysis {
             analysis.markers += 1;
             continue;
         }
-        let tally = if filter.wants(entry) { &mut analysis.accepted } else { &mut analysis.rejected };
-        *tally = tally.plus(Tally { entries: 1, messages: hints.map_or(1, |hints| hints.num_messages.into()) });
+        let tally = if filter.accepts(entry) { &mut analysis.accepted } else { &mut analysis.rejected };
+        *tally = tally.plus(EntryCounts { entries: 1, messages: hints.map_or(1, |hints| hints.num_messages.into()) });
     }
     analysis
 }

@@ -1,15 +1,15 @@
 //! How much the consumers of a Shared or Key_Shared subscription can take right now.
 
 use super::consumer::{ConsumerKey, Consumers};
-use super::deliver::Members;
+use super::deliver::DispatchCtx;
 use super::pace::{READ_BYTES_MAX, READ_ENTRIES_MAX, window};
 use super::pending::Pending;
-use super::roster::{Readiness, Roster};
+use super::round_robin::{Readiness, RoundRobin};
 use crate::env::Env;
 
 /// How much all consumers together can take.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Room {
+pub(super) struct ReadBudget {
     pub permits: i64,
     pub bytes: u64,
 }
@@ -24,7 +24,7 @@ pub(super) struct Capacity<'a, 'e> {
 }
 
 impl<'a, 'e> Capacity<'a, 'e> {
-    pub(super) fn new(members: &'a Members<'_>, pending: &'a Pending, env: &'a Env<'e>) -> Self {
+    pub(super) fn new(members: &'a DispatchCtx<'_>, pending: &'a Pending, env: &'a Env<'e>) -> Self {
         let unacked_max = u64::from(members.options.unacked_max_per_consumer);
         Self { consumers: members.consumers, pending, unacked_max, env }
     }
@@ -44,15 +44,15 @@ impl<'a, 'e> Capacity<'a, 'e> {
     }
 
     /// As much as one read can use; `None` when no consumer can take anything.
-    pub(super) fn room(&self, roster: &mut Roster) -> Option<Room> {
-        let mut room = Room { permits: 0, bytes: 0 };
-        for key in roster.able(|key| self.readiness(key)) {
-            room.permits += self.permits(key);
-            room.bytes = READ_BYTES_MAX.min(room.bytes + window(self.env, key.conn));
-            if room.permits >= i64::from(READ_ENTRIES_MAX) && room.bytes >= READ_BYTES_MAX {
+    pub(super) fn read_budget(&self, roster: &mut RoundRobin) -> Option<ReadBudget> {
+        let mut budget = ReadBudget { permits: 0, bytes: 0 };
+        for key in roster.available(|key| self.readiness(key)) {
+            budget.permits += self.permits(key);
+            budget.bytes = READ_BYTES_MAX.min(budget.bytes + window(self.env, key.conn));
+            if budget.permits >= i64::from(READ_ENTRIES_MAX) && budget.bytes >= READ_BYTES_MAX {
                 break;
             }
         }
-        (room.permits > 0).then_some(room)
+        (budget.permits > 0).then_some(budget)
     }
 }

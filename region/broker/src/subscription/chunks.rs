@@ -7,7 +7,7 @@
 //! **Invariants**
 //! - I1  while a consumer holds chunks of a message, nobody else gets any of it.
 //!
-//! **Not here**  Messages that are not chunked: they share one slot, [`ANYBODY`], that nobody holds.
+//! **Not here**  Messages that are not chunked: they share one slot, [`UNCHUNKED`], that nobody holds.
 
 use super::consumer::ConsumerKey;
 use super::draining::SlotHolders;
@@ -20,7 +20,7 @@ use wire::payload::{PayloadHints, murmur3_32};
 mod tests;
 
 /// The slot of entries that anybody may get.
-pub(super) const ANYBODY: u16 = 0;
+pub(super) const UNCHUNKED: u16 = 0;
 /// Waiting chunked messages among which the oldest chunks are chosen for one read.
 const CANDIDATE_SLOTS_MAX: usize = 128;
 
@@ -32,7 +32,7 @@ pub(super) struct Chunks {
 
 /// The slot of an entry.
 pub(super) fn slot_of(hints: &PayloadHints) -> u16 {
-    let Some(chunk) = &hints.chunk else { return ANYBODY };
+    let Some(chunk) = &hints.chunk else { return UNCHUNKED };
     // 1 to 65,535.
     u16::try_from(murmur3_32(&chunk.uuid) % u32::from(u16::MAX)).unwrap_or(0) + 1
 }
@@ -41,7 +41,7 @@ impl Chunks {
     /// Whether an entry may go out now, and to whom alone.
     pub(super) fn allows(&self, slot: u16, source: Source, replay: &Replay) -> Option<Option<ConsumerKey>> {
         let is_next = match source {
-            _ if slot == ANYBODY => true,
+            _ if slot == UNCHUNKED => true,
             Source::Log(_) => replay.first_of(slot).is_none(),
             Source::Replay(position) => replay.first_of(slot) == Some(position),
         };
@@ -50,14 +50,14 @@ impl Chunks {
 
     /// An entry went to a consumer.
     pub(super) fn take(&mut self, slot: u16, key: ConsumerKey) {
-        if slot != ANYBODY {
+        if slot != UNCHUNKED {
             self.holders.take(slot, key); // I1
         }
     }
 
     /// An entry no longer lies with its consumer.
     pub(super) fn release(&mut self, slot: u16) {
-        if slot != ANYBODY {
+        if slot != UNCHUNKED {
             self.holders.release(slot);
         }
     }
@@ -69,8 +69,8 @@ impl Chunks {
         count: usize,
         can_take: impl Fn(ConsumerKey) -> bool,
     ) -> Vec<Position> {
-        let mut found: Vec<Position> = replay.of(ANYBODY).take(count).collect();
-        let chunked = replay.occupied_slots(ANYBODY + 1..=u16::MAX);
+        let mut found: Vec<Position> = replay.of(UNCHUNKED).take(count).collect();
+        let chunked = replay.occupied_slots(UNCHUNKED + 1..=u16::MAX);
         for slot in chunked.filter(|slot| self.holders.holder(*slot).is_none_or(&can_take)).take(CANDIDATE_SLOTS_MAX) {
             found.extend(replay.of(slot).take(count));
         }

@@ -1,7 +1,7 @@
 //! One connected consumer: who it is, its permits, what it was sent.
 
 use super::meters::ConsumerMeters;
-use crate::fact::{Fact, Why};
+use crate::event::{ClientEvent, ErrorCode};
 use crate::io::ConnId;
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,9 +69,9 @@ pub struct ConsumerSpec {
 
 impl ConsumerSpec {
     /// What this one hears when it is not let in.
-    pub fn refused(&self, why: Why, text: &str) -> Fact {
+    pub fn rejection(&self, code: ErrorCode, text: &str) -> ClientEvent {
         let (request_id, consumer_id) = (self.request_id, self.key.consumer_id);
-        Fact::ConsumerRefused { request_id, consumer_id, why, text: text.to_owned() }
+        ClientEvent::ConsumerRejected { request_id, consumer_id, code, text: text.to_owned() }
     }
 }
 
@@ -97,9 +97,9 @@ pub enum KeySharedMode {
 pub enum KeyOrder {
     /// A key's next message waits until the former owner has acknowledged or lost the earlier ones.
     #[default]
-    Kept,
+    Strict,
     /// `allowOutOfOrderDelivery`.
-    Waived,
+    Relaxed,
 }
 
 /// Permits that one consumer may hold; more is an error of its client.

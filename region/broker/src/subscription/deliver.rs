@@ -15,8 +15,8 @@ use super::filter::Filter;
 use super::meters::{Sent, SubscriptionMeters};
 use super::pending::RedeliveryCounts;
 use crate::env::{Env, SubId};
-use crate::fact::Delivery;
-use crate::rare::Rare;
+use crate::event::Delivery;
+use crate::lazy_box::LazyBox;
 use base::{Now, Position, RegionName};
 use cursors::IdMapping;
 use managed::{AckSet, Cursor, CursorId, Entry};
@@ -24,7 +24,7 @@ use wire::stored::StoredHead;
 
 /// What a dispatcher may use of the subscription that it belongs to.
 #[derive(Debug)]
-pub(super) struct Members<'a> {
+pub(super) struct DispatchCtx<'a> {
     pub id: SubId,
     pub cursor: CursorId,
     pub options: SubscriptionOptions,
@@ -35,14 +35,14 @@ pub(super) struct Members<'a> {
     pub ids: &'a IdMapping,
     pub consumers: &'a mut Consumers,
     pub redeliveries: &'a mut RedeliveryCounts,
-    pub meters: &'a mut Rare<SubscriptionMeters>,
+    pub meters: &'a mut LazyBox<SubscriptionMeters>,
     pub ops: &'a mut CursorOps,
     pub filter: &'a mut Filter,
 }
 
 /// What of an entry is not acknowledged, neither in the cursor nor by an acknowledgement that came and is not answered yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Left {
+enum Remaining {
     All,
     Some(AckSet),
     Nothing,
@@ -68,7 +68,7 @@ pub(super) fn mark_delete(env: &Env<'_>, id: CursorId) -> Position {
 }
 
 /// Where to read when `read_from` is next: behind the mark-delete and entries that are acknowledged already.
-pub(super) fn pass_over_acked(read_from: Position, id: CursorId, env: &Env<'_>) -> Position {
+pub(super) fn skip_acked(read_from: Position, id: CursorId, env: &Env<'_>) -> Position {
     let Some(cursor) = cursor(env, id) else { return read_from };
     let read_from = read_from.max(cursor.mark_delete().next());
     cursor.acked_through(read_from).map_or(read_from, Position::next)
@@ -76,8 +76,8 @@ pub(super) fn pass_over_acked(read_from: Position, id: CursorId, env: &Env<'_>) 
 
 impl Unacked {
     /// What the topic's compaction has left of it; `None` when it has hidden all.
-    pub(super) fn newest(self, position: Position, env: &Env<'_>) -> Option<Self> {
-        let Some(hidden) = env.hidden.and_then(|id| cursor(env, id)) else { return Some(self) };
+    pub(super) fn compacted(self, position: Position, env: &Env<'_>) -> Option<Self> {
+        let Some(hidden) = env.compaction_cursor.and_then(|id| cursor(env, id)) else { return Some(self) };
         if hidden.is_acked(position) {
             return None;
         }
@@ -87,7 +87,7 @@ impl Unacked {
     }
 }
 
-impl Members<'_> {
+impl DispatchCtx<'_> {
     /// Whether I1 lets anything go to this consumer.
     pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {
         let takes = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
@@ -107,7 +107,7 @@ impl Members<'_> {
     /// Whether no more entries are to be looked at now: nothing is to happen to the cursor, the filter did its share of this call, or
     /// storage has to catch up with what it keeps back.
     pub(super) fn is_filter_busy(&self) -> bool {
-        self.filter.is_on() && (self.paused || self.filter.is_tired() || self.ops.is_crowded())
+        self.filter.is_on() && (self.paused || self.filter.is_exhausted() || self.ops.is_congested())
     }
 
     /// What of `entry` is left to send; `None` when all of it is acknowledged (I3) or not wanted (I4), or it has a key that the only
@@ -115,39 +115,39 @@ impl Members<'_> {
     pub(super) fn unacked(&mut self, env: &Env<'_>, entry: &Entry) -> Option<Unacked> {
         let messages = messages_of(entry);
         let unacked = match self.left(env, entry.position) {
-            Left::Nothing => return None,
-            Left::Some(left) => Unacked { messages: within(&left, messages), left: left.to_wire() },
-            Left::All => Unacked { messages, left: Vec::new() },
+            Remaining::Nothing => return None,
+            Remaining::Some(left) => Unacked { messages: within(&left, messages), left: left.to_wire() },
+            Remaining::All => Unacked { messages, left: Vec::new() },
         };
-        if self.filter.is_of_others(entry) {
+        if self.filter.is_out_of_range(entry) {
             return None;
         }
         // A client may acknowledge a batch with a set that leaves only messages which the batch never had.
-        let is_wanted = unacked.messages > 0 && self.filter.wants(entry);
+        let is_wanted = unacked.messages > 0 && self.filter.accepts(entry);
         if !is_wanted {
             self.ops.drop_entry(entry.position);
-            self.filter.note_dropped(unacked.messages);
+            self.filter.record_dropped(unacked.messages);
         }
         is_wanted.then_some(unacked)
     }
 
     /// Whether all of the entry is acknowledged or will be by what has come.
     pub(super) fn is_acked(&self, env: &Env<'_>, position: Position) -> bool {
-        self.left(env, position) == Left::Nothing
+        self.left(env, position) == Remaining::Nothing
     }
 
-    fn left(&self, env: &Env<'_>, position: Position) -> Left {
+    fn left(&self, env: &Env<'_>, position: Position) -> Remaining {
         let Some(cursor) = cursor(env, self.cursor).filter(|cursor| !cursor.is_acked(position)) else {
-            return Left::Nothing;
+            return Remaining::Nothing;
         };
-        match (cursor.batch_ack(position), self.ops.asked(position)) {
-            (None, None) => Left::All,
-            (_, Some(None)) => Left::Nothing,
-            (Some(stored), None) => Left::Some(stored.clone()),
-            (None, Some(Some(asked))) => Left::Some(asked),
-            (Some(stored), Some(Some(asked))) => match stored.intersect(&asked) {
-                both if both.is_empty() => Left::Nothing,
-                both => Left::Some(both),
+        match (cursor.batch_ack(position), self.ops.pending_ack(position)) {
+            (None, None) => Remaining::All,
+            (_, Some(None)) => Remaining::Nothing,
+            (Some(stored), None) => Remaining::Some(stored.clone()),
+            (None, Some(Some(pending))) => Remaining::Some(pending),
+            (Some(stored), Some(Some(pending))) => match stored.intersect(&pending) {
+                both if both.is_empty() => Remaining::Nothing,
+                both => Remaining::Some(both),
             },
         }
     }
@@ -172,7 +172,7 @@ impl Members<'_> {
             SubType::Exclusive | SubType::Failover => 0,
         };
         consumer.permits -= i64::from(unacked.messages); // I2
-        self.filter.note_sent(unacked.messages);
+        self.filter.record_sent(unacked.messages);
         let sent = Sent { messages: unacked.messages, bytes: entry.data.body.len() as u64, redeliveries };
         consumer.meters.record_sent(env.now, sent);
         self.meters.traffic.record_sent(env.now, sent);
@@ -188,7 +188,7 @@ impl Members<'_> {
             partition: env.partition,
             redeliveries,
             permits: unacked.messages,
-            left: unacked.left,
+            ack_set: unacked.left,
             epoch: consumer.spec.epoch,
             origin: origin_of(entry, env),
         };

@@ -36,7 +36,7 @@ impl SlotHolders {
     }
 
     /// An entry of `slot` came and has to wait for its holder.
-    pub(super) fn note_blocked(&mut self, slot: u16) {
+    pub(super) fn record_blocked(&mut self, slot: u16) {
         if let Some(holder) = self.held.get_mut(&slot) {
             holder.blocked = holder.blocked.saturating_add(1);
         }

@@ -13,13 +13,13 @@ use base::{SmallMap, TopicName};
 use wire::payload::murmur3_32;
 
 /// Places of each name on the ring.
-const PLACES: u32 = 100;
+const RING_POINTS: u32 = 100;
 /// The ring has places from 0 to this one.
 const RING_END: u32 = u32::MAX >> 1;
 /// Bytes of a name that decide its places; each place hashes them again.
 const NAME_BYTES_HASHED: usize = 4096;
 /// Up to this many consumers, all hear of a new active one, as in Pulsar. Of more, only the two whose state changed do.
-const ALL_TOLD_MAX: usize = 100;
+const NOTIFY_ALL_MAX: usize = 100;
 
 /// Priority, distance (without partitions), name (with partitions), order of joining (I1).
 type Rank = (i32, u32, Box<str>, u64);
@@ -52,12 +52,12 @@ fn rank(Consumer { spec, joined, .. }: &Consumer, partition: i32) -> Rank {
 }
 
 /// Adds to `unannounced` those who must hear that the active consumer changed between `changed`.
-pub(super) fn note_change(
+pub(super) fn record_change(
     unannounced: &mut Vec<ConsumerKey>,
     consumers: &Consumers,
     changed: [Option<ConsumerKey>; 2],
 ) {
-    if consumers.len() <= ALL_TOLD_MAX {
+    if consumers.len() <= NOTIFY_ALL_MAX {
         *unannounced = consumers.keys();
         return;
     }
@@ -66,14 +66,14 @@ pub(super) fn note_change(
     unannounced.dedup();
 }
 
-fn place(text: &[u8]) -> u32 {
+fn ring_point(text: &[u8]) -> u32 {
     murmur3_32(text) & RING_END
 }
 
 /// The way from a topic to the next place of a consumer's name, going up and round.
 pub(crate) fn distance(topic: &TopicName, name: &str) -> u32 {
-    let from = place(topic.to_string().as_bytes());
+    let from = ring_point(topic.to_string().as_bytes());
     let name = &name.as_bytes()[..name.len().min(NAME_BYTES_HASHED)];
-    let places = (0..PLACES).map(|number| place(&[name, number.to_string().as_bytes()].concat()));
-    places.map(|place| place.wrapping_sub(from) & RING_END).min().unwrap_or(RING_END)
+    let points = (0..RING_POINTS).map(|number| ring_point(&[name, number.to_string().as_bytes()].concat()));
+    points.map(|point| point.wrapping_sub(from) & RING_END).min().unwrap_or(RING_END)
 }

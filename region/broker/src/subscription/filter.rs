@@ -10,12 +10,12 @@
 //! - I1  one call of a subscription does about [`WORK_MAX`] of work, then lets others run.
 //! - I2  an entry that needs more than [`ENTRY_WORK_MAX`] is delivered without being looked at further.
 //!
-//! **Not here**  Rules (`filter_text`, `filter_rule`); where entries are looked at (`deliver`).
+//! **Not here**  Rules (`filter_parser`, `filter_rule`); where entries are looked at (`deliver`).
 
 use super::Subscription;
 use super::consumer::{ConsumerSpec, KeySharedMode, SubType};
+use super::filter_parser::{self, RuleError};
 use super::filter_rule::Rule;
-use super::filter_text::{self, RuleError};
 use super::key_shared::{KeyRanges, RangeError};
 use crate::env::Env;
 use crate::work::WorkMeter;
@@ -41,7 +41,7 @@ const MESSAGE_WORK: u64 = 64;
 /// A subscription's rule and what it counts.
 #[derive(Debug, Default)]
 pub(super) struct Filter {
-    rule: Option<Box<OwnRule>>,
+    rule: Option<Box<ParsedRule>>,
     /// The keys that the only consumer wants, where it does not want all.
     slots: Option<Box<KeyRanges>>,
     /// Messages.
@@ -56,7 +56,7 @@ pub(super) struct Filter {
 }
 
 #[derive(Debug)]
-struct OwnRule {
+struct ParsedRule {
     /// As it stands in the properties.
     text: String,
     /// `None`: it cannot be read.
@@ -75,17 +75,18 @@ pub fn active_selector(properties: &BTreeMap<String, String>) -> Option<&String>
 /// Why not, in words for whoever wrote it.
 pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
     let Some(text) = active_selector(properties) else { return Ok(()) };
-    let words =
+    let describe =
         |error: RuleError| format!("the subscription property {RULE_PROPERTY} holds no rule that can be read: {error}");
-    filter_text::parse(text).map(|_| ()).map_err(words)
+    filter_parser::parse(text).map(|_| ()).map_err(describe)
 }
 
 impl Filter {
     /// Takes the rule from a subscription's properties.
-    pub(super) fn follow(&mut self, properties: Option<&BTreeMap<String, String>>) {
+    pub(super) fn configure(&mut self, properties: Option<&BTreeMap<String, String>>) {
         let text = properties.and_then(active_selector);
         if self.rule.as_ref().map(|own| &own.text) != text {
-            self.rule = text.map(|text| Box::new(OwnRule { text: text.clone(), rule: filter_text::parse(text).ok() }));
+            self.rule =
+                text.map(|text| Box::new(ParsedRule { text: text.clone(), rule: filter_parser::parse(text).ok() }));
         }
     }
 
@@ -93,7 +94,7 @@ impl Filter {
         self.rule.is_some() || self.slots.is_some()
     }
 
-    pub(super) fn names_keys(&self) -> bool {
+    pub(super) fn has_key_ranges(&self) -> bool {
         self.slots.is_some()
     }
 
@@ -101,13 +102,13 @@ impl Filter {
     ///
     /// # Errors
     /// [`RangeError`] when these are no ranges; nothing changed.
-    pub(super) fn take_in(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
+    pub(super) fn set_key_ranges(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
         let mode = spec.key_shared.as_ref().map(|key_shared| &key_shared.mode);
         let mut slots = None;
         if let (SubType::Exclusive, Some(KeySharedMode::Sticky(named))) = (spec.sub_type, mode)
             && !named.is_empty()
         {
-            slots.insert(Box::new(KeyRanges::new())).stick(spec.key, named)?;
+            slots.insert(Box::new(KeyRanges::new())).add_sticky(spec.key, named)?;
         }
         self.slots = slots;
         Ok(())
@@ -125,12 +126,12 @@ impl Filter {
     }
 
     /// Whether this call looked at enough (I1).
-    pub(super) fn is_tired(&self) -> bool {
+    pub(super) fn is_exhausted(&self) -> bool {
         self.work >= WORK_MAX
     }
 
     /// Whether the only consumer asked for other keys than that of an entry.
-    pub(super) fn is_of_others(&mut self, entry: &Entry) -> bool {
+    pub(super) fn is_out_of_range(&mut self, entry: &Entry) -> bool {
         let Some(slots) = self.slots.as_deref() else { return false };
         self.work += MESSAGE_WORK;
         let hints = PayloadHints::scan(&entry.data.body).ok().filter(|hints| hints.marker_type.is_none());
@@ -138,7 +139,7 @@ impl Filter {
     }
 
     /// Whether the subscription wants an entry.
-    pub(super) fn wants(&mut self, entry: &Entry) -> bool {
+    pub(super) fn accepts(&mut self, entry: &Entry) -> bool {
         if self.rule.is_none() {
             return true;
         }
@@ -172,7 +173,7 @@ impl Filter {
     }
 
     /// An entry was acknowledged instead of sent, with so many messages.
-    pub(super) fn note_dropped(&mut self, messages: u32) {
+    pub(super) fn record_dropped(&mut self, messages: u32) {
         self.has_dropped = true;
         if self.rule.is_some() {
             self.rejected += u64::from(messages);
@@ -180,7 +181,7 @@ impl Filter {
     }
 
     /// Messages went out.
-    pub(super) fn note_sent(&mut self, messages: u32) {
+    pub(super) fn record_sent(&mut self, messages: u32) {
         if self.rule.is_some() {
             self.accepted += u64::from(messages);
         }
@@ -193,15 +194,15 @@ impl Filter {
 
 impl Subscription {
     /// The cursor's properties may have changed: which entries are wanted follows them.
-    pub(crate) fn follow_properties(&mut self, env: &Env<'_>) {
-        self.filter.follow(env.ledger.cursor(self.cursor).map(managed::Cursor::properties));
+    pub(crate) fn reload_filter(&mut self, env: &Env<'_>) {
+        self.filter.configure(env.ledger.cursor(self.cursor).map(managed::Cursor::properties));
     }
 
     /// Ends a call: its work is counted, and what was not wanted is acknowledged.
     pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
         self.filter.charge(&mut env.out.work);
         if self.filter.take_dropped() {
-            self.ops.submit(self.site(), env);
+            self.ops.submit(self.op_target(), env);
         }
     }
 }

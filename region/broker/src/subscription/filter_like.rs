@@ -56,8 +56,8 @@ impl LikeSet {
     pub(super) fn new(patterns: &[Vec<u8>]) -> Self {
         let bits: usize =
             patterns.iter().map(|pattern| 1 + pattern.iter().filter(|byte| **byte != ANY_TEXT).count()).sum();
-        let words = bits.div_ceil(64);
-        let mut rows = vec![vec![0; words]; 5];
+        let word_count = bits.div_ceil(64);
+        let mut rows = vec![vec![0; word_count]; 5];
         let mut row_of = Box::new(std::array::from_fn(|byte| OTHER[usize::from(is_continuation(byte as u8))] as u8));
         let mut ends: Vec<usize> = Vec::new();
         for pattern in patterns {
@@ -72,7 +72,7 @@ impl LikeSet {
                         let row: &mut u8 = &mut row_of[usize::from(byte)];
                         if OTHER.contains(&usize::from(*row)) {
                             *row = rows.len() as u8;
-                            rows.push(vec![0; words]);
+                            rows.push(vec![0; word_count]);
                         }
                         set(&mut rows[usize::from(*row)], bit);
                     }
@@ -96,13 +96,13 @@ impl LikeSet {
     /// For each pattern, whether it matches the whole value.
     pub(super) fn matches(&self, value: &str) -> Vec<bool> {
         let mut state: Box<[u64]> = self.rows[START].as_slice().into();
-        let (rows, words) = (self.rows.as_slice(), state.len());
+        let (rows, word_count) = (self.rows.as_slice(), state.len());
         for &byte in value.as_bytes() {
             let advanced: &[u64] = &rows[usize::from(self.row_of[usize::from(byte)])];
             let kept: &[u64] = &rows[KEPT[usize::from(is_continuation(byte))]];
             let (mut index, mut carry, mut alive) = (0, 0, 0);
             // Without iterators this loop is fast in unoptimized test builds too.
-            while index < words {
+            while index < word_count {
                 let word = state[index];
                 state[index] = ((word << 1 | carry) & advanced[index]) | (word & kept[index]);
                 (carry, alive) = (word >> 63, alive | state[index]);

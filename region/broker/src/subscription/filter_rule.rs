@@ -2,13 +2,13 @@
 //!
 //! **What**  Conditions have SQL's three truth values: one on a missing property is unknown, and a message passes only when the
 //! whole selector is true. Pulsar properties are untyped text and JMS properties are typed, so some selectors can be read in two
-//! ways ([`Reading`]). A rejected message is acknowledged, so a message passes if either reading that applies to it matches.
+//! ways ([`Semantics`]). A rejected message is acknowledged, so a message passes if either reading that applies to it matches.
 //!
 //! **Invariants**
 //! - I1  for each reading, a value is parsed as a number once and scanned for patterns once, however many conditions name it. So
 //!   the work for one message is at most [`Rule::work`].
 //!
-//! **Not here**  The syntax (`filter_text`), the JMS headers (`jms`).
+//! **Not here**  The syntax (`filter_parser`), the JMS headers (`jms`).
 
 mod jms;
 
@@ -93,7 +93,7 @@ pub(super) struct Term {
 /// What one value is asked.
 #[derive(Clone, Debug)]
 pub(super) enum Test {
-    IsThere,
+    IsPresent,
     /// It is one of these texts.
     OneOf(BTreeSet<String>),
     /// It matches the pattern with this index among those on its name.
@@ -110,7 +110,7 @@ pub(super) enum Compare {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reading {
+enum Semantics {
     /// For every message: a property is converted to the type that the selector needs, and the result is unknown if that fails.
     Converted,
     /// For messages of JMS producers, as in DataStax's filter: a property has its declared type, and comparing unlike types is false.
@@ -221,7 +221,7 @@ impl Summary {
 
 /// One reading of a rule for one message. `None` is SQL's NULL, or unknown.
 struct Evaluation<'a> {
-    reading: Reading,
+    reading: Semantics,
     fields: &'a [Option<Field<'a>>],
     patterns: &'a [Option<LikeSet>],
 }
@@ -229,7 +229,7 @@ struct Evaluation<'a> {
 impl<'a> Evaluation<'a> {
     /// The result of a condition on a value of the wrong type.
     fn mismatch(&self) -> Option<bool> {
-        (self.reading == Reading::Typed).then_some(false)
+        (self.reading == Semantics::Typed).then_some(false)
     }
 
     fn holds(&self, node: &'a Node) -> Option<bool> {
@@ -247,7 +247,7 @@ impl<'a> Evaluation<'a> {
     fn test(&self, name: usize, test: &Test) -> Option<bool> {
         let field = self.fields[name].as_ref();
         match test {
-            Test::IsThere => Some(field.is_some()),
+            Test::IsPresent => Some(field.is_some()),
             Test::OneOf(texts) => Some(texts.contains(self.property(name)?.text()?)),
             Test::Like(index) => match self.property(name)?.text() {
                 Some(text) => {
@@ -263,7 +263,9 @@ impl<'a> Evaluation<'a> {
         let order = match (self.value(left), self.value(right)) {
             (Some(left), Some(right)) => left.compare(right),
             // DataStax's filter takes NULL on the right of `=` for a value that equals only NULL.
-            (left, None) if compare == Compare::Equal && self.reading == Reading::Typed => return Some(left.is_none()),
+            (left, None) if compare == Compare::Equal && self.reading == Semantics::Typed => {
+                return Some(left.is_none());
+            }
             _ => return None,
         };
         let holds = order.map(|order| match compare {
@@ -278,7 +280,7 @@ impl<'a> Evaluation<'a> {
 
     fn property(&self, name: usize) -> Option<Value<'a>> {
         let field = self.fields[name].as_ref()?;
-        if self.reading == Reading::Typed { field.typed() } else { Some(Value::Untyped(field)) }
+        if self.reading == Semantics::Typed { field.typed() } else { Some(Value::Untyped(field)) }
     }
 
     fn value(&self, node: &'a Node) -> Option<Value<'a>> {
@@ -287,7 +289,7 @@ impl<'a> Evaluation<'a> {
             Node::Hyphenated(name, _) if self.fields[*name].is_some() => self.property(*name),
             Node::Hyphenated(_, terms) | Node::Arithmetic(terms) => self.calculate(terms).map(Value::Number),
             Node::Text(text) => Some(Value::Text(text)),
-            Node::Octal { decimal, .. } if self.reading == Reading::Plain => Some(Value::Number(*decimal)),
+            Node::Octal { decimal, .. } if self.reading == Semantics::Plain => Some(Value::Number(*decimal)),
             Node::Number(number) | Node::Octal { octal: number, .. } => Some(Value::Number(*number)),
             Node::Boolean(value) => Some(Value::Boolean(*value)),
             Node::All(_) | Node::Any(_) | Node::Not(_) | Node::Has(..) | Node::Compare(..) => {
@@ -354,24 +356,24 @@ impl Rule {
     /// itself.
     pub(crate) fn passes(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> bool {
         let message = Message { own: message, batch };
-        let passes = |reading| {
-            let fields = self.fields(message, reading);
-            Evaluation { reading, fields: &fields, patterns: &self.patterns }.holds(&self.root) == Some(true)
+        let passes = |semantics| {
+            let fields = self.fields(message, semantics);
+            Evaluation { reading: semantics, fields: &fields, patterns: &self.patterns }.holds(&self.root) == Some(true)
         };
         let cannot_decide = self.names.contains_key(DESTINATION_NAME) && message.property(DESTINATION_NAME).is_none();
-        cannot_decide || passes(Reading::Converted) || self.second_reading(message).is_some_and(passes)
+        cannot_decide || passes(Semantics::Converted) || self.second_semantics(message).is_some_and(passes)
     }
 
     /// The other reading that applies to a message, unless it cannot differ from the first.
-    fn second_reading(&self, message: Message<'_>) -> Option<Reading> {
+    fn second_semantics(&self, message: Message<'_>) -> Option<Semantics> {
         if message.is_from_jms_producer() {
-            return Some(Reading::Typed);
+            return Some(Semantics::Typed);
         }
-        (self.summary.has_octal || !self.headers.is_empty()).then_some(Reading::Plain)
+        (self.summary.has_octal || !self.headers.is_empty()).then_some(Semantics::Plain)
     }
 
     /// The value of each name.
-    fn fields<'a>(&self, message: Message<'a>, reading: Reading) -> Vec<Option<Field<'a>>> {
+    fn fields<'a>(&self, message: Message<'a>, semantics: Semantics) -> Vec<Option<Field<'a>>> {
         let mut stored: Vec<(Option<&str>, &str)> = vec![(None, ""); self.names.len()];
         for (name, value) in message.properties() {
             if let Some(index) = self.names.get(name) {
@@ -386,7 +388,7 @@ impl Rule {
         }
         let mut fields: Vec<_> =
             stored.iter().map(|(text, java_type)| text.map(|text| Field::new(text.into(), java_type))).collect();
-        for (index, header) in self.headers.iter().filter(|_| reading != Reading::Plain) {
+        for (index, header) in self.headers.iter().filter(|_| semantics != Semantics::Plain) {
             fields[*index] = (header.value)(message, stored[*index].0).map(|text| Field::new(text, header.java_type));
         }
         fields
@@ -402,7 +404,7 @@ impl Rule {
         let like_work = self.patterns.iter().flatten().map(LikeSet::work_per_byte).max().unwrap_or(0);
         let pair_work = self.summary.property_pairs * size / COMPARED_BYTES_PER_UNIT;
         let work = self.bytes + TERM_WORK * self.summary.terms + (BYTE_WORK + like_work) * size + pair_work;
-        let readings = 1 + usize::from(self.second_reading(Message { own: message, batch }).is_some());
-        (readings * work) as u64
+        let passes = 1 + usize::from(self.second_semantics(Message { own: message, batch }).is_some());
+        (passes * work) as u64
     }
 }

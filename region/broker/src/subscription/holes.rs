@@ -11,7 +11,7 @@
 //! **Tests**  `tests_holes.rs`.
 
 use super::cursor_ops::CursorOps;
-use crate::fact::{Refusal, Why};
+use crate::event::{BrokerError, ErrorCode};
 use base::{Mono, Position};
 use managed::{Cursor, CursorId, ManagedLedger};
 use std::time::Duration;
@@ -42,10 +42,10 @@ pub(super) fn admit(
     ops: &CursorOps,
     position: Position,
     is_partial: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), BrokerError> {
     let Some(cursor) = at_limit(ledger, id, REJECT_FACTOR) else { return Ok(()) };
-    let is_acked = |at: Position| cursor.is_acked(at) || ops.asked(at) == Some(None);
-    let is_known = is_acked(position) || cursor.batch_ack(position).is_some() || ops.asked(position).is_some();
+    let is_acked = |at: Position| cursor.is_acked(at) || ops.pending_ack(at) == Some(None);
+    let is_known = is_acked(position) || cursor.batch_ack(position).is_some() || ops.pending_ack(position).is_some();
     let is_oldest = ledger.next_position(cursor.mark_delete()) == position;
     let joins =
         || is_oldest || is_acked(ledger.previous_position(position)) || is_acked(ledger.next_position(position));
@@ -57,7 +57,7 @@ pub(super) fn admit(
         "entry {position} was not acknowledged: subscription '{name}' has {max} holes in its acknowledgements, which is the \
          limit; acknowledge older messages first"
     );
-    Err((Why::TooMany, reason))
+    Err((ErrorCode::TooMany, reason))
 }
 
 /// What operators have been told about one subscription, and what they have yet to be told.
@@ -73,7 +73,7 @@ pub(super) struct AckWarnings {
 
 impl AckWarnings {
     /// I3
-    pub(super) fn note_rejected(&mut self, (_, reason): &Refusal) {
+    pub(super) fn record_rejected(&mut self, (_, reason): &BrokerError) {
         self.rejected_total += 1;
         self.rejection.get_or_insert_with(|| reason.clone());
     }

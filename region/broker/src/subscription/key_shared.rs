@@ -11,8 +11,8 @@
 //! **Not here**  Whether a slot's messages may go to its owner yet (`draining`), who has permits (`shared`).
 
 use super::consumer::ConsumerKey;
-use super::shares::Deal;
-use super::slot_table::{Piece, SLOTS, SlotTable};
+use super::rebalance::Rebalance;
+use super::slot_table::{SLOTS, SlotTable, Span};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Slots from `start` to `end`, both inclusive.
@@ -23,17 +23,17 @@ pub struct SlotRange {
 }
 
 impl SlotRange {
-    fn of(piece: Piece) -> Self {
+    fn of(span: Span) -> Self {
         let slot = |slot: u32| u16::try_from(slot).unwrap_or(u16::MAX);
-        Self { start: slot(piece.start), end: slot(piece.end - 1) }
+        Self { start: slot(span.start), end: slot(span.end - 1) }
     }
 }
 
 /// Ranges whose owner changed, each with its former owner; where there was none, with the new one.
 pub type MovedRanges = Vec<(SlotRange, ConsumerKey)>;
 
-fn moved(pieces: impl IntoIterator<Item = Piece>) -> MovedRanges {
-    pieces.into_iter().map(|piece| (SlotRange::of(piece), piece.owner)).collect()
+fn moved(spans: impl IntoIterator<Item = Span>) -> MovedRanges {
+    spans.into_iter().map(|span| (SlotRange::of(span), span.owner)).collect()
 }
 
 /// Why a consumer gets no range.
@@ -64,44 +64,44 @@ impl KeyRanges {
     ///
     /// # Errors
     /// [`RangeError::NothingToSplit`] when there are as many consumers as slots.
-    pub fn share_with(&mut self, consumer: ConsumerKey) -> Result<MovedRanges, RangeError> {
+    pub fn add_auto(&mut self, consumer: ConsumerKey) -> Result<MovedRanges, RangeError> {
         assert!(self.table.share(consumer) == 0, "KeyRanges I2: a newcomer has no range yet");
         if self.table.owners() >= SLOTS as usize {
             return Err(RangeError::NothingToSplit { consumers: self.table.owners() });
         }
-        Ok(moved(Deal::join(&mut self.table, consumer)))
+        Ok(moved(Rebalance::join(&mut self.table, consumer)))
     }
 
     /// Divides the slots of an auto-split consumer that left among the others (I2). Unknown consumers own nothing.
-    pub fn share_out(&mut self, consumer: ConsumerKey) -> MovedRanges {
-        moved(Deal::leave(&mut self.table, consumer))
+    pub fn remove_auto(&mut self, consumer: ConsumerKey) -> MovedRanges {
+        moved(Rebalance::leave(&mut self.table, consumer))
     }
 
     /// Gives a new consumer exactly the named ranges, `(start, end)` inclusive.
     ///
     /// # Errors
     /// [`RangeError`] when there is none, one is malformed, or two overlap; nothing changed then.
-    pub fn stick(&mut self, consumer: ConsumerKey, named: &[(i32, i32)]) -> Result<MovedRanges, RangeError> {
+    pub fn add_sticky(&mut self, consumer: ConsumerKey, named: &[(i32, i32)]) -> Result<MovedRanges, RangeError> {
         if named.is_empty() {
             return Err(RangeError::NoRange);
         }
-        if let Err(error) = named.iter().try_for_each(|range| self.stick_one(consumer, *range)) {
+        if let Err(error) = named.iter().try_for_each(|range| self.add_sticky_range(consumer, *range)) {
             self.table.remove_owner(consumer);
             return Err(error);
         }
-        Ok(moved(self.table.pieces_of(consumer)))
+        Ok(moved(self.table.spans_of(consumer)))
     }
 
-    fn stick_one(&mut self, owner: ConsumerKey, (start, end): (i32, i32)) -> Result<(), RangeError> {
+    fn add_sticky_range(&mut self, owner: ConsumerKey, (start, end): (i32, i32)) -> Result<(), RangeError> {
         let (start, end) = match (u16::try_from(start), u16::try_from(end)) {
             (Ok(start), Ok(end)) if start <= end => (start, end),
             _ => return Err(RangeError::Malformed { start, end }),
         };
-        let piece = Piece { start: start.into(), end: u32::from(end) + 1, owner };
-        if let Some(with) = self.table.overlapping(piece.start, piece.end).next().map(SlotRange::of) {
+        let span = Span { start: start.into(), end: u32::from(end) + 1, owner };
+        if let Some(with) = self.table.overlapping(span.start, span.end).next().map(SlotRange::of) {
             return Err(RangeError::Overlap { start, end, with_start: with.start, with_end: with.end }); // I1
         }
-        self.table.insert(piece);
+        self.table.insert(span);
         Ok(())
     }
 
@@ -116,25 +116,25 @@ impl KeyRanges {
         for (start, end) in named {
             let start = seen_up_to.map_or(Some(start), |seen: u16| Some(start.max(seen.checked_add(1)?)));
             let Some(start) = start.filter(|start| *start <= end) else { continue };
-            owners.extend(self.table.overlapping(start.into(), u32::from(end) + 1).map(|piece| piece.owner));
+            owners.extend(self.table.overlapping(start.into(), u32::from(end) + 1).map(|span| span.owner));
             seen_up_to = Some(end);
         }
         owners
     }
 
     /// Takes every range of a sticky consumer that left; nobody inherits them (I3).
-    pub fn unstick(&mut self, consumer: ConsumerKey) -> MovedRanges {
+    pub fn remove_sticky(&mut self, consumer: ConsumerKey) -> MovedRanges {
         moved(self.table.remove_owner(consumer))
     }
 
     /// Who serves `slot`.
     pub fn owner(&self, slot: u16) -> Option<ConsumerKey> {
-        self.table.at(slot.into()).map(|piece| piece.owner)
+        self.table.at(slot.into()).map(|span| span.owner)
     }
 
     /// The ranges of one consumer, ascending.
     pub fn ranges_of(&self, consumer: ConsumerKey) -> Vec<SlotRange> {
-        let mut ranges: Vec<SlotRange> = self.table.pieces_of(consumer).map(SlotRange::of).collect();
+        let mut ranges: Vec<SlotRange> = self.table.spans_of(consumer).map(SlotRange::of).collect();
         ranges.sort_unstable();
         ranges
     }
@@ -146,6 +146,6 @@ impl KeyRanges {
 
     /// All ranges, ascending, with their owners.
     pub fn iter(&self) -> impl Iterator<Item = (SlotRange, ConsumerKey)> + '_ {
-        self.table.iter().map(|piece| (SlotRange::of(piece), piece.owner))
+        self.table.iter().map(|span| (SlotRange::of(span), span.owner))
     }
 }

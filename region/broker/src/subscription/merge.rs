@@ -14,39 +14,39 @@ use super::cursor_ops::Op;
 use super::deliver::{cursor, mark_delete};
 use crate::env::Env;
 use base::{Mono, Position};
-use cursors::Acked;
+use cursors::AckedSet;
 use managed::{AckSet, ManagedLedger};
 use std::time::Duration;
 
 /// Entries of one operation.
 const MERGE_ENTRIES_MAX: usize = 20_000;
 /// How long to wait when the cursor took no more.
-const REFUSED_WAIT: Duration = Duration::from_secs(1);
+const RETRY_WAIT: Duration = Duration::from_secs(1);
 
 /// Of a subscription that is replicated.
 #[derive(Debug)]
-pub(super) struct Merging {
-    news: Acked,
+pub(super) struct MergeState {
+    new_acks: AckedSet,
     /// Everything up to the first is known to other regions, or will be told to them; up to the second is news.
     up_to: (Position, Position),
-    under_way: u32,
+    in_flight: u32,
     /// The cursor refused these.
-    refused: Acked,
+    rejected: AckedSet,
     retry_at: Option<Mono>,
     /// Dispatch stops while the log ends beyond this position (I3).
     merged_up_to: Position,
 }
 
-fn add(acked: &mut Acked, position: Position, left: Option<&AckSet>) {
+fn add(acked: &mut AckedSet, position: Position, left: Option<&AckSet>) {
     match left {
-        Some(left) => acked.insert_part(position, left.to_wire()),
+        Some(left) => acked.insert_partial(position, left.to_wire()),
         None => acked.insert(position.ledger, position.entry.0, position.entry.0),
     }
 }
 
 /// All entries after one position up to another.
-pub(crate) fn between(after: Position, up_to: Position, ledger: &ManagedLedger) -> Acked {
-    let mut all = Acked::default();
+pub(crate) fn between(after: Position, up_to: Position, ledger: &ManagedLedger) -> AckedSet {
+    let mut all = AckedSet::default();
     if up_to <= after {
         return all;
     }
@@ -66,9 +66,15 @@ impl Subscription {
             return;
         }
         let at = ledger.cursor(self.cursor).map_or(Position::EARLIEST, managed::Cursor::mark_delete);
-        let (news, refused) = (Acked::default(), Acked::default());
-        let merging =
-            Merging { news, up_to: (at, at), under_way: 0, refused, retry_at: None, merged_up_to: Position::LATEST };
+        let (new_acks, rejected) = (AckedSet::default(), AckedSet::default());
+        let merging = MergeState {
+            new_acks,
+            up_to: (at, at),
+            in_flight: 0,
+            rejected,
+            retry_at: None,
+            merged_up_to: Position::LATEST,
+        };
         self.merging = replicated.then(|| Box::new(merging));
     }
 
@@ -77,15 +83,15 @@ impl Subscription {
     }
 
     /// Notes an operation that is durable (I1).
-    pub(super) fn note_news(&mut self, op: &Op) {
+    pub(super) fn record_new_acks(&mut self, op: &Op) {
         let Some(merging) = &mut self.merging else { return };
         match op {
             Op::AckEach(acks) => {
-                acks.iter().for_each(|(position, left)| add(&mut merging.news, *position, left.as_ref()));
+                acks.iter().for_each(|(position, left)| add(&mut merging.new_acks, *position, left.as_ref()));
             }
             Op::AckUpTo(position, Some(left)) => {
                 merging.up_to.1 = merging.up_to.1.max(position.previous());
-                merging.news.insert_part(*position, left.to_wire());
+                merging.new_acks.insert_partial(*position, left.to_wire());
             }
             Op::AckUpTo(position, None) | Op::Advance { up_to: position, .. } => {
                 merging.up_to.1 = merging.up_to.1.max(*position);
@@ -94,21 +100,21 @@ impl Subscription {
         }
     }
 
-    /// Whether [`Subscription::take_news`] has something.
-    pub(crate) fn has_news(&self) -> bool {
-        self.merging.as_ref().is_some_and(|merging| !merging.news.is_empty() || merging.up_to.0 < merging.up_to.1)
+    /// Whether [`Subscription::take_new_acks`] has something.
+    pub(crate) fn has_new_acks(&self) -> bool {
+        self.merging.as_ref().is_some_and(|merging| !merging.new_acks.is_empty() || merging.up_to.0 < merging.up_to.1)
     }
 
     /// What was acknowledged here since the last call, by its places.
-    pub(crate) fn take_news(&mut self, ledger: &ManagedLedger) -> Option<Acked> {
+    pub(crate) fn take_new_acks(&mut self, ledger: &ManagedLedger) -> Option<AckedSet> {
         let is_idle = self.ops.is_idle();
         let merging = self.merging.as_mut().filter(|_| !self.resetting)?;
-        let (told, up_to) = merging.up_to;
-        if merging.news.is_empty() && up_to <= told {
+        let (sent, up_to) = merging.up_to;
+        if merging.new_acks.is_empty() && up_to <= sent {
             return None;
         }
-        let mut news = std::mem::take(&mut merging.news);
-        news.merge(&between(told, up_to, ledger));
+        let mut news = std::mem::take(&mut merging.new_acks);
+        news.merge(&between(sent, up_to, ledger));
         // What single acknowledgements have filled was told one by one.
         let at = ledger.cursor(self.cursor).filter(|_| is_idle).map_or(up_to, managed::Cursor::mark_delete);
         merging.up_to = (at.max(up_to), at.max(up_to));
@@ -118,7 +124,7 @@ impl Subscription {
     /// Whether [`Subscription::merge`] is of use now.
     pub(crate) fn can_merge(&self, now: Mono) -> bool {
         let merging = self.merging.as_ref().filter(|_| !self.resetting);
-        merging.is_some_and(|merging| merging.under_way == 0 && merging.retry_at.is_none_or(|at| at <= now))
+        merging.is_some_and(|merging| merging.in_flight == 0 && merging.retry_at.is_none_or(|at| at <= now))
     }
 
     /// Updates the limit of I3 for a log that ends at `last`. `is_pending`: acknowledgements of other regions wait; `is_behind`: some
@@ -141,19 +147,19 @@ impl Subscription {
 
     /// Whether all that other regions acknowledged and that was taken over is durable.
     pub(crate) fn is_merged(&self) -> bool {
-        self.merging.as_ref().is_none_or(|merging| merging.under_way == 0 && merging.refused.is_empty())
+        self.merging.as_ref().is_none_or(|merging| merging.in_flight == 0 && merging.rejected.is_empty())
     }
 
     /// Acknowledges what other regions did; answers what is to be tried after that. Nobody gets these entries any more.
-    pub(crate) fn merge(&mut self, mut places: Acked, env: &mut Env<'_>) -> Acked {
-        let (site, mark_delete) = (self.site(), mark_delete(env, self.cursor));
-        let Some(merging) = &mut self.merging else { return Acked::default() };
+    pub(crate) fn merge(&mut self, mut positions: AckedSet, env: &mut Env<'_>) -> AckedSet {
+        let (target, mark_delete) = (self.op_target(), mark_delete(env, self.cursor));
+        let Some(merging) = &mut self.merging else { return AckedSet::default() };
         merging.retry_at = None;
-        places.merge(&std::mem::take(&mut merging.refused));
+        positions.merge(&std::mem::take(&mut merging.rejected));
         let mut up_to = mark_delete;
-        let (mut each, mut later) = (Vec::new(), Acked::default());
-        let Some(cursor) = cursor(env, site.cursor) else { return later };
-        for (ledger, start, end) in places.ranges() {
+        let (mut each, mut later) = (Vec::new(), AckedSet::default());
+        let Some(cursor) = cursor(env, target.cursor) else { return later };
+        for (ledger, start, end) in positions.ranges() {
             let (first, last) = (Position::new(ledger, start), Position::new(ledger, end));
             let next = env.ledger.next_position(up_to);
             if last <= up_to || !env.ledger.contains(last) {
@@ -171,41 +177,41 @@ impl Subscription {
                 later.insert(ledger, start, end); // I2: what of it is done by then is passed over.
             }
         }
-        for (position, left) in places.parts() {
+        for (position, left) in positions.partial() {
             if position > up_to && env.ledger.contains(position) && !cursor.is_acked(position) {
                 each.push((position, Some(AckSet::from_wire(left))));
             }
         }
         each.sort_unstable_by_key(|(position, _)| *position);
-        merging.under_way = u32::from(up_to > mark_delete) + u32::from(!each.is_empty());
+        merging.in_flight = u32::from(up_to > mark_delete) + u32::from(!each.is_empty());
         if up_to > mark_delete {
-            self.ops.start(site, Op::MergeUpTo(up_to), Vec::new(), env);
+            self.ops.start(target, Op::MergeUpTo(up_to), Vec::new(), env);
         }
         if !each.is_empty() {
-            self.ops.start(site, Op::Merge(each), Vec::new(), env);
+            self.ops.start(target, Op::Merge(each), Vec::new(), env);
         }
         later
     }
 
     /// One operation of [`Subscription::merge`] is done; what the cursor refused waits.
-    pub(super) fn note_merged(&mut self, refused: Option<Op>, env: &Env<'_>) {
+    pub(super) fn record_merged(&mut self, rejected: Option<Op>, env: &Env<'_>) {
         let at = mark_delete(env, self.cursor);
         let Some(merging) = &mut self.merging else { return };
-        merging.under_way = merging.under_way.saturating_sub(1);
-        match refused {
+        merging.in_flight = merging.in_flight.saturating_sub(1);
+        match rejected {
             Some(Op::Merge(acks)) => {
-                acks.iter().for_each(|(position, left)| add(&mut merging.refused, *position, left.as_ref()));
+                acks.iter().for_each(|(position, left)| add(&mut merging.rejected, *position, left.as_ref()));
             }
-            Some(Op::MergeUpTo(up_to)) => merging.refused.merge(&between(at, up_to, env.ledger)),
+            Some(Op::MergeUpTo(up_to)) => merging.rejected.merge(&between(at, up_to, env.ledger)),
             _ => return,
         }
-        merging.retry_at = Some(env.now.mono + REFUSED_WAIT);
+        merging.retry_at = Some(env.now.mono + RETRY_WAIT);
     }
 
     /// The cursor was moved: what was acknowledged before is no news.
-    pub(super) fn forget_news(&mut self, at: Position) {
+    pub(super) fn clear_new_acks(&mut self, at: Position) {
         if let Some(merging) = &mut self.merging {
-            (merging.news, merging.refused, merging.up_to) = (Acked::default(), Acked::default(), (at, at));
+            (merging.new_acks, merging.rejected, merging.up_to) = (AckedSet::default(), AckedSet::default(), (at, at));
         }
     }
 

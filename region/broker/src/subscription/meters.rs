@@ -93,4 +93,4 @@ pub(super) struct SubscriptionMeters {
     pub last_mark_delete_ms: u64,
 }
 
-crate::rare::untouched!(SubscriptionMeters);
+crate::lazy_box::untouched!(SubscriptionMeters);

@@ -23,51 +23,51 @@
 //! **Tests**  `tests_model.rs` and its neighbours: cases per type, and random runs against a reference model over a real managed ledger.
 
 mod acks;
+mod admission;
 mod analysis;
 mod capacity;
 mod chunks;
 mod consumer;
 mod cursor_ops;
 mod deliver;
+mod diagnostics;
+mod disconnect;
 mod draining;
 mod elect;
 mod filter;
 mod filter_like;
 mod filter_number;
+pub(crate) mod filter_parser;
 mod filter_rule;
-pub(crate) mod filter_text;
-mod fleeting;
 mod holes;
-mod home;
-mod insight;
-mod joining;
 mod key_shared;
 mod merge;
 mod meters;
 mod moves;
-mod numbers;
+mod non_persistent;
 mod pace;
 mod pending;
+mod rebalance;
+mod redelivery;
 mod replay;
 mod retrying;
-mod returns;
-mod roster;
+mod round_robin;
 mod route;
 mod shared;
-mod shares;
 mod single_active;
 mod slot_table;
+mod stats;
 
 #[cfg(test)]
 mod tests_acks;
-#[cfg(test)]
-mod tests_bed;
 #[cfg(test)]
 mod tests_deliver;
 #[cfg(test)]
 mod tests_draft;
 #[cfg(test)]
 mod tests_filter;
+#[cfg(test)]
+mod tests_fixture;
 #[cfg(test)]
 mod tests_holes;
 #[cfg(test)]
@@ -89,28 +89,28 @@ mod tests_single;
 #[cfg(test)]
 mod tests_stats;
 
-use crate::ask::{FailAsk, GiveBackAsk};
-use crate::fact::Why;
-use crate::rare::Rare;
+use crate::event::ErrorCode;
+use crate::lazy_box::LazyBox;
+use crate::request::{OrderedNackRequest, RedeliverRequest};
 pub(crate) use analysis::analyze;
 #[cfg(test)]
 pub(crate) use consumer::VISITS;
 pub use consumer::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 pub(crate) use elect::distance;
 pub use filter::{FILTERS, RULE_PROPERTY, active_selector, check_rule};
-pub(crate) use fleeting::{FleetingMessage, FleetingSubscription};
 pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
 pub use moves::MoveReply;
-pub(crate) use moves::leave;
-pub use numbers::ConsumerReport;
+pub(crate) use moves::respond_unsubscribe;
+pub(crate) use non_persistent::{NonPersistentMessage, NonPersistentSubscription};
 pub(crate) use pace::CALL_ENTRIES_MAX;
+pub use stats::ConsumerReport;
 
 use crate::env::{Env, SubId};
 use base::{Mono, Position, SubscriptionName, earliest};
 use consumer::{Consumers, PERMITS_MAX};
-use cursor_ops::{CursorOps, Site};
+use cursor_ops::{CursorOps, OpTarget};
 use cursors::IdMapping;
-use deliver::{Members, mark_delete};
+use deliver::{DispatchCtx, mark_delete};
 use filter::Filter;
 use managed::{CursorId, Entry, ReadError, ReadId};
 use meters::SubscriptionMeters;
@@ -124,7 +124,7 @@ use tenancy::RateLimiter;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
     Durable,
-    Volatile,
+    NonDurable,
 }
 
 /// Limits of one subscription; 0 stands for no limit.
@@ -135,23 +135,25 @@ pub struct SubscriptionOptions {
     /// The same for all consumers together.
     pub unacked_max_per_subscription: u32,
     /// Whether messages for later wait for their time.
-    pub keeps_delays: bool,
+    pub delayed_delivery: bool,
 }
 
 /// Why a consumer's command was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct SubscribeError {
-    pub why: Why,
+    pub code: ErrorCode,
     pub message: String,
 }
 
 /// A Flow that would give a consumer more permits than can be counted; its connection deserves to end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("consumer {consumer_id} asks for {asked} more permits and has {held}; at most {permits_max} can be counted")]
+#[error(
+    "consumer {consumer_id} asks for {requested} more permits and has {held}; at most {permits_max} can be counted"
+)]
 pub struct FlowError {
     pub consumer_id: u64,
-    pub asked: u32,
+    pub requested: u32,
     pub held: i64,
     pub permits_max: i64,
 }
@@ -186,18 +188,18 @@ pub struct Subscription {
     resetting: bool,
     /// Its consumers are served in another region, or nowhere for now.
     paused: bool,
-    ids: Rare<IdMapping>,
+    ids: LazyBox<IdMapping>,
     /// The generation of its ids is not stored yet.
     awaits_ids: bool,
     /// Until then a volatile subscription waits for the consumers that its reset sent away.
     awaits_until: Option<Mono>,
     /// For the cursor's properties, once it stands where a reset moves it.
-    keep: Option<BTreeMap<String, String>>,
+    reset_properties: Option<BTreeMap<String, String>>,
     terminated: bool,
     mark_delete_seen: Position,
-    meters: Rare<SubscriptionMeters>,
+    meters: LazyBox<SubscriptionMeters>,
     /// `None`: it is not replicated.
-    merging: Option<Box<merge::Merging>>,
+    merging: Option<Box<merge::MergeState>>,
 }
 
 impl Subscription {
@@ -225,14 +227,14 @@ impl Subscription {
             limiter: None,
             resetting: false,
             paused: false,
-            ids: Rare::default(),
+            ids: LazyBox::default(),
             awaits_ids: false,
             awaits_until: None,
-            keep: None,
+            reset_properties: None,
             merging: None,
             terminated: false,
             mark_delete_seen: Position::EARLIEST,
-            meters: Rare::default(),
+            meters: LazyBox::default(),
         }
     }
 
@@ -242,8 +244,8 @@ impl Subscription {
     /// [`SubscribeError`]: nothing changed.
     pub fn add_consumer(&mut self, spec: ConsumerSpec, env: &mut Env<'_>) -> Result<(), SubscribeError> {
         self.check_joining(&spec)?; // I7
-        self.filter.take_in(&spec).map_err(|error| refused(Why::KeysTaken, error.to_string()))?;
-        self.follow_properties(env);
+        self.filter.set_key_ranges(&spec).map_err(|error| rejected(ErrorCode::HashRangeConflict, error.to_string()))?;
+        self.reload_filter(env);
         let (key, kind) = (spec.key, spec.sub_type);
         if self.consumers.is_empty() {
             self.dispatcher = self.dispatcher_for(&spec, env);
@@ -254,8 +256,8 @@ impl Subscription {
             Dispatcher::Shared(shared) => shared.add(&spec),
         };
         if let Err(error) = taken {
-            self.rest_when_alone();
-            return Err(refused(Why::KeysTaken, error.to_string()));
+            self.release_if_idle();
+            return Err(rejected(ErrorCode::HashRangeConflict, error.to_string()));
         }
         self.consumers.insert(spec, read_from);
         self.awaits_until = None;
@@ -271,7 +273,7 @@ impl Subscription {
         if let (Dispatcher::Single(single), members) = self.split() {
             single.announce(&members, env);
         }
-        self.tell_end(env);
+        self.notify_end_of_topic(env);
         self.dispatch(env);
     }
 
@@ -293,7 +295,7 @@ impl Subscription {
             (Dispatcher::Shared(shared), mut members) => shared.remove(key, &mut members, env),
         }
         self.acknowledge_dropped(env);
-        self.rest_when_alone();
+        self.release_if_idle();
     }
 
     /// Gives a consumer more permits. Unknown consumers are ignored.
@@ -304,7 +306,7 @@ impl Subscription {
         let Some(consumer) = self.consumers.get_mut(key) else { return Ok(()) };
         let held = consumer.permits;
         if held + i64::from(permits) > PERMITS_MAX {
-            return Err(FlowError { consumer_id: key.consumer_id, asked: permits, held, permits_max: PERMITS_MAX });
+            return Err(FlowError { consumer_id: key.consumer_id, requested: permits, held, permits_max: PERMITS_MAX });
         }
         consumer.permits += i64::from(permits);
         consumer.meters.record_flow(env.now);
@@ -317,14 +319,14 @@ impl Subscription {
     }
 
     /// A consumer gives entries back. Without ids: all that it has not acknowledged; Exclusive and Failover always.
-    pub fn handle_redeliver(&mut self, key: ConsumerKey, ask: GiveBackAsk, env: &mut Env<'_>) {
+    pub fn handle_redeliver(&mut self, key: ConsumerKey, request: RedeliverRequest, env: &mut Env<'_>) {
         if !self.consumers.contains(key) {
             return;
         }
-        let named = (!ask.positions.is_empty()).then_some(ask.positions);
+        let named = (!request.positions.is_empty()).then_some(request.positions);
         match self.split() {
             (Dispatcher::Idle, _) => {}
-            (Dispatcher::Single(single), mut members) => single.redeliver(key, ask.epoch, &mut members, env),
+            (Dispatcher::Single(single), mut members) => single.redeliver(key, request.epoch, &mut members, env),
             (Dispatcher::Shared(shared), mut members) => shared.redeliver(key, named, &mut members, env),
         }
         self.acknowledge_dropped(env);
@@ -332,11 +334,11 @@ impl Subscription {
 
     /// A consumer failed on some entries and returns others. Exclusive and Failover have nothing of it: they give back everything
     /// or nothing.
-    pub fn handle_failed(&mut self, key: ConsumerKey, ask: &FailAsk, env: &mut Env<'_>) {
+    pub fn handle_failed(&mut self, key: ConsumerKey, request: &OrderedNackRequest, env: &mut Env<'_>) {
         if let (Dispatcher::Shared(shared), mut members) = self.split()
             && members.consumers.contains(key)
         {
-            shared.fail(key, ask, &mut members, env);
+            shared.negative_ack(key, request, &mut members, env);
         }
     }
 
@@ -374,25 +376,25 @@ impl Subscription {
 
     /// A dispatch limit allows more, delayed messages are due, or the log may be less busy.
     pub fn on_deadline(&mut self, env: &mut Env<'_>) {
-        self.ops.submit(self.site(), env);
-        self.ops.answer_finished(env);
+        self.ops.submit(self.op_target(), env);
+        self.ops.respond_finished(env);
         self.dispatch(env);
     }
 
     /// The topic took no more messages before this subscription was there: its consumers will hear of it.
-    pub fn begin_at_end(&mut self) {
+    pub fn mark_terminated(&mut self) {
         self.terminated = true;
     }
 
     /// The topic takes no more messages: consumers hear of it once they have acknowledged everything.
     pub fn handle_terminated(&mut self, env: &mut Env<'_>) {
         self.terminated = true;
-        self.tell_end(env);
+        self.notify_end_of_topic(env);
     }
 
     /// The subscription is deleted; whoever waits for its cursor hears that.
     pub fn end(&mut self, env: &mut Env<'_>) {
-        self.ops.refuse_all(&self.name, env);
+        self.ops.reject_all(&self.name, env);
     }
 
     /// New limits take effect at once.
@@ -431,7 +433,7 @@ impl Subscription {
 
     /// Whether its consumer reads for a backup. Such a consumer is Exclusive, so there is no other.
     pub(crate) fn is_backup(&self) -> bool {
-        self.durability == Durability::Volatile && self.consumers.iter().next().is_some_and(|one| one.spec.is_backup)
+        self.durability == Durability::NonDurable && self.consumers.iter().next().is_some_and(|one| one.spec.is_backup)
     }
 
     /// Whether anybody is connected.
@@ -464,9 +466,9 @@ impl Subscription {
     }
 
     /// The dispatcher beside everything that it may use.
-    fn split(&mut self) -> (&mut Dispatcher, Members<'_>) {
+    fn split(&mut self) -> (&mut Dispatcher, DispatchCtx<'_>) {
         self.filter.begin();
-        let members = Members {
+        let members = DispatchCtx {
             id: self.id,
             cursor: self.cursor,
             options: self.options,
@@ -482,18 +484,18 @@ impl Subscription {
         (&mut self.dispatcher, members)
     }
 
-    fn site(&self) -> Site {
-        Site { sub: self.id, cursor: self.cursor }
+    fn op_target(&self) -> OpTarget {
+        OpTarget { sub: self.id, cursor: self.cursor }
     }
 
     /// Without consumers nothing but the counters stays in memory.
-    fn rest_when_alone(&mut self) {
+    fn release_if_idle(&mut self) {
         if self.consumers.is_empty() {
             self.dispatcher = Dispatcher::Idle;
         }
     }
 }
 
-fn refused(why: Why, message: String) -> SubscribeError {
-    SubscribeError { why, message }
+fn rejected(code: ErrorCode, message: String) -> SubscribeError {
+    SubscribeError { code, message }
 }

@@ -7,13 +7,13 @@
 
 use super::cursor_ops::Op;
 use super::deliver::mark_delete;
-use super::{ConsumerKey, Durability, SubscribeError, Subscription, refused};
+use super::{ConsumerKey, Durability, SubscribeError, Subscription, rejected};
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind, Force};
 use crate::env::Env;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::{AdminId, BrokerEffect, ConnId};
+use crate::lazy_box::untouched;
 use crate::outbox::Outbox;
-use crate::rare::untouched;
 use base::{ErrorClass, Mono, Position};
 use cursors::IdMapping;
 use managed::{AckSet, CursorError, ManagedLedger};
@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long a volatile subscription waits for the consumers that its reset sent away. Clients come back within seconds.
-const RETURN_MAX: Duration = Duration::from_secs(60);
+const RECONNECT_MAX: Duration = Duration::from_secs(60);
 
 untouched!(IdMapping);
 
@@ -35,13 +35,13 @@ pub enum MoveReply {
     },
     /// A client's command to end its consumer and the subscription. The consumer is gone in any case: when the rest fails, its
     /// client has to hear that, too, or it would wait for messages for ever.
-    Leaver {
+    Unsubscribe {
         key: ConsumerKey,
         request_id: u64,
     },
     /// An operator's command: answered with [`BrokerEffect::Admin`].
     Admin(AdminId),
-    Nobody,
+    Ignore,
 }
 
 impl MoveReply {
@@ -52,44 +52,44 @@ impl MoveReply {
             ErrorClass::Reject => FailureKind::Precondition,
             ErrorClass::Fatal => FailureKind::Internal,
         };
-        self.answer(failure.map(|failure| (kind(failure), failure.to_string())), env);
+        self.respond(failure.map(|failure| (kind(failure), failure.to_string())), env);
     }
 
     /// Answers a client that its command cannot be.
-    pub(super) fn refuse(self, refusal: Refusal, env: &mut Env<'_>) {
+    pub(super) fn reject(self, error: BrokerError, env: &mut Env<'_>) {
         if let Self::Client { conn, request_id } = self {
-            env.out.refuse(conn, request_id, refusal);
+            env.out.reject(conn, request_id, error);
         }
     }
 
-    pub(super) fn answer(self, failure: Option<(FailureKind, String)>, env: &mut Env<'_>) {
+    pub(super) fn respond(self, failure: Option<(FailureKind, String)>, env: &mut Env<'_>) {
         match (self, failure) {
-            (Self::Client { conn, request_id }, None) => env.out.tell(conn, Fact::Done { request_id }),
-            (Self::Client { conn, request_id }, Some((_, words))) => {
-                let words = format!("Error when resetting subscription: {words}");
-                env.out.refuse(conn, request_id, (Why::Failed, words));
+            (Self::Client { conn, request_id }, None) => env.out.emit(conn, ClientEvent::Success { request_id }),
+            (Self::Client { conn, request_id }, Some((_, text))) => {
+                let text = format!("Error when resetting subscription: {text}");
+                env.out.reject(conn, request_id, (ErrorCode::Failed, text));
             }
-            (Self::Leaver { key, request_id }, failure) => {
-                leave(key, request_id, failure.map(|(_, words)| words), env.out);
+            (Self::Unsubscribe { key, request_id }, failure) => {
+                respond_unsubscribe(key, request_id, failure.map(|(_, text)| text), env.out);
             }
             (Self::Admin(id), None) => env.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Done }),
-            (Self::Admin(id), Some((kind, words))) => {
-                let reply = AdminReply::Failed(AdminFailure::new(kind, words));
+            (Self::Admin(id), Some((kind, text))) => {
+                let reply = AdminReply::Failed(AdminFailure::new(kind, text));
                 env.out.effect(BrokerEffect::Admin { id, reply });
             }
-            (Self::Nobody, _) => {}
+            (Self::Ignore, _) => {}
         }
     }
 }
 
 /// Answers a consumer that ended its subscription, or tried to.
-pub(crate) fn leave(key: ConsumerKey, request_id: u64, failure: Option<String>, out: &mut Outbox) {
+pub(crate) fn respond_unsubscribe(key: ConsumerKey, request_id: u64, failure: Option<String>, out: &mut Outbox) {
     let ConsumerKey { conn, consumer_id } = key;
     match failure {
-        None => out.tell(conn, Fact::Done { request_id }),
-        Some(words) => {
-            out.refuse(conn, request_id, (Why::Failed, words));
-            out.tell(conn, Fact::ConsumerClosed { consumer_id });
+        None => out.emit(conn, ClientEvent::Success { request_id }),
+        Some(text) => {
+            out.reject(conn, request_id, (ErrorCode::Failed, text));
+            out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
         }
     }
 }
@@ -101,15 +101,15 @@ impl Subscription {
     /// [`SubscribeError`]: it may not.
     pub fn can_unsubscribe(&self, key: ConsumerKey, force: Force) -> Result<(), SubscribeError> {
         if !self.consumers.contains(key) {
-            return Err(refused(Why::Invalid, "Consumer not found".to_owned()));
+            return Err(rejected(ErrorCode::Invalid, "Consumer not found".to_owned()));
         }
         if self.consumers.len() > 1 && force == Force::No {
             let others = self.consumers.len() - 1;
-            let words = format!(
+            let text = format!(
                 "subscription '{}' has {others} other connected consumers; close them or unsubscribe with force",
                 self.name
             );
-            return Err(refused(Why::Invalid, words));
+            return Err(rejected(ErrorCode::Invalid, text));
         }
         Ok(())
     }
@@ -120,17 +120,17 @@ impl Subscription {
     pub fn begin_reset(&mut self, to: Position, partial: Option<AckSet>, reply: MoveReply, env: &mut Env<'_>) {
         if self.resetting {
             // I2
-            let words = format!("subscription '{}' is being reset already; try again when that is done", self.name);
-            return reply.answer(Some((FailureKind::Unavailable, words)), env);
+            let text = format!("subscription '{}' is being reset already; try again when that is done", self.name);
+            return reply.respond(Some((FailureKind::Unavailable, text)), env);
         }
         self.disconnect_all(env); // I1
-        self.ops.refuse_waiting(env);
+        self.ops.reject_queued(env);
         self.redeliveries.clear();
         self.ids.if_used().into_iter().for_each(IdMapping::forget_start);
         self.resetting = true;
         // The entry is named now: until the cursor has moved, expiry may move it on.
         let partial = partial.map(|left| (env.ledger.next_position(to), left));
-        self.ops.decree(self.site(), Op::Reset { to, partial }, reply, env);
+        self.ops.start_move(self.op_target(), Op::Reset { to, partial }, reply, env);
     }
 
     /// The message ids that its consumers see.
@@ -181,7 +181,7 @@ impl Subscription {
     }
 
     fn advance(&mut self, up_to: Position, expired: u64, reply: MoveReply, env: &mut Env<'_>) {
-        self.ops.decree(self.site(), Op::Advance { up_to, expired }, reply, env);
+        self.ops.start_move(self.op_target(), Op::Advance { up_to, expired }, reply, env);
     }
 
     /// The mark-delete was moved forward by decree.
@@ -201,25 +201,25 @@ impl Subscription {
     pub(super) fn handle_reset(&mut self, ctx: u64, partial: Option<(Position, AckSet)>, env: &mut Env<'_>) {
         match partial.filter(|(next, _)| env.ledger.contains(*next)) {
             Some((next, left)) => {
-                let answers = self.ops.take_answers(ctx);
+                let waiters = self.ops.take_waiters(ctx);
                 let left = (!left.is_empty()).then_some(left);
-                self.ops.start(self.site(), Op::ResetPartial { next, left }, answers, env);
+                self.ops.start(self.op_target(), Op::ResetPartial { next, left }, waiters, env);
             }
-            None => self.keep_reset(ctx, env),
+            None => self.store_reset_properties(ctx, env),
         }
     }
 
     /// What the cursor is to keep beside the place that the next reset moves it to.
-    pub(crate) fn keep_with_reset(&mut self, properties: BTreeMap<String, String>) {
-        self.keep = Some(properties);
+    pub(crate) fn set_reset_properties(&mut self, properties: BTreeMap<String, String>) {
+        self.reset_properties = Some(properties);
     }
 
     /// The cursor stands where it shall: keeps what belongs to the place.
-    pub(super) fn keep_reset(&mut self, ctx: u64, env: &mut Env<'_>) {
-        match self.keep.take() {
+    pub(super) fn store_reset_properties(&mut self, ctx: u64, env: &mut Env<'_>) {
+        match self.reset_properties.take() {
             Some(properties) => {
-                let answers = self.ops.take_answers(ctx);
-                self.ops.start(self.site(), Op::Keep(properties), answers, env);
+                let waiters = self.ops.take_waiters(ctx);
+                self.ops.start(self.op_target(), Op::SetProperties(properties), waiters, env);
             }
             None => self.end_reset(env),
         }
@@ -228,10 +228,10 @@ impl Subscription {
     /// The cursor stands where it shall, or the reset failed and it stands where it stood.
     pub(super) fn end_reset(&mut self, env: &Env<'_>) {
         self.resetting = false;
-        let is_left = self.durability == Durability::Volatile && self.consumers.is_empty();
-        self.awaits_until = is_left.then(|| env.now.mono + RETURN_MAX);
-        self.keep = None;
-        self.forget_news(mark_delete(env, self.cursor));
+        let is_left = self.durability == Durability::NonDurable && self.consumers.is_empty();
+        self.awaits_until = is_left.then(|| env.now.mono + RECONNECT_MAX);
+        self.reset_properties = None;
+        self.clear_new_acks(mark_delete(env, self.cursor));
         let (dispatcher, members) = self.split();
         match dispatcher {
             super::Dispatcher::Idle => {}
@@ -246,7 +246,7 @@ impl Subscription {
         let mut passed = 0;
         loop {
             let found = self.nth_unacked(nth + passed, ledger)?;
-            let (up_to, each) = self.ops.waiting();
+            let (up_to, each) = self.ops.queued();
             let up_to = up_to.unwrap_or(Position::EARLIEST).min(found);
             let each = each.take_while(|position| *position <= found).filter(|position| *position > up_to);
             let waiting = self.unacked_up_to(up_to, ledger) + each.filter(|one| !cursor.is_acked(*one)).count() as u64;

@@ -53,10 +53,10 @@ impl Pace {
     }
 
     /// Whether dispatch may go on now; notes when it may if not.
-    pub(super) fn may_go_on(&mut self, env: &mut Env<'_>) -> bool {
+    pub(super) fn may_continue(&mut self, env: &mut Env<'_>) -> bool {
         self.resume_at = env.limit.blocked_until(env.now.mono);
         if self.resume_at.is_some() {
-            env.limit.note_held();
+            env.limit.record_throttled();
         }
         self.resume_at.is_none() && self.retry_at.is_none()
     }
@@ -68,7 +68,7 @@ impl Pace {
     }
 
     /// `sent` of `read` entries could be used; adapts the size of the next read.
-    pub(super) fn learn(&mut self, read: usize, sent: usize) {
+    pub(super) fn adapt(&mut self, read: usize, sent: usize) {
         let sent = u32::try_from(sent).unwrap_or(READ_ENTRIES_MAX);
         if (sent as usize) < read {
             self.entries = sent.clamp(1, READ_ENTRIES_MAX);
@@ -92,7 +92,7 @@ impl Pace {
     }
 
     /// This call did its share (I2).
-    pub(super) fn let_others_run(&mut self, now: Mono) {
+    pub(super) fn yield_now(&mut self, now: Mono) {
         self.resume_at = Some(now);
     }
 }
@@ -103,7 +103,7 @@ pub(super) fn window(env: &Env<'_>, conn: ConnId) -> u64 {
 }
 
 impl Subscription {
-    /// What keeps the subscription at this rate, while somebody uses both; [`Self::keep_limiter`] gives it back.
+    /// What keeps the subscription at this rate, while somebody uses both; [`Self::restore_limiter`] gives it back.
     pub(crate) fn take_limiter(&mut self, now: Mono, rate: Rate) -> Option<Box<RateLimiter>> {
         let own = self.limiter.take();
         if rate.is_none() {
@@ -114,7 +114,7 @@ impl Subscription {
         Some(limiter)
     }
 
-    pub(crate) fn keep_limiter(&mut self, limiter: Option<Box<RateLimiter>>) {
+    pub(crate) fn restore_limiter(&mut self, limiter: Option<Box<RateLimiter>>) {
         self.limiter = limiter;
     }
 }

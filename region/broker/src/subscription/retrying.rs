@@ -52,7 +52,7 @@ impl Retrying {
     }
 
     /// Whether entries of `slot` may go out at all (I2).
-    pub(super) fn goes_on(&self, slot: u16) -> bool {
+    pub(super) fn may_dispatch(&self, slot: u16) -> bool {
         self.slots.len() < TRACKED_MAX || self.by_slot.contains_key(&slot)
     }
 

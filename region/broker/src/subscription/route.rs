@@ -16,7 +16,7 @@ use super::draining::SlotHolders;
 use super::key_shared::{KeyRanges, MovedRanges, RangeError};
 use super::replay::Replay;
 use super::retrying::Retrying;
-use super::roster::{Readiness, Roster};
+use super::round_robin::{Readiness, RoundRobin};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::payload::{PayloadHints, key_hash, sticky_key_slot};
@@ -92,8 +92,8 @@ impl Route {
     pub(super) fn add(&mut self, spec: &ConsumerSpec, replay: &Replay) -> Result<(), RangeError> {
         let Self::ByKey(by_key) = self else { return Ok(()) };
         let moved = match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
-            None | Some(KeySharedMode::AutoSplit) => by_key.ranges.share_with(spec.key)?,
-            Some(KeySharedMode::Sticky(named)) => by_key.ranges.stick(spec.key, named)?,
+            None | Some(KeySharedMode::AutoSplit) => by_key.ranges.add_auto(spec.key)?,
+            Some(KeySharedMode::Sticky(named)) => by_key.ranges.add_sticky(spec.key, named)?,
         };
         by_key.refresh_moved(moved, replay);
         Ok(())
@@ -103,8 +103,8 @@ impl Route {
     pub(super) fn remove(&mut self, key: ConsumerKey, replay: &Replay) {
         let Self::ByKey(by_key) = self else { return };
         let moved = match by_key.split {
-            Split::Auto => by_key.ranges.share_out(key),
-            Split::Sticky => by_key.ranges.unstick(key),
+            Split::Auto => by_key.ranges.remove_auto(key),
+            Split::Sticky => by_key.ranges.remove_sticky(key),
         };
         by_key.refresh_moved(moved, replay);
     }
@@ -126,7 +126,7 @@ impl Route {
 
     /// Whether entries of a slot may wait for their consumer while others get what comes behind them.
     pub(super) fn may_wait(&self, slot: u16) -> bool {
-        self.by_key().is_some() || slot != chunks::ANYBODY
+        self.by_key().is_some() || slot != chunks::UNCHUNKED
     }
 
     /// Who gets an entry of `slot` now.
@@ -135,14 +135,14 @@ impl Route {
         slot: u16,
         source: Source,
         replay: &Replay,
-        roster: &mut Roster,
+        rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
     ) -> Option<ConsumerKey> {
         let can_take = |key| capacity.readiness(key) == Readiness::Ready;
         match self {
             Self::RoundRobin(chunks) => match chunks.allows(slot, source, replay)? {
                 Some(holder) => Some(holder).filter(|holder| can_take(*holder)),
-                None => roster.pick(|key| capacity.readiness(key)),
+                None => rotation.pick(|key| capacity.readiness(key)),
             },
             Self::ByKey(by_key) => by_key.choose(slot, source, replay).filter(|owner| can_take(*owner)),
         }
@@ -152,7 +152,7 @@ impl Route {
     pub(super) fn take(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
             Self::RoundRobin(chunks) => chunks.take(slot, key),
-            Self::ByKey(by_key) if by_key.order == KeyOrder::Kept => {
+            Self::ByKey(by_key) if by_key.order == KeyOrder::Strict => {
                 by_key.holders.take(slot, key);
                 by_key.refresh(slot, replay);
             }
@@ -164,7 +164,7 @@ impl Route {
     pub(super) fn release(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
             Self::RoundRobin(chunks) => chunks.release(slot),
-            Self::ByKey(by_key) if by_key.order == KeyOrder::Kept => {
+            Self::ByKey(by_key) if by_key.order == KeyOrder::Strict => {
                 by_key.holders.release(slot);
                 if by_key.holders.is_free(slot) && by_key.ranges.owner(slot) != Some(key) {
                     by_key.drained_total += 1;
@@ -179,7 +179,7 @@ impl Route {
     /// Without order there is nothing to wait for.
     pub(super) fn retry(&mut self, position: Position, slot: u16, replay: &Replay) {
         if let Self::ByKey(by_key) = self
-            && by_key.order == KeyOrder::Kept
+            && by_key.order == KeyOrder::Strict
         {
             by_key.retrying.insert(position, slot);
             by_key.refresh(slot, replay);
@@ -222,7 +222,7 @@ impl Route {
         &mut self,
         replay: &Replay,
         (count, permits): (usize, usize),
-        roster: &mut Roster,
+        rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
     ) -> Vec<Position> {
         match self {
@@ -230,7 +230,7 @@ impl Route {
             Self::RoundRobin(chunks) => {
                 chunks.candidates(replay, count.min(permits), |key| capacity.readiness(key) == Readiness::Ready)
             }
-            Self::ByKey(by_key) => by_key.candidates(replay, count, roster, capacity),
+            Self::ByKey(by_key) => by_key.candidates(replay, count, rotation, capacity),
         }
     }
 }
@@ -269,7 +269,7 @@ impl ByKey {
     /// The owner of `slot` when the entry may go to it (I1).
     fn choose(&mut self, slot: u16, source: Source, replay: &Replay) -> Option<ConsumerKey> {
         let owner = self.ranges.owner(slot)?;
-        if self.order == KeyOrder::Waived {
+        if self.order == KeyOrder::Relaxed {
             return Some(owner);
         }
         let waiting = replay.first_of(slot);
@@ -278,14 +278,14 @@ impl ByKey {
             Source::Replay(position) => (position, waiting == Some(position)),
         };
         if !self.holders.allows(slot, owner) {
-            self.holders.note_blocked(slot);
+            self.holders.record_blocked(slot);
             return None;
         }
-        (is_next && self.retrying.goes_on(slot) && self.comes_in_time(slot, position)).then_some(owner)
+        (is_next && self.retrying.may_dispatch(slot) && self.is_unblocked(slot, position)).then_some(owner)
     }
 
     /// Whether no earlier entry of the slot is to be tried again.
-    fn comes_in_time(&self, slot: u16, position: Position) -> bool {
+    fn is_unblocked(&self, slot: u16, position: Position) -> bool {
         self.retrying.last_allowed(slot).is_none_or(|last| position <= last)
     }
 
@@ -295,7 +295,7 @@ impl ByKey {
         }
         let Some(owner) = self.ranges.owner(slot) else { return };
         let is_ready = replay.first_of(slot).is_some_and(|first| {
-            self.order == KeyOrder::Waived || (self.holders.allows(slot, owner) && self.comes_in_time(slot, first))
+            self.order == KeyOrder::Relaxed || (self.holders.allows(slot, owner) && self.is_unblocked(slot, first))
         });
         if is_ready {
             self.ready.entry(owner).or_default().insert(slot); // I2
@@ -323,14 +323,22 @@ impl ByKey {
     }
 
     /// Up to `count` owners that can take a waiting entry. Those found unable are passed over until they are resumed.
-    fn able_owners(&mut self, count: usize, roster: &mut Roster, capacity: &Capacity<'_, '_>) -> Vec<ConsumerKey> {
+    fn ready_owners(
+        &mut self,
+        count: usize,
+        rotation: &mut RoundRobin,
+        capacity: &Capacity<'_, '_>,
+    ) -> Vec<ConsumerKey> {
         let (mut able, mut unable) = (Vec::new(), Vec::new());
         for &owner in &self.awake {
             let readiness = capacity.readiness(owner);
             if readiness != Readiness::Ready {
-                roster.park(owner, readiness);
+                rotation.park(owner, readiness);
                 unable.push(owner);
-            } else if self.ready.get(&owner).is_some_and(|slots| slots.iter().any(|slot| self.retrying.goes_on(*slot)))
+            } else if self
+                .ready
+                .get(&owner)
+                .is_some_and(|slots| slots.iter().any(|slot| self.retrying.may_dispatch(*slot)))
             {
                 able.push(owner);
             }
@@ -348,21 +356,21 @@ impl ByKey {
         &mut self,
         replay: &Replay,
         count: usize,
-        roster: &mut Roster,
+        rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
     ) -> Vec<Position> {
-        let able = self.able_owners(count, roster, capacity);
+        let able = self.ready_owners(count, rotation, capacity);
         let share = count / able.len().max(1);
         let mut found = Vec::new();
         for (owner, slots) in able.iter().filter_map(|owner| self.ready.get_key_value(owner)) {
             let mut room = usize::try_from(capacity.permits(*owner)).unwrap_or(0).min(share);
-            for slot in slots.iter().filter(|slot| self.retrying.goes_on(**slot)) {
+            for slot in slots.iter().filter(|slot| self.retrying.may_dispatch(**slot)) {
                 if room == 0 {
                     break;
                 }
                 let before = found.len();
-                let in_time = |position: &Position| self.comes_in_time(*slot, *position);
-                found.extend(replay.of(*slot).take_while(in_time).take(room));
+                let unblocked = |position: &Position| self.is_unblocked(*slot, *position);
+                found.extend(replay.of(*slot).take_while(unblocked).take(room));
                 room -= found.len() - before;
             }
         }

@@ -19,14 +19,14 @@
 //! **Tests**  `tests_shared.rs`, `tests_key_shared.rs`, `tests_model.rs`.
 
 use super::SubscriptionOptions;
-use super::capacity::{Capacity, Room};
+use super::capacity::{Capacity, ReadBudget};
 use super::consumer::{ConsumerKey, ConsumerSpec};
-use super::deliver::{Members, Unacked, cursor, mark_delete, pass_over_acked};
+use super::deliver::{DispatchCtx, Unacked, cursor, mark_delete, skip_acked};
 use super::key_shared::RangeError;
 use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
 use super::pending::{ENTRIES_MAX, Pending, PendingEntry};
 use super::replay::{Delayed, Replay};
-use super::roster::{Readiness, Roster};
+use super::round_robin::{Readiness, RoundRobin};
 use super::route::{Route, Source};
 use crate::env::Env;
 use base::{Mono, Position, earliest};
@@ -39,18 +39,18 @@ pub(super) const LOOK_AHEAD_MAX: usize = 20_000;
 /// The same per consumer.
 pub(super) const LOOK_AHEAD_PER_CONSUMER_MAX: usize = 2_000;
 /// Waiting entries that stand at most this far apart are fetched by one read.
-const RUN_GAP_MAX: i64 = 4;
+const GROUP_GAP_MAX: i64 = 4;
 
 /// The dispatcher.
 #[derive(Debug)]
 pub(super) struct Shared {
     pub(super) route: Route,
-    roster: Roster,
+    rotation: RoundRobin,
     pub(super) replay: Replay,
     pub(super) delayed: Delayed,
     pub(super) pending: Pending,
     read_from: Position,
-    pub reading: Option<Reading>,
+    pub reading: Option<ActiveRead>,
     pace: Pace,
     delayed_due: Option<Mono>,
     /// Nobody has permits and room: new entries alone change nothing.
@@ -59,7 +59,7 @@ pub(super) struct Shared {
 
 /// The read under way.
 #[derive(Debug)]
-pub(super) enum Reading {
+pub(super) enum ActiveRead {
     Log(ReadId),
     /// The waiting positions that it is for.
     Replay(ReadId, Vec<Position>),
@@ -75,10 +75,10 @@ enum Offer {
 }
 
 impl Shared {
-    pub(super) fn new(first: &ConsumerSpec, members: &Members<'_>, env: &Env<'_>) -> Self {
+    pub(super) fn new(first: &ConsumerSpec, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
         Self {
             route: Route::for_first(first),
-            roster: Roster::default(),
+            rotation: RoundRobin::default(),
             replay: Replay::default(),
             delayed: Delayed::default(),
             pending: Pending::default(),
@@ -96,35 +96,35 @@ impl Shared {
     /// [`RangeError`] when it gets no key range.
     pub(super) fn add(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
         self.route.add(spec, &self.replay)?;
-        self.roster.add(spec.key, spec.priority_level);
+        self.rotation.add(spec.key, spec.priority_level);
         Ok(())
     }
 
     /// The consumer has more permits or fewer unacknowledged messages.
     pub(super) fn resume(&mut self, key: ConsumerKey) {
-        self.roster.resume(key);
+        self.rotation.resume(key);
         self.route.resume(key);
     }
 
     /// The limit on unacknowledged messages may be higher.
     pub(super) fn resume_all(&mut self) {
-        self.roster.exhausted().collect::<Vec<_>>().into_iter().for_each(|key| self.resume(key));
+        self.rotation.exhausted().collect::<Vec<_>>().into_iter().for_each(|key| self.resume(key));
     }
 
     /// A consumer was removed from `members`: what lay with it goes to others.
-    pub(super) fn remove(&mut self, key: ConsumerKey, members: &mut Members<'_>, env: &mut Env<'_>) {
+    pub(super) fn remove(&mut self, key: ConsumerKey, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         for (position, entry) in self.pending.take_consumer(key) {
             self.route.release(entry.slot, key, &self.replay);
             self.enqueue(position, entry.slot);
             env.out.work.add(1);
         }
         self.route.remove(key, &self.replay);
-        self.roster.remove(key);
+        self.rotation.remove(key);
         self.dispatch(members, env);
     }
 
     /// The cursor was moved before anything was sent: starts after the mark-delete.
-    pub(super) fn restart(&mut self, members: &Members<'_>, env: &Env<'_>) {
+    pub(super) fn restart(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
         assert!(self.pending.len() + self.replay.len() == 0, "Shared I1: restarted with entries under way");
         self.reading = None;
         self.read_from = mark_delete(env, members.cursor).next();
@@ -143,7 +143,7 @@ impl Shared {
     pub(super) fn settle(
         &mut self,
         position: Position,
-        members: &mut Members<'_>,
+        members: &mut DispatchCtx<'_>,
         env: &Env<'_>,
     ) -> Option<(ConsumerKey, u64)> {
         let cursor = cursor(env, members.cursor)?;
@@ -175,34 +175,34 @@ impl Shared {
     }
 
     /// New entries or other news that help only if somebody can take them.
-    pub(super) fn wake(&mut self, members: &mut Members<'_>, env: &mut Env<'_>) {
+    pub(super) fn wake(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         if !self.starved {
             self.dispatch(members, env);
         }
     }
 
     /// Sends what may be sent.
-    pub(super) fn dispatch(&mut self, members: &mut Members<'_>, env: &mut Env<'_>) {
+    pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         if members.paused {
             return;
         }
         self.pace.begin(env.now.mono);
         self.starved = false;
-        self.roster.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
+        self.rotation.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
         while let Some((position, slot)) = self.delayed.take_due(env.now.wall_ms) {
             self.enqueue(position, slot);
         }
         let mut left = CALL_ENTRIES_MAX;
         while self.step(members, env, &mut left) {
             if left == 0 {
-                self.pace.let_others_run(env.now.mono);
+                self.pace.yield_now(env.now.mono);
                 break;
             }
         }
-        if members.filter.is_tired() {
-            self.pace.let_others_run(env.now.mono);
+        if members.filter.is_exhausted() {
+            self.pace.yield_now(env.now.mono);
         }
-        self.roster.end_turn();
+        self.rotation.end_turn();
         let wait_ms = |due_ms: u64| Duration::from_millis(due_ms.saturating_sub(env.now.wall_ms));
         self.delayed_due = self.delayed.next_due_ms().map(|due_ms| env.now.mono + wait_ms(due_ms));
     }
@@ -212,13 +212,15 @@ impl Shared {
         &mut self,
         read: ReadId,
         result: Result<Vec<Entry>, ReadError>,
-        members: &mut Members<'_>,
+        members: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         match (self.reading.take(), result) {
-            (Some(Reading::Log(id)), Ok(entries)) if id == read => self.offer_new(&entries, members, env),
-            (Some(Reading::Replay(id, run)), Ok(entries)) if id == read => self.offer_run(&run, &entries, members, env),
-            (Some(Reading::Log(id) | Reading::Replay(id, _)), Err(error)) if id == read => {
+            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => self.offer_new(&entries, members, env),
+            (Some(ActiveRead::Replay(id, group)), Ok(entries)) if id == read => {
+                self.offer_group(&group, &entries, members, env)
+            }
+            (Some(ActiveRead::Log(id) | ActiveRead::Replay(id, _)), Err(error)) if id == read => {
                 self.pace.wait_after(&error, env.now.mono);
             }
             (other, _) => {
@@ -230,38 +232,38 @@ impl Shared {
     }
 
     /// One read and what it brings; false when nothing more can be done now.
-    fn step(&mut self, members: &mut Members<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
-        let is_held = members.is_filter_busy() || members.awaits_merge(env) || !self.pace.may_go_on(env);
+    fn step(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+        let is_held = members.is_filter_busy() || members.awaits_merge(env) || !self.pace.may_continue(env);
         if self.reading.is_some() || self.is_full(members.options) || is_held {
             // I4
             return false;
         }
         let capacity = Capacity::new(members, &self.pending, env);
-        debug_assert!(self.roster.exhausted().take(4).all(|key| capacity.readiness(key) == Readiness::Exhausted));
-        let Some(room) = capacity.room(&mut self.roster) else {
-            self.starved = !self.roster.has_blocked();
+        debug_assert!(self.rotation.exhausted().take(4).all(|key| capacity.readiness(key) == Readiness::Exhausted));
+        let Some(budget) = capacity.read_budget(&mut self.rotation) else {
+            self.starved = !self.rotation.has_blocked();
             return false;
         };
-        let most = (READ_ENTRIES_MAX as usize, usize::try_from(room.permits).unwrap_or(usize::MAX));
-        let waiting = self.route.candidates(&self.replay, most, &mut self.roster, &capacity);
+        let most = (READ_ENTRIES_MAX as usize, usize::try_from(budget.permits).unwrap_or(usize::MAX));
+        let waiting = self.route.candidates(&self.replay, most, &mut self.rotation, &capacity);
         if !waiting.is_empty() {
-            return self.send_waiting(waiting, room, members, env, left);
+            return self.send_waiting(waiting, budget, members, env, left);
         }
         if self.delayed.is_full() || self.replay.len() >= look_ahead(members) {
             return false;
         }
-        self.read_from = pass_over_acked(self.read_from, members.cursor, env);
+        self.read_from = skip_acked(self.read_from, members.cursor, env);
         if members.waits_for_holes(env, self.read_from) {
             return false;
         }
-        match env.read(members.id, self.read_from, self.pace.entries(room.permits), room.bytes) {
+        match env.read(members.id, self.read_from, self.pace.entries(budget.permits), budget.bytes) {
             Read::Ready(entries) => {
                 *left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
                 self.offer_new(&entries, members, env);
                 !entries.is_empty()
             }
             Read::Pending(read) => {
-                self.reading = Some(Reading::Log(read));
+                self.reading = Some(ActiveRead::Log(read));
                 false
             }
             Read::AtTail => false,
@@ -276,26 +278,26 @@ impl Shared {
     fn send_waiting(
         &mut self,
         waiting: Vec<Position>,
-        room: Room,
-        members: &mut Members<'_>,
+        budget: ReadBudget,
+        members: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
         left: &mut u32,
     ) -> bool {
-        for run in runs(&waiting) {
-            if *left == 0 || self.is_full(members.options) || !self.pace.may_go_on(env) {
+        for group in read_groups(&waiting) {
+            if *left == 0 || self.is_full(members.options) || !self.pace.may_continue(env) {
                 return true; // The next step, or the end of the call, says why.
             }
-            *left = left.saturating_sub(u32::try_from(run.len()).unwrap_or(u32::MAX));
-            let (Some(first), Some(last)) = (run.first(), run.last()) else { continue };
+            *left = left.saturating_sub(u32::try_from(group.len()).unwrap_or(u32::MAX));
+            let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
             let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX);
             let entries_max = span.min(READ_ENTRIES_MAX);
-            match env.read(members.id, *first, entries_max, room.bytes) {
-                Read::Ready(entries) => self.offer_run(run, &entries, members, env),
+            match env.read(members.id, *first, entries_max, budget.bytes) {
+                Read::Ready(entries) => self.offer_group(group, &entries, members, env),
                 Read::Pending(read) => {
-                    self.reading = Some(Reading::Replay(read, run.to_vec()));
+                    self.reading = Some(ActiveRead::Replay(read, group.to_vec()));
                     return false;
                 }
-                Read::AtTail => self.offer_run(run, &[], members, env),
+                Read::AtTail => self.offer_group(group, &[], members, env),
                 Read::Busy => {
                     self.pace.wait_for_log(env.now.mono);
                     return false;
@@ -306,10 +308,10 @@ impl Shared {
     }
 
     /// Offers entries that were read for the waiting positions `run`. Those that the log passed over are gone from it.
-    fn offer_run(&mut self, run: &[Position], entries: &[Entry], members: &mut Members<'_>, env: &mut Env<'_>) {
+    fn offer_group(&mut self, group: &[Position], entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let end = entries.last().map_or(Position::LATEST, |entry| entry.position);
         let mut found = entries.iter().peekable();
-        for position in run.iter().filter(|position| **position <= end) {
+        for position in group.iter().filter(|position| **position <= end) {
             while found.peek().is_some_and(|entry| entry.position < *position) {
                 found.next();
             }
@@ -324,7 +326,7 @@ impl Shared {
     }
 
     /// Sends one waiting entry if it may go now.
-    fn offer_waiting(&mut self, entry: &Entry, members: &mut Members<'_>, env: &mut Env<'_>) {
+    fn offer_waiting(&mut self, entry: &Entry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let Some(slot) = self.replay.slot(entry.position).filter(|_| !members.is_filter_busy()) else { return };
         let Some(unacked) = members.unacked(env, entry) else {
             self.dequeue(entry.position);
@@ -332,12 +334,12 @@ impl Shared {
         };
         if let Some(key) = self.choose(slot, Source::Replay(entry.position), members, env) {
             self.dequeue(entry.position);
-            self.hand_out(key, slot, entry, unacked, members, env);
+            self.send_to(key, slot, entry, unacked, members, env);
         }
     }
 
     /// Offers entries that come next in the log; what cannot be used is read again later.
-    fn offer_new(&mut self, entries: &[Entry], members: &mut Members<'_>, env: &mut Env<'_>) {
+    fn offer_new(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let mut used = 0;
         for entry in entries {
             assert!(entry.position >= self.read_from, "Shared I1: {} read before {}", entry.position, self.read_from);
@@ -347,17 +349,17 @@ impl Shared {
             self.read_from = entry.position.next();
             used += 1;
         }
-        self.pace.learn(entries.len(), used);
+        self.pace.adapt(entries.len(), used);
     }
 
-    fn offer_next(&mut self, entry: &Entry, members: &mut Members<'_>, env: &mut Env<'_>) -> Offer {
+    fn offer_next(&mut self, entry: &Entry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
         if members.is_filter_busy() || members.waits_for_holes(env, entry.position) {
             return Offer::Hold;
         }
         let Some(unacked) = members.unacked(env, entry) else { return Offer::Done };
         let hints = PayloadHints::scan(&entry.data.body).unwrap_or_default();
         let slot = self.route.slot_of(&hints);
-        let due_ms = hints.deliver_at_ms.filter(|_| members.options.keeps_delays);
+        let due_ms = hints.deliver_at_ms.filter(|_| members.options.delayed_delivery);
         let due_ms = due_ms.and_then(|at| u64::try_from(at).ok()).unwrap_or(0);
         if due_ms > env.now.wall_ms {
             if self.delayed.is_full() {
@@ -367,11 +369,11 @@ impl Shared {
             return Offer::Done;
         }
         if let Some(key) = self.choose(slot, Source::Log(entry.position), members, env) {
-            self.hand_out(key, slot, entry, unacked, members, env);
+            self.send_to(key, slot, entry, unacked, members, env);
             return Offer::Done;
         }
         let others_can =
-            self.route.may_wait(slot) && self.may_send(members, env) && self.has_able_consumer(members, env);
+            self.route.may_wait(slot) && self.may_send(members, env) && self.has_ready_consumer(members, env);
         if !others_can || self.replay.len() >= look_ahead(members) {
             return Offer::Hold;
         }
@@ -380,25 +382,31 @@ impl Shared {
     }
 
     /// Who gets the entry now, if it may go at all.
-    fn choose(&mut self, slot: u16, source: Source, members: &Members<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
+    fn choose(
+        &mut self,
+        slot: u16,
+        source: Source,
+        members: &DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) -> Option<ConsumerKey> {
         if !self.may_send(members, env) {
             return None;
         }
-        self.route.choose(slot, source, &self.replay, &mut self.roster, &Capacity::new(members, &self.pending, env))
+        self.route.choose(slot, source, &self.replay, &mut self.rotation, &Capacity::new(members, &self.pending, env))
     }
 
-    fn has_able_consumer(&mut self, members: &Members<'_>, env: &Env<'_>) -> bool {
+    fn has_ready_consumer(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
         let capacity = Capacity::new(members, &self.pending, env);
-        self.roster.able(|key| capacity.readiness(key)).next().is_some()
+        self.rotation.available(|key| capacity.readiness(key)).next().is_some()
     }
 
-    fn hand_out(
+    fn send_to(
         &mut self,
         key: ConsumerKey,
         slot: u16,
         entry: &Entry,
         unacked: Unacked,
-        members: &mut Members<'_>,
+        members: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         let messages = unacked.messages;
@@ -427,8 +435,8 @@ impl Shared {
         Some(slot)
     }
 
-    fn may_send(&mut self, members: &Members<'_>, env: &mut Env<'_>) -> bool {
-        !members.paused && !members.awaits_merge(env) && !self.is_full(members.options) && self.pace.may_go_on(env)
+    fn may_send(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
+        !members.paused && !members.awaits_merge(env) && !self.is_full(members.options) && self.pace.may_continue(env)
     }
 
     /// Whether the limit of all consumers together is reached (I3).
@@ -439,11 +447,11 @@ impl Shared {
 }
 
 /// I5: how many entries may wait before reading ahead stops.
-fn look_ahead(members: &Members<'_>) -> usize {
+fn look_ahead(members: &DispatchCtx<'_>) -> usize {
     (members.consumers.len() * LOOK_AHEAD_PER_CONSUMER_MAX).min(LOOK_AHEAD_MAX)
 }
 
 /// Splits ascending positions into runs that one read each can fetch.
-fn runs(positions: &[Position]) -> impl Iterator<Item = &[Position]> + '_ {
-    positions.chunk_by(|a, b| a.ledger == b.ledger && b.entry.0 - a.entry.0 <= RUN_GAP_MAX)
+fn read_groups(positions: &[Position]) -> impl Iterator<Item = &[Position]> + '_ {
+    positions.chunk_by(|a, b| a.ledger == b.ledger && b.entry.0 - a.entry.0 <= GROUP_GAP_MAX)
 }

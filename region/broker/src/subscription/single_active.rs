@@ -17,11 +17,11 @@
 //! **Tests**  `tests_single.rs`, `tests_model.rs`.
 
 use super::consumer::{Consumer, ConsumerKey, SubType};
-use super::deliver::{Members, mark_delete, pass_over_acked};
-use super::elect::{Candidates, note_change};
+use super::deliver::{DispatchCtx, mark_delete, skip_acked};
+use super::elect::{Candidates, record_change};
 use super::pace::{CALL_ENTRIES_MAX, Pace, window};
 use crate::env::Env;
-use crate::fact::Fact;
+use crate::event::ClientEvent;
 use base::{Mono, Position, earliest};
 use managed::{Entry, Read, ReadError, ReadId};
 use std::time::Duration;
@@ -52,7 +52,7 @@ struct Handover {
 }
 
 impl SingleActive {
-    pub(super) fn new(sub_type: SubType, members: &Members<'_>, env: &Env<'_>) -> Self {
+    pub(super) fn new(sub_type: SubType, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
         let read_from = mark_delete(env, members.cursor).next();
         let (active, reading, handover, unannounced) = (None, None, None, Vec::new());
         Self {
@@ -68,7 +68,7 @@ impl SingleActive {
     }
 
     /// A consumer was added to `members`. What it must hear is pushed by [`Self::announce`].
-    pub(super) fn add(&mut self, key: ConsumerKey, members: &Members<'_>, env: &Env<'_>) {
+    pub(super) fn add(&mut self, key: ConsumerKey, members: &DispatchCtx<'_>, env: &Env<'_>) {
         let Some(consumer) = members.consumers.get(key) else { return };
         self.candidates.add(consumer, env.partition);
         self.unannounced.push(key);
@@ -76,7 +76,7 @@ impl SingleActive {
     }
 
     /// A consumer was removed from `members`.
-    pub(super) fn remove(&mut self, consumer: &Consumer, members: &mut Members<'_>, env: &mut Env<'_>) {
+    pub(super) fn remove(&mut self, consumer: &Consumer, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let key = consumer.spec.key;
         self.candidates.remove(consumer, env.partition);
         self.unannounced.retain(|waiting| *waiting != key);
@@ -99,7 +99,7 @@ impl SingleActive {
     }
 
     /// Starts again after the mark-delete.
-    pub(super) fn rewind(&mut self, members: &Members<'_>, env: &Env<'_>) {
+    pub(super) fn rewind(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
         self.reading = None;
         self.read_from = mark_delete(env, members.cursor).next();
     }
@@ -109,7 +109,7 @@ impl SingleActive {
         &mut self,
         key: ConsumerKey,
         epoch: Option<u64>,
-        members: &mut Members<'_>,
+        members: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         if self.active != Some(key) {
@@ -123,17 +123,17 @@ impl SingleActive {
     }
 
     /// Tells whoever must know which consumer is active.
-    pub(super) fn announce(&mut self, members: &Members<'_>, env: &mut Env<'_>) {
+    pub(super) fn announce(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) {
         for key in std::mem::take(&mut self.unannounced) {
             if self.sub_type == SubType::Failover && members.consumers.contains(key) {
                 let (consumer_id, is_active) = (key.consumer_id, self.active == Some(key));
-                env.out.tell(key.conn, Fact::Active { consumer_id, is_active });
+                env.out.emit(key.conn, ClientEvent::ActiveChanged { consumer_id, is_active });
             }
         }
     }
 
     /// Sends what may be sent.
-    pub(super) fn dispatch(&mut self, members: &mut Members<'_>, env: &mut Env<'_>) {
+    pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         if members.paused {
             return;
         }
@@ -141,15 +141,15 @@ impl SingleActive {
         self.check_handover(members, env);
         let mut left = CALL_ENTRIES_MAX;
         while let Some(active) = self.ready(members, env) {
-            if left == 0 || members.filter.is_tired() {
-                return self.pace.let_others_run(env.now.mono);
+            if left == 0 || members.filter.is_exhausted() {
+                return self.pace.yield_now(env.now.mono);
             }
             if members.is_filter_busy() {
                 return; // Until storage has caught up.
             }
-            self.read_from = pass_over_acked(self.read_from, members.cursor, env);
-            if let Some(hidden) = env.hidden.filter(|_| self.reads_compacted(members)) {
-                self.read_from = pass_over_acked(self.read_from, hidden, env);
+            self.read_from = skip_acked(self.read_from, members.cursor, env);
+            if let Some(hidden) = env.compaction_cursor.filter(|_| self.reads_compacted(members)) {
+                self.read_from = skip_acked(self.read_from, hidden, env);
             }
             if members.waits_for_holes(env, self.read_from) {
                 return;
@@ -174,7 +174,7 @@ impl SingleActive {
         &mut self,
         read: ReadId,
         result: Result<Vec<Entry>, ReadError>,
-        members: &mut Members<'_>,
+        members: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         if self.reading != Some(read) {
@@ -189,14 +189,14 @@ impl SingleActive {
     }
 
     /// The active consumer when something may be read for it now.
-    fn ready(&mut self, members: &Members<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
+    fn ready(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
         let active = self.active.filter(|active| members.can_take(env, *active))?; // I2
         let free = self.reading.is_none() && self.handover.is_none();
-        (free && self.pace.may_go_on(env)).then_some(active)
+        (free && self.pace.may_continue(env)).then_some(active)
     }
 
     /// Sends entries in order until one cannot be sent; the rest is read again later.
-    fn send_all(&mut self, entries: &[Entry], members: &mut Members<'_>, env: &mut Env<'_>) {
+    fn send_all(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let mut used = 0;
         for entry in entries {
             assert!(
@@ -210,7 +210,7 @@ impl SingleActive {
             }
             let mut unacked = members.unacked(env, entry);
             if self.reads_compacted(members) {
-                unacked = unacked.and_then(|unacked| unacked.newest(entry.position, env));
+                unacked = unacked.and_then(|unacked| unacked.compacted(entry.position, env));
             }
             if let Some(unacked) = unacked {
                 let Some(active) = self.ready(members, env) else { break };
@@ -219,16 +219,16 @@ impl SingleActive {
             self.read_from = entry.position.next();
             used += 1;
         }
-        self.pace.learn(entries.len(), used);
+        self.pace.adapt(entries.len(), used);
     }
 
-    fn reads_compacted(&self, members: &Members<'_>) -> bool {
+    fn reads_compacted(&self, members: &DispatchCtx<'_>) -> bool {
         let active = self.active.and_then(|active| members.consumers.get(active));
         active.is_some_and(|consumer| consumer.spec.read_compacted)
     }
 
     /// Chooses the active consumer anew; a change starts it after the mark-delete.
-    fn elect(&mut self, members: &Members<'_>, env: &Env<'_>) {
+    fn elect(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
         let elected = self.candidates.elect(env.partition);
         if elected == self.active {
             return;
@@ -239,12 +239,12 @@ impl SingleActive {
             self.handover = Some(Handover { from, until: env.now.mono + HANDOVER_WAIT, sent });
         }
         self.active = elected;
-        note_change(&mut self.unannounced, members.consumers, [former, elected]);
+        record_change(&mut self.unannounced, members.consumers, [former, elected]);
         self.rewind(members, env);
     }
 
     /// Ends the handover when its time is over or the former active consumer has acknowledged everything.
-    fn check_handover(&mut self, members: &Members<'_>, env: &Env<'_>) {
+    fn check_handover(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
         let Some(handover) = self.handover else { return };
         let acked = env.ledger.next_position(mark_delete(env, members.cursor)) > handover.sent;
         if acked || env.now.mono >= handover.until {

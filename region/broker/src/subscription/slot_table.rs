@@ -12,13 +12,13 @@ pub(super) const SLOTS: u32 = 1 << 16;
 
 /// Slots from `start` to before `end`, and their owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Piece {
+pub(super) struct Span {
     pub start: u32,
     pub end: u32,
     pub owner: ConsumerKey,
 }
 
-impl Piece {
+impl Span {
     pub(super) fn width(self) -> u32 {
         self.end - self.start
     }
@@ -28,13 +28,13 @@ impl Piece {
 struct Owned {
     share: u32,
     /// Width and start of each piece.
-    pieces: BTreeSet<(u32, u32)>,
+    spans: BTreeSet<(u32, u32)>,
 }
 
 /// Pieces that do not overlap.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SlotTable {
-    by_start: BTreeMap<u32, Piece>,
+    by_start: BTreeMap<u32, Span>,
     by_owner: BTreeMap<ConsumerKey, Owned>,
     by_share: BTreeSet<(u32, ConsumerKey)>,
 }
@@ -56,53 +56,53 @@ impl SlotTable {
     }
 
     /// The pieces of `owner`, widest first.
-    pub(super) fn pieces_of(&self, owner: ConsumerKey) -> impl Iterator<Item = Piece> + '_ {
-        let pieces = self.by_owner.get(&owner).into_iter().flat_map(|owned| owned.pieces.iter().rev());
-        pieces.map(move |&(width, start)| Piece { start, end: start + width, owner })
+    pub(super) fn spans_of(&self, owner: ConsumerKey) -> impl Iterator<Item = Span> + '_ {
+        let spans = self.by_owner.get(&owner).into_iter().flat_map(|owned| owned.spans.iter().rev());
+        spans.map(move |&(width, start)| Span { start, end: start + width, owner })
     }
 
-    pub(super) fn piece_count(&self, owner: ConsumerKey) -> usize {
-        self.by_owner.get(&owner).map_or(0, |owned| owned.pieces.len())
+    pub(super) fn span_count(&self, owner: ConsumerKey) -> usize {
+        self.by_owner.get(&owner).map_or(0, |owned| owned.spans.len())
     }
 
     /// The piece that contains `slot`.
-    pub(super) fn at(&self, slot: u32) -> Option<Piece> {
+    pub(super) fn at(&self, slot: u32) -> Option<Span> {
         self.overlapping(slot, slot + 1).next()
     }
 
     /// The piece that contains the slot before `border`.
-    pub(super) fn before(&self, border: u32) -> Option<Piece> {
+    pub(super) fn before(&self, border: u32) -> Option<Span> {
         self.at(border.checked_sub(1)?)
     }
 
     /// The pieces with a slot from `start` to before `end`, descending.
-    pub(super) fn overlapping(&self, start: u32, end: u32) -> impl Iterator<Item = Piece> + '_ {
-        self.by_start.range(..end).rev().map(|(_, piece)| *piece).take_while(move |piece| piece.end > start)
+    pub(super) fn overlapping(&self, start: u32, end: u32) -> impl Iterator<Item = Span> + '_ {
+        self.by_start.range(..end).rev().map(|(_, span)| *span).take_while(move |span| span.end > start)
     }
 
     /// All pieces, ascending.
-    pub(super) fn iter(&self) -> impl Iterator<Item = Piece> + '_ {
+    pub(super) fn iter(&self) -> impl Iterator<Item = Span> + '_ {
         self.by_start.values().copied()
     }
 
     /// Assigns slots that have no owner.
-    pub(super) fn insert(&mut self, piece: Piece) {
-        self.link(piece);
-        self.resize(piece.owner, |share| share + piece.width());
+    pub(super) fn insert(&mut self, span: Span) {
+        self.link(span);
+        self.resize(span.owner, |share| share + span.width());
     }
 
     /// Leaves the slots of `owner` without an owner, and returns them.
-    pub(super) fn remove_owner(&mut self, owner: ConsumerKey) -> Vec<Piece> {
-        let pieces: Vec<Piece> = self.pieces_of(owner).collect();
-        pieces.iter().for_each(|piece| self.unlink(*piece));
+    pub(super) fn remove_owner(&mut self, owner: ConsumerKey) -> Vec<Span> {
+        let spans: Vec<Span> = self.spans_of(owner).collect();
+        spans.iter().for_each(|span| self.unlink(*span));
         self.resize(owner, |_| 0);
-        pieces
+        spans
     }
 
     /// Cuts `part` out of the piece `from`, and merges it with adjacent pieces of its new owner.
-    pub(super) fn transfer(&mut self, from: Piece, part: Piece) {
+    pub(super) fn transfer(&mut self, from: Span, part: Span) {
         self.unlink(from);
-        let rest = [Piece { end: part.start, ..from }, Piece { start: part.end, ..from }];
+        let rest = [Span { end: part.start, ..from }, Span { start: part.end, ..from }];
         rest.into_iter().filter(|rest| rest.width() > 0).for_each(|rest| self.link(rest));
         let mut merged = part;
         for neighbour in [self.before(part.start), self.at(part.end)].into_iter().flatten() {
@@ -116,15 +116,15 @@ impl SlotTable {
         self.resize(part.owner, |share| share + part.width());
     }
 
-    fn link(&mut self, piece: Piece) {
-        self.by_start.insert(piece.start, piece);
-        self.by_owner.entry(piece.owner).or_default().pieces.insert((piece.width(), piece.start));
+    fn link(&mut self, span: Span) {
+        self.by_start.insert(span.start, span);
+        self.by_owner.entry(span.owner).or_default().spans.insert((span.width(), span.start));
     }
 
-    fn unlink(&mut self, piece: Piece) {
-        self.by_start.remove(&piece.start);
-        if let Some(owned) = self.by_owner.get_mut(&piece.owner) {
-            owned.pieces.remove(&(piece.width(), piece.start));
+    fn unlink(&mut self, span: Span) {
+        self.by_start.remove(&span.start);
+        if let Some(owned) = self.by_owner.get_mut(&span.owner) {
+            owned.spans.remove(&(span.width(), span.start));
         }
     }
 

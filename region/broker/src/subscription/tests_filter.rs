@@ -2,8 +2,8 @@
 
 mod jms;
 
-use super::filter_text::{DEPTH_MAX, RULE_BYTES_MAX, parse};
-use super::tests_bed::{Bed, Cache, Draft, OPTIONS, pair};
+use super::filter_parser::{DEPTH_MAX, RULE_BYTES_MAX, parse};
+use super::tests_fixture::{Cache, Draft, Fixture, OPTIONS, pair};
 use super::{SubType, check_rule};
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -18,7 +18,7 @@ fn passes(rule: &str, properties: &[(&str, &str)]) -> bool {
 }
 
 #[test]
-fn a_rule_lets_through_what_it_says() {
+fn matching_selectors_pass() {
     let message = [("color", "red"), ("size", "12"), ("x-type", "it's"), ("sold", "True"), ("order id", "7.50")];
     for rule in [
         "color = 'red'",
@@ -43,7 +43,7 @@ fn a_rule_lets_through_what_it_says() {
 }
 
 #[test]
-fn what_a_message_does_not_say_is_neither_true_nor_false() {
+fn a_missing_property_is_neither_true_nor_false() {
     for rule in ["size = 3", "size <> 3", "NOT size = 3", "size NOT IN ('3')", "size = 3 AND color = 'red'"] {
         assert!(!passes(rule, &[("color", "red")]), "{rule}");
     }
@@ -59,8 +59,8 @@ fn whole_numbers_compare_exactly() {
 }
 
 #[test]
-fn an_error_names_the_place_and_the_remedy() {
-    for (rule, words) in [
+fn an_error_names_the_position_and_the_remedy() {
+    for (rule, text) in [
         ("color = NULL", "at character 9: a property or a value is expected, not 'NULL'"),
         ("farbe = 'grün' &", "at character 16: '&' has no meaning here"),
         ("color 'red'", "at character 7: the rule is complete before a text; join conditions with AND or OR"),
@@ -79,7 +79,7 @@ fn an_error_names_the_place_and_the_remedy() {
         ("AND a = 1", "at character 1: a property or a value is expected, not 'AND'"),
         ("a LIKE 'x' ESCAPE '!!'", "at character 19: ESCAPE takes exactly one character"),
     ] {
-        assert_eq!(parse(rule).unwrap_err().to_string(), words, "{rule}");
+        assert_eq!(parse(rule).unwrap_err().to_string(), text, "{rule}");
     }
     let properties = BTreeMap::from([("jms.selector".to_owned(), "color =".to_owned())]);
     assert!(
@@ -169,120 +169,120 @@ fn batch(colors: &[&str], compression: CompressionType) -> Bytes {
 }
 
 #[test]
-fn what_is_not_wanted_costs_no_permits_and_is_acknowledged() {
+fn filtered_entries_cost_no_permits_and_are_acknowledged() {
     for sub_type in [SubType::Exclusive, SubType::Failover, SubType::Shared, SubType::KeyShared] {
-        let mut bed = Bed::new();
-        bed.set_rule("color = 'red'");
+        let mut fixture = Fixture::new();
+        fixture.set_rule("color = 'red'");
         for _ in 0..5 {
-            bed.add(&colored("blue"));
-            bed.add(&colored("red"));
+            fixture.add(&colored("blue"));
+            fixture.add(&colored("red"));
         }
-        bed.add(&Draft::default());
-        bed.settle();
-        bed.consumer(1, sub_type, 4);
-        let red: Vec<_> = bed.published.iter().copied().skip(1).step_by(2).collect();
-        assert_eq!(bed.got(1), red[..4], "{sub_type:?}");
-        assert_eq!(bed.backlog(), 7, "{sub_type:?}: 5 red, a blue and a colorless one");
-        bed.flow(1, 10);
-        assert_eq!((bed.got(1), bed.backlog()), (red.clone(), 5), "{sub_type:?}");
-        let filters = bed.sub.stats(&bed.log, bed.now).filters;
+        fixture.add(&Draft::default());
+        fixture.settle();
+        fixture.consumer(1, sub_type, 4);
+        let red: Vec<_> = fixture.published.iter().copied().skip(1).step_by(2).collect();
+        assert_eq!(fixture.got(1), red[..4], "{sub_type:?}");
+        assert_eq!(fixture.backlog(), 7, "{sub_type:?}: 5 red, a blue and a colorless one");
+        fixture.flow(1, 10);
+        assert_eq!((fixture.got(1), fixture.backlog()), (red.clone(), 5), "{sub_type:?}");
+        let filters = fixture.sub.stats(&fixture.log, fixture.now).filters;
         assert_eq!(
             (filters.filter_processed_msg_count, filters.filter_accepted_msg_count, filters.filter_rejected_msg_count),
             (11, 5, 6),
             "{sub_type:?}"
         );
-        bed.ack(1, &red);
-        assert_eq!((bed.backlog(), bed.mark_delete()), (0, *bed.published.last().unwrap()), "{sub_type:?}");
+        fixture.ack(1, &red);
+        assert_eq!((fixture.backlog(), fixture.mark_delete()), (0, *fixture.published.last().unwrap()), "{sub_type:?}");
     }
 }
 
 #[test]
-fn a_batch_goes_when_one_of_its_messages_is_wanted_or_nobody_can_look() {
-    let mut bed = Bed::new();
-    bed.set_rule("color = 'red'");
-    bed.add_body(&batch(&["blue", "green"], CompressionType::None), 2);
-    bed.add_body(&batch(&["blue", "red", "blue"], CompressionType::None), 3);
-    bed.add_body(&batch(&["blue"], CompressionType::Zstd), 1);
-    bed.settle();
-    bed.consumer(1, SubType::Shared, 100);
-    assert_eq!(bed.got(1), bed.published[1..]);
-    assert_eq!(bed.delivered[0].permits, Some(3));
-    assert_eq!(bed.backlog(), 2);
+fn a_batch_is_delivered_if_any_message_matches_or_it_is_opaque() {
+    let mut fixture = Fixture::new();
+    fixture.set_rule("color = 'red'");
+    fixture.add_body(&batch(&["blue", "green"], CompressionType::None), 2);
+    fixture.add_body(&batch(&["blue", "red", "blue"], CompressionType::None), 3);
+    fixture.add_body(&batch(&["blue"], CompressionType::Zstd), 1);
+    fixture.settle();
+    fixture.consumer(1, SubType::Shared, 100);
+    assert_eq!(fixture.got(1), fixture.published[1..]);
+    assert_eq!(fixture.delivered[0].permits, Some(3));
+    assert_eq!(fixture.backlog(), 2);
 }
 
 #[test]
-fn thousands_that_are_not_wanted_pass_in_bounded_calls() {
+fn thousands_of_entries_are_filtered_in_bounded_calls() {
     for (sub_type, cache) in
         [(SubType::Exclusive, Cache::Warm), (SubType::Shared, Cache::Warm), (SubType::Shared, Cache::Cold)]
     {
-        let mut bed = Bed::with(OPTIONS, cache);
-        bed.set_rule("color = 'red'");
-        (0..3000).for_each(|_| bed.add(&colored("blue")));
-        bed.add(&colored("red"));
-        bed.settle();
-        bed.join(Bed::spec(1, sub_type)).unwrap();
-        bed.act(|sub, env| sub.handle_flow(super::tests_bed::key(1), 1, env)).unwrap();
-        assert!(bed.delivered.is_empty(), "one call looks at a bounded share");
-        (0..200).for_each(|_| bed.pass(100));
-        assert_eq!(bed.got(1), bed.published[3000..], "{sub_type:?} {cache:?}");
-        assert_eq!(bed.backlog(), 1);
+        let mut fixture = Fixture::with(OPTIONS, cache);
+        fixture.set_rule("color = 'red'");
+        (0..3000).for_each(|_| fixture.add(&colored("blue")));
+        fixture.add(&colored("red"));
+        fixture.settle();
+        fixture.join(Fixture::spec(1, sub_type)).unwrap();
+        fixture.act(|sub, env| sub.handle_flow(super::tests_fixture::key(1), 1, env)).unwrap();
+        assert!(fixture.delivered.is_empty(), "one call looks at a bounded share");
+        (0..200).for_each(|_| fixture.advance(100));
+        assert_eq!(fixture.got(1), fixture.published[3000..], "{sub_type:?} {cache:?}");
+        assert_eq!(fixture.backlog(), 1);
     }
 }
 
 #[test]
-fn costly_looks_end_a_call_and_hold_nothing_back_for_ever() {
+fn costly_evaluation_yields_and_still_makes_progress() {
     static LONG: &str = match std::str::from_utf8(&[b'y'; 60_000]) {
         Ok(text) => text,
         Err(_) => "",
     };
-    let mut bed = Bed::new();
+    let mut fixture = Fixture::new();
     let many: Vec<String> = (0..90).map(|n| format!("a{n} LIKE '%x%'")).collect();
-    bed.set_rule(&format!("NOT b LIKE '%x%' OR {}", many.join(" OR ")));
-    (0..5).for_each(|_| bed.add(&Draft { properties: vec![("b", LONG)], ..Draft::default() }));
-    bed.settle();
-    bed.join(Bed::spec(1, SubType::Shared)).unwrap();
-    bed.act(|sub, env| sub.handle_flow(super::tests_bed::key(1), 100, env)).unwrap();
-    assert_eq!(bed.delivered.len(), 1, "filter I1");
-    bed.settle();
-    assert_eq!(bed.got(1), bed.published);
+    fixture.set_rule(&format!("NOT b LIKE '%x%' OR {}", many.join(" OR ")));
+    (0..5).for_each(|_| fixture.add(&Draft { properties: vec![("b", LONG)], ..Draft::default() }));
+    fixture.settle();
+    fixture.join(Fixture::spec(1, SubType::Shared)).unwrap();
+    fixture.act(|sub, env| sub.handle_flow(super::tests_fixture::key(1), 100, env)).unwrap();
+    assert_eq!(fixture.delivered.len(), 1, "filter I1");
+    fixture.settle();
+    assert_eq!(fixture.got(1), fixture.published);
 }
 
 #[test]
 fn many_patterns_on_one_property_count_towards_the_budget_of_a_call() {
     let long: &str = "y".repeat(8_000).leak();
-    let mut bed = Bed::new();
+    let mut fixture = Fixture::new();
     let many: Vec<String> = (0..200).map(|n| format!("p LIKE '%yx{n}%'")).collect();
-    bed.set_rule(&format!("{} OR p LIKE '%y'", many.join(" OR ")));
-    (0..20).for_each(|_| bed.add(&Draft { properties: vec![("p", long)], ..Draft::default() }));
-    bed.settle();
-    bed.join(Bed::spec(1, SubType::Shared)).unwrap();
-    bed.act(|sub, env| sub.handle_flow(super::tests_bed::key(1), 100, env)).unwrap();
-    assert_eq!(bed.delivered.len(), 2, "filter I1");
-    assert!(bed.act(|_, env| env.out.work.total()) > 256, "the step's meter counts it");
-    (0..20).for_each(|_| bed.pass(1));
-    assert_eq!(bed.got(1), bed.published);
+    fixture.set_rule(&format!("{} OR p LIKE '%y'", many.join(" OR ")));
+    (0..20).for_each(|_| fixture.add(&Draft { properties: vec![("p", long)], ..Draft::default() }));
+    fixture.settle();
+    fixture.join(Fixture::spec(1, SubType::Shared)).unwrap();
+    fixture.act(|sub, env| sub.handle_flow(super::tests_fixture::key(1), 100, env)).unwrap();
+    assert_eq!(fixture.delivered.len(), 2, "filter I1");
+    assert!(fixture.act(|_, env| env.out.work.total()) > 256, "the step's meter counts it");
+    (0..20).for_each(|_| fixture.advance(1));
+    assert_eq!(fixture.got(1), fixture.published);
 }
 
 #[test]
-fn a_batch_that_costs_too_much_goes_whole() {
-    let mut bed = Bed::new();
-    bed.set_rule(&format!("color = '{}'", "x".repeat(4_000)));
+fn a_batch_that_costs_too_much_is_delivered_unfiltered() {
+    let mut fixture = Fixture::new();
+    fixture.set_rule(&format!("color = '{}'", "x".repeat(4_000)));
     for messages in [1_000, 10_000] {
-        bed.add_body(&batch(&vec!["blue"; messages as usize], CompressionType::None), messages);
+        fixture.add_body(&batch(&vec!["blue"; messages as usize], CompressionType::None), messages);
     }
-    bed.settle();
-    bed.consumer(1, SubType::Shared, 100);
-    assert_eq!(bed.got(1), bed.published[1..], "filter I2");
+    fixture.settle();
+    fixture.consumer(1, SubType::Shared, 100);
+    assert_eq!(fixture.got(1), fixture.published[1..], "filter I2");
 }
 
 #[test]
-fn a_changed_rule_holds_for_what_comes() {
-    let mut bed = Bed::new();
-    bed.consumer(1, SubType::Shared, 100);
-    let blue = bed.publish_one(&colored("blue"));
-    bed.set_rule("color = 'red'");
-    bed.publish_one(&colored("blue"));
-    bed.set_rule("");
-    let last = bed.publish_one(&colored("blue"));
-    assert_eq!(bed.got(1), vec![blue, last]);
+fn a_changed_rule_applies_to_later_entries() {
+    let mut fixture = Fixture::new();
+    fixture.consumer(1, SubType::Shared, 100);
+    let blue = fixture.publish_one(&colored("blue"));
+    fixture.set_rule("color = 'red'");
+    fixture.publish_one(&colored("blue"));
+    fixture.set_rule("");
+    let last = fixture.publish_one(&colored("blue"));
+    assert_eq!(fixture.got(1), vec![blue, last]);
 }

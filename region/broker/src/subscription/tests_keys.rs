@@ -11,8 +11,8 @@
 
 mod checks;
 
-use super::tests_bed::{Bed, Cache, Draft, OPTIONS, key};
-use super::tests_retrying::say_failed;
+use super::tests_fixture::{Cache, Draft, Fixture, OPTIONS, key};
+use super::tests_retrying::handle_nack;
 use super::{ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use base::{Position, Rng};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -25,22 +25,22 @@ const KEYS: u64 = 300;
 /// Joins, leaves, failures and redeliveries of one run.
 const CHANGES: usize = 10_000;
 /// After so many of them everybody acknowledges everything.
-const HEALED_EVERY: usize = 2_500;
+const DRAIN_EVERY: usize = 2_500;
 
 /// One entry. Bits stand for messages.
 #[derive(Clone, Copy, Debug)]
-struct Known {
+struct ModelEntry {
     key: u64,
     all: u64,
     /// Not named in any acknowledgement.
     left: u64,
     holder: Option<u64>,
-    given_back: u32,
+    redeliveries: u32,
 }
 
 /// What the promises say of one key.
 #[derive(Debug, Default)]
-struct OfKey {
+struct ModelKey {
     /// Published and never delivered, oldest first.
     unsent: VecDeque<Position>,
     /// Entries that lie with each consumer.
@@ -52,10 +52,10 @@ struct OfKey {
 struct World {
     mode: KeySharedMode,
     order: KeyOrder,
-    bed: Bed,
+    bed: Fixture,
     rng: Rng,
-    entries: BTreeMap<Position, Known>,
-    keys: BTreeMap<u64, OfKey>,
+    entries: BTreeMap<Position, ModelEntry>,
+    keys: BTreeMap<u64, ModelKey>,
     /// Keys of what was added and is not persisted yet.
     drafts: VecDeque<(u64, u32)>,
     /// What lies with each connected consumer and is not acknowledged.
@@ -72,7 +72,7 @@ impl World {
         Self {
             mode,
             order,
-            bed: Bed::with(OPTIONS, Cache::Large),
+            bed: Fixture::with(OPTIONS, Cache::Large),
             rng: Rng::new(seed),
             entries: BTreeMap::new(),
             keys: BTreeMap::new(),
@@ -93,7 +93,7 @@ impl World {
             40..54 => self.flow(),
             54..70 => self.ack_some(),
             70..74 => self.ack_all(),
-            74..82 => self.give_back(),
+            74..82 => self.redeliver(),
             82..93 => self.fail(),
             _ => self.retry(),
         }
@@ -102,8 +102,8 @@ impl World {
             self.bed.drive();
         }
         for _ in 0..self.rng.below(6) {
-            self.note_published();
-            if !self.bed.hear() {
+            self.record_published();
+            if !self.bed.next_event() {
                 break;
             }
             self.check();
@@ -146,14 +146,14 @@ impl World {
         };
         let key_shared = Some(KeySharedSpec { mode, order: self.order });
         self.clients.insert(id, BTreeSet::new());
-        self.bed.join(ConsumerSpec { key_shared, ..Bed::spec(id, SubType::KeyShared) }).unwrap();
+        self.bed.join(ConsumerSpec { key_shared, ..Fixture::spec(id, SubType::KeyShared) }).unwrap();
         self.changes += 1;
     }
 
     fn leave(&mut self) {
         let Some(id) = self.some_client() else { return };
         for position in self.clients.remove(&id).unwrap() {
-            self.let_go(position);
+            self.release(position);
         }
         self.retries.retain(|(client, _)| *client != id);
         if self.clients.is_empty() {
@@ -203,18 +203,18 @@ impl World {
             if known.left == 0 {
                 self.keys.get_mut(&known.key).unwrap().failed.remove(position);
                 self.clients.get_mut(&id).unwrap().remove(position);
-                self.let_go(*position);
+                self.release(*position);
                 self.entries.remove(position);
             }
         }
         let ack_type = AckType::Individual as i32;
         let consumer_id = key(id).consumer_id;
         let ack = CommandAck { consumer_id, ack_type, message_id: message_id_of, ..CommandAck::default() };
-        self.bed.say_ack(id, ack);
+        self.bed.handle_ack(id, ack);
     }
 
     /// The entry no longer lies with its consumer.
-    fn let_go(&mut self, position: Position) {
+    fn release(&mut self, position: Position) {
         let known = self.entries.get_mut(&position).unwrap();
         let held = &mut self.keys.get_mut(&known.key).unwrap().held;
         let holder = known.holder.take().unwrap();
@@ -225,25 +225,25 @@ impl World {
         }
     }
 
-    fn give_back(&mut self) {
+    fn redeliver(&mut self) {
         let Some(id) = self.some_client() else { return };
         let (all, named) = (self.rng.one_in(4), self.some_of(id));
         let positions = if all { self.clients[&id].iter().copied().collect() } else { named };
-        self.ask_again(id, &positions, all);
+        self.request_redelivery(id, &positions, all);
     }
 
-    fn ask_again(&mut self, id: u64, positions: &[Position], all: bool) {
+    fn request_redelivery(&mut self, id: u64, positions: &[Position], all: bool) {
         if positions.is_empty() {
             return;
         }
         for position in positions {
             self.clients.get_mut(&id).unwrap().remove(position);
-            self.let_go(*position);
-            self.entries.get_mut(position).unwrap().given_back += 1;
+            self.release(*position);
+            self.entries.get_mut(position).unwrap().redeliveries += 1;
         }
         let message_ids = if all { Vec::new() } else { positions.iter().map(|p| message_id(*p)).collect() };
         let consumer_id = key(id).consumer_id;
-        self.bed.say_give_back(
+        self.bed.handle_redeliver(
             id,
             &CommandRedeliverUnacknowledgedMessages { consumer_id, message_ids, ..Default::default() },
         );
@@ -263,9 +263,9 @@ impl World {
         }
         for position in &returned {
             self.clients.get_mut(&id).unwrap().remove(position);
-            self.let_go(*position);
+            self.release(*position);
         }
-        if self.order == KeyOrder::Kept {
+        if self.order == KeyOrder::Strict {
             self.keys.get_mut(&of).unwrap().failed.insert(failed);
         }
         self.retries.push((id, failed));
@@ -273,13 +273,13 @@ impl World {
         let consumer_id = key(id).consumer_id;
         // What was returned may be named again: nothing comes of it.
         let stale = if self.rng.one_in(4) { returned.clone() } else { Vec::new() };
-        say_failed(
+        handle_nack(
             &mut self.bed,
             id,
             &CommandNegativeAck { consumer_id, negative_acked: ids(&[failed]), returned: ids(&returned) },
         );
         if !stale.is_empty() && self.bed.delivered.is_empty() {
-            say_failed(
+            handle_nack(
                 &mut self.bed,
                 id,
                 &CommandNegativeAck { consumer_id, negative_acked: ids(&stale), returned: ids(&stale) },
@@ -296,12 +296,12 @@ impl World {
         let at = usize::try_from(self.rng.below(self.retries.len() as u64)).unwrap();
         let (id, position) = self.retries.swap_remove(at);
         if self.clients.get(&id).is_some_and(|held| held.contains(&position)) {
-            self.ask_again(id, &[position], false);
+            self.request_redelivery(id, &[position], false);
         }
     }
 
     /// K4: everybody is there and acknowledges all that it gets.
-    fn heal(&mut self) {
+    fn drain(&mut self) {
         self.retries.clear();
         (1..=CLIENTS).for_each(|id| self.join_as(id));
         for _ in 0..200 {
@@ -322,13 +322,13 @@ impl World {
     fn settle(&mut self) {
         loop {
             self.bed.drive();
-            self.note_published();
-            let heard = self.bed.hear();
+            self.record_published();
+            let handled = self.bed.next_event();
             self.check();
             match self.bed.sub.next_deadline() {
                 Some(at) if at <= self.bed.now.mono => self.bed.act(|sub, env| sub.on_deadline(env)),
-                Some(_) if !heard => self.bed.skip_time(20),
-                None if !heard => return,
+                Some(_) if !handled => self.bed.skip_time(20),
+                None if !handled => return,
                 _ => {}
             }
             self.check();
@@ -338,15 +338,15 @@ impl World {
 
 fn run(mode: &KeySharedMode, order: KeyOrder, seed: u64) {
     let mut world = World::new(mode.clone(), order, seed);
-    let mut healed = 0;
+    let mut drained = 0;
     while world.changes < CHANGES {
         world.step();
-        if world.changes / HEALED_EVERY > healed {
-            healed = world.changes / HEALED_EVERY;
-            world.heal();
+        if world.changes / DRAIN_EVERY > drained {
+            drained = world.changes / DRAIN_EVERY;
+            world.drain();
         }
     }
-    world.heal();
+    world.drain();
     assert!(world.delivered > CHANGES, "the run does something: {} deliveries", world.delivered);
     let stats = world.bed.sub.stats(&world.bed.log, world.bed.now);
     assert_eq!((stats.backlog.unacked_messages, stats.backlog.msg_in_replay), (0, 0));
@@ -355,15 +355,15 @@ fn run(mode: &KeySharedMode, order: KeyOrder, seed: u64) {
 
 #[test]
 fn keys_keep_their_order_while_32_consumers_come_and_go_10000_times() {
-    run(&KeySharedMode::AutoSplit, KeyOrder::Kept, 1);
+    run(&KeySharedMode::AutoSplit, KeyOrder::Strict, 1);
 }
 
 #[test]
 fn keys_keep_their_order_while_consumers_of_named_ranges_come_and_go() {
-    run(&KeySharedMode::Sticky(Vec::new()), KeyOrder::Kept, 2);
+    run(&KeySharedMode::Sticky(Vec::new()), KeyOrder::Strict, 2);
 }
 
 #[test]
 fn without_order_nothing_is_lost_while_consumers_come_and_go() {
-    run(&KeySharedMode::AutoSplit, KeyOrder::Waived, 3);
+    run(&KeySharedMode::AutoSplit, KeyOrder::Relaxed, 3);
 }

@@ -4,10 +4,10 @@
 
 mod checks;
 
-use super::tests_bed::{Bed, Cache, Draft, key};
+use super::tests_fixture::{Cache, Draft, Fixture, key};
 use super::{ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, MoveReply, SubType, SubscriptionOptions};
 use crate::io::{AdminId, ConnId};
-use crate::outbox::Speech;
+use crate::outbox::Protocol;
 use base::{Position, Rng};
 use managed::{AckSet, ManagedEvent, ReadError};
 use std::collections::BTreeMap;
@@ -22,17 +22,17 @@ const OPERATOR: ConnId = ConnId(99);
 
 /// What the model knows of an entry. Bits stand for messages.
 #[derive(Clone, Debug)]
-struct Known {
+struct ModelEntry {
     slot: u16,
     /// Entries of its slot go out in order, to one consumer at a time.
-    is_kept: bool,
+    is_ordered: bool,
     delayed: bool,
     all: u64,
     /// Not yet named in any acknowledgement.
-    unasked: u64,
+    unacked: u64,
     /// Not yet acknowledged durably, as far as clients were told.
     left: u64,
-    given_back: u32,
+    redelivered: u32,
     holder: Option<u64>,
 }
 
@@ -55,14 +55,14 @@ struct Setup {
 
 struct World {
     setup: Setup,
-    bed: Bed,
+    bed: Fixture,
     rng: Rng,
     clients: BTreeMap<u64, Client>,
-    entries: BTreeMap<Position, Known>,
+    entries: BTreeMap<Position, ModelEntry>,
     /// Drafts added and not yet persisted, oldest first.
     drafts: std::collections::VecDeque<Draft>,
     /// Acknowledgements under way: what each leaves over.
-    asking: BTreeMap<u64, Vec<(Position, u64)>>,
+    acks: BTreeMap<u64, Vec<(Position, u64)>>,
     /// Positions up to which operators acknowledged, oldest first.
     advancing: std::collections::VecDeque<Position>,
     resetting: bool,
@@ -77,18 +77,18 @@ impl World {
         let options = SubscriptionOptions {
             unacked_max_per_consumer: setup.unacked_max,
             unacked_max_per_subscription: setup.unacked_max * 3,
-            keeps_delays: true,
+            delayed_delivery: true,
         };
-        let mut bed = Bed::with(options, setup.cache);
-        bed.out.open_window(OPERATOR, Speech::Pulsar { version: 21, tls: false });
+        let mut fixture = Fixture::with(options, setup.cache);
+        fixture.out.open_window(OPERATOR, Protocol::Pulsar { version: 21, tls: false });
         Self {
             setup,
-            bed,
+            bed: fixture,
             rng: Rng::new(seed),
             clients: BTreeMap::new(),
             entries: BTreeMap::new(),
             drafts: std::collections::VecDeque::new(),
-            asking: BTreeMap::new(),
+            acks: BTreeMap::new(),
             advancing: std::collections::VecDeque::new(),
             resetting: false,
             active: None,
@@ -110,12 +110,12 @@ impl World {
         match self.rng.below(100) {
             0..12 => self.publish(),
             12..30 => self.bed.drive(),
-            30..52 => self.hear(),
+            30..52 => self.next_event(),
             52..57 => self.join(),
             57..59 => self.leave(),
             59..69 => self.flow(),
             69..83 => self.ack(),
-            83..88 => self.give_back(),
+            83..88 => self.redeliver(),
             88..92 => self.stall_or_unstall(),
             92..97 => self.pass_time(),
             97 => self.advance(),
@@ -144,7 +144,7 @@ impl World {
     }
 
     /// Lets the subscription hear of one outcome; now and then a read fails.
-    fn hear(&mut self) {
+    fn next_event(&mut self) {
         if let Some(ManagedEvent::ReadDone { read, result: Ok(entries) }) = self.bed.events.front()
             && self.rng.one_in(6)
         {
@@ -152,11 +152,11 @@ impl World {
             let result = Err(ReadError::Unavailable { position, reason: "a test".into() });
             self.bed.events[0] = ManagedEvent::ReadDone { read, result };
         }
-        self.note_readable();
-        self.bed.hear();
+        self.record_readable();
+        self.bed.next_event();
     }
 
-    fn note_persisted(&mut self, position: Position) {
+    fn record_persisted(&mut self, position: Position) {
         let draft = self.drafts.pop_front().expect("only drafts are persisted");
         let all = (1u64 << draft.batch.max(1)) - 1;
         let name = match draft.chunk {
@@ -164,15 +164,16 @@ impl World {
             None => draft.key.unwrap(),
         };
         let slot = sticky_key_slot(murmur3_32(name.as_bytes()));
-        let by_key = self.setup.kind == SubType::KeyShared && self.setup.order == KeyOrder::Kept;
-        let is_kept = by_key || draft.chunk.is_some();
+        let by_key = self.setup.kind == SubType::KeyShared && self.setup.order == KeyOrder::Strict;
+        let is_ordered = by_key || draft.chunk.is_some();
         let delayed = draft.deliver_at_ms.is_some();
-        let known = Known { slot, is_kept, delayed, all, unasked: all, left: all, given_back: 0, holder: None };
+        let known =
+            ModelEntry { slot, is_ordered, delayed, all, unacked: all, left: all, redelivered: 0, holder: None };
         self.entries.insert(position, known);
     }
 
     /// Entries become readable before the subscription hears of them.
-    fn note_readable(&mut self) {
+    fn record_readable(&mut self) {
         let news: Vec<Position> = self
             .bed
             .events
@@ -183,7 +184,7 @@ impl World {
             })
             .filter(|position| !self.entries.contains_key(position))
             .collect();
-        news.into_iter().for_each(|position| self.note_persisted(position));
+        news.into_iter().for_each(|position| self.record_persisted(position));
     }
 
     fn join(&mut self) {
@@ -201,7 +202,7 @@ impl World {
             key_shared: Some(KeySharedSpec { mode, order: self.setup.order })
                 .filter(|_| self.setup.kind == SubType::KeyShared),
             epoch: Some(0),
-            ..Bed::spec(id, self.setup.kind)
+            ..Fixture::spec(id, self.setup.kind)
         };
         let alone = self.clients.is_empty();
         let joined = self.bed.join(spec);
@@ -264,9 +265,9 @@ impl World {
 
     fn ack_each(&mut self, id: u64, named: Vec<(Position, u64)>) {
         let ids = named.iter().map(|(position, left)| with_set(*position, *left)).collect();
-        named.iter().for_each(|(position, left)| self.entries.get_mut(position).unwrap().unasked &= left);
+        named.iter().for_each(|(position, left)| self.entries.get_mut(position).unwrap().unacked &= left);
         let request = self.bed.send_ack(id, AckType::Individual, ids);
-        self.asking.insert(request, named);
+        self.acks.insert(request, named);
     }
 
     fn ack_up_to(&mut self, id: u64, position: Position) {
@@ -274,12 +275,12 @@ impl World {
         let left = if all > 1 && self.rng.one_in(2) { self.rng.next_u64() & all } else { 0 };
         let mut named: Vec<(Position, u64)> = self.entries.range(..position).map(|(p, _)| (*p, 0)).collect();
         named.push((position, left));
-        named.iter().for_each(|(position, left)| self.entries.get_mut(position).unwrap().unasked &= left);
+        named.iter().for_each(|(position, left)| self.entries.get_mut(position).unwrap().unacked &= left);
         let request = self.bed.send_ack(id, AckType::Cumulative, vec![with_set(position, left)]);
-        self.asking.insert(request, named);
+        self.acks.insert(request, named);
     }
 
-    fn give_back(&mut self) {
+    fn redeliver(&mut self) {
         let Some(id) = self.some_client() else { return };
         let mut command = CommandRedeliverUnacknowledgedMessages { consumer_id: id * 10, ..Default::default() };
         if self.is_single() {
@@ -292,12 +293,12 @@ impl World {
                 client.epoch -= 1;
             }
         } else {
-            let holds = |known: &&mut Known| known.holder == Some(id) && known.unasked > 0;
-            let all = self.rng.one_in(4) && self.entries.values().all(|k| k.holder != Some(id) || k.unasked > 0);
+            let holds = |known: &&mut ModelEntry| known.holder == Some(id) && known.unacked > 0;
+            let all = self.rng.one_in(4) && self.entries.values().all(|k| k.holder != Some(id) || k.unacked > 0);
             for (position, known) in &mut self.entries {
                 if holds(&known) && (all || self.rng.one_in(2)) {
                     known.holder = None;
-                    known.given_back += 1;
+                    known.redelivered += 1;
                     command.message_ids.push(message_id(*position));
                 }
             }
@@ -308,7 +309,7 @@ impl World {
                 command.message_ids.clear();
             }
         }
-        self.bed.say_give_back(id, &command);
+        self.bed.handle_redeliver(id, &command);
     }
 
     fn stall_or_unstall(&mut self) {
@@ -336,7 +337,7 @@ impl World {
     fn advance(&mut self) {
         let some: Vec<Position> = self.entries.keys().copied().take(20).collect();
         let Some(position) = self.rng.pick(&some).copied() else { return };
-        self.entries.range_mut(..=position).for_each(|(_, known)| known.unasked = 0);
+        self.entries.range_mut(..=position).for_each(|(_, known)| known.unacked = 0);
         self.advancing.push_back(position);
         self.bed.act(|sub, env| sub.expire_up_to(position, MoveReply::Admin(AdminId(1)), env));
     }
@@ -355,11 +356,11 @@ impl World {
         for (position, known) in &mut self.entries {
             let kept = partial.filter(|(next, _)| next == position).map_or(u64::MAX, |(_, kept)| kept);
             let left = if *position <= to { 0 } else { known.all & kept };
-            *known = Known { unasked: left, left, given_back: 0, holder: None, ..known.clone() };
+            *known = ModelEntry { unacked: left, left, redelivered: 0, holder: None, ..known.clone() };
         }
         let partial =
             next.and_then(|next| partial.map(|_| AckSet::from_wire(&[self.entries[&next].left.cast_signed()])));
-        self.asking.clear();
+        self.acks.clear();
         self.clients.clear();
         self.rewound(None);
         self.resetting = true;
@@ -376,7 +377,7 @@ impl World {
         }
         for _ in 0..200 {
             self.settle();
-            if self.bed.backlog() == 0 && self.asking.is_empty() && self.drafts.is_empty() {
+            if self.bed.backlog() == 0 && self.acks.is_empty() && self.drafts.is_empty() {
                 break;
             }
             for _ in 0..CLIENTS * 4 {
@@ -405,20 +406,20 @@ impl World {
         let stats = self.bed.sub.stats(&self.bed.log, self.bed.now);
         assert_eq!((stats.backlog.msg_backlog, stats.backlog.unacked_messages), (0, 0));
         assert_eq!((stats.backlog.msg_in_replay, stats.backlog.msg_delayed), (0, 0));
-        assert!(self.asking.is_empty(), "every acknowledgement is answered: {:?}", self.asking);
+        assert!(self.acks.is_empty(), "every acknowledgement is answered: {:?}", self.acks);
     }
 
     fn settle(&mut self) {
         for round in 0..20_000 {
             self.bed.drive();
-            let heard = !self.bed.events.is_empty();
-            self.hear();
+            let handled = !self.bed.events.is_empty();
+            self.next_event();
             self.check();
             let due = self.bed.sub.next_deadline();
             if due.is_some_and(|at| at <= self.bed.now.mono) {
                 self.bed.act(|sub, env| sub.on_deadline(env));
                 self.check();
-            } else if !heard {
+            } else if !handled {
                 self.bed.drive();
                 match due {
                     None if self.bed.events.is_empty() => return,
@@ -455,8 +456,8 @@ fn run(kind: SubType, order: KeyOrder, sticky: bool) {
         match seeded {
             Ok(count) => delivered += count,
             Err(cause) => {
-                let words = cause.downcast_ref::<String>().cloned().unwrap_or_default();
-                panic!("seed {seed} of {setup:?}: {words}");
+                let text = cause.downcast_ref::<String>().cloned().unwrap_or_default();
+                panic!("seed {seed} of {setup:?}: {text}");
             }
         }
     }
@@ -464,31 +465,31 @@ fn run(kind: SubType, order: KeyOrder, sticky: bool) {
 }
 
 #[test]
-fn random_runs_of_exclusive_consumers_keep_the_promises() {
-    run(SubType::Exclusive, KeyOrder::Kept, false);
+fn exclusive_matches_the_model() {
+    run(SubType::Exclusive, KeyOrder::Strict, false);
 }
 
 #[test]
-fn random_runs_of_failover_consumers_keep_the_promises() {
-    run(SubType::Failover, KeyOrder::Kept, false);
+fn failover_matches_the_model() {
+    run(SubType::Failover, KeyOrder::Strict, false);
 }
 
 #[test]
-fn random_runs_of_shared_consumers_keep_the_promises() {
-    run(SubType::Shared, KeyOrder::Kept, false);
+fn shared_matches_the_model() {
+    run(SubType::Shared, KeyOrder::Strict, false);
 }
 
 #[test]
-fn random_runs_of_key_shared_consumers_keep_the_promises() {
-    run(SubType::KeyShared, KeyOrder::Kept, false);
+fn key_shared_matches_the_model() {
+    run(SubType::KeyShared, KeyOrder::Strict, false);
 }
 
 #[test]
-fn random_runs_of_sticky_key_shared_consumers_keep_the_promises() {
-    run(SubType::KeyShared, KeyOrder::Kept, true);
+fn sticky_key_shared_matches_the_model() {
+    run(SubType::KeyShared, KeyOrder::Strict, true);
 }
 
 #[test]
-fn random_runs_of_key_shared_consumers_without_order_keep_the_promises() {
-    run(SubType::KeyShared, KeyOrder::Waived, false);
+fn out_of_order_key_shared_matches_the_model() {
+    run(SubType::KeyShared, KeyOrder::Relaxed, false);
 }

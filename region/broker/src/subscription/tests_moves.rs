@@ -1,14 +1,14 @@
 //! Seek, reset, skip, expiry, unsubscribe.
 
 use super::cursor_ops::ACK_OPS_MAX;
-use super::tests_bed::{Bed, Cache, Draft, OPTIONS, key};
+use super::tests_fixture::{Cache, Draft, Fixture, OPTIONS, key};
 use super::{MoveReply, SubType};
 use crate::admin_command::{AdminReply, Force};
-use crate::ask::AckedId;
-use crate::fact::Why;
+use crate::event::ErrorCode;
 use crate::io::{AdminId, ConnId};
-use crate::outbox::Note;
-use crate::outbox::Speech;
+use crate::outbox::Protocol;
+use crate::outbox::TopicEvent;
+use crate::request::AckedId;
 use base::Position;
 use managed::AckSet;
 use wire::commands::message_id;
@@ -19,8 +19,8 @@ const CLIENT: MoveReply = MoveReply::Client { conn: ConnId(1), request_id: 99 };
 const ADMIN: MoveReply = MoveReply::Admin(AdminId(7));
 
 /// What connections were told, in order, as short words.
-fn told(bed: &Bed) -> Vec<String> {
-    let words = |(conn, command): &(ConnId, wire::pulsar::BaseCommand)| {
+fn sent(fixture: &Fixture) -> Vec<String> {
+    let describe = |(conn, command): &(ConnId, wire::pulsar::BaseCommand)| {
         let what = match command.command.as_ref().unwrap() {
             Command::CloseConsumer(close) => format!("close {}", close.consumer_id),
             Command::Success(success) => format!("success {}", success.request_id),
@@ -29,248 +29,253 @@ fn told(bed: &Bed) -> Vec<String> {
         };
         format!("{} {what}", conn.0)
     };
-    bed.commands.iter().map(words).collect()
+    fixture.commands.iter().map(describe).collect()
 }
 
 #[test]
-fn a_reset_disconnects_everybody_before_success_and_reads_from_its_target() {
-    let mut bed = Bed::new();
-    bed.publish(10);
-    bed.consumer(1, SubType::Shared, 100);
-    bed.consumer(2, SubType::Shared, 100);
-    let acked = bed.published[..8].to_vec();
-    bed.ack(1, &acked);
-    bed.commands.clear();
-    bed.taken();
-    bed.reset(bed.published[3], None, CLIENT);
-    assert_eq!(told(&bed), vec!["1 close 10", "2 close 20"]);
+fn a_reset_disconnects_all_consumers_before_success_and_reads_from_its_target() {
+    let mut fixture = Fixture::new();
+    fixture.publish(10);
+    fixture.consumer(1, SubType::Shared, 100);
+    fixture.consumer(2, SubType::Shared, 100);
+    let acked = fixture.published[..8].to_vec();
+    fixture.ack(1, &acked);
+    fixture.commands.clear();
+    fixture.taken();
+    fixture.reset(fixture.published[3], None, CLIENT);
+    assert_eq!(sent(&fixture), vec!["1 close 10", "2 close 20"]);
     assert!(matches!(
-        bed.notes[..],
-        [Note::ConsumerGone { consumer_id: 10, .. }, Note::ConsumerGone { consumer_id: 20, .. }]
+        fixture.topic_events[..],
+        [TopicEvent::ConsumerGone { consumer_id: 10, .. }, TopicEvent::ConsumerGone { consumer_id: 20, .. }]
     ));
-    assert!(bed.sub.is_resetting() && !bed.sub.is_active());
-    bed.settle();
-    assert_eq!(told(&bed).last().unwrap(), "1 success 99");
-    assert!(!bed.sub.is_resetting());
-    bed.consumer(1, SubType::Shared, 100);
-    assert_eq!(bed.got(1), bed.published[4..]);
+    assert!(fixture.sub.is_resetting() && !fixture.sub.is_active());
+    fixture.settle();
+    assert_eq!(sent(&fixture).last().unwrap(), "1 success 99");
+    assert!(!fixture.sub.is_resetting());
+    fixture.consumer(1, SubType::Shared, 100);
+    assert_eq!(fixture.got(1), fixture.published[4..]);
 }
 
 #[test]
 fn a_consumer_that_returns_during_a_reset_is_served_after_success() {
     for kind in [SubType::Exclusive, SubType::Failover, SubType::Shared, SubType::KeyShared] {
-        let mut bed = Bed::new();
-        bed.publish(5);
-        bed.consumer(1, kind, 100);
-        bed.taken();
-        bed.reset(Position::EARLIEST, None, CLIENT);
-        bed.join(Bed::spec(1, kind)).unwrap();
-        bed.act(|sub, env| sub.handle_flow(key(1), 100, env)).unwrap();
-        bed.act(|sub, env| sub.wake(env));
-        assert_eq!(bed.got(1), vec![], "the cursor has not moved yet");
-        bed.settle();
-        assert_eq!(bed.got(1), bed.published);
-        assert!(told(&bed).contains(&"1 success 99".to_owned()));
+        let mut fixture = Fixture::new();
+        fixture.publish(5);
+        fixture.consumer(1, kind, 100);
+        fixture.taken();
+        fixture.reset(Position::EARLIEST, None, CLIENT);
+        fixture.join(Fixture::spec(1, kind)).unwrap();
+        fixture.act(|sub, env| sub.handle_flow(key(1), 100, env)).unwrap();
+        fixture.act(|sub, env| sub.wake(env));
+        assert_eq!(fixture.got(1), vec![], "the cursor has not moved yet");
+        fixture.settle();
+        assert_eq!(fixture.got(1), fixture.published);
+        assert!(sent(&fixture).contains(&"1 success 99".to_owned()));
     }
 }
 
 #[test]
 fn a_reset_into_a_batch_skips_its_first_messages() {
-    let mut bed = Bed::new();
-    bed.publish(2);
-    let batch = bed.publish_one(&Draft { batch: 4, ..Draft::default() });
-    bed.reset(bed.published[1], Some(AckSet::from_wire(&[0b1100])), ADMIN);
-    bed.settle();
-    assert!(matches!(bed.admin[..], [AdminReply::Done]));
-    bed.consumer(1, SubType::Exclusive, 100);
+    let mut fixture = Fixture::new();
+    fixture.publish(2);
+    let batch = fixture.publish_one(&Draft { batch: 4, ..Draft::default() });
+    fixture.reset(fixture.published[1], Some(AckSet::from_wire(&[0b1100])), ADMIN);
+    fixture.settle();
+    assert!(matches!(fixture.admin[..], [AdminReply::Done]));
+    fixture.consumer(1, SubType::Exclusive, 100);
     assert_eq!(
-        bed.delivered.iter().map(|d| (d.position, d.ack_set.clone())).collect::<Vec<_>>(),
+        fixture.delivered.iter().map(|d| (d.position, d.ack_set.clone())).collect::<Vec<_>>(),
         vec![(batch, vec![0b1100])]
     );
 }
 
 #[test]
 fn expiry_during_a_reset_into_a_batch_acknowledges_nothing_else() {
-    let mut bed = Bed::new();
-    bed.publish(6);
-    bed.reset(bed.published[0], Some(AckSet::default()), ADMIN);
-    bed.drive();
-    let up_to = bed.published[3];
-    bed.act(|sub, env| sub.expire_up_to(up_to, MoveReply::Nobody, env));
-    bed.settle();
-    assert_eq!((bed.mark_delete(), bed.backlog()), (bed.published[3], 2));
+    let mut fixture = Fixture::new();
+    fixture.publish(6);
+    fixture.reset(fixture.published[0], Some(AckSet::default()), ADMIN);
+    fixture.drive();
+    let up_to = fixture.published[3];
+    fixture.act(|sub, env| sub.expire_up_to(up_to, MoveReply::Ignore, env));
+    fixture.settle();
+    assert_eq!((fixture.mark_delete(), fixture.backlog()), (fixture.published[3], 2));
 }
 
 #[test]
-fn a_second_reset_waits_its_turn() {
-    let mut bed = Bed::new();
-    bed.publish(2);
-    bed.reset(Position::EARLIEST, None, ADMIN);
-    bed.out.open_window(ConnId(1), Speech::Pulsar { version: 21, tls: false });
-    bed.reset(Position::EARLIEST, None, CLIENT);
+fn a_concurrent_reset_is_rejected() {
+    let mut fixture = Fixture::new();
+    fixture.publish(2);
+    fixture.reset(Position::EARLIEST, None, ADMIN);
+    fixture.out.open_window(ConnId(1), Protocol::Pulsar { version: 21, tls: false });
+    fixture.reset(Position::EARLIEST, None, CLIENT);
     assert!(
-        told(&bed)[0].starts_with("1 error 99 Error when resetting subscription: subscription 'sub' is being reset")
+        sent(&fixture)[0]
+            .starts_with("1 error 99 Error when resetting subscription: subscription 'sub' is being reset")
     );
-    bed.settle();
-    assert!(matches!(bed.admin[..], [AdminReply::Done]));
+    fixture.settle();
+    assert!(matches!(fixture.admin[..], [AdminReply::Done]));
 }
 
 #[test]
 fn acknowledgements_from_before_a_reset_do_not_touch_what_comes_after() {
-    let mut bed = Bed::new();
-    bed.publish(30);
-    bed.consumer(1, SubType::Shared, 100);
-    for position in bed.published.clone() {
-        bed.send_ack(1, AckType::Individual, vec![message_id(position)]);
+    let mut fixture = Fixture::new();
+    fixture.publish(30);
+    fixture.consumer(1, SubType::Shared, 100);
+    for position in fixture.published.clone() {
+        fixture.send_ack(1, AckType::Individual, vec![message_id(position)]);
     }
-    bed.reset(Position::EARLIEST, None, CLIENT);
-    bed.settle();
-    assert_eq!(bed.backlog(), 30);
-    bed.taken();
-    bed.consumer(1, SubType::Shared, 100);
-    assert_eq!(bed.got(1), bed.published);
+    fixture.reset(Position::EARLIEST, None, CLIENT);
+    fixture.settle();
+    assert_eq!(fixture.backlog(), 30);
+    fixture.taken();
+    fixture.consumer(1, SubType::Shared, 100);
+    assert_eq!(fixture.got(1), fixture.published);
 }
 
 #[test]
 fn a_reset_starts_redelivery_counts_anew() {
-    let mut bed = Bed::new();
-    bed.publish(2);
-    bed.consumer(1, SubType::Shared, 2);
-    bed.give_back(1, &[]);
-    bed.reset(Position::EARLIEST, None, CLIENT);
-    bed.settle();
-    bed.taken();
-    bed.consumer(1, SubType::Shared, 2);
-    assert!(bed.delivered.iter().all(|d| d.redeliveries == 0));
+    let mut fixture = Fixture::new();
+    fixture.publish(2);
+    fixture.consumer(1, SubType::Shared, 2);
+    fixture.redeliver(1, &[]);
+    fixture.reset(Position::EARLIEST, None, CLIENT);
+    fixture.settle();
+    fixture.taken();
+    fixture.consumer(1, SubType::Shared, 2);
+    assert!(fixture.delivered.iter().all(|d| d.redeliveries == 0));
 }
 
 #[test]
 fn skipping_counts_only_entries_that_are_not_acknowledged() {
-    let mut bed = Bed::new();
-    bed.publish(20);
-    bed.consumer(1, SubType::Shared, 100);
-    let all = bed.published.clone();
-    bed.ack(1, &[all[1], all[2], all[8], all[9]]);
+    let mut fixture = Fixture::new();
+    fixture.publish(20);
+    fixture.consumer(1, SubType::Shared, 100);
+    let all = fixture.published.clone();
+    fixture.ack(1, &[all[1], all[2], all[8], all[9]]);
     for (nth, expected) in [(1, 0), (2, 3), (6, 7), (7, 10), (16, 19)] {
-        assert_eq!(bed.sub.nth_unacked(nth, &bed.log), Some(all[expected]), "the {nth}th");
+        assert_eq!(fixture.sub.nth_unacked(nth, &fixture.log), Some(all[expected]), "the {nth}th");
     }
-    assert_eq!((bed.sub.nth_unacked(17, &bed.log), bed.sub.nth_unacked(0, &bed.log)), (None, None));
-    bed.act(|sub, env| sub.skip(7, ADMIN, env));
-    bed.settle();
-    assert_eq!((bed.mark_delete(), bed.backlog()), (all[10], 9));
-    assert_eq!(bed.sub.stats(&bed.log, bed.now).backlog.unacked_messages, 9, "what was skipped lies with nobody");
-    bed.act(|sub, env| sub.skip(u64::MAX, ADMIN, env));
-    bed.settle();
-    assert_eq!(bed.backlog(), 0);
-    assert_eq!(bed.admin.len(), 2);
+    assert_eq!((fixture.sub.nth_unacked(17, &fixture.log), fixture.sub.nth_unacked(0, &fixture.log)), (None, None));
+    fixture.act(|sub, env| sub.skip(7, ADMIN, env));
+    fixture.settle();
+    assert_eq!((fixture.mark_delete(), fixture.backlog()), (all[10], 9));
+    assert_eq!(
+        fixture.sub.stats(&fixture.log, fixture.now).backlog.unacked_messages,
+        9,
+        "what was skipped lies with nobody"
+    );
+    fixture.act(|sub, env| sub.skip(u64::MAX, ADMIN, env));
+    fixture.settle();
+    assert_eq!(fixture.backlog(), 0);
+    assert_eq!(fixture.admin.len(), 2);
 }
 
 #[test]
-fn expiry_acknowledges_and_counts_and_disconnects_nobody() {
-    let mut bed = Bed::new();
-    bed.publish(10);
-    bed.consumer(1, SubType::Shared, 4);
-    let all = bed.published.clone();
-    bed.ack(1, &[all[2]]);
-    bed.act(|sub, env| sub.expire_up_to(all[5], MoveReply::Nobody, env));
-    bed.settle();
-    let stats = bed.sub.stats(&bed.log, bed.now);
+fn expiry_acknowledges_and_counts_without_disconnecting() {
+    let mut fixture = Fixture::new();
+    fixture.publish(10);
+    fixture.consumer(1, SubType::Shared, 4);
+    let all = fixture.published.clone();
+    fixture.ack(1, &[all[2]]);
+    fixture.act(|sub, env| sub.expire_up_to(all[5], MoveReply::Ignore, env));
+    fixture.settle();
+    let stats = fixture.sub.stats(&fixture.log, fixture.now);
     assert_eq!((stats.traffic.total_msg_expired, stats.backlog.unacked_messages), (5, 0));
-    assert_eq!(stats.times.last_expire_timestamp, bed.now.wall_ms);
-    assert_eq!(bed.sub.consumer_count(), 1);
-    bed.taken();
-    bed.flow(1, 100);
-    assert_eq!(bed.got(1), all[6..]);
+    assert_eq!(stats.times.last_expire_timestamp, fixture.now.wall_ms);
+    assert_eq!(fixture.sub.consumer_count(), 1);
+    fixture.taken();
+    fixture.flow(1, 100);
+    assert_eq!(fixture.got(1), all[6..]);
 }
 
 #[test]
 fn a_mark_delete_beyond_the_log_stops_at_its_end() {
-    let mut bed = Bed::new();
-    bed.publish(3);
-    bed.consumer(1, SubType::Exclusive, 1);
-    bed.act(|sub, env| sub.mark_delete_to(Position::LATEST, ADMIN, env));
-    bed.settle();
-    assert_eq!((bed.mark_delete(), bed.backlog()), (bed.published[2], 0));
-    bed.publish(1);
-    bed.flow(1, 5);
-    assert_eq!(bed.got(1), vec![bed.published[0], bed.published[3]]);
+    let mut fixture = Fixture::new();
+    fixture.publish(3);
+    fixture.consumer(1, SubType::Exclusive, 1);
+    fixture.act(|sub, env| sub.mark_delete_to(Position::LATEST, ADMIN, env));
+    fixture.settle();
+    assert_eq!((fixture.mark_delete(), fixture.backlog()), (fixture.published[2], 0));
+    fixture.publish(1);
+    fixture.flow(1, 5);
+    assert_eq!(fixture.got(1), vec![fixture.published[0], fixture.published[3]]);
 }
 
 #[test]
-fn only_a_sole_consumer_may_unsubscribe_unless_it_insists() {
-    let mut bed = Bed::new();
-    bed.consumer(1, SubType::Shared, 0);
-    assert_eq!(bed.sub.can_unsubscribe(key(1), Force::No), Ok(()));
-    assert_eq!(bed.sub.can_unsubscribe(key(2), Force::Yes).unwrap_err().message, "Consumer not found");
-    bed.consumer(2, SubType::Shared, 0);
-    assert_eq!(bed.sub.can_unsubscribe(key(1), Force::No).unwrap_err().why, Why::Invalid);
-    assert_eq!(bed.sub.can_unsubscribe(key(1), Force::Yes), Ok(()));
+fn only_a_sole_consumer_may_unsubscribe_without_force() {
+    let mut fixture = Fixture::new();
+    fixture.consumer(1, SubType::Shared, 0);
+    assert_eq!(fixture.sub.can_unsubscribe(key(1), Force::No), Ok(()));
+    assert_eq!(fixture.sub.can_unsubscribe(key(2), Force::Yes).unwrap_err().message, "Consumer not found");
+    fixture.consumer(2, SubType::Shared, 0);
+    assert_eq!(fixture.sub.can_unsubscribe(key(1), Force::No).unwrap_err().code, ErrorCode::Invalid);
+    assert_eq!(fixture.sub.can_unsubscribe(key(1), Force::Yes), Ok(()));
 }
 
 #[test]
 fn disconnecting_all_closes_every_consumer_and_keeps_the_backlog() {
-    let mut bed = Bed::new();
-    bed.publish(3);
-    bed.consumer(1, SubType::KeyShared, 10);
-    bed.consumer(2, SubType::KeyShared, 10);
-    bed.commands.clear();
-    bed.act(|sub, env| sub.disconnect_all(env));
-    assert_eq!(told(&bed), vec!["1 close 10", "2 close 20"]);
-    assert_eq!((bed.sub.consumer_count(), bed.backlog(), bed.sub.next_deadline()), (0, 3, None));
-    bed.taken();
-    bed.consumer(3, SubType::Exclusive, 10);
-    assert_eq!(bed.got(3), bed.published);
+    let mut fixture = Fixture::new();
+    fixture.publish(3);
+    fixture.consumer(1, SubType::KeyShared, 10);
+    fixture.consumer(2, SubType::KeyShared, 10);
+    fixture.commands.clear();
+    fixture.act(|sub, env| sub.disconnect_all(env));
+    assert_eq!(sent(&fixture), vec!["1 close 10", "2 close 20"]);
+    assert_eq!((fixture.sub.consumer_count(), fixture.backlog(), fixture.sub.next_deadline()), (0, 3, None));
+    fixture.taken();
+    fixture.consumer(3, SubType::Exclusive, 10);
+    assert_eq!(fixture.got(3), fixture.published);
 }
 
 #[test]
-fn a_read_that_ends_while_the_subscription_is_paused_delivers_nothing_and_is_made_up_for() {
+fn a_read_completed_while_paused_is_repeated_on_resume() {
     for kind in [SubType::Exclusive, SubType::Shared, SubType::KeyShared] {
-        let mut bed = Bed::with(OPTIONS, Cache::Cold);
-        bed.publish(20);
-        bed.consumer(1, kind, 0);
-        bed.act(|sub, env| sub.handle_flow(key(1), 100, env)).unwrap();
-        assert!(bed.got(1).is_empty(), "a read is under way");
-        bed.act(|sub, env| sub.set_paused(true, env));
-        bed.settle();
-        assert!(bed.got(1).is_empty());
-        bed.act(|sub, env| sub.set_paused(false, env));
-        bed.settle();
-        assert_eq!(bed.got(1), bed.published);
+        let mut fixture = Fixture::with(OPTIONS, Cache::Cold);
+        fixture.publish(20);
+        fixture.consumer(1, kind, 0);
+        fixture.act(|sub, env| sub.handle_flow(key(1), 100, env)).unwrap();
+        assert!(fixture.got(1).is_empty(), "a read is under way");
+        fixture.act(|sub, env| sub.set_paused(true, env));
+        fixture.settle();
+        assert!(fixture.got(1).is_empty());
+        fixture.act(|sub, env| sub.set_paused(false, env));
+        fixture.settle();
+        assert_eq!(fixture.got(1), fixture.published);
     }
 }
 
 #[test]
 fn a_skip_that_a_busy_log_refused_does_not_undo_the_reset_behind_it() {
-    let mut bed = Bed::with(OPTIONS, Cache::Busy);
-    bed.publish(10);
-    bed.consumer(1, SubType::Shared, 100);
+    let mut fixture = Fixture::with(OPTIONS, Cache::Busy);
+    fixture.publish(10);
+    fixture.consumer(1, SubType::Shared, 100);
     for index in 0..3 {
-        bed.send_ack(1, AckType::Individual, vec![message_id(bed.published[index])]);
+        fixture.send_ack(1, AckType::Individual, vec![message_id(fixture.published[index])]);
     }
-    bed.act(|sub, env| sub.skip(2, ADMIN, env));
-    bed.drive();
-    while bed.hear() {}
-    assert!(bed.admin.is_empty() && !bed.sub.ops.is_idle(), "the log was busy: the skip is tried again");
-    bed.reset(Position::EARLIEST, None, CLIENT);
-    bed.settle();
-    bed.pass(100);
-    assert_eq!((bed.admin.len(), bed.backlog()), (1, 10), "CursorOps I4");
-    assert_eq!(told(&bed).last().unwrap(), "1 success 99");
+    fixture.act(|sub, env| sub.skip(2, ADMIN, env));
+    fixture.drive();
+    while fixture.next_event() {}
+    assert!(fixture.admin.is_empty() && !fixture.sub.ops.is_idle(), "the log was busy: the skip is tried again");
+    fixture.reset(Position::EARLIEST, None, CLIENT);
+    fixture.settle();
+    fixture.advance(100);
+    assert_eq!((fixture.admin.len(), fixture.backlog()), (1, 10), "CursorOps I4");
+    assert_eq!(sent(&fixture).last().unwrap(), "1 success 99");
 }
 
 #[test]
-fn whoever_acknowledges_without_a_consumer_hears_that_a_reset_was_faster() {
-    let mut bed = Bed::new();
-    bed.publish(ACK_OPS_MAX + 1);
-    bed.consumer(1, SubType::Shared, 100);
+fn a_reset_fails_a_queued_ack_without_a_consumer() {
+    let mut fixture = Fixture::new();
+    fixture.publish(ACK_OPS_MAX + 1);
+    fixture.consumer(1, SubType::Shared, 100);
     for index in 0..ACK_OPS_MAX {
-        bed.send_ack(1, AckType::Individual, vec![message_id(bed.published[index])]);
+        fixture.send_ack(1, AckType::Individual, vec![message_id(fixture.published[index])]);
     }
-    let last = AckedId { position: bed.published[ACK_OPS_MAX], left: Vec::new() };
-    bed.act(|sub, env| sub.handle_ack_for(&[last], CLIENT, env));
-    bed.commands.clear();
-    bed.reset(Position::EARLIEST, None, ADMIN);
-    assert_eq!(told(&bed), ["1 close 10", "1 error 99 the subscription is being reset"]);
-    bed.settle();
-    assert_eq!(bed.backlog(), bed.published.len() as u64);
+    let last = AckedId { position: fixture.published[ACK_OPS_MAX], ack_set: Vec::new() };
+    fixture.act(|sub, env| sub.handle_ack_for(&[last], CLIENT, env));
+    fixture.commands.clear();
+    fixture.reset(Position::EARLIEST, None, ADMIN);
+    assert_eq!(sent(&fixture), ["1 close 10", "1 error 99 the subscription is being reset"]);
+    fixture.settle();
+    assert_eq!(fixture.backlog(), fixture.published.len() as u64);
 }

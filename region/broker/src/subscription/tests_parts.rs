@@ -3,11 +3,11 @@
 use super::consumer::ConsumerKey;
 use super::key_shared::{KeyRanges, RangeError, SlotRange};
 use super::pending::{Pending, PendingEntry, RedeliveryCounts};
+use super::rebalance::RANGES_MAX;
 use super::replay::{Delayed, Replay};
-use super::roster::Readiness::{Exhausted, Ready};
-use super::roster::{Roster, TURN_ENTRIES_MAX};
-use super::shares::RANGES_MAX;
-use super::tests_bed::key;
+use super::round_robin::Readiness::{Exhausted, Ready};
+use super::round_robin::{RoundRobin, TURN_ENTRIES_MAX};
+use super::tests_fixture::key;
 use base::{LedgerId, Position};
 use proptest::prelude::{prop_assert, prop_assert_eq, proptest};
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,7 +42,7 @@ fn every_consumer_has_an_even_share_however_many_come() {
     let mut ranges = KeyRanges::new();
     for n in 1..=100 {
         let before = ranges.clone();
-        ranges.share_with(key(n)).unwrap();
+        ranges.add_auto(key(n)).unwrap();
         assert!(off_percent(shares(&ranges).into_values()) <= 2.1, "{n} consumers: {:?}", shares(&ranges));
         let mean = 65536 / usize::try_from(n).unwrap();
         assert!(moved(&before, &ranges) <= mean + 1, "consumer {n} takes its share and no more");
@@ -53,7 +53,7 @@ fn every_consumer_has_an_even_share_however_many_come() {
 fn even_shares_of_slots_are_even_shares_of_real_keys() {
     for consumers in [3, 8, 16, 32] {
         let mut ranges = KeyRanges::new();
-        (1..=consumers).for_each(|n| drop(ranges.share_with(key(n)).unwrap()));
+        (1..=consumers).for_each(|n| drop(ranges.add_auto(key(n)).unwrap()));
         let mut keys: BTreeMap<ConsumerKey, u32> = BTreeMap::new();
         for n in 0..10_000 {
             let slot = sticky_key_slot(murmur3_32(format!("order-{n}").as_bytes()));
@@ -65,19 +65,19 @@ fn even_shares_of_slots_are_even_shares_of_real_keys() {
 }
 
 #[test]
-fn who_leaves_is_replaced_without_moving_anything_of_others() {
+fn a_leave_moves_no_slots_of_other_consumers() {
     let mut ranges = KeyRanges::new();
-    (1..=33).for_each(|n| drop(ranges.share_with(key(n)).unwrap()));
+    (1..=33).for_each(|n| drop(ranges.add_auto(key(n)).unwrap()));
     for n in [17, 1, 33, 8] {
         let before = ranges.clone();
-        ranges.share_out(key(n));
+        ranges.remove_auto(key(n));
         assert_eq!(moved(&before, &ranges), 0);
         assert!(off_percent(shares(&ranges).into_values()) <= 2.1);
     }
     let alone = key(2);
-    (3..=32).for_each(|n| drop(ranges.share_out(key(n))));
+    (3..=32).for_each(|n| drop(ranges.remove_auto(key(n))));
     assert_eq!(ranges.iter().collect::<Vec<_>>(), vec![(SlotRange { start: 0, end: u16::MAX }, alone)]);
-    ranges.share_out(alone);
+    ranges.remove_auto(alone);
     assert_eq!(ranges.owner(5), None);
 }
 
@@ -88,7 +88,7 @@ fn the_ranges_that_move_per_consumer_do_not_grow_with_their_number_and_shares_st
     for step in 1..2 * count {
         let consumers = if step <= count { step } else { 2 * count - step };
         moved +=
-            if step <= count { ranges.share_with(key(step)).unwrap() } else { ranges.share_out(key(step - count)) }
+            if step <= count { ranges.add_auto(key(step)).unwrap() } else { ranges.remove_auto(key(step - count)) }
                 .len();
         if step % 100 == 0 {
             let mean = 65536.0 / consumers as f64;
@@ -103,18 +103,18 @@ fn the_ranges_that_move_per_consumer_do_not_grow_with_their_number_and_shares_st
 #[test]
 fn sticky_ranges_are_refused_with_the_rule_that_they_break() {
     let mut ranges = KeyRanges::new();
-    assert_eq!(ranges.stick(key(1), &[]), Err(RangeError::NoRange));
-    assert_eq!(ranges.stick(key(1), &[(5, 4)]), Err(RangeError::Malformed { start: 5, end: 4 }));
-    assert_eq!(ranges.stick(key(1), &[(0, 65536)]), Err(RangeError::Malformed { start: 0, end: 65536 }));
-    assert_eq!(ranges.stick(key(1), &[(-1, 4)]), Err(RangeError::Malformed { start: -1, end: 4 }));
-    ranges.stick(key(1), &[(10, 20), (30, 40)]).unwrap();
+    assert_eq!(ranges.add_sticky(key(1), &[]), Err(RangeError::NoRange));
+    assert_eq!(ranges.add_sticky(key(1), &[(5, 4)]), Err(RangeError::Malformed { start: 5, end: 4 }));
+    assert_eq!(ranges.add_sticky(key(1), &[(0, 65536)]), Err(RangeError::Malformed { start: 0, end: 65536 }));
+    assert_eq!(ranges.add_sticky(key(1), &[(-1, 4)]), Err(RangeError::Malformed { start: -1, end: 4 }));
+    ranges.add_sticky(key(1), &[(10, 20), (30, 40)]).unwrap();
     let overlap = |start, end, with_start, with_end| Err(RangeError::Overlap { start, end, with_start, with_end });
-    assert_eq!(ranges.stick(key(2), &[(0, 5), (20, 25)]), overlap(20, 25, 10, 20));
-    assert_eq!(ranges.stick(key(2), &[(0, 65535)]), overlap(0, 65535, 30, 40));
-    assert_eq!(ranges.stick(key(2), &[(50, 60), (55, 70)]), overlap(55, 70, 50, 60));
+    assert_eq!(ranges.add_sticky(key(2), &[(0, 5), (20, 25)]), overlap(20, 25, 10, 20));
+    assert_eq!(ranges.add_sticky(key(2), &[(0, 65535)]), overlap(0, 65535, 30, 40));
+    assert_eq!(ranges.add_sticky(key(2), &[(50, 60), (55, 70)]), overlap(55, 70, 50, 60));
     assert!(!ranges.by_owner().contains_key(&key(2)), "a refused consumer owns nothing");
     assert_eq!((ranges.owner(20), ranges.owner(21), ranges.owner(0)), (Some(key(1)), None, None));
-    ranges.unstick(key(1));
+    ranges.remove_sticky(key(1));
     assert_eq!(ranges.iter().count(), 0);
 }
 
@@ -126,10 +126,10 @@ proptest! {
         let (mut ranges, mut members) = (KeyRanges::new(), BTreeSet::new());
         for (consumer, op) in ops {
             if op > 1 && members.insert(consumer) {
-                ranges.share_with(key(consumer)).unwrap();
+                ranges.add_auto(key(consumer)).unwrap();
             } else if op <= 1 {
                 members.remove(&consumer);
-                ranges.share_out(key(consumer));
+                ranges.remove_auto(key(consumer));
             }
             let shares = shares(&ranges);
             prop_assert_eq!(shares.keys().copied().collect::<Vec<_>>(), members.iter().map(|n| key(*n)).collect::<Vec<_>>());
@@ -152,7 +152,7 @@ proptest! {
         let mut owners: BTreeMap<u16, u64> = BTreeMap::new();
         for (consumer, named) in ops {
             if owners.values().any(|owner| *owner == consumer) {
-                ranges.unstick(key(consumer));
+                ranges.remove_sticky(key(consumer));
                 owners.retain(|_, owner| *owner != consumer);
                 continue;
             }
@@ -160,7 +160,7 @@ proptest! {
             let slots: Vec<u16> = named.iter().flat_map(|(s, e)| *s..=*e).map(|slot| u16::try_from(slot).unwrap()).collect();
             let distinct: BTreeSet<u16> = slots.iter().copied().collect();
             let fits = !named.is_empty() && distinct.len() == slots.len() && slots.iter().all(|s| !owners.contains_key(s));
-            prop_assert_eq!(ranges.stick(key(consumer), &named).is_ok(), fits);
+            prop_assert_eq!(ranges.add_sticky(key(consumer), &named).is_ok(), fits);
             if fits {
                 owners.extend(slots.iter().map(|slot| (*slot, consumer)));
             }
@@ -234,46 +234,46 @@ proptest! {
 }
 
 #[test]
-fn the_roster_goes_round_within_the_highest_priority_that_can_take() {
-    let mut roster = Roster::default();
-    roster.add(key(1), 0);
-    roster.add(key(2), 0);
-    roster.add(key(3), 1);
+fn round_robin_serves_the_highest_ready_priority() {
+    let mut rotation = RoundRobin::default();
+    rotation.add(key(1), 0);
+    rotation.add(key(2), 0);
+    rotation.add(key(3), 1);
     let mut rounds = Vec::new();
     for _ in 0..4 {
-        rounds.push(roster.pick(|_| Ready).unwrap());
-        roster.end_turn();
+        rounds.push(rotation.pick(|_| Ready).unwrap());
+        rotation.end_turn();
     }
     assert_eq!(rounds, vec![key(1), key(2), key(1), key(2)]);
     let only_third = |k| if k == key(3) { Ready } else { Exhausted };
-    assert_eq!(roster.pick(only_third), Some(key(3)), "a lower priority gets what nobody above can take");
-    assert_eq!(roster.pick(|_| Exhausted), None);
+    assert_eq!(rotation.pick(only_third), Some(key(3)), "a lower priority gets what nobody above can take");
+    assert_eq!(rotation.pick(|_| Exhausted), None);
 }
 
 #[test]
-fn a_turn_lasts_so_many_entries_at_most() {
-    let mut roster = Roster::default();
-    roster.add(key(1), 0);
-    roster.add(key(2), 0);
-    let picked: Vec<ConsumerKey> = (0..TURN_ENTRIES_MAX * 2).map(|_| roster.pick(|_| Ready).unwrap()).collect();
+fn a_turn_has_a_bounded_number_of_entries() {
+    let mut rotation = RoundRobin::default();
+    rotation.add(key(1), 0);
+    rotation.add(key(2), 0);
+    let picked: Vec<ConsumerKey> = (0..TURN_ENTRIES_MAX * 2).map(|_| rotation.pick(|_| Ready).unwrap()).collect();
     let turn = TURN_ENTRIES_MAX as usize;
     assert!(picked[..turn].iter().all(|k| *k == key(1)) && picked[turn..].iter().all(|k| *k == key(2)));
 }
 
 #[test]
-fn a_roster_that_loses_members_still_serves_the_rest() {
-    let mut roster = Roster::default();
-    (1..=3).for_each(|n| roster.add(key(n), 0));
-    roster.pick(|_| Ready);
-    roster.end_turn();
-    roster.pick(|_| Ready);
-    roster.end_turn();
-    roster.remove(key(3));
-    assert_eq!(roster.pick(|_| Ready), Some(key(1)));
-    roster.remove(key(1));
-    assert_eq!(roster.pick(|_| Ready), Some(key(2)));
-    roster.remove(key(2));
-    assert_eq!(roster.pick(|_| Ready), None);
+fn round_robin_continues_after_removals() {
+    let mut rotation = RoundRobin::default();
+    (1..=3).for_each(|n| rotation.add(key(n), 0));
+    rotation.pick(|_| Ready);
+    rotation.end_turn();
+    rotation.pick(|_| Ready);
+    rotation.end_turn();
+    rotation.remove(key(3));
+    assert_eq!(rotation.pick(|_| Ready), Some(key(1)));
+    rotation.remove(key(1));
+    assert_eq!(rotation.pick(|_| Ready), Some(key(2)));
+    rotation.remove(key(2));
+    assert_eq!(rotation.pick(|_| Ready), None);
 }
 
 #[test]
@@ -292,7 +292,7 @@ fn delayed_entries_come_in_the_order_in_which_they_are_due() {
 }
 
 #[test]
-fn redelivery_counts_leave_with_the_acknowledgement() {
+fn redelivery_counts_are_dropped_on_acknowledgement() {
     let mut counts = RedeliveryCounts::default();
     counts.increment(at(1));
     counts.increment(at(1));

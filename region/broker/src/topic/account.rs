@@ -5,15 +5,15 @@
 //!
 //! **Invariants**
 //! - I1  nothing is trimmed that the mark does not cover, or that is owed.
-//! - I2  a log is deleted when its mark says that all of it is counted and nothing is stored, or after [`DELETE_WITHIN`].
+//! - I2  a log is deleted when its mark says that all of it is counted and nothing is stored, or after [`DELETE_TIMEOUT`].
 //! - I3  a ledger whose bytes recovery has estimated is measured before the mark passes it: from the mark's on, entry by entry.
 //!
 //! **Not here**  What marks and claims are (`accounting::mark`), counting acknowledgements (`accounting::outflow`).
 
 use crate::accounting::Amount;
-use crate::accounting::accountant::{Accountant, Ended};
-use crate::accounting::mark::{Balance, Claim, Mark, Passed, Standing, Verdict};
-use crate::accounting::outflow::{Log, Note, Span};
+use crate::accounting::accountant::{Accountant, UnloadedTopic};
+use crate::accounting::mark::{LogSummary, MarkUpdate, OutflowTotals, PendingUsage, UpdateOutcome, UsageMark};
+use crate::accounting::outflow::{LogAccess, OutflowRecord, Span};
 use crate::accounting::sweep::Sweep;
 use crate::io::BrokerEffect;
 use crate::topic::{Phase, Topic, TopicEnv};
@@ -23,7 +23,7 @@ use meta_api::{MetaResponse, Write};
 use std::time::Duration;
 use wire::stored::StoredHead;
 
-const DELETE_WITHIN: Duration = Duration::from_secs(3);
+const DELETE_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// After so many reads in a row that failed, the rest of the ledger stays uncounted: it would hold trimming back for ever.
 const FAILURES_MAX: u32 = 300;
@@ -33,43 +33,43 @@ const READ_BYTES: u64 = 1 << 20;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Stage {
     #[default]
-    Shut,
+    Inactive,
     AwaitsMark,
-    Behind,
+    CatchingUp,
     Current,
 }
 
 /// What the accountant knows of the topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Listed {
+enum WriteState {
     #[default]
-    No,
-    Soon,
-    Now,
+    Idle,
+    Scheduled,
+    Urgent,
     /// Its claim is under way.
-    Sent,
+    InFlight,
 }
 
 /// Of one topic.
 #[derive(Debug, Default)]
 pub(crate) struct Account {
-    balance: Balance,
+    pending: PendingUsage,
     stage: Stage,
-    listed: Listed,
+    write: WriteState,
     /// Somebody waits for the next claim.
-    is_hurried: bool,
+    is_urgent: bool,
     /// It was loaded by a sweep, and nobody has come since.
-    pub is_visit: bool,
+    pub is_sweep_load: bool,
     /// The log was deleted before its mark said so.
-    leaves_mark: bool,
+    keeps_mark: bool,
     /// A version of the log's record with which a claim was refused.
-    outdated: u64,
-    work: Option<Box<Work>>,
+    outdated_version: u64,
+    work: Option<Box<AccountWork>>,
 }
 
 /// What few topics do at a time.
 #[derive(Debug, Default)]
-struct Work {
+struct AccountWork {
     /// What former owners stored and is not counted; before the mark is known, all of it.
     gap: Option<Span>,
     /// The ledger in which the gap begins, and its bytes before that (I3).
@@ -85,17 +85,17 @@ struct Work {
 impl Account {
     /// An entry became durable.
     pub(super) fn count_stored(&mut self, position: Position, head: &StoredHead, bytes: u64) {
-        self.balance.position = position;
+        self.pending.position = position;
         self.count_in(head, bytes);
     }
 
     fn count_in(&mut self, head: &StoredHead, bytes: u64) {
-        let sum = if head.origin.is_some() { &mut self.balance.replicated } else { &mut self.balance.published };
+        let sum = if head.origin.is_some() { &mut self.pending.replicated } else { &mut self.pending.published };
         *sum += Amount(head.messages.into(), bytes);
     }
 
-    pub(super) fn hurry(&mut self) {
-        self.is_hurried = true;
+    pub(super) fn request_flush(&mut self) {
+        self.is_urgent = true;
     }
 
     pub(crate) fn is_current(&self) -> bool {
@@ -112,11 +112,11 @@ impl Topic {
 
     /// The log is open, and nothing was added or acknowledged yet.
     pub(super) fn open_account(&mut self, env: &mut TopicEnv<'_>) {
-        if let Some(note) = Note::durable(&self.ledger) {
-            (self.outflow.may_owe, self.outflow.note) = (note.oldest_owed().is_some(), note);
+        if let Some(record) = OutflowRecord::durable(&self.ledger) {
+            (self.outflow.may_owe, self.outflow.record) = (record.oldest_owed().is_some(), record);
         }
         let last = self.ledger.last_confirmed();
-        self.account.balance.position = last;
+        self.account.pending.position = last;
         // The first message finds the mark of a former log of this name, unless what that holds keeps producers out.
         let has_quota =
             env.core.directory.tenant(self.name.tenant()).is_some_and(|info| info.max_stored_bytes.is_some());
@@ -126,7 +126,7 @@ impl Topic {
         }
         self.account.stage = Stage::AwaitsMark;
         let (gap, retry_at) = (Some((Position::EARLIEST, last)), Some(env.now.mono));
-        self.account.work = Some(Box::new(Work { gap, retry_at, ..Work::default() }));
+        self.account.work = Some(Box::new(AccountWork { gap, retry_at, ..AccountWork::default() }));
     }
 
     pub(crate) fn handle_mark(&mut self, response: MetaResponse, env: &TopicEnv<'_>) {
@@ -136,16 +136,16 @@ impl Topic {
             return;
         };
         let mut mark = match &found {
-            Some(found) => Mark::decode(&found.value, last),
-            None if self.ledger.is_metered() => Mark::default(),
-            None => Mark { position: last, ..Mark::default() },
+            Some(found) => UsageMark::decode(&found.value, last),
+            None if self.ledger.is_metered() => UsageMark::default(),
+            None => UsageMark { position: last, ..UsageMark::default() },
         };
         if mark.position > last {
             mark.position = Position::EARLIEST; // It is of a former log of this name.
         }
-        (account.balance.mark, account.balance.version) = (mark, found.map(|found| found.version));
+        (account.pending.mark, account.pending.version) = (mark, found.map(|found| found.version));
         (work.gap, work.retry_at) = ((mark.position < last).then(|| (mark.position.next(), last)), None);
-        account.stage = if work.gap.is_some() { Stage::Behind } else { Stage::Current };
+        account.stage = if work.gap.is_some() { Stage::CatchingUp } else { Stage::Current };
         work.measured = (mark.tail > 0).then_some((mark.position.ledger, mark.tail));
         self.measure(mark.position, 0, env);
     }
@@ -169,27 +169,27 @@ impl Topic {
 
     /// Does what can be done; true when the log has effects to settle.
     pub(super) fn settle_account(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        if self.account.stage == Stage::Shut || !matches!(self.phase, Phase::Ready | Phase::Deleting) {
+        if self.account.stage == Stage::Inactive || !matches!(self.phase, Phase::Ready | Phase::Deleting) {
             return false;
         }
-        if self.account.work.is_some() || self.outflow.note.next_owed().is_some() {
-            self.work_on_account(env);
+        if self.account.work.is_some() || self.outflow.record.next_owed().is_some() {
+            self.advance_account(env);
         }
-        let mut kept = self.account.balance.mark.position;
+        let mut kept = self.account.pending.mark.position;
         if self.outflow.may_owe {
-            let durable = Note::durable(&self.ledger).and_then(|note| note.oldest_owed());
-            let oldest = durable.into_iter().chain(self.outflow.note.oldest_owed()).min();
+            let durable = OutflowRecord::durable(&self.ledger).and_then(|record| record.oldest_owed());
+            let oldest = durable.into_iter().chain(self.outflow.record.oldest_owed()).min();
             self.outflow.may_owe = oldest.is_some();
             kept = oldest.map_or(kept, |oldest| kept.min(oldest.previous()));
         }
         self.ledger.keep_after(env.now, kept, &mut self.ledger_fx); // I1
         let delete_by = self.account.work.as_ref().and_then(|work| work.delete_by);
         if delete_by.is_some_and(|by| by <= env.now.mono || self.is_counted()) {
-            self.account.leaves_mark = !self.is_counted(); // I2
-            (self.account.stage, self.account.work) = (Stage::Shut, None);
+            self.account.keeps_mark = !self.is_counted(); // I2
+            (self.account.stage, self.account.work) = (Stage::Inactive, None);
             self.ledger.delete(env.now, &mut self.ledger_fx);
-        } else if self.account.is_visit && self.is_counted() && self.ledger.is_record_still() {
-            self.account.is_visit = false;
+        } else if self.account.is_sweep_load && self.is_counted() && self.ledger.is_record_idle() {
+            self.account.is_sweep_load = false;
             if !env.core.keeps_loaded(self.ledger.total_entries(), self.ledger.cursor_ledger()) {
                 self.begin_close(env);
             }
@@ -197,7 +197,7 @@ impl Topic {
         !self.ledger_fx.is_empty()
     }
 
-    fn work_on_account(&mut self, env: &mut TopicEnv<'_>) {
+    fn advance_account(&mut self, env: &mut TopicEnv<'_>) {
         let now = env.now.mono;
         loop {
             let work = self.account.work.get_or_insert_default();
@@ -207,9 +207,9 @@ impl Topic {
             work.retry_at = None;
             if self.account.stage == Stage::AwaitsMark {
                 work.retry_at = Some(now + RETRY_AFTER);
-                return env.out.ask_for_mark(self.slot, &self.name);
+                return env.out.request_mark(self.slot, &self.name);
             }
-            let Some((first, last)) = work.gap.or_else(|| self.outflow.note.next_owed()) else {
+            let Some((first, last)) = work.gap.or_else(|| self.outflow.record.next_owed()) else {
                 self.account.work.take_if(|work| work.delete_by.is_none());
                 return;
             };
@@ -220,7 +220,7 @@ impl Topic {
                 continue;
             }
             match self.ledger.read(env.now, first, entries, READ_BYTES, &mut self.ledger_fx) {
-                Read::Ready(entries) => self.take_account_read(Ok(entries), env),
+                Read::Ready(entries) => self.apply_account_read(Ok(entries), env),
                 Read::Pending(read) => work.reading = Some(read),
                 Read::AtTail | Read::Busy => work.retry_at = Some(now + RETRY_AFTER),
             }
@@ -236,14 +236,14 @@ impl Topic {
     ) -> bool {
         let is_own = self.account.work.as_mut().and_then(|work| work.reading.take_if(|own| *own == read)).is_some();
         if let Some(result) = result.take_if(|_| is_own) {
-            self.take_account_read(result, env);
+            self.apply_account_read(result, env);
         }
         is_own
     }
 
-    fn take_account_read(&mut self, result: Result<Vec<Entry>, ReadError>, env: &mut TopicEnv<'_>) {
+    fn apply_account_read(&mut self, result: Result<Vec<Entry>, ReadError>, env: &mut TopicEnv<'_>) {
         let Some(work) = &mut self.account.work else { return };
-        let Some((first, last)) = work.gap.or_else(|| self.outflow.note.next_owed()) else { return };
+        let Some((first, last)) = work.gap.or_else(|| self.outflow.record.next_owed()) else { return };
         match result {
             Ok(entries) => {
                 work.failures = 0;
@@ -267,8 +267,8 @@ impl Topic {
     /// These are the entries up to `through` of what was to be read.
     fn count_read(&mut self, entries: &[Entry], through: Position, env: &TopicEnv<'_>) {
         let Some(gap) = self.account.work.as_mut().map(|work| &mut work.gap).filter(|gap| gap.is_some()) else {
-            let log = Log { now: env.now, ledger: &mut self.ledger, fx: &mut self.ledger_fx };
-            return self.outflow.pay(log, entries, through);
+            let log = LogAccess { now: env.now, ledger: &mut self.ledger, fx: &mut self.ledger_fx };
+            return self.outflow.count_owed(log, entries, through);
         };
         *gap = gap.filter(|(_, last)| through < *last).map(|(_, last)| (through.next(), last));
         if gap.is_none() {
@@ -284,100 +284,109 @@ impl Topic {
 
     // ---- claims ----
 
-    fn standing(&self, passed: Option<Passed>) -> Standing {
+    fn log_summary(&self, outflow: Option<OutflowTotals>) -> LogSummary {
         let stored = match self.phase {
             Phase::Deleting => Amount::default(),
             _ => Amount(self.ledger.total_entries(), self.ledger.total_bytes()),
         };
         let sealed = self.ledger.sealed_cursor_ledger().filter(|_| !self.outflow.may_owe);
-        let tail = self.ledger.bytes_of(self.account.balance.position.ledger);
-        Standing { log_version: Some(self.ledger.record_version()), tail, stored, passed, sealed }
+        let tail = self.ledger.bytes_of(self.account.pending.position.ledger);
+        LogSummary { log_version: Some(self.ledger.record_version()), tail, stored, outflow, sealed }
     }
 
-    fn durable_standing(&self) -> Standing {
-        self.standing(Note::durable(&self.ledger).map(|note| note.passed))
+    fn durable_summary(&self) -> LogSummary {
+        self.log_summary(OutflowRecord::durable(&self.ledger).map(|record| record.passed))
     }
 
     /// Whether there is a claim to make, at the latest when the cursors are durable.
-    fn has_news(&self) -> bool {
-        let passed = Some(self.outflow.note.passed).filter(|passed| passed.series != 0);
-        self.account.is_current() && self.account.balance.claim(&self.standing(passed)).is_some()
+    fn has_unwritten_usage(&self) -> bool {
+        let passed = Some(self.outflow.record.passed).filter(|passed| passed.series != 0);
+        self.account.is_current() && self.account.pending.next_update(&self.log_summary(passed)).is_some()
     }
 
     fn is_counted(&self) -> bool {
-        self.account.is_current() && self.account.listed != Listed::Sent && !self.outflow.may_owe && !self.has_news()
+        self.account.is_current()
+            && self.account.write != WriteState::InFlight
+            && !self.outflow.may_owe
+            && !self.has_unwritten_usage()
     }
 
     /// The topic has settled: tells the accountant what there is to write.
     pub(crate) fn report_account(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep) {
         if let Some(outflow) = self.outflow.if_used() {
-            accountant.add(now, self.name.namespace(), outflow.take_loose());
+            accountant.add(now, self.name.namespace(), outflow.take_unmarked());
         }
         if self.is_gone() {
-            return self.hand_account_over(now, accountant, sweep);
+            return self.hand_over_account(now, accountant, sweep);
         }
         let account = &self.account;
-        let is_awaited = account.is_hurried || account.is_visit || matches!(self.phase, Phase::Deleting);
-        let wanted = if is_awaited { Listed::Now } else { Listed::Soon };
+        let is_awaited = account.is_urgent || account.is_sweep_load || matches!(self.phase, Phase::Deleting);
+        let wanted = if is_awaited { WriteState::Urgent } else { WriteState::Scheduled };
         // A log that closes has its last word when it is closed.
-        if account.listed >= wanted || account.outdated == self.ledger.record_version() || !self.ledger.is_open() {
+        if account.write >= wanted || account.outdated_version == self.ledger.record_version() || !self.ledger.is_open()
+        {
             return;
         }
-        if !self.has_news() {
-            self.account.is_hurried &= !self.account.is_current();
+        if !self.has_unwritten_usage() {
+            self.account.is_urgent &= !self.account.is_current();
             return;
         }
-        self.account.listed = wanted;
-        if is_awaited { accountant.hurry(self.slot) } else { accountant.list(now, self.slot) }
+        self.account.write = wanted;
+        if is_awaited { accountant.schedule_now(self.slot) } else { accountant.schedule(now, self.slot) }
     }
 
-    fn hand_account_over(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep) {
+    fn hand_over_account(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep) {
         let is_closed = self.ledger.ledgers_from(base::LedgerId(0)).all(|ledger| ledger.closed_ms.is_some())
             && self.ledger.sealed_cursor_ledger() == self.ledger.cursor_ledger();
         let is_whole = self.account.is_current() && is_closed && !self.outflow.may_owe;
-        if self.account.leaves_mark || (self.account.stage != Stage::Shut && !is_whole) {
-            sweep.begin_soon(now);
+        if self.account.keeps_mark || (self.account.stage != Stage::Inactive && !is_whole) {
+            sweep.schedule(now);
         }
         // A topic that gave up may not have heard of its last entries.
         if self.account.is_current()
-            && self.account.balance.position == self.ledger.last_confirmed()
-            && self.ledger.is_record_still()
+            && self.account.pending.position == self.ledger.last_confirmed()
+            && self.ledger.is_record_idle()
         {
-            let (standing, balance) = (self.durable_standing(), std::mem::take(&mut self.account.balance));
-            accountant.take_over(self.slot, Ended { name: self.name.clone(), balance, standing });
+            let (summary, pending) = (self.durable_summary(), std::mem::take(&mut self.account.pending));
+            accountant.adopt_unloaded(self.slot, UnloadedTopic { name: self.name.clone(), pending, summary });
         }
     }
 
     /// It is the topic's turn. One that has no claim now is touched again by what it waits for.
-    pub(crate) fn take_claim(&mut self) -> Option<Claim> {
-        let may = self.account.is_current() && self.ledger.is_open() && self.ledger.is_record_still();
-        let claim = may.then(|| self.account.balance.claim(&self.durable_standing())).flatten();
-        self.account.listed = if claim.is_some() { Listed::Sent } else { Listed::No };
-        self.account.is_hurried &= claim.is_none();
-        claim
+    pub(crate) fn take_mark_update(&mut self) -> Option<MarkUpdate> {
+        let is_allowed = self.account.is_current() && self.ledger.is_open() && self.ledger.is_record_idle();
+        let update = is_allowed.then(|| self.account.pending.next_update(&self.durable_summary())).flatten();
+        self.account.write = if update.is_some() { WriteState::InFlight } else { WriteState::Idle };
+        self.account.is_urgent &= update.is_none();
+        update
     }
 
-    pub(crate) fn handle_verdict(&mut self, claim: &Claim, verdict: &Verdict, env: &mut TopicEnv<'_>) {
-        self.account.listed = Listed::No;
-        self.account.balance.settle(claim, verdict);
-        match verdict {
-            Verdict::Written { .. } => (),
-            Verdict::Outdated => self.account.outdated = claim.log_version.unwrap_or(0),
-            Verdict::OtherMark(_) | Verdict::Again => self.account.hurry(),
+    pub(crate) fn handle_update_outcome(
+        &mut self,
+        update: &MarkUpdate,
+        outcome: &UpdateOutcome,
+        env: &mut TopicEnv<'_>,
+    ) {
+        self.account.write = WriteState::Idle;
+        self.account.pending.apply_outcome(update, outcome);
+        match outcome {
+            UpdateOutcome::Written { .. } => (),
+            UpdateOutcome::Outdated => self.account.outdated_version = update.log_version.unwrap_or(0),
+            UpdateOutcome::MarkConflict(_) | UpdateOutcome::Retry => self.account.request_flush(),
         }
         if let Some(outflow) = self.outflow.if_used() {
-            outflow.tidy(&self.ledger);
+            outflow.prune(&self.ledger);
         }
         // For a producer that was being admitted when the tenant reached its limit.
-        if !self.producers.is_empty() && env.core.check_stored(self.name.tenant()).is_err() {
-            self.turn_writers_away(env);
+        if !self.producers.is_empty() && env.core.check_storage_quota(self.name.tenant()).is_err() {
+            self.enforce_storage_quota(env);
         }
     }
 
     /// The tenant stores as much as it may. Producers are told why when they come back.
-    pub(crate) fn turn_writers_away(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn enforce_storage_quota(&mut self, env: &mut TopicEnv<'_>) {
         if self.is_ready() {
-            self.contests.note_left();
+            self.takeovers.record_departure();
             self.disconnect_producers(env);
         }
     }
@@ -387,16 +396,16 @@ impl Topic {
     /// Nobody is connected any more (I2).
     pub(crate) fn delete_when_counted(&mut self, env: &TopicEnv<'_>) {
         self.phase = Phase::Deleting;
-        if self.account.stage == Stage::Shut {
-            self.account.leaves_mark = true; // It is locked: nothing of it can be read.
+        if self.account.stage == Stage::Inactive {
+            self.account.keeps_mark = true; // It is locked: nothing of it can be read.
             return self.ledger.delete(env.now, &mut self.ledger_fx);
         }
-        self.account.work.get_or_insert_default().delete_by = Some(env.now.mono + DELETE_WITHIN);
+        self.account.work.get_or_insert_default().delete_by = Some(env.now.mono + DELETE_TIMEOUT);
     }
 
     /// What removes the mark with the topic's record.
-    pub(super) fn end_of_mark(&self) -> Option<Write> {
-        let goes = self.account.balance.version.is_some() && !self.account.leaves_mark;
-        goes.then(|| Write::Delete { key: tenancy::keys::usage_mark_key(&self.name) })
+    pub(super) fn mark_deletion(&self) -> Option<Write> {
+        let is_deleted = self.account.pending.version.is_some() && !self.account.keeps_mark;
+        is_deleted.then(|| Write::Delete { key: tenancy::keys::usage_mark_key(&self.name) })
     }
 }

@@ -1,17 +1,17 @@
 //! What operators ask of a loaded topic.
 
-use crate::admin_command::{AdminFailure, AdminReply, FailureKind, Force, FoundEntry, MessageIdView, TopicOp};
+use crate::admin_command::{AdminFailure, AdminReply, FailureKind, Force, LocatedEntry, MessageIdView, TopicOp};
 use crate::env::SubId;
-use crate::fact::{Fact, Why};
+use crate::event::{ClientEvent, ErrorCode};
 use crate::io::{AdminId, BrokerEffect};
 use crate::outbox::Outbox;
-use crate::subscription::{MoveReply, Subscription, leave};
-use crate::topic::backlog::ExpireFound;
-use crate::topic::compaction::CURSOR;
-use crate::topic::digest::Digesting;
-use crate::topic::inquiry::Inquiry;
+use crate::subscription::{MoveReply, Subscription, respond_unsubscribe};
+use crate::topic::admin_reads::EntryQuery;
+use crate::topic::backlog::ExpiryTarget;
+use crate::topic::compaction::COMPACTION_CURSOR;
+use crate::topic::digest::DigestReads;
 use crate::topic::replicated::is_own_property;
-use crate::topic::time_search::Purpose;
+use crate::topic::time_search::SearchPurpose;
 use crate::topic::truncation::Truncation;
 use crate::topic::{Topic, TopicEnv};
 use base::{FixedMap, Position, SubscriptionName};
@@ -33,11 +33,11 @@ pub(crate) struct AdminPending {
     terminating: Vec<AdminId>,
     /// The change of the record that says so; `None` until the last message is known.
     termination: Option<u64>,
-    pub(super) digests: Digesting,
-    pub(super) inquiries: FixedMap<ReadId, (AdminId, Inquiry)>,
+    pub(super) digests: DigestReads,
+    pub(super) entry_queries: FixedMap<ReadId, (AdminId, EntryQuery)>,
     pub(super) truncation: Option<Truncation>,
     /// Who waits for which change of the record.
-    pub(super) recording: Vec<(u64, AdminId)>,
+    pub(super) record_waiters: Vec<(u64, AdminId)>,
 }
 
 pub(crate) fn reply(out: &mut Outbox, id: AdminId, reply: AdminReply) {
@@ -49,14 +49,14 @@ pub(crate) fn fail(out: &mut Outbox, id: AdminId, kind: FailureKind, reason: imp
 }
 
 /// Answers whoever waits for a cursor to be moved or deleted.
-pub(crate) fn answer_move(to: MoveReply, result: Result<(), String>, out: &mut Outbox) {
+pub(crate) fn respond_move(to: MoveReply, result: Result<(), String>, out: &mut Outbox) {
     match (to, result) {
-        (MoveReply::Nobody, _) => (),
-        (MoveReply::Client { conn, request_id }, Ok(())) => out.tell(conn, Fact::Done { request_id }),
+        (MoveReply::Ignore, _) => (),
+        (MoveReply::Client { conn, request_id }, Ok(())) => out.emit(conn, ClientEvent::Success { request_id }),
         (MoveReply::Client { conn, request_id }, Err(text)) => {
-            out.refuse(conn, request_id, (Why::Failed, text));
+            out.reject(conn, request_id, (ErrorCode::Failed, text));
         }
-        (MoveReply::Leaver { key, request_id }, result) => leave(key, request_id, result.err(), out),
+        (MoveReply::Unsubscribe { key, request_id }, result) => respond_unsubscribe(key, request_id, result.err(), out),
         (MoveReply::Admin(id), Ok(())) => reply(out, id, AdminReply::Done),
         (MoveReply::Admin(id), Err(text)) => fail(out, id, FailureKind::Unavailable, text),
     }
@@ -74,7 +74,7 @@ impl AdminPending {
     /// A cursor operation that an operator or a client waits for is done; false when nobody does.
     pub(crate) fn cursor_done(&mut self, ctx: u64, result: &Result<(), CursorError>, out: &mut Outbox) -> bool {
         let Some(reply) = self.cursors.remove(&ctx) else { return false };
-        answer_move(reply, result.clone().map_err(|error| error.to_string()), out);
+        respond_move(reply, result.clone().map_err(|error| error.to_string()), out);
         true
     }
 
@@ -85,12 +85,12 @@ impl AdminPending {
     }
 
     /// The topic ended before these were answered.
-    pub(crate) fn refuse_all(&mut self, reason: &str, out: &mut Outbox) {
+    pub(crate) fn fail_all(&mut self, reason: &str, out: &mut Outbox) {
         let mut ids: Vec<AdminId> = self.reads.drain().map(|(_, id)| id).collect();
         ids.extend(self.digests.drain().map(|(_, (id, _))| id));
-        ids.extend(self.inquiries.drain().map(|(_, (id, _))| id));
+        ids.extend(self.entry_queries.drain().map(|(_, (id, _))| id));
         ids.extend(self.truncation.take().map(|truncation| truncation.id));
-        ids.extend(self.recording.drain(..).map(|(_, id)| id));
+        ids.extend(self.record_waiters.drain(..).map(|(_, id)| id));
         ids.sort_unstable();
         ids.extend(std::mem::take(&mut self.unloading));
         ids.extend(std::mem::take(&mut self.deleting));
@@ -101,7 +101,7 @@ impl AdminPending {
         let mut cursors: Vec<(u64, MoveReply)> = self.cursors.drain().collect();
         cursors.sort_unstable_by_key(|(ctx, _)| *ctx);
         for (_, to) in cursors {
-            answer_move(to, Err(reason.to_owned()), out);
+            respond_move(to, Err(reason.to_owned()), out);
         }
     }
 }
@@ -128,7 +128,9 @@ impl Topic {
             TopicOp::CreateSubscription { name, start, properties } => {
                 self.admin_create_subscription(id, name, start, properties, env);
             }
-            TopicOp::DeleteSubscription { name, .. } if name.as_str() == CURSOR => self.forget_compaction(id, env),
+            TopicOp::DeleteSubscription { name, .. } if name.as_str() == COMPACTION_CURSOR => {
+                self.delete_compaction(id, env)
+            }
             TopicOp::DeleteSubscription { name, force } => self.admin_unsubscribe(id, &name, force, env),
             TopicOp::SkipAll { name } => {
                 let last = self.ledger.last_confirmed();
@@ -149,17 +151,17 @@ impl Topic {
                 None => self.no_such_subscription(id, &name, env),
             },
             TopicOp::Peek { name, nth } => self.admin_peek(id, &name, nth, env),
-            TopicOp::Entry { position } => self.admin_entry(id, self.position_here(position), env),
-            TopicOp::FirstAt { publish_time_ms } => self.search_time(publish_time_ms, Purpose::Report(id), env),
+            TopicOp::Entry { position } => self.admin_entry(id, self.local_position(position), env),
+            TopicOp::FirstAt { publish_time_ms } => self.search_time(publish_time_ms, SearchPurpose::Report(id), env),
             TopicOp::LastMessageId => {
                 let last = self.last_message_id();
                 reply(env.out, id, AdminReply::MessageId(last));
             }
             TopicOp::Log(op) => self.handle_log_op(id, op, env),
-            TopicOp::Digest(ask) => self.admin_digest(id, ask, env),
-            TopicOp::Acked(ask) => self.admin_acked(id, &ask, env),
-            TopicOp::Drain => reply(env.out, id, AdminReply::Drain(Box::new(self.drain(env)))),
-            TopicOp::Heard => reply(env.out, id, AdminReply::Heard(self.heard(env))),
+            TopicOp::Digest(request) => self.admin_digest(id, request, env),
+            TopicOp::Acked(request) => self.admin_ack_check(id, &request, env),
+            TopicOp::Drain => reply(env.out, id, AdminReply::Drain(Box::new(self.drain_status(env)))),
+            TopicOp::Heard => reply(env.out, id, AdminReply::Heard(self.origin_watermarks(env))),
             TopicOp::Terminate => self.admin_terminate(id, env),
             TopicOp::Compact => self.admin_compact(id, env),
             TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(self.compaction.status())),
@@ -207,7 +209,7 @@ impl Topic {
         self.admin.expect_cursor(ctx, reply);
         self.ledger.set_cursor_properties(env.now, cursor, all, ctx, &mut self.ledger_fx);
         self.with_sub(id, env, |sub, sub_env| {
-            sub.follow_properties(sub_env);
+            sub.reload_filter(sub_env);
             sub.wake(sub_env);
         });
     }
@@ -231,7 +233,7 @@ impl Topic {
             },
         };
         let target = env.now.wall_ms.saturating_sub(older_than_s.saturating_mul(1000));
-        self.search_time(target, Purpose::Expire(ExpireFound { sub, reply: MoveReply::Admin(id) }), env);
+        self.search_time(target, SearchPurpose::Expire(ExpiryTarget { sub, reply: MoveReply::Admin(id) }), env);
     }
 
     fn admin_peek(&mut self, id: AdminId, name: &SubscriptionName, nth: u64, env: &mut TopicEnv<'_>) {
@@ -252,7 +254,7 @@ impl Topic {
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
         match self.ledger.read(env.now, position, 1, 1, &mut self.ledger_fx) {
-            Read::Ready(entries) => report_entry(id, entries.into_iter().next(), env.out),
+            Read::Ready(entries) => respond_entry(id, entries.into_iter().next(), env.out),
             Read::Pending(read) => {
                 self.admin.reads.insert(read, id);
             }
@@ -271,13 +273,13 @@ impl Topic {
         if self.admin.oldest == Some(read) {
             self.admin.oldest = None;
             if let Some(Ok(entries)) = result.take() {
-                self.note_oldest(&entries);
+                self.record_oldest(&entries);
             }
             return true;
         }
         let Some(id) = self.admin.if_used().and_then(|admin| admin.reads.remove(&read)) else { return false };
         match result.take() {
-            Some(Ok(entries)) => report_entry(id, entries.into_iter().next(), env.out),
+            Some(Ok(entries)) => respond_entry(id, entries.into_iter().next(), env.out),
             Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
             None => (),
         }
@@ -285,16 +287,16 @@ impl Topic {
     }
 
     /// The first message at a time, for an operator.
-    pub(crate) fn report_found(
+    pub(crate) fn respond_found(
         &mut self,
         outcome: Result<Option<Position>, String>,
         id: AdminId,
         env: &mut TopicEnv<'_>,
     ) {
         let last = self.ledger.last_confirmed();
-        let behind_all = if last == Position::EARLIEST { last } else { last.next() };
+        let after_last = if last == Position::EARLIEST { last } else { last.next() };
         match outcome {
-            Ok(found) => self.report_position(id, found.unwrap_or(behind_all), env),
+            Ok(found) => self.respond_position(id, found.unwrap_or(after_last), env),
             Err(text) => fail(env.out, id, FailureKind::Unavailable, text),
         }
     }
@@ -369,17 +371,17 @@ impl Topic {
     /// The log is gone; now the record and what only this topic has.
     pub(crate) fn handle_log_deleted(&mut self, result: Result<(), DeleteError>, env: &mut TopicEnv<'_>) {
         if let Err(error) = result {
-            return self.give_up(format!("the log could not be deleted: {error}"), env);
+            return self.abort(format!("the log could not be deleted: {error}"), env);
         }
         // The mark comes first: nobody sees the topic gone without it.
-        let mut more = env.core.mark_topic(env.now, &self.name, None);
+        let mut more = env.core.tombstone_topic(env.now, &self.name, None);
         // A partitioned topic of the same name keeps the policies.
         if env.core.directory.partitions(&self.name).is_none() {
             more.push(Write::Delete { key: tenancy::keys::topic_policies_key(&self.name) });
         }
         let mut writes = self.admin.inactive.clone().unwrap_or(more);
-        writes.extend(self.end_of_mark());
-        let (id, request) = self.record.delete(self.ledger.birth(), writes);
+        writes.extend(self.mark_deletion());
+        let (id, request) = self.record.delete(self.ledger.create_txn(), writes);
         env.out.effect(BrokerEffect::Meta { id, request });
     }
 
@@ -388,20 +390,20 @@ impl Topic {
             return; // `upkeep::inactive` I1
         }
         if let Some(claim) = self.record.value.id_claim.take() {
-            env.out.note(crate::outbox::Note::ClaimedTopicDeleted { topic: self.name.clone(), claim: *claim });
+            env.out.notify(crate::outbox::TopicEvent::ClaimedTopicDeleted { topic: self.name.clone(), claim: *claim });
         }
         for id in std::mem::take(&mut self.admin.deleting) {
             reply(env.out, id, AdminReply::Done);
         }
-        self.end(Why::NoTopic, format!("topic {} was deleted", self.name), env);
+        self.end(ErrorCode::TopicNotFound, format!("topic {} was deleted", self.name), env);
     }
 }
 
-fn report_entry(id: AdminId, entry: Option<Entry>, out: &mut Outbox) {
+fn respond_entry(id: AdminId, entry: Option<Entry>, out: &mut Outbox) {
     let Some(entry) = entry else { return fail(out, id, FailureKind::NotFound, "Message not found") };
     match StoredHead::decode(&entry.data.head) {
         Ok(head) => {
-            let found = FoundEntry { position: entry.position, head, body: entry.data.body };
+            let found = LocatedEntry { position: entry.position, head, body: entry.data.body };
             reply(out, id, AdminReply::Entry(Box::new(found)));
         }
         Err(error) => fail(out, id, FailureKind::Internal, format!("entry {}: {error}", entry.position)),

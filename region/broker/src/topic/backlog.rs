@@ -5,28 +5,28 @@
 //! do not matter.
 //!
 //! **Invariants**
-//! - I1  while the log grows and a quota or a time to live is set, it is judged every [`CHECK_EVERY`]; so a backlog passes
+//! - I1  while the log grows and a quota or a time to live is set, it is judged every [`CHECK_INTERVAL`]; so a backlog passes
 //!   its quota by at most that much ingress.
-//! - I2  a backlog that stands still is judged next when its oldest entry becomes too old, or after [`STILL_MAX`]; and within
-//!   [`CHECK_EVERY`] when its slowest subscription moves.
+//! - I2  a backlog that stands still is judged next when its oldest entry becomes too old, or after [`IDLE_CHECK_INTERVAL`]; and within
+//!   [`CHECK_INTERVAL`] when its slowest subscription moves.
 
 use crate::env::SubId;
 use crate::subscription::{Durability, MoveReply, Subscription};
-use crate::topic::admin::answer_move;
-use crate::topic::time_search::{Purpose, taken_ms};
+use crate::topic::admin::respond_move;
+use crate::topic::time_search::{SearchPurpose, broker_ms};
 use crate::topic::{Topic, TopicEnv};
 use crate::work::SUBSCRIPTION_UNITS;
 use base::{Mono, Position, earliest};
 use managed::{Entry, Read};
 use std::collections::VecDeque;
 use std::time::Duration;
-use tenancy::BacklogVerdict;
+use tenancy::BacklogAction;
 
-const CHECK_EVERY: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Subscriptions that one check moves forward, slowest first; the others follow with the next checks.
 pub(super) const EXPIRED_AT_ONCE_MAX: usize = 2_000;
 /// So late a jump of the wall clock is noticed.
-const STILL_MAX: Duration = Duration::from_secs(300);
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
 /// What is known about the oldest unacknowledged message, and when to look again.
 #[derive(Debug, Default)]
@@ -37,7 +37,7 @@ pub(crate) struct BacklogGuard {
     /// A search for what is too old is under way.
     expiring: bool,
     /// The slowest mark-delete, while `due` counts on its staying there (I2).
-    still_at: Option<Position>,
+    idle_at: Option<Position>,
     expiries: VecDeque<ExpireAll>,
 }
 
@@ -52,7 +52,7 @@ struct ExpireAll {
 
 /// What to do with everything before a position found by time.
 #[derive(Debug)]
-pub(crate) struct ExpireFound {
+pub(crate) struct ExpiryTarget {
     /// `None`: all durable subscriptions.
     pub sub: Option<SubId>,
     pub reply: MoveReply,
@@ -65,7 +65,7 @@ impl BacklogGuard {
 
     /// Age of the oldest unacknowledged message in seconds; 0 when there is none.
     pub(crate) fn oldest_age_s(&self, wall_ms: u64) -> u64 {
-        self.oldest.map_or(0, |(_, taken_ms)| wall_ms.saturating_sub(taken_ms) / 1000)
+        self.oldest.map_or(0, |(_, broker_ms)| wall_ms.saturating_sub(broker_ms) / 1000)
     }
 }
 
@@ -80,7 +80,7 @@ impl Topic {
         self.slowest().map_or(0, |(position, _)| self.ledger.bytes_after(position))
     }
 
-    fn has_backlog_rule(&self) -> bool {
+    fn has_backlog_limit(&self) -> bool {
         let policies = &self.settings.policies;
         policies.backlog_by_bytes.limit_bytes.is_some()
             || policies.backlog_by_age.limit_s.is_some()
@@ -89,17 +89,17 @@ impl Topic {
 
     /// The log grew or the policies changed: judge soon.
     pub(crate) fn arm_backlog(&mut self, env: &TopicEnv<'_>) {
-        if self.backlog.if_used().and_then(|backlog| backlog.still_at.take()).is_some() {
-            self.backlog.due = self.backlog.due.filter(|due| *due < env.now.mono + CHECK_EVERY);
+        if self.backlog.if_used().and_then(|backlog| backlog.idle_at.take()).is_some() {
+            self.backlog.due = self.backlog.due.filter(|due| *due < env.now.mono + CHECK_INTERVAL);
         }
-        if self.backlog.due.is_none() && self.has_backlog_rule() && !self.subs.by_id.is_empty() {
-            self.backlog.due = Some(env.now.mono + CHECK_EVERY); // I1
+        if self.backlog.due.is_none() && self.has_backlog_limit() && !self.subs.by_id.is_empty() {
+            self.backlog.due = Some(env.now.mono + CHECK_INTERVAL); // I1
         }
     }
 
     /// An operator does not want to wait for the next look.
     pub(crate) fn check_backlog_now(&mut self, env: &mut TopicEnv<'_>) {
-        if self.is_ready() && self.has_backlog_rule() {
+        if self.is_ready() && self.has_backlog_limit() {
             self.backlog.due = Some(env.now.mono);
             self.on_backlog_deadline(env);
         }
@@ -109,12 +109,12 @@ impl Topic {
         if self.backlog.due.is_none_or(|due| due > env.now.mono) {
             return;
         }
-        (self.backlog.due, self.backlog.still_at) = (None, None);
-        self.learn_oldest(env);
-        match self.backlog_verdict(env) {
-            BacklogVerdict::Within => (),
-            BacklogVerdict::HoldProducers(_) | BacklogVerdict::RefuseProducers(_) => self.turn_producers_away(env),
-            BacklogVerdict::Evict { down_to_bytes, down_to_age_s } => {
+        (self.backlog.due, self.backlog.idle_at) = (None, None);
+        self.refresh_oldest(env);
+        match self.check_backlog_quota(env) {
+            BacklogAction::Within => (),
+            BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => self.close_producers_over_quota(env),
+            BacklogAction::Evict { down_to_bytes, down_to_age_s } => {
                 if let Some(bytes) = down_to_bytes {
                     self.evict_to_bytes(bytes, env);
                 }
@@ -132,44 +132,44 @@ impl Topic {
         else {
             return;
         };
-        match self.time_within_rules(mark_delete, env) {
-            Some(time) => (self.backlog.due, self.backlog.still_at) = (Some(env.now.mono + time), Some(mark_delete)),
+        match self.time_within_limits(mark_delete, env) {
+            Some(time) => (self.backlog.due, self.backlog.idle_at) = (Some(env.now.mono + time), Some(mark_delete)),
             None => self.arm_backlog(env),
         }
     }
 
     /// For how long the backlog behind this mark-delete breaks no rule if it stands still; `None`: unknown, or not for long (I2).
-    fn time_within_rules(&self, mark_delete: Position, env: &TopicEnv<'_>) -> Option<Duration> {
-        let (_, taken_ms) =
+    fn time_within_limits(&self, mark_delete: Position, env: &TopicEnv<'_>) -> Option<Duration> {
+        let (_, broker_ms) =
             self.backlog.oldest.filter(|(known, _)| *known == self.ledger.next_position(mark_delete))?;
-        if !self.has_backlog_rule() || self.backlog_verdict(env) != BacklogVerdict::Within {
+        if !self.has_backlog_limit() || self.check_backlog_quota(env) != BacklogAction::Within {
             return None;
         }
         let policies = &self.settings.policies;
         let limits_s = policies.backlog_by_age.limit_s.into_iter().chain(policies.storage.message_ttl_s.map(u64::from));
-        let age = Duration::from_millis(env.now.wall_ms.saturating_sub(taken_ms));
+        let age = Duration::from_millis(env.now.wall_ms.saturating_sub(broker_ms));
         // Ages count in whole seconds, and one that equals a limit is within it.
         let left = limits_s.map(|limit_s| Duration::from_secs(limit_s.saturating_add(1)).saturating_sub(age));
-        Some(left.fold(STILL_MAX, Duration::min)).filter(|left| *left > CHECK_EVERY)
+        Some(left.fold(IDLE_CHECK_INTERVAL, Duration::min)).filter(|left| *left > CHECK_INTERVAL)
     }
 
     /// After every input: a backlog that stands still no longer is judged soon (I2), and so is one that came without a publish:
     /// by loading, a new subscription, a seek.
-    pub(crate) fn notice_backlog_move(&mut self, env: &TopicEnv<'_>) {
+    pub(crate) fn track_backlog(&mut self, env: &TopicEnv<'_>) {
         if self.backlog.due.is_none()
-            && self.has_backlog_rule()
+            && self.has_backlog_limit()
             && self.is_ready()
             && self.slowest().is_some_and(|(position, _)| self.ledger.entries_after(position) > 0)
         {
             self.arm_backlog(env);
         }
-        if self.backlog.still_at.is_some_and(|still| self.slowest().is_none_or(|(position, _)| position != still)) {
-            (self.backlog.due, self.backlog.still_at) = (Some(env.now.mono + CHECK_EVERY), None);
+        if self.backlog.idle_at.is_some_and(|still| self.slowest().is_none_or(|(position, _)| position != still)) {
+            (self.backlog.due, self.backlog.idle_at) = (Some(env.now.mono + CHECK_INTERVAL), None);
         }
     }
 
     /// Reads the time of the oldest unacknowledged entry when it is another one than before.
-    fn learn_oldest(&mut self, env: &mut TopicEnv<'_>) {
+    fn refresh_oldest(&mut self, env: &mut TopicEnv<'_>) {
         let Some((mark_delete, _)) = self.slowest() else {
             self.backlog.oldest = None;
             return;
@@ -179,26 +179,26 @@ impl Topic {
             self.backlog.oldest = None;
         } else if self.backlog.oldest.is_none_or(|(known, _)| known != next) {
             match self.ledger.read(env.now, next, 1, 1, &mut self.ledger_fx) {
-                Read::Ready(entries) => self.note_oldest(&entries),
+                Read::Ready(entries) => self.record_oldest(&entries),
                 Read::Pending(read) => self.admin.expect_oldest(read),
                 Read::AtTail | Read::Busy => (),
             }
         }
     }
 
-    pub(crate) fn note_oldest(&mut self, entries: &[Entry]) {
+    pub(crate) fn record_oldest(&mut self, entries: &[Entry]) {
         if let Some(entry) = entries.first()
-            && let Some(taken_ms) = taken_ms(entry)
+            && let Some(taken_ms) = broker_ms(entry)
         {
             self.backlog.oldest = Some((entry.position, taken_ms));
         }
     }
 
     /// Producers are closed; when they come back they are told why (`check_producer`).
-    fn turn_producers_away(&mut self, env: &mut TopicEnv<'_>) {
-        self.contests.note_left();
+    fn close_producers_over_quota(&mut self, env: &mut TopicEnv<'_>) {
+        self.takeovers.record_departure();
         for key in self.producers.take_all() {
-            self.push_close_producer(key, env);
+            self.send_close_producer(key, env);
         }
     }
 
@@ -221,7 +221,7 @@ impl Topic {
         let behind = self.subs.slowest(&self.ledger).take_while(|(mark_delete, _)| *mark_delete < position);
         let ids: Vec<SubId> = behind.take(EXPIRED_AT_ONCE_MAX).map(|(_, id)| id).collect();
         for id in ids {
-            self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(position, MoveReply::Nobody, sub_env));
+            self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(position, MoveReply::Ignore, sub_env));
         }
     }
 
@@ -231,7 +231,7 @@ impl Topic {
         }
         self.backlog.expiring = true;
         let target = env.now.wall_ms.saturating_sub(age_s * 1000);
-        let purpose = Purpose::Expire(ExpireFound { sub: None, reply: MoveReply::Nobody });
+        let purpose = SearchPurpose::Expire(ExpiryTarget { sub: None, reply: MoveReply::Ignore });
         self.search_time(target, purpose, env);
     }
 
@@ -239,23 +239,23 @@ impl Topic {
     pub(crate) fn handle_expire_found(
         &mut self,
         outcome: Result<Option<Position>, String>,
-        expire: ExpireFound,
+        expire: ExpiryTarget,
         env: &mut TopicEnv<'_>,
     ) {
-        if expire.reply == MoveReply::Nobody {
+        if expire.reply == MoveReply::Ignore {
             self.backlog.expiring = false;
         }
         let up_to = match outcome {
             Ok(Some(position)) => self.ledger.previous_position(position),
             Ok(None) => self.ledger.last_confirmed(),
-            Err(text) => return answer_move(expire.reply, Err(text), env.out),
+            Err(text) => return respond_move(expire.reply, Err(text), env.out),
         };
         match expire.sub {
             Some(id) => {
                 let begun = self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(up_to, expire.reply, sub_env));
-                self.answer_unless(begun, expire.reply, env);
+                self.fail_if_deleted(begun, expire.reply, env);
             }
-            None if expire.reply == MoveReply::Nobody => self.expire_slowest_up_to(up_to, env),
+            None if expire.reply == MoveReply::Ignore => self.expire_slowest_up_to(up_to, env),
             None => {
                 let remaining = self.subs.by_id.keys().copied().collect::<Vec<_>>().into_iter();
                 self.backlog.expiries.push_back(ExpireAll { up_to, remaining, due: env.now.mono, reply: expire.reply });
@@ -274,7 +274,7 @@ impl Topic {
                     && self.ledger.cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
             };
             if self.subs.by_id.get(&id).is_some_and(is_behind) {
-                self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(up_to, MoveReply::Nobody, sub_env));
+                self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(up_to, MoveReply::Ignore, sub_env));
             }
             env.out.work.add(SUBSCRIPTION_UNITS);
             if env.out.work.is_spent() {
@@ -282,16 +282,16 @@ impl Topic {
             }
         }
         if expiry.remaining.as_slice().is_empty() {
-            answer_move(expiry.reply, Ok(()), env.out);
+            respond_move(expiry.reply, Ok(()), env.out);
         } else {
             self.backlog.expiries.push_front(ExpireAll { due: env.now.mono, ..expiry });
         }
     }
 
     /// The topic ends before these requests have reached every subscription.
-    pub(super) fn refuse_expiries(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+    pub(super) fn fail_expiries(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
         for expiry in self.backlog.if_used().into_iter().flat_map(|backlog| backlog.expiries.drain(..)) {
-            answer_move(expiry.reply, Err(reason.to_owned()), env.out);
+            respond_move(expiry.reply, Err(reason.to_owned()), env.out);
         }
     }
 }

@@ -1,10 +1,10 @@
 //! What may be asked of a topic that is perhaps still opening.
 
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
-use crate::ask::AckedId;
-use crate::fact::Why;
+use crate::event::ErrorCode;
 use crate::io::{AdminId, BrokerEffect, ConnId};
-use crate::outbox::{Note, Outbox};
+use crate::outbox::{Outbox, TopicEvent};
+use crate::request::AckedId;
 use crate::subscription::ConsumerKey;
 use crate::topic::producers::{ProducerKey, ProducerSpec};
 use crate::topic::subscribe::SubscribeSpec;
@@ -13,12 +13,12 @@ use wire::region::RegionFrame;
 
 /// A producer or consumer of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Handle {
+pub(crate) enum ClientHandle {
     Producer(ProducerKey),
     Consumer(ConsumerKey),
 }
 
-impl Handle {
+impl ClientHandle {
     pub(crate) fn conn(self) -> ConnId {
         match self {
             Self::Producer(key) => key.conn,
@@ -60,38 +60,38 @@ pub(crate) enum TopicCall {
 
 impl TopicCall {
     /// The client's handle that the call is about.
-    pub(crate) fn handle(&self) -> Option<Handle> {
+    pub(crate) fn handle(&self) -> Option<ClientHandle> {
         match self {
-            Self::Produce(spec) => Some(Handle::Producer(spec.key)),
-            Self::Subscribe(spec) => Some(Handle::Consumer(spec.consumer.key)),
+            Self::Produce(spec) => Some(ClientHandle::Producer(spec.key)),
+            Self::Subscribe(spec) => Some(ClientHandle::Consumer(spec.consumer.key)),
             Self::AckFor { .. } | Self::LastMessage { .. } | Self::Admin { .. } | Self::LinkOpen { .. } => None,
         }
     }
 
     /// Tells who asked that it cannot be, in their protocol.
-    pub(crate) fn refuse(self, why: Why, reason: &str, out: &mut Outbox) {
+    pub(crate) fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         match self {
             Self::Produce(spec) => {
                 let conn = spec.key.conn;
-                out.refuse(conn, spec.request_id, (why, reason.to_owned()));
-                out.note(Note::ProducerGone { conn, producer_id: spec.key.producer_id });
+                out.reject(conn, spec.request_id, (code, reason.to_owned()));
+                out.notify(TopicEvent::ProducerGone { conn, producer_id: spec.key.producer_id });
             }
             Self::Subscribe(spec) => {
                 let key = spec.consumer.key;
-                out.tell(key.conn, spec.consumer.refused(why, reason));
-                out.note(Note::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+                out.emit(key.conn, spec.consumer.rejection(code, reason));
+                out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
             }
             Self::AckFor { conn, request_id, .. }
             | Self::LastMessage { key: ConsumerKey { conn, .. }, request_id, .. } => {
-                out.refuse(conn, request_id, (why, reason.to_owned()));
+                out.reject(conn, request_id, (code, reason.to_owned()));
             }
             Self::Admin { id, .. } => {
-                let reply = AdminReply::Failed(AdminFailure::new(failure_kind(why), reason));
+                let reply = AdminReply::Failed(AdminFailure::new(failure_kind(code), reason));
                 out.effect(BrokerEffect::Admin { id, reply });
             }
             Self::LinkOpen { from, link, .. } => {
                 // Told that it is final, the other region keeps nothing more for this one.
-                let retry = why != Why::NoTopic;
+                let retry = code != ErrorCode::TopicNotFound;
                 let frame = RegionFrame::Refused { link, retry, reason: reason.to_owned() };
                 out.effect(BrokerEffect::Region { to: from, group: link, frame });
             }
@@ -100,13 +100,15 @@ impl TopicCall {
 }
 
 /// The operator's word for a client's.
-pub(crate) fn failure_kind(why: Why) -> FailureKind {
-    match why {
-        Why::NoTopic | Why::NoSubscription | Why::NoConsumer => FailureKind::NotFound,
-        Why::NotReady | Why::NodeApart | Why::Storage => FailureKind::Unavailable,
-        Why::NotAllowed => FailureKind::NotAllowed,
-        Why::ConsumerBusy | Why::ProducerBusy | Why::Terminated => FailureKind::Precondition,
-        Why::TooMany => FailureKind::TooMany,
+pub(crate) fn failure_kind(code: ErrorCode) -> FailureKind {
+    match code {
+        ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound | ErrorCode::ConsumerNotFound => {
+            FailureKind::NotFound
+        }
+        ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage => FailureKind::Unavailable,
+        ErrorCode::NotAllowed => FailureKind::NotAllowed,
+        ErrorCode::ConsumerBusy | ErrorCode::ProducerBusy | ErrorCode::Terminated => FailureKind::Precondition,
+        ErrorCode::TooMany => FailureKind::TooMany,
         _ => FailureKind::Internal,
     }
 }

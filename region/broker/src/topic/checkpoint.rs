@@ -24,7 +24,7 @@ const IDLE: Duration = Duration::from_secs(30);
 #[derive(Debug, Default)]
 pub(crate) struct Checkpointing {
     saved: Option<Position>,
-    under_way: Option<(u64, Position)>,
+    in_flight: Option<(u64, Position)>,
     due: Option<Mono>,
     /// What is under way lacks something that no entry brought.
     changed: bool,
@@ -34,11 +34,11 @@ pub(crate) struct Checkpointing {
 
 impl Checkpointing {
     pub(crate) fn handle_done(&mut self, ctx: u64) {
-        if let Some((waiting, position)) = self.under_way
+        if let Some((waiting, position)) = self.in_flight
             && waiting == ctx
         {
             self.saved = (!std::mem::take(&mut self.changed)).then_some(position);
-            self.under_way = None;
+            self.in_flight = None;
         }
     }
 
@@ -59,15 +59,15 @@ impl Topic {
             return;
         }
         let since = self.checkpointing.saved.unwrap_or(Position::EARLIEST);
-        let entries_max = env.core.options.rehearsal.map(|rehearsal| rehearsal.checkpoint_entries);
+        let entries_max = env.core.options.sim_overrides.map(|rehearsal| rehearsal.checkpoint_entries);
         let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(env));
-        let much = self.ledger.entries_after(since) >= entries_max || self.ledger.bytes_after(since) >= BYTES; // I2
-        if much {
+        let is_due = self.ledger.entries_after(since) >= entries_max || self.ledger.bytes_after(since) >= BYTES; // I2
+        if is_due {
             self.save_checkpoint(env);
         } else if self.checkpointing.due.is_none() {
-            self.checkpointing.due = self.checkpoint_patience().map(|patience| env.now.mono + patience);
+            self.checkpointing.due = self.checkpoint_delay().map(|delay| env.now.mono + delay);
         }
-        self.plan_forgetting(env);
+        self.schedule_dedup_expiry(env);
     }
 
     fn checkpoint_entries(&self, env: &TopicEnv<'_>) -> u64 {
@@ -77,7 +77,7 @@ impl Topic {
     }
 
     /// How long a change may wait for a checkpoint; `None`: until there are enough of them.
-    fn checkpoint_patience(&self) -> Option<Duration> {
+    fn checkpoint_delay(&self) -> Option<Duration> {
         let policies = &self.settings.policies;
         let wanted = policies.deduplication_snapshot_interval_s.map(|seconds| Duration::from_secs(u64::from(seconds)));
         match (policies.deduplication_enabled, self.settings.remote_regions.is_empty()) {
@@ -88,9 +88,9 @@ impl Topic {
     }
 
     /// The policies were read again: what waits for a checkpoint may have to wait less.
-    pub(crate) fn hasten_checkpoint(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn reschedule_checkpoint(&mut self, env: &mut TopicEnv<'_>) {
         if self.log.observed() != Position::EARLIEST && self.checkpointing.saved != Some(self.log.observed()) {
-            let due = self.checkpoint_patience().map(|patience| env.now.mono + patience);
+            let due = self.checkpoint_delay().map(|delay| env.now.mono + delay);
             self.checkpointing.due = earliest(self.checkpointing.due, due);
             self.consider_checkpoint(env);
         }
@@ -104,12 +104,12 @@ impl Topic {
     }
 
     /// Something changed that is in no entry of the log: saves it now, or behind the checkpoint that is under way.
-    pub(crate) fn save_change(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn checkpoint_change(&mut self, env: &mut TopicEnv<'_>) {
         if self.log.observed() == Position::EARLIEST {
             return; // Without entries there is nothing that the change could be about.
         }
         self.checkpointing.saved = None;
-        if self.checkpointing.under_way.is_some() {
+        if self.checkpointing.in_flight.is_some() {
             self.checkpointing.changed = true;
             self.checkpointing.due = Some(env.now.mono + IDLE);
         } else {
@@ -133,14 +133,14 @@ impl Topic {
 
     fn save_checkpoint(&mut self, env: &mut TopicEnv<'_>) {
         let position = self.log.observed();
-        if self.checkpointing.under_way.is_some() || self.checkpointing.saved == Some(position) {
+        if self.checkpointing.in_flight.is_some() || self.checkpointing.saved == Some(position) {
             // I1
             return;
         }
         let ctx = self.requests.context(SubId(0));
-        self.checkpointing.under_way = Some((ctx, position));
+        self.checkpointing.in_flight = Some((ctx, position));
         self.checkpointing.due = None;
-        self.trim_names();
+        self.trim_origin_index();
         let checkpoint = Checkpoint { position, bytes: self.log.save() };
         self.checkpointing.bytes = u32::try_from(checkpoint.bytes.len()).unwrap_or(u32::MAX);
         self.ledger.checkpoint(env.now, checkpoint, ctx, &mut self.ledger_fx);

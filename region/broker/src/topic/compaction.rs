@@ -8,11 +8,11 @@
 //!
 //! **Invariants**
 //! - I1  one run is under way at a time.
-//! - I2  a run reads what was confirmed when it began, in pieces of [`PIECE_ENTRIES`] and about [`PIECE_BYTES`], with the share of all logs
+//! - I2  a run reads what was confirmed when it began, in pieces of [`READ_ENTRIES`] and about [`READ_BYTES`], with the share of all logs
 //!   that proofs have: publishers and consumers come first.
 //! - I3  while a topic has a compaction threshold, either the cursor or an unlimited retention keeps the latest value of every key.
 
-mod sieve;
+mod key_index;
 
 use crate::admin_command::{AdminReply, CompactionStatus, FailureKind, MessageIdView};
 use crate::env::SubId;
@@ -23,28 +23,28 @@ use crate::topic::admin::{fail, reply};
 use crate::topic::settings::TopicSettings;
 use crate::topic::{Topic, TopicEnv};
 use base::{EntryId, LedgerId, Mono, Position, SubscriptionName};
+use key_index::KeyIndex;
 use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId, Retention};
-use sieve::Sieve;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Pulsar's name for it.
-pub(crate) const CURSOR: &str = "__compaction";
+pub(crate) const COMPACTION_CURSOR: &str = "__compaction";
 /// Properties of the cursor: how far the last run went, and the last message that it left.
 const UNTIL: &str = "compacted-until";
 const LAST: &str = "last-message";
 
-const PIECE_ENTRIES: u32 = 1_000;
-const PIECE_BYTES: u64 = 1 << 20;
-/// A piece ends early at this `Sieve::cost`: compressed batches can be a thousand times their stored size.
-const PIECE_COST_MAX: usize = 4 << 20;
+const READ_ENTRIES: u32 = 1_000;
+const READ_BYTES: u64 = 1 << 20;
+/// A piece ends early at this `KeyIndex::cost`: compressed batches can be a thousand times their stored size.
+const STEP_COST_MAX: usize = 4 << 20;
 /// Entries that are hidden by one record.
 const HIDE_ENTRIES: usize = 1_000;
-const BUSY: Duration = Duration::from_millis(100);
+const BUSY_RETRY: Duration = Duration::from_millis(100);
 
 /// What the last run has found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Outcome {
+struct CompactionResult {
     until: Position,
     /// `None`: it has hidden everything.
     last: Option<(Position, i32)>,
@@ -56,16 +56,16 @@ enum Step {
     Create(u64),
     Read(ReadId),
     Hide(u64),
-    Note(u64, Outcome),
-    Rest(Mono),
+    Save(u64, CompactionResult),
+    Pause(Mono),
 }
 
 #[derive(Debug)]
-struct Run {
+struct CompactionRun {
     since_ms: u64,
     next: Position,
     until: Position,
-    sieve: Sieve,
+    index: KeyIndex,
     step: Step,
 }
 
@@ -73,8 +73,8 @@ struct Run {
 #[derive(Debug, Default)]
 pub(crate) struct Compaction {
     cursor: Option<CursorId>,
-    run: Option<Box<Run>>,
-    outcome: Option<Outcome>,
+    run: Option<Box<CompactionRun>>,
+    outcome: Option<CompactionResult>,
     failure: Option<String>,
     /// Where the last run that the threshold began was to end, whatever came of it.
     tried: Option<Position>,
@@ -88,8 +88,8 @@ impl Compaction {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         match self.run.as_ref()?.step {
-            Step::Rest(until) => Some(until),
-            Step::Create(_) | Step::Read(_) | Step::Hide(_) | Step::Note(..) => None,
+            Step::Pause(until) => Some(until),
+            Step::Create(_) | Step::Read(_) | Step::Hide(_) | Step::Save(..) => None,
         }
     }
 
@@ -107,7 +107,7 @@ impl Compaction {
     }
 }
 
-impl Outcome {
+impl CompactionResult {
     fn properties(self) -> BTreeMap<String, String> {
         let last = self.last.map(|(position, index)| format!("{position}:{index}")).unwrap_or_default();
         [(UNTIL.to_owned(), self.until.to_string()), (LAST.to_owned(), last)].into()
@@ -137,7 +137,8 @@ impl Topic {
     /// The cursor was found in the log.
     pub(crate) fn adopt_compaction(&mut self, cursor: CursorId, env: &TopicEnv<'_>) {
         self.compaction.cursor = Some(cursor);
-        self.compaction.outcome = self.ledger.cursor(cursor).and_then(|cursor| Outcome::of(cursor.properties()));
+        self.compaction.outcome =
+            self.ledger.cursor(cursor).and_then(|cursor| CompactionResult::of(cursor.properties()));
         self.apply_retention(env);
     }
 
@@ -175,11 +176,12 @@ impl Topic {
     fn begin_compaction(&mut self, env: &mut TopicEnv<'_>) {
         let first = self.ledger.previous_position(self.ledger.first_position());
         let step = match self.compaction.cursor {
-            Some(_) => Step::Rest(env.now.mono),
+            Some(_) => Step::Pause(env.now.mono),
             None => {
                 let ctx = self.requests.context(SubId(0));
                 let properties = BTreeMap::new();
-                let cursor = self.ledger.create_cursor(env.now, CURSOR, first, properties, ctx, &mut self.ledger_fx);
+                let cursor =
+                    self.ledger.create_cursor(env.now, COMPACTION_CURSOR, first, properties, ctx, &mut self.ledger_fx);
                 self.compaction.cursor = Some(cursor);
                 Step::Create(ctx)
             }
@@ -188,7 +190,7 @@ impl Topic {
             self.compaction.cursor.and_then(|id| self.ledger.cursor(id)).map(managed::Cursor::mark_delete);
         let next = self.ledger.next_position(mark_delete.unwrap_or(first));
         let until = self.ledger.last_confirmed();
-        let run = Run { since_ms: env.now.wall_ms, next, until, sieve: Sieve::default(), step };
+        let run = CompactionRun { since_ms: env.now.wall_ms, next, until, index: KeyIndex::default(), step };
         self.compaction.failure = None;
         self.compaction.run = Some(Box::new(run));
     }
@@ -202,7 +204,7 @@ impl Topic {
     fn advance_compaction(&mut self, env: &mut TopicEnv<'_>) {
         let (Some(cursor), Some(run)) = (self.compaction.cursor, &mut self.compaction.run) else { return };
         let is_read = run.next > run.until || run.until.entry == EntryId::NONE;
-        if run.sieve.waiting() >= HIDE_ENTRIES || (is_read && run.sieve.waiting() > 0) {
+        if run.index.pending_hidden() >= HIDE_ENTRIES || (is_read && run.index.pending_hidden() > 0) {
             let holes_max = self.ledger.options().cursor_ranges_max;
             if self
                 .ledger
@@ -215,30 +217,30 @@ impl Topic {
             }
             let ctx = self.requests.context(SubId(0));
             run.step = Step::Hide(ctx);
-            let hidden = run.sieve.take_hidden(HIDE_ENTRIES);
+            let hidden = run.index.take_hidden(HIDE_ENTRIES);
             return self.ledger.ack_each(env.now, cursor, &hidden, ctx, &mut self.ledger_fx);
         }
         if is_read {
             let ctx = self.requests.context(SubId(0));
-            let last = run.sieve.last().map(|last| (last.position, last.index));
-            let outcome = Outcome { until: run.until, last };
-            run.step = Step::Note(ctx, outcome);
+            let last = run.index.last().map(|last| (last.position, last.index));
+            let outcome = CompactionResult { until: run.until, last };
+            run.step = Step::Save(ctx, outcome);
             let properties = outcome.properties();
             return self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
         }
-        let rest_ms = env.limits.reserve_digest(env.now.mono, PIECE_BYTES); // I2
-        if rest_ms > 0 {
-            run.step = Step::Rest(env.now.mono + Duration::from_millis(rest_ms));
+        let wait_ms = env.limits.reserve_digest(env.now.mono, READ_BYTES); // I2
+        if wait_ms > 0 {
+            run.step = Step::Pause(env.now.mono + Duration::from_millis(wait_ms));
             return;
         }
         if let Some(end) = self.ledger.cursor(cursor).and_then(|cursor| cursor.acked_through(run.next)) {
             run.next = end.next();
         }
-        match self.ledger.read(env.now, run.next, PIECE_ENTRIES, PIECE_BYTES, &mut self.ledger_fx) {
-            Read::Ready(entries) => self.sift(&entries, env),
+        match self.ledger.read(env.now, run.next, READ_ENTRIES, READ_BYTES, &mut self.ledger_fx) {
+            Read::Ready(entries) => self.scan_entries(&entries, env),
             Read::Pending(read) => run.step = Step::Read(read),
-            Read::AtTail => self.sift(&[], env),
-            Read::Busy => run.step = Step::Rest(env.now.mono + BUSY),
+            Read::AtTail => self.scan_entries(&[], env),
+            Read::Busy => run.step = Step::Pause(env.now.mono + BUSY_RETRY),
         }
     }
 
@@ -253,7 +255,7 @@ impl Topic {
             return false;
         }
         match result.take() {
-            Some(Ok(entries)) => self.sift(&entries, env),
+            Some(Ok(entries)) => self.scan_entries(&entries, env),
             Some(Err(error)) => self.fail_compaction(error.to_string(), env),
             None => (),
         }
@@ -261,23 +263,23 @@ impl Topic {
     }
 
     /// Looks at a piece; others run before the next one.
-    fn sift(&mut self, entries: &[Entry], env: &mut TopicEnv<'_>) {
+    fn scan_entries(&mut self, entries: &[Entry], env: &mut TopicEnv<'_>) {
         let hidden = self.compaction.cursor.and_then(|id| self.ledger.cursor(id));
         let Some(run) = &mut self.compaction.run else { return };
         let mut outcome = Ok(());
-        run.sieve.cost = 0;
+        run.index.cost = 0;
         run.next = entries.last().map_or(run.until, |last| last.position).next();
         for entry in entries.iter().filter(|entry| entry.position <= run.until) {
-            if run.sieve.cost >= PIECE_COST_MAX {
+            if run.index.cost >= STEP_COST_MAX {
                 run.next = entry.position;
                 break;
             }
             if outcome.is_ok() && hidden.is_some_and(|hidden| !hidden.is_acked(entry.position)) {
-                let shown = hidden.and_then(|hidden| hidden.batch_ack(entry.position));
-                outcome = run.sieve.take(entry.position, &entry.data.body, shown);
+                let remaining = hidden.and_then(|hidden| hidden.batch_ack(entry.position));
+                outcome = run.index.add_entry(entry.position, &entry.data.body, remaining);
             }
         }
-        run.step = Step::Rest(env.now.mono);
+        run.step = Step::Pause(env.now.mono);
         if let Err(error) = outcome {
             self.fail_compaction(error.to_string(), env);
         }
@@ -293,18 +295,18 @@ impl Topic {
         let Some(Compaction { run: Some(run), stats, .. }) = self.compaction.if_used() else { return false };
         let step = run.step;
         match (step, result) {
-            (Step::Create(waiting) | Step::Hide(waiting) | Step::Note(waiting, _), _) if waiting != ctx => {
+            (Step::Create(waiting) | Step::Hide(waiting) | Step::Save(waiting, _), _) if waiting != ctx => {
                 return false;
             }
-            (Step::Read(_) | Step::Rest(_), _) => return false,
+            (Step::Read(_) | Step::Pause(_), _) => return false,
             (Step::Create(_), Err(error)) => {
                 self.compaction.cursor = None;
                 self.fail_compaction(error.to_string(), env);
             }
             (_, Err(error)) => self.fail_compaction(error.to_string(), env),
-            (Step::Create(_) | Step::Hide(_), Ok(())) => run.step = Step::Rest(env.now.mono),
-            (Step::Note(_, outcome), Ok(())) => {
-                stats.last_compaction_removed_event_count = run.sieve.hidden_messages;
+            (Step::Create(_) | Step::Hide(_), Ok(())) => run.step = Step::Pause(env.now.mono),
+            (Step::Save(_, outcome), Ok(())) => {
+                stats.last_compaction_removed_event_count = run.index.hidden_messages;
                 stats.last_compaction_succeed_timestamp = env.now.wall_ms;
                 stats.last_compaction_duration_time_in_mills = env.now.wall_ms.saturating_sub(run.since_ms);
                 self.compaction.outcome = Some(outcome);
@@ -324,9 +326,9 @@ impl Topic {
     }
 
     /// An operator wants none of it any more.
-    pub(crate) fn forget_compaction(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
+    pub(crate) fn delete_compaction(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
         let Some(cursor) = self.compaction.cursor else {
-            let reason = format!("Subscription {CURSOR} not found: topic {} was never compacted", self.name);
+            let reason = format!("Subscription {COMPACTION_CURSOR} not found: topic {} was never compacted", self.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         };
         self.compaction = Default::default();
@@ -347,10 +349,12 @@ impl Topic {
         let compacted = self.compaction.outcome.filter(|outcome| last.position <= outcome.until);
         match compacted.filter(|_| sub.is_some_and(|sub| sub.reads_compacted(key))) {
             None => last,
-            Some(Outcome { last: Some((position, batch_index)), .. }) => {
+            Some(CompactionResult { last: Some((position, batch_index)), .. }) => {
                 MessageIdView { position, batch_index, ..last }
             }
-            Some(Outcome { last: None, .. }) => MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last },
+            Some(CompactionResult { last: None, .. }) => {
+                MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last }
+            }
         }
     }
 }

@@ -1,18 +1,18 @@
 //! What consumers say, passed to their subscription by name.
 
 use crate::admin_command::{Force, StartAt};
-use crate::ask::{AckAsk, AckedId, FailAsk, GiveBackAsk};
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::ConnId;
+use crate::request::{AckRequest, AckedId, OrderedNackRequest, RedeliverRequest};
 use crate::subscription::{ConsumerKey, ConsumerReport, FlowError, MoveReply};
-use crate::topic::call::{Handle, TopicCall};
+use crate::topic::call::{ClientHandle, TopicCall};
 use crate::topic::{Phase, Topic, TopicEnv};
 use base::{Now, Position, SubscriptionName};
 use managed::AckSet;
 
 /// What is said of a consumer that a command names and nobody knows.
-pub(crate) fn no_consumer() -> Refusal {
-    (Why::Invalid, "Consumer not found".to_owned())
+pub(crate) fn no_consumer() -> BrokerError {
+    (ErrorCode::Invalid, "Consumer not found".to_owned())
 }
 
 impl Topic {
@@ -31,11 +31,11 @@ impl Topic {
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
-        ack: AckAsk,
+        ack: AckRequest,
         env: &mut TopicEnv<'_>,
     ) {
         if let Some((id, cursor)) = self.subs.named(name).map(|sub| (sub.id(), sub.cursor())) {
-            let ack = AckAsk { acked: self.acked_here(ack.acked, cursor), ..ack };
+            let ack = AckRequest { acked: self.local_ack(ack.acked, cursor), ..ack };
             self.with_sub(id, env, |sub, sub_env| sub.handle_ack(key, ack, sub_env));
         }
     }
@@ -50,10 +50,10 @@ impl Topic {
     ) {
         let Some(id) = self.subs.by_name.get(name).copied() else {
             let text = format!("topic {} has no subscription {name}: nothing was acknowledged", self.name);
-            return env.out.refuse(conn, request_id, (Why::NoSubscription, text));
+            return env.out.reject(conn, request_id, (ErrorCode::SubscriptionNotFound, text));
         };
         let reply = MoveReply::Client { conn, request_id };
-        let ids = self.each_here(ids.to_vec());
+        let ids = self.local_ack_ids(ids.to_vec());
         self.with_sub(id, env, |sub, sub_env| sub.handle_ack_for(&ids, reply, sub_env));
     }
 
@@ -61,12 +61,12 @@ impl Topic {
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
-        mut ask: GiveBackAsk,
+        mut request: RedeliverRequest,
         env: &mut TopicEnv<'_>,
     ) {
-        ask.positions = self.positions_here(&ask.positions);
+        request.positions = self.local_positions(&request.positions);
         if let Some(id) = self.subs.by_name.get(name).copied() {
-            self.with_sub(id, env, |sub, sub_env| sub.handle_redeliver(key, ask, sub_env));
+            self.with_sub(id, env, |sub, sub_env| sub.handle_redeliver(key, request, sub_env));
         }
     }
 
@@ -74,20 +74,23 @@ impl Topic {
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
-        ask: &FailAsk,
+        request: &OrderedNackRequest,
         env: &mut TopicEnv<'_>,
     ) {
-        let ask =
-            FailAsk { failed: self.positions_here(&ask.failed), returned: self.positions_here(&ask.returned), ..*ask };
+        let request = OrderedNackRequest {
+            failed: self.local_positions(&request.failed),
+            returned: self.local_positions(&request.returned),
+            ..*request
+        };
         if let Some(id) = self.subs.by_name.get(name).copied() {
-            self.with_sub(id, env, |sub, sub_env| sub.handle_failed(key, &ask, sub_env));
+            self.with_sub(id, env, |sub, sub_env| sub.handle_failed(key, &request, sub_env));
         }
     }
 
     /// A consumer closed, or its connection is gone, perhaps while it still waited to be added.
     pub(crate) fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
-        self.waiters.retain(|call| call.handle() != Some(Handle::Consumer(key)));
-        self.contests.forget(Handle::Consumer(key));
+        self.waiters.retain(|call| call.handle() != Some(ClientHandle::Consumer(key)));
+        self.takeovers.forget(ClientHandle::Consumer(key));
         self.forget_creating(name, key);
         self.forget_forwarded(key);
         self.searches.forget(key);
@@ -106,7 +109,7 @@ impl Topic {
     ) {
         match self.subs.by_name.get(name).copied() {
             Some(id) => self.handle_unsubscribe(id, key, request_id, force, env),
-            None => env.out.refuse(key.conn, request_id, no_consumer()),
+            None => env.out.reject(key.conn, request_id, no_consumer()),
         }
     }
 
@@ -129,12 +132,12 @@ impl Topic {
                     self.keep_start_id(id, start, to);
                 }
             }
-            None => env.out.refuse(key.conn, request_id, no_consumer()),
+            None => env.out.reject(key.conn, request_id, no_consumer()),
         }
     }
 
     /// Answers at once, or as soon as the topic is open.
-    pub(crate) fn ask_last_message(
+    pub(crate) fn handle_last_message(
         &mut self,
         key: ConsumerKey,
         request_id: u64,
@@ -145,10 +148,10 @@ impl Topic {
             let subscription = name.clone();
             return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
         }
-        self.tell_last_message(key, request_id, name, env);
+        self.send_last_message(key, request_id, name, env);
     }
 
-    pub(crate) fn tell_last_message(
+    pub(crate) fn send_last_message(
         &self,
         key: ConsumerKey,
         request_id: u64,
@@ -160,7 +163,7 @@ impl Topic {
         if let Some(sub) = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id)) {
             (last.position, acknowledged) = (sub.ids().id_of(last.position), sub.ids().id_of(acknowledged));
         }
-        env.out.tell(key.conn, Fact::LastMessage { request_id, last, acknowledged });
+        env.out.emit(key.conn, ClientEvent::LastMessage { request_id, last, acknowledged });
     }
 
     fn mark_delete_of(&self, name: &SubscriptionName) -> Option<Position> {

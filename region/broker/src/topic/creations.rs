@@ -4,22 +4,22 @@
 //!
 //! **Tests**  `tests/scale.rs`.
 
-use super::subscribe::Creating;
+use super::subscribe::PendingSubscription;
 use crate::env::SubId;
-use crate::rare::untouched;
+use crate::lazy_box::untouched;
 use base::SubscriptionName;
 use std::collections::BTreeMap;
 
 /// See the module.
 #[derive(Debug, Default)]
-pub(crate) struct Creations {
-    by_id: BTreeMap<SubId, Creating>,
+pub(crate) struct PendingSubscriptions {
+    by_id: BTreeMap<SubId, PendingSubscription>,
     by_name: BTreeMap<SubscriptionName, SubId>,
 }
 
-untouched!(Creations);
+untouched!(PendingSubscriptions);
 
-impl Creations {
+impl PendingSubscriptions {
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }
@@ -28,18 +28,18 @@ impl Creations {
         self.by_id.is_empty()
     }
 
-    pub(super) fn insert(&mut self, id: SubId, creating: Creating) {
+    pub(super) fn insert(&mut self, id: SubId, creating: PendingSubscription) {
         self.by_name.insert(creating.name.clone(), id);
         self.by_id.insert(id, creating);
     }
 
-    pub(super) fn remove(&mut self, id: SubId) -> Option<Creating> {
+    pub(super) fn remove(&mut self, id: SubId) -> Option<PendingSubscription> {
         let creating = self.by_id.remove(&id)?;
         self.by_name.remove(&creating.name);
         Some(creating)
     }
 
-    pub(super) fn get(&self, id: SubId) -> Option<&Creating> {
+    pub(super) fn get(&self, id: SubId) -> Option<&PendingSubscription> {
         self.by_id.get(&id)
     }
 
@@ -47,11 +47,11 @@ impl Creations {
         self.by_name.contains_key(name)
     }
 
-    pub(super) fn named(&mut self, name: &SubscriptionName) -> Option<&mut Creating> {
+    pub(super) fn named(&mut self, name: &SubscriptionName) -> Option<&mut PendingSubscription> {
         self.by_id.get_mut(self.by_name.get(name)?)
     }
 
-    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Creating> {
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut PendingSubscription> {
         self.by_id.values_mut()
     }
 }

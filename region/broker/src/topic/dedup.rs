@@ -2,7 +2,7 @@
 //!
 //! **What**  Per producer name the highest sequence id handed to the log and the highest that is durable. [`Dedup::observe`] is
 //! called for each entry that becomes durable, with the numbers of the command that brought it, and [`Dedup::replay`] for those
-//! behind the last checkpoint when the topic opens. Entries of other regions count as well ([`Dedup::take_elsewhere`]): a producer
+//! behind the last checkpoint when the topic opens. Entries of other regions count as well ([`Dedup::push_replicated`]): a producer
 //! that moves here goes on where it was there.
 //!
 //! **Invariants**
@@ -58,7 +58,7 @@ impl Chunk<'_> {
 
 /// Whether a message is new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DedupVerdict {
+pub(crate) enum DedupResult {
     New,
     /// Stored already, or being stored by a publish that is under way before this one.
     Duplicate,
@@ -97,7 +97,7 @@ struct ProducerState {
 
 impl ProducerState {
     /// Whether something of it is on its way to the log.
-    fn is_under_way(&self) -> bool {
+    fn is_in_flight(&self) -> bool {
         self.pushed != self.persisted
     }
 
@@ -106,7 +106,7 @@ impl ProducerState {
             && self.chunk.as_ref().is_some_and(|(uuid, id)| uuid == chunk.uuid && chunk.id <= *id)
     }
 
-    fn note_chunk(&mut self, chunk: Chunk<'_>, published_ms: u64) {
+    fn record_chunk(&mut self, chunk: Chunk<'_>, published_ms: u64) {
         (self.chunk, self.chunk_ms) = (Some((chunk.uuid.to_owned(), chunk.id)), published_ms);
     }
 }
@@ -120,23 +120,23 @@ pub(crate) struct Dedup {
 
 impl Dedup {
     /// Decides about a message and, when it is new, remembers it as under way.
-    pub(crate) fn push(&mut self, sequence: Sequence<'_>) -> DedupVerdict {
-        let Some(state) = self.touch(sequence) else { return DedupVerdict::New };
+    pub(crate) fn push(&mut self, sequence: Sequence<'_>) -> DedupResult {
+        let Some(state) = self.touch(sequence) else { return DedupResult::New };
         if state.pushed.is_some_and(|pushed| sequence.highest <= pushed) {
-            return DedupVerdict::Duplicate;
+            return DedupResult::Duplicate;
         }
         if let Some(chunk) = sequence.chunk
             && !chunk.is_last()
         {
             if state.has_chunk(chunk, sequence.published_ms) {
-                return DedupVerdict::Duplicate;
+                return DedupResult::Duplicate;
             }
-            state.note_chunk(chunk, sequence.published_ms); // I3
+            state.record_chunk(chunk, sequence.published_ms); // I3
         } else {
             (state.pushed, state.chunk) = (Some(sequence.highest), None);
         }
         state.first_ms.get_or_insert(sequence.published_ms);
-        DedupVerdict::New
+        DedupResult::New
     }
 
     /// Called before [`Dedup::push`] for a producer that has reconnected to a replicated topic (I7). `was_delayed` says whether
@@ -153,11 +153,11 @@ impl Dedup {
     }
 
     /// A producer connects: it goes on behind everything that is here by now.
-    pub(crate) fn begin(&mut self, producer: &str) {
+    pub(crate) fn producer_connected(&mut self, producer: &str) {
         if let Some(state) = self.producers.get_mut(producer) {
             let aside = state.aside.take();
             if aside > state.pushed {
-                state.history.note_late();
+                state.history.record_late();
             }
             state.first_ms = None;
             state.persisted = state.persisted.max(aside);
@@ -166,7 +166,7 @@ impl Dedup {
     }
 
     /// Another region's entry is being stored; it is never refused for its number. Answers whether the number counts here.
-    pub(crate) fn take_elsewhere(&mut self, sequence: Sequence<'_>, is_connected: bool) -> bool {
+    pub(crate) fn push_replicated(&mut self, sequence: Sequence<'_>, is_connected: bool) -> bool {
         let Some(state) = self.touch(sequence) else { return false };
         if state.shared {
             return false;
@@ -186,7 +186,7 @@ impl Dedup {
     /// Whether a message that is published here proves that the name is used in two regions at once: it has a number that came
     /// from there since its producer is connected. True once for each name. Entries published before this producer's first message
     /// are a previous instance's, and are disregarded.
-    pub(crate) fn finds_second(&mut self, sequence: Sequence<'_>) -> bool {
+    pub(crate) fn detect_name_conflict(&mut self, sequence: Sequence<'_>) -> bool {
         let Some(state) = self.producers.get_mut(sequence.producer) else { return false };
         let is_new = state.pushed.is_none_or(|pushed| sequence.highest > pushed);
         let found = is_new && state.aside.is_some_and(|aside| sequence.highest <= aside);
@@ -199,7 +199,7 @@ impl Dedup {
     }
 
     /// An entry of another region is found while the log is replayed.
-    pub(crate) fn replay_elsewhere(&mut self, sequence: Sequence<'_>) {
+    pub(crate) fn replay_replicated(&mut self, sequence: Sequence<'_>) {
         if !self.producers.get(sequence.producer).is_some_and(|state| state.shared) {
             self.observe(sequence, 0);
         }
@@ -223,7 +223,7 @@ impl Dedup {
             && !chunk.is_last()
         {
             if state.pushed < Some(sequence.highest) && !state.has_chunk(chunk, sequence.published_ms) {
-                state.note_chunk(chunk, sequence.published_ms);
+                state.record_chunk(chunk, sequence.published_ms);
             }
             return;
         }
@@ -234,17 +234,17 @@ impl Dedup {
     }
 
     /// Follows [`Dedup::observe`] or a replay: where the entry came from, and when it was stored here.
-    pub(crate) fn note_arrival(&mut self, sequence: Sequence<'_>, arrival: Arrival, stored_ms: u64) {
+    pub(crate) fn record_arrival(&mut self, sequence: Sequence<'_>, arrival: Arrival, stored_ms: u64) {
         if let Some(state) = self.producers.get_mut(sequence.producer)
             && state.persisted == Some(sequence.highest)
         {
-            state.history.note_highest(arrival, stored_ms.saturating_sub(sequence.published_ms));
+            state.history.record_highest(arrival, stored_ms.saturating_sub(sequence.published_ms));
         }
     }
 
     /// Whether the highest sequence id of a producer name is not durable yet.
-    pub(crate) fn is_under_way(&self, producer: &str) -> bool {
-        self.producers.get(producer).is_some_and(ProducerState::is_under_way)
+    pub(crate) fn is_in_flight(&self, producer: &str) -> bool {
+        self.producers.get(producer).is_some_and(ProducerState::is_in_flight)
     }
 
     /// The highest durable sequence id of a producer name.
@@ -257,14 +257,14 @@ impl Dedup {
     }
 
     /// The producer of this name leaves.
-    pub(crate) fn note_left(&mut self, producer: &str, now_ms: u64) {
+    pub(crate) fn record_disconnect(&mut self, producer: &str, now_ms: u64) {
         if let Some(state) = self.producers.get_mut(producer) {
             state.seen_ms = state.seen_ms.max(now_ms);
         }
     }
 
     /// The topic opens: its producers left a moment ago.
-    pub(crate) fn note_all_left(&mut self, now_ms: u64) {
+    pub(crate) fn record_all_disconnected(&mut self, now_ms: u64) {
         self.producers.values_mut().for_each(|state| state.seen_ms = now_ms);
     }
 
@@ -276,7 +276,7 @@ impl Dedup {
             if is_connected(name) {
                 return true;
             }
-            if state.seen_ms <= until_ms && !state.is_under_way() {
+            if state.seen_ms <= until_ms && !state.is_in_flight() {
                 return false;
             }
             next = Some(next.map_or(state.seen_ms, |next: u64| next.min(state.seen_ms)));
@@ -291,7 +291,7 @@ impl Dedup {
     }
 
     /// Forgets the half of the names that has been idle for longest.
-    pub(crate) fn halve(&mut self) {
+    pub(crate) fn evict_idle_half(&mut self) {
         let mut touched: Vec<u64> = self.producers.values().map(|state| state.touched).collect();
         touched.sort_unstable();
         let middle = touched.get(touched.len() / 2).copied().unwrap_or(0);

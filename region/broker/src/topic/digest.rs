@@ -3,7 +3,7 @@
 //! **What**  One question reads one piece of the log and makes its proofs (`parity`). Who asks goes on where the piece ended.
 //!
 //! **Invariants**
-//! - I1  a piece has at most [`PIECE_ENTRIES`] entries and about [`PIECE_BYTES`]: what publishers wait longer is a few milliseconds.
+//! - I1  a piece has at most [`PAGE_ENTRIES`] entries and about [`PAGE_BYTES`]: what publishers wait longer is a few milliseconds.
 //! - I2  all topics of this node together are read at [`crate::limits::DIGEST_BYTES_PER_SECOND`] at most; who asks sooner is told how
 //!   long to rest, and gets nothing else.
 //!
@@ -15,22 +15,22 @@ use crate::topic::admin::{fail, reply};
 use crate::topic::{Topic, TopicEnv};
 use base::{EntryId, FixedMap, Position};
 use managed::{Entry, Read, ReadError, ReadId};
-use parity::{Digest, DigestAsk, DigestPiece, Rules};
+use parity::{Digest, DigestPage, DigestRequest, DigestRules};
 use std::collections::BTreeMap;
 
-const PIECE_ENTRIES: u32 = 1_000;
-const PIECE_BYTES: u64 = 1 << 20;
+const PAGE_ENTRIES: u32 = 1_000;
+const PAGE_BYTES: u64 = 1 << 20;
 /// What an entry costs beside its bytes.
 const ENTRY_BYTES: u64 = 256;
 /// Rest of whoever asks while the log is busy, milliseconds.
 const BUSY_MS: u64 = 100;
 
 /// Pieces that are being read.
-pub(crate) type Digesting = FixedMap<ReadId, (AdminId, Box<DigestAsk>)>;
+pub(crate) type DigestReads = FixedMap<ReadId, (AdminId, Box<DigestRequest>)>;
 
 impl Topic {
-    pub(crate) fn admin_digest(&mut self, id: AdminId, ask: Box<DigestAsk>, env: &mut TopicEnv<'_>) {
-        let unknown = ask.among.iter().find(|region| env.core.region_number(region).is_none());
+    pub(crate) fn admin_digest(&mut self, id: AdminId, request: Box<DigestRequest>, env: &mut TopicEnv<'_>) {
+        let unknown = request.among.iter().find(|region| env.core.region_number(region).is_none());
         if let Some(region) = unknown {
             let reason = format!(
                 "region {region} has no number here: register it with `meridian admin clusters create {region} \
@@ -38,19 +38,19 @@ impl Topic {
             );
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
-        let rest_ms = env.limits.reserve_digest(env.now.mono, PIECE_BYTES); // I2
+        let rest_ms = env.limits.reserve_digest(env.now.mono, PAGE_BYTES); // I2
         if rest_ms > 0 {
-            return self.answer_rest(id, *ask, rest_ms, env);
+            return self.respond_throttled(id, *request, rest_ms, env);
         }
-        let from = ask.from.unwrap_or_else(|| self.ledger.first_position());
+        let from = request.from.unwrap_or_else(|| self.ledger.first_position());
         // I1
-        match self.ledger.read(env.now, from, PIECE_ENTRIES, PIECE_BYTES, &mut self.ledger_fx) {
-            Read::Ready(entries) => self.answer_digest(id, *ask, &entries, env),
-            Read::AtTail => self.answer_digest(id, *ask, &[], env),
+        match self.ledger.read(env.now, from, PAGE_ENTRIES, PAGE_BYTES, &mut self.ledger_fx) {
+            Read::Ready(entries) => self.respond_digest(id, *request, &entries, env),
+            Read::AtTail => self.respond_digest(id, *request, &[], env),
             Read::Pending(read) => {
-                self.admin.digests.insert(read, (id, ask));
+                self.admin.digests.insert(read, (id, request));
             }
-            Read::Busy => self.answer_rest(id, *ask, BUSY_MS, env),
+            Read::Busy => self.respond_throttled(id, *request, BUSY_MS, env),
         }
     }
 
@@ -61,41 +61,48 @@ impl Topic {
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        let Some((id, ask)) = self.admin.if_used().and_then(|admin| admin.digests.remove(&read)) else { return false };
+        let Some((id, request)) = self.admin.if_used().and_then(|admin| admin.digests.remove(&read)) else {
+            return false;
+        };
         match result.take() {
-            Some(Ok(entries)) => self.answer_digest(id, *ask, &entries, env),
+            Some(Ok(entries)) => self.respond_digest(id, *request, &entries, env),
             Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
             None => (),
         }
         true
     }
 
-    fn answer_digest(&mut self, id: AdminId, ask: DigestAsk, entries: &[Entry], env: &mut TopicEnv<'_>) {
+    fn respond_digest(&mut self, id: AdminId, request: DigestRequest, entries: &[Entry], env: &mut TopicEnv<'_>) {
         let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
-        env.limits.correct_digest(PIECE_BYTES, bytes);
-        let mut piece = self.piece(&ask, env);
-        let rules =
-            Rules { own: piece.region, among: piece.numbers.clone(), block_entries: ask.block_entries, only: ask.only };
-        let mut digest = Digest::resume(ask.open);
-        entries.iter().for_each(|entry| digest.take(entry.position, &entry.data, &rules));
-        digest.finish(&mut piece);
+        env.limits.correct_digest(PAGE_BYTES, bytes);
+        let mut page = self.empty_page(&request, env);
+        let rules = DigestRules {
+            own: page.region,
+            among: page.numbers.clone(),
+            block_entries: request.block_entries,
+            only: request.only,
+        };
+        let mut digest = Digest::resume(request.open);
+        entries.iter().for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
+        digest.finish(&mut page);
         let last = entries.last().map(|entry| entry.position);
-        piece.next = last.map(Position::next).or(ask.from);
-        piece.is_end = last.is_none_or(|last| self.ledger.entries_after(last) == 0);
-        reply(env.out, id, AdminReply::Digest(Box::new(piece)));
+        page.next = last.map(Position::next).or(request.from);
+        page.is_end = last.is_none_or(|last| self.ledger.entries_after(last) == 0);
+        reply(env.out, id, AdminReply::Digest(Box::new(page)));
     }
 
-    fn answer_rest(&self, id: AdminId, ask: DigestAsk, rest_ms: u64, env: &mut TopicEnv<'_>) {
-        let piece = DigestPiece { open: ask.open.clone(), next: ask.from, rest_ms, ..self.piece(&ask, env) };
-        reply(env.out, id, AdminReply::Digest(Box::new(piece)));
+    fn respond_throttled(&self, id: AdminId, request: DigestRequest, rest_ms: u64, env: &mut TopicEnv<'_>) {
+        let page =
+            DigestPage { open: request.open.clone(), next: request.from, rest_ms, ..self.empty_page(&request, env) };
+        reply(env.out, id, AdminReply::Digest(Box::new(page)));
     }
 
     /// An answer without proofs.
-    fn piece(&self, ask: &DigestAsk, env: &TopicEnv<'_>) -> DigestPiece {
+    fn empty_page(&self, request: &DigestRequest, env: &TopicEnv<'_>) -> DigestPage {
         let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
-        let numbers: BTreeMap<_, _> = ask.among.iter().filter_map(number).collect();
+        let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
         let trimmed = Some(self.ledger.dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
         let end = Some(self.ledger.last_confirmed()).filter(|end| end.entry > EntryId::NONE);
-        DigestPiece { numbers, region: env.core.options.region, trimmed, end, ..DigestPiece::default() }
+        DigestPage { numbers, region: env.core.options.region, trimmed, end, ..DigestPage::default() }
     }
 }

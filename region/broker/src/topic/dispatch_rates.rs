@@ -12,22 +12,22 @@ use std::time::Duration;
 use tenancy::{DispatchRate, PathRates, PublishRates};
 
 /// How long a rate that follows another one stays as it is.
-const FOLLOW_EVERY: Duration = Duration::from_secs(1);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What the topic took in per second when somebody asked last.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Published {
+pub(crate) struct PublishRateSample {
     rates: PublishRates,
     until: Option<Mono>,
 }
 
-impl Published {
-    /// Looks anew at most every [`FOLLOW_EVERY`].
+impl PublishRateSample {
+    /// Looks anew at most every [`SAMPLE_INTERVAL`].
     pub(super) fn at(&mut self, now: Mono, meters: &super::meters::TopicMeters) -> PublishRates {
         if self.until.is_none_or(|until| until <= now) {
             let whole = |rate: f64| if rate > 0.0 { rate.ceil() as u64 } else { 0 };
             let (messages, bytes) = (whole(meters.messages_in.rate(now)), whole(meters.bytes_in.rate(now)));
-            *self = Self { rates: PublishRates { messages, bytes }, until: Some(now + FOLLOW_EVERY) };
+            *self = Self { rates: PublishRates { messages, bytes }, until: Some(now + SAMPLE_INTERVAL) };
         }
         self.rates
     }
@@ -41,7 +41,7 @@ impl TopicSettings {
     }
 
     /// Lets the topic's own dispatch rate follow what is published, where it is to.
-    pub(super) fn follow_published(&self, slot: OwnerId, published: PublishRates, limits: &mut Limits) {
+    pub(super) fn apply_relative_rate(&self, slot: OwnerId, published: PublishRates, limits: &mut Limits) {
         let rates = &self.policies.rates;
         if rates.topic_dispatch.relative_to_publish_rate {
             let topic = rates.topic_dispatch.rate_above(published);
@@ -50,7 +50,7 @@ impl TopicSettings {
     }
 
     /// Whether any of the rates follows what is published.
-    pub(super) fn follows_published(&self, of_subscription: DispatchRate) -> bool {
+    pub(super) fn has_relative_rate(&self, of_subscription: DispatchRate) -> bool {
         of_subscription.relative_to_publish_rate || self.policies.rates.topic_dispatch.relative_to_publish_rate
     }
 }

@@ -4,22 +4,22 @@
 //!
 //! **Tests**  `topic/tests/divergence.rs`.
 
-use crate::core::Core;
+use crate::context::BrokerContext;
 use crate::subscription::{Durability, Subscription};
 use crate::topic::Topic;
 use crate::topic::replicas::{CONFLICT, Replica};
 use base::{Now, Position, RegionName};
-use cursors::Found;
+use cursors::OriginLookup;
 use link::LinkPhase;
 use parity::{Divergence, Lag, TopicLink};
 use std::collections::BTreeMap;
 
 /// The topic's links, including differences that do not show as replication lag.
-pub(crate) fn links(topic: &Topic, now: Now, core: &Core) -> Vec<TopicLink> {
+pub(crate) fn links(topic: &Topic, now: Now, core: &BrokerContext) -> Vec<TopicLink> {
     let mut links = topic.lags(now);
     for link in &mut links {
         if let Some((explanation, only_here)) = find(topic, link, core) {
-            (link.trouble, link.is_diverged) = (Some(explanation), true);
+            (link.error, link.is_diverged) = (Some(explanation), true);
             link.lag.add(only_here);
         }
     }
@@ -27,18 +27,18 @@ pub(crate) fn links(topic: &Topic, now: Now, core: &Core) -> Vec<TopicLink> {
 }
 
 /// For each region that must not become primary because of this topic: the reason and the remedy.
-pub(crate) fn move_blockers(topic: &Topic, now: Now, core: &Core) -> BTreeMap<RegionName, String> {
+pub(crate) fn switchover_blockers(topic: &Topic, now: Now, core: &BrokerContext) -> BTreeMap<RegionName, String> {
     // A link that is only slow or disconnected is waited for.
     let is_stopped = |region: &RegionName| {
         let sender = topic.links.out.get(region).and_then(|link| link.sender.as_ref());
         sender.is_some_and(|sender| matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed))
     };
     let blocked = links(topic, now, core).into_iter().filter(|link| link.is_diverged || is_stopped(&link.region));
-    let mut blockers: BTreeMap<_, _> = blocked.filter_map(|link| Some((link.region, link.trouble?))).collect();
+    let mut blockers: BTreeMap<_, _> = blocked.filter_map(|link| Some((link.region, link.error?))).collect();
     let kept = &core.options.region_name;
     let regions = core.directory.namespace(topic.name.namespace()).map(|policies| &policies.replication_clusters);
     for excluded in regions.into_iter().flatten().filter(|region| *region != kept) {
-        if !topic.settings.replicates_with(excluded) && !needed_up_to(topic, None).is_none() {
+        if !topic.settings.replicates_with(excluded) && !needed_up_to(topic, None).is_zero() {
             blockers.insert(excluded.clone(), Divergence::Excluded { excluded, kept }.explain(&topic.name));
         }
     }
@@ -46,27 +46,29 @@ pub(crate) fn move_blockers(topic: &Topic, now: Now, core: &Core) -> BTreeMap<Re
 }
 
 /// How the replica at the other end of `link` differs, and the messages that it lacks because of that.
-fn find(topic: &Topic, link: &TopicLink, core: &Core) -> Option<(String, Lag)> {
+fn find(topic: &Topic, link: &TopicLink, core: &BrokerContext) -> Option<(String, Lag)> {
     let (own, remote) = (&core.options.region_name, &link.region);
     let found = |divergence: Divergence<'_>, lag| Some((divergence.explain(&topic.name), lag));
     if topic.name.partition().is_none() && core.directory.partitions(&topic.name).is_some() {
         return found(Divergence::BothKinds { region: own }, Lag::default());
     }
     if link.is_deleted_there {
-        let needed = Some(needed_up_to(topic, None)).filter(|needed| !needed.is_none())?;
+        let needed = Some(needed_up_to(topic, None)).filter(|needed| !needed.is_zero())?;
         return found(Divergence::Deleted { deleted: remote, kept: own }, needed);
     }
     let state = match topic.links.replicas.get(remote)? {
-        Replica::Refused(reason) => return Some((reason.strip_prefix(CONFLICT)?.to_owned(), Lag::default())),
+        Replica::Rejected(reason) => return Some((reason.strip_prefix(CONFLICT)?.to_owned(), Lag::default())),
         Replica::Open { state, .. } => state,
     };
-    if let Some(Found::At(last) | Found::Within(last, _)) = state.deleted_up_to.map(|name| topic.log.names.find(name)) {
+    if let Some(OriginLookup::At(last) | OriginLookup::Within(last, _)) =
+        state.deleted_up_to.map(|name| topic.log.origin_index.find(name))
+    {
         let needed = needed_up_to(topic, Some(last));
-        if !needed.is_none() {
+        if !needed.is_zero() {
             return found(Divergence::Recreated { recreated: remote, kept: own }, needed);
         }
     }
-    if core.home_record(topic.name.namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
+    if core.primary_record(topic.name.namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
         && let Some(sub) = subscription_deleted_in(topic, remote)
     {
         let subscription = sub.name().as_str();

@@ -44,7 +44,7 @@ impl IdClaims {
         self.announcers.values().filter_map(|(_, announcer)| announcer.next_deadline()).min()
     }
 
-    pub(crate) fn note_replicated(&mut self, id: SubId) {
+    pub(crate) fn record_replicated(&mut self, id: SubId) {
         self.unclaimed.push(id);
     }
 }
@@ -84,7 +84,7 @@ impl Topic {
     }
 
     fn claim_ids(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
-        let term = env.core.directory.home(self.name.namespace()).map_or(0, |home| home.term);
+        let term = env.core.directory.primary(self.name.namespace()).map_or(0, |home| home.term);
         let claim = self.id_claim().taken_by(env.core.options.region, term);
         self.store_id_claim(claim, env);
         let (generation, is_stored) = (claim.range.generation, self.replicated.id_claims.unstored.is_none());
@@ -110,7 +110,7 @@ impl Topic {
         let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
         if properties.insert(FOLLOWS_CLAIM.to_owned(), "1".to_owned()).is_none() {
             let ctx = self.requests.context(SubId(0));
-            self.admin.expect_cursor(ctx, MoveReply::Nobody);
+            self.admin.expect_cursor(ctx, MoveReply::Ignore);
             self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
         }
         true
@@ -144,7 +144,7 @@ impl Topic {
         for (region, link) in self.links.out.keys().filter_map(|region| Some((region, open(region)?))) {
             let (_, announcer) = announcers.entry(region.clone()).or_insert_with(|| (link, Announcer::default()));
             if let Some(announcement) = announcer.step(env.now.mono, claim) {
-                let frame = RegionFrame::Told { link, said: announcement.encode().into() };
+                let frame = RegionFrame::AckSync { link, payload: announcement.encode().into() };
                 env.out.effect(BrokerEffect::Region { to: region.clone(), group: link::link_number(link), frame });
             }
         }
@@ -161,7 +161,7 @@ impl Topic {
     ) {
         let is_higher = frame.claim.range > self.id_claim().range;
         self.store_id_claim(self.id_claim().merged(frame.claim), env);
-        let response = RegionFrame::Heard { link, said: frame.encode().into() };
+        let response = RegionFrame::AckSyncReply { link, payload: frame.encode().into() };
         env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame: response });
         if !is_higher || !frame.is_delayed {
             return;

@@ -6,12 +6,12 @@
 //! **Not here**  Links that send (`links`, `carried`).
 
 #[cfg(feature = "seeded-bugs")]
-use crate::core::Core;
-use crate::outbox::Note;
+use crate::context::BrokerContext;
+use crate::outbox::TopicEvent;
 use crate::topic::links::{send, send_all};
 use crate::topic::{Topic, TopicEnv, replicas};
 use base::{Effects, EntryData, Position, RegionId, RegionName};
-use link::{EntryVerdict, LinkReceiver, ReceiverOptions};
+use link::{EntryAction, LinkReceiver, ReceiverOptions};
 use wire::region::RegionFrame;
 use wire::stored::{Origin, StoredHead};
 
@@ -47,10 +47,14 @@ impl Topic {
         #[cfg(feature = "seeded-bugs")]
         let receiver = with_bug(receiver, env.core);
         self.links.incoming.insert(key, receiver);
-        env.out.note(Note::LinkAccepted { slot: self.slot, from: from.clone(), link: link::link_number(number) });
+        env.out.notify(TopicEvent::LinkAccepted {
+            slot: self.slot,
+            from: from.clone(),
+            link: link::link_number(number),
+        });
         send_all(env.out, &from, fx);
         replicas::report_state(self, |region| *region == from, env.out);
-        self.note_wanted(&from, env);
+        self.clear_declined(&from, env);
     }
 
     /// An entry of a remote region.
@@ -63,13 +67,13 @@ impl Topic {
         data: EntryData,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(key) = self.links.incoming_by(from, link) else { return self.refuse_attempt(from, link, env) };
+        let Some(key) = self.links.incoming_key(from, link) else { return self.reject_attempt(from, link, env) };
         let Some(mut receiver) = self.links.incoming.remove(&key) else { return };
         // Termination stops producers only, but it is stored only once no append is in flight.
         if self.is_ready() && (self.terminated.is_none() || self.is_terminated_durably()) {
             let mut fx = Effects::new();
-            let verdict = receiver.handle_entry(env.now, &self.log.origins, previous, position, &data, &mut fx);
-            if verdict == EntryVerdict::Store {
+            let action = receiver.handle_entry(env.now, &self.log.origins, previous, position, &data, &mut fx);
+            if action == EntryAction::Store {
                 let origin = Origin { region: receiver.region(), position };
                 if self.publish_replicated(origin, data.body.clone(), env) {
                     receiver.handle_added(&mut self.log.origins, position, &data);
@@ -87,8 +91,8 @@ impl Topic {
     }
 
     /// Nobody receives on this attempt of a link: its sender makes another.
-    pub(crate) fn refuse_attempt(&mut self, from: &RegionName, link: u64, env: &mut TopicEnv<'_>) {
-        self.links.incoming.retain(|(sender, _), receiver| sender != from || !receiver.is_outlived_by(link));
+    pub(crate) fn reject_attempt(&mut self, from: &RegionName, link: u64, env: &mut TopicEnv<'_>) {
+        self.links.incoming.retain(|(sender, _), receiver| sender != from || !receiver.is_superseded_by(link));
         let reason = "nobody receives on this attempt any more; open the link again".to_owned();
         send(env.out, from, RegionFrame::Refused { link, retry: true, reason });
     }
@@ -104,7 +108,7 @@ impl Topic {
 
     /// The remote sender ended its link.
     pub(crate) fn handle_link_closed(&mut self, from: &RegionName, link: u64) {
-        if let Some(key) = self.links.incoming_by(from, link) {
+        if let Some(key) = self.links.incoming_key(from, link) {
             self.links.incoming.remove(&key);
         }
     }
@@ -112,8 +116,8 @@ impl Topic {
 
 /// A receiver with the bug that a simulation asks for.
 #[cfg(feature = "seeded-bugs")]
-fn with_bug(mut receiver: LinkReceiver, core: &Core) -> LinkReceiver {
-    if let Some(bug) = core.options.rehearsal.and_then(|rehearsal| rehearsal.link) {
+fn with_bug(mut receiver: LinkReceiver, core: &BrokerContext) -> LinkReceiver {
+    if let Some(bug) = core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {
         receiver.plant_bug(bug);
     }
     receiver

@@ -3,53 +3,61 @@
 //! **Not here**  Reading the entry (`inquiry`), its copies in this region, which the metadata knows (`admin`).
 
 use crate::admin_command::{AdminReply, FailureKind};
-use crate::insight::{Abroad, Journey, Publication};
+use crate::insight::{MessageTrace, PublishInfo, ReplicationStatus};
 use crate::io::AdminId;
 use crate::topic::admin::{fail, reply};
-use crate::topic::inquiry::Inquiry;
-use crate::topic::links::{CURSOR_PREFIX, chosen};
+use crate::topic::admin_reads::EntryQuery;
+use crate::topic::links::{CURSOR_PREFIX, forward_to};
 use crate::topic::{Topic, TopicEnv};
 use base::{Position, RegionName, SubscriptionName};
-use cursors::Found;
+use cursors::OriginLookup;
 use link::Forward;
 use managed::Entry;
 use std::collections::BTreeMap;
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
-const GONE: &str = "all that it has is newer; if the id is this topic's, every subscription was done with the message, \
+const TRIMMED_HINT: &str = "all that it has is newer; if the id is this topic's, every subscription was done with the message, \
                     and retention has let it go";
-const OF_ANOTHER: &str = "another region gave this id, and the message has not come here, is gone, or is too old to be \
+const FOREIGN_ID_HINT: &str = "another region gave this id, and the message has not come here, is gone, or is too old to be \
                           found by it: ask that region";
 
 impl Topic {
-    pub(super) fn report_dispatching(&mut self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
+    pub(super) fn respond_dispatch_state(&mut self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
         let sub = self.subs.by_name.get(name).copied();
-        match sub.and_then(|sub| self.with_sub(sub, env, |sub, sub_env| sub.dispatching(sub_env))) {
+        match sub.and_then(|sub| self.with_sub(sub, env, |sub, sub_env| sub.dispatch_status(sub_env))) {
             Some(found) => reply(env.out, id, AdminReply::Dispatching(Box::new(found))),
             None => self.no_such_subscription(id, name, env),
         }
     }
 
     /// `asked` is an id that a client got, in this region or in another one.
-    pub(super) fn follow(&mut self, id: AdminId, asked: Position, index: Option<u32>, env: &mut TopicEnv<'_>) {
+    pub(super) fn trace_message(
+        &mut self,
+        id: AdminId,
+        message_id: Position,
+        index: Option<u32>,
+        env: &mut TopicEnv<'_>,
+    ) {
         let (first, last) = (self.ledger.first_position(), self.ledger.last_confirmed());
-        let why = match self.find(asked) {
-            Found::At(position) if self.ledger.contains(position) => {
-                return self.inquire(id, Inquiry::Journey { position, index }, position, 1, env);
+        let hint = match self.find_by_id(message_id) {
+            OriginLookup::At(position) if self.ledger.contains(position) => {
+                return self.start_query(id, EntryQuery::Trace { position, index }, position, 1, env);
             }
-            _ if cursors::IdRange::of(asked).is_none() => "no region gives such an id".to_owned(),
+            _ if cursors::IdRange::of(message_id).is_none() => "no region gives such an id".to_owned(),
             // Ledgers are numbered over all topics: of one that is gone nobody knows whose it was.
-            Found::At(position) if position < first && position <= last => GONE.to_owned(),
-            Found::At(_) if self.ledger.total_entries() == 0 => "it is empty".to_owned(),
-            Found::At(_) => format!("it has {first} to {last}; name the topic or the partition that gave this id"),
-            Found::Before(_) | Found::Within(..) => OF_ANOTHER.to_owned(),
+            OriginLookup::At(position) if position < first && position <= last => TRIMMED_HINT.to_owned(),
+            OriginLookup::At(_) if self.ledger.total_entries() == 0 => "it is empty".to_owned(),
+            OriginLookup::At(_) => {
+                format!("it has {first} to {last}; name the topic or the partition that gave this id")
+            }
+            OriginLookup::Before(_) | OriginLookup::Within(..) => FOREIGN_ID_HINT.to_owned(),
         };
-        let reason = format!("Message not found: topic {} holds no entry {asked}: {why}", self.name);
+        let reason = format!("Message not found: topic {} holds no entry {message_id}: {hint}", self.name);
         fail(env.out, id, FailureKind::NotFound, reason);
     }
 
-    pub(super) fn report_journey(
+    pub(super) fn respond_trace(
         &self,
         id: AdminId,
         position: Position,
@@ -70,39 +78,39 @@ impl Topic {
             let reason = format!("Message not found: entry {position} has {messages} messages, none of index {index}");
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        let regions = self.abroad(entry, &publication);
+        let regions = self.replication_states(entry, &publication);
         let subs = self.subs.by_id.values();
         let subscriptions =
-            subs.map(|sub| (sub.name().to_string(), sub.whereabouts(position, index, &self.ledger))).collect();
-        let journey = Journey { position, publication, regions, subscriptions };
+            subs.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, &self.ledger))).collect();
+        let journey = MessageTrace { position, publication, regions, subscriptions };
         reply(env.out, id, AdminReply::Journey(Box::new(journey)));
     }
 
-    fn abroad(&self, entry: &Entry, publication: &Publication) -> BTreeMap<String, Abroad> {
-        let state = |region: &RegionName| match chosen(entry, region) {
-            Forward::Yes if publication.origin_position.is_some() => Abroad::Unknown,
-            Forward::Yes if self.is_confirmed_by(region, entry.position) => Abroad::Confirmed,
-            Forward::Yes => Abroad::Waiting,
-            Forward::Skip => Abroad::Excluded,
+    fn replication_states(&self, entry: &Entry, publication: &PublishInfo) -> BTreeMap<String, ReplicationStatus> {
+        let state = |region: &RegionName| match forward_to(entry, region) {
+            Forward::Yes if publication.origin_position.is_some() => ReplicationStatus::Unknown,
+            Forward::Yes if self.is_confirmed_by(region, entry.position) => ReplicationStatus::Confirmed,
+            Forward::Yes => ReplicationStatus::Waiting,
+            Forward::Skip => ReplicationStatus::Excluded,
         };
         let others = self.links.out.keys().map(|region| (region.to_string(), state(region)));
-        others.chain(publication.origin_region.clone().map(|region| (region, Abroad::Origin))).collect()
+        others.chain(publication.origin_region.clone().map(|region| (region, ReplicationStatus::Origin))).collect()
     }
 
     /// The sender knows it first; a link that rests has its cursor alone.
     fn is_confirmed_by(&self, region: &RegionName, position: Position) -> bool {
         let sender = self.links.out.get(region).and_then(|link| link.sender.as_ref());
-        let is_its = |name: &str| name.strip_prefix(CURSOR_PREFIX) == Some(region.as_str());
+        let is_link_cursor = |name: &str| name.strip_prefix(CURSOR_PREFIX) == Some(region.as_str());
         sender.is_some_and(|sender| position <= sender.resume().mark_delete)
-            || self.ledger.cursors().any(|(_, cursor)| is_its(cursor.name()) && cursor.is_acked(position))
+            || self.ledger.cursors().any(|(_, cursor)| is_link_cursor(cursor.name()) && cursor.is_acked(position))
     }
 }
 
-fn publication(entry: &Entry, env: &TopicEnv<'_>) -> Option<Publication> {
+fn publication(entry: &Entry, env: &TopicEnv<'_>) -> Option<PublishInfo> {
     let head = StoredHead::decode(&entry.data.head).ok()?;
     let hints = PayloadHints::scan(&entry.data.body).unwrap_or_default();
     let region = head.origin.and_then(|origin| env.core.region_names.get(&origin.region));
-    Some(Publication {
+    Some(PublishInfo {
         producer: String::from_utf8_lossy(&hints.producer_name).into_owned(),
         sequence_id: hints.sequence_id,
         published_at: hints.publish_time_ms,

@@ -13,41 +13,41 @@ impl Topic {
     /// How far each region is behind with this topic.
     pub(crate) fn lags(&self, now: Now) -> Vec<TopicLink> {
         let links = self.links.out.iter().map(|(region, link)| self.lag_of(region, link, now));
-        links.chain(self.links.unwanted.links()).collect()
+        links.chain(self.links.declined.links()).collect()
     }
 
     fn lag_of(&self, region: &RegionName, link: &OutLink, now: Now) -> TopicLink {
-        let holds = self.is_held_by(region, now);
+        let blocks_publishing = self.is_blocked_by(region, now);
         let Some(sender) = &link.sender else {
             // Unless it rests, its cursor is being made: everything is still to be sent.
             let messages = if self.ledger.total_entries() > 0 { self.log.next_index } else { 0 };
             let lag = Lag { messages, bytes: self.ledger.total_bytes(), age_ms: 0 };
             return TopicLink {
                 region: region.clone(),
-                lag: if link.is_resting { Lag::default() } else { lag },
-                trouble: None,
+                lag: if link.is_suspended { Lag::default() } else { lag },
+                error: None,
                 progress_ms: None,
                 is_deleted_there: false,
                 is_diverged: false,
-                holds,
+                blocks_publishing,
             };
         };
         let (behind, done) = (sender.lag(now), sender.resume().mark_delete);
         let bytes = if behind.messages > 0 { self.ledger.bytes_after(done) } else { 0 };
-        let trouble = match sender.health(now) {
-            LinkHealth::Ill(trouble) => Some(trouble),
-            LinkHealth::Well | LinkHealth::Unsure => None,
+        let error = match sender.health(now) {
+            LinkHealth::Unhealthy(error) => Some(error),
+            LinkHealth::Healthy | LinkHealth::Pending => None,
         };
         let lag = Lag { messages: behind.messages, bytes, age_ms: behind.oldest_ms };
         let progress_ms = sender.times().acked_ms;
         TopicLink {
             region: region.clone(),
             lag,
-            trouble,
+            error,
             progress_ms,
             is_deleted_there: false,
             is_diverged: false,
-            holds,
+            blocks_publishing,
         }
     }
 }
@@ -64,9 +64,9 @@ pub(crate) fn replicator(sender: &LinkSender, now: Now) -> ReplicatorStats {
         LinkPhase::Closed => ("TERMINATED", "TERMINATED"),
     };
     let health = match sender.health(now) {
-        LinkHealth::Well => Some(ReplicatorHealth { healthy: true, message: None }),
-        LinkHealth::Unsure => None,
-        LinkHealth::Ill(message) => Some(ReplicatorHealth { healthy: false, message: Some(message) }),
+        LinkHealth::Healthy => Some(ReplicatorHealth { healthy: true, message: None }),
+        LinkHealth::Pending => None,
+        LinkHealth::Unhealthy(message) => Some(ReplicatorHealth { healthy: false, message: Some(message) }),
     };
     ReplicatorStats {
         replication_backlog: lag.messages,

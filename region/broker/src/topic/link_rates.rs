@@ -14,7 +14,7 @@ use wire::stored::StoredHead;
 
 impl Topic {
     /// How much of a read (entries and bytes) is worth making now; `None` when the link has to wait, and was told so.
-    pub(super) fn bound_link_read(
+    pub(super) fn limit_link_read(
         &mut self,
         region: &RegionName,
         id: RequestId,
@@ -23,7 +23,7 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) -> Option<(u32, u64)> {
         if let Some(until) = self.awaits_acks_until(region, env) {
-            self.links.out.get_mut(region)?.sender.as_mut()?.handle_held(env.now, id, until, fx);
+            self.links.out.get_mut(region)?.sender.as_mut()?.handle_throttled(env.now, id, until, fx);
             return None;
         }
         let rates = self.replication_path(env.now.mono);
@@ -33,12 +33,12 @@ impl Topic {
         if let Some(until) = limit.blocked_until(env.now.mono) {
             let sender = self.links.out.get_mut(region).and_then(|link| link.sender.as_mut());
             if let Some(sender) = sender {
-                sender.handle_held(env.now, id, until, fx);
+                sender.handle_throttled(env.now, id, until, fx);
             }
             return None;
         }
         let burst = limit.burst();
-        let entries = burst.messages.and_then(|most| u32::try_from(most).ok()).unwrap_or(u32::MAX);
+        let entries = burst.messages.and_then(|max| u32::try_from(max).ok()).unwrap_or(u32::MAX);
         Some((entries_max.min(entries), bytes_max.min(burst.bytes.unwrap_or(u64::MAX))))
     }
 
@@ -48,7 +48,7 @@ impl Topic {
         if !rates.replicator_dispatch.relative_to_publish_rate {
             return path;
         }
-        PathRates { topic: rates.replicator_dispatch.rate_above(self.published.at(now, &self.meters)), ..path }
+        PathRates { topic: rates.replicator_dispatch.rate_above(self.publish_rate.at(now, &self.meters)), ..path }
     }
 
     /// Counts and charges what goes to a region.

@@ -10,28 +10,28 @@
 //!   go by links of their own (`carried`).
 //! - I3  the cursor of a region does not pass what it is to get from a third one and is not known to have.
 
-mod judge;
-mod rest;
+mod filter;
 mod restored;
+mod suspend;
 
-pub(crate) use judge::chosen;
+pub(crate) use filter::forward_to;
 
-use crate::accounting::outflow::Log;
-use crate::core::Core;
+use crate::accounting::outflow::LogAccess;
+use crate::context::BrokerContext;
 use crate::env::SubId;
 use crate::io::BrokerEffect;
-use crate::outbox::{Note, Outbox};
-use crate::rare::Rare;
+use crate::lazy_box::LazyBox;
+use crate::outbox::{Outbox, TopicEvent};
+use crate::topic::backfill::BackfillLinks;
 use crate::topic::call::TopicCall;
-use crate::topic::carried::CarriedLinks;
-use crate::topic::publish::regions::{FILLING, filling};
+use crate::topic::declined::DeclinedRegions;
+use crate::topic::publish::geo_durability::{CATCHING_UP, catching_up_property};
 use crate::topic::replicas::Replicas;
-use crate::topic::unwanted::Unwanted;
 use crate::topic::{Topic, TopicEnv};
 use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
-use judge::judge_all; // I2
+use filter::to_link_entries; // I2
 use link::{
-    Awaited, LinkAlarm, LinkEffect, LinkOptions, LinkReceiver, LinkResume, LinkSender, LogView, ReadFailed,
+    BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkReceiver, LinkResume, LinkSender, LogView, ReadFailed,
     ReceiverEffect,
 };
 use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId};
@@ -42,7 +42,7 @@ use wire::region::RegionFrame;
 pub(crate) const CURSOR_PREFIX: &str = "pulsar.repl.";
 
 /// The property of a link's cursor when the region says what it has of others.
-const TELLS_PLACES: &str = "link.tells_places";
+const REPORTS_POSITIONS: &str = "link.tells_places";
 /// That of what the region is to get from others.
 const AWAITED: &str = "link.awaited";
 
@@ -55,18 +55,19 @@ pub(crate) struct OutLink {
     reading: Option<(ReadId, RequestId)>,
     check: Option<Box<restored::OwnershipCheck>>,
     /// What the region is to get from others.
-    awaited: Awaited,
+    awaited: BackfillRetention,
     /// It says what it has of others, perhaps not yet since the topic was loaded.
-    tells_places: bool,
+    reports_positions: bool,
     /// The region was added to a topic that had messages, and has not caught up since.
-    pub is_filling: bool,
+    pub is_catching_up: bool,
     /// It has no sender because nobody uses the topic.
-    pub is_resting: bool,
+    pub is_suspended: bool,
 }
 
 impl OutLink {
     fn new(cursor: CursorId, creating: Option<u64>) -> Self {
-        let (awaited, tells_places, is_filling, is_resting) = (Awaited::default(), false, false, false);
+        let (awaited, reports_positions, is_catching_up, is_suspended) =
+            (BackfillRetention::default(), false, false, false);
         Self {
             cursor,
             creating,
@@ -74,9 +75,9 @@ impl OutLink {
             reading: None,
             check: None,
             awaited,
-            tells_places,
-            is_filling,
-            is_resting,
+            reports_positions,
+            is_catching_up,
+            is_suspended,
         }
     }
 }
@@ -87,11 +88,11 @@ pub(crate) struct Links {
     pub out: BTreeMap<RegionName, OutLink>,
     /// By the region that sends and the one that published.
     pub incoming: BTreeMap<(RegionName, RegionId), LinkReceiver>,
-    pub carried: CarriedLinks,
+    pub backfill: BackfillLinks,
     /// What the topic sends keeps one order, whichever region it goes to: on the first part of the way it may be the same connection.
     group: u64,
-    pub unwanted: Rare<Unwanted>,
-    pub replicas: Rare<Replicas>,
+    pub declined: LazyBox<DeclinedRegions>,
+    pub replicas: LazyBox<Replicas>,
 }
 
 impl Links {
@@ -104,11 +105,11 @@ impl Links {
 
     /// Whether a region sends on this link.
     pub(crate) fn is_receiving(&self, from: &RegionName, link: u64) -> bool {
-        self.incoming_by(from, link).is_some()
+        self.incoming_key(from, link).is_some()
     }
 
     /// The key of the receiver of this link.
-    pub(crate) fn incoming_by(&self, from: &RegionName, link: u64) -> Option<(RegionName, RegionId)> {
+    pub(crate) fn incoming_key(&self, from: &RegionName, link: u64) -> Option<(RegionName, RegionId)> {
         let found = self.incoming.iter().find(|((sender, _), receiver)| sender == from && receiver.link() == link);
         found.map(|(key, _)| key.clone())
     }
@@ -116,8 +117,8 @@ impl Links {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let out = self.out.values().filter_map(|link| link.sender.as_ref()?.next_deadline());
         out.chain(self.incoming.values().filter_map(LinkReceiver::next_deadline))
-            .chain(self.carried.next_deadline())
-            .fold(self.unwanted.next_deadline(), |a, b| earliest(a, Some(b)))
+            .chain(self.backfill.next_deadline())
+            .fold(self.declined.next_deadline(), |a, b| earliest(a, Some(b)))
     }
 
     /// Ends every link; remote senders open theirs again by themselves.
@@ -133,7 +134,7 @@ impl Links {
                 }
             }
         }
-        self.carried.stop(reason, out);
+        self.backfill.stop(reason, out);
         for ((region, _), mut receiver) in std::mem::take(&mut self.incoming) {
             let mut fx = Effects::new();
             receiver.close(reason, &mut fx);
@@ -163,7 +164,7 @@ impl Topic {
             return;
         }
         let mut wanted = self.settings.remote_regions.clone();
-        wanted.retain(|region| !self.links.unwanted.contains(region));
+        wanted.retain(|region| !self.links.declined.contains(region));
         let stale: Vec<RegionName> = self.links.out.keys().filter(|r| !wanted.contains(*r)).cloned().collect();
         for region in stale {
             self.drop_link(&region, env);
@@ -175,17 +176,17 @@ impl Topic {
                 Some(_) => (),
             }
         }
-        self.reconcile_carried(env);
+        self.reconcile_backfill(env);
     }
 
     fn create_link(&mut self, region: RegionName, env: &mut TopicEnv<'_>) {
         let ctx = self.requests.context(SubId(0));
         let start = self.ledger.previous_position(self.ledger.first_position());
         let name = format!("{CURSOR_PREFIX}{region}");
-        let is_filling = self.ledger.total_entries() > 0;
-        let properties = filling(is_filling).into_iter().collect();
+        let is_catching_up = self.ledger.total_entries() > 0;
+        let properties = catching_up_property(is_catching_up).into_iter().collect();
         let cursor = self.ledger.create_cursor(env.now, &name, start, properties, ctx, &mut self.ledger_fx);
-        self.links.out.insert(region, OutLink { is_filling, ..OutLink::new(cursor, Some(ctx)) });
+        self.links.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
     }
 
     pub(super) fn drop_link(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
@@ -206,26 +207,26 @@ impl Topic {
 
     fn start_sender(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         let view = self.log_view();
-        let Some(link) = self.links.out.get_mut(region).filter(|link| !link.is_resting) else { return };
+        let Some(link) = self.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
         let Some(cursor) = self.ledger.cursor(link.cursor) else { return };
         let resume = LinkResume::from_properties(cursor.mark_delete(), |name| {
             cursor.properties().get(name).and_then(|text| text.parse().ok())
         });
-        link.is_filling = cursor.properties().contains_key(FILLING);
-        link.tells_places = cursor.properties().contains_key(TELLS_PLACES);
+        link.is_catching_up = cursor.properties().contains_key(CATCHING_UP);
+        link.reports_positions = cursor.properties().contains_key(REPORTS_POSITIONS);
         // The sender goes on behind what the region has of this one, and does not read again what others published before that (I3).
         let awaited = cursor.properties().get(AWAITED).map_or("", String::as_str);
-        link.awaited = Awaited::restored(awaited, cursor.mark_delete().next());
+        link.awaited = BackfillRetention::from_text(awaited, cursor.mark_delete().next());
         let number = env.core.next_link_number();
         if self.links.group == 0 {
             self.links.group = number;
         }
-        env.out.note(Note::LinkStarted { slot: self.slot, number });
+        env.out.notify(TopicEvent::LinkStarted { slot: self.slot, number });
         let rng = self.rng.fork(region.as_str());
         let mut sender =
             LinkSender::new(self.slot, number, self.name.clone(), resume, view, LinkOptions::standard(), rng);
         #[cfg(feature = "seeded-bugs")]
-        if let Some(bug) = env.core.options.rehearsal.and_then(|rehearsal| rehearsal.link) {
+        if let Some(bug) = env.core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {
             sender.plant_bug(bug);
         }
         let mut fx = Effects::new();
@@ -245,18 +246,18 @@ impl Topic {
             // Numbers of links begin anew with each process: a question of a dead connection, answered once the topic is
             // open, would make the questions of the next process look late for ever.
             self.waiters.retain(|call| !matches!(call, TopicCall::LinkOpen { from, .. } if from == region));
-            self.tell_again(region, env.now.mono);
+            self.resync_acks(region, env.now.mono);
         }
         self.with_sender(region, env, |sender, now, fx| match up {
             RegionState::Up => sender.handle_connected(now, fx),
             RegionState::Down => sender.handle_disconnected(now, fx),
         });
-        self.reconcile_carried(env);
+        self.reconcile_backfill(env);
     }
 
     /// A frame that answers one of our links.
     pub(crate) fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
-        if !self.handle_carried_frame(frame, env) && !self.check_watermark(region, frame, env) {
+        if !self.handle_backfill_frame(frame, env) && !self.check_watermark(region, frame, env) {
             self.with_sender(region, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
         }
     }
@@ -289,7 +290,7 @@ impl Topic {
                         self.move_link_cursor(region, resume, env)
                     }
                     LinkEffect::Alarm(LinkAlarm::Refused { reason }) => {
-                        return self.handle_unwanted(region, reason, env);
+                        return self.handle_declined(region, reason, env);
                     }
                     LinkEffect::Alarm(alarm) => {
                         let text = format!("link of {} to region {region}: {alarm}", self.name);
@@ -305,15 +306,15 @@ impl Topic {
         region: &RegionName,
         id: RequestId,
         from: Position,
-        most: (u32, u64),
+        limits: (u32, u64),
         fx: &mut Effects<LinkEffect>,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some((entries_max, bytes_max)) = self.bound_link_read(region, id, most, fx, env) else { return };
+        let Some((entries_max, bytes_max)) = self.limit_link_read(region, id, limits, fx, env) else { return };
         let read = self.ledger.read(env.now, from, entries_max, bytes_max, &mut self.ledger_fx);
         let Some(link) = self.links.out.get_mut(region) else { return };
         let result = match read {
-            Read::Ready(entries) => Ok(judge_all(entries, region, &mut link.awaited)),
+            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited)),
             Read::AtTail => Ok(Vec::new()),
             Read::Busy => Err(ReadFailed),
             Read::Pending(read) => {
@@ -321,7 +322,7 @@ impl Topic {
                 return;
             }
         };
-        self.outflow.note_link_read(link.cursor, result.as_deref().unwrap_or_default());
+        self.outflow.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         if let Some(sender) = &mut link.sender {
             sender.handle_read(env.now, id, result, fx);
         }
@@ -334,7 +335,7 @@ impl Topic {
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        if self.handle_carried_read(read, result, env) {
+        if self.handle_backfill_read(read, result, env) {
             return true;
         }
         let found = self.links.out.iter().find(|(_, link)| link.reading.is_some_and(|(id, _)| id == read));
@@ -342,24 +343,25 @@ impl Topic {
         let Some(link) = self.links.out.get_mut(&region) else { return false };
         let Some((_, id)) = link.reading.take() else { return false };
         let result = match result.take() {
-            Some(Ok(entries)) => Ok(judge_all(entries, &region, &mut link.awaited)),
+            Some(Ok(entries)) => Ok(to_link_entries(entries, &region, &mut link.awaited)),
             Some(Err(_)) | None => Err(ReadFailed),
         };
-        self.outflow.note_link_read(link.cursor, result.as_deref().unwrap_or_default());
+        self.outflow.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         self.with_sender(&region, env, |sender, now, fx| sender.handle_read(now, id, result, fx));
         true
     }
 
     fn move_link_cursor(&mut self, region: &RegionName, resume: LinkResume, env: &mut TopicEnv<'_>) {
-        let needed = self.still_awaited(region, env.core);
+        let needed = self.retention_limit(region, env.core);
         let Some(link) = self.links.out.get_mut(region) else { return };
-        link.note_progress(env.now);
+        link.record_progress(env.now);
         let cursor = link.cursor;
         let properties = resume.properties().into_iter().map(|(name, value)| (name.to_owned(), value.to_string()));
-        let tells = link.tells_places.then(|| (TELLS_PLACES.to_owned(), "1".to_owned()));
+        let reports = link.reports_positions.then(|| (REPORTS_POSITIONS.to_owned(), "1".to_owned()));
         let awaited =
             Some(link.awaited.to_text()).filter(|text| !text.is_empty()).map(|text| (AWAITED.to_owned(), text));
-        let properties = properties.chain(filling(link.is_filling)).chain(tells).chain(awaited).collect();
+        let properties =
+            properties.chain(catching_up_property(link.is_catching_up)).chain(reports).chain(awaited).collect();
         let ctx = self.requests.context(SubId(0));
         self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
         let ctx = self.requests.context(SubId(0));
@@ -371,8 +373,8 @@ impl Topic {
             Some(at) => {
                 let mark_delete = resume.mark_delete.min(needed); // I3
                 if mark_delete > at {
-                    let log = Log { now: env.now, ledger: &mut self.ledger, fx: &mut self.ledger_fx };
-                    self.outflow.pass_link(log, region, cursor, mark_delete, ctx);
+                    let log = LogAccess { now: env.now, ledger: &mut self.ledger, fx: &mut self.ledger_fx };
+                    self.outflow.ack_link(log, region, cursor, mark_delete, ctx);
                 }
             }
             None => (),
@@ -380,25 +382,25 @@ impl Topic {
     }
 
     /// Where the log ends that a region needs no more for what others published. One that never said what it has is not waited for.
-    fn still_awaited(&mut self, region: &RegionName, core: &Core) -> Position {
-        let there = core.region_number(region).and_then(|number| self.log.elsewhere.get(&number));
+    fn retention_limit(&mut self, region: &RegionName, core: &BrokerContext) -> Position {
+        let remote = core.region_number(region).and_then(|number| self.log.remote_indexes.get(&number));
         let Some(link) = self.links.out.get_mut(region) else { return Position::LATEST };
-        let Some(there) = there else {
-            return if link.tells_places { Position::EARLIEST } else { Position::LATEST };
+        let Some(remote) = remote else {
+            return if link.reports_positions { Position::EARLIEST } else { Position::LATEST };
         };
-        link.awaited.arrived(there.own(), Position::LATEST); // Of its own it lacks nothing.
+        link.awaited.record_arrival(remote.own(), Position::LATEST); // Of its own it lacks nothing.
         for origin in self.log.origins.iter() {
-            if let Some(up_to) = there.last_name(origin.region) {
-                link.awaited.arrived(origin.region, up_to);
+            if let Some(up_to) = remote.last_origin(origin.region) {
+                link.awaited.record_arrival(origin.region, up_to);
             }
         }
-        link.awaited.first().map_or(Position::LATEST, |first| self.ledger.previous_position(first))
+        link.awaited.first_retained().map_or(Position::LATEST, |first| self.ledger.previous_position(first))
     }
 
     /// A region told what it has of others: its cursor may go on, and perhaps it lacks something.
-    pub(crate) fn follow_places(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
+    pub(crate) fn apply_remote_positions(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         if let Some(link) = self.links.out.get_mut(region) {
-            link.tells_places = true;
+            link.reports_positions = true;
         }
         let link = self.links.out.get(region);
         if let Some((link, sender)) = link.and_then(|link| Some((link, link.sender.as_ref()?))) {
@@ -407,7 +409,7 @@ impl Topic {
                 self.move_link_cursor(region, resume, env);
             }
         }
-        self.reconcile_carried(env);
+        self.reconcile_backfill(env);
     }
 
     /// A cursor operation of the topic itself is done; false when it is not ours.
@@ -417,7 +419,7 @@ impl Topic {
         result: &Result<(), CursorError>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        if crate::env::Requests::owner(ctx) != SubId(0) {
+        if crate::env::StorageRequests::owner(ctx) != SubId(0) {
             return false;
         }
         if self.admin.cursor_done(ctx, result, env.out) || self.handle_compaction_done(ctx, result, env) {
@@ -447,7 +449,7 @@ impl Topic {
         self.consider_checkpoint(env);
         self.consider_compaction(env);
         self.arm_backlog(env);
-        self.wake_carried(env);
+        self.wake_backfill(env);
         if self.links.out.is_empty() {
             return;
         }
@@ -459,7 +461,7 @@ impl Topic {
     }
 
     pub(crate) fn on_links_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        self.on_unwanted_deadline(env);
+        self.on_declined_deadline(env);
         let now = env.now.mono;
         let due = |at: Option<Mono>| at.is_some_and(|at| at <= now);
         let senders = self.links.out.iter().filter(|(_, l)| due(l.sender.as_ref().and_then(LinkSender::next_deadline)));
@@ -467,7 +469,7 @@ impl Topic {
         for region in regions {
             self.with_sender(&region, env, |sender, now, fx| sender.on_deadline(now, fx));
         }
-        self.on_carried_deadline(env);
+        self.on_backfill_deadline(env);
         for ((region, _), receiver) in &mut self.links.incoming {
             if due(receiver.next_deadline()) {
                 let mut fx = Effects::new();
@@ -485,7 +487,7 @@ pub(crate) enum RegionState {
     Down,
 }
 
-impl Core {
+impl BrokerContext {
     /// The number of a region that we know as a cluster.
     pub(crate) fn region_number(&self, region: &RegionName) -> Option<RegionId> {
         self.region_numbers.get(region).copied()

@@ -4,7 +4,7 @@
 
 use crate::admin_command::{AdminReply, FailureKind, StartAt};
 use crate::io::{AdminId, BrokerEffect};
-use crate::log_command::{CursorShape, End, LedgerShape, LogOp, LogShape, PropertyChange};
+use crate::log_command::{CursorLayout, LedgerLayout, LogEnd, LogLayout, LogOp, PropertyChange};
 use crate::topic::admin::{fail, reply};
 use crate::topic::{Topic, TopicEnv};
 use base::{Position, SubscriptionName};
@@ -22,17 +22,17 @@ impl Topic {
         match op {
             LogOp::Shape => {
                 let ranges_max = RANGES_SHOWN_MAX / self.ledger.cursors().count().max(1);
-                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(ALL, ranges_max, 0))));
+                reply(env.out, id, AdminReply::Shape(Box::new(self.log_shape(ALL, ranges_max, 0))));
             }
             LogOp::WholeShape => {
-                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(ALL, usize::MAX, usize::MAX))))
+                reply(env.out, id, AdminReply::Shape(Box::new(self.log_shape(ALL, usize::MAX, usize::MAX))))
             }
             LogOp::ShapePage(from) => {
                 let listed =
                     || self.ledger.cursors().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from);
                 let size = PAGE_RANGES / listed().count().max(1);
                 let end = listed().map(|(_, cursor)| cursor.page_end(from, size)).min().unwrap_or(ALL.end);
-                reply(env.out, id, AdminReply::Shape(Box::new(self.shape(from..end, usize::MAX, usize::MAX))));
+                reply(env.out, id, AdminReply::Shape(Box::new(self.log_shape(from..end, usize::MAX, usize::MAX))));
             }
             LogOp::BytesFrom(start) => {
                 reply(env.out, id, AdminReply::Size(self.ledger.bytes_after(self.mark_delete_for(start))));
@@ -46,26 +46,26 @@ impl Topic {
             }
             LogOp::Trim => {
                 self.checkpoint_up_to(self.ledger.last_confirmed(), env);
-                self.account.hurry();
+                self.account.request_flush();
                 self.ledger.trim_now(env.now, &mut self.ledger_fx);
                 reply(env.out, id, AdminReply::Done);
             }
             LogOp::Truncate => self.truncate(id, env),
             LogOp::ChangeProperties(change) => self.change_properties(id, &change, env),
-            LogOp::Dispatching(name) => self.report_dispatching(id, &name, env),
-            LogOp::Follow { id: asked, index } => self.follow(id, asked, index, env),
+            LogOp::Dispatching(name) => self.respond_dispatch_state(id, &name, env),
+            LogOp::Follow { id: asked, index } => self.trace_message(id, asked, index, env),
         }
     }
 
     /// The limits are those of each cursor.
-    fn shape(&self, page: Range<Position>, ranges_max: usize, batches_max: usize) -> LogShape {
-        let ledgers = self.ledger.ledgers().into_iter().map(|info| LedgerShape {
+    fn log_shape(&self, page: Range<Position>, ranges_max: usize, batches_max: usize) -> LogLayout {
+        let ledgers = self.ledger.ledgers().into_iter().map(|info| LedgerLayout {
             id: info.ledger,
             entries: info.entries,
             bytes: info.bytes,
             closed_ms: info.closed_ms,
         });
-        let shape_of = |cursor: &Cursor| CursorShape {
+        let shape_of = |cursor: &Cursor| CursorLayout {
             mark_delete: cursor.mark_delete(),
             backlog: cursor.backlog_entries(&self.ledger),
             acked: cursor.acked_within(page.clone()).take(ranges_max).collect(),
@@ -76,7 +76,7 @@ impl Topic {
                 .collect(),
         };
         let durable = self.ledger.cursors().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
-        LogShape {
+        LogLayout {
             created_ms: self.record.value.created_ms,
             properties: self.record.value.properties.clone(),
             terminated: self.terminated,
@@ -88,11 +88,11 @@ impl Topic {
         }
     }
 
-    fn examine(&mut self, id: AdminId, from: End, nth: u64, env: &mut TopicEnv<'_>) {
+    fn examine(&mut self, id: AdminId, from: LogEnd, nth: u64, env: &mut TopicEnv<'_>) {
         let entries = self.ledger.total_entries();
         let before = match from {
-            End::Earliest => nth.min(entries).saturating_sub(1),
-            End::Latest => entries.saturating_sub(nth.max(1)),
+            LogEnd::Earliest => nth.min(entries).saturating_sub(1),
+            LogEnd::Latest => entries.saturating_sub(nth.max(1)),
         };
         let Some(position) = self.ledger.position_at(self.ledger.first_position(), before) else {
             let reason = format!("Could not examine messages due to the total message is zero: {} is empty", self.name);
@@ -103,7 +103,7 @@ impl Topic {
 
     fn expire_before(&mut self, id: AdminId, name: &SubscriptionName, place: StartAt, env: &mut TopicEnv<'_>) {
         let last = self.ledger.last_confirmed();
-        let is_beyond = matches!(self.start_here(place), StartAt::After(position) if position > last);
+        let is_beyond = matches!(self.local_start(place), StartAt::After(position) if position > last);
         if (is_beyond || place == StartAt::Latest) && self.subs.by_name.contains_key(name) {
             let reason = format!(
                 "Expire message by position not issued on topic {}: the id lies behind its last message, {last}; \
@@ -125,13 +125,13 @@ impl Topic {
         if let Some((id, request)) = request {
             env.out.effect(BrokerEffect::Meta { id, request });
         }
-        self.admin.recording.push((change, id));
+        self.admin.record_waiters.push((change, id));
     }
 
     /// The record is durable up to `change`.
     pub(super) fn handle_properties_stored(&mut self, change: u64, env: &mut TopicEnv<'_>) {
         let Some(admin) = self.admin.if_used() else { return };
-        for (_, id) in admin.recording.extract_if(.., |(waits, _)| *waits <= change) {
+        for (_, id) in admin.record_waiters.extract_if(.., |(waits, _)| *waits <= change) {
             reply(env.out, id, AdminReply::Done);
         }
     }

@@ -16,7 +16,7 @@ use base::{Position, RegionId};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
-use cursors::NameIndex;
+use cursors::OriginIndex;
 use link::OriginTracker;
 use managed::{CHECKPOINT_BYTES_MAX, Entry};
 use serde::{Deserialize, Serialize};
@@ -31,7 +31,7 @@ pub(crate) struct LastEntry {
     /// Index of the last message of a batch, −1 when the entry is no batch.
     pub batch_index: i32,
     /// When this region's broker took it.
-    pub taken_ms: u64,
+    pub broker_ms: u64,
 }
 
 /// State derived from the log.
@@ -42,18 +42,18 @@ pub(crate) struct LogState {
     pub last: Option<LastEntry>,
     pub dedup: Dedup,
     pub origins: OriginTracker,
-    pub names: NameIndex,
+    pub origin_index: OriginIndex,
     /// Where other regions have the entries of others, as they told.
-    pub elsewhere: BTreeMap<RegionId, NameIndex>,
+    pub remote_indexes: BTreeMap<RegionId, OriginIndex>,
     /// Replicated subscriptions that were deleted here: other regions may still have them.
-    pub ended: Tombstones,
+    pub tombstones: Tombstones,
     /// When the last entry of each region was stored here; not saved.
-    pub heard_ms: BTreeMap<RegionId, u64>,
+    pub received_ms: BTreeMap<RegionId, u64>,
     observed: Position,
 }
 
 #[derive(Serialize, Deserialize)]
-struct Saved {
+struct SavedState {
     format: u8,
     next_index: u64,
     dedup: Dedup,
@@ -76,40 +76,40 @@ impl LogState {
             last: None,
             dedup: Dedup::default(),
             origins: OriginTracker::new(),
-            names: NameIndex::new(own),
-            elsewhere: BTreeMap::new(),
-            ended: Tombstones::default(),
-            heard_ms: BTreeMap::new(),
+            origin_index: OriginIndex::new(own),
+            remote_indexes: BTreeMap::new(),
+            tombstones: Tombstones::default(),
+            received_ms: BTreeMap::new(),
             observed: Position::EARLIEST,
         }
     }
 
     /// The state a checkpoint holds; `None` when its bytes are not ours.
     pub(crate) fn restore(own: RegionId, position: Position, bytes: &[u8]) -> Option<Self> {
-        let saved: Saved = serde_json::from_slice(bytes).ok()?;
+        let saved: SavedState = serde_json::from_slice(bytes).ok()?;
         if saved.format != FORMAT {
             return None;
         }
         let origins = OriginTracker::decode(&saved.origins).ok()?;
-        let names = match saved.names.as_str() {
-            "" => NameIndex::unknown(own, origins.iter().map(|origin| origin.region)),
-            text => index_of(own, text)?,
+        let origin_index = match saved.names.as_str() {
+            "" => OriginIndex::unknown(own, origins.iter().map(|origin| origin.region)),
+            text => decode_index(own, text)?,
         };
-        let elsewhere = saved.elsewhere.iter().map(|(region, text)| {
+        let remote_indexes = saved.elsewhere.iter().map(|(region, text)| {
             let region = RegionId(*region);
-            Some((region, index_of(region, text)?))
+            Some((region, decode_index(region, text)?))
         });
-        let elsewhere = elsewhere.collect::<Option<_>>()?;
-        let (next_index, dedup, ended) = (saved.next_index, saved.dedup, saved.ended);
+        let remote_indexes = remote_indexes.collect::<Option<_>>()?;
+        let (next_index, dedup, tombstones) = (saved.next_index, saved.dedup, saved.ended);
         Some(Self {
             next_index,
             last: None,
             dedup,
             origins,
-            names,
-            elsewhere,
-            ended,
-            heard_ms: BTreeMap::new(),
+            origin_index,
+            remote_indexes,
+            tombstones,
+            received_ms: BTreeMap::new(),
             observed: position,
         })
     }
@@ -118,11 +118,11 @@ impl LogState {
     pub(crate) fn save(&self) -> Bytes {
         let mut dedup = self.dedup.clone();
         dedup.forget_unpersisted(); // I2
-        let (origins, names) = (self.origins.encode(), STANDARD_NO_PAD.encode(self.names.encode()));
-        let text = |(region, index): (&RegionId, &NameIndex)| (region.0, STANDARD_NO_PAD.encode(index.encode()));
-        let elsewhere = self.elsewhere.iter().map(text).collect();
-        let (next_index, ended) = (self.next_index, self.ended.clone());
-        let mut saved = Saved { format: FORMAT, next_index, dedup, origins, names, elsewhere, ended };
+        let (origins, names) = (self.origins.encode(), STANDARD_NO_PAD.encode(self.origin_index.encode()));
+        let text = |(region, index): (&RegionId, &OriginIndex)| (region.0, STANDARD_NO_PAD.encode(index.encode()));
+        let elsewhere = self.remote_indexes.iter().map(text).collect();
+        let (next_index, ended) = (self.next_index, self.tombstones.clone());
+        let mut saved = SavedState { format: FORMAT, next_index, dedup, origins, names, elsewhere, ended };
         // Strings, numbers and byte lists always serialise.
         let mut bytes = serde_json::to_vec(&saved).unwrap_or_default();
         if bytes.len() > CHECKPOINT_BYTES_MAX {
@@ -130,7 +130,7 @@ impl LogState {
             bytes = serde_json::to_vec(&saved).unwrap_or_default();
         }
         while bytes.len() > CHECKPOINT_BYTES_MAX && !saved.dedup.is_empty() {
-            saved.dedup.halve(); // A restart knows fewer producers.
+            saved.dedup.evict_idle_half(); // A restart knows fewer producers.
             bytes = serde_json::to_vec(&saved).unwrap_or_default();
         }
         Bytes::from(bytes)
@@ -143,7 +143,7 @@ impl LogState {
 
     /// Whether there is anything worth a checkpoint: what a replay could not find again once the log is trimmed.
     pub(crate) fn needs_checkpoint(&self) -> bool {
-        !self.dedup.is_empty() || self.origins.iter().next().is_some() || !self.elsewhere.is_empty()
+        !self.dedup.is_empty() || self.origins.iter().next().is_some() || !self.remote_indexes.is_empty()
     }
 
     /// Takes in one durable entry. `track`: whether producer names are remembered.
@@ -154,8 +154,8 @@ impl LogState {
         self.last = Some(last_entry(entry.position, head, hints));
         if let Some(origin) = head.origin {
             self.origins.observe(origin);
-            self.names.observe(origin.position, entry.position);
-            self.heard_ms.insert(origin.region, head.broker_timestamp_ms);
+            self.origin_index.observe(origin.position, entry.position);
+            self.received_ms.insert(origin.region, head.broker_timestamp_ms);
         }
         if track == Track::Nothing {
             return;
@@ -165,27 +165,27 @@ impl LogState {
             None => sequence_as_sent(&entry.data.head, hints),
         };
         match head.origin {
-            Some(_) => self.dedup.replay_elsewhere(sequence),
+            Some(_) => self.dedup.replay_replicated(sequence),
             None => self.dedup.replay(sequence),
         }
-        self.dedup.note_arrival(sequence, arrival(head, entry.position), head.broker_timestamp_ms);
+        self.dedup.record_arrival(sequence, arrival(head, entry.position), head.broker_timestamp_ms);
     }
 
     /// Takes in an entry that this broker just stored; its head and hints are known from the publish.
-    pub(crate) fn observe_stored(&mut self, position: Position, stored: &StoredNow<'_>) {
+    pub(crate) fn observe_stored(&mut self, position: Position, stored: &StoredEntry<'_>) {
         assert!(position > self.observed, "LogState I1: {position} after {}", self.observed);
         self.observed = position;
         self.next_index = stored.head.index + 1;
-        let taken_ms = stored.head.broker_timestamp_ms;
-        self.last = Some(LastEntry { position, batch_index: stored.batch_index, taken_ms });
+        let broker_ms = stored.head.broker_timestamp_ms;
+        self.last = Some(LastEntry { position, batch_index: stored.batch_index, broker_ms });
         if let Some(origin) = stored.head.origin {
             self.origins.persisted(origin);
-            self.names.observe(origin.position, position);
-            self.heard_ms.insert(origin.region, taken_ms);
+            self.origin_index.observe(origin.position, position);
+            self.received_ms.insert(origin.region, broker_ms);
         }
         if let Some(sequence) = stored.sequence {
-            self.dedup.observe(sequence, taken_ms);
-            self.dedup.note_arrival(sequence, arrival(&stored.head, position), taken_ms);
+            self.dedup.observe(sequence, broker_ms);
+            self.dedup.record_arrival(sequence, arrival(&stored.head, position), broker_ms);
         }
     }
 
@@ -199,7 +199,7 @@ impl LogState {
 
 /// What a publish remembers of an entry until it is durable.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct StoredNow<'a> {
+pub(crate) struct StoredEntry<'a> {
     pub head: StoredHead,
     pub batch_index: i32,
     /// `Some` when deduplication is on and the numbers count here.
@@ -211,8 +211,8 @@ fn arrival(head: &StoredHead, position: Position) -> Arrival {
 }
 
 /// A saved index of names.
-fn index_of(region: RegionId, text: &str) -> Option<NameIndex> {
-    NameIndex::decode(region, &STANDARD_NO_PAD.decode(text).ok()?).ok()
+fn decode_index(region: RegionId, text: &str) -> Option<OriginIndex> {
+    OriginIndex::decode(region, &STANDARD_NO_PAD.decode(text).ok()?).ok()
 }
 
 /// Whether producer names are remembered.
@@ -231,7 +231,7 @@ pub(crate) fn batch_index(hints: &PayloadHints) -> i32 {
 /// are not the message's own.
 fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a PayloadHints) -> Sequence<'a> {
     let own = sequence_of(hints);
-    match StoredHead::decode_sent_as(head) {
+    match StoredHead::decode_with_dedup_key(head) {
         Ok((_, Some(sent))) => Sequence { producer: sent.producer, highest: sent.highest_sequence_id, ..own },
         Ok((_, None)) | Err(_) => own,
     }
@@ -256,5 +256,5 @@ fn text(bytes: &Bytes) -> &str {
 }
 
 fn last_entry(position: Position, head: &StoredHead, hints: &PayloadHints) -> LastEntry {
-    LastEntry { position, batch_index: batch_index(hints), taken_ms: head.broker_timestamp_ms }
+    LastEntry { position, batch_index: batch_index(hints), broker_ms: head.broker_timestamp_ms }
 }

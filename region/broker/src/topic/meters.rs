@@ -1,6 +1,6 @@
 //! What a topic counts about itself.
 
-use crate::rare::{Rare, untouched};
+use crate::lazy_box::{LazyBox, untouched};
 use crate::stats::{
     EntryStats, LATENCY_BOUNDS_US, RateMeter, ReplicatorStats, SIZE_BOUNDS, SubscriptionTraffic, TopicTraffic,
     WindowCounts,
@@ -25,13 +25,13 @@ pub(crate) struct TopicMeters {
     latency: WindowCounts<10>,
     size: WindowCounts<9>,
     /// Since the broker last took them.
-    publishes: Publishes,
-    seldom: Rare<Seldom>,
+    publishes: PublishTotals,
+    rare: LazyBox<RareMeters>,
 }
 
 /// What most topics never count.
 #[derive(Debug, Default)]
-struct Seldom {
+struct RareMeters {
     /// What went to subscriptions that have ended.
     messages_out: u64,
     bytes_out: u64,
@@ -39,26 +39,26 @@ struct Seldom {
     links: Vec<LinkMeters>,
 }
 
-untouched!(Seldom);
+untouched!(RareMeters);
 
 /// What came from one other region, and what went there.
 #[derive(Debug)]
 pub(crate) struct LinkMeters {
     region: RegionName,
-    pub(crate) received: Flow,
-    pub(crate) sent: Flow,
+    pub(crate) received: TrafficMeter,
+    pub(crate) sent: TrafficMeter,
 }
 
 /// Messages and bytes of one direction.
 #[derive(Debug, Default)]
-pub(crate) struct Flow {
+pub(crate) struct TrafficMeter {
     messages: RateMeter,
     bytes: RateMeter,
     messages_total: u64,
     bytes_total: u64,
 }
 
-impl Flow {
+impl TrafficMeter {
     pub(crate) fn record(&mut self, now: Mono, messages: u32, bytes: u64) {
         self.messages.record(now, u64::from(messages));
         self.bytes.record(now, bytes);
@@ -69,7 +69,7 @@ impl Flow {
 
 /// Entries made durable, and how long that took altogether.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Publishes {
+pub(crate) struct PublishTotals {
     pub(crate) count: u64,
     pub(crate) latency_us: u64,
 }
@@ -93,31 +93,35 @@ impl TopicMeters {
         self.publishes.latency_us = self.publishes.latency_us.saturating_add(us);
     }
 
-    pub(crate) fn note_chunk(&mut self) {
-        self.seldom.has_chunks = true;
+    pub(crate) fn record_chunk(&mut self) {
+        self.rare.has_chunks = true;
     }
 
     /// A subscription ends: what it was sent stays counted.
-    pub(crate) fn keep_sent(&mut self, sent: &SubscriptionTraffic) {
+    pub(crate) fn retain_sent(&mut self, sent: &SubscriptionTraffic) {
         if sent.msg_out_counter > 0 {
-            self.seldom.messages_out += sent.msg_out_counter;
-            self.seldom.bytes_out += sent.bytes_out_counter;
+            self.rare.messages_out += sent.msg_out_counter;
+            self.rare.bytes_out += sent.bytes_out_counter;
         }
     }
 
     pub(crate) fn link(&mut self, region: &RegionName) -> &mut LinkMeters {
-        let links = &mut self.seldom.links;
-        let place = links.iter().position(|link| link.region == *region).unwrap_or(links.len());
-        if place == links.len() {
+        let links = &mut self.rare.links;
+        let index = links.iter().position(|link| link.region == *region).unwrap_or(links.len());
+        if index == links.len() {
             links.reserve_exact(1);
-            links.push(LinkMeters { region: region.clone(), received: Flow::default(), sent: Flow::default() });
+            links.push(LinkMeters {
+                region: region.clone(),
+                received: TrafficMeter::default(),
+                sent: TrafficMeter::default(),
+            });
         }
-        &mut links[place]
+        &mut links[index]
     }
 
     /// The stats of a link, with its traffic.
     pub(crate) fn with_traffic(&self, now: Mono, region: &RegionName, stats: ReplicatorStats) -> ReplicatorStats {
-        let Some(link) = self.seldom.links.iter().find(|link| link.region == *region) else { return stats };
+        let Some(link) = self.rare.links.iter().find(|link| link.region == *region) else { return stats };
         ReplicatorStats {
             msg_rate_in: link.received.messages.rate(now),
             msg_throughput_in: link.received.bytes.rate(now),
@@ -138,13 +142,13 @@ impl TopicMeters {
             msg_throughput_in: self.bytes_in.rate(now),
             msg_in_counter: self.messages_in_total,
             bytes_in_counter: self.bytes_in_total,
-            msg_out_counter: self.seldom.messages_out,
-            bytes_out_counter: self.seldom.bytes_out,
-            msg_chunk_published: self.seldom.has_chunks,
+            msg_out_counter: self.rare.messages_out,
+            bytes_out_counter: self.rare.bytes_out,
+            msg_chunk_published: self.rare.has_chunks,
             publish_rate_limited_times: self.publish_rate_limited,
             ..TopicTraffic::default()
         };
-        for LinkMeters { received, .. } in &self.seldom.links {
+        for LinkMeters { received, .. } in &self.rare.links {
             traffic.msg_rate_in += received.messages.rate(now);
             traffic.msg_throughput_in += received.bytes.rate(now);
             traffic.msg_in_counter += received.messages_total;
@@ -161,7 +165,7 @@ impl TopicMeters {
         traffic
     }
 
-    pub(crate) fn take_publishes(&mut self) -> Publishes {
+    pub(crate) fn take_publishes(&mut self) -> PublishTotals {
         std::mem::take(&mut self.publishes)
     }
 

@@ -12,28 +12,28 @@
 //! **Tests**  `session/tests/` drives whole brokers; `chaos/sim` crashes them.
 
 pub(crate) mod account;
-mod acked_proof;
+mod ack_check;
 pub(crate) mod admin;
+mod admin_reads;
+pub(crate) mod backfill;
 pub(crate) mod backlog;
+mod backlog_age;
 pub(crate) mod call;
-pub(crate) mod carried;
 pub(crate) mod checkpoint;
 pub(crate) mod compaction;
 pub(crate) mod consume;
-pub(crate) mod contest;
 mod creations;
-mod dating;
+pub(crate) mod declined;
 pub(crate) mod dedup;
-mod deduplication;
+pub(crate) mod dedup_geo;
+mod dedup_policy;
 pub(crate) mod digest;
 mod dispatch_rates;
 pub(crate) mod divergence;
-pub(crate) mod elsewhere;
 mod encryption;
-pub(crate) mod expel;
+pub(crate) mod foreign_ids;
 mod id_claims;
 pub(crate) mod incoming;
-mod inquiry;
 mod insight;
 pub(crate) mod lags;
 mod link_rates;
@@ -41,7 +41,6 @@ pub(crate) mod links;
 mod log_ops;
 pub(crate) mod log_state;
 pub(crate) mod meters;
-pub(crate) mod moved;
 pub(crate) mod open;
 pub(crate) mod produce;
 pub(crate) mod producers;
@@ -50,37 +49,37 @@ pub(crate) mod receipts;
 pub(crate) mod record;
 pub(crate) mod replicas;
 pub(crate) mod replicated;
+pub(crate) mod revoke;
 pub(crate) mod settings;
 pub(crate) mod settle;
-pub(crate) mod snapshot;
+pub(crate) mod stats;
 mod stats_job;
 pub(crate) mod subscribe;
 mod subscription_index;
+pub(crate) mod takeover;
 #[cfg(test)]
 mod tests;
 pub(crate) mod time_search;
 mod truncation;
 mod unsubscribe;
-pub(crate) mod unwanted;
 
 use crate::accounting::outflow::Outflow;
-use crate::closings::Closings;
-use crate::core::Core;
-use crate::env::{Env, Requests, SubId, Unlimited};
-use crate::fact::{Fact, Why};
+use crate::close_limiter::CloseLimiter;
+use crate::context::BrokerContext;
+use crate::env::{Env, StorageRequests, SubId, Unlimited};
+use crate::event::{ClientEvent, ErrorCode};
 use crate::ingress::Ingress;
+use crate::lazy_box::{LazyBox, untouched};
 use crate::limits::{Limits, SubscriptionDispatch};
-use crate::outbox::{Note, Outbox};
-use crate::rare::{Rare, untouched};
+use crate::outbox::{Outbox, TopicEvent};
 use crate::subscription::{CALL_ENTRIES_MAX, Subscription};
 use crate::work::SUBSCRIPTION_UNITS;
 use base::{Effects, Mono, Now, OwnerId, Position, Rng, SmallMap, SubscriptionName, TopicName};
 use call::TopicCall;
 use checkpoint::Checkpointing;
 use compaction::Compaction;
-use contest::Contests;
-use creations::Creations;
-use dispatch_rates::Published;
+use creations::PendingSubscriptions;
+use dispatch_rates::PublishRateSample;
 use links::Links;
 use log_state::LogState;
 use managed::{ManagedEffect, ManagedLedger};
@@ -88,10 +87,11 @@ use meters::TopicMeters;
 use open::Opening;
 use producers::Producers;
 use publish::PublishQueue;
-use record::RecordKeeper;
+use record::RecordStore;
 use settings::{SharedSettings, TopicSettings};
 use std::sync::Arc;
 use subscription_index::SubscriptionIndex;
+use takeover::PendingTakeovers;
 use tenancy::PublishRates;
 use time_search::TimeSearches;
 
@@ -101,12 +101,12 @@ pub(crate) const WAITERS_MAX: usize = 10_000;
 /// What a topic may use while it handles one input.
 pub(crate) struct TopicEnv<'a> {
     pub now: Now,
-    pub core: &'a Core,
+    pub core: &'a BrokerContext,
     pub out: &'a mut Outbox,
     pub ingress: &'a mut Ingress,
     pub limits: &'a mut Limits,
     pub settings: &'a mut SharedSettings,
-    pub closings: &'a mut Closings,
+    pub close_limiter: &'a mut CloseLimiter,
 }
 
 /// Where a topic stands.
@@ -120,7 +120,7 @@ pub(crate) enum Phase {
     Deleting,
     /// Finished; the broker drops the topic. `why` tells waiting clients whether to come back.
     Gone {
-        why: Why,
+        code: ErrorCode,
         reason: String,
     },
 }
@@ -130,8 +130,8 @@ pub(crate) enum Phase {
 pub(crate) struct Subscriptions {
     pub by_id: SmallMap<SubId, Subscription>,
     pub by_name: SmallMap<SubscriptionName, SubId>,
-    pub creating: Rare<Creations>,
-    pub index: Rare<SubscriptionIndex>,
+    pub creating: LazyBox<PendingSubscriptions>,
+    pub index: LazyBox<SubscriptionIndex>,
     last_id: u32,
 }
 
@@ -181,7 +181,7 @@ pub(crate) struct Topic {
     pub(crate) slot: OwnerId,
     pub(crate) name: TopicName,
     pub(crate) phase: Phase,
-    pub(crate) record: Box<RecordKeeper>,
+    pub(crate) record: Box<RecordStore>,
     pub(crate) settings: Arc<TopicSettings>,
     pub(crate) ledger: ManagedLedger,
     pub(crate) ledger_fx: Effects<ManagedEffect>,
@@ -189,38 +189,38 @@ pub(crate) struct Topic {
     pub(crate) log_grew: bool,
     pub(crate) terminated: Option<Position>,
     pub(crate) producers: Producers,
-    pub(crate) contests: Contests,
-    pub(crate) awaiting_epoch: produce::AwaitingEpoch,
+    pub(crate) takeovers: PendingTakeovers,
+    pub(crate) awaiting_epoch: produce::PendingProducers,
     pub(crate) publishing: PublishQueue,
     pub(crate) checkpointing: Checkpointing,
     /// When deduplication forgets a name that nobody uses.
-    forget_at: Option<Mono>,
-    pub(crate) compaction: Rare<Compaction>,
+    dedup_expiry: Option<Mono>,
+    pub(crate) compaction: LazyBox<Compaction>,
     pub(crate) subs: Subscriptions,
     pub(crate) searches: TimeSearches,
     pub(crate) links: Links,
-    pub(crate) replicated: Rare<replicated::Replicated>,
-    pub(crate) requests: Requests,
+    pub(crate) replicated: LazyBox<replicated::ReplicatedSubs>,
+    pub(crate) requests: StorageRequests,
     /// Calls that wait for the topic to open; once it is ready, consumers that wait for a later step (`subscribe` I3).
     pub(crate) waiters: Vec<TopicCall>,
     /// When the last consumers leave, while the home is left.
-    pub(crate) leaving: Option<Mono>,
-    pub(crate) backlog: Rare<backlog::BacklogGuard>,
-    pub(crate) admin: Rare<admin::AdminPending>,
+    pub(crate) drain_until: Option<Mono>,
+    pub(crate) backlog: LazyBox<backlog::BacklogGuard>,
+    pub(crate) admin: LazyBox<admin::AdminPending>,
     pub(crate) meters: TopicMeters,
     pub(crate) account: Box<account::Account>,
-    pub(crate) outflow: Rare<Outflow>,
-    dating: Rare<dating::Dating>,
-    pub(crate) published: Rare<Published>,
+    pub(crate) outflow: LazyBox<Outflow>,
+    stats_requests: LazyBox<backlog_age::StatsRequests>,
+    pub(crate) publish_rate: LazyBox<PublishRateSample>,
     pub(crate) rng: Rng,
     /// It is one of those that may keep spare room (`Topics` I4).
-    pub(crate) is_roomy: bool,
+    pub(crate) has_spare_capacity: bool,
 }
 
 untouched!(Compaction);
-untouched!(Published);
+untouched!(PublishRateSample);
 untouched!(backlog::BacklogGuard);
-untouched!(replicated::Replicated);
+untouched!(replicated::ReplicatedSubs);
 untouched!(admin::AdminPending);
 
 impl Topic {
@@ -248,13 +248,16 @@ impl Topic {
         let sub = self.subs.by_id.get_mut(&id)?;
         let rate = self.settings.rate_of_subscription(sub.name());
         let mut published = PublishRates::default();
-        if self.settings.follows_published(rate) {
-            published = self.published.at(env.now.mono, &self.meters);
-            self.settings.follow_published(self.slot, published, env.limits);
+        if self.settings.has_relative_rate(rate) {
+            published = self.publish_rate.at(env.now.mono, &self.meters);
+            self.settings.apply_relative_rate(self.slot, published, env.limits);
         }
         let mut own = sub.take_limiter(env.now.mono, rate.rate_above(published));
-        let mut limit =
-            SubscriptionDispatch { topic: env.limits.dispatch(self.slot), own: own.as_deref_mut(), was_held: false };
+        let mut limit = SubscriptionDispatch {
+            topic: env.limits.dispatch(self.slot),
+            own: own.as_deref_mut(),
+            was_throttled: false,
+        };
         let mut sub_env = Env {
             now: env.now,
             ledger: &mut self.ledger,
@@ -264,18 +267,18 @@ impl Topic {
             limit: if sub.is_backup() { &mut Unlimited } else { &mut limit },
             outflow: &mut self.outflow,
             regions: &env.core.region_names,
-            hidden: self.compaction.cursor(),
+            compaction_cursor: self.compaction.cursor(),
             partition,
             traced: env.core.options.traces.then(|| (&self.name, sub.name().clone())),
         };
         let before = sub.consumer_count();
         let done = act(sub, &mut sub_env);
         let has_unread = |next| self.ledger.entries_after(self.ledger.previous_position(next)) > 0;
-        if limit.was_held && sub.read_position().is_some_and(has_unread) {
+        if limit.was_throttled && sub.read_position().is_some_and(has_unread) {
             let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
-            env.limits.note_dispatch_held(env.now, self.slot, &self.name, until);
+            env.limits.record_dispatch_throttled(env.now, self.slot, &self.name, until);
         }
-        sub.keep_limiter(own);
+        sub.restore_limiter(own);
         if let Some(warning) = sub.take_ack_warning(env.now.mono, &self.ledger) {
             let text = format!("subscription '{}' of topic {} {warning}", sub.name(), self.name);
             env.out.effect(crate::io::BrokerEffect::Alarm { text });
@@ -287,7 +290,7 @@ impl Topic {
         let has_yielded = sub.next_deadline() == Some(env.now.mono);
         env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });
         if sub.consumer_count() < before {
-            self.contests.note_left();
+            self.takeovers.record_departure();
         }
         Some(done)
     }
@@ -299,13 +302,13 @@ impl Topic {
         }
         self.ledger.shrink();
         self.publishing.shrink();
-        self.outflow.if_used().into_iter().for_each(|outflow| outflow.tidy(&self.ledger));
+        self.outflow.if_used().into_iter().for_each(|outflow| outflow.prune(&self.ledger));
         self.subs.by_id.values_mut().for_each(Subscription::shrink);
         if self.subs.index.is_empty() {
-            self.subs.index = Rare::default();
+            self.subs.index = LazyBox::default();
         }
         if self.subs.creating.is_empty() {
-            self.subs.creating = Rare::default();
+            self.subs.creating = LazyBox::default();
         }
     }
 
@@ -317,21 +320,21 @@ impl Topic {
 
     pub(crate) fn disconnect_producers(&mut self, env: &mut TopicEnv<'_>) {
         for key in self.producers.take_all() {
-            self.push_close_producer(key, env);
+            self.send_close_producer(key, env);
         }
         self.disconnect_waiting_producers(env);
     }
 
     pub(crate) fn disconnect_waiting_producers(&mut self, env: &mut TopicEnv<'_>) {
         for spec in self.producers.take_waiting() {
-            self.push_close_producer(spec.key, env);
+            self.send_close_producer(spec.key, env);
         }
     }
 
     fn disconnect_consumers(&mut self, env: &mut TopicEnv<'_>) {
         if self.is_ready() {
             for call in std::mem::take(&mut self.waiters) {
-                call.refuse(Why::NotReady, "the topic is closing; look it up again", env.out);
+                call.reject(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
             }
         }
         let subs: Vec<SubId> = self.subs.index.connected().collect();
@@ -339,46 +342,48 @@ impl Topic {
             self.with_sub(id, env, |sub, sub_env| sub.disconnect_all(sub_env));
         }
         // The log may still finish their cursors: they would join a topic that nobody tells them is closing.
-        for creating in self.subs.creating.if_used().into_iter().flat_map(Creations::iter_mut) {
-            creating.refuse_waiting(Why::NotReady, "the topic is closing; look it up again", env.out);
+        for creating in self.subs.creating.if_used().into_iter().flat_map(PendingSubscriptions::iter_mut) {
+            creating.reject_waiting(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
         }
-        self.refuse_forwarded("the topic is closing; look it up again", env.out);
-        self.end_contests(env);
+        self.reject_forwarded("the topic is closing; look it up again", env.out);
+        self.end_takeovers(env);
     }
 
-    pub(crate) fn push_close_producer(&mut self, key: producers::ProducerKey, env: &mut TopicEnv<'_>) {
-        env.out.tell(key.conn, Fact::ProducerClosed { producer_id: key.producer_id });
-        env.out.note(Note::ProducerGone { conn: key.conn, producer_id: key.producer_id });
+    pub(crate) fn send_close_producer(&mut self, key: producers::ProducerKey, env: &mut TopicEnv<'_>) {
+        env.out.emit(key.conn, ClientEvent::ProducerClosed { producer_id: key.producer_id });
+        env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
     }
 
     /// The topic cannot go on; clients come back and it opens anew from its log.
-    pub(crate) fn give_up(&mut self, reason: String, env: &mut TopicEnv<'_>) {
+    pub(crate) fn abort(&mut self, reason: String, env: &mut TopicEnv<'_>) {
         if self.is_gone() {
             return;
         }
         self.handle_adds_unknown(env);
         self.disconnect_all(env);
         self.links.stop(&reason, env.out);
-        self.end(Why::NotReady, reason, env);
+        self.end(ErrorCode::NotReady, reason, env);
     }
 
     /// Enters Gone and refuses who still waits.
-    pub(crate) fn end(&mut self, why: Why, reason: String, env: &mut TopicEnv<'_>) {
+    pub(crate) fn end(&mut self, code: ErrorCode, reason: String, env: &mut TopicEnv<'_>) {
         for call in std::mem::take(&mut self.waiters) {
-            call.refuse(why, &reason, env.out);
+            call.reject(code, &reason, env.out);
         }
-        self.admin.refuse_all(&reason, env.out);
-        for creating in std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(Creations::iter_mut) {
-            creating.refuse_waiting(why, &reason, env.out);
+        self.admin.fail_all(&reason, env.out);
+        for creating in
+            std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)
+        {
+            creating.reject_waiting(code, &reason, env.out);
         }
-        self.refuse_expiries(&reason, env);
-        self.refuse_collecting(&reason, env);
-        self.refuse_forwarded(&reason, env.out);
-        self.end_dating(Mono(u64::MAX), env);
+        self.fail_expiries(&reason, env);
+        self.fail_collecting(&reason, env);
+        self.reject_forwarded(&reason, env.out);
+        self.expire_age_requests(Mono(u64::MAX), env);
         self.forget_receipts(|_| true, env);
-        self.phase = Phase::Gone { why, reason };
+        self.phase = Phase::Gone { code, reason };
         self.ledger_fx.take(); // I2
-        env.out.note(Note::TopicChanged { slot: self.slot });
+        env.out.notify(TopicEvent::TopicChanged { slot: self.slot });
     }
 
     /// Starts an orderly close: consumers leave at once, the log finishes what is pending. Producers hear of it behind their
@@ -392,7 +397,7 @@ impl Topic {
                     self.close_log(env);
                 }
             }
-            Phase::Opening(_) => self.give_up("the topic is unloaded".to_owned(), env),
+            Phase::Opening(_) => self.abort("the topic is unloaded".to_owned(), env),
             Phase::Closing | Phase::Deleting | Phase::Gone { .. } => (),
         }
     }
@@ -401,14 +406,14 @@ impl Topic {
         self.save_link_cursors(env);
         self.links.stop("the topic is unloaded", env.out);
         self.phase = Phase::Closing;
-        self.ledger.wind_down(&mut self.ledger_fx);
+        self.ledger.begin_close(&mut self.ledger_fx);
         // A log with entries under way takes no turn: it may wait for bookies, and others would wait with it.
-        if self.ledger.pending_adds() > 0 || env.closings.try_begin(self.slot) {
-            self.handle_turn_to_close(env);
+        if self.ledger.pending_adds() > 0 || env.close_limiter.try_begin(self.slot) {
+            self.handle_close_permit(env);
         }
     }
 
-    pub(crate) fn handle_turn_to_close(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_close_permit(&mut self, env: &mut TopicEnv<'_>) {
         if matches!(self.phase, Phase::Closing) {
             self.ledger.close(env.now, &mut self.ledger_fx);
         }

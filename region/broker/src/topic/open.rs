@@ -9,18 +9,18 @@
 //!   when the log opened; nothing is added meanwhile. Where only deduplication asks and has saved nothing yet, the last entries do.
 
 use crate::env::SubId;
-use crate::fact::Why;
-use crate::outbox::Note;
+use crate::event::ErrorCode;
+use crate::outbox::TopicEvent;
 use crate::subscription::{Durability, Subscription, SubscriptionOptions};
 use crate::topic::call::TopicCall;
 use crate::topic::checkpoint::Checkpointing;
-use crate::topic::contest::Silent;
 use crate::topic::links::Links;
 use crate::topic::log_state::{LogState, Track};
 use crate::topic::meters::TopicMeters;
 use crate::topic::producers::Producers;
 use crate::topic::publish::PublishQueue;
-use crate::topic::record::{RecordEvent, RecordKeeper, TopicRecord};
+use crate::topic::record::{RecordEvent, RecordStore, TopicRecord};
+use crate::topic::takeover::ConnSet;
 use crate::topic::{Phase, Subscriptions, Topic, TopicEnv, WAITERS_MAX, compaction};
 use crate::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
 use base::{Effects, Mono, OwnerId, Position, RequestId, Rng, SubscriptionName, TopicName};
@@ -43,12 +43,12 @@ pub(crate) enum Opening {
     Record { create: CreateTopic },
     Log,
     Replay(Replay),
-    Subscriptions(Box<Adoption>),
+    Subscriptions(Box<SubscriptionLoad>),
 }
 
 /// The subscriptions made from the log's cursors so far. They are kept apart until the topic is ready, so that no request finds them.
 #[derive(Debug)]
-pub(crate) struct Adoption {
+pub(crate) struct SubscriptionLoad {
     subs: Subscriptions,
     remaining: std::vec::IntoIter<CursorId>,
     /// Those of the first subscriptions; policies may change before the last.
@@ -84,7 +84,7 @@ impl Topic {
     /// Starts opening a topic.
     pub(crate) fn open(slot: OwnerId, name: TopicName, create: CreateTopic, rng: Rng, env: &mut TopicEnv<'_>) -> Self {
         let settings = env.settings.of(&name, env.core);
-        let mut record = Box::new(RecordKeeper::new(slot, tenancy::keys::topic_key(&name)));
+        let mut record = Box::new(RecordStore::new(slot, tenancy::keys::topic_key(&name)));
         let (id, request) = record.read();
         env.out.effect(crate::io::BrokerEffect::Meta { id, request });
         env.limits.attach(slot, &name, env.core);
@@ -94,7 +94,7 @@ impl Topic {
             slot,
             tenancy::keys::managed_ledger_key(&name),
             OpenMode::CreateIfAbsent,
-            env.settings.share(settings.managed_options(&name, env.core)),
+            env.settings.intern_options(settings.managed_options(&name, env.core)),
             env.core.bookies.clone(),
             env.now,
             &mut ledger_fx,
@@ -111,11 +111,11 @@ impl Topic {
             log_grew: false,
             terminated: None,
             producers: Producers::default(),
-            contests: Default::default(),
+            takeovers: Default::default(),
             awaiting_epoch: Default::default(),
             publishing: PublishQueue::default(),
             checkpointing: Checkpointing::default(),
-            forget_at: None,
+            dedup_expiry: None,
             compaction: Default::default(),
             subs: Subscriptions::default(),
             searches: Default::default(),
@@ -123,51 +123,51 @@ impl Topic {
             replicated: Default::default(),
             requests: Default::default(),
             waiters: Vec::new(),
-            leaving: None,
+            drain_until: None,
             backlog: Default::default(),
             admin: Default::default(),
-            dating: Default::default(),
+            stats_requests: Default::default(),
             meters: TopicMeters::default(),
             account: Default::default(),
             outflow: Default::default(),
-            published: Default::default(),
+            publish_rate: Default::default(),
             settings,
             name,
             rng,
-            is_roomy: false,
+            has_spare_capacity: false,
         }
     }
 
     /// A request for this topic: handled now, or kept until the topic is ready.
     pub(crate) fn handle_call(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
-        self.account.is_visit = false;
+        self.account.is_sweep_load = false;
         match &self.phase {
-            Phase::Ready if !self.publishing.is_leaving() => self.serve(call, env),
+            Phase::Ready if !self.publishing.is_closing() => self.serve(call, env),
             Phase::Opening(_) if self.waiters.len() < WAITERS_MAX => self.waiters.push(call),
             Phase::Opening(_) => {
                 let reason = format!("{WAITERS_MAX} requests already wait for topic {} to open; try again", self.name);
-                call.refuse(Why::TooMany, &reason, env.out);
+                call.reject(ErrorCode::TooMany, &reason, env.out);
             }
             Phase::Ready | Phase::Closing | Phase::Deleting => {
                 let reason = format!("topic {} is closing; look it up again", self.name);
-                call.refuse(Why::NotReady, &reason, env.out);
+                call.reject(ErrorCode::NotReady, &reason, env.out);
             }
-            Phase::Gone { why, reason } => {
-                let (why, reason) = (*why, reason.clone());
-                call.refuse(why, &reason, env.out);
+            Phase::Gone { code, reason } => {
+                let (code, reason) = (*code, reason.clone());
+                call.reject(code, &reason, env.out);
             }
         }
     }
 
     fn serve(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
         match call {
-            TopicCall::Produce(spec) => self.handle_produce(*spec, &Silent::new(), env),
+            TopicCall::Produce(spec) => self.handle_produce(*spec, &ConnSet::new(), env),
             TopicCall::Subscribe(spec) => self.admit_consumer(spec, env),
             TopicCall::AckFor { conn, request_id, subscription, ids } => {
                 self.handle_ack_for((conn, request_id), &subscription, &ids, env);
             }
             TopicCall::LastMessage { key, request_id, subscription } => {
-                self.tell_last_message(key, request_id, &subscription, env);
+                self.send_last_message(key, request_id, &subscription, env);
             }
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => self.handle_link_open(from, link, origin, env),
@@ -185,7 +185,7 @@ impl Topic {
             RecordEvent::Created { log_version } => {
                 self.open_log();
                 self.ledger_fx = Effects::new(); // It need not ask for its record.
-                self.ledger.begin_as_born(env.now, log_version, &mut self.ledger_fx);
+                self.ledger.open_created(env.now, log_version, &mut self.ledger_fx);
             }
             RecordEvent::LogExists => {
                 let (id, request) = self.record.create_alone(tenancy::keys::namespace_key(self.name.namespace()));
@@ -194,16 +194,16 @@ impl Topic {
             RecordEvent::Stored { change } => self.handle_record_stored(change, env),
             RecordEvent::Deleted => self.handle_record_deleted(env),
             RecordEvent::Lost { reason } => self.handle_record_lost(reason, env),
-            RecordEvent::Refused { reason } => {
-                self.end(Why::NotAllowed, format!("topic {} cannot be created: {reason}", self.name), env)
+            RecordEvent::Rejected { reason } => {
+                self.end(ErrorCode::NotAllowed, format!("topic {} cannot be created: {reason}", self.name), env)
             }
-            RecordEvent::Retry { reason } => self.give_up(reason, env),
+            RecordEvent::Retry { reason } => self.abort(reason, env),
         }
     }
 
     fn handle_record_lost(&mut self, reason: String, env: &mut TopicEnv<'_>) {
         let Phase::Opening(Opening::Record { create }) = &mut self.phase else {
-            return self.give_up(reason, env);
+            return self.abort(reason, env);
         };
         match std::mem::replace(create, CreateTopic::Never) {
             CreateTopic::IfAbsent { properties } => {
@@ -215,13 +215,13 @@ impl Topic {
                     ..TopicRecord::default()
                 };
                 let namespace = tenancy::keys::namespace_key(self.name.namespace());
-                self.record.write_at_creation(env.core.unmark_topic(&self.name));
-                let (id, request) = self.record.create(record, namespace, self.ledger.birth());
+                self.record.write_at_creation(env.core.clear_topic_tombstone(&self.name));
+                let (id, request) = self.record.create(record, namespace, self.ledger.create_txn());
                 env.out.effect(crate::io::BrokerEffect::Meta { id, request });
             }
             CreateTopic::Never => {
                 let reason = format!("topic {} cannot be opened: {reason}", self.name);
-                self.end(Why::NoTopic, reason, env);
+                self.end(ErrorCode::TopicNotFound, reason, env);
             }
         }
     }
@@ -243,7 +243,7 @@ impl Topic {
                 Some(state) => self.log = state,
                 None => {
                     let reason = format!("the checkpoint of topic {} at {} is damaged", self.name, checkpoint.position);
-                    return self.end(Why::Storage, reason, env);
+                    return self.end(ErrorCode::Storage, reason, env);
                 }
             }
         }
@@ -254,7 +254,7 @@ impl Topic {
             ReplayMode::All if had_checkpoint || !self.settings.remote_regions.is_empty() => {
                 self.ledger.next_position(self.log.observed()) // I1
             }
-            ReplayMode::All => self.last_unsaved(),
+            ReplayMode::All => self.replay_start_without_checkpoint(),
             ReplayMode::LastOnly => until,
         };
         // The checkpoint may cover everything; which entry is the last is in none.
@@ -265,11 +265,11 @@ impl Topic {
     }
 
     /// Where the log is looked at first that has no checkpoint.
-    fn last_unsaved(&self) -> Position {
+    fn replay_start_without_checkpoint(&self) -> Position {
         let (entries, first) = (self.ledger.total_entries(), self.ledger.next_position(self.log.observed()));
         let by_bytes = UNSAVED_BYTES_MAX / (self.ledger.total_bytes() / entries.max(1)).max(1);
-        let passed = entries.saturating_sub(UNSAVED_ENTRIES_MAX.min(by_bytes.max(1)));
-        self.ledger.position_at(first, passed).unwrap_or(first)
+        let skipped = entries.saturating_sub(UNSAVED_ENTRIES_MAX.min(by_bytes.max(1)));
+        self.ledger.position_at(first, skipped).unwrap_or(first)
     }
 
     /// Reads on until the end, a pending read, or a failure.
@@ -277,7 +277,7 @@ impl Topic {
         loop {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return };
             if replay.next > replay.until || replay.until.entry == base::EntryId::NONE {
-                return self.begin_adoption(env);
+                return self.begin_subscription_load(env);
             }
             match self.ledger.read(env.now, replay.next, REPLAY_ENTRIES, REPLAY_BYTES, &mut self.ledger_fx) {
                 Read::Ready(entries) => {
@@ -290,8 +290,8 @@ impl Topic {
                     return;
                 }
                 // The last confirmed entry may be trimmed: then there is nothing left to observe.
-                Read::AtTail => return self.begin_adoption(env),
-                Read::Busy => return self.give_up("the log is not readable after opening".to_owned(), env),
+                Read::AtTail => return self.begin_subscription_load(env),
+                Read::Busy => return self.abort("the log is not readable after opening".to_owned(), env),
             }
         }
     }
@@ -311,7 +311,7 @@ impl Topic {
         let replayed = match result.take() {
             Some(Ok(entries)) => self.observe_replayed(entries, env),
             Some(Err(error)) => {
-                self.give_up(format!("the log cannot be replayed: {error}"), env);
+                self.abort(format!("the log cannot be replayed: {error}"), env);
                 false
             }
             None => false,
@@ -334,12 +334,12 @@ impl Topic {
                 (Ok(head), Ok(hints)) => (head, hints),
                 (Err(error), _) => {
                     let reason = format!("entry {} has no readable head: {error}", entry.position);
-                    self.end(Why::Storage, reason, env);
+                    self.end(ErrorCode::Storage, reason, env);
                     return false;
                 }
                 (_, Err(error)) => {
                     let reason = format!("entry {} has no readable metadata: {error}", entry.position);
-                    self.end(Why::Storage, reason, env);
+                    self.end(ErrorCode::Storage, reason, env);
                     return false;
                 }
             };
@@ -355,40 +355,44 @@ impl Topic {
         true
     }
 
-    fn begin_adoption(&mut self, env: &mut TopicEnv<'_>) {
+    fn begin_subscription_load(&mut self, env: &mut TopicEnv<'_>) {
         let remaining = self.ledger.cursors().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
         let options = self.settings.subscription_options();
-        self.adopt_some(Adoption { subs: Subscriptions::default(), remaining, options, due: env.now.mono }, env);
+        self.load_subscriptions(
+            SubscriptionLoad { subs: Subscriptions::default(), remaining, options, due: env.now.mono },
+            env,
+        );
     }
 
-    pub(super) fn continue_adoption(&mut self, env: &mut TopicEnv<'_>) {
+    pub(super) fn continue_subscription_load(&mut self, env: &mut TopicEnv<'_>) {
         match std::mem::replace(&mut self.phase, Phase::Opening(Opening::Log)) {
-            Phase::Opening(Opening::Subscriptions(adoption)) => self.adopt_some(*adoption, env),
+            Phase::Opening(Opening::Subscriptions(load)) => self.load_subscriptions(*load, env),
             other => self.phase = other,
         }
     }
 
-    fn adopt_some(&mut self, mut adoption: Adoption, env: &mut TopicEnv<'_>) {
-        for cursor in adoption.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
+    fn load_subscriptions(&mut self, mut load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
+        for cursor in load.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
             let name = self.ledger.cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
             if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
-                let id = adoption.subs.fresh_id();
-                adoption.subs.insert(self.make_subscription(id, name, cursor, Durability::Durable));
+                let id = load.subs.fresh_id();
+                load.subs.insert(self.make_subscription(id, name, cursor, Durability::Durable));
             }
         }
-        if adoption.remaining.as_slice().is_empty() {
-            self.become_ready(adoption, env);
+        if load.remaining.as_slice().is_empty() {
+            self.become_ready(load, env);
         } else {
             env.out.work.add(STEP_UNITS_MAX);
-            self.phase = Phase::Opening(Opening::Subscriptions(Box::new(Adoption { due: env.now.mono, ..adoption })));
+            self.phase =
+                Phase::Opening(Opening::Subscriptions(Box::new(SubscriptionLoad { due: env.now.mono, ..load })));
         }
     }
 
-    fn become_ready(&mut self, adoption: Adoption, env: &mut TopicEnv<'_>) {
+    fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
         self.phase = Phase::Ready;
         self.open_account(env);
         self.publishing = PublishQueue::after(self.log.next_index, self.log.last);
-        self.subs = adoption.subs;
+        self.subs = load.subs;
         let internal = self.ledger.cursors().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
         let cursors: Vec<(CursorId, String)> = internal.map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
         for (cursor, name) in cursors {
@@ -398,11 +402,11 @@ impl Topic {
                 self.adopt_compaction(cursor, env);
             }
         }
-        if adoption.options != self.settings.subscription_options() {
+        if load.options != self.settings.subscription_options() {
             self.apply_subscription_options(env);
         }
         self.apply_durability(env);
-        self.begin_deduplication(env);
+        self.init_dedup(env);
         self.refresh_all_replicated(env);
         self.reconcile_links(env);
         self.consider_compaction(env);
@@ -410,7 +414,7 @@ impl Topic {
             // Not `serve`: one of them may be the unload after which the others must look the topic up again.
             self.handle_call(call, env);
         }
-        env.out.note(Note::TopicChanged { slot: self.slot });
+        env.out.notify(TopicEvent::TopicChanged { slot: self.slot });
     }
 
     pub(crate) fn make_subscription(
@@ -422,7 +426,7 @@ impl Topic {
     ) -> Subscription {
         let mut sub = Subscription::new(id, name, cursor, durability, self.settings.subscription_options());
         if self.is_terminated_durably() {
-            sub.begin_at_end();
+            sub.mark_terminated();
         }
         sub
     }
@@ -430,5 +434,5 @@ impl Topic {
 
 /// Whether the cursor belongs to a replication link or to compaction.
 fn is_internal_cursor(name: &str) -> bool {
-    name.starts_with(crate::topic::links::CURSOR_PREFIX) || name == compaction::CURSOR
+    name.starts_with(crate::topic::links::CURSOR_PREFIX) || name == compaction::COMPACTION_CURSOR
 }

@@ -1,27 +1,27 @@
 //! Letting producers in and out.
 
-use crate::core::LOG_FULL;
-use crate::fact::{Fact, ProducerReady, Refusal, Why};
+use crate::context::LOG_FULL;
+use crate::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady};
 use crate::io::BrokerEffect;
-use crate::limits::bites::Bitten;
-use crate::topic::call::{Handle, TopicCall};
-use crate::topic::contest::Silent;
+use crate::limits::throttle_history::ThrottleReason;
+use crate::topic::call::{ClientHandle, TopicCall};
 use crate::topic::producers::{Admission, ProducerKey, ProducerSpec};
+use crate::topic::takeover::ConnSet;
 use crate::topic::{Topic, TopicEnv};
 use base::{SubscriptionName, TopicName};
 use std::collections::VecDeque;
-use tenancy::{Backlog, BacklogVerdict};
+use tenancy::{Backlog, BacklogAction};
 
 /// Admitted producers that wait for their response: until their epoch is durable, by number of the record's change, and until
 /// earlier messages under their name are. A producer told an id below a pending one would reuse it and lose the message.
 #[derive(Debug, Default)]
-pub(crate) struct AwaitingEpoch {
+pub(crate) struct PendingProducers {
     list: VecDeque<(u64, Box<ProducerSpec>)>,
     /// The record is durable up to this change.
     stored: u64,
 }
 
-impl AwaitingEpoch {
+impl PendingProducers {
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty()
     }
@@ -29,36 +29,36 @@ impl AwaitingEpoch {
 
 impl Topic {
     /// A client wants to produce.
-    pub(crate) fn handle_produce(&mut self, spec: ProducerSpec, asked: &Silent, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_produce(&mut self, spec: ProducerSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
         if !env.out.is_open(spec.key.conn) {
             return; // The connection went while the topic opened.
         }
-        if self.turn_producer_away(&spec, env) {
+        if self.redirect_new_producer(&spec, env) {
             return;
         }
-        if let Err(text) = env.core.check_stored(self.name.tenant()) {
-            env.limits.bites.note(env.now, &self.name, Bitten::Stored, env.now.mono);
-            return self.refuse_producer(&spec, Why::BacklogRefuses, &text, env);
+        if let Err(text) = env.core.check_storage_quota(self.name.tenant()) {
+            env.limits.throttles.record(env.now, &self.name, ThrottleReason::Stored, env.now.mono);
+            return self.reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env);
         }
-        if let Err((why, text)) = self.check_producer(&spec, env) {
-            if matches!(why, Why::BacklogHolds | Why::BacklogRefuses) {
-                env.limits.bites.note(env.now, &self.name, Bitten::Backlog, env.now.mono);
+        if let Err((code, text)) = self.check_producer(&spec, env) {
+            if matches!(code, ErrorCode::BacklogQuotaHold | ErrorCode::BacklogQuotaExceeded) {
+                env.limits.throttles.record(env.now, &self.name, ThrottleReason::Backlog, env.now.mono);
             }
-            return self.refuse_producer(&spec, why, &text, env);
+            return self.reject_producer(&spec, code, &text, env);
         }
         if let Some(name) = &spec.initial_subscription
             && let Err(text) = self.ensure_subscription(name.clone(), env)
         {
-            return self.refuse_producer(&spec, Why::NotAllowed, &text, env);
+            return self.reject_producer(&spec, ErrorCode::NotAllowed, &text, env);
         }
-        self.producers.raise_floor(env.core.epoch_floor(self.name.namespace()));
+        self.producers.raise_epoch_floor(env.core.epoch_floor(self.name.namespace()));
         match self.producers.check(&spec) {
-            Err(busy) => self.contest(TopicCall::Produce(Box::new(spec)), busy, asked, env),
+            Err(busy) => self.try_takeover(TopicCall::Produce(Box::new(spec)), busy, probed, env),
             Ok(Admission::Queued) => {
                 // It is the next when those before it are dead.
-                self.ask_holders(&self.producers.first_holders(), env);
-                let queued = Fact::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
-                env.out.tell(spec.key.conn, queued);
+                self.probe_holders(&self.producers.holders_to_probe(), env);
+                let queued = ClientEvent::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
+                env.out.emit(spec.key.conn, queued);
                 self.producers.enqueue(spec);
             }
             Ok(Admission::Now { epoch: None, .. }) => self.admit(spec, None, env),
@@ -69,60 +69,60 @@ impl Topic {
         }
     }
 
-    fn check_producer(&mut self, spec: &ProducerSpec, env: &TopicEnv<'_>) -> Result<(), Refusal> {
+    fn check_producer(&mut self, spec: &ProducerSpec, env: &TopicEnv<'_>) -> Result<(), BrokerError> {
         if self.terminated.is_some() {
-            return Err((Why::Terminated, format!("topic {} is terminated", self.name)));
+            return Err((ErrorCode::Terminated, format!("topic {} is terminated", self.name)));
         }
         let limit = self.settings.policies.limits.producers_per_topic;
         if limit.is_some_and(|max| self.producers.len() >= max as usize) {
             let text = format!("topic {} has reached its limit of {} producers", self.name, limit.unwrap_or(0));
-            return Err((Why::ProducerBusy, text));
+            return Err((ErrorCode::ProducerBusy, text));
         }
         if self.settings.policies.encryption_required && !spec.encrypted {
             let text = format!("namespace {} requires encryption; use an encrypting producer", self.name.namespace());
-            return Err((Why::Invalid, text));
+            return Err((ErrorCode::Invalid, text));
         }
         if env.core.is_log_full() {
             // Clients try again after this one, without a word to the application until their send times out.
-            return Err((Why::NotReady, LOG_FULL.to_owned()));
+            return Err((ErrorCode::NotReady, LOG_FULL.to_owned()));
         }
-        if let Some(reason) = self.rollover_refusal() {
-            return Err((Why::NotReady, reason));
+        if let Some(reason) = self.rollover_error() {
+            return Err((ErrorCode::NotReady, reason));
         }
-        match self.backlog_verdict(env) {
-            BacklogVerdict::HoldProducers(excess) => {
+        match self.check_backlog_quota(env) {
+            BacklogAction::HoldProducers(excess) => {
                 let text = format!("topic {}: {excess}", self.name);
-                Err((Why::BacklogHolds, text))
+                Err((ErrorCode::BacklogQuotaHold, text))
             }
-            BacklogVerdict::RefuseProducers(excess) => {
+            BacklogAction::RejectProducers(excess) => {
                 let text = format!("ProducerBlockedQuotaExceededException: topic {}: {excess}", self.name);
-                Err((Why::BacklogRefuses, text))
+                Err((ErrorCode::BacklogQuotaExceeded, text))
             }
-            BacklogVerdict::Within | BacklogVerdict::Evict { .. } => Ok(()),
+            BacklogAction::Within | BacklogAction::Evict { .. } => Ok(()),
         }
     }
 
-    pub(crate) fn backlog_verdict(&self, env: &TopicEnv<'_>) -> BacklogVerdict {
+    pub(crate) fn check_backlog_quota(&self, env: &TopicEnv<'_>) -> BacklogAction {
         let policies = &self.settings.policies;
         let backlog = Backlog { bytes: self.backlog_bytes(), oldest_age_s: self.backlog.oldest_age_s(env.now.wall_ms) };
         tenancy::check_backlog(&policies.backlog_by_bytes, &policies.backlog_by_age, backlog)
     }
 
-    fn refuse_producer(&mut self, spec: &ProducerSpec, why: Why, text: &str, env: &mut TopicEnv<'_>) {
-        env.out.refuse(spec.key.conn, spec.request_id, (why, text.to_owned()));
+    fn reject_producer(&mut self, spec: &ProducerSpec, code: ErrorCode, text: &str, env: &mut TopicEnv<'_>) {
+        env.out.reject(spec.key.conn, spec.request_id, (code, text.to_owned()));
         let (conn, producer_id) = (spec.key.conn, spec.key.producer_id);
-        env.out.note(crate::outbox::Note::ProducerGone { conn, producer_id });
+        env.out.notify(crate::outbox::TopicEvent::ProducerGone { conn, producer_id });
     }
 
     fn fence(&mut self, fenced: &[ProducerKey], env: &mut TopicEnv<'_>) {
         for waiter in self.producers.take_waiting() {
-            self.refuse_producer(&waiter, Why::ProducerFenced, "another producer took over with fencing", env);
+            self.reject_producer(&waiter, ErrorCode::ProducerFenced, "another producer took over with fencing", env);
         }
         for key in fenced {
             self.drop_producer(*key, env);
-            self.push_close_producer(*key, env);
+            self.send_close_producer(*key, env);
         }
-        self.contests.note_left();
+        self.takeovers.record_departure();
     }
 
     /// The epoch is stored before the producer hears of it (Producers I3). Meanwhile it already holds its place.
@@ -135,7 +135,7 @@ impl Topic {
         if let Some((id, request)) = request {
             env.out.effect(BrokerEffect::Meta { id, request });
         }
-        self.log.dedup.begin(&spec.name);
+        self.log.dedup.producer_connected(&spec.name);
         self.producers.add(spec.clone(), Some(epoch));
         self.awaiting_epoch.list.push_back((change, Box::new(spec)));
     }
@@ -143,33 +143,33 @@ impl Topic {
     /// The record is durable up to `change`.
     pub(crate) fn handle_record_stored(&mut self, change: u64, env: &mut TopicEnv<'_>) {
         self.awaiting_epoch.stored = change;
-        self.welcome_waiting(env);
+        self.confirm_pending_producers(env);
         self.handle_terminated_stored(change, env);
         self.handle_properties_stored(change, env);
         self.handle_id_claim_stored(change, env);
     }
 
     fn admit(&mut self, spec: ProducerSpec, epoch: Option<u64>, env: &mut TopicEnv<'_>) {
-        self.log.dedup.begin(&spec.name);
+        self.log.dedup.producer_connected(&spec.name);
         self.producers.add(spec.clone(), epoch);
-        self.welcome_or_wait(0, Box::new(spec), env);
+        self.confirm_or_wait(0, Box::new(spec), env);
     }
 
-    pub(super) fn welcome_waiting(&mut self, env: &mut TopicEnv<'_>) {
+    pub(super) fn confirm_pending_producers(&mut self, env: &mut TopicEnv<'_>) {
         for (change, spec) in std::mem::take(&mut self.awaiting_epoch.list) {
-            self.welcome_or_wait(change, spec, env);
+            self.confirm_or_wait(change, spec, env);
         }
     }
 
-    fn welcome_or_wait(&mut self, change: u64, spec: Box<ProducerSpec>, env: &mut TopicEnv<'_>) {
-        if change > self.awaiting_epoch.stored || self.log.dedup.is_under_way(&spec.name) {
+    fn confirm_or_wait(&mut self, change: u64, spec: Box<ProducerSpec>, env: &mut TopicEnv<'_>) {
+        if change > self.awaiting_epoch.stored || self.log.dedup.is_in_flight(&spec.name) {
             self.awaiting_epoch.list.push_back((change, spec));
         } else {
-            self.welcome(&spec, env);
+            self.send_ready(&spec, env);
         }
     }
 
-    fn welcome(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) {
+    fn send_ready(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) {
         if self.producers.get(spec.key).is_none() {
             return; // It left while its epoch was being stored.
         }
@@ -181,7 +181,7 @@ impl Topic {
             schema_version: spec.schema_version,
             topic_epoch: self.producers.epoch(),
         };
-        self.tell_ready(spec.key, Box::new(ready), env);
+        self.send_producer_ready(spec.key, Box::new(ready), env);
     }
 
     /// Welcomes a producer of this topic again; false when it is another topic's, or not admitted yet.
@@ -195,15 +195,15 @@ impl Topic {
         let waits = self.awaiting_epoch.list.iter().any(|(_, spec)| spec.key == key);
         let Some(producer) = self.producers.get(key).filter(|_| !waits && self.name == *name) else { return false };
         let spec = ProducerSpec { request_id, ..producer.spec.clone() };
-        self.welcome(&spec, env);
+        self.send_ready(&spec, env);
         true
     }
 
     /// The request of a producer that still waits for its place, or for its epoch to be stored.
-    pub(crate) fn unanswered_producer(&self, key: ProducerKey) -> Option<u64> {
+    pub(crate) fn pending_request_id(&self, key: ProducerKey) -> Option<u64> {
         let storing = self.awaiting_epoch.list.iter().map(|(_, spec)| &**spec);
         let mut waiting = self
-            .contests
+            .takeovers
             .producers()
             .chain(self.producers.queued())
             .chain(storing)
@@ -216,12 +216,12 @@ impl Topic {
         self.drop_producer(key, env);
         self.forget_receipts_of(key, env);
         self.awaiting_epoch.list.retain(|(_, spec)| spec.key != key);
-        self.waiters.retain(|call| call.handle() != Some(Handle::Producer(key)));
-        self.contests.forget(Handle::Producer(key));
+        self.waiters.retain(|call| call.handle() != Some(ClientHandle::Producer(key)));
+        self.takeovers.forget(ClientHandle::Producer(key));
         if let Some(replicated) = self.replicated.if_used() {
             replicated.sequence_queries.forget(key);
         }
-        self.contests.note_left();
+        self.takeovers.record_departure();
         if !self.is_ready() {
             return;
         }
@@ -234,22 +234,22 @@ impl Topic {
     /// A client closes its producer: answered once everything that it sent before is answered.
     pub(crate) fn close_producer(&mut self, key: ProducerKey, request_id: u64, env: &mut TopicEnv<'_>) {
         self.remove_producer(key, env);
-        let done = Fact::Done { request_id };
+        let done = ClientEvent::Success { request_id };
         if let Err(done) = self.publishing.close_after(key, done) {
-            env.out.tell(key.conn, done);
+            env.out.emit(key.conn, done);
         }
     }
 
     /// Producers that nobody has welcomed yet are not to come: those that wait for their place or for their epoch.
-    pub(crate) fn refuse_unready(&mut self, text: &str, env: &mut TopicEnv<'_>) {
-        self.refuse_awaiting(text, env);
+    pub(crate) fn reject_unconfirmed(&mut self, text: &str, env: &mut TopicEnv<'_>) {
+        self.reject_pending_producers(text, env);
         self.disconnect_waiting_producers(env);
     }
 
-    pub(super) fn refuse_awaiting(&mut self, text: &str, env: &mut TopicEnv<'_>) {
+    pub(super) fn reject_pending_producers(&mut self, text: &str, env: &mut TopicEnv<'_>) {
         for (_, spec) in std::mem::take(&mut self.awaiting_epoch.list) {
             self.producers.remove(spec.key);
-            self.refuse_producer(&spec, Why::NotReady, text, env);
+            self.reject_producer(&spec, ErrorCode::NotReady, text, env);
         }
     }
 

@@ -12,37 +12,37 @@
 //! - I4  no entry is stored with an earlier time than the one before it, whichever node's clock gave that: what is searched by
 //!   time is in order, and an entry never looks older than it is because its node's clock was slow.
 
+mod admission;
+pub(super) mod geo_durability;
 mod overdue;
-mod passing;
-pub(super) mod regions;
 
-use crate::ask::PublishAsk;
-use crate::core::{Core, LOG_FULL};
-use crate::fact::{Fact, Refusal, Why};
-use crate::limits::{Charge, Wait};
+use crate::context::{BrokerContext, LOG_FULL};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
+use crate::limits::{Charge, Throttle};
+use crate::request::PublishRequest;
 use crate::spans::Traced;
-use crate::topic::dedup::{Chunk, DedupVerdict, Sequence};
-use crate::topic::log_state::{LastEntry, StoredNow, batch_index, sequence_of};
-use crate::topic::moved::was_delayed;
+use crate::topic::dedup::{Chunk, DedupResult, Sequence};
+use crate::topic::dedup_geo::was_delayed;
+use crate::topic::log_state::{LastEntry, StoredEntry, batch_index, sequence_of};
 use crate::topic::producers::ProducerKey;
 use crate::topic::receipts::Receipts;
 use crate::topic::{Topic, TopicEnv};
 use base::{EntryData, Mono, Position, RegionName};
 use bytes::{Bytes, BytesMut};
-use regions::{Answer, What};
+use geo_durability::{ProducerResponse, ResponseKind};
 use std::collections::VecDeque;
 use wire::payload::body_bytes_max;
 use wire::payload::{self, PayloadHints};
-use wire::stored::{EntryFormat, Origin, SentAs, StoredHead};
+use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
 
 /// What the head of an entry takes at most, in bytes.
 const HEAD_BYTES: usize = 40;
 
 /// What a refused message counts at least while its producer waits to hear of it, in bytes.
-const REFUSED_BYTES_MIN: u64 = 256;
+const REJECTED_BYTES_MIN: u64 = 256;
 
 /// How the producers of Pulsar's replicators are called.
-const REPLICATOR: &str = "pulsar.repl";
+const REPLICATOR_PREFIX: &str = "pulsar.repl";
 
 /// Who waits for the outcome of an add.
 #[derive(Clone, Debug)]
@@ -55,39 +55,39 @@ pub(crate) enum Source {
         only: Option<Box<[RegionName]>>,
     },
     /// A client whose message is not taken: it hears so behind the answers to what it sent before.
-    Turned {
+    Rejected {
         key: ProducerKey,
-        refusal: Box<Fact>,
+        error: Box<ClientEvent>,
     },
     Link,
     /// A client that got an error instead; the entry may still be stored.
-    Refused,
+    TimedOut,
 }
 
 impl Source {
     /// The producer that waits for an answer.
-    fn asker(&self) -> Option<ProducerKey> {
+    fn producer(&self) -> Option<ProducerKey> {
         match self {
-            Self::Client { key, .. } | Self::Turned { key, .. } => Some(*key),
-            Self::Link | Self::Refused => None,
+            Self::Client { key, .. } | Self::Rejected { key, .. } => Some(*key),
+            Self::Link | Self::TimedOut => None,
         }
     }
 }
 
 /// One publish under way.
 #[derive(Debug)]
-struct Pending {
+struct PendingPublish {
     source: Source,
     bytes: u64,
-    stored: Option<Stored>,
+    stored: Option<PendingEntry>,
     since: Mono,
     /// The answer to the producer's close, which waits for this one.
-    then: Option<Box<Fact>>,
+    on_close: Option<Box<ClientEvent>>,
 }
 
 /// What the log state needs when the entry is durable; absent for a duplicate, which is not stored.
 #[derive(Debug)]
-struct Stored {
+struct PendingEntry {
     ctx: u64,
     head: StoredHead,
     batch_index: i32,
@@ -102,7 +102,7 @@ pub(super) struct OwnedSequence {
     published_ms: u64,
     chunk: Option<(String, i32, i32)>,
     /// The message does not say this of itself: the head of its entry has to.
-    is_untold: bool,
+    differs_from_message: bool,
 }
 
 impl OwnedSequence {
@@ -112,19 +112,19 @@ impl OwnedSequence {
             highest: sequence.highest,
             published_ms: sequence.published_ms,
             chunk: sequence.chunk.map(|chunk| (chunk.uuid.to_owned(), chunk.id, chunk.count)),
-            is_untold: false,
+            differs_from_message: false,
         }
     }
 
     /// The same of a message that a client sent.
     fn of_send(sequence: Sequence<'_>, hints: &PayloadHints) -> Self {
         let own = sequence_of(hints);
-        let is_untold = (own.producer, own.highest) != (sequence.producer, sequence.highest);
-        Self { is_untold, ..Self::new(sequence) }
+        let differs_from_message = (own.producer, own.highest) != (sequence.producer, sequence.highest);
+        Self { differs_from_message, ..Self::new(sequence) }
     }
 
-    fn untold(&self) -> Option<SentAs<'_>> {
-        self.is_untold.then_some(SentAs { highest_sequence_id: self.highest, producer: &self.producer })
+    fn sent_as(&self) -> Option<DedupKey<'_>> {
+        self.differs_from_message.then_some(DedupKey { highest_sequence_id: self.highest, producer: &self.producer })
     }
 
     fn as_ref(&self) -> Sequence<'_> {
@@ -136,24 +136,24 @@ impl OwnedSequence {
 /// Publishes of one topic that are not answered yet.
 #[derive(Debug, Default)]
 pub(crate) struct PublishQueue {
-    pending: VecDeque<Pending>,
+    pending: VecDeque<PendingPublish>,
     next_ctx: u64,
     /// Message index after the last pending entry.
     next_index: u64,
     /// When the last pending entry was taken, by this region's clocks.
-    taken_ms: u64,
+    broker_ms: u64,
     /// Of what is durable here, while other regions have not confirmed enough of it.
-    receipts: Receipts<Answer>,
+    receipts: Receipts<ProducerResponse>,
     /// A producer closes behind its receipts, or did.
-    has_closers: bool,
+    has_closing_producers: bool,
     /// The topic closes when these have left, and then at the latest.
-    leaving_by: Option<Mono>,
+    close_by: Option<Mono>,
 }
 
 impl PublishQueue {
     /// Goes on behind what is stored.
     pub(crate) fn after(next_index: u64, last: Option<LastEntry>) -> Self {
-        Self { next_index, taken_ms: last.map_or(0, |last| last.taken_ms), ..Self::default() }
+        Self { next_index, broker_ms: last.map_or(0, |last| last.broker_ms), ..Self::default() }
     }
 
     /// Gives back the room of an empty queue.
@@ -168,22 +168,22 @@ impl PublishQueue {
 
     /// Whether a producer waits for an answer. Those that got an error instead are in front of all others.
     fn is_awaited(&self) -> bool {
-        let mut of_clients = self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link));
-        of_clients.next().is_some_and(|last| last.source.asker().is_some())
+        let mut from_clients = self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link));
+        from_clients.next().is_some_and(|last| last.source.producer().is_some())
     }
 
     /// Keeps an answer back until the last publish of this producer is answered.
     ///
     /// # Errors
     /// The answer: none is under way.
-    pub(crate) fn close_after(&mut self, key: ProducerKey, answer: Fact) -> Result<(), Fact> {
-        self.has_closers = true;
-        match self.pending.iter_mut().rev().find(|pending| pending.source.asker() == Some(key)) {
+    pub(crate) fn close_after(&mut self, key: ProducerKey, response: ClientEvent) -> Result<(), ClientEvent> {
+        self.has_closing_producers = true;
+        match self.pending.iter_mut().rev().find(|pending| pending.source.producer() == Some(key)) {
             Some(pending) => {
-                pending.then = Some(Box::new(answer));
+                pending.on_close = Some(Box::new(response));
                 Ok(())
             }
-            None => self.close_after_receipts(key, answer),
+            None => self.close_after_receipts(key, response),
         }
     }
 
@@ -192,15 +192,15 @@ impl PublishQueue {
         wall_ms: u64,
         messages: u32,
         origin: Option<Origin>,
-        sent: Option<SentAs<'_>>,
+        sent: Option<DedupKey<'_>>,
     ) -> (StoredHead, Bytes) {
         let index = self.next_index + u64::from(messages) - 1;
-        let taken_ms = self.taken_ms.max(wall_ms); // I4
-        let head = StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: taken_ms, index, messages, origin };
+        let broker_ms = self.broker_ms.max(wall_ms); // I4
+        let head = StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: broker_ms, index, messages, origin };
         // Kept as long as the entry: of its own, and no larger than it is.
         let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
         match sent {
-            Some(sent) => head.encode_sent_as(sent, &mut encoded),
+            Some(sent) => head.encode_with_dedup_key(sent, &mut encoded),
             None => head.encode(&mut encoded),
         }
         (head, encoded.freeze())
@@ -209,24 +209,24 @@ impl PublishQueue {
 
 /// What deduplication looks at: the numbers of the command, under the name that the producer has here. A replicator of Pulsar
 /// passes on messages of many producers under its one name; theirs are in the messages.
-fn sequence_of_send<'a>(producer: &'a str, ask: &PublishAsk, hints: &'a PayloadHints) -> Sequence<'a> {
+fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a PayloadHints) -> Sequence<'a> {
     let stored = sequence_of(hints);
-    if producer.starts_with(REPLICATOR) {
+    if producer.starts_with(REPLICATOR_PREFIX) {
         return stored;
     }
-    let highest = ask.sequence_id.max(ask.highest_sequence_id.unwrap_or(0));
+    let highest = request.sequence_id.max(request.highest_sequence_id.unwrap_or(0));
     Sequence { producer, highest, ..stored }
 }
 
 /// Checks a message and reads what the broker needs of it.
-pub(crate) fn check(ask: &PublishAsk, message_bytes_max: u32) -> Result<PayloadHints, Refusal> {
-    let body = &ask.body;
-    if let Some(highest) = ask.highest_sequence_id
+pub(crate) fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<PayloadHints, BrokerError> {
+    let body = &request.body;
+    if let Some(highest) = request.highest_sequence_id
         && highest != 0
-        && ask.sequence_id > highest
+        && request.sequence_id > highest
     {
-        let text = format!("sequence id {} is above the batch's highest sequence id {highest}", ask.sequence_id);
-        return Err((Why::Invalid, text));
+        let text = format!("sequence id {} is above the batch's highest sequence id {highest}", request.sequence_id);
+        return Err((ErrorCode::Invalid, text));
     }
     let most = body_bytes_max(message_bytes_max);
     if body.len() as u64 > u64::from(most) {
@@ -235,10 +235,10 @@ pub(crate) fn check(ask: &PublishAsk, message_bytes_max: u32) -> Result<PayloadH
              {message_bytes_max}, and with metadata {most} bytes are taken; send smaller messages, enable chunking or raise it",
             body.len()
         );
-        return Err((Why::NotAllowed, text));
+        return Err((ErrorCode::NotAllowed, text));
     }
-    payload::verify_checksum(body).map_err(|error| (Why::Checksum, error.to_string()))?;
-    let hints = PayloadHints::scan(body).map_err(|error| (Why::Invalid, error.to_string()))?;
+    payload::verify_checksum(body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
+    let hints = PayloadHints::scan(body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
     crate::message_size::check(body, &hints, message_bytes_max)?;
     Ok(hints)
 }
@@ -251,61 +251,61 @@ impl Topic {
     pub(crate) fn handle_publish(
         &mut self,
         key: ProducerKey,
-        ask: &PublishAsk,
+        request: &PublishRequest,
         charge: Charge,
         env: &mut TopicEnv<'_>,
-    ) -> Result<(), Wait> {
+    ) -> Result<(), Throttle> {
         // While closing: the client will be told by CloseProducer and sends again after it reconnects.
-        if !self.is_ready() || self.publishing.is_leaving() || self.producers.get(key).is_none() {
+        if !self.is_ready() || self.publishing.is_closing() || self.producers.get(key).is_none() {
             return Ok(());
         }
-        let hints = match self.check_publish(ask, env.core) {
+        let hints = match self.check_publish(request, env.core) {
             Ok(hints) => hints,
-            Err(refusal) => {
-                self.turn_away(key, ask, refusal, env);
+            Err(error) => {
+                self.reject_in_order(key, request, error, env);
                 return Ok(());
             }
         };
-        let bytes = ask.body.len() as u64;
-        self.let_pass(key, hints.num_messages, bytes, charge, env)?;
+        let bytes = request.body.len() as u64;
+        self.admit_publish(key, hints.num_messages, bytes, charge, env)?;
         self.count_publish(key, &hints, bytes, env);
-        let (sequence_id, highest_sequence_id) = (ask.sequence_id, ask.highest_sequence_id);
+        let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
         let source = Source::Client { key, sequence_id, highest_sequence_id, only: self.named_regions(&hints) };
         let producer = self.producers.get(key).filter(|_| self.settings.policies.deduplication_enabled);
         let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
-        let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, ask, &hints));
+        let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, request, &hints));
         if let Some(sequence) = sequence.filter(|_| has_reconnected && !self.links.out.is_empty()) {
             self.log.dedup.rewind_if_reused(sequence, |arrival| was_delayed(&self.links, arrival));
         }
-        let is_second = sequence.is_some_and(|sequence| self.log.dedup.finds_second(sequence));
+        let is_conflict = sequence.is_some_and(|sequence| self.log.dedup.detect_name_conflict(sequence));
         if let Some(sequence) = sequence
-            && self.log.dedup.push(sequence) == DedupVerdict::Duplicate
+            && self.log.dedup.push(sequence) == DedupResult::Duplicate
         {
-            self.answer_in_turn(source, bytes, env);
+            self.respond_in_order(source, bytes, env);
             return Ok(());
         }
         let stored = (batch_index(&hints), sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints)));
-        if is_second {
-            self.keep_second(key, env);
+        if is_conflict {
+            self.record_name_conflict(key, env);
         }
-        self.append(source, hints.num_messages, None, ask.body.clone(), stored, env);
+        self.append(source, hints.num_messages, None, request.body.clone(), stored, env);
         Ok(())
     }
 
-    fn check_publish(&self, ask: &PublishAsk, core: &Core) -> Result<PayloadHints, Refusal> {
+    fn check_publish(&self, request: &PublishRequest, core: &BrokerContext) -> Result<PayloadHints, BrokerError> {
         if self.terminated.is_some() {
-            return Err((Why::Terminated, format!("topic {} is terminated", self.name)));
+            return Err((ErrorCode::Terminated, format!("topic {} is terminated", self.name)));
         }
         if core.is_log_full() {
-            return Err((Why::Storage, LOG_FULL.to_owned()));
+            return Err((ErrorCode::Storage, LOG_FULL.to_owned()));
         }
-        if let Some(reason) = self.rollover_refusal() {
-            return Err((Why::Storage, reason));
+        if let Some(reason) = self.rollover_error() {
+            return Err((ErrorCode::Storage, reason));
         }
-        let hints = check(ask, self.settings.policies.limits.message_bytes)?;
+        let hints = check(request, self.settings.policies.limits.message_bytes)?;
         if self.settings.policies.encryption_required && !hints.has_encryption_keys {
             let text = format!("namespace {} requires encrypted messages", self.name.namespace());
-            return Err((Why::Invalid, text));
+            return Err((ErrorCode::Invalid, text));
         }
         if let Some(deliver_at_ms) = hints.deliver_at_ms {
             self.settings.check_delay(deliver_at_ms.saturating_sub_unsigned(hints.publish_time_ms))?;
@@ -316,7 +316,7 @@ impl Topic {
     /// An entry from another region, already found to be the exact successor.
     pub(crate) fn publish_replicated(&mut self, origin: Origin, body: Bytes, env: &mut TopicEnv<'_>) -> bool {
         let Ok(hints) = PayloadHints::scan(&body) else { return false };
-        let stored = (batch_index(&hints), self.count_elsewhere(&hints, &body));
+        let stored = (batch_index(&hints), self.track_replicated(&hints, &body));
         self.append(Source::Link, hints.num_messages, Some(origin), body, stored, env)
     }
 
@@ -328,7 +328,7 @@ impl Topic {
             producer.messages.record(env.now.mono, u64::from(messages));
             producer.bytes.record(env.now.mono, bytes);
             if let Some(chunk) = &hints.chunk {
-                self.meters.note_chunk();
+                self.meters.record_chunk();
                 producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
             }
         }
@@ -344,44 +344,60 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let bytes = body.len() as u64;
-        let sent = sequence.as_ref().and_then(OwnedSequence::untold);
+        let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
         let (head, encoded) = self.publishing.head(env.now.wall_ms, messages, origin, sent);
         self.publishing.next_ctx += 1;
         let ctx = self.publishing.next_ctx;
         let traced = Traced::find(env.core, &body);
         let data = match source {
             Source::Client { .. } => payload::verified_entry(encoded, body),
-            Source::Link | Source::Turned { .. } | Source::Refused => EntryData::new(encoded, body),
+            Source::Link | Source::Rejected { .. } | Source::TimedOut => EntryData::new(encoded, body),
         };
         if let Err(refused) = self.ledger.add(env.now, ctx, data, &mut self.ledger_fx) {
             // The bounds of the log are above what clients and other regions may have pending, so this is a log that
             // stopped. Clients reconnect and send again; nothing of theirs was answered.
             self.release(&source, bytes, env);
-            self.give_up(format!("the log takes no entry: {refused}"), env);
+            self.abort(format!("the log takes no entry: {refused}"), env);
             return false;
         }
-        (self.publishing.next_index, self.publishing.taken_ms) = (head.index + 1, head.broker_timestamp_ms);
-        let stored = Some(Stored { ctx, head, batch_index, sequence, traced });
-        self.publishing.pending.push_back(Pending { source, bytes, stored, since: env.now.mono, then: None });
+        (self.publishing.next_index, self.publishing.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
+        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, traced });
+        self.publishing.pending.push_back(PendingPublish {
+            source,
+            bytes,
+            stored,
+            since: env.now.mono,
+            on_close: None,
+        });
         true
     }
 
     /// Clients look for the message of an error where their oldest one stands that has no answer: there it has to be.
-    fn turn_away(&mut self, key: ProducerKey, ask: &PublishAsk, refusal: Refusal, env: &mut TopicEnv<'_>) {
-        let refusal = Box::new(not_stored(key, ask, refusal));
+    fn reject_in_order(
+        &mut self,
+        key: ProducerKey,
+        request: &PublishRequest,
+        error: BrokerError,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let error = Box::new(not_stored(key, request, error));
         if !self.publishing.is_awaited() {
-            return self.answer_when_due(Answer { key, what: What::Refused(refusal), then: None }, None, env);
+            return self.respond_when_confirmed(
+                ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: None },
+                None,
+                env,
+            );
         }
-        let bytes = REFUSED_BYTES_MIN.max(ask.body.len() as u64);
+        let bytes = REJECTED_BYTES_MIN.max(request.body.len() as u64);
         env.ingress.charge(key.conn, bytes, env.out);
-        self.answer_in_turn(Source::Turned { key, refusal }, bytes, env);
+        self.respond_in_order(Source::Rejected { key, error }, bytes, env);
     }
 
     /// Answers what is not stored (again) behind everything that was sent before it.
-    fn answer_in_turn(&mut self, source: Source, bytes: u64, env: &mut TopicEnv<'_>) {
-        let pending = Pending { source, bytes, stored: None, since: env.now.mono, then: None };
+    fn respond_in_order(&mut self, source: Source, bytes: u64, env: &mut TopicEnv<'_>) {
+        let pending = PendingPublish { source, bytes, stored: None, since: env.now.mono, on_close: None };
         if self.publishing.pending.is_empty() {
-            self.answer(pending, None, env);
+            self.respond(pending, None, env);
         } else {
             self.publishing.pending.push_back(pending);
         }
@@ -393,13 +409,13 @@ impl Topic {
         let stored = pending.stored.as_ref();
         let expected = stored.map(|stored| stored.ctx);
         assert_eq!(expected, Some(ctx), "PublishQueue I1: the log confirms in the order of the adds");
-        let looks = self.settings.policies.deduplication_enabled;
+        let is_dedup_on = self.settings.policies.deduplication_enabled;
         if let Some(stored) = stored {
-            let now = StoredNow {
+            let now = StoredEntry {
                 head: stored.head,
                 batch_index: stored.batch_index,
                 // Unless nobody looks at numbers any more.
-                sequence: stored.sequence.as_ref().filter(|_| looks).map(OwnedSequence::as_ref),
+                sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
             };
             self.log.observe_stored(position, &now);
             self.account.count_stored(position, &stored.head, pending.bytes);
@@ -410,14 +426,14 @@ impl Topic {
         self.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
         self.meters.last_publish_ms = env.now.wall_ms;
         let name = stored.and_then(|stored| stored.sequence.as_ref()).filter(|_| !self.awaiting_epoch.is_empty());
-        let is_last_of_name = name.is_some_and(|sequence| !self.log.dedup.is_under_way(&sequence.producer));
-        self.answer(pending, Some(position), env); // I2
+        let is_last_of_name = name.is_some_and(|sequence| !self.log.dedup.is_in_flight(&sequence.producer));
+        self.respond(pending, Some(position), env); // I2
         if is_last_of_name {
-            self.welcome_waiting(env);
+            self.confirm_pending_producers(env);
         }
         while self.publishing.pending.front().is_some_and(|next| next.stored.is_none()) {
             if let Some(unstored) = self.publishing.pending.pop_front() {
-                self.answer(unstored, None, env);
+                self.respond(unstored, None, env);
             }
         }
         self.log_grew = true;
@@ -429,32 +445,36 @@ impl Topic {
     pub(crate) fn handle_adds_unknown(&mut self, env: &mut TopicEnv<'_>) {
         for pending in std::mem::take(&mut self.publishing.pending) {
             self.release(&pending.source, pending.bytes, env);
-            if let (Some(key), Some(then)) = (pending.source.asker(), pending.then) {
-                env.out.tell(key.conn, *then);
+            if let (Some(key), Some(then)) = (pending.source.producer(), pending.on_close) {
+                env.out.emit(key.conn, *then);
             }
         }
         self.log.dedup.forget_unpersisted();
-        self.refuse_awaiting("the topic is reloading; look it up again", env);
+        self.reject_pending_producers("the topic is reloading; look it up again", env);
     }
 
-    fn answer(&mut self, pending: Pending, position: Option<Position>, env: &mut TopicEnv<'_>) {
+    fn respond(&mut self, pending: PendingPublish, position: Option<Position>, env: &mut TopicEnv<'_>) {
         self.release(&pending.source, pending.bytes, env);
         match pending.source {
             Source::Client { key, sequence_id, highest_sequence_id, only } => {
-                let what = What::Stored { sequence_id, highest_sequence_id, position };
-                let answer = Answer { key, what, then: pending.then };
-                self.answer_client(answer, only, pending.since, env);
+                let kind = ResponseKind::Stored { sequence_id, highest_sequence_id, position };
+                let response = ProducerResponse { key, kind, on_close: pending.on_close };
+                self.respond_to_client(response, only, pending.since, env);
             }
-            Source::Turned { key, refusal } => {
-                self.answer_when_due(Answer { key, what: What::Refused(refusal), then: pending.then }, None, env);
+            Source::Rejected { key, error } => {
+                self.respond_when_confirmed(
+                    ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: pending.on_close },
+                    None,
+                    env,
+                );
             }
             Source::Link => self.handle_link_stored(env),
-            Source::Refused => (),
+            Source::TimedOut => (),
         }
     }
 
     fn release(&mut self, source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
-        if let Some(key) = source.asker() {
+        if let Some(key) = source.producer() {
             env.ingress.release(key.conn, bytes, env.out); // I3
         }
     }
@@ -466,13 +486,13 @@ impl Topic {
 }
 
 /// Refuses a message of a topic that stores nothing, and so answers at once.
-pub(crate) fn refuse(env: &mut TopicEnv<'_>, key: ProducerKey, ask: &PublishAsk, refusal: Refusal) {
-    env.out.tell(key.conn, not_stored(key, ask, refusal));
+pub(crate) fn reject(env: &mut TopicEnv<'_>, key: ProducerKey, request: &PublishRequest, error: BrokerError) {
+    env.out.emit(key.conn, not_stored(key, request, error));
 }
 
-fn not_stored(key: ProducerKey, ask: &PublishAsk, (why, text): Refusal) -> Fact {
-    let sequence_id = ask.sequence_id.max(ask.highest_sequence_id.unwrap_or(0));
-    Fact::NotStored { producer_id: key.producer_id, sequence_id, why, text }
+fn not_stored(key: ProducerKey, request: &PublishRequest, (code, text): BrokerError) -> ClientEvent {
+    let sequence_id = request.sequence_id.max(request.highest_sequence_id.unwrap_or(0));
+    ClientEvent::SendError { producer_id: key.producer_id, sequence_id, code, text }
 }
 
 #[cfg(test)]

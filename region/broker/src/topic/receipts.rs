@@ -9,7 +9,7 @@
 //!   taken longer ago than the bound.
 //! - I3  sync: when a receipt leaves, as many regions as the policy wants have the message; where its producer named fewer, all of those.
 //! - I4  what is not known counts against: a region nobody has heard of lacks everything.
-//! - I5  ages take [`STRETCHES_MAX`] items, however long publishing waits.
+//! - I5  ages take [`BUCKETS_MAX`] items, however long publishing waits.
 //!
 //! **Not here**  What a link has confirmed (`link`), telling clients and people (`publish::regions`), how many receipts may wait (`ingress`).
 //!
@@ -24,11 +24,11 @@ use std::time::Duration;
 use tenancy::GeoDurability;
 
 /// Ages are known as exactly as this part of the bound …
-const STRETCHES_PER_BOUND: u32 = 32;
+const BUCKETS_PER_BOUND: u32 = 32;
 /// … for twice the bound; what is taken later, while publishing waits, counts as taken then.
-const STRETCHES_MAX: usize = 64;
+const BUCKETS_MAX: usize = 64;
 /// A receipt that waited for as long as this says that publishing is held.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(1);
+pub(crate) const BLOCKED_AFTER: Duration = Duration::from_secs(1);
 
 /// What is known of another region. The default is that nothing is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ impl Default for Confirmed {
 /// A receipt that waits.
 #[derive(Debug)]
 pub(crate) struct Receipt<T> {
-    pub answer: T,
+    pub response: T,
     /// What other regions must have.
     pub position: Position,
     /// The regions that the producer named; `None` for all.
@@ -59,7 +59,7 @@ pub(crate) struct Receipt<T> {
 
 /// Why publishing waits.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Hold {
+pub(crate) enum BlockReason {
     /// This region lacks a message for longer than the bound, if it is known for how long.
     Behind { region: RegionName, waited: Option<Duration> },
     /// These have not confirmed the message whose receipt is next.
@@ -70,7 +70,7 @@ pub(crate) enum Hold {
 
 /// Entries taken one soon after the other.
 #[derive(Clone, Copy, Debug)]
-struct Stretch {
+struct AgeBucket {
     since: Mono,
     until: Mono,
     last: Position,
@@ -78,8 +78,8 @@ struct Stretch {
 
 /// How long a region has lacked something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Lacking {
-    Nothing,
+enum RegionLag {
+    Zero,
     For(Duration),
     Unknown,
 }
@@ -90,13 +90,13 @@ pub(crate) struct Receipts<T> {
     policy: GeoDurability,
     regions: BTreeMap<RegionName, Confirmed>,
     waiting: VecDeque<(Mono, Receipt<T>)>,
-    stretches: VecDeque<Stretch>,
+    buckets: VecDeque<AgeBucket>,
     /// Of entries up to here no stretch is kept: they are from before this policy, or all regions that count had them …
-    known_after: Position,
+    tracked_after: Position,
     /// … and they were taken at this moment or before.
-    known_since: Mono,
+    tracked_since: Mono,
     /// Somebody was told that publishing is held.
-    told: bool,
+    alarmed: bool,
 }
 
 impl<T> Default for Receipts<T> {
@@ -105,10 +105,10 @@ impl<T> Default for Receipts<T> {
             policy: GeoDurability::Async,
             regions: BTreeMap::new(),
             waiting: VecDeque::new(),
-            stretches: VecDeque::new(),
-            known_after: Position::EARLIEST,
-            known_since: Mono(0),
-            told: false,
+            buckets: VecDeque::new(),
+            tracked_after: Position::EARLIEST,
+            tracked_since: Mono(0),
+            alarmed: false,
         }
     }
 }
@@ -124,19 +124,19 @@ impl<T> Receipts<T> {
     ) {
         let is_bounded = |policy| matches!(policy, GeoDurability::Bounded { .. });
         if !(is_bounded(policy) && is_bounded(self.policy)) {
-            self.stretches.clear();
-            (self.known_after, self.known_since) = (last, now);
+            self.buckets.clear();
+            (self.tracked_after, self.tracked_since) = (last, now);
         }
         self.policy = policy;
-        let is_asked = |region: &RegionName| policy != GeoDurability::Async && regions.contains(region);
-        self.regions.retain(|region, _| is_asked(region));
-        for region in regions.iter().filter(|region| is_asked(region)) {
+        let is_tracked = |region: &RegionName| policy != GeoDurability::Async && regions.contains(region);
+        self.regions.retain(|region, _| is_tracked(region));
+        for region in regions.iter().filter(|region| is_tracked(region)) {
             self.regions.entry(region.clone()).or_default(); // I4
         }
     }
 
     /// Whether a receipt may leave without a look at anything.
-    pub(crate) fn is_open(&self) -> bool {
+    pub(crate) fn is_pass_through(&self) -> bool {
         self.policy == GeoDurability::Async && self.waiting.is_empty()
     }
 
@@ -145,24 +145,24 @@ impl<T> Receipts<T> {
     }
 
     /// Takes over what regions have confirmed.
-    pub(crate) fn hear(&mut self, mut of: impl FnMut(&RegionName) -> Confirmed) {
-        self.regions.iter_mut().for_each(|(region, known)| *known = of(region));
-        let counted = self.regions.values().filter(|known| !known.is_exempt);
-        let by_all = counted.map(|known| known.up_to).min().unwrap_or(Position::LATEST);
-        while let Some(first) = self.stretches.front().filter(|first| first.last <= by_all) {
-            (self.known_after, self.known_since) = (first.last, first.until);
-            self.stretches.pop_front();
+    pub(crate) fn update_confirmed(&mut self, mut of: impl FnMut(&RegionName) -> Confirmed) {
+        self.regions.iter_mut().for_each(|(region, confirmed)| *confirmed = of(region));
+        let counted = self.regions.values().filter(|confirmed| !confirmed.is_exempt);
+        let by_all = counted.map(|confirmed| confirmed.up_to).min().unwrap_or(Position::LATEST);
+        while let Some(first) = self.buckets.front().filter(|first| first.last <= by_all) {
+            (self.tracked_after, self.tracked_since) = (first.last, first.until);
+            self.buckets.pop_front();
         }
     }
 
     /// A message is durable here; it was taken at `taken`. Positions and times ascend.
-    pub(crate) fn note_stored(&mut self, taken: Mono, position: Position) {
+    pub(crate) fn record_stored(&mut self, taken: Mono, position: Position) {
         let GeoDurability::Bounded { seconds } = self.policy else { return };
-        let length = Duration::from_secs(u64::from(seconds)) / STRETCHES_PER_BOUND;
-        let is_full = self.stretches.len() >= STRETCHES_MAX; // I5
-        match self.stretches.back_mut() {
+        let length = Duration::from_secs(u64::from(seconds)) / BUCKETS_PER_BOUND;
+        let is_full = self.buckets.len() >= BUCKETS_MAX; // I5
+        match self.buckets.back_mut() {
             Some(last) if is_full || taken < last.since + length => (last.until, last.last) = (taken, position),
-            Some(_) | None => self.stretches.push_back(Stretch { since: taken, until: taken, last: position }),
+            Some(_) | None => self.buckets.push_back(AgeBucket { since: taken, until: taken, last: position }),
         }
     }
 
@@ -174,120 +174,121 @@ impl<T> Receipts<T> {
     /// The next receipt that may leave.
     pub(crate) fn pop(&mut self, now: Now) -> Option<T> {
         let (_, next) = self.waiting.front()?;
-        if !self.may_leave(next, now) {
+        if !self.may_send(next, now) {
             return None; // I1
         }
         let (_, receipt) = self.waiting.pop_front()?;
-        self.told &= !self.waiting.is_empty();
-        Some(receipt.answer)
+        self.alarmed &= !self.waiting.is_empty();
+        Some(receipt.response)
     }
 
-    fn may_leave(&self, receipt: &Receipt<T>, now: Now) -> bool {
+    fn may_send(&self, receipt: &Receipt<T>, now: Now) -> bool {
         match self.policy {
             GeoDurability::Async => true,
             // I2
-            GeoDurability::Bounded { seconds } => self
-                .regions
-                .values()
-                .all(|known| known.is_exempt || known.up_to >= receipt.position || !self.is_over(known, seconds, now)),
+            GeoDurability::Bounded { seconds } => self.regions.values().all(|confirmed| {
+                confirmed.is_exempt
+                    || confirmed.up_to >= receipt.position
+                    || !self.exceeds_bound(confirmed, seconds, now)
+            }),
             // I3
             GeoDurability::Sync { regions } => {
-                let have = self.asked(receipt).filter(|(_, known)| known.up_to >= receipt.position).count();
-                let named = receipt.only.as_ref().map(|_| self.asked(receipt).count());
+                let have = self.targets(receipt).filter(|(_, confirmed)| confirmed.up_to >= receipt.position).count();
+                let named = receipt.only.as_ref().map(|_| self.targets(receipt).count());
                 have >= named.unwrap_or(usize::MAX).min(count(regions))
             }
         }
     }
 
     /// The regions that get the message.
-    fn asked<'a>(&'a self, receipt: &'a Receipt<T>) -> impl Iterator<Item = (&'a RegionName, &'a Confirmed)> {
+    fn targets<'a>(&'a self, receipt: &'a Receipt<T>) -> impl Iterator<Item = (&'a RegionName, &'a Confirmed)> {
         self.regions.iter().filter(|(region, _)| receipt.only.as_ref().is_none_or(|only| only.contains(region)))
     }
 
-    fn is_over(&self, known: &Confirmed, seconds: u32, now: Now) -> bool {
-        match self.lacking(known, now) {
-            Lacking::Nothing => false,
-            Lacking::For(time) => time > Duration::from_secs(u64::from(seconds)),
-            Lacking::Unknown => true, // I4
+    fn exceeds_bound(&self, confirmed: &Confirmed, seconds: u32, now: Now) -> bool {
+        match self.lag_of(confirmed, now) {
+            RegionLag::Zero => false,
+            RegionLag::For(time) => time > Duration::from_secs(u64::from(seconds)),
+            RegionLag::Unknown => true, // I4
         }
     }
 
     /// How long the region has lacked something that it is to get.
-    fn lacking(&self, known: &Confirmed, now: Now) -> Lacking {
-        if known.up_to < self.known_after {
+    fn lag_of(&self, confirmed: &Confirmed, now: Now) -> RegionLag {
+        if confirmed.up_to < self.tracked_after {
             // Perhaps another process took it: the clock of the wall tells when.
-            let Some(since_ms) = known.waiting_since_ms else { return Lacking::Unknown };
+            let Some(since_ms) = confirmed.waiting_since_ms else { return RegionLag::Unknown };
             let time = Duration::from_millis(now.wall_ms.saturating_sub(since_ms));
-            return Lacking::For(time.max(now.mono.since(self.known_since)));
+            return RegionLag::For(time.max(now.mono.since(self.tracked_since)));
         }
-        let first = self.stretches.iter().find(|stretch| stretch.last > known.up_to);
-        first.map_or(Lacking::Nothing, |stretch| Lacking::For(now.mono.since(stretch.since)))
+        let first = self.buckets.iter().find(|bucket| bucket.last > confirmed.up_to);
+        first.map_or(RegionLag::Zero, |bucket| RegionLag::For(now.mono.since(bucket.since)))
     }
 
     /// The next receipt, when it has waited for so long that publishing is held.
-    fn held(&self, now: Now) -> Option<(Duration, &Receipt<T>)> {
+    fn blocked_receipt(&self, now: Now) -> Option<(Duration, &Receipt<T>)> {
         let (since, next) = self.waiting.front()?;
-        Some((now.mono.since(*since), next)).filter(|(waited, _)| *waited >= PATIENCE)
+        Some((now.mono.since(*since), next)).filter(|(waited, _)| *waited >= BLOCKED_AFTER)
     }
 
     /// Whether publishing waits for this region, or would wait if somebody published.
-    pub(crate) fn is_held_by(&self, region: &RegionName, now: Now) -> bool {
-        let Some(known) = self.regions.get(region) else { return false };
+    pub(crate) fn is_blocked_by(&self, region: &RegionName, now: Now) -> bool {
+        let Some(confirmed) = self.regions.get(region) else { return false };
         match self.policy {
             GeoDurability::Async => false,
-            GeoDurability::Bounded { .. } if known.is_exempt => false,
-            GeoDurability::Bounded { seconds } => match self.lacking(known, now) {
+            GeoDurability::Bounded { .. } if confirmed.is_exempt => false,
+            GeoDurability::Bounded { seconds } => match self.lag_of(confirmed, now) {
                 // Nobody is told of what will be known in a moment.
-                Lacking::Unknown => self.held(now).is_some(),
-                Lacking::For(_) | Lacking::Nothing => self.is_over(known, seconds, now),
+                RegionLag::Unknown => self.blocked_receipt(now).is_some(),
+                RegionLag::For(_) | RegionLag::Zero => self.exceeds_bound(confirmed, seconds, now),
             },
-            GeoDurability::Sync { .. } => self.held(now).is_some_and(|(_, next)| {
-                self.asked(next).any(|(own, known)| own == region && known.up_to < next.position)
+            GeoDurability::Sync { .. } => self.blocked_receipt(now).is_some_and(|(_, next)| {
+                self.targets(next).any(|(own, confirmed)| own == region && confirmed.up_to < next.position)
             }),
         }
     }
 
     /// Why publishing waits, or would wait if somebody published.
-    pub(crate) fn hold(&self, now: Now) -> Option<Hold> {
-        let by = self.regions.iter().filter(|(region, _)| self.is_held_by(region, now));
+    pub(crate) fn block_reason(&self, now: Now) -> Option<BlockReason> {
+        let by = self.regions.iter().filter(|(region, _)| self.is_blocked_by(region, now));
         match self.policy {
             GeoDurability::Async => None,
             GeoDurability::Bounded { .. } => {
-                let lacking = by.map(|(region, known)| match self.lacking(known, now) {
-                    Lacking::For(time) => (Some(time), region),
-                    Lacking::Nothing | Lacking::Unknown => (None, region),
+                let lacking = by.map(|(region, confirmed)| match self.lag_of(confirmed, now) {
+                    RegionLag::For(time) => (Some(time), region),
+                    RegionLag::Zero | RegionLag::Unknown => (None, region),
                 });
                 let (waited, region) = lacking.max()?;
-                Some(Hold::Behind { region: region.clone(), waited })
+                Some(BlockReason::Behind { region: region.clone(), waited })
             }
             GeoDurability::Sync { regions } => {
-                let (waited, next) = self.held(now)?;
+                let (waited, next) = self.blocked_receipt(now)?;
                 if next.only.is_none() && self.regions.len() < count(regions) {
-                    return Some(Hold::TooFew { regions: self.regions.len() });
+                    return Some(BlockReason::TooFew { regions: self.regions.len() });
                 }
-                Some(Hold::Unconfirmed { by: by.map(|(region, _)| region.clone()).collect(), waited })
+                Some(BlockReason::Unconfirmed { by: by.map(|(region, _)| region.clone()).collect(), waited })
             }
         }
     }
 
     /// When somebody is to be told that publishing is held.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        let (since, _) = self.waiting.front().filter(|_| !self.told)?;
-        Some(*since + PATIENCE)
+        let (since, _) = self.waiting.front().filter(|_| !self.alarmed)?;
+        Some(*since + BLOCKED_AFTER)
     }
 
     /// Why publishing is held, once for each time that it is.
-    pub(crate) fn on_deadline(&mut self, now: Now) -> Option<Hold> {
+    pub(crate) fn on_deadline(&mut self, now: Now) -> Option<BlockReason> {
         if self.next_deadline().is_none_or(|at| now.mono < at) {
             return None;
         }
-        self.told = true;
-        self.hold(now)
+        self.alarmed = true;
+        self.block_reason(now)
     }
 
     /// Whether publishing is held and somebody was told so.
-    pub(crate) fn is_told(&self) -> bool {
-        self.told
+    pub(crate) fn is_alarmed(&self) -> bool {
+        self.alarmed
     }
 
     /// How many receipts wait.
@@ -296,17 +297,18 @@ impl<T> Receipts<T> {
     }
 
     /// What waits, in order.
-    pub(crate) fn answers_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut T> {
-        self.waiting.iter_mut().map(|(_, receipt)| &mut receipt.answer)
+    pub(crate) fn responses_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut T> {
+        self.waiting.iter_mut().map(|(_, receipt)| &mut receipt.response)
     }
 
     /// Takes out what nobody waits for any more.
     pub(crate) fn take_if(&mut self, unwanted: impl Fn(&T) -> bool) -> Vec<T> {
-        let (taken, kept) =
-            std::mem::take(&mut self.waiting).into_iter().partition::<VecDeque<_>, _>(|(_, own)| unwanted(&own.answer));
+        let (taken, kept) = std::mem::take(&mut self.waiting)
+            .into_iter()
+            .partition::<VecDeque<_>, _>(|(_, own)| unwanted(&own.response));
         self.waiting = kept;
-        self.told &= !self.waiting.is_empty();
-        taken.into_iter().map(|(_, receipt)| receipt.answer).collect()
+        self.alarmed &= !self.waiting.is_empty();
+        taken.into_iter().map(|(_, receipt)| receipt.response).collect()
     }
 }
 

@@ -6,13 +6,13 @@
 
 use base::{OwnerId, Position, RegionName, RequestId};
 use bytes::Bytes;
-use managed::Birth;
+use managed::CreateTxn;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Requests of the topic itself, as opposed to those of its log, carry this bit in the owner.
-pub(crate) const TOPIC_OWN: u64 = 1 << 63;
+pub(crate) const TOPIC_RECORD_BIT: u64 = 1 << 63;
 
 /// What the metadata says about a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,7 +71,7 @@ pub(crate) enum RecordEvent {
         reason: String,
     },
     /// The metadata store does not take the new record.
-    Refused {
+    Rejected {
         reason: String,
     },
     Retry {
@@ -94,7 +94,7 @@ enum Awaiting {
 
 /// Reads and writes one topic record by compare-and-put.
 #[derive(Debug)]
-pub(crate) struct RecordKeeper {
+pub(crate) struct RecordStore {
     key: String,
     owner: OwnerId,
     pub value: TopicRecord,
@@ -107,12 +107,12 @@ pub(crate) struct RecordKeeper {
     at_creation: Vec<Write>,
 }
 
-impl RecordKeeper {
+impl RecordStore {
     pub(crate) fn new(slot: OwnerId, mut key: String) -> Self {
         key.shrink_to_fit();
         Self {
             key,
-            owner: OwnerId(slot.0 | TOPIC_OWN),
+            owner: OwnerId(slot.0 | TOPIC_RECORD_BIT),
             value: TopicRecord::default(),
             version: None,
             awaiting: Awaiting::Nothing,
@@ -144,7 +144,7 @@ impl RecordKeeper {
         &mut self,
         record: TopicRecord,
         namespace_key: String,
-        log: Birth,
+        log: CreateTxn,
     ) -> (RequestId, MetaRequest) {
         self.value = record;
         let (mut compare, mut writes) = self.creation(namespace_key);
@@ -191,7 +191,7 @@ impl RecordKeeper {
 
     /// Deletes the record, after the other writes that belong to it. `log` fences the deletion: a late one by a former owner must not
     /// remove the record of a topic that the next owner has opened.
-    pub(crate) fn delete(&mut self, log: Birth, mut writes: Vec<Write>) -> (RequestId, MetaRequest) {
+    pub(crate) fn delete(&mut self, log: CreateTxn, mut writes: Vec<Write>) -> (RequestId, MetaRequest) {
         writes.push(Write::Delete { key: self.key.clone() });
         self.request(Awaiting::Delete, MetaRequest::Txn { compare: log.compare, writes })
     }
@@ -231,7 +231,7 @@ impl RecordKeeper {
                 RecordEvent::Retry { reason: "another node owns it now; look it up again".to_owned() }
             }
             (Awaiting::Create | Awaiting::CreateAlone, MetaResponse::Refused { reason }) => {
-                RecordEvent::Refused { reason }
+                RecordEvent::Rejected { reason }
             }
             (Awaiting::Write(change), MetaResponse::Committed { revision }) => {
                 self.version = Some(revision);
@@ -264,46 +264,46 @@ mod tests {
 
     const NAMESPACE: &str = "/ns/a/b";
 
-    fn log() -> Birth {
+    fn log() -> CreateTxn {
         let key = "/ml/t".to_owned();
         let guard = Compare::Version { key: "/owner".to_owned(), version: 4 };
         let write = Write::Put { key: key.clone(), value: Bytes::from_static(b"log") };
-        Birth { compare: vec![Compare::Absent { key }, guard], write }
+        CreateTxn { compare: vec![Compare::Absent { key }, guard], write }
     }
 
-    fn creating() -> (RecordKeeper, RequestId, MetaRequest) {
-        let mut keeper = RecordKeeper::new(OwnerId(3), "/topic".to_owned());
-        let (id, request) = keeper.create(TopicRecord::default(), NAMESPACE.to_owned(), log());
-        (keeper, id, request)
+    fn creating() -> (RecordStore, RequestId, MetaRequest) {
+        let mut store = RecordStore::new(OwnerId(3), "/topic".to_owned());
+        let (id, request) = store.create(TopicRecord::default(), NAMESPACE.to_owned(), log());
+        (store, id, request)
     }
 
     #[test]
     fn a_topic_and_its_log_are_created_by_one_transaction() {
-        let (mut keeper, id, request) = creating();
+        let (mut store, id, request) = creating();
         let MetaRequest::Txn { compare, writes } = request else { panic!("{request:?}") };
         assert_eq!(compare[..2], [Compare::Exists { key: NAMESPACE.into() }, Compare::Absent { key: "/topic".into() }]);
         assert_eq!(compare[2..], log().compare);
         assert_eq!(writes[1], log().write);
-        let event = keeper.handle_response(id, MetaResponse::Committed { revision: 9 });
+        let event = store.handle_response(id, MetaResponse::Committed { revision: 9 });
         assert_eq!(event, Some((RecordEvent::Created { log_version: 9 }, None)));
-        let (_, change) = keeper.changed();
+        let (_, change) = store.changed();
         assert!(change.is_some(), "the next change is sent at once");
     }
 
     #[test]
     fn a_record_is_deleted_only_by_its_owner_and_while_it_has_no_log() {
-        let mut keeper = RecordKeeper::new(OwnerId(3), "/topic".to_owned());
-        let (id, request) = keeper.delete(log(), Vec::new());
+        let mut store = RecordStore::new(OwnerId(3), "/topic".to_owned());
+        let (id, request) = store.delete(log(), Vec::new());
         assert!(matches!(request, MetaRequest::Txn { compare, .. } if compare == log().compare));
-        let event = keeper.handle_response(id, MetaResponse::Conflict { index: 1, actual: None });
+        let event = store.handle_response(id, MetaResponse::Conflict { index: 1, actual: None });
         assert!(matches!(event, Some((RecordEvent::Lost { .. }, None))), "{event:?}");
     }
 
     #[test]
-    fn each_condition_that_fails_says_what_comes_next() {
+    fn each_failed_create_condition_maps_to_its_event() {
         let outcome = |index, actual| {
-            let (mut keeper, id, _) = creating();
-            keeper.handle_response(id, MetaResponse::Conflict { index, actual }).unwrap().0
+            let (mut store, id, _) = creating();
+            store.handle_response(id, MetaResponse::Conflict { index, actual }).unwrap().0
         };
         let there = meta_api::Versioned { value: TopicRecord::default().encode(), version: 2 };
         assert!(matches!(outcome(0, None), RecordEvent::Lost { .. }), "no namespace");
@@ -314,12 +314,12 @@ mod tests {
 
     #[test]
     fn a_topic_whose_log_is_there_already_is_created_alone() {
-        let (mut keeper, id, _) = creating();
-        keeper.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
-        let (id, request) = keeper.create_alone(NAMESPACE.to_owned());
+        let (mut store, id, _) = creating();
+        store.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
+        let (id, request) = store.create_alone(NAMESPACE.to_owned());
         let MetaRequest::Txn { compare, writes } = request else { panic!("{request:?}") };
         assert_eq!((compare.len(), writes.len()), (2, 1));
-        let event = keeper.handle_response(id, MetaResponse::Committed { revision: 9 });
+        let event = store.handle_response(id, MetaResponse::Committed { revision: 9 });
         assert_eq!(event, Some((RecordEvent::Loaded, None)));
     }
 }

@@ -11,8 +11,8 @@
 //! **Tests**  `topic/tests/divergence.rs`.
 
 use crate::io::BrokerEffect;
-use crate::outbox::{Note, Outbox};
-use crate::rare::untouched;
+use crate::lazy_box::untouched;
+use crate::outbox::{Outbox, TopicEvent};
 use crate::topic::links::send;
 use crate::topic::{Topic, TopicEnv};
 use base::{Position, RegionName};
@@ -22,7 +22,7 @@ use wire::region::RegionFrame;
 
 /// Prefix of the reason of a refusal that lasts until an operator acts.
 pub(crate) const CONFLICT: &str = "conflict: ";
-/// First byte of a `Heard` frame that carries a [`ReplicaState`]. Older versions ignore formats that they do not know.
+/// First byte of a `AckSyncReply` frame that carries a [`ReplicaState`]. Older versions ignore formats that they do not know.
 const STATE_FORMAT: u8 = 0x7f;
 
 /// What the receiver of a link reports about its replica. Sent only if it differs from the default.
@@ -35,7 +35,7 @@ pub(crate) struct ReplicaState {
 }
 
 impl ReplicaState {
-    /// `None` for other contents of a `Heard` frame.
+    /// `None` for other contents of a `AckSyncReply` frame.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes.strip_prefix(&[STATE_FORMAT])?).ok()
     }
@@ -50,7 +50,7 @@ impl ReplicaState {
 #[derive(Debug)]
 pub(crate) enum Replica {
     Open { link: u64, state: ReplicaState },
-    Refused(String),
+    Rejected(String),
 }
 
 /// The last response of each region. A list, because a topic has few regions and a node has many topics.
@@ -82,7 +82,7 @@ pub(crate) fn handle_response(topic: &mut Topic, region: &RegionName, frame: &Re
     let is_opening = |link: &u64| phase(topic, region, *link) == Some(LinkPhase::Opening);
     match frame {
         RegionFrame::Refused { link, reason, .. } if is_opening(link) => {
-            topic.links.replicas.set(region, Replica::Refused(reason.clone()));
+            topic.links.replicas.set(region, Replica::Rejected(reason.clone()));
         }
         RegionFrame::Opened { link, watermark, .. } if is_opening(link) => {
             if !matches!(topic.links.replicas.get(region), Some(Replica::Open { link: known, .. }) if known == link) {
@@ -90,7 +90,7 @@ pub(crate) fn handle_response(topic: &mut Topic, region: &RegionName, frame: &Re
             }
             match watermark {
                 Some(watermark) => detect_recreation(topic, region, *watermark, env),
-                None => env.out.note(Note::ReplicaIsNew { topic: topic.name.clone(), region: region.clone() }),
+                None => env.out.notify(TopicEvent::ReplicaIsNew { topic: topic.name.clone(), region: region.clone() }),
             }
         }
         _ => (),
@@ -134,7 +134,7 @@ pub(super) fn report_state(topic: &Topic, wanted: impl Fn(&RegionName) -> bool, 
             deleted_up_to: last.filter(|last| !topic.ledger.contains(*last)),
         };
         if state != ReplicaState::default() {
-            send(out, region, RegionFrame::Heard { link: receiver.link(), said: state.encode().into() });
+            send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });
         }
     }
 }

@@ -10,7 +10,7 @@
 //! - I2  a region hears that something was heard only when it is durable here: it may forget the names of such entries.
 //! - I3  acknowledgements that were stored when a link opened reach the other region before their entries (`ack_barrier`).
 //!
-//! **Not here**  Operations on cursors (`subscription::merge`), names (`cursors::NameIndex`), creation and deletion (`lifecycle`,
+//! **Not here**  Operations on cursors (`subscription::merge`), names (`cursors::OriginIndex`), creation and deletion (`lifecycle`,
 //! `forward`).
 
 mod ack_barrier;
@@ -32,48 +32,48 @@ use crate::topic::{Topic, TopicEnv};
 use ack_barrier::AckBarriers;
 use base::{Mono, Position, RegionName, SubscriptionName, earliest};
 use bytes::Bytes;
-use cursors::{Acked, Heard, NameIndex, Placing, SharedCursor, Standing, Told};
-use cursors::{Control, Forwarder, is_about_places};
+use cursors::{AckSync, AckSyncReply, AckedSet, EpochState, OriginIndex, PositionSender, ReplicatedCursor};
+use cursors::{ControlFrame, Forwarder, is_position_frame};
 use managed::{Cursor, CursorId};
 use std::collections::{BTreeMap, BTreeSet};
-use view::Shown;
+use view::LocalCursor;
 use wire::region::RegionFrame;
 
 /// The properties of a cursor that say whether its subscription is replicated, as in Pulsar …
 const REPLICATED: &str = "pulsar.replicated.subscription";
 /// … and since which seek.
-const STANDING: &str = "meridian.replicated.since";
+const EPOCH_START: &str = "meridian.replicated.since";
 /// The regions that have not yet confirmed a subscription that was created here, separated by commas.
 const UNCONFIRMED: &str = "meridian.replicated.unconfirmed";
 /// What other regions told that waits for a cursor, of one topic.
 const WAITING_MAX: usize = 1_000;
 
 /// Something that was told of a subscription whose cursor is being created or moved.
-type Waiting = BTreeMap<(SubscriptionName, RegionName), (u64, Told)>;
+type DeferredSyncs = BTreeMap<(SubscriptionName, RegionName), (u64, AckSync)>;
 
 /// Whether a frame has waited for its cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Time {
+enum Attempt {
     First,
-    Again,
+    Retry,
 }
 
 /// All of them.
 #[derive(Default)]
-pub(crate) struct Replicated {
+pub(crate) struct ReplicatedSubs {
     pub(super) id_claims: super::id_claims::IdClaims,
-    by_sub: BTreeMap<SubId, SharedCursor<RegionName>>,
+    by_sub: BTreeMap<SubId, ReplicatedCursor<RegionName>>,
     /// Those of them that may have something to do. The others cost nothing per input.
     pub(super) active: BTreeSet<SubId>,
     suspended: suspended::Suspended,
     /// Links to other regions that are open, by the number in their frames.
     links: BTreeMap<RegionName, u64>,
-    placing: BTreeMap<RegionName, Placing>,
-    waiting: Waiting,
+    position_sync: BTreeMap<RegionName, PositionSender>,
+    deferred: DeferredSyncs,
     /// Subscriptions whose cursors are being moved.
-    moving: BTreeSet<SubId>,
+    resetting: BTreeSet<SubId>,
     /// Answers to what is not durable yet.
-    answers: BTreeMap<SubId, Vec<(RegionName, u64, Heard)>>,
+    pending_replies: BTreeMap<SubId, Vec<(RegionName, u64, AckSyncReply)>>,
     /// The regions that have deleted a subscription which exists here. They report it again on every new link.
     pub(super) deleted_in: BTreeMap<SubId, BTreeSet<RegionName>>,
     barriers: AckBarriers,
@@ -81,9 +81,9 @@ pub(crate) struct Replicated {
     pub(crate) sequence_queries: sequence_query::SequenceQueries,
 }
 
-impl Replicated {
-    pub(crate) fn next_deadline(&self, names: &NameIndex) -> Option<Mono> {
-        let placing = self.placing.values().filter_map(|placing| placing.next_deadline(names)).min();
+impl ReplicatedSubs {
+    pub(crate) fn next_deadline(&self, names: &OriginIndex) -> Option<Mono> {
+        let placing = self.position_sync.values().filter_map(|placing| placing.next_deadline(names)).min();
         let own = earliest(placing, earliest(self.forwarder.next_deadline(), self.sequence_queries.next_deadline()));
         let active = self.active.iter().filter_map(|id| self.by_sub.get(id)?.next_deadline()).min();
         earliest(own, earliest(active, self.suspended.next_deadline()))
@@ -97,15 +97,15 @@ pub(crate) fn is_own_property(name: &str) -> bool {
 
 /// Those of them that no client or operator may set.
 pub(crate) fn is_internal_property(name: &str) -> bool {
-    name == STANDING || name == UNCONFIRMED || name == super::id_claims::FOLLOWS_CLAIM
+    name == EPOCH_START || name == UNCONFIRMED || name == super::id_claims::FOLLOWS_CLAIM
 }
 
-fn send_told(out: &mut Outbox, to: &RegionName, link: u64, said: Vec<u8>) {
-    send(out, to, RegionFrame::Told { link, said: said.into() });
+fn send_sync(out: &mut Outbox, to: &RegionName, link: u64, payload: Vec<u8>) {
+    send(out, to, RegionFrame::AckSync { link, payload: payload.into() });
 }
 
-fn send_heard(out: &mut Outbox, to: &RegionName, link: u64, said: Vec<u8>) {
-    send(out, to, RegionFrame::Heard { link, said: said.into() });
+fn send_sync_reply(out: &mut Outbox, to: &RegionName, link: u64, payload: Vec<u8>) {
+    send(out, to, RegionFrame::AckSyncReply { link, payload: payload.into() });
 }
 
 /// The properties of a subscription that is created replicated.
@@ -114,34 +114,34 @@ pub fn mark_replicated(properties: &mut BTreeMap<String, String>) {
 }
 
 impl Topic {
-    fn shown(&self, cursor: Option<CursorId>) -> Shown<'_> {
+    fn cursor_view(&self, cursor: Option<CursorId>) -> LocalCursor<'_> {
         let cursor = cursor.and_then(|id| self.ledger.cursor(id));
-        Shown { ledger: &self.ledger, names: &self.log.names, cursor }
+        LocalCursor { ledger: &self.ledger, names: &self.log.origin_index, cursor }
     }
 
     /// Runs `act` on the shared part of a subscription beside its cursor.
     fn with_shared<R>(
         &mut self,
         id: SubId,
-        act: impl FnOnce(&mut SharedCursor<RegionName>, &Shown<'_>) -> R,
+        act: impl FnOnce(&mut ReplicatedCursor<RegionName>, &LocalCursor<'_>) -> R,
     ) -> Option<R> {
         let cursor = self.ledger.cursor(self.subs.by_id.get(&id)?.cursor());
-        let shown = Shown { ledger: &self.ledger, names: &self.log.names, cursor };
-        let Replicated { by_sub, active, .. } = self.replicated.if_used()?;
+        let view = LocalCursor { ledger: &self.ledger, names: &self.log.origin_index, cursor };
+        let ReplicatedSubs { by_sub, active, .. } = self.replicated.if_used()?;
         let shared = by_sub.get_mut(&id)?;
         active.insert(id);
-        Some(act(shared, &shown))
+        Some(act(shared, &view))
     }
 
     /// Looks at the shared part of a subscription beside its cursor.
-    pub(super) fn see_shared<R>(
+    pub(super) fn inspect_shared<R>(
         &self,
         id: SubId,
-        see: impl FnOnce(&SharedCursor<RegionName>, &Shown<'_>) -> R,
+        see: impl FnOnce(&ReplicatedCursor<RegionName>, &LocalCursor<'_>) -> R,
     ) -> Option<R> {
         let cursor = self.ledger.cursor(self.subs.by_id.get(&id)?.cursor());
-        let shown = Shown { ledger: &self.ledger, names: &self.log.names, cursor };
-        Some(see(self.replicated.by_sub.get(&id)?, &shown))
+        let view = LocalCursor { ledger: &self.ledger, names: &self.log.origin_index, cursor };
+        Some(see(self.replicated.by_sub.get(&id)?, &view))
     }
 
     pub(super) fn is_shared(&self, id: SubId) -> bool {
@@ -174,7 +174,7 @@ impl Topic {
     /// Begins or ends replicating a subscription, as its cursor and the policies say.
     pub(crate) fn refresh_replicated(&mut self, id: SubId, env: &TopicEnv<'_>) {
         let policy = self.settings.policies.replicate_subscription_state == Some(true);
-        let wanted = self.property(id, REPLICATED).map_or(policy, |said| said == "1");
+        let wanted = self.property(id, REPLICATED).map_or(policy, |payload| payload == "1");
         let durable = self.subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
         let wanted = wanted && durable && self.name.is_persistent();
         let Some(sub) = self.subs.by_id.get_mut(&id) else { return };
@@ -185,11 +185,11 @@ impl Topic {
             self.replicated.by_sub.remove(&id);
         } else if wanted && !was {
             if sub.is_active() {
-                self.replicated.id_claims.note_replicated(id);
+                self.replicated.id_claims.record_replicated(id);
             }
             let cursor = sub.cursor();
-            let standing = self.standing_of(id);
-            let mut shared = SharedCursor::new(env.core.options.region, standing, &self.shown(Some(cursor)));
+            let standing = self.epoch_start_of(id);
+            let mut shared = ReplicatedCursor::new(env.core.options.region, standing, &self.cursor_view(Some(cursor)));
             self.replicated.links.keys().for_each(|region| shared.link_up(env.now.mono, region.clone()));
             self.replicated.by_sub.insert(id, shared);
             self.replicated.active.insert(id);
@@ -204,37 +204,37 @@ impl Topic {
         }
         self.edit_cursor_properties(id, reply, env, |properties| properties.extend(changes));
         self.refresh_replicated(id, env);
-        self.follow_home(env);
+        self.apply_primary(env);
     }
 
     /// A client wants its subscription replicated.
-    pub(crate) fn want_replicated(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+    pub(crate) fn request_replication(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         let durable = self.subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
         if durable && self.property(id, REPLICATED) != Some("1") {
-            self.set_replicated(id, true, MoveReply::Nobody, env);
+            self.set_replicated(id, true, MoveReply::Ignore, env);
         }
     }
 
     // ---- moving ----
 
     /// Moves a subscription by a seek or reset of this region: others follow a replicated one.
-    pub(crate) fn note_reset(&mut self, id: SubId, to: Position) {
-        let names = &self.log.names;
-        if let Some(standing) = self.replicated.by_sub.get(&id).map(|shared| shared.moved_here(to, names)) {
-            self.keep_standing(id, &standing);
+    pub(crate) fn record_reset(&mut self, id: SubId, to: Position) {
+        let names = &self.log.origin_index;
+        if let Some(standing) = self.replicated.by_sub.get(&id).map(|shared| shared.state_after_seek(to, names)) {
+            self.store_epoch_start(id, &standing);
         }
     }
 
-    fn keep_standing(&mut self, id: SubId, standing: &Standing) {
+    fn store_epoch_start(&mut self, id: SubId, standing: &EpochState) {
         let Some(sub) = self.subs.by_id.get_mut(&id).filter(|sub| !sub.is_resetting()) else { return };
         let mut properties = self.ledger.cursor(sub.cursor()).map(Cursor::properties).cloned().unwrap_or_default();
-        properties.insert(STANDING.to_owned(), standing.to_text());
-        sub.keep_with_reset(properties);
-        self.replicated.moving.insert(id);
+        properties.insert(EPOCH_START.to_owned(), standing.to_text());
+        sub.set_reset_properties(properties);
+        self.replicated.resetting.insert(id);
     }
 
     /// The mark-delete with which exactly what stands before the base is left out, as far as one position can say it.
-    fn mark_for(&self, first: Option<Position>) -> Position {
+    fn mark_delete_before(&self, first: Option<Position>) -> Position {
         let mark = first.map_or_else(|| self.ledger.last_confirmed(), |first| self.ledger.previous_position(first));
         self.ledger.clamp_mark_delete(mark)
     }
@@ -242,32 +242,32 @@ impl Topic {
     // ---- hearing ----
 
     /// Another region tells what is acknowledged there, on its link to this topic.
-    pub(crate) fn handle_region_told(&mut self, from: &RegionName, link: u64, said: &Bytes, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
         if !self.is_ready() {
             return;
         }
-        let Some(receiver) = self.links.incoming_by(from, link).and_then(|key| self.links.incoming.get_mut(&key))
+        let Some(receiver) = self.links.incoming_key(from, link).and_then(|key| self.links.incoming.get_mut(&key))
         else {
-            return self.refuse_attempt(from, link, env);
+            return self.reject_attempt(from, link, env);
         };
-        receiver.note_used();
-        if let Ok(announcement) = cursors::Announcement::decode(said) {
+        receiver.mark_used();
+        if let Ok(announcement) = cursors::Announcement::decode(payload) {
             return self.handle_id_claim(from, link, announcement, env);
         }
-        match Control::decode(said) {
-            Ok(Control::Create { request, subscription }) => {
+        match ControlFrame::decode(payload) {
+            Ok(ControlFrame::Create { request, subscription }) => {
                 return self.handle_create_request((from, link), request, subscription, env);
             }
-            Ok(Control::GetSequence { request, producer }) => {
+            Ok(ControlFrame::GetSequence { request, producer }) => {
                 return sequence_query::handle_request(self, (from, link), request, &producer, env);
             }
             _ => (),
         }
-        if is_about_places(said) {
-            return self.take_places(from, link, said, env);
+        if is_position_frame(payload) {
+            return self.handle_remote_positions(from, link, payload, env);
         }
-        match Told::decode(said) {
-            Ok(told) => self.take_told(from, link, told, Time::First, env),
+        match AckSync::decode(payload) {
+            Ok(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),
             Err(error) => {
                 let text =
                     format!("what region {from} tells of a subscription of {} cannot be read: {error}", self.name);
@@ -277,21 +277,21 @@ impl Topic {
     }
 
     /// A region is gone: what only some have heard of it, all are told.
-    pub(crate) fn tell_again(&mut self, gone: &RegionName, now: Mono) {
-        let Some(Replicated { links, by_sub, active, .. }) = self.replicated.if_used() else { return };
+    pub(crate) fn resync_acks(&mut self, gone: &RegionName, now: Mono) {
+        let Some(ReplicatedSubs { links, by_sub, active, .. }) = self.replicated.if_used() else { return };
         active.extend(by_sub.keys());
         for region in links.keys().filter(|region| *region != gone) {
             by_sub.values_mut().for_each(|shared| shared.link_up(now, region.clone()));
         }
     }
 
-    fn tell_places(&mut self, env: &mut TopicEnv<'_>) {
+    fn report_positions(&mut self, env: &mut TopicEnv<'_>) {
         let replicated = &mut *self.replicated;
-        for (region, placing) in &mut replicated.placing {
+        for (region, placing) in &mut replicated.position_sync {
             if let (Some(placed), Some(link)) =
-                (placing.step(env.now.mono, &self.log.names), replicated.links.get(region).copied())
+                (placing.step(env.now.mono, &self.log.origin_index), replicated.links.get(region).copied())
             {
-                let frame = RegionFrame::Told { link, said: placed.encode().into() };
+                let frame = RegionFrame::AckSync { link, payload: placed.encode().into() };
                 env.out.effect(BrokerEffect::Region { to: region.clone(), group: link::link_number(link), frame });
             }
         }
@@ -302,27 +302,27 @@ impl Topic {
     /// Takes over what was told, tells what is new. True when the log has something to do because of that.
     pub(crate) fn settle_replicated(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let alone = self.links.out.is_empty() && self.replicated.links.is_empty();
-        let is_idle = self.replicated.waiting.is_empty() && self.replicated.suspended.next_deadline().is_none();
+        let is_idle = self.replicated.deferred.is_empty() && self.replicated.suspended.next_deadline().is_none();
         if alone && self.replicated.by_sub.is_empty() && is_idle {
             self.settle_forwarded(env);
             return !self.ledger_fx.is_empty();
         }
-        self.follow_links(env);
-        self.tell_places(env);
+        self.refresh_open_links(env);
+        self.report_positions(env);
         self.settle_forwarded(env);
         let incoming = &self.links;
-        self.replicated.waiting.retain(|(_, from), (link, _)| incoming.is_receiving(from, *link));
+        self.replicated.deferred.retain(|(_, from), (link, _)| incoming.is_receiving(from, *link));
         let ready = |name: &SubscriptionName| {
             let id = self.subs.by_name.get(name)?;
             Some(!self.subs.by_id.get(id)?.is_resetting())
         };
         let found: Vec<_> =
-            self.replicated.waiting.keys().filter(|(name, _)| ready(name) == Some(true)).cloned().collect();
+            self.replicated.deferred.keys().filter(|(name, _)| ready(name) == Some(true)).cloned().collect();
         self.settle_each(env);
         if !found.is_empty() {
             for key in found {
-                if let Some((link, told)) = self.replicated.waiting.remove(&key) {
-                    self.take_told(&key.1, link, told, Time::Again, env);
+                if let Some((link, sync)) = self.replicated.deferred.remove(&key) {
+                    self.apply_ack_sync(&key.1, link, sync, Attempt::Retry, env);
                 }
             }
             self.settle_each(env);
@@ -331,27 +331,27 @@ impl Topic {
     }
 
     /// Which links are open now.
-    fn follow_links(&mut self, env: &TopicEnv<'_>) {
+    fn refresh_open_links(&mut self, env: &TopicEnv<'_>) {
         let open = |region: &RegionName| self.links.out.get(region)?.sender.as_ref()?.streaming_link();
         let regions = self.links.out.keys().chain(self.replicated.links.keys());
         let changed = regions.filter(|region| open(region) != self.replicated.links.get(*region).copied());
         let changed: Vec<(RegionName, Option<u64>)> = changed.map(|region| (region.clone(), open(region))).collect();
-        for (region, is) in changed {
+        for (region, open_link) in changed {
             let ahead = self.acked_ahead_of(&region);
             self.replicated.barriers.raise(env.now.mono, &region, ahead); // I3
             self.replicated.forwarder.resend(env.now.mono);
-            let Replicated { by_sub, active, .. } = &mut *self.replicated;
+            let ReplicatedSubs { by_sub, active, .. } = &mut *self.replicated;
             active.extend(by_sub.keys());
             let shared = by_sub.values_mut();
-            match is {
+            match open_link {
                 Some(link) => {
                     shared.for_each(|shared| shared.link_up(env.now.mono, region.clone()));
-                    self.replicated.placing.insert(region.clone(), Placing::default());
+                    self.replicated.position_sync.insert(region.clone(), PositionSender::default());
                     self.replicated.links.insert(region, link);
                 }
                 None => {
                     shared.for_each(|shared| shared.link_down(&region));
-                    self.replicated.placing.remove(&region);
+                    self.replicated.position_sync.remove(&region);
                     self.replicated.links.remove(&region);
                 }
             }
@@ -359,46 +359,48 @@ impl Topic {
     }
 
     /// I2
-    fn answer_told(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
-        if !self.replicated.answers.contains_key(&id) || self.subs.by_id.get(&id).is_none_or(|sub| !sub.is_merged()) {
+    fn send_pending_replies(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+        if !self.replicated.pending_replies.contains_key(&id)
+            || self.subs.by_id.get(&id).is_none_or(|sub| !sub.is_merged())
+        {
             return;
         }
-        for (to, link, heard) in self.replicated.answers.remove(&id).unwrap_or_default() {
-            send_heard(env.out, &to, link, heard.encode());
+        for (to, link, reply) in self.replicated.pending_replies.remove(&id).unwrap_or_default() {
+            send_sync_reply(env.out, &to, link, reply.encode());
         }
     }
 
     /// Replicated subscriptions of whose acknowledgements a region lacks some.
-    pub(crate) fn untold_to(&self, region: &RegionName) -> u64 {
-        let has_news = |id| self.subs.by_id.get(id).is_some_and(|sub| sub.has_news());
+    pub(crate) fn unsynced_to(&self, region: &RegionName) -> u64 {
+        let has_new_acks = |id| self.subs.by_id.get(id).is_some_and(|sub| sub.has_new_acks());
         let all = self.replicated.by_sub.iter();
-        all.filter(|(id, shared)| has_news(id) || !shared.is_heard_by(region)).count() as u64
+        all.filter(|(id, shared)| has_new_acks(id) || !shared.is_confirmed_by(region)).count() as u64
     }
 
     /// Forgets the names of entries that the log has lost, once all other regions know what became of them.
-    pub(crate) fn trim_names(&mut self) {
+    pub(crate) fn trim_origin_index(&mut self) {
         if !self.is_ready() {
             return; // Which subscriptions are replicated is not known yet.
         }
-        let wanted = |region: &&RegionName| !self.links.unwanted.contains(region);
+        let wanted = |region: &&RegionName| !self.links.declined.contains(region);
         let regions: Vec<&RegionName> = self.settings.remote_regions.iter().filter(wanted).collect();
-        let is_told = |id| self.subs.by_id.get(id).is_none_or(|sub| !sub.has_news());
+        let is_synced = |id| self.subs.by_id.get(id).is_none_or(|sub| !sub.has_new_acks());
         let mut all = self.replicated.by_sub.iter();
-        if all.all(|(id, shared)| is_told(id) && regions.iter().all(|region| shared.is_heard_by(region))) {
-            self.log.names.trim(self.ledger.first_position());
+        if all.all(|(id, shared)| is_synced(id) && regions.iter().all(|region| shared.is_confirmed_by(region))) {
+            self.log.origin_index.trim(self.ledger.first_position());
         }
     }
 
     fn settle_each(&mut self, env: &mut TopicEnv<'_>) {
-        let Replicated { suspended, active, .. } = &mut *self.replicated;
+        let ReplicatedSubs { suspended, active, .. } = &mut *self.replicated;
         suspended.resume(env.now.mono, self.ledger.last_confirmed(), active);
         for id in active.iter().copied().collect::<Vec<_>>() {
             let is_caught_up = self.settle_one(id, env);
-            let Replicated { by_sub, suspended, .. } = &mut *self.replicated;
+            let ReplicatedSubs { by_sub, suspended, .. } = &mut *self.replicated;
             let shared = by_sub.get(&id).filter(|_| self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting()));
-            let has_mail = shared.is_some_and(SharedCursor::has_mail);
-            suspended.set(id, shared.and_then(SharedCursor::next_deadline), has_mail);
-            if is_caught_up || !has_mail {
+            let has_pending = shared.is_some_and(ReplicatedCursor::has_pending_acks);
+            suspended.set(id, shared.and_then(ReplicatedCursor::next_deadline), has_pending);
+            if is_caught_up || !has_pending {
                 self.replicated.active.remove(&id); // `with_sub` and `with_shared` bring it back.
             }
         }
@@ -408,24 +410,24 @@ impl Topic {
     fn settle_one(&mut self, id: SubId, env: &mut TopicEnv<'_>) -> bool {
         let Some(sub) = self.subs.by_id.get_mut(&id) else {
             self.replicated.by_sub.remove(&id);
-            self.replicated.answers.remove(&id);
+            self.replicated.pending_replies.remove(&id);
             return true;
         };
         if sub.is_resetting() {
             return false;
         }
         let now = env.now.mono;
-        let (news, can_merge) = (sub.take_news(&self.ledger), sub.can_merge(now));
-        let moved = self.replicated.moving.remove(&id);
-        let kept = moved.then(|| self.standing_of(id));
-        let ready = self.with_shared(id, |shared, shown| {
-            if let Some(kept) = kept.filter(|kept| kept != shared.standing()) {
-                shared.begin(now, kept, shown);
+        let (new_acks, can_merge) = (sub.take_new_acks(&self.ledger), sub.can_merge(now));
+        let moved = self.replicated.resetting.remove(&id);
+        let kept = moved.then(|| self.epoch_start_of(id));
+        let ready = self.with_shared(id, |shared, view| {
+            if let Some(kept) = kept.filter(|kept| kept != shared.epoch_state()) {
+                shared.start_epoch(now, kept, view);
             }
-            if let Some(news) = news {
-                shared.add(now, &news, shown.names);
+            if let Some(new_acks) = new_acks {
+                shared.add(now, &new_acks, view.names);
             }
-            if can_merge { shared.take_ready(shown) } else { Acked::default() }
+            if can_merge { shared.take_ready(view) } else { AckedSet::default() }
         });
         let retry = self.subs.by_id.get(&id).and_then(|sub| sub.merge_deadline()).is_some_and(|at| at <= now);
         let mut is_behind = !can_merge;
@@ -433,29 +435,30 @@ impl Topic {
             let later = self.with_sub(id, env, |sub, sub_env| sub.merge(ready, sub_env)).unwrap_or_default(); // I1
             is_behind = !later.is_empty();
             if is_behind {
-                self.with_shared(id, |shared, shown| shared.put_back(&later, shown.names));
+                self.with_shared(id, |shared, view| shared.put_back(&later, view.names));
             }
         }
-        let has_mail = self.replicated.by_sub.get(&id).is_some_and(SharedCursor::has_mail);
+        let has_pending = self.replicated.by_sub.get(&id).is_some_and(ReplicatedCursor::has_pending_acks);
         let last = self.ledger.last_confirmed();
-        let is_released = self.subs.by_id.get_mut(&id).is_some_and(|sub| sub.limit_dispatch(has_mail, is_behind, last));
+        let is_released =
+            self.subs.by_id.get_mut(&id).is_some_and(|sub| sub.limit_dispatch(has_pending, is_behind, last));
         if is_released && !self.log_grew {
             self.with_sub(id, env, |sub, sub_env| sub.wake(sub_env));
         }
-        self.answer_told(id, env);
-        self.speak(id, env);
+        self.send_pending_replies(id, env);
+        self.send_acks(id, env);
         !is_behind
     }
 
     /// Tells other regions what is new, if it is time.
-    fn speak(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+    fn send_acks(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         let now = env.now.mono;
-        let due = self.replicated.by_sub.get(&id).and_then(SharedCursor::next_deadline).is_some_and(|at| at <= now);
+        let due = self.replicated.by_sub.get(&id).and_then(ReplicatedCursor::next_deadline).is_some_and(|at| at <= now);
         let Some(name) = self.subs.by_id.get(&id).filter(|_| due).map(|sub| sub.name().to_string()) else { return };
-        let said = self.with_shared(id, |shared, shown| shared.speak(now, &name, shown)).unwrap_or_default();
-        for (region, told) in said {
+        let payload = self.with_shared(id, |shared, view| shared.poll(now, &name, view)).unwrap_or_default();
+        for (region, sync) in payload {
             if let Some(link) = self.replicated.links.get(&region).copied() {
-                send_told(env.out, &region, link, told.encode());
+                send_sync(env.out, &region, link, sync.encode());
             }
         }
     }

@@ -1,7 +1,7 @@
 //! What the policies mean for one topic.
 
-use crate::core::Core;
-use crate::fact::{Refusal, Why};
+use crate::context::BrokerContext;
+use crate::event::{BrokerError, ErrorCode};
 use crate::subscription::SubscriptionOptions;
 use crate::topic::{Phase, compaction};
 use base::{NamespaceName, RegionName, TopicName};
@@ -28,12 +28,12 @@ pub(crate) struct TopicSettings {
 pub(crate) struct SharedSettings {
     by_namespace: BTreeMap<NamespaceName, Arc<TopicSettings>>,
     /// The options that logs were opened with lately, the newest first.
-    of_logs: Vec<Arc<ManagedOptions>>,
+    log_options: Vec<Arc<ManagedOptions>>,
 }
 
 impl SharedSettings {
     /// The settings that hold now. They are resolved each time, so a copy that is out of date is never given.
-    pub(crate) fn of(&mut self, name: &TopicName, core: &Core) -> Arc<TopicSettings> {
+    pub(crate) fn of(&mut self, name: &TopicName, core: &BrokerContext) -> Arc<TopicSettings> {
         let (settings, namespace) = (TopicSettings::resolve(name, core), name.namespace());
         if let Some(shared) = self.by_namespace.get(namespace).filter(|shared| ***shared == settings) {
             return Arc::clone(shared);
@@ -46,13 +46,13 @@ impl SharedSettings {
     }
 
     /// These options, in one copy with those of other logs that have the same.
-    pub(crate) fn share(&mut self, options: ManagedOptions) -> Arc<ManagedOptions> {
-        if let Some(shared) = self.of_logs.iter().find(|shared| ***shared == options) {
+    pub(crate) fn intern_options(&mut self, options: ManagedOptions) -> Arc<ManagedOptions> {
+        if let Some(shared) = self.log_options.iter().find(|shared| ***shared == options) {
             return Arc::clone(shared);
         }
         let options = Arc::new(options);
-        self.of_logs.truncate(OPTIONS_MAX - 1);
-        self.of_logs.insert(0, Arc::clone(&options));
+        self.log_options.truncate(OPTIONS_MAX - 1);
+        self.log_options.insert(0, Arc::clone(&options));
         options
     }
 
@@ -64,7 +64,7 @@ impl SharedSettings {
 
 impl TopicSettings {
     /// The settings that hold now. A namespace that is gone leaves the broker's defaults; its topics are closing anyway.
-    fn resolve(name: &TopicName, core: &Core) -> Self {
+    fn resolve(name: &TopicName, core: &BrokerContext) -> Self {
         let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
         let own = core.directory.cluster_name();
         let all = &policies.replication_clusters;
@@ -89,12 +89,12 @@ impl TopicSettings {
         SubscriptionOptions {
             unacked_max_per_consumer: limits.unacked_messages_per_consumer.unwrap_or(0),
             unacked_max_per_subscription: limits.unacked_messages_per_subscription.unwrap_or(0),
-            keeps_delays: self.policies.delayed_delivery.active,
+            delayed_delivery: self.policies.delayed_delivery.active,
         }
     }
 
     /// Whether a message may ask to be delivered so long after it was published, both by its producer's clock.
-    pub(crate) fn check_delay(&self, delay_ms: i64) -> Result<(), Refusal> {
+    pub(crate) fn check_delay(&self, delay_ms: i64) -> Result<(), BrokerError> {
         let policy = self.policies.delayed_delivery;
         let most = policy.max_delivery_delay_in_millis;
         if !policy.active || most <= 0 || delay_ms <= most {
@@ -104,7 +104,7 @@ impl TopicSettings {
             "Exceeds max allowed delivery delay of {most} milliseconds: the message asks for {delay_ms}; shorten it or raise \
              maxDeliveryDelayInMillis of the policy delayedDelivery"
         );
-        Err((Why::NotAllowed, text))
+        Err((ErrorCode::NotAllowed, text))
     }
 
     pub(crate) fn retention(&self) -> Retention {
@@ -119,14 +119,14 @@ impl TopicSettings {
     }
 
     /// How the topic's log is kept.
-    pub(crate) fn managed_options(&self, name: &TopicName, core: &Core) -> ManagedOptions {
+    pub(crate) fn managed_options(&self, name: &TopicName, core: &BrokerContext) -> ManagedOptions {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
         options.guard = core.guard_of(name);
         options.retention = compaction::log_retention(self, None);
         options.local_bookie = Some(core.options.node);
         options.cache_bytes_max = core.options.topic_cache_bytes;
         set_rollover(&mut options, core.directory.defaults().rollover);
-        if let Some(rehearsal) = core.options.rehearsal {
+        if let Some(rehearsal) = core.options.sim_overrides {
             (options.inline_growth_max, options.page_ledgers) = (4, 2);
             options.ledger_entries_max = rehearsal.ledger_entries_max;
             options.cursor_log_bytes_max = rehearsal.cursor_log_bytes_max;
@@ -141,7 +141,7 @@ impl TopicSettings {
 
     /// As many copies as the policies ask for and the region has nodes, whether they are up or down: a ledger that begins while
     /// one is down has its seat vacant.
-    pub(crate) fn replication(&self, core: &Core) -> ReplicationConfig {
+    pub(crate) fn replication(&self, core: &BrokerContext) -> ReplicationConfig {
         replication_of(&self.policies.storage.persistence, core)
     }
 }
@@ -158,11 +158,11 @@ fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
 }
 
 /// These copies, as far as the region has nodes for them.
-pub(crate) fn replication_of(copies: &tenancy::Persistence, core: &Core) -> ReplicationConfig {
+pub(crate) fn replication_of(persistence: &tenancy::Persistence, core: &BrokerContext) -> ReplicationConfig {
     let nodes = u32::try_from(core.nodes.max(core.bookies.len())).unwrap_or(u32::MAX).max(1);
-    let write_quorum = copies.bookkeeper_write_quorum.clamp(1, nodes);
-    let ensemble = copies.bookkeeper_ensemble.clamp(write_quorum, nodes);
-    let ack_quorum = copies.bookkeeper_ack_quorum.clamp(1, write_quorum);
+    let write_quorum = persistence.bookkeeper_write_quorum.clamp(1, nodes);
+    let ensemble = persistence.bookkeeper_ensemble.clamp(write_quorum, nodes);
+    let ack_quorum = persistence.bookkeeper_ack_quorum.clamp(1, write_quorum);
     ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
 }
 
@@ -179,7 +179,7 @@ impl crate::topic::Topic {
 
     /// A policy that concerns this topic changed: rates, limits, retention and links follow at once.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
-        self.follow_keys(env);
+        self.apply_keys(env);
         let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
         self.settings = env.settings.of(&self.name, env.core);
         env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);
@@ -188,7 +188,7 @@ impl crate::topic::Topic {
             // leave as before: there is no link that they could wait for.
             return self.begin_close(env);
         }
-        self.follow_deduplication(deduplicated, env);
+        self.apply_dedup_policy(deduplicated, env);
         self.apply_durability(env);
         if matches!(self.phase, Phase::Opening(_) | Phase::Ready) {
             self.ledger.set_replication(self.settings.replication(env.core));
@@ -199,10 +199,10 @@ impl crate::topic::Topic {
         }
         self.apply_subscription_options(env);
         self.refresh_all_replicated(env);
-        self.links.unwanted.if_used().into_iter().for_each(|unwanted| unwanted.ask_again());
+        self.links.declined.if_used().into_iter().for_each(|unwanted| unwanted.retry_all());
         self.reconcile_links(env);
         self.arm_backlog(env);
-        self.follow_home(env);
+        self.apply_primary(env);
         self.wake_all(env);
     }
 

@@ -5,9 +5,9 @@
 //!   limits or entries run out.
 //! - I2  effects of the log are passed on in the order in which the log gave them.
 
-use crate::env::Requests;
+use crate::env::StorageRequests;
 use crate::env::SubId;
-use crate::fact::Why;
+use crate::event::ErrorCode;
 use crate::io::BrokerEffect;
 use crate::topic::open::Opening;
 use crate::topic::{Phase, Topic, TopicEnv};
@@ -43,14 +43,14 @@ impl Topic {
                 if self.is_ready() {
                     self.settle_id_claims(env);
                 }
-                if self.is_ready() && (self.settle_contests(env) || self.settle_replicated(env)) {
+                if self.is_ready() && (self.settle_takeovers(env) || self.settle_replicated(env)) {
                     continue;
                 }
                 if !self.log_grew || !self.is_ready() {
                     if self.settle_account(env) {
                         continue;
                     }
-                    self.settle_leaving(env);
+                    self.settle_drain(env);
                     return settled;
                 }
                 self.log_grew = false; // I1: only another durable entry sets it.
@@ -78,32 +78,32 @@ impl Topic {
             ManagedEvent::Opened { checkpoint } => self.handle_log_opened(checkpoint, env),
             ManagedEvent::OpenFailed { error } => {
                 let reason = format!("topic {} cannot be opened: {error}", self.name);
-                let why = match error.class() {
-                    base::ErrorClass::Retry { .. } => Why::NotReady,
-                    base::ErrorClass::Reject | base::ErrorClass::Fatal => Why::Storage,
+                let code = match error.class() {
+                    base::ErrorClass::Retry { .. } => ErrorCode::NotReady,
+                    base::ErrorClass::Reject | base::ErrorClass::Fatal => ErrorCode::Storage,
                 };
-                self.end(why, reason, env);
+                self.end(code, reason, env);
             }
             ManagedEvent::Persisted { ctx, position } => self.handle_persisted(ctx, position, env),
             ManagedEvent::AddsUnknown { .. } => self.handle_adds_unknown(env),
-            ManagedEvent::Fenced { reason } => self.give_up(format!("the log was taken over: {reason}"), env),
+            ManagedEvent::Fenced { reason } => self.abort(format!("the log was taken over: {reason}"), env),
             ManagedEvent::ReadDone { read, result } => self.handle_read(read, result, env),
             ManagedEvent::CursorDone { ctx, result } => self.handle_cursor_done(ctx, result, env),
             ManagedEvent::Checkpointed { ctx } => self.checkpointing.handle_done(ctx),
-            ManagedEvent::Trimmed { .. } => self.trim_names(),
+            ManagedEvent::Trimmed { .. } => self.trim_origin_index(),
             ManagedEvent::Deleted { result } => self.handle_log_deleted(result, env),
             ManagedEvent::Closed => {
                 let reason = "the topic was unloaded; look it up again".to_owned();
                 self.disconnect_producers(env);
                 self.admin.unloaded(env.out);
-                self.end(Why::NotReady, reason, env);
+                self.end(ErrorCode::NotReady, reason, env);
             }
         }
     }
 
     fn handle_read(&mut self, read: ReadId, result: Result<Vec<Entry>, ReadError>, env: &mut TopicEnv<'_>) {
         let mut result = Some(result);
-        if self.handle_dating_read(read, &mut result, env) {
+        if self.handle_age_read(read, &mut result, env) {
             return;
         }
         if self.handle_replay_read(read, &mut result, env) || self.handle_search_read(read, &mut result, env) {
@@ -115,7 +115,7 @@ impl Topic {
         if self.handle_digest_read(read, &mut result, env) || self.handle_compaction_read(read, &mut result, env) {
             return;
         }
-        if self.handle_inquiry_read(read, &mut result, env) || self.handle_account_read(read, &mut result, env) {
+        if self.handle_query_read(read, &mut result, env) || self.handle_account_read(read, &mut result, env) {
             return;
         }
         if let (Some(id), Some(result)) = (self.requests.take_read(read), result) {
@@ -124,7 +124,7 @@ impl Topic {
     }
 
     fn handle_cursor_done(&mut self, ctx: u64, result: Result<(), managed::CursorError>, env: &mut TopicEnv<'_>) {
-        let id = Requests::owner(ctx);
+        let id = StorageRequests::owner(ctx);
         if self.handle_created(id, ctx, &result, env) || self.handle_own_cursor_done(ctx, &result, env) {
             return;
         }
@@ -181,13 +181,13 @@ impl Topic {
             Phase::Ready => (),
         }
         let mut next = earliest(self.ledger.next_deadline(), self.backlog.next_deadline());
-        next = earliest(next, earliest(self.checkpointing.next_deadline(), self.forgetting_deadline()));
+        next = earliest(next, earliest(self.checkpointing.next_deadline(), self.dedup_deadline()));
         next = earliest(next, earliest(self.compaction.next_deadline(), self.account.next_deadline()));
-        next = earliest(next, earliest(self.links.next_deadline(), self.farewell()));
+        next = earliest(next, earliest(self.links.next_deadline(), self.drain_deadline()));
         next = earliest(next, self.admin.truncation.map(|truncation| truncation.due));
-        next = earliest(next, earliest(self.publishing.next_deadline(), self.dating.next_deadline()));
+        next = earliest(next, earliest(self.publishing.next_deadline(), self.stats_requests.next_deadline()));
         next = earliest(next, self.replicated.id_claims.next_deadline());
-        next = earliest(next, self.replicated.next_deadline(&self.log.names));
+        next = earliest(next, self.replicated.next_deadline(&self.log.origin_index));
         debug_assert!(self.subs.by_id.values().take(4).all(|sub| self.subs.index.covers(sub)), "SubscriptionIndex I1");
         earliest(next, self.subs.index.next_deadline())
     }
@@ -198,7 +198,7 @@ impl Topic {
             self.ledger.on_deadline(env.now, &mut self.ledger_fx);
         }
         if !self.is_ready() {
-            return self.continue_adoption(env);
+            return self.continue_subscription_load(env);
         }
         let due: Vec<SubId> = self.subs.index.due(now).take(SUBSCRIPTIONS_PER_STEP).collect();
         for id in due {
@@ -214,13 +214,13 @@ impl Topic {
         self.on_backlog_deadline(env);
         self.on_checkpoint_deadline(env);
         self.continue_collecting(env);
-        self.end_dating(now, env);
-        self.on_forgetting_deadline(env);
+        self.expire_age_requests(now, env);
+        self.on_dedup_deadline(env);
         self.on_compaction_deadline(env);
         self.on_truncation_deadline(env);
-        self.refuse_waiting_for_ledger(env);
+        self.fail_waiting_for_ledger(env);
         self.on_links_deadline(env);
-        self.settle_leaving(env);
+        self.settle_drain(env);
         self.on_receipts_deadline(env);
     }
 }

@@ -8,7 +8,7 @@
 
 use super::Subscriptions;
 use crate::io::AdminId;
-use crate::stats::{CursorInternals, Dated, SubscriptionStats};
+use crate::stats::{BacklogAgeScope, CursorInternals, SubscriptionStats};
 use crate::work::WorkMeter;
 use base::Now;
 use managed::{CursorId, ManagedLedger};
@@ -20,7 +20,7 @@ const ITEM_UNITS: u64 = 4;
 /// What has been collected, by subscription or cursor name.
 #[derive(Debug)]
 pub(super) enum Collected {
-    Stats(Option<Dated>, BTreeMap<String, SubscriptionStats>),
+    Stats(Option<BacklogAgeScope>, BTreeMap<String, SubscriptionStats>),
     Internal(BTreeMap<String, CursorInternals>),
 }
 
@@ -54,7 +54,7 @@ impl StatsJob {
                 Collected::Stats(_, all) => all.extend(sub.map(|sub| (sub.name().to_string(), sub.stats(ledger, now)))),
                 Collected::Internal(all) => {
                     let mut one = internals(cursor);
-                    sub.into_iter().for_each(|sub| sub.show_reading(ledger, &mut one));
+                    sub.into_iter().for_each(|sub| sub.fill_read_state(ledger, &mut one));
                     all.insert(cursor.name().to_owned(), one);
                 }
             }

@@ -8,17 +8,17 @@
 //! - I3  consumers beyond a step's budget join in later steps, in order: all consumers of a topic reconnect at once when it moves.
 
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind, StartAt};
-use crate::ask::ONLY_EXISTING;
 use crate::env::SubId;
-use crate::fact::{Fact, Refusal, Why};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::io::{AdminId, BrokerEffect};
-use crate::outbox::{Note, Outbox};
+use crate::outbox::{Outbox, TopicEvent};
+use crate::request::ONLY_EXISTING;
 use crate::subscription::{ConsumerKey, ConsumerSpec, Durability, MoveReply, SubType, Subscription};
 use crate::topic::call::TopicCall;
-use crate::topic::compaction::CURSOR;
-use crate::topic::contest::{Busy, Silent};
+use crate::topic::compaction::COMPACTION_CURSOR;
 use crate::topic::replicated::{is_internal_property, mark_replicated};
-use crate::topic::time_search::Purpose;
+use crate::topic::takeover::{Conflict, ConnSet};
+use crate::topic::time_search::SearchPurpose;
 use crate::topic::{Topic, TopicEnv};
 use crate::work::{HANDLE_UNITS, SUBSCRIPTION_UNITS};
 use base::{ErrorClass, Position, SubscriptionName};
@@ -40,7 +40,7 @@ pub(crate) struct SubscribeSpec {
 
 /// A subscription whose cursor is not durable yet, and who waits for it.
 #[derive(Debug)]
-pub(crate) struct Creating {
+pub(crate) struct PendingSubscription {
     pub(super) name: SubscriptionName,
     cursor: Option<CursorId>,
     ctx: u64,
@@ -52,38 +52,38 @@ pub(crate) struct Creating {
 enum CreationWaiter {
     Consumer(Box<SubscribeSpec>),
     Admin(AdminId),
-    Nobody,
+    Internal,
 }
 
-impl Creating {
-    pub(crate) fn refuse(mut self, why: Why, reason: &str, out: &mut Outbox) {
-        self.refuse_waiting(why, reason, out);
+impl PendingSubscription {
+    pub(crate) fn reject(mut self, code: ErrorCode, reason: &str, out: &mut Outbox) {
+        self.reject_waiting(code, reason, out);
     }
 
     /// Sends away who waits; the cursor is created all the same.
-    pub(crate) fn refuse_waiting(&mut self, why: Why, reason: &str, out: &mut Outbox) {
+    pub(crate) fn reject_waiting(&mut self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         for waiter in std::mem::take(&mut self.waiting) {
-            waiter.refuse(why, reason, out);
+            waiter.reject(code, reason, out);
         }
     }
 }
 
 impl CreationWaiter {
-    fn refuse(self, why: Why, reason: &str, out: &mut Outbox) {
+    fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         match self {
-            Self::Consumer(spec) => refuse_consumer(&spec.consumer, why, reason, out),
+            Self::Consumer(spec) => reject_consumer(&spec.consumer, code, reason, out),
             Self::Admin(id) => {
-                let kind = crate::topic::call::failure_kind(why);
+                let kind = crate::topic::call::failure_kind(code);
                 out.effect(BrokerEffect::Admin { id, reply: AdminReply::Failed(AdminFailure::new(kind, reason)) });
             }
-            Self::Nobody => (),
+            Self::Internal => (),
         }
     }
 }
 
 /// Who waits for a start position found by time.
 #[derive(Debug)]
-pub(crate) enum StartFound {
+pub(crate) enum StartTarget {
     /// The creation of this subscription.
     Create(SubId),
     /// A volatile subscription's first consumer.
@@ -94,17 +94,17 @@ pub(crate) enum StartFound {
     },
 }
 
-pub(crate) fn refuse_consumer(consumer: &ConsumerSpec, why: Why, text: &str, out: &mut Outbox) {
+pub(crate) fn reject_consumer(consumer: &ConsumerSpec, code: ErrorCode, text: &str, out: &mut Outbox) {
     let ConsumerKey { conn, consumer_id } = consumer.key;
-    out.tell(conn, consumer.refused(why, text));
-    out.note(Note::ConsumerGone { conn, consumer_id });
+    out.emit(conn, consumer.rejection(code, text));
+    out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
 }
 
 impl Topic {
     /// Serves a consumer in this step if the budget allows it and no other consumer waits (I3).
     pub(super) fn admit_consumer(&mut self, spec: Box<SubscribeSpec>, env: &mut TopicEnv<'_>) {
         if self.waiters.is_empty() && !env.out.work.is_spent() {
-            return self.handle_subscribe(*spec, &Silent::new(), env);
+            return self.handle_subscribe(*spec, &ConnSet::new(), env);
         }
         self.waiters.push(TopicCall::Subscribe(spec));
         self.subs.index.joins_due.get_or_insert(env.now.mono);
@@ -118,9 +118,9 @@ impl Topic {
         let mut waiting = std::mem::take(&mut self.waiters).into_iter();
         for call in waiting.by_ref() {
             match call {
-                TopicCall::Subscribe(spec) if self.is_ready() && !self.publishing.is_leaving() => {
+                TopicCall::Subscribe(spec) if self.is_ready() && !self.publishing.is_closing() => {
                     env.out.work.add(SUBSCRIPTION_UNITS);
-                    self.handle_subscribe(*spec, &Silent::new(), env);
+                    self.handle_subscribe(*spec, &ConnSet::new(), env);
                 }
                 refused => self.handle_call(refused, env),
             }
@@ -133,15 +133,15 @@ impl Topic {
     }
 
     /// A client wants to consume.
-    pub(crate) fn handle_subscribe(&mut self, spec: SubscribeSpec, asked: &Silent, env: &mut TopicEnv<'_>) {
-        if self.turn_consumer_away(&spec, env) {
+    pub(crate) fn handle_subscribe(&mut self, spec: SubscribeSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
+        if self.redirect_new_consumer(&spec, env) {
             return;
         }
         if let Some(id) = self.subs.by_name.get(&spec.name).copied() {
             if spec.replicated {
-                self.want_replicated(id, env);
+                self.request_replication(id, env);
             }
-            return self.add_consumer(id, spec, asked, env);
+            return self.add_consumer(id, spec, probed, env);
         }
         if let Some(creating) = self.subs.creating.if_used().and_then(|all| all.named(&spec.name)) {
             creating.waiting.push(CreationWaiter::Consumer(Box::new(spec))); // I2
@@ -149,9 +149,9 @@ impl Topic {
         }
         let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
         if !spec.consumer.is_backup
-            && let Err((why, text)) = self.check_new_subscription(&spec.name, spec.durability, may_create)
+            && let Err((code, text)) = self.check_new_subscription(&spec.name, spec.durability, may_create)
         {
-            return refuse_consumer(&spec.consumer, why, &text, env.out);
+            return reject_consumer(&spec.consumer, code, &text, env.out);
         }
         match spec.durability {
             Durability::Durable => {
@@ -161,8 +161,10 @@ impl Topic {
                 }
                 self.create_subscription(name, start, properties, CreationWaiter::Consumer(Box::new(spec)), env);
             }
-            Durability::Volatile => match spec.start {
-                StartAt::Time(ms) => self.search_time(ms, Purpose::Start(StartFound::Volatile(Box::new(spec))), env),
+            Durability::NonDurable => match spec.start {
+                StartAt::Time(ms) => {
+                    self.search_time(ms, SearchPurpose::Start(StartTarget::Volatile(Box::new(spec))), env)
+                }
                 start => {
                     let position = self.mark_delete_for(start);
                     self.add_volatile(spec, position, env);
@@ -176,25 +178,28 @@ impl Topic {
         name: &SubscriptionName,
         durability: Durability,
         may_create: bool,
-    ) -> Result<(), Refusal> {
-        if name.as_str() == CURSOR {
-            return Err((Why::NotAllowed, format!("{CURSOR} belongs to the topic's compaction; use another name")));
+    ) -> Result<(), BrokerError> {
+        if name.as_str() == COMPACTION_CURSOR {
+            return Err((
+                ErrorCode::NotAllowed,
+                format!("{COMPACTION_CURSOR} belongs to the topic's compaction; use another name"),
+            ));
         }
         self.check_subscription_limit()?;
         if durability == Durability::Durable && !(may_create && self.settings.policies.auto_subscription_creation) {
             let rule = if may_create { "automatic creation is off" } else { "this client joins only one that exists" };
             let text = format!("subscription {name} does not exist on topic {} and {rule}; create it first", self.name);
-            return Err((Why::NoSubscription, text));
+            return Err((ErrorCode::SubscriptionNotFound, text));
         }
         Ok(())
     }
 
-    fn check_subscription_limit(&self) -> Result<(), Refusal> {
+    fn check_subscription_limit(&self) -> Result<(), BrokerError> {
         let limit = self.settings.policies.limits.subscriptions_per_topic;
         let count = self.subs.by_id.len() + self.subs.creating.len();
         if self.is_at_limit(limit, count) {
             let text = format!("topic {} has reached its limit of {} subscriptions", self.name, limit.unwrap_or(0));
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
         Ok(())
     }
@@ -207,7 +212,7 @@ impl Topic {
 
     /// The mark-delete that makes `start` the next entry read. A time must be searched for instead.
     pub(crate) fn mark_delete_for(&self, start: StartAt) -> Position {
-        let start = self.start_here(start);
+        let start = self.local_start(start);
         let first = self.ledger.previous_position(self.ledger.first_position());
         let last = self.ledger.last_confirmed();
         let wanted = match start {
@@ -230,10 +235,10 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) {
         let id = self.subs.fresh_id();
-        let creating = Creating { name, cursor: None, ctx: 0, properties, waiting: vec![waiter] };
+        let creating = PendingSubscription { name, cursor: None, ctx: 0, properties, waiting: vec![waiter] };
         self.subs.creating.insert(id, creating);
         match start {
-            StartAt::Time(ms) => self.search_time(ms, Purpose::Start(StartFound::Create(id)), env),
+            StartAt::Time(ms) => self.search_time(ms, SearchPurpose::Start(StartTarget::Create(id)), env),
             start => self.create_cursor(id, self.mark_delete_for(start), env),
         }
     }
@@ -242,9 +247,9 @@ impl Topic {
         let ctx = self.requests.context(id);
         let Some(mut creating) = self.subs.creating.remove(id) else { return };
         let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
-        self.note_start(name, mark_delete, &mut properties);
+        self.init_cursor_properties(name, mark_delete, &mut properties);
         let cursor = self.ledger.create_cursor(env.now, name, mark_delete, properties, ctx, &mut self.ledger_fx);
-        self.subs.creating.insert(id, Creating { ctx, cursor: Some(cursor), ..creating });
+        self.subs.creating.insert(id, PendingSubscription { ctx, cursor: Some(cursor), ..creating });
     }
 
     /// The outcome of a cursor's creation; false when `id` is not being created.
@@ -271,11 +276,11 @@ impl Topic {
                         CreationWaiter::Consumer(spec) if nth > 0 && env.out.work.is_spent() && self.is_ready() => {
                             deferred.push(TopicCall::Subscribe(spec));
                         }
-                        CreationWaiter::Consumer(spec) => self.add_consumer(id, *spec, &Silent::new(), env),
+                        CreationWaiter::Consumer(spec) => self.add_consumer(id, *spec, &ConnSet::new(), env),
                         CreationWaiter::Admin(admin) => {
                             env.out.effect(BrokerEffect::Admin { id: admin, reply: AdminReply::Done });
                         }
-                        CreationWaiter::Nobody => (),
+                        CreationWaiter::Internal => (),
                     }
                 }
                 if !deferred.is_empty() {
@@ -284,10 +289,14 @@ impl Topic {
                 }
             }
             (Err(error), _) => {
-                let passes = matches!(error.class(), ErrorClass::Retry { .. });
-                creating.refuse(if passes { Why::NotReady } else { Why::Storage }, &error.to_string(), env.out);
+                let is_transient = matches!(error.class(), ErrorClass::Retry { .. });
+                creating.reject(
+                    if is_transient { ErrorCode::NotReady } else { ErrorCode::Storage },
+                    &error.to_string(),
+                    env.out,
+                );
             }
-            (Ok(()), None) => creating.refuse(Why::Failed, "the cursor was never created", env.out),
+            (Ok(()), None) => creating.reject(ErrorCode::Failed, "the cursor was never created", env.out),
         }
         true
     }
@@ -297,7 +306,7 @@ impl Topic {
         if let Some(creating) = self.subs.creating.if_used().and_then(|all| all.named(name)) {
             creating.waiting.retain(|waiter| match waiter {
                 CreationWaiter::Consumer(spec) => spec.consumer.key != key,
-                CreationWaiter::Admin(_) | CreationWaiter::Nobody => true,
+                CreationWaiter::Admin(_) | CreationWaiter::Internal => true,
             });
         }
     }
@@ -306,19 +315,19 @@ impl Topic {
         let id = self.subs.fresh_id();
         let properties = spec.properties.clone();
         let cursor = self.ledger.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
-        let sub = self.make_subscription(id, spec.name.clone(), cursor, Durability::Volatile);
+        let sub = self.make_subscription(id, spec.name.clone(), cursor, Durability::NonDurable);
         self.subs.insert(sub);
         self.continue_ids_above(id, spec.start, env);
         self.keep_start_id(id, spec.start, mark_delete);
-        self.add_consumer(id, spec, &Silent::new(), env);
+        self.add_consumer(id, spec, &ConnSet::new(), env);
         self.drop_volatile_if_idle(id, env);
     }
 
-    fn add_consumer(&mut self, id: SubId, spec: SubscribeSpec, asked: &Silent, env: &mut TopicEnv<'_>) {
-        if let Err((why, text)) = self.check_consumer(id, &spec, env) {
-            return refuse_consumer(&spec.consumer, why, &text, env.out);
+    fn add_consumer(&mut self, id: SubId, spec: SubscribeSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
+        if let Err((code, text)) = self.check_consumer(id, &spec, env) {
+            return reject_consumer(&spec.consumer, code, &text, env.out);
         }
-        self.keep_served(id, &spec, env);
+        self.store_served_property(id, &spec, env);
         self.claim_ids_for(id, spec.consumer.sub_type, env);
         if spec.consumer.sub_type == SubType::KeyShared {
             env.out.work.add(HANDLE_UNITS);
@@ -327,7 +336,7 @@ impl Topic {
         let added = self.with_sub(id, env, |sub, sub_env| {
             let result = sub.add_consumer(consumer, sub_env);
             if result.is_ok() {
-                sub_env.out.tell(spec.consumer.key.conn, Fact::Done { request_id: spec.consumer.request_id });
+                sub_env.out.emit(spec.consumer.key.conn, ClientEvent::Success { request_id: spec.consumer.request_id });
                 sub.after_added(sub_env);
             }
             result
@@ -335,32 +344,35 @@ impl Topic {
         match added {
             Some(Ok(())) => (),
             Some(Err(error)) => {
-                let keys = self.subs.by_id.get(&id).map(|sub| sub.in_the_way(&spec.consumer, &error));
+                let keys = self.subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));
                 let holders = keys.into_iter().flatten().map(|key| key.conn).collect();
-                let busy = Busy { why: error.why, text: error.message, holders };
-                self.contest(TopicCall::Subscribe(Box::new(spec)), busy, asked, env);
+                let busy = Conflict { code: error.code, text: error.message, holders };
+                self.try_takeover(TopicCall::Subscribe(Box::new(spec)), busy, probed, env);
             }
-            None => refuse_consumer(&spec.consumer, Why::NotReady, "the subscription is gone", env.out),
+            None => reject_consumer(&spec.consumer, ErrorCode::NotReady, "the subscription is gone", env.out),
         }
     }
 
-    fn check_consumer(&self, id: SubId, spec: &SubscribeSpec, env: &TopicEnv<'_>) -> Result<(), Refusal> {
+    fn check_consumer(&self, id: SubId, spec: &SubscribeSpec, env: &TopicEnv<'_>) -> Result<(), BrokerError> {
         let Some(sub) = self.subs.by_id.get(&id) else {
-            return Err((Why::NotReady, "the subscription is gone".to_owned()));
+            return Err((ErrorCode::NotReady, "the subscription is gone".to_owned()));
         };
         if !env.out.is_open(spec.consumer.key.conn) {
-            return Err((Why::NotReady, "the connection is gone".to_owned()));
+            return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
         }
         if sub.durability() != spec.durability {
             let text = format!("subscription {} exists and is {:?}; use another name", spec.name, sub.durability());
-            return Err((Why::NotAllowed, text));
+            return Err((ErrorCode::NotAllowed, text));
         }
         let limits = &self.settings.policies.limits;
         if !spec.consumer.is_backup && self.is_at_limit(limits.consumers_per_topic, self.subs.index.consumers()) {
-            return Err((Why::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
+            return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
         }
         if limits.consumers_per_subscription.is_some_and(|max| sub.consumer_count() >= max as usize) {
-            return Err((Why::ConsumerBusy, format!("subscription {} has reached its limit of consumers", spec.name)));
+            return Err((
+                ErrorCode::ConsumerBusy,
+                format!("subscription {} has reached its limit of consumers", spec.name),
+            ));
         }
         Ok(())
     }
@@ -374,7 +386,7 @@ impl Topic {
     /// A volatile subscription ends with its last consumer.
     pub(crate) fn drop_volatile_if_idle(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         let sub = self.subs.by_id.get(&id);
-        if sub.is_some_and(|sub| sub.durability() == Durability::Volatile && sub.is_abandoned(env.now.mono)) {
+        if sub.is_some_and(|sub| sub.durability() == Durability::NonDurable && sub.is_abandoned(env.now.mono)) {
             self.remove_subscription(id, env);
         }
     }
@@ -382,7 +394,7 @@ impl Topic {
     fn remove_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         self.with_sub(id, env, Subscription::end);
         if let Some(sub) = self.subs.remove(id) {
-            self.meters.keep_sent(&sub.traffic(env.now.mono));
+            self.meters.retain_sent(&sub.traffic(env.now.mono));
             let ctx = self.requests.context(SubId(0));
             self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);
         }
@@ -397,14 +409,14 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) {
         if !self.subs.creating.contains(&name) {
-            self.create_subscription(name, start, properties, CreationWaiter::Nobody, env);
+            self.create_subscription(name, start, properties, CreationWaiter::Internal, env);
         }
     }
 
     /// Creates a durable subscription at the earliest message unless it exists (dead letter and retry topics).
     pub(crate) fn create_subscription_if_absent(&mut self, name: SubscriptionName, env: &mut TopicEnv<'_>) {
         if !self.has_subscription(&name) {
-            self.create_subscription(name, StartAt::Earliest, BTreeMap::new(), CreationWaiter::Nobody, env);
+            self.create_subscription(name, StartAt::Earliest, BTreeMap::new(), CreationWaiter::Internal, env);
         }
     }
 
@@ -423,13 +435,13 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) {
         properties.retain(|name, _| !is_internal_property(name));
-        if self.has_subscription(&name) || name.as_str() == CURSOR {
+        if self.has_subscription(&name) || name.as_str() == COMPACTION_CURSOR {
             let reason = format!("subscription {name} exists already on topic {}", self.name);
             let failure = AdminFailure::new(FailureKind::AlreadyExists, reason);
             return env.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Failed(failure) });
         }
         if let Err((_, text)) = self.check_subscription_limit() {
-            return CreationWaiter::Admin(id).refuse(Why::TooMany, &text, env.out);
+            return CreationWaiter::Admin(id).reject(ErrorCode::TooMany, &text, env.out);
         }
         self.create_subscription(name, start, properties, CreationWaiter::Admin(id), env);
     }
@@ -444,21 +456,21 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) {
         match start {
-            StartAt::Time(ms) => self.search_time(ms, Purpose::Start(StartFound::Reset { sub, reply }), env),
+            StartAt::Time(ms) => self.search_time(ms, SearchPurpose::Start(StartTarget::Reset { sub, reply }), env),
             start => {
                 let to = self.mark_delete_for(start);
                 let partial = partial.filter(|_| self.named_start(start, to).is_some());
-                self.note_reset(sub, to);
+                self.record_reset(sub, to);
                 self.with_sub(sub, env, |sub, sub_env| sub.begin_reset(to, partial, reply, sub_env));
             }
         }
     }
 
     /// What somebody asked of a subscription was begun, unless that was deleted meanwhile.
-    pub(crate) fn answer_unless(&self, begun: Option<()>, reply: MoveReply, env: &mut TopicEnv<'_>) {
-        if begun.is_none() {
-            let words = format!("the subscription was deleted meanwhile from topic {}", self.name);
-            crate::topic::admin::answer_move(reply, Err(words), env.out);
+    pub(crate) fn fail_if_deleted(&self, started: Option<()>, reply: MoveReply, env: &mut TopicEnv<'_>) {
+        if started.is_none() {
+            let text = format!("the subscription was deleted meanwhile from topic {}", self.name);
+            crate::topic::admin::respond_move(reply, Err(text), env.out);
         }
     }
 
@@ -466,7 +478,7 @@ impl Topic {
     pub(crate) fn handle_start_found(
         &mut self,
         outcome: Result<Option<Position>, String>,
-        start: StartFound,
+        start: StartTarget,
         env: &mut TopicEnv<'_>,
     ) {
         let outcome = outcome.map(|found| match found {
@@ -474,25 +486,27 @@ impl Topic {
             None => self.mark_delete_for(StartAt::Latest),
         });
         match (start, outcome) {
-            (StartFound::Create(id), Ok(position)) => self.create_cursor(id, position, env),
-            (StartFound::Create(id), Err(text)) => {
+            (StartTarget::Create(id), Ok(position)) => self.create_cursor(id, position, env),
+            (StartTarget::Create(id), Err(text)) => {
                 if let Some(creating) = self.subs.creating.remove(id) {
-                    creating.refuse(Why::Storage, &text, env.out);
+                    creating.reject(ErrorCode::Storage, &text, env.out);
                 }
             }
-            (StartFound::Volatile(spec), Ok(_)) if self.has_subscription(&spec.name) => {
-                self.handle_subscribe(*spec, &Silent::new(), env); // Somebody else made it meanwhile.
+            (StartTarget::Volatile(spec), Ok(_)) if self.has_subscription(&spec.name) => {
+                self.handle_subscribe(*spec, &ConnSet::new(), env); // Somebody else made it meanwhile.
             }
-            (StartFound::Volatile(spec), Ok(position)) => self.add_volatile(*spec, position, env),
-            (StartFound::Volatile(spec), Err(text)) => {
-                refuse_consumer(&spec.consumer, Why::Storage, &text, env.out);
+            (StartTarget::Volatile(spec), Ok(position)) => self.add_volatile(*spec, position, env),
+            (StartTarget::Volatile(spec), Err(text)) => {
+                reject_consumer(&spec.consumer, ErrorCode::Storage, &text, env.out);
             }
-            (StartFound::Reset { sub, reply }, Ok(to)) => {
-                self.note_reset(sub, to);
-                let begun = self.with_sub(sub, env, |sub, sub_env| sub.begin_reset(to, None, reply, sub_env));
-                self.answer_unless(begun, reply, env);
+            (StartTarget::Reset { sub, reply }, Ok(to)) => {
+                self.record_reset(sub, to);
+                let started = self.with_sub(sub, env, |sub, sub_env| sub.begin_reset(to, None, reply, sub_env));
+                self.fail_if_deleted(started, reply, env);
             }
-            (StartFound::Reset { reply, .. }, Err(text)) => crate::topic::admin::answer_move(reply, Err(text), env.out),
+            (StartTarget::Reset { reply, .. }, Err(text)) => {
+                crate::topic::admin::respond_move(reply, Err(text), env.out)
+            }
         }
     }
 }

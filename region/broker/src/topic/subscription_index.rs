@@ -9,7 +9,7 @@
 //! **Tests**  `tests/scale.rs`.
 
 use crate::env::SubId;
-use crate::rare::untouched;
+use crate::lazy_box::untouched;
 use crate::subscription::{Durability, Subscription};
 use crate::timers::Timers;
 use base::{Mono, earliest};
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 
 /// A wake-up round that is under way.
 #[derive(Clone, Copy, Debug)]
-struct Round {
+struct WakeRound {
     since: Mono,
     next: SubId,
     repeats: bool,
@@ -30,7 +30,7 @@ pub(crate) struct SubscriptionIndex {
     consumers: usize,
     volatile: usize,
     timers: Timers<SubId>,
-    round: Option<Round>,
+    round: Option<WakeRound>,
     /// Set while consumers wait for a later step to join.
     pub(super) joins_due: Option<Mono>,
     /// Subscriptions that were added or removed, gained their first consumer or lost their last, or changed their replication,
@@ -47,13 +47,13 @@ impl SubscriptionIndex {
     }
 
     pub(super) fn add(&mut self, sub: &Subscription) {
-        self.volatile += usize::from(sub.durability() == Durability::Volatile);
+        self.volatile += usize::from(sub.durability() == Durability::NonDurable);
         self.changed.push(sub.id());
         self.update(sub, 0);
     }
 
     pub(super) fn remove(&mut self, sub: &Subscription) {
-        self.volatile -= usize::from(sub.durability() == Durability::Volatile);
+        self.volatile -= usize::from(sub.durability() == Durability::NonDurable);
         self.connected.remove(&sub.id());
         self.consumers -= sub.consumer_count();
         self.timers.set(sub.id(), None);
@@ -105,7 +105,7 @@ impl SubscriptionIndex {
     pub(super) fn request_round(&mut self, now: Mono) {
         match &mut self.round {
             Some(round) => round.repeats = true,
-            None => self.round = Some(Round { since: now, next: SubId(0), repeats: false }),
+            None => self.round = Some(WakeRound { since: now, next: SubId(0), repeats: false }),
         }
     }
 
@@ -114,7 +114,7 @@ impl SubscriptionIndex {
         let round = self.round.take()?;
         let id = self.connected.range(round.next..).next().copied();
         match id.and_then(|id| self.connected.range(id..).nth(1)) {
-            Some(next) => self.round = Some(Round { since: now, next: *next, ..round }),
+            Some(next) => self.round = Some(WakeRound { since: now, next: *next, ..round }),
             None if round.repeats => self.request_round(now),
             None => (),
         }

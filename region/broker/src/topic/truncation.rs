@@ -1,7 +1,7 @@
 //! Deletes every message of a topic, whatever its retention; the topic, its subscriptions and its clients stay.
 //!
 //! **States**  the newest ledger ends → subscriptions, compaction and checkpoint pass its end → the ledgers go. Which is next
-//! is read off the log every [`LOOK_EVERY`], so that no message's path knows of it.
+//! is read off the log every [`POLL_INTERVAL`], so that no message's path knows of it.
 //!
 //! **Invariants**
 //! - I1  the cursors of links are never moved: what another region lacks stays.
@@ -17,9 +17,9 @@ use crate::topic::{Topic, TopicEnv};
 use base::{Mono, Position, RegionName};
 use std::time::Duration;
 
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Less than one node works on a question of another.
-const TIME_MAX: Duration = Duration::from_secs(8);
+const TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A truncation under way.
 #[derive(Clone, Copy, Debug)]
@@ -38,7 +38,7 @@ impl Topic {
             let reason = format!("topic {} is being truncated or compacted; try again when that is done", self.name);
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
-        if let Some(region) = self.regions_before(last).find(|region| !env.core.is_region_up(region)) {
+        if let Some(region) = self.regions_behind(last).find(|region| !env.core.is_region_up(region)) {
             let reason = format!(
                 "topic {} is not truncated: region {region} lacks messages of it and is not connected; wait for it, or \
                  take it out of the replication clusters",
@@ -47,7 +47,7 @@ impl Topic {
             return fail(env.out, id, FailureKind::Precondition, reason); // I1
         }
         self.ledger.roll_over(env.now, &mut self.ledger_fx);
-        self.advance_truncation(Truncation { id, last, due: env.now.mono, until: env.now.mono + TIME_MAX }, env);
+        self.advance_truncation(Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT }, env);
     }
 
     pub(super) fn on_truncation_deadline(&mut self, env: &mut TopicEnv<'_>) {
@@ -60,12 +60,12 @@ impl Topic {
     fn advance_truncation(&mut self, truncation: Truncation, env: &mut TopicEnv<'_>) {
         let Truncation { id, last, until, .. } = truncation;
         if self.ledger.trimmed_up_to() >= last {
-            self.account.hurry();
+            self.account.request_flush();
             return reply(env.out, id, AdminReply::Done); // I2
         }
         let end = self.ledger.end_of_closed(last.ledger);
         if env.now.mono >= until {
-            let cause = match self.regions_before(end.unwrap_or(last)).next() {
+            let cause = match self.regions_behind(end.unwrap_or(last)).next() {
                 Some(region) => format!("region {region} still lacks them"),
                 None => "the storage is slow".to_owned(),
             };
@@ -76,14 +76,14 @@ impl Topic {
             return fail(env.out, id, FailureKind::Unavailable, reason);
         }
         if let Some(end) = end {
-            self.pass_all_up_to(end, env);
+            self.advance_all_to(end, env);
             self.ledger.trim_despite_retention(env.now, end, &mut self.ledger_fx);
         }
-        self.admin.truncation = Some(Truncation { due: env.now.mono + LOOK_EVERY, ..truncation });
+        self.admin.truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
     }
 
     /// Moves everything that holds the log back, but links (I1).
-    fn pass_all_up_to(&mut self, end: Position, env: &mut TopicEnv<'_>) {
+    fn advance_all_to(&mut self, end: Position, env: &mut TopicEnv<'_>) {
         let is_behind = |id| self.ledger.cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
         let behind = self.subs.by_id.values().filter(|sub| is_behind(sub.cursor()));
         let subs: Vec<SubId> = behind.map(Subscription::id).collect();
@@ -92,14 +92,14 @@ impl Topic {
             self.ledger.ack_up_to(env.now, cursor, end, None, ctx, &mut self.ledger_fx);
         }
         for sub in subs {
-            self.with_sub(sub, env, |sub, sub_env| sub.mark_delete_to(end, MoveReply::Nobody, sub_env));
+            self.with_sub(sub, env, |sub, sub_env| sub.mark_delete_to(end, MoveReply::Ignore, sub_env));
         }
         self.checkpoint_up_to(end, env);
-        self.account.hurry();
+        self.account.request_flush();
     }
 
     /// The regions whose links have not passed a position.
-    fn regions_before(&self, position: Position) -> impl Iterator<Item = RegionName> + '_ {
+    fn regions_behind(&self, position: Position) -> impl Iterator<Item = RegionName> + '_ {
         let behind = self.ledger.cursors().filter(move |(_, cursor)| cursor.mark_delete() < position);
         behind.filter_map(|(_, cursor)| RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok())
     }

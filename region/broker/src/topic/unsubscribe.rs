@@ -2,7 +2,7 @@
 
 use crate::admin_command::Force;
 use crate::env::SubId;
-use crate::outbox::Note;
+use crate::outbox::TopicEvent;
 use crate::subscription::{ConsumerKey, MoveReply};
 use crate::topic::consume::no_consumer;
 use crate::topic::{Topic, TopicEnv};
@@ -18,12 +18,12 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(sub) = self.subs.by_id.get(&id) else {
-            return env.out.refuse(key.conn, request_id, no_consumer());
+            return env.out.reject(key.conn, request_id, no_consumer());
         };
         if let Err(error) = sub.can_unsubscribe(key, force) {
-            return env.out.refuse(key.conn, request_id, (error.why, error.message));
+            return env.out.reject(key.conn, request_id, (error.code, error.message));
         }
-        self.delete_subscription(id, MoveReply::Leaver { key, request_id }, Some(key), env);
+        self.delete_subscription(id, MoveReply::Unsubscribe { key, request_id }, Some(key), env);
     }
 
     /// Ends a subscription; the reply leaves when that is durable.
@@ -36,15 +36,15 @@ impl Topic {
     ) {
         if let Some(key) = by {
             self.with_sub(id, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
-            env.out.note(Note::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+            env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
         }
         self.with_sub(id, env, |sub, sub_env| {
             sub.disconnect_all(sub_env);
             sub.end(sub_env);
         });
-        self.note_deletion(id, env);
+        self.record_deletion(id, env);
         let Some(sub) = self.subs.remove(id) else { return };
-        self.meters.keep_sent(&sub.traffic(env.now.mono));
+        self.meters.retain_sent(&sub.traffic(env.now.mono));
         let ctx = self.requests.context(SubId(0));
         self.admin.expect_cursor(ctx, reply);
         self.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut self.ledger_fx);

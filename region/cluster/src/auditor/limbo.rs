@@ -1,6 +1,6 @@
 //! Ledgers in limbo: a bookie that is up says that it may have lost entries of them.
 //!
-//! **What**  Every [`EVERY`] all live bookies are asked for such ledgers. One after the other gets its entries back from other
+//! **What**  Every [`POLL_INTERVAL`] all live bookies are asked for such ledgers. One after the other gets its entries back from other
 //! bookies. A repair that fails is tried again later; if no other bookie has the entries either, operators get one alarm.
 //!
 //! **States**  of a ledger on a bookie: named by the bookie → being repaired → whole; or → failed → tried again later.
@@ -17,34 +17,34 @@ use base::{Effects, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use ledger::RepairError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use wire::bookie::{BookieRequest, InLimbo, LimboFound};
+use wire::bookie::{BookieRequest, LimboLedger, LimboStatus};
 
 /// How often bookies are asked.
-const EVERY: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// How soon they are asked again while one does not know yet which ledgers its loss concerns.
-const AGAIN: Duration = Duration::from_secs(1);
+const REPOLL: Duration = Duration::from_secs(1);
 /// Pause before a failed repair is tried again; each further failure doubles it …
 const RETRY: Duration = Duration::from_secs(20);
 /// … at most so often.
-const DOUBLED_MAX: u32 = 5;
+const DOUBLINGS_MAX: u32 = 5;
 
 /// A repair that was tried.
 #[derive(Clone, Copy, Debug)]
-struct Tried {
+struct RepairAttempt {
     since: Mono,
-    again_at: Mono,
+    retry_at: Mono,
     /// Failures so far.
-    times: u32,
+    failures: u32,
     /// No other bookie had some of the entries.
-    hopeless: bool,
+    unrecoverable: bool,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Limbo {
     poll_at: Mono,
-    asked: BTreeMap<RequestId, (NodeId, Vec<InLimbo>)>,
-    named: BTreeMap<NodeId, Vec<InLimbo>>,
-    tried: BTreeMap<(NodeId, LedgerId), Tried>,
+    pending: BTreeMap<RequestId, (NodeId, Vec<LimboLedger>)>,
+    reported: BTreeMap<NodeId, Vec<LimboLedger>>,
+    attempts: BTreeMap<(NodeId, LedgerId), RepairAttempt>,
     /// When the first ledger may be repaired.
     due: Option<Mono>,
 }
@@ -65,8 +65,8 @@ impl Limbo {
 
     /// How many ledgers are in limbo, and how many of them have an entry that no bookie has.
     pub(super) fn counts(&self) -> (u64, u64) {
-        let hopeless = self.tried.values().filter(|tried| tried.hopeless).count();
-        (self.named.values().map(|ledgers| ledgers.len() as u64).sum(), hopeless as u64)
+        let unrecoverable = self.attempts.values().filter(|attempt| attempt.unrecoverable).count();
+        (self.reported.values().map(|ledgers| ledgers.len() as u64).sum(), unrecoverable as u64)
     }
 
     /// Asks every live bookie, when it is time.
@@ -80,11 +80,11 @@ impl Limbo {
         if now.mono < self.poll_at {
             return;
         }
-        self.poll_at = now.mono + EVERY;
-        self.asked.clear();
+        self.poll_at = now.mono + POLL_INTERVAL;
+        self.pending.clear();
         for node in alive {
             let id = next_id();
-            self.asked.insert(id, (*node, Vec::new()));
+            self.pending.insert(id, (*node, Vec::new()));
             fx.push(AuditorEffect::Bookie { to: *node, request: BookieRequest::Limbo { id, after: LedgerId(0) } });
         }
     }
@@ -93,80 +93,80 @@ impl Limbo {
         &mut self,
         now: Now,
         id: RequestId,
-        found: LimboFound,
+        found: LimboStatus,
         next_id: impl FnOnce() -> RequestId,
         fx: &mut Effects<AuditorEffect>,
     ) {
-        let Some((node, mut known)) = self.asked.remove(&id) else { return };
+        let Some((node, mut known)) = self.pending.remove(&id) else { return };
         match found {
-            LimboFound::Unmeasured => self.poll_at = self.poll_at.min(now.mono + AGAIN),
-            LimboFound::Ledgers { ledgers, more } => {
+            LimboStatus::Unmeasured => self.poll_at = self.poll_at.min(now.mono + REPOLL),
+            LimboStatus::Ledgers { ledgers, more } => {
                 known.extend(ledgers);
                 if let Some(last) = known.last().filter(|_| more && known.len() < LEDGERS_MAX) {
                     let (id, after) = (next_id(), last.ledger);
                     fx.push(AuditorEffect::Bookie { to: node, request: BookieRequest::Limbo { id, after } });
-                    self.asked.insert(id, (node, known));
+                    self.pending.insert(id, (node, known));
                     return;
                 }
                 let ids: BTreeSet<LedgerId> = known.iter().map(|one| one.ledger).collect();
-                self.tried.retain(|(of, ledger), _| *of != node || ids.contains(ledger));
-                self.named.insert(node, known); // I1
-                self.find_due();
+                self.attempts.retain(|(of, ledger), _| *of != node || ids.contains(ledger));
+                self.reported.insert(node, known); // I1
+                self.update_due();
             }
         }
     }
 
     /// Other nodes are up than before: they may have the entries that nobody had, and may themselves have lost some.
     pub(super) fn handle_alive(&mut self, now: Now, alive: &BTreeSet<NodeId>) {
-        self.named.retain(|node, _| alive.contains(node)); // I2
-        self.tried.retain(|(node, _), _| alive.contains(node));
-        self.tried.values_mut().for_each(|tried| tried.again_at = now.mono);
-        self.poll_at = self.poll_at.min(now.mono + AGAIN);
-        self.find_due();
+        self.reported.retain(|node, _| alive.contains(node)); // I2
+        self.attempts.retain(|(node, _), _| alive.contains(node));
+        self.attempts.values_mut().for_each(|attempt| attempt.retry_at = now.mono);
+        self.poll_at = self.poll_at.min(now.mono + REPOLL);
+        self.update_due();
     }
 
     /// The ledger to repair now, on which bookie, and when that was first tried.
-    pub(super) fn next(&mut self, now: Now) -> Option<(NodeId, InLimbo, Mono)> {
+    pub(super) fn next(&mut self, now: Now) -> Option<(NodeId, LimboLedger, Mono)> {
         if self.due.is_none_or(|due| now.mono < due) {
             return None;
         }
-        let mut all = self.named.iter().flat_map(|(node, ledgers)| ledgers.iter().map(|one| (*node, *one)));
-        let (node, one) = all.find(|(node, one)| again_at(&self.tried, *node, one.ledger) <= now.mono)?;
-        let new = Tried { since: now.mono, again_at: now.mono, times: 0, hopeless: false };
-        Some((node, one, self.tried.entry((node, one.ledger)).or_insert(new).since))
+        let mut all = self.reported.iter().flat_map(|(node, ledgers)| ledgers.iter().map(|one| (*node, *one)));
+        let (node, one) = all.find(|(node, one)| retry_at(&self.attempts, *node, one.ledger) <= now.mono)?;
+        let new = RepairAttempt { since: now.mono, retry_at: now.mono, failures: 0, unrecoverable: false };
+        Some((node, one, self.attempts.entry((node, one.ledger)).or_insert(new).since))
     }
 
     /// The bookie has all entries of the ledger again.
     pub(super) fn lifted(&mut self, node: NodeId, ledger: LedgerId) {
-        self.tried.remove(&(node, ledger));
-        if let Some(ledgers) = self.named.get_mut(&node) {
+        self.attempts.remove(&(node, ledger));
+        if let Some(ledgers) = self.reported.get_mut(&node) {
             ledgers.retain(|one| one.ledger != ledger);
         }
-        self.find_due();
+        self.update_due();
     }
 
     /// The ledger was not repaired: that failed with `error`, or the ledger is still written, or its bookie did not answer. True
     /// when it is new that no other bookie has the entries: operators hear of it once.
     pub(super) fn failed(&mut self, now: Now, node: NodeId, ledger: LedgerId, error: Option<RepairError>) -> bool {
         let mut new = false;
-        let hopeless = matches!(error, Some(RepairError::Unreadable { .. }));
-        if let Some(tried) = self.tried.get_mut(&(node, ledger)) {
-            tried.again_at = now.mono + RETRY * (1 << tried.times.min(DOUBLED_MAX));
-            tried.times += u32::from(error.is_some());
-            new = hopeless && !tried.hopeless;
-            tried.hopeless = hopeless;
+        let unrecoverable = matches!(error, Some(RepairError::Unreadable { .. }));
+        if let Some(attempt) = self.attempts.get_mut(&(node, ledger)) {
+            attempt.retry_at = now.mono + RETRY * (1 << attempt.failures.min(DOUBLINGS_MAX));
+            attempt.failures += u32::from(error.is_some());
+            new = unrecoverable && !attempt.unrecoverable;
+            attempt.unrecoverable = unrecoverable;
         }
-        self.find_due();
+        self.update_due();
         new
     }
 
-    fn find_due(&mut self) {
-        let all = self.named.iter().flat_map(|(node, ledgers)| ledgers.iter().map(|one| (*node, one.ledger)));
-        let due = all.map(|(node, ledger)| again_at(&self.tried, node, ledger));
+    fn update_due(&mut self) {
+        let all = self.reported.iter().flat_map(|(node, ledgers)| ledgers.iter().map(|one| (*node, one.ledger)));
+        let due = all.map(|(node, ledger)| retry_at(&self.attempts, node, ledger));
         self.due = due.fold(None, |first, at| earliest(first, Some(at)));
     }
 }
 
-fn again_at(tried: &BTreeMap<(NodeId, LedgerId), Tried>, node: NodeId, ledger: LedgerId) -> Mono {
-    tried.get(&(node, ledger)).map_or_else(Mono::default, |tried| tried.again_at)
+fn retry_at(attempt: &BTreeMap<(NodeId, LedgerId), RepairAttempt>, node: NodeId, ledger: LedgerId) -> Mono {
+    attempt.get(&(node, ledger)).map_or_else(Mono::default, |attempt| attempt.retry_at)
 }

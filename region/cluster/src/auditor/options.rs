@@ -9,7 +9,7 @@ pub struct AuditorOptions {
     /// How long a node may be down before others take the places of its bookie.
     pub grace: Duration,
     /// How often everything is looked at when nothing happens.
-    pub every: Duration,
+    pub scan_interval: Duration,
     /// How one ledger is repaired; its rate is that of all repairs.
     pub repair: RepairOptions,
 }
@@ -17,8 +17,8 @@ pub struct AuditorOptions {
 impl AuditorOptions {
     /// What a server uses: 30 s of grace, a look each 10 min, and the rate of [`RepairOptions::standard`].
     pub fn standard() -> Self {
-        let (grace, every) = (Duration::from_secs(30), Duration::from_secs(600));
-        Self { grace, every, repair: RepairOptions::standard() }
+        let (grace, scan_interval) = (Duration::from_secs(30), Duration::from_secs(600));
+        Self { grace, scan_interval, repair: RepairOptions::standard() }
     }
 
     /// The same with another grace and another rate, bytes per second.

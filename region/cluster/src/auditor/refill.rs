@@ -8,10 +8,11 @@
 //!
 //! **Not here**  The copying (`work`).
 
-use super::unchecked::Last;
-use super::work::{Ended, Work};
+use super::task::{LedgerTask, TaskOutcome};
+use super::unchecked::IsLastBookie;
 use super::{
-    AGAIN, AGAIN_DOUBLED_MAX, ANSWER_TIMEOUT, Auditor, AuditorEffect, Phase, SETTLE, UNWRITTEN_AFTER, page, placement,
+    ABANDONED_AFTER, Auditor, AuditorEffect, DEBOUNCE, Phase, REQUEST_TIMEOUT, RESCAN, RESCAN_DOUBLINGS_MAX, placement,
+    scan,
 };
 use crate::View;
 use base::{Effects, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
@@ -24,41 +25,41 @@ const RANGES_MAX: usize = 100_000;
 
 /// Which bookie may lack something of which ledger.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Subject {
+pub(super) struct RefillTarget {
     pub(super) node: NodeId,
     pub(super) ledger: LedgerId,
-    pub(super) why: Why,
+    pub(super) reason: RefillReason,
 }
 
 /// Why it may.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Why {
+pub(super) enum RefillReason {
     /// It says so, of this loss; this has been tried since then.
     Limbo { loss: u32, since: Mono },
     /// The ledger was closed by a recovery.
-    Unchecked(Last),
+    Unchecked(IsLastBookie),
 }
 
 /// What is to be done.
 #[derive(Debug)]
-pub(super) enum Verdict {
+pub(super) enum ProbeResult {
     /// The ledger is deleted, and its bookie was told.
-    Gone,
+    Deleted,
     /// The metadata says that the ledger was checked.
     Checked,
     /// It is still written, or never was closed.
     Open(VersionedMetadata),
     /// The bookie lacks these, if any.
-    Lacks(VersionedMetadata, Vec<EntryRange>),
+    Missing(VersionedMetadata, Vec<EntryRange>),
     /// No answer.
-    Silent,
+    NoResponse,
 }
 
 #[derive(Debug)]
 pub(super) struct Refill {
     ids: RequestIds,
-    subject: Subject,
-    asked: RequestId,
+    target: RefillTarget,
+    pending: RequestId,
     pub(super) deadline: Mono,
     metadata: Option<VersionedMetadata>,
     /// Of the range that was asked for last.
@@ -68,19 +69,19 @@ pub(super) struct Refill {
 }
 
 impl Refill {
-    pub(super) fn start(mut ids: RequestIds, subject: Subject, now: Now, fx: &mut Effects<AuditorEffect>) -> Self {
-        let (asked, deadline, first, end) = (ids.allocate(), now.mono + ANSWER_TIMEOUT, EntryId(0), EntryId(0));
-        fx.push(AuditorEffect::Meta { id: asked, request: MetaRequest::Get { key: subject.ledger.key() } });
-        Self { ids, subject, asked, deadline, metadata: None, first, end, ranges: Vec::new() }
+    pub(super) fn start(mut ids: RequestIds, target: RefillTarget, now: Now, fx: &mut Effects<AuditorEffect>) -> Self {
+        let (pending, deadline, first, end) = (ids.allocate(), now.mono + REQUEST_TIMEOUT, EntryId(0), EntryId(0));
+        fx.push(AuditorEffect::Meta { id: pending, request: MetaRequest::Get { key: target.ledger.key() } });
+        Self { ids, target, pending, deadline, metadata: None, first, end, ranges: Vec::new() }
     }
 
     /// The ledger is whole: notes it in the metadata, unless that has changed.
-    fn note_checked(&mut self, now: Now, current: &VersionedMetadata, fx: &mut Effects<AuditorEffect>) {
-        (self.asked, self.deadline) = (self.ids.allocate(), now.mono + ANSWER_TIMEOUT);
-        let (key, value) = (self.subject.ledger.key(), page::encode(&current.metadata.checked()));
+    fn mark_checked(&mut self, now: Now, current: &VersionedMetadata, fx: &mut Effects<AuditorEffect>) {
+        (self.pending, self.deadline) = (self.ids.allocate(), now.mono + REQUEST_TIMEOUT);
+        let (key, value) = (self.target.ledger.key(), scan::encode(&current.metadata.checked()));
         let compare = vec![Compare::Version { key: key.clone(), version: current.version }];
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
-        fx.push(AuditorEffect::Meta { id: self.asked, request });
+        fx.push(AuditorEffect::Meta { id: self.pending, request });
     }
 
     pub(super) fn handle_meta(
@@ -89,29 +90,29 @@ impl Refill {
         id: RequestId,
         response: MetaResponse,
         fx: &mut Effects<AuditorEffect>,
-    ) -> Option<Verdict> {
-        if id != self.asked || self.metadata.is_some() {
+    ) -> Option<ProbeResult> {
+        if id != self.pending || self.metadata.is_some() {
             return None;
         }
-        match page::outcome(response) {
+        match scan::outcome(response) {
             MetadataOutcome::Current(None) => {
-                let (id, ledger) = (self.ids.allocate(), self.subject.ledger);
-                fx.push(AuditorEffect::Bookie { to: self.subject.node, request: BookieRequest::Delete { id, ledger } });
-                Some(Verdict::Gone)
+                let (id, ledger) = (self.ids.allocate(), self.target.ledger);
+                fx.push(AuditorEffect::Bookie { to: self.target.node, request: BookieRequest::Delete { id, ledger } });
+                Some(ProbeResult::Deleted)
             }
             MetadataOutcome::Current(Some(current)) => {
-                let Some((last, _)) = current.metadata.closed() else { return Some(Verdict::Open(current)) };
+                let Some((last, _)) = current.metadata.closed() else { return Some(ProbeResult::Open(current)) };
                 let here =
-                    current.metadata.fragments.iter().any(|fragment| fragment.bookies.contains(&self.subject.node));
+                    current.metadata.fragments.iter().any(|fragment| fragment.bookies.contains(&self.target.node));
                 if !here || last < EntryId(0) {
-                    return Some(Verdict::Lacks(current, Vec::new()));
+                    return Some(ProbeResult::Missing(current, Vec::new()));
                 }
                 (self.end, self.metadata) = (last.next(), Some(current));
-                self.ask(now, EntryId(0), fx);
+                self.request_missing(now, EntryId(0), fx);
                 None
             }
-            MetadataOutcome::Committed { .. } => Some(Verdict::Checked),
-            MetadataOutcome::Conflict { .. } | MetadataOutcome::Unavailable => Some(Verdict::Silent),
+            MetadataOutcome::Committed { .. } => Some(ProbeResult::Checked),
+            MetadataOutcome::Conflict { .. } | MetadataOutcome::Unavailable => Some(ProbeResult::NoResponse),
         }
     }
 
@@ -120,29 +121,29 @@ impl Refill {
         now: Now,
         response: BookieResponse,
         fx: &mut Effects<AuditorEffect>,
-    ) -> Option<Verdict> {
+    ) -> Option<ProbeResult> {
         let BookieResponse::Missing { id, until, ranges, .. } = response else { return None };
-        if id != self.asked {
+        if id != self.pending {
             return None;
         }
         if until <= self.first && until < self.end {
-            return Some(Verdict::Silent); // It has met a loss that it cannot measure yet.
+            return Some(ProbeResult::NoResponse); // It has met a loss that it cannot measure yet.
         }
         self.ranges.extend(ranges);
         if until < self.end && self.ranges.len() >= RANGES_MAX {
             self.ranges.push(EntryRange { first: until, end: self.end }); // I1
         } else if until < self.end {
-            self.ask(now, until, fx);
+            self.request_missing(now, until, fx);
             return None;
         }
-        self.metadata.take().map(|metadata| Verdict::Lacks(metadata, std::mem::take(&mut self.ranges)))
+        self.metadata.take().map(|metadata| ProbeResult::Missing(metadata, std::mem::take(&mut self.ranges)))
     }
 
-    fn ask(&mut self, now: Now, first: EntryId, fx: &mut Effects<AuditorEffect>) {
-        (self.asked, self.deadline, self.first) = (self.ids.allocate(), now.mono + ANSWER_TIMEOUT, first);
+    fn request_missing(&mut self, now: Now, first: EntryId, fx: &mut Effects<AuditorEffect>) {
+        (self.pending, self.deadline, self.first) = (self.ids.allocate(), now.mono + REQUEST_TIMEOUT, first);
         let range = EntryRange { first, end: self.end };
-        let request = BookieRequest::Missing { id: self.asked, ledger: self.subject.ledger, range };
-        fx.push(AuditorEffect::Bookie { to: self.subject.node, request });
+        let request = BookieRequest::Missing { id: self.pending, ledger: self.target.ledger, range };
+        fx.push(AuditorEffect::Bookie { to: self.target.node, request });
     }
 
     pub(super) fn owns(&self, id: RequestId) -> bool {
@@ -155,117 +156,124 @@ impl Auditor {
     pub(super) fn idle(&mut self, now: Now, fx: &mut Effects<AuditorEffect>) {
         // Ledgers whose owner is gone are recovered, and then named, in the moments after.
         let pause = match (self.progressed, self.stats.ledgers) {
-            (true, _) => SETTLE,
-            (false, 0) if self.looks == AGAIN_DOUBLED_MAX => self.options.every,
-            (false, _) => AGAIN * (1 << self.looks),
+            (true, _) => DEBOUNCE,
+            (false, 0) if self.idle_scans == RESCAN_DOUBLINGS_MAX => self.options.scan_interval,
+            (false, _) => RESCAN * (1 << self.idle_scans),
         };
-        let look_at = self.look_at.unwrap_or_else(|| self.next_look(now, pause));
-        if look_at <= now.mono && !self.alone {
-            return self.ask_page(now, Box::default(), fx); // I8
+        let scan_at = self.scan_at.unwrap_or_else(|| self.next_scan(now, pause));
+        if scan_at <= now.mono && !self.single_node {
+            return self.request_page(now, Box::default(), fx); // I8
         }
-        self.look_at = Some(look_at).filter(|at| *at > now.mono);
-        if let Some(subject) = self.next_to_ask(now) {
-            let ids = self.new_machine();
-            self.refilled = Some(subject);
-            self.phase = Phase::Asking { refill: Box::new(Refill::start(ids, subject, now, fx)) };
+        self.scan_at = Some(scan_at).filter(|at| *at > now.mono);
+        if let Some(target) = self.next_target(now) {
+            let ids = self.new_request_ids();
+            self.refill_target = Some(target);
+            self.phase = Phase::Probing { refill: Box::new(Refill::start(ids, target, now, fx)) };
             return;
         }
-        self.wait_until(self.look_at.unwrap_or_else(|| self.next_look(now, pause)));
+        self.wait_until(self.scan_at.unwrap_or_else(|| self.next_scan(now, pause)));
     }
 
     /// A bookie that says that it has lost something, or one that may lack something without knowing it.
-    fn next_to_ask(&mut self, now: Now) -> Option<Subject> {
+    fn next_target(&mut self, now: Now) -> Option<RefillTarget> {
         let named = self.limbo.next(now);
-        let named = named.map(|(node, found, since)| Subject {
+        let named = named.map(|(node, found, since)| RefillTarget {
             node,
             ledger: found.ledger,
-            why: Why::Limbo { loss: found.loss, since },
+            reason: RefillReason::Limbo { loss: found.loss, since },
         });
         named.or_else(|| {
-            let (node, ledger, last) = self.unchecked.next(now, &self.takers)?; // I6
-            Some(Subject { node, ledger, why: Why::Unchecked(last) })
+            let (node, ledger, last) = self.unchecked.next(now, &self.writable)?; // I6
+            Some(RefillTarget { node, ledger, reason: RefillReason::Unchecked(last) })
         })
     }
 
     /// It is known, or cannot be known now, what a ledger lacks on a bookie.
-    pub(super) fn refill(&mut self, now: Now, verdict: Option<Verdict>, view: &View, fx: &mut Effects<AuditorEffect>) {
-        let (Phase::Asking { refill }, Some(verdict)) = (&mut self.phase, verdict) else { return };
-        let Subject { node, ledger, why } = refill.subject;
-        let (loss, since) = match why {
-            Why::Limbo { loss, since } => (loss, since),
-            Why::Unchecked(_) => (0, now.mono),
+    pub(super) fn refill(
+        &mut self,
+        now: Now,
+        result: Option<ProbeResult>,
+        view: &View,
+        fx: &mut Effects<AuditorEffect>,
+    ) {
+        let (Phase::Probing { refill }, Some(result)) = (&mut self.phase, result) else { return };
+        let RefillTarget { node, ledger, reason } = refill.target;
+        let (loss, since) = match reason {
+            RefillReason::Limbo { loss, since } => (loss, since),
+            RefillReason::Unchecked(_) => (0, now.mono),
         };
-        if let (Why::Unchecked(last), Verdict::Lacks(current, missing)) = (why, &verdict)
-            && !missing.iter().any(|range| current.metadata.is_wanted(node, *range))
+        if let (RefillReason::Unchecked(last), ProbeResult::Missing(current, missing)) = (reason, &result)
+            && !missing.iter().any(|range| current.metadata.is_assigned(node, *range))
         {
             self.unchecked.complete(ledger, node); // Unchecked I1
-            if last == Last::Yes {
-                return refill.note_checked(now, current, fx);
+            if last == IsLastBookie::Yes {
+                return refill.mark_checked(now, current, fx);
             }
-            self.refilled = None;
+            self.refill_target = None;
             self.phase = Phase::Repairing { work: None, resume: now.mono };
             return;
         }
         let (key, options) = (ledger.key(), self.options.repair);
         self.phase = Phase::Repairing { work: None, resume: now.mono };
-        let (work, ended) = match verdict {
-            Verdict::Gone | Verdict::Checked => {
+        let (work, outcome) = match result {
+            ProbeResult::Deleted | ProbeResult::Checked => {
                 self.unchecked.cleared(ledger);
-                return self.end_refill(now, Ended::Repaired, fx);
+                return self.end_refill(now, TaskOutcome::Repaired, fx);
             }
-            Verdict::Silent => return self.end_refill(now, Ended::Failed(None), fx),
-            Verdict::Open(current) => {
+            ProbeResult::NoResponse => return self.end_refill(now, TaskOutcome::Failed(None), fx),
+            ProbeResult::Open(current) => {
                 // I5: a loss that was marked fences its bookie, so a writer that lives has left it.
                 let named = current.metadata.last_fragment().bookies.contains(&node);
-                if loss == 0 || !named || now.mono < since + UNWRITTEN_AFTER {
-                    return self.end_refill(now, Ended::Failed(None), fx);
+                if loss == 0 || !named || now.mono < since + ABANDONED_AFTER {
+                    return self.end_refill(now, TaskOutcome::Failed(None), fx);
                 }
-                let placement = placement(now, ledger, view).with_zones(view.zones_beside(current.metadata.bookies()));
-                Work::end(self.new_machine(), (key, ledger, current), placement, now, fx)
+                let placement =
+                    placement(now, ledger, view).with_zones(view.zones_for_repair(current.metadata.bookies()));
+                LedgerTask::recover(self.new_request_ids(), (key, ledger, current), placement, now, fx)
             }
-            Verdict::Lacks(current, missing) => {
+            ProbeResult::Missing(current, missing) => {
                 let work = RepairWork::Refill { bookie: node, loss, missing };
-                Work::repair(self.new_machine(), (key, ledger, current), work, options, now, fx)
+                LedgerTask::repair(self.new_request_ids(), (key, ledger, current), work, options, now, fx)
             }
         };
         self.phase = Phase::Repairing { work: Some(Box::new(work)), resume: now.mono };
-        self.go_on(now, ended, fx);
+        self.finish_work(now, outcome, fx);
     }
 
     /// If the work was on what a bookie lacked: what became of it.
-    pub(super) fn end_refill(&mut self, now: Now, ended: Ended, fx: &mut Effects<AuditorEffect>) {
-        let Some(Subject { node, ledger, why }) = self.refilled.take() else { return };
-        match (ended, why) {
-            (Ended::Repaired, Why::Limbo { .. }) => self.limbo.lifted(node, ledger),
-            (Ended::Repaired, Why::Unchecked(_)) => (), // It is asked once more.
-            (Ended::Closed, _) => (),                   // Next time it can be refilled.
-            (Ended::Failed(error), why) => {
-                let hopeless = error.filter(|error| matches!(error, RepairError::Unreadable { .. }));
-                let first = match why {
-                    Why::Limbo { .. } => self.limbo.failed(now, node, ledger, error),
-                    Why::Unchecked(_) => self.unchecked.failed(now, ledger, node, error),
+    pub(super) fn end_refill(&mut self, now: Now, outcome: TaskOutcome, fx: &mut Effects<AuditorEffect>) {
+        let Some(RefillTarget { node, ledger, reason }) = self.refill_target.take() else { return };
+        match (outcome, reason) {
+            (TaskOutcome::Repaired, RefillReason::Limbo { .. }) => self.limbo.lifted(node, ledger),
+            (TaskOutcome::Repaired, RefillReason::Unchecked(_)) => (), // It is asked once more.
+            (TaskOutcome::Closed, _) => (),                            // Next time it can be refilled.
+            (TaskOutcome::Failed(error), reason) => {
+                let unrecoverable = error.filter(|error| matches!(error, RepairError::Unreadable { .. }));
+                let first = match reason {
+                    RefillReason::Limbo { .. } => self.limbo.failed(now, node, ledger, error),
+                    RefillReason::Unchecked(_) => self.unchecked.failed(now, ledger, node, error),
                 };
                 if first {
-                    fx.push(AuditorEffect::Alarm { text: without_copies(node, ledger, hopeless) });
+                    fx.push(AuditorEffect::Alarm { text: data_loss_alarm(node, ledger, unrecoverable) });
                 }
             }
         }
-        self.count_limbo();
+        self.update_limbo_stats();
     }
 
-    pub(super) fn count_limbo(&mut self) {
-        let (unchecked, hopeless) = self.unchecked.counts();
+    pub(super) fn update_limbo_stats(&mut self) {
+        let (unchecked, unrecoverable) = self.unchecked.counts();
         self.stats.ledgers_unchecked = unchecked;
         let (in_limbo, without_copies) = self.limbo.counts();
         self.stats.ledgers_in_limbo = in_limbo;
-        self.stats.ledgers_without_copies = without_copies + hopeless + self.tries.unreadable();
+        self.stats.ledgers_without_copies = without_copies + unrecoverable + self.backoff.unreadable();
     }
 }
 
-fn without_copies(node: NodeId, ledger: LedgerId, error: Option<RepairError>) -> String {
-    let what = error.map_or_else(String::new, |error| format!(" ({error})"));
+fn data_loss_alarm(node: NodeId, ledger: LedgerId, error: Option<RepairError>) -> String {
+    let detail = error.map_or_else(String::new, |error| format!(" ({error})"));
     format!(
-        "ledger {ledger} has lost entries on bookie {node}, and no other bookie has them{what}; they are answered as unknown \
+        "ledger {ledger} has lost entries on bookie {node}, and no other bookie has them{detail}; they are answered as unknown \
          until they are back: start the nodes that hold copies, or put back the log files of bookie {node} from a backup; \
          if they are gone for good, delete the topic of this ledger"
     )

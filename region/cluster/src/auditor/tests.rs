@@ -100,7 +100,7 @@ impl World {
         }
         let replication = ReplicationConfig::new(3, 3, 2).unwrap();
         let metadata = LedgerMetadata::new(replication, bookies.to_vec(), 0).unwrap();
-        let value = page::encode(&LedgerMetadata { state, ..metadata });
+        let value = scan::encode(&LedgerMetadata { state, ..metadata });
         self.write(Write::Put { key: ledger.key(), value });
     }
 
@@ -118,13 +118,13 @@ impl World {
             self.auditor.on_deadline(self.now, &self.view, &mut fx);
             self.effects.extend(fx.take());
             while let Some(effect) = self.effects.pop_front() {
-                self.answer(effect);
+                self.execute(effect);
             }
         }
         self.now.mono = self.now.mono.max(end);
     }
 
-    fn answer(&mut self, effect: AuditorEffect) {
+    fn execute(&mut self, effect: AuditorEffect) {
         let mut fx = Effects::new();
         match effect {
             AuditorEffect::Meta { id, request } => {
@@ -134,14 +134,14 @@ impl World {
             AuditorEffect::Bookie { to, request } => {
                 let up = !self.down.contains(&to);
                 let held = self.bookies.get_mut(&to).filter(|_| up);
-                let response = match limbo::answer(to, held, &mut self.marks, request) {
+                let response = match limbo::respond(to, held, &mut self.marks, request) {
                     Ok(None) => return,
                     Ok(Some(response)) => response,
                     Err(request) => {
                         let held = self.bookies.get_mut(&to).filter(|_| up);
                         match space::refuse(to, held.as_deref(), &mut self.space, &request) {
                             Some(refused) => refused,
-                            None => bookie_answer(held, request),
+                            None => bookie_response(held, request),
                         }
                     }
                 };
@@ -154,7 +154,7 @@ impl World {
 }
 
 /// `None`: the bookie is down, and its node says so.
-fn bookie_answer(
+fn bookie_response(
     held: Option<&mut BTreeMap<(LedgerId, EntryId), EntryData>>,
     request: BookieRequest,
 ) -> BookieResponse {
@@ -226,7 +226,7 @@ fn a_node_that_comes_back_in_time_keeps_its_place() {
 }
 
 #[test]
-fn a_vacant_seat_goes_to_a_bookie_as_soon_as_there_is_one() {
+fn a_vacant_slot_is_filled_as_soon_as_a_bookie_is_available() {
     let mut world = World::new(3);
     world.stop(NodeId(2));
     world.ledger(100, &[NodeId(1), VACANT, NodeId(3)], 20);
@@ -241,7 +241,7 @@ fn a_vacant_seat_goes_to_a_bookie_as_soon_as_there_is_one() {
 }
 
 #[test]
-fn i5_a_ledger_that_nobody_writes_any_more_is_closed_and_repaired_when_its_writer_had_its_time() {
+fn i5_an_abandoned_ledger_is_closed_and_repaired_after_the_timeout() {
     let mut world = World::new(4);
     world.ledger_in(LedgerState::Open, 100, &nodes([1, 2, 3]), 20);
     world.stop(NodeId(3));
@@ -255,7 +255,7 @@ fn i5_a_ledger_that_nobody_writes_any_more_is_closed_and_repaired_when_its_write
 }
 
 #[test]
-fn i1_another_leader_goes_on_and_the_former_one_asks_for_nothing() {
+fn i1_a_new_leader_continues_and_the_former_one_sends_nothing() {
     let mut world = World::new(4);
     world.ledger(100, &nodes([1, 2, 3]), 500);
     world.stop(NodeId(3));
@@ -271,7 +271,7 @@ fn i1_another_leader_goes_on_and_the_former_one_asks_for_nothing() {
 }
 
 #[test]
-fn i3_the_rate_holds_over_many_ledgers_and_what_has_fewest_copies_comes_first() {
+fn i3_the_rate_limit_spans_ledgers_and_fewest_replicas_go_first() {
     let mut world = World::new(5);
     for ledger in 100..200 {
         world.ledger(ledger, &nodes([1, 2, 3]), 10);
@@ -293,10 +293,10 @@ fn i3_the_rate_holds_over_many_ledgers_and_what_has_fewest_copies_comes_first() 
 
 #[test]
 fn i4_of_very_many_ledgers_all_are_counted_and_a_bounded_number_is_kept() {
-    let mut found = Found::default();
-    let value = page::encode(&LedgerMetadata::new(ReplicationConfig::SINGLE, vec![NodeId(9)], 0).unwrap());
+    let mut found = ScanResult::default();
+    let value = scan::encode(&LedgerMetadata::new(ReplicationConfig::SINGLE, vec![NodeId(9)], 0).unwrap());
     let item = |id| (LedgerId(id).key(), meta_api::Versioned { value: value.clone(), version: 1 });
     let items: Vec<_> = (1..=20).map(item).collect();
     read_page(&items, &BTreeSet::new(), 5, &mut found);
-    assert_eq!((found.ledgers, found.lacking.len()), (20, 5), "Auditor I4");
+    assert_eq!((found.ledgers, found.degraded.len()), (20, 5), "Auditor I4");
 }

@@ -19,26 +19,26 @@ use std::time::Duration;
 /// How soon a ledger is tried again; doubled each time …
 const RETRY: Duration = Duration::from_secs(5);
 /// … so often at most.
-const DOUBLED_MAX: u32 = 6;
+const DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Clone, Copy, Debug)]
-struct Turn {
+struct PendingProbe {
     at: Mono,
     failures: u32,
     /// No other bookie has what this one lacks.
-    hopeless: bool,
+    unrecoverable: bool,
 }
 
-impl Turn {
+impl PendingProbe {
     fn new(at: Mono) -> Self {
-        Self { at, failures: 0, hopeless: false }
+        Self { at, failures: 0, unrecoverable: false }
     }
 }
 
 #[derive(Debug, Default)]
 struct Check {
     /// Who is still to be asked, and when.
-    bookies: BTreeMap<NodeId, Turn>,
+    bookies: BTreeMap<NodeId, PendingProbe>,
     complete: BTreeSet<NodeId>,
 }
 
@@ -51,12 +51,12 @@ pub(super) struct Unchecked {
     /// When something can be asked of a bookie that takes copies, as found last.
     due: Option<Mono>,
     /// Ledgers of which a bookie lacks what no other one has, as counted last.
-    hopeless: u64,
+    unrecoverable: u64,
 }
 
 impl Unchecked {
     /// What a look has found: these ledgers, and who their bookies are now.
-    pub(super) fn look(&mut self, now: Now, found: BTreeMap<LedgerId, BTreeSet<NodeId>>) {
+    pub(super) fn apply_scan(&mut self, now: Now, found: BTreeMap<LedgerId, BTreeSet<NodeId>>) {
         self.ledgers.retain(|ledger, _| found.contains_key(ledger));
         for (ledger, bookies) in found {
             let check = self.ledgers.entry(ledger).or_default();
@@ -66,7 +66,7 @@ impl Unchecked {
                 check.complete.clear();
             }
             for node in bookies.difference(&check.complete) {
-                check.bookies.entry(*node).or_insert_with(|| Turn::new(now.mono));
+                check.bookies.entry(*node).or_insert_with(|| PendingProbe::new(now.mono));
             }
         }
         assert!(self.ledgers.len() <= LEDGERS_MAX, "Unchecked I2: {} ledgers", self.ledgers.len());
@@ -74,7 +74,7 @@ impl Unchecked {
 
     /// All of them, and those of which some bookie lacks what no other has.
     pub(super) fn counts(&self) -> (u64, u64) {
-        (self.ledgers.len() as u64, self.hopeless)
+        (self.ledgers.len() as u64, self.unrecoverable)
     }
 
     /// When something can be asked of a bookie that takes copies, as it was when nothing could be asked.
@@ -83,26 +83,27 @@ impl Unchecked {
     }
 
     /// Whom to ask about which ledger, and whether nobody else is to be asked about it.
-    pub(super) fn next(&mut self, now: Now, takers: &BTreeSet<NodeId>) -> Option<(NodeId, LedgerId, Last)> {
-        let turn = |(ledger, check): (&LedgerId, &Check)| {
-            let mut turns = check.bookies.iter();
-            let (node, _) = turns.find(|(node, turn)| turn.at <= now.mono && takers.contains(node))?;
-            Some((*node, *ledger, if check.bookies.len() == 1 { Last::Yes } else { Last::No }))
+    pub(super) fn next(&mut self, now: Now, writable: &BTreeSet<NodeId>) -> Option<(NodeId, LedgerId, IsLastBookie)> {
+        let probe = |(ledger, check): (&LedgerId, &Check)| {
+            let mut probes = check.bookies.iter();
+            let (node, _) = probes.find(|(node, probe)| probe.at <= now.mono && writable.contains(node))?;
+            Some((*node, *ledger, if check.bookies.len() == 1 { IsLastBookie::Yes } else { IsLastBookie::No }))
         };
         let mut behind = self.ledgers.range(self.from..);
-        let found = behind.find_map(turn).or_else(|| self.ledgers.range(..self.from).find_map(turn));
+        let found = behind.find_map(probe).or_else(|| self.ledgers.range(..self.from).find_map(probe));
         self.from = found.map_or(LedgerId(0), |(_, ledger, _)| ledger);
         if found.is_none() {
-            self.recount(takers);
+            self.recount(writable);
         }
         found
     }
 
-    fn recount(&mut self, takers: &BTreeSet<NodeId>) {
-        let hopeless = self.ledgers.values().filter(|check| check.bookies.values().any(|turn| turn.hopeless));
-        self.hopeless = hopeless.count() as u64;
-        let turns = self.ledgers.values().flat_map(|check| &check.bookies).filter(|(node, _)| takers.contains(node));
-        self.due = turns.fold(None, |first, (_, turn)| earliest(first, Some(turn.at)));
+    fn recount(&mut self, writable: &BTreeSet<NodeId>) {
+        let unrecoverable =
+            self.ledgers.values().filter(|check| check.bookies.values().any(|probe| probe.unrecoverable));
+        self.unrecoverable = unrecoverable.count() as u64;
+        let probes = self.ledgers.values().flat_map(|check| &check.bookies).filter(|(node, _)| writable.contains(node));
+        self.due = probes.fold(None, |first, (_, probe)| earliest(first, Some(probe.at)));
     }
 
     /// The bookie lacks nothing of the ledger (I1).
@@ -122,24 +123,24 @@ impl Unchecked {
     pub(super) fn failed(&mut self, now: Now, ledger: LedgerId, node: NodeId, error: Option<RepairError>) -> bool {
         let Some(check) = self.ledgers.get_mut(&ledger) else { return false };
         check.complete.remove(&node);
-        let turn = check.bookies.entry(node).or_insert_with(|| Turn::new(now.mono));
-        turn.at = now.mono + RETRY * (1 << turn.failures.min(DOUBLED_MAX));
-        turn.failures += 1;
-        let before = std::mem::replace(&mut turn.hopeless, matches!(error, Some(RepairError::Unreadable { .. })));
-        turn.hopeless && !before
+        let probe = check.bookies.entry(node).or_insert_with(|| PendingProbe::new(now.mono));
+        probe.at = now.mono + RETRY * (1 << probe.failures.min(DOUBLINGS_MAX));
+        probe.failures += 1;
+        let before = std::mem::replace(&mut probe.unrecoverable, matches!(error, Some(RepairError::Unreadable { .. })));
+        probe.unrecoverable && !before
     }
 
     /// Other nodes take copies: what failed may be possible.
-    pub(super) fn handle_takers(&mut self, now: Now, takers: &BTreeSet<NodeId>) {
-        let turns = self.ledgers.values_mut().flat_map(|check| check.bookies.values_mut());
-        turns.for_each(|turn| (turn.at, turn.failures) = (now.mono, 0));
-        self.recount(takers);
+    pub(super) fn handle_writable(&mut self, now: Now, writable: &BTreeSet<NodeId>) {
+        let probes = self.ledgers.values_mut().flat_map(|check| check.bookies.values_mut());
+        probes.for_each(|probe| (probe.at, probe.failures) = (now.mono, 0));
+        self.recount(writable);
     }
 }
 
 /// Whether a bookie is the last one of its ledger that is to be asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Last {
+pub(super) enum IsLastBookie {
     Yes,
     No,
 }

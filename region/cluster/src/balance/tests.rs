@@ -3,7 +3,7 @@
 mod rules;
 
 use super::{BalanceEffect, BalanceOptions, Balancer, GAIN_PERCENT, HOT_MIN, HOT_PERCENT, NodeLoad, SAMPLES};
-use crate::{AliveRecord, BUNDLES_SAID_MAX, BundleId, NodeRecord, Owner, View};
+use crate::{AliveRecord, BundleId, NodeRecord, Owner, REPORTED_BUNDLES_MAX, View};
 use base::{Effects, Mono, NamespaceName, NodeId, Now, OwnerId, Rng};
 use meta_api::{MetaRequest, MetaState, Write};
 use proptest::prelude::{ProptestConfig, any, prop_assert, prop_assert_eq, proptest};
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{BundleRange, keys};
 
-const BEAT: Duration = Duration::from_secs(10);
+const TICK: Duration = Duration::from_secs(10);
 
 struct World {
     store: MetaState,
@@ -48,7 +48,7 @@ impl World {
             for units in *loads {
                 let bundle = bundle(world.traffic.len());
                 world.traffic.insert(bundle.clone(), *units);
-                let request = world.view.give(&bundle, NodeId(node)).unwrap().request;
+                let request = world.view.assign_to(&bundle, NodeId(node)).unwrap().request;
                 world.apply(&request);
             }
         }
@@ -79,9 +79,9 @@ impl World {
     fn of(&self, node: u64) -> Vec<(BundleId, u64)> {
         let owner = |bundle: &BundleId| self.view.owner(bundle);
         let serves = |bundle: &&BundleId| match owner(bundle) {
-            Owner::Us { .. } => node == 1,
-            Owner::By(by) => by == NodeId(node),
-            Owner::Nobody => false,
+            Owner::Local { .. } => node == 1,
+            Owner::Remote(by) => by == NodeId(node),
+            Owner::Unowned => false,
         };
         self.traffic.keys().filter(serves).map(|bundle| (bundle.clone(), self.traffic[bundle])).collect()
     }
@@ -94,27 +94,27 @@ impl World {
         self.of(node).iter().map(|(_, units)| units).sum()
     }
 
-    fn say(&mut self, node: u64) {
+    fn report_load(&mut self, node: u64) {
         let mut bundles = self.of(node);
         bundles.retain(|(_, units)| *units > 0);
         bundles.sort_by_key(|(_, units)| std::cmp::Reverse(*units));
-        bundles.truncate(BUNDLES_SAID_MAX);
+        bundles.truncate(REPORTED_BUNDLES_MAX);
         let read_only = self.read_only == Some(NodeId(node));
         self.view.set_load(NodeId(node), NodeLoad { units: self.units(node), read_only, bundles });
     }
 
     /// Everybody says what it serves, the leader decides, and the owner does as it is asked.
-    fn beat(&mut self) {
+    fn round(&mut self) {
         for node in self.view.live_nodes().map(|node| node.0).collect::<Vec<_>>() {
-            self.say(node);
+            self.report_load(node);
         }
         self.decide();
     }
 
     fn decide(&mut self) {
-        self.now.mono = self.now.mono + BEAT;
+        self.now.mono = self.now.mono + TICK;
         let mut fx = Effects::new();
-        self.balancer.on_beat(self.now, NodeLoad::default(), &self.view, &mut fx);
+        self.balancer.on_tick(self.now, NodeLoad::default(), &self.view, &mut fx);
         let effects = fx.take();
         assert!(effects.len() <= 2, "I1: one move at a time: {effects:?}");
         for effect in effects {
@@ -132,27 +132,27 @@ impl World {
         let asked = self.view.bundles().find_map(|(bundle, record)| Some((bundle.clone(), record.moving_to?)));
         let (bundle, to) = asked.unwrap();
         self.moves.push((bundle.clone(), to));
-        let request = self.view.give(&bundle, to).unwrap().request;
+        let request = self.view.assign_to(&bundle, to).unwrap().request;
         self.apply(&request);
     }
 
-    fn beats(&mut self, count: u32) {
-        (0..count).for_each(|_| self.beat());
+    fn rounds(&mut self, count: u32) {
+        (0..count).for_each(|_| self.round());
     }
 }
 
 #[test]
 fn i3_a_node_that_stays_hot_sheds_until_it_is_not_and_a_short_peak_moves_nothing() {
     let mut world = World::new(&[&[3_000, 3_000, 3_000, 3_000], &[100, 0, 0, 0], &[100, 0, 0, 0]]);
-    world.beats(SAMPLES - 1);
+    world.rounds(SAMPLES - 1);
     assert_eq!(world.moves, [], "I3");
     let peak = world.traffic.clone();
     world.traffic.values_mut().for_each(|units| *units = 10);
-    world.beat();
+    world.round();
     world.traffic = peak;
-    world.beats(SAMPLES - 1);
+    world.rounds(SAMPLES - 1);
     assert_eq!(world.moves, [], "I3: it was not hot in between");
-    world.beats(100);
+    world.rounds(100);
     assert_eq!(world.moves.len(), 2, "{:?}", world.moves);
     assert!(
         (1..=3).all(|node| world.units(node) <= 6_000),
@@ -164,10 +164,10 @@ fn i3_a_node_that_stays_hot_sheds_until_it_is_not_and_a_short_peak_moves_nothing
 #[test]
 fn i3_one_bundle_that_is_the_whole_traffic_stays_where_it_is() {
     let mut world = World::new(&[&[90_000], &[0], &[0]]);
-    world.beats(500);
+    world.rounds(500);
     assert_eq!(world.moves, [], "I3");
     let mut world = World::new(&[&[90_000, 0, 0, 0], &[], &[]]);
-    world.beats(500);
+    world.rounds(500);
     assert_eq!(world.units(1), 90_000, "only idle ones moved: {:?}", world.moves);
     assert_eq!(world.counts(3), [2, 1, 1]);
 }
@@ -175,11 +175,11 @@ fn i3_one_bundle_that_is_the_whole_traffic_stays_where_it_is() {
 #[test]
 fn a_node_that_was_away_gets_bundles_again_one_after_the_other() {
     let mut world = World::new(&[&[0; 6], &[0; 6], &[]]);
-    world.beats(SAMPLES);
+    world.rounds(SAMPLES);
     assert_eq!(world.moves.len(), 1);
-    world.beat();
+    world.round();
     assert_eq!(world.moves.len(), 2);
-    world.beats(100);
+    world.rounds(100);
     assert_eq!((world.counts(3), world.moves.len()), (vec![4, 4, 4], 4));
 }
 
@@ -193,15 +193,15 @@ fn i2_nothing_goes_to_a_node_that_is_down_draining_read_only_or_unheard_of() {
             "read-only" => world.read_only = Some(NodeId(3)),
             _ => {
                 for _ in 0..100 {
-                    world.say(1);
-                    world.say(2);
+                    world.report_load(1);
+                    world.report_load(2);
                     world.decide();
                 }
                 assert_eq!(world.moves, [], "I2: node 3 has said nothing");
                 continue;
             }
         }
-        world.beats(100);
+        world.rounds(100);
         assert!(!world.moves.is_empty(), "{what}");
         assert!(world.moves.iter().all(|(_, to)| *to != NodeId(3)), "I2: {what}: {:?}", world.moves);
     }
@@ -212,16 +212,16 @@ fn i2_nothing_leaves_a_node_that_is_read_only() {
     for loads in [[3_000; 4], [0; 4]] {
         let mut world = World::new(&[&[0], &loads, &[]]);
         world.read_only = Some(NodeId(2));
-        world.beats(100);
+        world.rounds(100);
         assert_eq!(world.moves, [], "I2");
         world.read_only = None;
-        world.beats(100);
+        world.rounds(100);
         assert!(!world.moves.is_empty(), "with room it gives what it has too much of");
     }
 }
 
 #[test]
-fn i1_who_does_not_lead_or_is_switched_off_moves_nothing() {
+fn i1_a_follower_or_disabled_balancer_moves_nothing() {
     for leads in [true, false] {
         let mut world = World::new(&[&[5_000; 4], &[]]);
         if leads {
@@ -229,7 +229,7 @@ fn i1_who_does_not_lead_or_is_switched_off_moves_nothing() {
         } else {
             world.balancer.set_leading(world.now, false);
         }
-        world.beats(100);
+        world.rounds(100);
         assert_eq!(world.moves, [], "I1");
     }
 }
@@ -238,29 +238,29 @@ fn i1_who_does_not_lead_or_is_switched_off_moves_nothing() {
 #[test]
 fn i5_bundles_of_an_excluded_namespace_stay_until_it_is_excluded_no_more() {
     for (nodes, moves) in [(&[&[3_000; 4][..], &[100], &[100]][..], 2), (&[&[0; 4][..], &[0], &[]][..], 2)] {
-        for said in ["a/b", " c/d ,, a/b ", "no name, a/b"] {
+        for setting in ["a/b", " c/d ,, a/b ", "no name, a/b"] {
             let mut world = World::new(nodes);
-            world.balancer.set_excluded(Some(said));
-            world.beats(100);
-            assert_eq!(world.moves, [], "I5: {said}");
+            world.balancer.set_excluded(Some(setting));
+            world.rounds(100);
+            assert_eq!(world.moves, [], "I5: {setting}");
             world.balancer.set_excluded(Some("c/d"));
-            world.beats(100);
+            world.rounds(100);
             assert_eq!(world.moves.len(), moves, "{:?}", world.moves);
         }
     }
 }
 
 #[test]
-fn i5_what_the_options_exclude_holds_until_something_else_is_said() {
+fn i5_configured_exclusions_apply_until_overridden() {
     let mut world = World::new(&[&[3_000; 4], &[100]]);
-    let excluded = super::namespaces("a/b").collect::<Result<_, _>>().unwrap();
+    let excluded = super::parse_namespaces("a/b").collect::<Result<_, _>>().unwrap();
     world.balancer.set_options(BalanceOptions { excluded, ..BalanceOptions::standard() });
-    world.beats(50);
+    world.rounds(50);
     world.balancer.set_excluded(None);
-    world.beats(50);
+    world.rounds(50);
     assert_eq!(world.moves, [], "I5");
     world.balancer.set_excluded(Some(""));
-    world.beats(50);
+    world.rounds(50);
     assert!(!world.moves.is_empty());
 }
 
@@ -270,11 +270,11 @@ fn i5_excluded_bundles_count_and_others_make_way_for_them() {
     for index in 100..106 {
         let bundle = (NamespaceName::parse("c/d").unwrap(), BundleRange { lower: index, upper: index + 1 });
         world.traffic.insert(bundle.clone(), 0);
-        let request = world.view.give(&bundle, NodeId(2)).unwrap().request;
+        let request = world.view.assign_to(&bundle, NodeId(2)).unwrap().request;
         world.apply(&request);
     }
     world.balancer.set_excluded(Some("c/d"));
-    world.beats(100);
+    world.rounds(100);
     assert!(world.moves.iter().all(|(bundle, _)| bundle.0.to_string() == "a/b"), "I5: {:?}", world.moves);
     assert_eq!(world.counts(3), [1, 6, 1], "node 2 keeps what is excluded, the others share the rest");
 }
@@ -284,7 +284,7 @@ proptest! {
 
     /// Any bundles on any nodes with steady traffic: it comes to rest soon, and stays there.
     #[test]
-    fn steady_traffic_comes_to_rest(seed in any::<u64>()) {
+    fn steady_traffic_converges(seed in any::<u64>()) {
         let mut rng = Rng::new(seed);
         let nodes = rng.range(2, 5);
         let mut loads: Vec<Vec<u64>> = vec![Vec::new(); usize::try_from(nodes).unwrap()];
@@ -296,10 +296,10 @@ proptest! {
             loads[node].push(if rng.percent(10) { units * 10 } else { units });
         }
         let mut world = World::new(&loads.iter().map(Vec::as_slice).collect::<Vec<_>>());
-        world.beats(600);
+        world.rounds(600);
         let moves = world.moves.len();
         prop_assert!(moves as u64 <= 2 * bundles, "{moves} moves of {bundles} bundles: {:?}", world.moves);
-        world.beats(100);
+        world.rounds(100);
         prop_assert_eq!(world.moves.len(), moves, "it rests");
         // At rest no move makes a hot node cooler.
         let units: Vec<u64> = (1..=nodes).map(|node| world.units(node)).collect();

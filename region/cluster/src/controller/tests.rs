@@ -1,6 +1,6 @@
 //! Controllers on one store: what they declare, and that two at once do no harm.
 
-use super::{Controller, ControllerEffect, ControllerInput, LISTENED_MIN, PULSE, SILENCE_MAX};
+use super::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT, OBSERVED_MIN, TICK};
 use crate::{NodeRecord, OwnerRecord, View};
 use base::{Effects, Mono, NamespaceName, NodeId, Now, OwnerId, Rng};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
@@ -9,17 +9,17 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use tenancy::{Bundles, keys};
 
-struct Seat {
+struct TestNode {
     controller: Controller,
     view: View,
-    asked: VecDeque<ControllerEffect>,
+    requests: VecDeque<ControllerEffect>,
     events: VecDeque<MetaEvent>,
 }
 
 struct World {
     store: MetaState,
     now: Now,
-    seats: Vec<Seat>,
+    nodes: Vec<TestNode>,
     /// The owners that each bundle had, in order.
     owners: BTreeMap<String, Vec<OwnerRecord>>,
 }
@@ -27,15 +27,15 @@ struct World {
 impl World {
     /// Nodes 1 to `nodes`, each with a controller and a view.
     fn new(nodes: u64) -> Self {
-        let seat = |node| Seat {
+        let index = |node| TestNode {
             controller: Controller::new(NodeId(node), OwnerId(9)),
             view: View::new(NodeId(node), 1),
-            asked: VecDeque::new(),
+            requests: VecDeque::new(),
             events: VecDeque::new(),
         };
         let now = Now { mono: Mono(10_000_000_000), wall_ms: 0 };
         let mut world =
-            Self { store: MetaState::new(), now, seats: (1..=nodes).map(seat).collect(), owners: BTreeMap::new() };
+            Self { store: MetaState::new(), now, nodes: (1..=nodes).map(index).collect(), owners: BTreeMap::new() };
         for node in 1..=nodes {
             let value = NodeRecord { incarnation: 1, ..NodeRecord::default() }.encode();
             world.write(vec![Write::Put { key: keys::node_key(NodeId(node)), value }]);
@@ -55,37 +55,37 @@ impl World {
                 self.owners.entry(event.key.clone()).or_default().push(OwnerRecord::decode(value).unwrap());
             }
         }
-        self.seats.iter_mut().for_each(|seat| seat.events.extend(events.iter().cloned()));
+        self.nodes.iter_mut().for_each(|index| index.events.extend(events.iter().cloned()));
         response
     }
 
-    fn tell(&mut self, seat: usize, input: ControllerInput) {
-        let (mut fx, Seat { controller, view, .. }) = (Effects::new(), &mut self.seats[seat]);
+    fn send(&mut self, index: usize, input: ControllerInput) {
+        let (mut fx, TestNode { controller, view, .. }) = (Effects::new(), &mut self.nodes[index]);
         controller.handle(self.now, input, view, &mut fx);
-        self.seats[seat].asked.extend(fx.take());
+        self.nodes[index].requests.extend(fx.take());
     }
 
     /// One request of a seat reaches the store, and its answer the seat.
-    fn answer(&mut self, seat: usize) -> bool {
-        let Some(ControllerEffect { id, request }) = self.seats[seat].asked.pop_front() else { return false };
+    fn respond(&mut self, index: usize) -> bool {
+        let Some(ControllerEffect { id, request }) = self.nodes[index].requests.pop_front() else { return false };
         let response = self.apply(&request);
-        self.tell(seat, ControllerInput::Meta { id, response });
+        self.send(index, ControllerInput::Meta { id, response });
         true
     }
 
-    fn event(&mut self, seat: usize) -> bool {
-        let Some(event) = self.seats[seat].events.pop_front() else { return false };
-        self.seats[seat].view.apply(&event.key, event.revision, event.value.as_deref());
-        self.tell(seat, ControllerInput::ViewChanged);
+    fn event(&mut self, index: usize) -> bool {
+        let Some(event) = self.nodes[index].events.pop_front() else { return false };
+        self.nodes[index].view.apply(&event.key, event.revision, event.value.as_deref());
+        self.send(index, ControllerInput::ViewChanged);
         true
     }
 
     /// Time passes, and nobody stands still.
     fn tick(&mut self, by: Duration) {
         let mut left = by;
-        while left > PULSE {
-            self.jump(PULSE);
-            left -= PULSE;
+        while left > TICK {
+            self.jump(TICK);
+            left -= TICK;
         }
         self.jump(left);
     }
@@ -93,27 +93,27 @@ impl World {
     /// Time passes, and everybody stands still meanwhile.
     fn jump(&mut self, by: Duration) {
         self.now.mono = self.now.mono + by;
-        for seat in 0..self.seats.len() {
-            let (mut fx, Seat { controller, view, .. }) = (Effects::new(), &mut self.seats[seat]);
+        for index in 0..self.nodes.len() {
+            let (mut fx, TestNode { controller, view, .. }) = (Effects::new(), &mut self.nodes[index]);
             controller.on_deadline(self.now, view, &mut fx);
-            self.seats[seat].asked.extend(fx.take());
+            self.nodes[index].requests.extend(fx.take());
         }
     }
 
     fn deliver_all(&mut self) {
         loop {
-            let some = (0..self.seats.len()).any(|seat| self.answer(seat) || self.event(seat));
+            let some = (0..self.nodes.len()).any(|index| self.respond(index) || self.event(index));
             if !some {
                 return;
             }
         }
     }
 
-    fn lead(&mut self, seat: usize, term: u64) {
-        let leader = Some(NodeId(seat as u64 + 1));
-        self.tell(seat, ControllerInput::Leadership { leader, term });
-        for peer in (1..=self.seats.len() as u64).filter(|peer| *peer != seat as u64 + 1) {
-            self.tell(seat, ControllerInput::PeerUp { node: NodeId(peer), incarnation: 1 });
+    fn lead(&mut self, index: usize, term: u64) {
+        let leader = Some(NodeId(index as u64 + 1));
+        self.send(index, ControllerInput::Leadership { leader, term });
+        for peer in (1..=self.nodes.len() as u64).filter(|peer| *peer != index as u64 + 1) {
+            self.send(index, ControllerInput::PeerUp { node: NodeId(peer), incarnation: 1 });
         }
     }
 
@@ -121,21 +121,21 @@ impl World {
     fn assign_all(&mut self, bundles: u32) {
         for range in Bundles::even(bundles).ranges() {
             let bundle = (NamespaceName::parse("a/b").unwrap(), range);
-            let request = self.seats[0].view.assign(&bundle, &BTreeMap::new()).unwrap().request;
+            let request = self.nodes[0].view.assign(&bundle, &BTreeMap::new()).unwrap().request;
             self.apply(&request);
             self.deliver_all();
         }
     }
 
     fn alive(&self) -> Vec<u64> {
-        self.seats[0].view.live_nodes().map(|node| node.0).collect()
+        self.nodes[0].view.live_nodes().map(|node| node.0).collect()
     }
 }
 
 #[test]
-fn i1_a_leader_declares_itself_and_those_it_hears_and_a_follower_nobody() {
+fn i1_only_a_leader_declares_nodes_up() {
     let mut world = World::new(3);
-    world.tell(0, ControllerInput::PeerUp { node: NodeId(2), incarnation: 1 });
+    world.send(0, ControllerInput::PeerUp { node: NodeId(2), incarnation: 1 });
     world.deliver_all();
     assert_eq!(world.alive(), [0; 0], "I1");
     world.lead(0, 1);
@@ -144,57 +144,57 @@ fn i1_a_leader_declares_itself_and_those_it_hears_and_a_follower_nobody() {
 }
 
 #[test]
-fn i2_silence_takes_its_time_and_a_refused_connection_none() {
+fn i2_silence_needs_the_timeout_and_a_refused_connection_does_not() {
     let mut world = World::new(3);
     world.lead(0, 1);
     world.deliver_all();
-    world.tell(0, ControllerInput::PeerDown { node: NodeId(3), refused: true });
+    world.send(0, ControllerInput::PeerDown { node: NodeId(3), refused: true });
     world.deliver_all();
     assert_eq!(world.alive(), [1, 2], "I2");
-    world.tell(0, ControllerInput::PeerDown { node: NodeId(2), refused: false });
-    world.tick(SILENCE_MAX - Duration::from_millis(1));
+    world.send(0, ControllerInput::PeerDown { node: NodeId(2), refused: false });
+    world.tick(FAILURE_TIMEOUT - Duration::from_millis(1));
     world.deliver_all();
     assert_eq!(world.alive(), [1, 2]);
-    assert_eq!(world.seats[0].controller.next_deadline(), Some(world.now.mono + Duration::from_millis(1)));
+    assert_eq!(world.nodes[0].controller.next_deadline(), Some(world.now.mono + Duration::from_millis(1)));
     world.tick(Duration::from_millis(1));
     world.deliver_all();
     assert_eq!(world.alive(), [1], "I2");
 }
 
 #[test]
-fn i2_a_new_leader_gives_everybody_the_time_to_be_heard() {
+fn i2_a_new_leader_waits_before_declaring_nodes_down() {
     let mut world = World::new(2);
     world.lead(0, 1);
     world.deliver_all();
     world.tick(Duration::from_secs(60));
-    world.seats[0].asked.clear();
-    world.tell(0, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
-    world.tell(1, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
+    world.nodes[0].requests.clear();
+    world.send(0, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
+    world.send(1, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
     world.deliver_all();
     assert_eq!(world.alive(), [1, 2], "I2");
 }
 
 #[test]
-fn i2_the_silence_of_the_leader_before_counts_for_the_one_that_listened_all_along() {
+fn i2_silence_observed_as_a_follower_counts_after_the_election() {
     let mut world = World::new(3);
     world.lead(0, 1);
     world.deliver_all();
     world.assign_all(6);
     for peer in [1, 3] {
-        world.tell(1, ControllerInput::PeerUp { node: NodeId(peer), incarnation: 1 });
+        world.send(1, ControllerInput::PeerUp { node: NodeId(peer), incarnation: 1 });
     }
     // Node 1 is frozen, and an election is over after as long as a node may be silent.
-    world.tell(0, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
-    world.tick(SILENCE_MAX);
-    world.tell(1, ControllerInput::PeerHeard { node: NodeId(3) });
-    world.tell(1, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
+    world.send(0, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
+    world.tick(FAILURE_TIMEOUT);
+    world.send(1, ControllerInput::PeerActivity { node: NodeId(3) });
+    world.send(1, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
     world.deliver_all();
-    world.tick(LISTENED_MIN - Duration::from_millis(1));
-    world.tell(1, ControllerInput::PeerHeard { node: NodeId(3) });
-    world.tell(1, ControllerInput::ViewChanged);
+    world.tick(OBSERVED_MIN - Duration::from_millis(1));
+    world.send(1, ControllerInput::PeerActivity { node: NodeId(3) });
+    world.send(1, ControllerInput::ViewChanged);
     world.deliver_all();
     assert_eq!(world.alive(), [1, 2, 3], "I2: what was said lies in the sockets of one that was frozen itself");
-    assert_eq!(world.seats[1].controller.next_deadline(), Some(world.now.mono + Duration::from_millis(1)));
+    assert_eq!(world.nodes[1].controller.next_deadline(), Some(world.now.mono + Duration::from_millis(1)));
     world.tick(Duration::from_millis(1));
     world.deliver_all();
     assert_eq!(world.alive(), [2, 3], "I2");
@@ -208,12 +208,12 @@ fn i3_bundles_of_a_dead_node_go_to_the_others_evenly_and_nothing_else_moves() {
     world.lead(0, 1);
     world.deliver_all();
     world.assign_all(12);
-    world.tick(SILENCE_MAX / 2);
+    world.tick(FAILURE_TIMEOUT / 2);
     let before = world.owners.clone();
-    world.tell(0, ControllerInput::PeerDown { node: NodeId(3), refused: true });
-    world.tell(0, ControllerInput::PeerHeard { node: NodeId(2) });
+    world.send(0, ControllerInput::PeerDown { node: NodeId(3), refused: true });
+    world.send(0, ControllerInput::PeerActivity { node: NodeId(2) });
     world.deliver_all();
-    world.tick(SILENCE_MAX / 2);
+    world.tick(FAILURE_TIMEOUT / 2);
     world.deliver_all();
     let mut loads: BTreeMap<u64, usize> = BTreeMap::new();
     for (key, owners) in &world.owners {
@@ -237,10 +237,10 @@ fn a_node_that_started_again_is_replaced() {
     world.write(vec![Write::Put { key: keys::node_key(NodeId(2)), value }]);
     world.deliver_all();
     assert_eq!(world.alive(), [1]);
-    world.tell(0, ControllerInput::PeerUp { node: NodeId(2), incarnation: 2 });
+    world.send(0, ControllerInput::PeerUp { node: NodeId(2), incarnation: 2 });
     world.tick(Duration::from_millis(200));
     world.deliver_all();
-    assert_eq!(world.seats[0].view.alive(NodeId(2)).map(|(incarnation, _)| incarnation), Some(2));
+    assert_eq!(world.nodes[0].view.alive(NodeId(2)).map(|(incarnation, _)| incarnation), Some(2));
 }
 
 proptest! {
@@ -253,16 +253,16 @@ proptest! {
         world.assign_all(6);
         world.lead(1, 1);
         for _ in 0..300 {
-            let seat = usize::try_from(rng.range(0, 1)).unwrap();
+            let index = usize::try_from(rng.range(0, 1)).unwrap();
             match rng.range(0, 7) {
-                0 => world.tell(seat, ControllerInput::PeerDown { node: NodeId(3), refused: true }),
-                1 => world.tell(seat, ControllerInput::PeerUp { node: NodeId(3), incarnation: 1 }),
+                0 => world.send(index, ControllerInput::PeerDown { node: NodeId(3), refused: true }),
+                1 => world.send(index, ControllerInput::PeerUp { node: NodeId(3), incarnation: 1 }),
                 2 => world.tick(Duration::from_millis(rng.range(1, 200))),
-                3 | 4 => { world.answer(seat); }
-                _ => { world.event(seat); }
+                3 | 4 => { world.respond(index); }
+                _ => { world.event(index); }
             }
-            for (seat, peer) in [(0, 2), (1, 1)] {
-                world.tell(seat, ControllerInput::PeerHeard { node: NodeId(peer) });
+            for (index, peer) in [(0, 2), (1, 1)] {
+                world.send(index, ControllerInput::PeerActivity { node: NodeId(peer) });
             }
         }
         for (key, owners) in &world.owners {
@@ -273,37 +273,37 @@ proptest! {
             prop_assert!(stays, "I3: {key} moved from a living owner: {owners:?}");
         }
         // Both lead on, and the region comes to rest: every bundle has a living owner.
-        for seat in 0..2 {
-            world.tell(seat, ControllerInput::PeerUp { node: NodeId(3), incarnation: 1 });
+        for index in 0..2 {
+            world.send(index, ControllerInput::PeerUp { node: NodeId(3), incarnation: 1 });
         }
         for _ in 0..20 {
             world.deliver_all();
             world.tick(Duration::from_millis(110));
-            for (seat, peers) in [(0, [2, 3]), (1, [1, 3])] {
+            for (index, peers) in [(0, [2, 3]), (1, [1, 3])] {
                 for peer in peers {
-                    world.tell(seat, ControllerInput::PeerHeard { node: NodeId(peer) });
+                    world.send(index, ControllerInput::PeerActivity { node: NodeId(peer) });
                 }
             }
         }
         world.deliver_all();
-        prop_assert!(world.seats[0].view.orphans().next().is_none());
+        prop_assert!(world.nodes[0].view.orphans().next().is_none());
     }
 }
 
 #[test]
-fn i2_a_leader_that_stood_still_blames_nobody_before_it_has_listened() {
+fn i2_a_stalled_leader_observes_before_declaring_nodes_down() {
     let mut world = World::new(3);
     world.lead(0, 1);
     world.deliver_all();
     world.assign_all(6);
     let before = world.owners.clone();
     // It wakes up, and the clock is first.
-    world.jump(SILENCE_MAX * 5);
+    world.jump(FAILURE_TIMEOUT * 5);
     world.deliver_all();
-    world.tick(LISTENED_MIN - Duration::from_millis(1));
+    world.tick(OBSERVED_MIN - Duration::from_millis(1));
     world.deliver_all();
     assert_eq!(world.alive(), [1, 2, 3], "I2: what was said lies in its sockets");
-    world.tell(0, ControllerInput::PeerHeard { node: NodeId(2) });
+    world.send(0, ControllerInput::PeerActivity { node: NodeId(2) });
     world.tick(Duration::from_millis(1));
     world.deliver_all();
     assert_eq!(world.alive(), [1, 2], "I2");
@@ -315,17 +315,17 @@ fn i2_a_leader_that_stood_still_blames_nobody_before_it_has_listened() {
 }
 
 #[test]
-fn a_leader_takes_its_verdicts_back_when_it_hears_the_others_on_the_same_connections() {
+fn nodes_are_declared_up_again_when_their_connections_resume() {
     let mut world = World::new(3);
     world.lead(0, 1);
     world.deliver_all();
-    assert_eq!(world.seats[0].view.live_nodes().count(), 3);
-    world.tick(SILENCE_MAX);
+    assert_eq!(world.nodes[0].view.live_nodes().count(), 3);
+    world.tick(FAILURE_TIMEOUT);
     world.deliver_all();
-    assert_eq!(world.seats[0].view.live_nodes().collect::<Vec<_>>(), [NodeId(1)]);
+    assert_eq!(world.nodes[0].view.live_nodes().collect::<Vec<_>>(), [NodeId(1)]);
     for node in [2, 3] {
-        world.tell(0, ControllerInput::PeerHeard { node: NodeId(node) });
+        world.send(0, ControllerInput::PeerActivity { node: NodeId(node) });
     }
     world.deliver_all();
-    assert_eq!(world.seats[0].view.live_nodes().count(), 3);
+    assert_eq!(world.nodes[0].view.live_nodes().count(), 3);
 }

@@ -67,7 +67,7 @@ impl<'a> Chooser<'a> {
 
     /// The node for a bundle of this namespace that is counted nowhere.
     pub(crate) fn choose(&self, namespace: &NamespaceName) -> Option<NodeId> {
-        self.least_loaded(self.fitting(namespace, None))
+        self.least_loaded(self.candidates(namespace, None))
     }
 
     pub(crate) fn least_loaded(&self, nodes: Vec<NodeId>) -> Option<NodeId> {
@@ -75,20 +75,21 @@ impl<'a> Chooser<'a> {
     }
 
     /// The nodes that the rules like best for a bundle of this namespace; `from` is where it is counted now.
-    pub(crate) fn fitting(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
+    pub(crate) fn candidates(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
         let (mut nodes, rules) = (self.view.allowed(namespace), &self.view.rules);
         keep_least(&mut nodes, |node| self.view.is_full(node));
         let Some(group) = rules.groups.get(namespace) else { return nodes };
         let at = |counts: Option<&Counts>, node| counts.and_then(|counts| counts.get(&node)).copied().unwrap_or(0);
-        let beside = |node: &NodeId| {
+        let colocated = |node: &NodeId| {
             let (all, own) = (at(self.groups.get(group), *node), at(self.own.get(namespace), *node));
-            let (rivals, own) = (all.saturating_sub(own), own.saturating_sub(usize::from(from == Some(*node))));
-            (*node, Beside { rivals, own })
+            let (others, own) = (all.saturating_sub(own), own.saturating_sub(usize::from(from == Some(*node))));
+            (*node, Colocated { others, own })
         };
-        let beside: Vec<(NodeId, Beside)> = self.weights.keys().map(beside).collect();
+        let colocated: Vec<(NodeId, Colocated)> = self.weights.keys().map(colocated).collect();
         let members = rules.members.get(group).map_or(1, BTreeSet::len);
-        let by_domain = crowding(&nodes, &beside, members, |node| rules.sites.get(&node).map(|site| &site.domain));
-        let by_node = crowding(&nodes, &beside, members, |node| node);
+        let by_domain =
+            crowding(&nodes, &colocated, members, |node| rules.placements.get(&node).map(|site| &site.domain));
+        let by_node = crowding(&nodes, &colocated, members, |node| node);
         keep_least(&mut nodes, |node| (by_domain.get(&node), by_node.get(&node)));
         nodes
     }
@@ -96,8 +97,8 @@ impl<'a> Chooser<'a> {
 
 /// Bundles in one place: of the other namespaces of the group, and of the namespace itself.
 #[derive(Clone, Copy, Debug, Default)]
-struct Beside {
-    rivals: usize,
+struct Colocated {
+    others: usize,
     own: usize,
 }
 
@@ -105,20 +106,21 @@ struct Beside {
 /// of it.
 fn crowding<P: Ord>(
     nodes: &[NodeId],
-    beside: &[(NodeId, Beside)],
+    colocated: &[(NodeId, Colocated)],
     members: usize,
-    place_of: impl Fn(NodeId) -> P,
+    location_of: impl Fn(NodeId) -> P,
 ) -> BTreeMap<NodeId, (usize, bool)> {
-    let mut places: BTreeMap<P, Beside> = nodes.iter().map(|node| (place_of(*node), Beside::default())).collect();
-    for (node, there) in beside {
-        if let Some(sum) = places.get_mut(&place_of(*node)) {
-            (sum.rivals, sum.own) = (sum.rivals + there.rivals, sum.own + there.own);
+    let mut locations: BTreeMap<P, Colocated> =
+        nodes.iter().map(|node| (location_of(*node), Colocated::default())).collect();
+    for (node, there) in colocated {
+        if let Some(sum) = locations.get_mut(&location_of(*node)) {
+            (sum.others, sum.own) = (sum.others + there.others, sum.own + there.own);
         }
     }
-    let share = (places.len() / members.max(1)).max(1);
+    let share = (locations.len() / members.max(1)).max(1);
     let of = |node: &NodeId| {
-        let here = places.get(&place_of(*node))?;
-        Some((*node, (here.rivals, places.values().filter(|other| other.own > here.own).count() >= share)))
+        let here = locations.get(&location_of(*node))?;
+        Some((*node, (here.others, locations.values().filter(|other| other.own > here.own).count() >= share)))
     };
     nodes.iter().filter_map(of).collect()
 }

@@ -2,7 +2,7 @@
 //!
 //! **Not here**  Closing topics, which the owner does before it lets go of a bundle (`broker`); when to move (`balance`).
 
-use super::{BundleId, Chooser, Held, Owner, View};
+use super::{BundleId, Chooser, Owner, VersionedRecord, View};
 use crate::OwnerRecord;
 use base::{NamespaceName, NodeId};
 use meta_api::{Compare, MetaRequest, Write};
@@ -30,20 +30,20 @@ impl View {
     }
 
     /// Asks the owners that isolation keeps a namespace away from to hand its bundles over. `None` when there are none.
-    pub fn bring_back(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
-        self.hand_over(namespace, None, |node| self.is_astray(namespace, node))
+    pub fn move_misplaced(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
+        self.hand_over(namespace, None, |node| self.is_misplaced(namespace, node))
     }
 
-    /// The namespaces for which [`View::bring_back`] has something to do.
-    pub fn astray(&self) -> BTreeSet<NamespaceName> {
+    /// The namespaces for which [`View::move_misplaced`] has something to do.
+    pub fn misplaced_namespaces(&self) -> BTreeSet<NamespaceName> {
         let served: BTreeSet<(&NamespaceName, NodeId)> =
             self.owners.keys().filter_map(|bundle| Some((&bundle.0, self.served_by(bundle)?))).collect();
-        served.into_iter().filter(|(name, node)| self.is_astray(name, *node)).map(|(name, _)| name.clone()).collect()
+        served.into_iter().filter(|(name, node)| self.is_misplaced(name, *node)).map(|(name, _)| name.clone()).collect()
     }
 
-    fn is_astray(&self, namespace: &NamespaceName, node: NodeId) -> bool {
+    fn is_misplaced(&self, namespace: &NamespaceName, node: NodeId) -> bool {
         let allowed = self.allowed(namespace);
-        !allowed.is_empty() && !allowed.contains(&node) && !self.may_linger(namespace, node)
+        !allowed.is_empty() && !allowed.contains(&node) && !self.may_stay(namespace, node)
     }
 
     /// A bundle that no node may be given is handed to the one that has it.
@@ -57,7 +57,7 @@ impl View {
         let (mut compare, mut writes) = (Vec::new(), Vec::new());
         for (bundle, held) in self.owners.iter().filter(|(bundle, _)| bundle.0 == *namespace) {
             let stays = held.record.moving_to.is_some() || !gives(held.record.node);
-            if stays || self.owner(bundle) == Owner::Nobody {
+            if stays || self.owner(bundle) == Owner::Unowned {
                 continue;
             }
             chooser.remove(bundle, held.record.node);
@@ -73,8 +73,8 @@ impl View {
 
     /// Whether a bundle of the namespace is being handed over.
     pub fn is_unloading(&self, namespace: &NamespaceName) -> bool {
-        let moves = |(bundle, held): (&BundleId, &Held<OwnerRecord>)| {
-            bundle.0 == *namespace && held.record.moving_to.is_some() && self.owner(bundle) != Owner::Nobody
+        let moves = |(bundle, held): (&BundleId, &VersionedRecord<OwnerRecord>)| {
+            bundle.0 == *namespace && held.record.moving_to.is_some() && self.owner(bundle) != Owner::Unowned
         };
         self.owners.iter().any(moves)
     }
@@ -82,14 +82,14 @@ impl View {
     /// Whether a bundle is being handed over.
     pub fn is_moving(&self, bundle: &BundleId) -> bool {
         let moves = self.owners.get(bundle).is_some_and(|held| held.record.moving_to.is_some());
-        moves && self.owner(bundle) != Owner::Nobody
+        moves && self.owner(bundle) != Owner::Unowned
     }
 
     /// Asks the owner of a bundle to hand it to a node that is alive and not draining. `None` when it cannot move there: nobody
     /// serves it, it moves already, or it is there.
     pub fn move_bundle(&self, bundle: &BundleId, to: NodeId) -> Option<MetaRequest> {
         let held = self.owners.get(bundle).filter(|held| held.record.moving_to.is_none() && held.record.node != to)?;
-        if self.owner(bundle) == Owner::Nobody || !self.open_nodes().any(|node| node == to) {
+        if self.owner(bundle) == Owner::Unowned || !self.open_nodes().any(|node| node == to) {
             return None;
         }
         let key = keys::owner_key(&bundle.0, bundle.1);
@@ -106,7 +106,7 @@ impl View {
         let Some(held) = self.owners.get(bundle) else {
             return Some(OwnerChange { compare: vec![Compare::Absent { key }], writes: Vec::new() });
         };
-        let Owner::Us { moving_to: None, version, epoch } = self.owner(bundle) else { return None };
+        let Owner::Local { moving_to: None, version, epoch } = self.owner(bundle) else { return None };
         let mut change = OwnerChange {
             compare: vec![Compare::Version { key: key.clone(), version }],
             writes: vec![Write::Delete { key }],
@@ -115,8 +115,8 @@ impl View {
         chooser.remove(bundle, self.me);
         for (at, part) in parts.iter().enumerate() {
             let least = if at == 0 || !spread { None } else { chooser.choose(&bundle.0) };
-            let taker = least.and_then(|node| Some((node, self.alive(node)?)));
-            let (node, incarnation) = match taker {
+            let target = least.and_then(|node| Some((node, self.alive(node)?)));
+            let (node, incarnation) = match target {
                 Some((node, (incarnation, alive))) if node != self.me => {
                     let lives = Compare::Version { key: keys::alive_key(node), version: alive };
                     if !change.compare.contains(&lives) {

@@ -7,7 +7,7 @@
 //! **Not here**  Which of the allowed nodes is taken (`chooser`), where copies go (`copies`).
 
 use super::{BundleId, View};
-use crate::{Isolation, Pool, Role};
+use crate::{CompiledPolicy, Isolation, IsolationRole};
 use base::{NamespaceName, NodeId, TenantName};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{BookieAffinity, BundleRange, FailureDomains, LocalPolicies, Racks, ResourceQuota, UnloadScope};
@@ -17,7 +17,7 @@ pub(super) type Group = (TenantName, String);
 
 /// A record of the whole region that says where things go.
 #[derive(Clone, Debug)]
-pub enum Rule {
+pub enum PlacementRule {
     Isolation(Isolation),
     Domains(FailureDomains),
     Racks(Racks),
@@ -30,19 +30,19 @@ pub(super) struct Rules {
     isolation: Isolation,
     domains: FailureDomains,
     racks: Racks,
-    usual: ResourceQuota,
+    default_quota: ResourceQuota,
     quotas: BTreeMap<NamespaceName, BTreeMap<BundleRange, ResourceQuota>>,
     pub(super) groups: BTreeMap<NamespaceName, Group>,
     pub(super) members: BTreeMap<Group, BTreeSet<NamespaceName>>,
     pub(super) affinities: BTreeMap<NamespaceName, BookieAffinity>,
-    pub(super) sites: BTreeMap<NodeId, Site>,
+    pub(super) placements: BTreeMap<NodeId, NodePlacement>,
 }
 
 /// What the rules say of one node.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Site {
+pub(super) struct NodePlacement {
     /// By the names of isolation policies.
-    roles: BTreeMap<String, Role>,
+    roles: BTreeMap<String, IsolationRole>,
     /// Its failure domain, or else its zone, or nothing.
     pub(super) domain: String,
     /// Its rack, or else the zone that it names itself.
@@ -52,15 +52,15 @@ pub(super) struct Site {
 
 impl View {
     /// Takes a record of the region over.
-    pub fn set_rule(&mut self, rule: Rule) {
+    pub fn set_rule(&mut self, rule: PlacementRule) {
         match rule {
-            Rule::Isolation(isolation) => self.rules.isolation = isolation,
-            Rule::Domains(domains) => self.rules.domains = domains,
-            Rule::Racks(racks) => self.rules.racks = racks,
-            Rule::Quota(usual) => self.rules.usual = usual,
+            PlacementRule::Isolation(isolation) => self.rules.isolation = isolation,
+            PlacementRule::Domains(domains) => self.rules.domains = domains,
+            PlacementRule::Racks(racks) => self.rules.racks = racks,
+            PlacementRule::Quota(quota) => self.rules.default_quota = quota,
         }
         for node in self.nodes.keys().copied().collect::<Vec<_>>() {
-            self.find_site(node);
+            self.update_placement(node);
         }
     }
 
@@ -89,53 +89,59 @@ impl View {
     }
 
     /// The node's record changed, or a rule.
-    pub(super) fn find_site(&mut self, node: NodeId) {
-        self.rules.sites.remove(&node);
+    pub(super) fn update_placement(&mut self, node: NodeId) {
+        self.rules.placements.remove(&node);
         let Some(record) = self.node(node) else { return };
         let Rules { isolation, domains, racks, .. } = &*self.rules;
-        let role = |(name, pool): (&str, &Pool)| pool.role(record.name()).map(|role| (name.to_owned(), role));
+        let role = |(name, pool): (&str, &CompiledPolicy)| pool.role(record.name()).map(|role| (name.to_owned(), role));
         let racked = racks.iter().find_map(|(group, bookies)| {
             bookies.iter().find(|(name, _)| record.is_named(name)).map(|(_, info)| (group, info))
         });
         let rack = racked.and_then(|(_, info)| info.rack.as_deref()).map(|rack| rack.trim_matches('/').to_owned());
         let zone = rack.filter(|rack| !rack.is_empty()).or_else(|| record.zone.clone());
         let domain = domains.iter().find(|(_, domain)| domain.brokers.iter().any(|name| record.is_named(name)));
-        let site = Site {
-            roles: isolation.pools().filter_map(role).collect(),
+        let placement = NodePlacement {
+            roles: isolation.policies().filter_map(role).collect(),
             domain: domain.map(|(name, _)| name).or(zone.as_ref()).cloned().unwrap_or_default(),
             zone,
             bookie_group: racked.map(|(group, _)| group.clone()),
         };
-        self.rules.sites.insert(node, site);
+        self.rules.placements.insert(node, placement);
     }
 
     /// Whether any bundle is told where to be.
     pub(crate) fn has_rules(&self) -> bool {
-        self.rules.isolation.pools().next().is_some() || !self.rules.groups.is_empty()
+        self.rules.isolation.policies().next().is_some() || !self.rules.groups.is_empty()
     }
 
     /// The open nodes that may be given bundles of a namespace (I6).
     pub fn allowed(&self, namespace: &NamespaceName) -> Vec<NodeId> {
-        let Some((name, pool)) = self.rules.isolation.pool_of(namespace) else {
+        let Some((name, pool)) = self.rules.isolation.policy_of(namespace) else {
             return self.open_nodes().filter(|node| self.reserved_by(*node).is_none()).collect();
         };
-        let role = |node: NodeId| self.rules.sites.get(&node).and_then(|site| site.roles.get(name)).copied();
-        let able = self.open_nodes().filter(|node| role(*node) == Some(Role::Primary) && !self.is_full(*node)).count();
+        let role =
+            |node: NodeId| self.rules.placements.get(&node).and_then(|placement| placement.roles.get(name)).copied();
+        let able = self
+            .open_nodes()
+            .filter(|node| role(*node) == Some(IsolationRole::Primary) && !self.is_full(*node))
+            .count();
         let too_few = able < pool.policy.auto_failover_policy.number("min_limit").unwrap_or(1);
-        self.open_nodes().filter(|node| role(*node).is_some_and(|role| role == Role::Primary || too_few)).collect()
+        self.open_nodes()
+            .filter(|node| role(*node).is_some_and(|role| role == IsolationRole::Primary || too_few))
+            .collect()
     }
 
     /// The first policy that has this node as a primary one.
     fn reserved_by(&self, node: NodeId) -> Option<&str> {
-        let roles = &self.rules.sites.get(&node)?.roles;
-        roles.iter().find(|(_, role)| **role == Role::Primary).map(|(name, _)| name.as_str())
+        let roles = &self.rules.placements.get(&node)?.roles;
+        roles.iter().find(|(_, role)| **role == IsolationRole::Primary).map(|(name, _)| name.as_str())
     }
 
     /// Whether the policy that keeps a namespace off this node leaves bundles where they are.
-    pub(crate) fn may_linger(&self, namespace: &NamespaceName, node: NodeId) -> bool {
+    pub(crate) fn may_stay(&self, namespace: &NamespaceName, node: NodeId) -> bool {
         let (isolation, reserving) = (&self.rules.isolation, self.reserved_by(node));
         let pool =
-            isolation.pool_of(namespace).or_else(|| isolation.pools().find(|(name, _)| Some(*name) == reserving));
+            isolation.policy_of(namespace).or_else(|| isolation.policies().find(|(name, _)| Some(*name) == reserving));
         pool.is_some_and(|(_, pool)| pool.policy.unload_scope == Some(UnloadScope::None))
     }
 
@@ -143,7 +149,7 @@ impl View {
     pub(crate) fn weight(&self, bundle: &BundleId) -> usize {
         let Some(quota) = self.rules.quotas.get(&bundle.0).and_then(|quotas| quotas.get(&bundle.1)) else { return 1 };
         let load = self.served_by(bundle).and_then(|node| self.load(node));
-        let measured = load.is_some_and(|load| load.bundles.iter().any(|(said, _)| said == bundle));
-        if quota.dynamic && measured { 1 } else { quota.weight(&self.rules.usual) }
+        let measured = load.is_some_and(|load| load.bundles.iter().any(|(reported, _)| reported == bundle));
+        if quota.dynamic && measured { 1 } else { quota.weight(&self.rules.default_quota) }
     }
 }

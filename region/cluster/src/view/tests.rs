@@ -32,7 +32,7 @@ fn join(store: &mut MetaState, views: &mut [&mut View], node: u64) {
 }
 
 #[test]
-fn i1_i3_bundles_go_to_the_node_that_serves_the_fewest_and_back_to_nobody_with_its_death() {
+fn i1_i3_bundles_go_to_the_least_loaded_node_and_are_orphaned_when_it_dies() {
     let (mut store, mut one, mut two) = (MetaState::new(), View::new(NodeId(1), 1), View::new(NodeId(2), 1));
     assert_eq!(one.assign(&bundle(0), &BTreeMap::new()), None, "no node is alive yet");
     join(&mut store, &mut [&mut one, &mut two], 1);
@@ -41,13 +41,13 @@ fn i1_i3_bundles_go_to_the_node_that_serves_the_fewest_and_back_to_nobody_with_i
         let request = one.assign(&bundle(lower), &BTreeMap::new()).unwrap().request;
         assert!(matches!(apply(&mut store, &mut [&mut one, &mut two], &request), MetaResponse::Committed { .. }));
     }
-    assert_eq!((one.ours().count(), two.ours().count()), (2, 2));
-    assert!(matches!(one.owner(&bundle(0)), Owner::Us { epoch: 1, .. }));
-    assert_eq!(two.owner(&bundle(0)), Owner::By(NodeId(1)));
+    assert_eq!((one.owned_bundles().count(), two.owned_bundles().count()), (2, 2));
+    assert!(matches!(one.owner(&bundle(0)), Owner::Local { epoch: 1, .. }));
+    assert_eq!(two.owner(&bundle(0)), Owner::Remote(NodeId(1)));
     let down =
         MetaRequest::Txn { compare: Vec::new(), writes: vec![Write::Delete { key: keys::alive_key(NodeId(1)) }] };
     apply(&mut store, &mut [&mut one, &mut two], &down);
-    assert_eq!((one.owner(&bundle(0)), two.owner(&bundle(0))), (Owner::Nobody, Owner::Nobody), "I1");
+    assert_eq!((one.owner(&bundle(0)), two.owner(&bundle(0))), (Owner::Unowned, Owner::Unowned), "I1");
     assert_eq!(two.orphans().count(), 2);
     let taken = two.assign(&bundle(0), &BTreeMap::new()).unwrap();
     assert_eq!((taken.record.node, taken.record.epoch), (NodeId(2), 2), "I3");
@@ -55,18 +55,18 @@ fn i1_i3_bundles_go_to_the_node_that_serves_the_fewest_and_back_to_nobody_with_i
 }
 
 #[test]
-fn an_assignment_made_on_a_stale_picture_is_refused() {
+fn an_assignment_from_a_stale_view_conflicts() {
     let (mut store, mut one, mut two) = (MetaState::new(), View::new(NodeId(1), 1), View::new(NodeId(2), 1));
     join(&mut store, &mut [&mut one, &mut two], 1);
     join(&mut store, &mut [&mut one, &mut two], 2);
-    let (left, right) = (one.give(&bundle(0), NodeId(1)).unwrap(), two.give(&bundle(0), NodeId(2)).unwrap());
+    let (left, right) = (one.assign_to(&bundle(0), NodeId(1)).unwrap(), two.assign_to(&bundle(0), NodeId(2)).unwrap());
     assert!(matches!(apply(&mut store, &mut [&mut one], &left.request), MetaResponse::Committed { .. }));
     assert!(matches!(apply(&mut store, &mut [&mut one], &right.request), MetaResponse::Conflict { index: 0, .. }));
     // Its own answer goes in before the event: the event then changes nothing (I2).
     let version = one.guard(&bundle(0)).unwrap();
     assert!(matches!(version, meta_api::Compare::Version { .. }));
     let key = keys::owner_key(&bundle(0).0, bundle(0).1);
-    assert_eq!(one.apply(&key, 1, None), ViewChange::Nothing, "I2");
+    assert_eq!(one.apply(&key, 1, None), ViewChange::Unchanged, "I2");
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn a_draining_node_gets_nothing_and_gives_up_what_it_has() {
     assert_eq!(one.assign(&bundle(1), &BTreeMap::new()), None);
     let release = one.release(&bundle(0)).unwrap();
     apply(&mut store, &mut [&mut one], &release);
-    assert_eq!(one.owner(&bundle(0)), Owner::Nobody);
+    assert_eq!(one.owner(&bundle(0)), Owner::Unowned);
 }
 
 #[test]
@@ -90,11 +90,15 @@ fn i4_a_node_without_a_majority_owns_and_assigns_nothing_until_it_is_back() {
     join(&mut store, &mut [&mut one], 1);
     let request = one.assign(&bundle(0), &BTreeMap::new()).unwrap().request;
     apply(&mut store, &mut [&mut one], &request);
-    assert!(one.set_apart(true) && !one.set_apart(true), "said once");
-    assert_eq!((one.owner(&bundle(0)), one.guard(&bundle(0)), one.ours().count()), (Owner::Nobody, None, 0), "I4");
+    assert!(one.set_isolated(true) && !one.set_isolated(true), "said once");
+    assert_eq!(
+        (one.owner(&bundle(0)), one.guard(&bundle(0)), one.owned_bundles().count()),
+        (Owner::Unowned, None, 0),
+        "I4"
+    );
     assert_eq!(one.assign(&bundle(1), &BTreeMap::new()), None, "I4");
-    assert!(one.set_apart(false));
-    assert!(matches!(one.owner(&bundle(0)), Owner::Us { epoch: 1, .. }));
+    assert!(one.set_isolated(false));
+    assert!(matches!(one.owner(&bundle(0)), Owner::Local { epoch: 1, .. }));
 }
 
 #[test]
@@ -116,35 +120,35 @@ fn a_namespace_is_unloaded_by_asking_the_owners_of_its_bundles_and_of_no_others(
     let mut handed = 0;
     for bundle in [bundle(0), bundle(1), bundle(2)] {
         for view in [&one.clone(), &two.clone()] {
-            let Owner::Us { moving_to: Some(to), .. } = view.owner(&bundle) else { continue };
-            let request = view.give(&bundle, to).unwrap().request;
+            let Owner::Local { moving_to: Some(to), .. } = view.owner(&bundle) else { continue };
+            let request = view.assign_to(&bundle, to).unwrap().request;
             assert!(matches!(apply(&mut store, &mut [&mut one, &mut two], &request), MetaResponse::Committed { .. }));
             handed += 1;
         }
     }
     assert_eq!(handed, 3);
     assert!(!one.is_unloading(&namespace));
-    assert_eq!((one.ours().count(), two.ours().count()), (2, 2), "loads stay even");
+    assert_eq!((one.owned_bundles().count(), two.owned_bundles().count()), (2, 2), "loads stay even");
     let request = one.gather(&namespace).unwrap();
     apply(&mut store, &mut [&mut one, &mut two], &request);
     assert_eq!(one.gather(&namespace), None, "it is under way");
     for bundle in [bundle(0), bundle(1), bundle(2)] {
-        if let Owner::Us { moving_to, .. } = two.owner(&bundle) {
+        if let Owner::Local { moving_to, .. } = two.owner(&bundle) {
             assert_eq!(moving_to, Some(NodeId(1)), "{bundle:?}");
         }
     }
 }
 
 #[test]
-fn i5_a_divided_bundle_has_owners_again_in_the_same_transaction_and_its_old_guard_fails() {
+fn i5_a_split_assigns_its_parts_atomically_and_the_old_guard_fails() {
     for spread in [false, true] {
         let (mut store, mut one, mut two) = (MetaState::new(), View::new(NodeId(1), 1), View::new(NodeId(2), 1));
         join(&mut store, &mut [&mut one, &mut two], 1);
         join(&mut store, &mut [&mut one, &mut two], 2);
         let whole = (NamespaceName::parse("a/b").unwrap(), BundleRange { lower: 0, upper: 90 });
         let parts = whole.1.parts(&[30, 60]);
-        let nobodys = one.split(&whole, &parts, spread).unwrap();
-        assert!(nobodys.writes.is_empty(), "who has no owner is divided without one: {nobodys:?}");
+        let unowned = one.split(&whole, &parts, spread).unwrap();
+        assert!(unowned.writes.is_empty(), "who has no owner is divided without one: {unowned:?}");
         let request = one.assign(&whole, &BTreeMap::new()).unwrap().request;
         apply(&mut store, &mut [&mut one, &mut two], &request);
         assert_eq!(two.split(&whole, &parts, spread), None, "only the owner divides it");
@@ -153,10 +157,10 @@ fn i5_a_divided_bundle_has_owners_again_in_the_same_transaction_and_its_old_guar
         let request = MetaRequest::Txn { compare: change.compare, writes: change.writes };
         assert!(matches!(apply(&mut store, &mut [&mut one, &mut two], &request), MetaResponse::Committed { .. }), "I5");
         let owners: Vec<Owner> = parts.iter().map(|part| two.owner(&(whole.0.clone(), *part))).collect();
-        let (first, us) = (Owner::By(NodeId(1)), |owner: &Owner| matches!(owner, Owner::Us { epoch: 2, .. }));
+        let (first, us) = (Owner::Remote(NodeId(1)), |owner: &Owner| matches!(owner, Owner::Local { epoch: 2, .. }));
         assert_eq!(owners[0], first);
         assert_eq!(owners[1..].iter().filter(|owner| us(owner)).count(), usize::from(spread), "{owners:?}");
-        assert_eq!(one.owner(&whole), Owner::Nobody);
+        assert_eq!(one.owner(&whole), Owner::Unowned);
         let late = MetaRequest::Txn { compare: vec![guard], writes: Vec::new() };
         assert!(matches!(store.apply(&late).0, MetaResponse::Conflict { .. }));
     }

@@ -23,7 +23,7 @@ fn any_request() -> impl Strategy<Value = MetaRequest> {
 
 proptest! {
     #[test]
-    fn i1_a_view_gives_what_stood_when_it_was_made(
+    fn i1_a_view_yields_the_state_as_of_its_creation(
         first in prop::collection::vec(any_request(), 0..20),
         later in prop::collection::vec((any_request(), any::<bool>()), 0..20),
         items_max in 1usize..6,
@@ -33,13 +33,13 @@ proptest! {
         let (stood, mut view) = (state.to_snapshot(), FrozenView::new(&state));
         let mut read = BytesMut::new();
         for (request, reads) in &later {
-            view.keep(&state, request);
+            view.preserve(&state, request);
             state.apply(request);
             if *reads {
-                view.read_on(&state, items_max, &mut read);
+                view.read_next(&state, items_max, &mut read);
             }
         }
-        while !view.read_on(&state, items_max, &mut read) {}
+        while !view.read_next(&state, items_max, &mut read) {}
         prop_assert_eq!(read.freeze(), stood.clone(), "FrozenView I1");
         prop_assert_eq!(view.snapshot_bytes(), stood.len() as u64);
     }

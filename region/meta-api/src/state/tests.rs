@@ -44,7 +44,7 @@ fn a_put_is_readable_at_the_revision_of_its_commit() {
 }
 
 #[test]
-fn a_failed_condition_changes_nothing_and_names_what_stands_there() {
+fn a_failed_condition_changes_nothing_and_returns_the_actual_value() {
     let mut state = state_of(&[("a", "1"), ("d/x", "2")]);
     let before = state.clone();
     let writes = || vec![put("b", "9"), delete("a")];

@@ -52,16 +52,16 @@ proptest! {
 }
 
 #[test]
-fn only_a_sole_voter_that_has_led_and_expects_no_other_decides_alone() {
+fn a_sole_leader_has_led_and_has_no_pending_voter_change() {
     let mut applied = Applied { last: Some(log_id(1, 2)), ..Applied::default() };
-    assert!(!applied.decides_alone(1), "no membership yet");
+    assert!(!applied.is_sole_leader(1), "no membership yet");
     applied.set_membership(voters(vec![BTreeSet::from([1])]));
-    assert!(applied.decides_alone(1) && !applied.decides_alone(2));
+    assert!(applied.is_sole_leader(1) && !applied.is_sole_leader(2));
     applied.expect_other_voters();
-    assert!(!applied.decides_alone(1), "another set of voters may be in its log");
+    assert!(!applied.is_sole_leader(1), "another set of voters may be in its log");
     applied.set_membership(voters(vec![BTreeSet::from([1]), BTreeSet::from([1, 2])]));
-    assert!(!applied.decides_alone(1));
+    assert!(!applied.is_sole_leader(1));
     applied.set_membership(voters(vec![BTreeSet::from([1])]));
     applied.last = Some(log_id(2, 3));
-    assert!(!applied.decides_alone(1), "what node 2 committed last may not be applied yet");
+    assert!(!applied.is_sole_leader(1), "what node 2 committed last may not be applied yet");
 }

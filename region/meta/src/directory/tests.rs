@@ -12,7 +12,7 @@ const OPTIONS: FileOptions =
     FileOptions { ahead_bytes: 4096, rewrite_bytes_min: 4096, file_bytes_max: 1 << 20, ..FileOptions::PRODUCTION };
 
 fn open(dir: &Path, node: u64) -> Result<(LogStore, StateMachine), OpenError> {
-    open_directory(dir, node, OPTIONS, Others::None, &FatalSwitch::new(|cause| panic!("unexpected: {cause}")))
+    open_directory(dir, node, OPTIONS, Peers::None, &FatalSwitch::new(|cause| panic!("unexpected: {cause}")))
 }
 
 fn blank(index: u64) -> Entry {
@@ -32,7 +32,7 @@ async fn used_directory() -> (TempDir, PathBuf) {
     (dir, path)
 }
 
-fn refusal(path: &Path) -> String {
+fn open_error(path: &Path) -> String {
     open(path, 1).expect_err("refused").to_string()
 }
 
@@ -49,16 +49,16 @@ async fn a_used_directory_opens_again_with_all_that_it_held() {
 async fn a_missing_log_is_damage_and_not_a_new_node() {
     let (_dir, path) = used_directory().await;
     std::fs::remove_file(path.join(LOG_FILE)).unwrap();
-    assert!(refusal(&path).contains("the file is missing"));
+    assert!(open_error(&path).contains("the file is missing"));
     std::fs::remove_file(path.join(SNAPSHOT_FILE)).unwrap();
-    assert!(refusal(&path).contains("the file is missing"), "the identity alone tells that there was a log");
+    assert!(open_error(&path).contains("the file is missing"), "the identity alone tells that there was a log");
 }
 
 #[tokio::test]
 async fn a_missing_snapshot_is_damage_once_the_log_relies_on_it() {
     let (_dir, path) = used_directory().await;
     std::fs::remove_file(path.join(SNAPSHOT_FILE)).unwrap();
-    assert!(refusal(&path).contains("no snapshot holds what came before"));
+    assert!(open_error(&path).contains("no snapshot holds what came before"));
 }
 
 #[tokio::test]
@@ -74,7 +74,7 @@ async fn a_damaged_snapshot_is_refused_at_every_byte() {
         std::fs::write(&file, &bytes[..index]).unwrap();
         assert!(Snapshots::open(&file, OPTIONS).is_err(), "cut to {index}");
     }
-    assert!(refusal(&path).contains(file.to_str().unwrap()));
+    assert!(open_error(&path).contains(file.to_str().unwrap()));
 }
 
 #[tokio::test]
@@ -88,7 +88,7 @@ async fn another_nodes_directory_is_refused() {
 async fn files_of_two_directories_do_not_mix() {
     let ((_dir_a, a), (_dir_b, b)) = (used_directory().await, used_directory().await);
     std::fs::copy(a.join(LOG_FILE), b.join(LOG_FILE)).unwrap();
-    assert!(refusal(&b).contains("not written by the same node"));
+    assert!(open_error(&b).contains("not written by the same node"));
 }
 
 #[tokio::test]
@@ -97,7 +97,7 @@ async fn a_damaged_identity_is_refused_and_a_missing_one_is_written_again() {
     let file = path.join(IDENTITY_FILE);
     let bytes = std::fs::read(&file).unwrap();
     std::fs::write(&file, b"{").unwrap();
-    assert!(refusal(&path).contains("identity"));
+    assert!(open_error(&path).contains("identity"));
     std::fs::remove_file(&file).unwrap();
     drop(open(&path, 1).unwrap());
     assert_eq!(std::fs::read(&file).unwrap(), bytes);

@@ -1,12 +1,12 @@
 //! openraft's own suite on the real files, and every point at which a process or a machine may die.
 
-mod deaths;
+mod crashes;
 mod kill_points;
 mod suite;
 
 use super::*;
 use crate::directory::{LOG_FILE, SNAPSHOT_FILE, open_directory};
-use crate::found_log::Others;
+use crate::log_recovery::Peers;
 use crate::raft_types::WriteBatch;
 use crate::state_machine::StateMachine;
 use openraft::storage::{RaftLogStorageExt as _, RaftStateMachine as _};
@@ -24,14 +24,14 @@ pub(super) fn no_fatal() -> FatalSwitch {
 
 /// A log that is purged when it is asked to, whether a snapshot covers it or not.
 pub(super) fn open(dir: &Path, options: FileOptions) -> (LogStore, StateMachine) {
-    let (mut log, machine) = open_directory(dir, 1, options, Others::None, &no_fatal()).unwrap();
-    log.covered = Covered::everything();
+    let (mut log, machine) = open_directory(dir, 1, options, Peers::None, &no_fatal()).unwrap();
+    log.covered = SnapshotCoverage::everything();
     (log, machine)
 }
 
 /// The same for the log alone.
 pub(super) fn open_log(path: &Path, options: FileOptions, fatal: FatalSwitch) -> LogStore {
-    LogStore::start(FoundLog::read(path, options).unwrap(), Covered::everything(), fatal).unwrap()
+    LogStore::start(RecoveredLog::read(path, options).unwrap(), SnapshotCoverage::everything(), fatal).unwrap()
 }
 
 pub(super) fn log_id(term: u64, index: u64) -> LogId {
@@ -91,7 +91,7 @@ fn sync_or_fail(file: &std::fs::File) -> std::io::Result<()> {
 }
 
 #[tokio::test]
-async fn a_failed_sync_is_fatal_whatever_the_system_says_and_nobody_tries_again() {
+async fn a_failed_fsync_is_fatal_for_any_error_and_is_never_retried() {
     let dir = tempfile::tempdir().unwrap();
     drop(open(dir.path(), SMALL));
     let (tripped, cause) = oneshot::channel();
@@ -120,7 +120,7 @@ async fn a_failed_snapshot_is_fatal_and_the_one_before_and_the_log_stay() {
         drop((log, machine));
         let (tripped, mut cause) = oneshot::channel();
         let fatal = FatalSwitch::new(move |cause| drop(tripped.send(cause)));
-        let (mut log, mut machine) = open_directory(dir.path(), 1, SMALL, Others::None, &fatal).unwrap();
+        let (mut log, mut machine) = open_directory(dir.path(), 1, SMALL, Peers::None, &fatal).unwrap();
         machine.apply(entries[4..].to_vec()).await.unwrap();
         let path = dir.path().join(SNAPSHOT_FILE);
         let kept = std::fs::read(&path).unwrap();

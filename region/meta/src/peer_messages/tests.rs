@@ -39,9 +39,9 @@ fn requests() -> Vec<PeerRequest> {
         PeerRequest::ReadIndex,
         PeerRequest::Change(MemberChange::Promote(NodeId(9))),
         PeerRequest::Membership,
-        PeerRequest::HasRoom,
+        PeerRequest::HasSpace,
         PeerRequest::Read(MetaRequest::Get { key: "/a".to_owned() }),
-        PeerRequest::Piece(Piece {
+        PeerRequest::Chunk(RequestChunk {
             from: NodeId(9),
             number: 5,
             leader: Some(vote),
@@ -49,7 +49,7 @@ fn requests() -> Vec<PeerRequest> {
             total: 301,
             bytes: Bytes::from_static(b"p"),
         }),
-        PeerRequest::Testimony,
+        PeerRequest::PreVote,
     ]
 }
 
@@ -61,19 +61,19 @@ fn responses() -> Vec<PeerResponse> {
         PeerResponse::Vote(VoteResponse { vote, vote_granted: true, last_log_id: None }),
         PeerResponse::Snapshot(InstallSnapshotResponse { vote }),
         PeerResponse::Write(vec![
-            WriteOutcome::Answered(MetaResponse::Conflict { index: 0, actual }),
+            WriteOutcome::Completed(MetaResponse::Conflict { index: 0, actual }),
             WriteOutcome::NotProposed,
         ]),
         PeerResponse::ReadIndex(Some(log_id(4))),
         PeerResponse::Change(Err(MemberError::Behind { node: NodeId(9), entries: 1000 })),
         PeerResponse::Membership(membership()),
         PeerResponse::NotLeader,
-        PeerResponse::HasRoom(true),
+        PeerResponse::HasSpace(true),
         PeerResponse::Read(MetaResponse::Value(None)),
-        PeerResponse::PieceTaken,
-        PeerResponse::Testimony(Testimony {
+        PeerResponse::ChunkAck,
+        PeerResponse::PreVote(PreVoteResponse {
             term: 3,
-            misses: Some(NodeId(2)),
+            lost_leader: Some(NodeId(2)),
             last_log: Some(log_id(4)),
             could_lead: true,
         }),

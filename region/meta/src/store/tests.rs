@@ -37,8 +37,8 @@ async fn a_node_whose_raft_ends_says_why_and_ends() {
     let store = MetaStore::open(dir.path(), MetaOptions::single(NodeId(1)), |cause| drop(tripped.send(cause))).await;
     let store = store.unwrap();
     // Nobody writes here, so nobody else would notice.
-    let answer = store.handle().answer_peer(snapshot(1000, b"no state".to_vec())).await;
-    assert!(answer.is_err());
+    let response = store.handle().handle_peer_request(snapshot(1000, b"no state".to_vec())).await;
+    assert!(response.is_err());
     let cause = cause.await.unwrap().to_string();
     assert!(cause.contains("raft node of the metadata store stopped") && cause.contains("snapshot"), "{cause}");
     store.close().await;
@@ -50,9 +50,9 @@ fn allocate_unless_full(_: &File, _: u64) -> io::Result<()> {
     if DISK_IS_FULL.load(Ordering::Relaxed) { Err(io::ErrorKind::StorageFull.into()) } else { Ok(()) }
 }
 
-struct Nobody;
+struct NoPeers;
 
-impl PeerTransport for Nobody {
+impl PeerTransport for NoPeers {
     fn exchange(&self, to: NodeId, _request: PeerRequest) -> PeerFuture<'_> {
         Box::pin(async move { Err(PeerError::not_sent(to, "nobody is there")) })
     }
@@ -80,16 +80,16 @@ async fn snapshots_wait_for_space_and_the_node_lives() {
     state.apply(&put("/b"));
     let state = state.to_snapshot().to_vec();
     let options =
-        MetaOptions { start: Start::Join, transport: Some(Arc::new(Nobody)), ..MetaOptions::single(NodeId(1)) };
+        MetaOptions { start: Start::Join, transport: Some(Arc::new(NoPeers)), ..MetaOptions::single(NodeId(1)) };
     let store = MetaStore::open_with(dir.path(), options, files, fatal).await.unwrap();
     let handle = store.handle();
     for _again in 0..2 {
-        let refused = handle.answer_peer(snapshot(1000, state.clone())).await.unwrap_err();
+        let refused = handle.handle_peer_request(snapshot(1000, state.clone())).await.unwrap_err();
         assert!(refused.reason.contains("free some space"), "{refused}");
         assert!(is_running(&handle) && handle.metrics().keys == 0);
     }
     DISK_IS_FULL.store(false, Ordering::Relaxed);
-    handle.answer_peer(snapshot(1000, state)).await.unwrap();
+    handle.handle_peer_request(snapshot(1000, state)).await.unwrap();
     assert_eq!(handle.metrics().keys, 1);
     store.close().await;
 }

@@ -58,7 +58,7 @@ pub(crate) struct LogFile {
     /// Length of the file: groups, then zeros.
     allocated: u64,
     /// The part of that length which an fsync has confirmed.
-    lasting: u64,
+    durable_len: u64,
     /// Bytes of the last write; the next one is likely to need as many.
     last_write: u64,
     next_seq: u64,
@@ -68,17 +68,17 @@ pub(crate) struct LogFile {
 
 /// A log as found on disk.
 #[derive(Debug)]
-pub(crate) struct Opened {
+pub(crate) struct OpenedLog {
     pub(crate) file: LogFile,
     /// What the groups hold, oldest first.
-    pub(crate) records: Vec<FoundRecord>,
+    pub(crate) records: Vec<StoredRecord>,
     /// Bytes that were cut from the end because no fsync had confirmed them.
     pub(crate) torn_bytes: u64,
 }
 
 /// A record as it stands in the file.
 #[derive(Debug)]
-pub(crate) struct FoundRecord {
+pub(crate) struct StoredRecord {
     pub(crate) record: LogRecord,
     pub(crate) offset: u64,
     pub(crate) bytes: u64,
@@ -87,10 +87,10 @@ pub(crate) struct FoundRecord {
 impl LogFile {
     /// Creates the log of a new node. The file gets its name once its header is durable.
     pub(crate) fn create(path: &Path, node: u64, stream: u64, options: FileOptions) -> Result<Self, IoFailure> {
-        let header = FileHeader { node, stream, first_seq: 1, room_first: true };
-        let mut file = Self::create_unnamed(path, header, options)?;
+        let header = FileHeader { node, stream, first_seq: 1, preallocated: true };
+        let mut file = Self::create_temp(path, header, options)?;
         file.sync()?;
-        file.take_name(path)?;
+        file.rename_to(path)?;
         Ok(file)
     }
 
@@ -98,7 +98,7 @@ impl LogFile {
     ///
     /// # Errors
     /// [`OpenError::Damaged`] when durable bytes do not read; the file is then left as it was found.
-    pub(crate) fn open(path: &Path, options: FileOptions) -> Result<Opened, OpenError> {
+    pub(crate) fn open(path: &Path, options: FileOptions) -> Result<OpenedLog, OpenError> {
         let failed = |what| move |source| IoFailure { what, path: path.to_owned(), source };
         let file = OpenOptions::new().read(true).write(true).open(path).map_err(failed("open"))?;
         let bytes = std::fs::read(path).map_err(failed("read"))?;
@@ -114,7 +114,7 @@ impl LogFile {
         let torn_bytes = to_u64(found.torn.len());
         // A process before may have ended because a sync failed: then these groups read well and are not on the disk, and
         // no sync would bring them there unless they are written again.
-        let unproven = found.unproven();
+        let unproven = found.unwitnessed();
         let again = bytes.get(unproven.clone()).unwrap_or_default();
         file.write_all_at(again, to_u64(unproven.start)).map_err(failed("write the last groups again of"))?;
         // Zeroed in place: giving the space back and asking for it again would fail on a full disk.
@@ -132,13 +132,13 @@ impl LogFile {
             header: found.header,
             tail: to_u64(found.tail),
             allocated: to_u64(bytes.len()),
-            lasting: to_u64(bytes.len()),
+            durable_len: to_u64(bytes.len()),
             last_write: 0,
             next_seq: found.next_seq,
             durable_seq: found.next_seq - 1,
             prev_crc: found.prev_crc,
         };
-        Ok(Opened { file, records, torn_bytes })
+        Ok(OpenedLog { file, records, torn_bytes })
     }
 
     /// Writes one group per body behind the tail. They are durable after the next [`LogFile::sync`].
@@ -160,7 +160,7 @@ impl LogFile {
         if end >= self.allocated {
             self.grow_to(end + 1)?;
         }
-        if end >= self.lasting {
+        if end >= self.durable_len {
             self.sync_length()?;
         }
         self.file.write_all_at(&bytes, self.tail).map_err(|source| self.failed("write", source))?;
@@ -183,15 +183,15 @@ impl LogFile {
         self.append(&[Bytes::new()])
     }
 
-    /// Writes zeros ahead when less than `room_min` bytes are left.
+    /// Writes zeros ahead when less than `free_min` bytes are left.
     ///
     /// # Errors
     /// Also when the disk is full, which harms nothing: see [`IoFailure::is_full`].
-    pub(crate) fn grow_ahead(&mut self, room_min: u64) -> Result<(), IoFailure> {
-        if self.room() >= room_min {
+    pub(crate) fn grow_ahead(&mut self, free_min: u64) -> Result<(), IoFailure> {
+        if self.free_bytes() >= free_min {
             return Ok(());
         }
-        self.grow_to(self.tail + room_min + 1)?;
+        self.grow_to(self.tail + free_min + 1)?;
         // The new length is a change of the inode; paid here, it is not paid by the next write that somebody awaits.
         self.sync_length()
     }
@@ -201,13 +201,13 @@ impl LogFile {
     /// # Errors
     /// When the disk is full the old file stays in use and is whole.
     pub(crate) fn replace(&mut self, bodies: &[Bytes]) -> Result<(), IoFailure> {
-        let header = FileHeader { first_seq: self.next_seq, room_first: true, ..self.header };
-        let new = Self::create_unnamed(&self.path, header, self.options).and_then(|new| new.filled(bodies));
+        let header = FileHeader { first_seq: self.next_seq, preallocated: true, ..self.header };
+        let new = Self::create_temp(&self.path, header, self.options).and_then(|new| new.filled(bodies));
         let mut new = new.inspect_err(|_| {
             // What was written of it holds space that the old file may need. A leftover is harmless: nothing opens it.
             let _ = std::fs::remove_file(self.path.with_extension(NEW));
         })?;
-        new.take_name(&self.path)?;
+        new.rename_to(&self.path)?;
         *self = new;
         Ok(())
     }
@@ -219,7 +219,7 @@ impl LogFile {
     }
 
     /// Bytes that can be appended without growing the file.
-    pub(crate) fn room(&self) -> u64 {
+    pub(crate) fn free_bytes(&self) -> u64 {
         self.allocated.saturating_sub(self.tail + 1) // Wal I6
     }
 
@@ -237,7 +237,7 @@ impl LogFile {
     }
 
     /// A new file beside `path`, header written, not yet durable.
-    fn create_unnamed(path: &Path, header: FileHeader, options: FileOptions) -> Result<Self, IoFailure> {
+    fn create_temp(path: &Path, header: FileHeader, options: FileOptions) -> Result<Self, IoFailure> {
         let path = path.with_extension(NEW);
         let failed = |what, source| IoFailure { what, path: path.clone(), source };
         let create = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path);
@@ -247,9 +247,20 @@ impl LogFile {
         let tail = to_u64(FILE_HEADER_LEN);
         let durable_seq = header.first_seq - 1;
         let next_seq = header.first_seq;
-        let (allocated, lasting, last_write) = (tail, 0, 0);
-        let mut file =
-            Self { path, file, options, header, tail, allocated, lasting, last_write, next_seq, durable_seq, prev_crc };
+        let (allocated, durable_len, last_write) = (tail, 0, 0);
+        let mut file = Self {
+            path,
+            file,
+            options,
+            header,
+            tail,
+            allocated,
+            durable_len,
+            last_write,
+            next_seq,
+            durable_seq,
+            prev_crc,
+        };
         file.grow_to(options.ahead_bytes)?;
         Ok(file)
     }
@@ -262,7 +273,7 @@ impl LogFile {
     }
 
     /// Gives a durable file its name and makes the name durable.
-    fn take_name(&mut self, name: &Path) -> Result<(), IoFailure> {
+    fn rename_to(&mut self, name: &Path) -> Result<(), IoFailure> {
         std::fs::rename(&self.path, name).map_err(|source| self.failed("rename", source))?;
         self.path = name.to_owned();
         let dir = name.parent().unwrap_or_else(|| Path::new("."));
@@ -288,8 +299,8 @@ impl LogFile {
 
     /// After this the file has its present length whatever happens.
     fn sync_length(&mut self) -> Result<(), IoFailure> {
-        (self.options.sync)(&self.file).map_err(|source| IoFailure::unsynced("sync", self.path.clone(), source))?;
-        self.lasting = self.allocated;
+        (self.options.sync)(&self.file).map_err(|source| IoFailure::fsync_failed("sync", self.path.clone(), source))?;
+        self.durable_len = self.allocated;
         Ok(())
     }
 
@@ -311,16 +322,16 @@ fn allocate(file: &File, bytes: u64) -> io::Result<()> {
 
 /// Makes the names in a directory durable.
 pub(crate) fn sync_dir(dir: &Path) -> Result<(), IoFailure> {
-    files::sync_folder(dir).map_err(|source| IoFailure::unsynced("sync the directory", dir.to_owned(), source))
+    files::sync_dir(dir).map_err(|source| IoFailure::fsync_failed("sync the directory", dir.to_owned(), source))
 }
 
-fn read_records(bytes: &[u8], found: &Scan) -> Result<Vec<FoundRecord>, Damage> {
+fn read_records(bytes: &[u8], found: &Scan) -> Result<Vec<StoredRecord>, Damage> {
     let mut records = Vec::new();
     for body in &found.bodies {
         let mut offset = body.start;
         let decoded = LogRecord::decode_all(bytes.get(body.clone()).unwrap_or_default());
         for (record, len) in decoded.map_err(|error| Damage { offset, what: error.to_string() })? {
-            records.push(FoundRecord { record, offset: to_u64(offset), bytes: to_u64(len) });
+            records.push(StoredRecord { record, offset: to_u64(offset), bytes: to_u64(len) });
             offset += len;
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! **What**  A pure function of the file's bytes; the rule is told in [`super`].
 
-use super::group::{ALIGN, FILE_HEADER_LEN, FileHeader, GROUP_HEAD_LEN, Group, is_cut};
+use super::group::{ALIGN, FILE_HEADER_LEN, FileHeader, GROUP_HEAD_LEN, Group, is_truncated};
 use std::ops::Range;
 
 /// A log that may be used.
@@ -30,7 +30,7 @@ pub(crate) struct Damage {
 
 impl Scan {
     /// Where the groups stand of which no later one says that they had been durable.
-    pub(crate) fn unproven(&self) -> Range<usize> {
+    pub(crate) fn unwitnessed(&self) -> Range<usize> {
         let proven = (self.durable_seq + 1).checked_sub(self.header.first_seq);
         let first = proven.and_then(|count| usize::try_from(count).ok()).and_then(|index| self.bodies.get(index));
         first.map_or(self.tail, |body| body.start - GROUP_HEAD_LEN)..self.tail
@@ -82,10 +82,10 @@ pub(crate) fn scan(file: &[u8]) -> Result<Scan, Damage> {
 /// # Errors
 /// [`Damage`] at the file's end.
 pub(crate) fn check_length(file: &[u8], scan: &Scan, step: usize) -> Result<(), Damage> {
-    if !scan.header.room_first {
+    if !scan.header.preallocated {
         return check_steps(scan, file.len(), step);
     }
-    if !is_cut(file.get(scan.tail..).unwrap_or_default()) {
+    if !is_truncated(file.get(scan.tail..).unwrap_or_default()) {
         return Ok(());
     }
     let what = format!("it ends here, in group {} or right before it: the file was cut short", scan.next_seq);
@@ -115,8 +115,8 @@ fn next_group<'a>(file: &'a [u8], scan: &Scan) -> Option<Group<'a>> {
 
 /// A readable group behind the tail that was written when the group missing at the tail was already durable.
 fn find_witness<'a>(file: &'a [u8], scan: &Scan) -> Option<Group<'a>> {
-    let places = scan.torn.clone().step_by(ALIGN);
-    places
+    let offsets = scan.torn.clone().step_by(ALIGN);
+    offsets
         .filter_map(|offset| Group::decode(file, offset))
         .find(|group| group.head.stream == scan.header.stream && group.head.durable_seq >= scan.next_seq)
 }

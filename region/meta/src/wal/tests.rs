@@ -281,7 +281,7 @@ fn a_group_that_ends_with_a_step_is_missed_when_the_file_ends_there() {
 /// The same groups in a file of a version that did not know Wal I6.
 fn as_older(bytes: &[u8]) -> Vec<u8> {
     let (header, _) = FileHeader::decode(bytes).unwrap();
-    let (header, mut prev_crc) = FileHeader { room_first: false, ..header }.encode();
+    let (header, mut prev_crc) = FileHeader { preallocated: false, ..header }.encode();
     let mut older = header.to_vec();
     while let Some(group) = Group::decode(bytes, older.len()) {
         prev_crc = GroupHead { prev_crc, ..group.head }.encode(group.body, &mut older);
@@ -329,7 +329,7 @@ fn no_group_ends_where_the_file_ends() {
         let body = vec![7; usize::try_from(end - file.used()).unwrap() - 48];
         file.append(&[Bytes::from(body)]).unwrap();
         assert_eq!((file.used(), std::fs::metadata(&path).unwrap().len()), (end, end + step), "Wal I6");
-        assert!(file.room() < step, "what stays free at the end is no room");
+        assert!(file.free_bytes() < step, "what stays free at the end is no room");
     }
 }
 
@@ -338,12 +338,12 @@ fn a_file_of_an_older_version_goes_on_as_it_is_and_is_a_new_one_once_rewritten()
     let vote = encoded(&LogRecord::Vote(Vote::new(1, 1)));
     let written = write_log(&[&vote, &vote]);
     std::fs::write(&written.path, as_older(&std::fs::read(&written.path).unwrap())).unwrap();
-    let room_first = || FileHeader::decode(&std::fs::read(&written.path).unwrap()).unwrap().0.room_first;
-    let Opened { mut file, records, .. } = LogFile::open(&written.path, SMALL).unwrap();
+    let room_first = || FileHeader::decode(&std::fs::read(&written.path).unwrap()).unwrap().0.preallocated;
+    let OpenedLog { mut file, records, .. } = LogFile::open(&written.path, SMALL).unwrap();
     file.append(std::slice::from_ref(&vote)).unwrap();
     file.sync().unwrap();
     assert_eq!((records.len(), room_first()), (2, false));
-    let Opened { mut file, records, .. } = LogFile::open(&written.path, SMALL).unwrap();
+    let OpenedLog { mut file, records, .. } = LogFile::open(&written.path, SMALL).unwrap();
     assert_eq!(records.len(), 3);
     file.replace(std::slice::from_ref(&vote)).unwrap();
     assert!(room_first());
@@ -358,13 +358,13 @@ fn a_torn_tail_is_zeroed_and_the_log_goes_on_behind_it() {
     let cut = written.starts[1] + 20;
     let torn = [&bytes[..cut], &vec![0; bytes.len() - cut]].concat();
     std::fs::write(&written.path, torn).unwrap();
-    let Opened { mut file, records, torn_bytes } = LogFile::open(&written.path, SMALL).unwrap();
+    let OpenedLog { mut file, records, torn_bytes } = LogFile::open(&written.path, SMALL).unwrap();
     assert_eq!((records.len(), torn_bytes > 0), (1, true));
     let later = LogRecord::Vote(Vote::new(2, 1));
     file.append(&[encoded(&later)]).unwrap();
     file.sync().unwrap();
     drop(file);
-    let Opened { records, torn_bytes, .. } = LogFile::open(&written.path, SMALL).unwrap();
+    let OpenedLog { records, torn_bytes, .. } = LogFile::open(&written.path, SMALL).unwrap();
     assert_eq!(records.last().map(|found| found.record.clone()), Some(later));
     assert_eq!((records.len(), torn_bytes), (2, 0));
 }

@@ -16,7 +16,7 @@ use std::thread::JoinHandle;
 use tokio::sync::oneshot;
 
 /// Called when the write is durable; dropped without a call when it never will be.
-pub(crate) type Durable = Box<dyn FnOnce() + Send>;
+pub(crate) type OnDurable = Box<dyn FnOnce() + Send>;
 
 /// Jobs that wait for the thread. openraft awaits each append, so that few ever do.
 const JOBS_MAX: usize = 256;
@@ -24,15 +24,15 @@ const JOBS_MAX: usize = 256;
 /// A group's body is closed when it has this many bytes; larger entries get a group of their own.
 pub(crate) const BODY_BYTES: usize = 4 << 20;
 /// Kept free for what raft writes unasked: votes, blank entries, purges, witnesses.
-const RAFT_OWN_BYTES: u64 = 64 << 10;
+const RAFT_RESERVE_BYTES: u64 = 64 << 10;
 
 enum Job {
     /// One group per body. With `durable`, an fdatasync follows.
-    Append { bodies: Vec<Bytes>, durable: Option<Durable> },
+    Append { bodies: Vec<Bytes>, durable: Option<OnDurable> },
     /// The file becomes just these records.
     Replace { records: Vec<LogRecord> },
     /// Room for this many bytes, please; answers whether there is.
-    Grow { room_min: u64, done: oneshot::Sender<bool> },
+    Grow { free_min: u64, done: oneshot::Sender<bool> },
     /// No more jobs follow.
     Close,
 }
@@ -41,7 +41,7 @@ enum Job {
 #[derive(Debug, Default)]
 pub(crate) struct WalCounters {
     pub(crate) used_bytes: AtomicU64,
-    pub(crate) room_bytes: AtomicU64,
+    pub(crate) free_bytes: AtomicU64,
     pub(crate) fsyncs: AtomicU64,
 }
 
@@ -69,12 +69,12 @@ impl WalWriter {
     }
 
     /// Writes the bodies in order behind everything before; calls `durable` when they are safe.
-    pub(crate) fn append(&self, bodies: Vec<Bytes>, durable: Durable) {
+    pub(crate) fn append(&self, bodies: Vec<Bytes>, durable: OnDurable) {
         self.submit(Job::Append { bodies, durable: Some(durable) });
     }
 
     /// Writes a body that may be lost as long as nothing behind it has become durable.
-    pub(crate) fn append_note(&self, body: Bytes) {
+    pub(crate) fn append_unsynced(&self, body: Bytes) {
         self.submit(Job::Append { bodies: vec![body], durable: None });
     }
 
@@ -88,8 +88,8 @@ impl WalWriter {
     }
 
     /// For whoever must know, before it proposes a write, that the log has room for it.
-    pub(crate) fn room(&self) -> WalRoom {
-        WalRoom { jobs: self.jobs.clone(), counters: self.counters() }
+    pub(crate) fn space(&self) -> WalSpace {
+        WalSpace { jobs: self.jobs.clone(), counters: self.counters() }
     }
 
     fn submit(&self, job: Job) {
@@ -100,7 +100,7 @@ impl WalWriter {
 
 impl Drop for WalWriter {
     fn drop(&mut self) {
-        // Said in so many words, because a `WalRoom` may keep the channel open.
+        // Said in so many words, because a `WalSpace` may keep the channel open.
         self.submit(Job::Close);
         if let Some(thread) = self.thread.take() {
             // A panic of the thread has already been reported by the runtime.
@@ -112,21 +112,21 @@ impl Drop for WalWriter {
 /// Makes sure of room in the log ahead of a write. Behind a proposal there is no way back: a log that cannot take an
 /// entry that raft has accepted must stop the process, so a full disk has to be noticed before.
 #[derive(Clone, Debug)]
-pub(crate) struct WalRoom {
+pub(crate) struct WalSpace {
     jobs: SyncSender<Job>,
     counters: Arc<WalCounters>,
 }
 
-impl WalRoom {
+impl WalSpace {
     /// Whether `bytes` and what raft itself may have to write fit, after growing the file when they do not yet.
     pub(crate) async fn ensure(&self, bytes: u64) -> bool {
-        let room_min = bytes + RAFT_OWN_BYTES;
-        if self.counters.room_bytes.load(Ordering::Relaxed) >= room_min {
+        let free_min = bytes + RAFT_RESERVE_BYTES;
+        if self.counters.free_bytes.load(Ordering::Relaxed) >= free_min {
             return true;
         }
-        let (done, answer) = oneshot::channel();
-        let asked = self.jobs.send(Job::Grow { room_min, done });
-        asked.is_ok() && answer.await.unwrap_or(false)
+        let (done, response) = oneshot::channel();
+        let sent = self.jobs.send(Job::Grow { free_min, done });
+        sent.is_ok() && response.await.unwrap_or(false)
     }
 }
 
@@ -168,7 +168,7 @@ impl WriterThread {
         }
     }
 
-    fn perform(&mut self, jobs: &mut VecDeque<Job>, waiting: &mut Vec<Durable>) -> Result<Next, IoFailure> {
+    fn perform(&mut self, jobs: &mut VecDeque<Job>, waiting: &mut Vec<OnDurable>) -> Result<Next, IoFailure> {
         let mut next = Next::Wait;
         while let Some(job) = jobs.pop_front() {
             match job {
@@ -177,26 +177,26 @@ impl WriterThread {
                     self.file.append(&bodies)?;
                 }
                 Job::Replace { records } => {
-                    self.settle(waiting)?;
+                    self.sync_and_notify(waiting)?;
                     let replaced = self.file.replace(&encode_all(&records));
-                    self.forgive_full_disk(replaced)?;
+                    self.tolerate_full_disk(replaced)?;
                 }
-                Job::Grow { room_min, done } => {
-                    let grown = self.file.grow_ahead(room_min);
-                    self.forgive_full_disk(grown)?;
+                Job::Grow { free_min, done } => {
+                    let grown = self.file.grow_ahead(free_min);
+                    self.tolerate_full_disk(grown)?;
                     self.publish();
-                    let _ = done.send(self.file.room() >= room_min);
+                    let _ = done.send(self.file.free_bytes() >= free_min);
                 }
                 Job::Close => next = Next::Close,
             }
         }
-        self.settle(waiting)?;
+        self.sync_and_notify(waiting)?;
         self.publish();
         Ok(next)
     }
 
     /// One fdatasync for all who wait, then what nobody waits for.
-    fn settle(&mut self, waiting: &mut Vec<Durable>) -> Result<(), IoFailure> {
+    fn sync_and_notify(&mut self, waiting: &mut Vec<OnDurable>) -> Result<(), IoFailure> {
         if waiting.is_empty() {
             return Ok(());
         }
@@ -208,18 +208,18 @@ impl WriterThread {
         }
         let ahead = self.file.ahead(); // As those need who were served, not as the witness does.
         self.file.append_witness()?;
-        let grown = if self.file.room() < ahead / 2 { self.file.grow_ahead(ahead) } else { Ok(()) };
-        self.forgive_full_disk(grown)
+        let grown = if self.file.free_bytes() < ahead / 2 { self.file.grow_ahead(ahead) } else { Ok(()) };
+        self.tolerate_full_disk(grown)
     }
 
     /// A full disk stops growing and rewriting, which can wait; every other error is final.
-    fn forgive_full_disk(&mut self, outcome: Result<(), IoFailure>) -> Result<(), IoFailure> {
+    fn tolerate_full_disk(&mut self, outcome: Result<(), IoFailure>) -> Result<(), IoFailure> {
         match outcome {
             Ok(()) => self.disk_full = false,
             Err(failure) if failure.is_full() => {
                 if !self.disk_full {
                     tracing::warn!(
-                        room_bytes = self.file.room(),
+                        free_bytes = self.file.free_bytes(),
                         "{failure}; the metadata log lives on the room that it has until there is space again"
                     );
                 }
@@ -232,6 +232,6 @@ impl WriterThread {
 
     fn publish(&self) {
         self.counters.used_bytes.store(self.file.used(), Ordering::Relaxed);
-        self.counters.room_bytes.store(self.file.room(), Ordering::Relaxed);
+        self.counters.free_bytes.store(self.file.free_bytes(), Ordering::Relaxed);
     }
 }

@@ -48,7 +48,7 @@ async fn a_full_disk_refuses_writes_answers_reads_and_comes_back_when_space_does
     assert_eq!(store.handle().metrics().keys, written);
     store.close().await;
     let store = open(dir.path(), 1 << 20).await;
-    let answer = store.handle().request(put("/small".into(), 900)).await;
-    assert_eq!(answer, MetaResponse::Committed { revision: written + 1 });
+    let response = store.handle().request(put("/small".into(), 900)).await;
+    assert_eq!(response, MetaResponse::Committed { revision: written + 1 });
     store.close().await;
 }

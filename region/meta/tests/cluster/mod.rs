@@ -19,23 +19,23 @@ use tokio::time::Instant;
 
 /// Carries requests between the nodes of a test, as bytes.
 #[derive(Default)]
-pub(crate) struct Switchboard {
+pub(crate) struct TestNetwork {
     nodes: Mutex<BTreeMap<NodeId, MetaHandle>>,
     cut: Mutex<BTreeSet<NodeId>>,
     /// It reaches the others, and they do not reach it.
-    deaf: Mutex<Option<NodeId>>,
-    pub(crate) asked_by_deaf: watch::Sender<u64>,
+    unreachable: Mutex<Option<NodeId>>,
+    pub(crate) sent_by_unreachable: watch::Sender<u64>,
     /// A node of a version that cannot decode [`PeerRequest::SupportsAdmitted`].
     pub(crate) older: Mutex<Option<NodeId>>,
     /// Every so many forwarded writes lose their answer; 0 for none.
     lose_every: Mutex<u64>,
     writes_sent: Mutex<u64>,
-    answers_lost: Mutex<u64>,
+    responses_lost: Mutex<u64>,
     /// Ways to nodes that take so many bytes a second, and when each has sent what it was given.
     slow: Mutex<BTreeMap<NodeId, (usize, Instant)>>,
 }
 
-impl Switchboard {
+impl TestNetwork {
     /// What is sent to the node takes its time from now on.
     pub(crate) fn slow_down(&self, node: NodeId, bytes_per_second: usize) {
         self.slow.lock().unwrap().insert(node, (bytes_per_second, Instant::now()));
@@ -59,16 +59,16 @@ impl Switchboard {
         let mut sent = self.writes_sent.lock().unwrap();
         *sent += 1;
         let loses = sent.is_multiple_of(every);
-        *self.answers_lost.lock().unwrap() += u64::from(loses);
+        *self.responses_lost.lock().unwrap() += u64::from(loses);
         loses
     }
 
-    pub(crate) fn lose_answers_of_writes(&self, every: u64) {
+    pub(crate) fn drop_write_responses(&self, every: u64) {
         *self.lose_every.lock().unwrap() = every;
     }
 
-    pub(crate) fn answers_lost(&self) -> u64 {
-        *self.answers_lost.lock().unwrap()
+    pub(crate) fn responses_lost(&self) -> u64 {
+        *self.responses_lost.lock().unwrap()
     }
 
     /// Nobody reaches the node any more.
@@ -76,11 +76,11 @@ impl Switchboard {
         self.cut.lock().unwrap().insert(node);
     }
 
-    pub(crate) fn deafen(&self, node: Option<NodeId>) {
-        *self.deaf.lock().unwrap() = node;
+    pub(crate) fn set_unreachable(&self, node: Option<NodeId>) {
+        *self.unreachable.lock().unwrap() = node;
     }
 
-    pub(crate) fn mend(&self, node: NodeId) {
+    pub(crate) fn heal(&self, node: NodeId) {
         self.cut.lock().unwrap().remove(&node);
     }
 }
@@ -90,40 +90,40 @@ impl Switchboard {
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 
 /// One node's side of the switchboard.
-struct Plug {
+struct TestTransport {
     from: NodeId,
-    board: Arc<Switchboard>,
+    network: Arc<TestNetwork>,
 }
 
-impl PeerTransport for Plug {
+impl PeerTransport for TestTransport {
     /// Whom a test calls gone is believed to be, also when it speaks.
     fn has_hung_up(&self, _node: NodeId) -> bool {
         true
     }
 
     fn exchange(&self, to: NodeId, request: PeerRequest) -> PeerFuture<'_> {
-        let deaf = *self.board.deaf.lock().unwrap();
-        self.board.asked_by_deaf.send_modify(|asked| *asked += u64::from(deaf == Some(self.from)));
+        let deaf = *self.network.unreachable.lock().unwrap();
+        self.network.sent_by_unreachable.send_modify(|asked| *asked += u64::from(deaf == Some(self.from)));
         let is_cut = {
-            let cut = self.board.cut.lock().unwrap();
+            let cut = self.network.cut.lock().unwrap();
             cut.contains(&to) || cut.contains(&self.from) || deaf == Some(to)
         };
-        let node = self.board.nodes.lock().unwrap().get(&to).filter(|_| !is_cut).cloned();
-        let loses = self.board.loses(&request);
+        let node = self.network.nodes.lock().unwrap().get(&to).filter(|_| !is_cut).cloned();
+        let loses = self.network.loses(&request);
         Box::pin(async move {
             let Some(node) = node else { return Err(PeerError::not_sent(to, "switched off")) };
-            if matches!(request, PeerRequest::SupportsAdmitted) && *self.board.older.lock().unwrap() == Some(to) {
+            if matches!(request, PeerRequest::SupportsAdmitted) && *self.network.older.lock().unwrap() == Some(to) {
                 return Err(PeerError::unanswered(to, "an unknown request"));
             }
             let request = request.encode().unwrap();
-            let arrival = self.board.arrival(to, request.len());
+            let arrival = self.network.arrival(to, request.len());
             if arrival > Instant::now() + SILENCE_MAX {
                 tokio::time::sleep(SILENCE_MAX).await;
                 return Err(PeerError::unanswered(to, "nothing was heard of it for too long"));
             }
             tokio::time::sleep_until(arrival).await;
             let request = PeerRequest::decode(&request).unwrap();
-            let response = node.answer_peer(request).await?;
+            let response = node.handle_peer_request(request).await?;
             if loses {
                 return Err(PeerError::unanswered(to, "the answer was lost"));
             }
@@ -135,7 +135,7 @@ impl PeerTransport for Plug {
 /// Nodes 1 to n of one region.
 pub(crate) struct Cluster {
     dir: TempDir,
-    pub(crate) board: Arc<Switchboard>,
+    pub(crate) network: Arc<TestNetwork>,
     stores: BTreeMap<NodeId, MetaStore>,
     /// For the nodes that start from now on.
     pub(crate) admission: Admission,
@@ -143,16 +143,16 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Node 1, which has founded the region.
-    pub(crate) async fn found() -> Self {
-        let (board, admission) = (Arc::default(), Admission::default());
-        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), board, stores: BTreeMap::new(), admission };
-        cluster.start(1, Start::Found).await;
+    pub(crate) async fn bootstrap() -> Self {
+        let (network, admission) = (Arc::default(), Admission::default());
+        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), network, stores: BTreeMap::new(), admission };
+        cluster.start(1, Start::Bootstrap).await;
         cluster
     }
 
     /// A founder and two that joined; all vote.
     pub(crate) async fn of_three() -> Self {
-        let mut cluster = Self::found().await;
+        let mut cluster = Self::bootstrap().await;
         for node in [2, 3] {
             cluster.start(node, Start::Join).await;
             cluster.node(1).add_learner(NodeId(node)).await.unwrap();
@@ -167,15 +167,15 @@ impl Cluster {
 
     pub(crate) async fn start(&mut self, node: u64, start: Start) {
         let id = NodeId(node);
-        let transport = Plug { from: id, board: Arc::clone(&self.board) };
+        let transport = TestTransport { from: id, network: Arc::clone(&self.network) };
         let options = MetaOptions { node: id, start, transport: Some(Arc::new(transport)), admission: self.admission };
         let store = MetaStore::open(&self.dir(node), options, |cause| panic!("unexpected: {cause}")).await.unwrap();
-        self.board.nodes.lock().unwrap().insert(id, store.handle());
+        self.network.nodes.lock().unwrap().insert(id, store.handle());
         self.stores.insert(id, store);
     }
 
     pub(crate) async fn stop(&mut self, node: NodeId) {
-        self.board.nodes.lock().unwrap().remove(&node);
+        self.network.nodes.lock().unwrap().remove(&node);
         self.stores.remove(&node).unwrap().close().await;
     }
 

@@ -13,18 +13,18 @@ impl Node {
     }
 
     /// Says what this node uses of rates that all share, when it is time to.
-    pub(super) fn say_use(&mut self, now: Now) {
-        if self.broker.use_due().is_some_and(|at| at <= now.mono) {
-            for quotas in self.broker.take_use(now).chunks(QUOTAS_MAX) {
-                let frame = ClusterFrame::Use { quotas: quotas.to_vec() };
-                self.with_gateway(|gateway, passes| gateway.tell_nodes(&frame, passes));
+    pub(super) fn report_usage(&mut self, now: Now) {
+        if self.broker.usage_report_due().is_some_and(|at| at <= now.mono) {
+            for quotas in self.broker.take_usage_report(now).chunks(QUOTAS_MAX) {
+                let frame = ClusterFrame::QuotaUsage { quotas: quotas.to_vec() };
+                self.with_gateway(|gateway, effects| gateway.broadcast(&frame, effects));
             }
             self.collect();
         }
     }
 
     /// The metadata answered the balancer.
-    pub(super) fn take_move(&mut self, id: base::RequestId, response: &meta_api::MetaResponse) {
+    pub(super) fn handle_balancer_meta(&mut self, id: base::RequestId, response: &meta_api::MetaResponse) {
         self.balancer.handle_meta(id, response);
         self.broker.count_move(response);
     }
@@ -47,7 +47,7 @@ impl Node {
     }
 
     /// Says what this node serves, when it is time to.
-    pub(super) fn beat(&mut self, now: Now, out: &mut Vec<Output>) {
+    pub(super) fn report_load(&mut self, now: Now, out: &mut Vec<Output>) {
         if self.view().is_none() || self.balancer.next_deadline().is_none_or(|at| at > now.mono) {
             return;
         }
@@ -60,20 +60,20 @@ impl Node {
         self.balancer.set_excluded(self.broker.core().directory.dynamic_config(cluster::SHEDDING_EXCLUDED));
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();
-        self.balancer.on_beat(now, own, view, &mut fx);
+        self.balancer.on_tick(now, own, view, &mut fx);
         for effect in fx.take() {
             match effect {
-                BalanceEffect::Say(load) => {
-                    let frame = said(load);
-                    self.with_gateway(|gateway, passes| gateway.tell_nodes(&frame, passes));
+                BalanceEffect::Report(load) => {
+                    let frame = load_frame(load);
+                    self.with_gateway(|gateway, effects| gateway.broadcast(&frame, effects));
                 }
-                BalanceEffect::Meta { id, request } => out.push(Output::Decide { id, request }),
+                BalanceEffect::Meta { id, request } => out.push(Output::LeaderWrite { id, request }),
             }
         }
     }
 }
 
-fn said(load: NodeLoad) -> ClusterFrame {
+fn load_frame(load: NodeLoad) -> ClusterFrame {
     let bundle = |((namespace, range), units): (cluster::BundleId, u64)| BundleUnits {
         namespace,
         lower: range.lower,
@@ -85,8 +85,9 @@ fn said(load: NodeLoad) -> ClusterFrame {
 }
 
 /// What another node said.
-pub(super) fn heard(units: u64, read_only: bool, bundles: Vec<BundleUnits>) -> NodeLoad {
-    let range = |said: &BundleUnits| BundleRange { lower: said.lower, upper: said.upper };
-    let bundles = bundles.into_iter().map(|said| ((said.namespace.clone(), range(&said)), said.units)).collect();
+pub(super) fn parse_load(units: u64, read_only: bool, bundles: Vec<BundleUnits>) -> NodeLoad {
+    let range = |bundle: &BundleUnits| BundleRange { lower: bundle.lower, upper: bundle.upper };
+    let bundles =
+        bundles.into_iter().map(|bundle| ((bundle.namespace.clone(), range(&bundle)), bundle.units)).collect();
     NodeLoad { units, read_only, bundles }
 }

@@ -4,7 +4,7 @@
 use super::{Node, Output};
 use base::{Now, RegionName};
 use broker::io::RegionEvent;
-use link::{TransitEffect, entry_cost};
+use link::{RelayEffect, entry_cost};
 use wire::region::RegionFrame;
 
 impl Node {
@@ -19,16 +19,16 @@ impl Node {
         }
         for effect in fx {
             match effect {
-                TransitEffect::Up { region, way } => {
-                    let by = way.into_iter().filter(|by| *by != region).collect();
+                RelayEffect::Up { region, route } => {
+                    let via = route.into_iter().filter(|via| *via != region).collect();
                     self.handle_region(now, RegionEvent::Up { region: region.clone() });
-                    self.handle_region(now, RegionEvent::Routed { region, by });
+                    self.handle_region(now, RegionEvent::Routed { region, via });
                 }
-                TransitEffect::Down { region, reason } => {
+                RelayEffect::Down { region, reason } => {
                     self.handle_region(now, RegionEvent::Down { region, reason });
                 }
-                TransitEffect::Frame { from, frame } => self.handle_region(now, RegionEvent::Frame { from, frame }),
-                TransitEffect::Send { to, group, frame } => out.push(Output::Region { to, group, frame }),
+                RelayEffect::Frame { from, frame } => self.handle_region(now, RegionEvent::Frame { from, frame }),
+                RelayEffect::Send { to, group, frame } => out.push(Output::Region { to, group, frame }),
             }
         }
     }
@@ -68,7 +68,7 @@ impl Node {
         };
         if let (RegionFrame::Relay { .. }, Some((link, bytes))) = (&frame, entry) {
             // Who sends it hears at once that it has left: the connection tells that only of links of its own.
-            self.handle_region(now, RegionEvent::Frame { from: to, frame: RegionFrame::Left { link, bytes } });
+            self.handle_region(now, RegionEvent::Frame { from: to, frame: RegionFrame::Dequeued { link, bytes } });
         }
         out.push(Output::Region { to: next, group, frame });
     }
@@ -77,8 +77,8 @@ impl Node {
 /// What is said of a message that is not sent again, when it could not be sent.
 fn missed(frame: &RegionFrame) -> Option<RegionFrame> {
     match frame {
-        RegionFrame::Fleeting { topic, messages, .. } => {
-            Some(RegionFrame::Missed { topic: topic.clone(), messages: *messages })
+        RegionFrame::NonPersistent { topic, messages, .. } => {
+            Some(RegionFrame::Dropped { topic: topic.clone(), messages: *messages })
         }
         _ => None,
     }

@@ -1,9 +1,9 @@
 //! Names with several addresses, on loopback.
 
-use super::{Lane, NEXT_ADDRESS_AFTER, Shared, dial, opening, reach_any, take_turns};
+use super::{ConnectionKind, NEXT_ADDRESS_AFTER, Shared, connect_any, dial, handshake_request, interleave_families};
 use crate::config::{Hello, PeerConfig, PeerLimits};
 use crate::endpoint::PeerEndpoint;
-use crate::event::{Answer, Answerer};
+use crate::event::{CallFuture, CallHandler};
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use identity::Identity;
@@ -11,10 +11,10 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
-struct Nobody;
+struct Echo;
 
-impl Answerer for Nobody {
-    fn answer(&self, _from: Option<NodeId>, bytes: Bytes) -> Answer<'_> {
+impl CallHandler for Echo {
+    fn handle_call(&self, _from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
         Box::pin(async move { Ok(bytes) })
     }
 }
@@ -36,12 +36,12 @@ fn config(identity: &Identity, node: u64, limits: PeerLimits) -> PeerConfig {
 fn pair(limits: PeerLimits) -> (Shared, PeerEndpoint) {
     let dir = tempfile::tempdir().unwrap();
     let identity = Identity::load_or_create(&dir.path().join("identity"), &RegionName::parse("eu").unwrap()).unwrap();
-    let listener = PeerEndpoint::open(config(&identity, 2, limits), Arc::new(Nobody), |_| ()).unwrap();
-    (Shared::new(config(&identity, 1, limits), Arc::new(Nobody), Box::new(|_| ())).unwrap(), listener)
+    let listener = PeerEndpoint::open(config(&identity, 2, limits), Arc::new(Echo), |_| ()).unwrap();
+    (Shared::new(config(&identity, 1, limits), Arc::new(Echo), Box::new(|_| ())).unwrap(), listener)
 }
 
 /// The system takes its connections, and nobody says a word on them.
-fn silence(at: &str) -> (TcpListener, SocketAddr) {
+fn silent_listener(at: &str) -> (TcpListener, SocketAddr) {
     let listener = TcpListener::bind((at, 0)).unwrap();
     let address = listener.local_addr().unwrap();
     (listener, address)
@@ -52,31 +52,32 @@ async fn addresses_that_never_answer_do_not_hide_the_one_that_does() {
     // Each of the silent ones has all the time that there was for everybody, and the test ends long before that is over.
     let limits = PeerLimits { handshake_timeout: Duration::from_secs(600), ..PeerLimits::standard() };
     let (shared, listener) = pair(limits);
-    let ((_one, first), (_two, second)) = (silence("127.0.0.2"), silence("127.0.0.3"));
+    let ((_one, first), (_two, second)) = (silent_listener("127.0.0.2"), silent_listener("127.0.0.3"));
     let targets = [first, second, listener.local_addr()].into();
-    let opening = opening(&shared, Lane::Control, 1, Some(NodeId(2)));
-    let dialled = reach_any(&shared, targets, &opening).await;
+    let opening = handshake_request(&shared, ConnectionKind::Control, 1, Some(NodeId(2)));
+    let dialled = connect_any(&shared, targets, &opening).await;
     assert_eq!(dialled.map(|dialled| dialled.hello.node).map_err(|error| error.reason), Ok(Some(NodeId(2))));
 }
 
 #[tokio::test]
-async fn an_address_that_refuses_makes_way_at_once_and_is_what_is_told() {
+async fn a_refusing_address_is_skipped_at_once_and_its_error_is_reported() {
     let limits = PeerLimits { handshake_timeout: NEXT_ADDRESS_AFTER * 2, ..PeerLimits::standard() };
     let (shared, _listener) = pair(limits);
-    let (gone, refuses) = silence("127.0.0.2");
+    let (gone, refuses) = silent_listener("127.0.0.2");
     drop(gone);
-    let (_silent, silent) = silence("127.0.0.3");
-    let opening = opening(&shared, Lane::Control, 1, Some(NodeId(2)));
-    let Err(error) = reach_any(&shared, [refuses, silent].into(), &opening).await else { panic!("nobody is there") };
+    let (_silent, silent) = silent_listener("127.0.0.3");
+    let opening = handshake_request(&shared, ConnectionKind::Control, 1, Some(NodeId(2)));
+    let Err(error) = connect_any(&shared, [refuses, silent].into(), &opening).await else { panic!("nobody is there") };
     assert!(error.refused && error.reason.contains("is the node running"), "{error:?}");
     let Err(error) = dial(&shared, &silent.to_string(), &opening).await else { panic!("nobody speaks there") };
     assert!(!error.refused && error.reason.contains("no answer within"), "{error:?}");
 }
 
 #[test]
-fn the_families_of_addresses_take_turns() {
+fn address_families_are_interleaved() {
     let all = ["[::1]:1", "[::1]:2", "[::1]:3", "127.0.0.1:4", "127.0.0.1:5"].map(|at| at.parse().unwrap());
-    let ports = |addresses: Vec<SocketAddr>| take_turns(addresses).iter().map(SocketAddr::port).collect::<Vec<_>>();
+    let ports =
+        |addresses: Vec<SocketAddr>| interleave_families(addresses).iter().map(SocketAddr::port).collect::<Vec<_>>();
     assert_eq!(ports(all.to_vec()), [1, 4, 2, 5, 3]);
     assert_eq!(ports(all.iter().rev().copied().collect()), [5, 3, 4, 2, 1]);
     assert_eq!(ports(Vec::new()), [0; 0]);

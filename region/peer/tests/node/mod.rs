@@ -4,7 +4,7 @@
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use identity::Identity;
-use peer::{Answer, Answerer, FrameKind, Hello, PeerConfig, PeerEndpoint, PeerEvent, PeerLimits};
+use peer::{CallFuture, CallHandler, FrameKind, Hello, PeerConfig, PeerEndpoint, PeerEvent, PeerLimits};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 /// Longer than anything here takes on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The region's certificates.
 pub(crate) struct Region {
@@ -55,7 +55,7 @@ impl Region {
         hello: Hello,
         bind: SocketAddr,
         limits: PeerLimits,
-        answerer: Arc<dyn Answerer>,
+        answerer: Arc<dyn CallHandler>,
     ) -> Node {
         let (tx, events) = mpsc::channel(100_000);
         let (region, identity, encrypt_bulk) = (self.name.clone(), self.identity.clone(), self.encrypt_bulk);
@@ -81,15 +81,15 @@ pub(crate) fn limits() -> PeerLimits {
 }
 
 /// An address where nobody listens.
-pub(crate) fn nobody() -> SocketAddr {
+pub(crate) fn closed_port() -> SocketAddr {
     std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
 }
 
 /// Answers with the question; `fail…` fails, `who` says who asks.
 pub(crate) struct Echo;
 
-impl Answerer for Echo {
-    fn answer(&self, from: Option<NodeId>, bytes: Bytes) -> Answer<'_> {
+impl CallHandler for Echo {
+    fn handle_call(&self, from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
         Box::pin(async move {
             match &bytes[..] {
                 b"fail" => Err("this node does not want to".to_owned()),
@@ -116,7 +116,7 @@ impl Node {
     }
 
     pub(crate) async fn next(&mut self) -> PeerEvent {
-        tokio::time::timeout(PATIENCE, self.events.recv()).await.expect("an event in time").expect("an endpoint")
+        tokio::time::timeout(TIMEOUT, self.events.recv()).await.expect("an event in time").expect("an endpoint")
     }
 
     /// Skips events until one of this kind.

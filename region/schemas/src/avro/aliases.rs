@@ -53,7 +53,7 @@ pub(super) fn apply(reader: &Definition, writer: &Definition, is_lenient: bool) 
                 if let (Err(field), false) = (record.index_fields(), is_lenient) {
                     return Err(format!(
                         "an alias gives the written field '{}' the same name as another one",
-                        field.shown
+                        field.display
                     ));
                 }
             }

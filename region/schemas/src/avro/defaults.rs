@@ -7,7 +7,7 @@
 //! - I1  the work is linear in the size of the definition, although a default of a record type draws on the defaults of that record.
 //!   Defaults that remain when the work is used up count as good.
 
-use super::{At, Definition, FieldDefault, Shape};
+use super::{Definition, FieldDefault, Shape, TypeIx};
 use crate::hash;
 use crate::json::Json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,11 +21,11 @@ const STEPS_PER_ITEM: usize = 32;
 pub(super) struct RecordSource<'a> {
     pub(super) fields: &'a [Json],
     /// The end of the types that are defined inside it; `None` while its fields are being read.
-    pub(super) end: Option<At>,
+    pub(super) end: Option<TypeIx>,
 }
 
 /// Sets what `definition` records about defaults.
-pub(super) fn check(definition: &mut Definition, records: &BTreeMap<At, RecordSource<'_>>) {
+pub(super) fn check(definition: &mut Definition, records: &BTreeMap<TypeIx, RecordSource<'_>>) {
     let number = Json::Number(0.into());
     let mut defaults = BTreeMap::new();
     let mut items = definition.types.len() + DEPTH_MAX;
@@ -38,7 +38,7 @@ pub(super) fn check(definition: &mut Definition, records: &BTreeMap<At, RecordSo
                 if is_java_double(text) {
                     default = Some(&number);
                 } else {
-                    let reason = || format!("field '{}': its default is not a number", field.shown);
+                    let reason = || format!("field '{}': its default is not a number", field.display);
                     definition.warning.get_or_insert_with(reason);
                 }
             }
@@ -64,7 +64,7 @@ pub(super) fn check(definition: &mut Definition, records: &BTreeMap<At, RecordSo
             checker.entered.clear();
             let is_valid = checker.is_valid(*at, default, 0);
             // Java validates while it copies the definition, when the records around the field are still incomplete.
-            let encloses = |outer: &At| outer <= record && Some(*record) < records[outer].end;
+            let encloses = |outer: &TypeIx| outer <= record && Some(*record) < records[outer].end;
             definition.alias_obstacle = match (checker.entered.iter().any(encloses), is_valid) {
                 (true, _) => Some(format!("the default of field '{name:.100}' is a record that contains the field")),
                 (false, false) => Some(format!("the default of field '{name:.100}' does not fit its type")),
@@ -107,14 +107,14 @@ fn is_java_double(text: &str) -> bool {
 }
 
 /// The name, type and default of a field.
-type FieldValue<'a> = (&'a str, At, Option<&'a Json>);
+type FieldValue<'a> = (&'a str, TypeIx, Option<&'a Json>);
 
 struct Checker<'a> {
     types: &'a [Shape],
-    defaults: &'a BTreeMap<At, Vec<FieldValue<'a>>>,
+    defaults: &'a BTreeMap<TypeIx, Vec<FieldValue<'a>>>,
     steps_left: usize,
     /// The records whose fields `is_valid` looked at.
-    entered: BTreeSet<At>,
+    entered: BTreeSet<TypeIx>,
 }
 
 impl Checker<'_> {
@@ -129,7 +129,7 @@ impl Checker<'_> {
     }
 
     /// Whether `test` holds for the value of each field of a record: a member of `value`, or else the field's own default.
-    fn all_fields(&mut self, at: At, value: &Json, mut test: impl FnMut(&mut Self, At, &Json) -> bool) -> bool {
+    fn all_fields(&mut self, at: TypeIx, value: &Json, mut test: impl FnMut(&mut Self, TypeIx, &Json) -> bool) -> bool {
         for (name, at, default) in self.defaults.get(&at).into_iter().flatten() {
             self.spend(name);
             if self.steps_left == 0 {
@@ -157,7 +157,7 @@ impl Checker<'_> {
     }
 
     /// Java's `ResolvingGrammarGenerator.encode`. It treats a scalar as an empty array, map or record.
-    fn encodes(&mut self, at: At, value: &Json, depth: usize) -> bool {
+    fn encodes(&mut self, at: TypeIx, value: &Json, depth: usize) -> bool {
         if let Some(result) = self.limit(value, depth) {
             return result;
         }
@@ -178,7 +178,7 @@ impl Checker<'_> {
     }
 
     /// Java's `Schema.isValidDefault`.
-    fn is_valid(&mut self, at: At, value: &Json, depth: usize) -> bool {
+    fn is_valid(&mut self, at: TypeIx, value: &Json, depth: usize) -> bool {
         if let Some(result) = self.limit(value, depth) {
             return result;
         }

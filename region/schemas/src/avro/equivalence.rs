@@ -16,14 +16,14 @@ const MEMORY_WORK: usize = 32;
 #[derive(Debug)]
 pub(super) struct Equivalence {
     checks: Dependencies<()>,
-    known: BTreeMap<Pair, usize>,
+    memo: BTreeMap<Pair, usize>,
     /// Pairs whose parts are not compared yet.
-    waiting: Vec<(usize, Pair)>,
+    pending: Vec<(usize, Pair)>,
 }
 
 impl Equivalence {
     pub(super) fn new() -> Self {
-        Self { checks: Dependencies::new(), known: BTreeMap::new(), waiting: Vec::new() }
+        Self { checks: Dependencies::new(), memo: BTreeMap::new(), pending: Vec::new() }
     }
 
     /// Does one step. Returns the result once it is known, and the work done.
@@ -35,9 +35,9 @@ impl Equivalence {
         if self.checks.propagate() {
             return (None, 0);
         }
-        let Some((check, next)) = self.waiting.pop() else {
+        let Some((check, next)) = self.pending.pop() else {
             let check = self.check_of(pair);
-            return (self.waiting.is_empty().then(|| self.checks.failure(check).is_none()), 0);
+            return (self.pending.is_empty().then(|| self.checks.failure(check).is_none()), 0);
         };
         let (parts, has_same_names): (Vec<Pair>, bool) = match shapes(next) {
             (Shape::Record(read), Shape::Record(written)) => {
@@ -68,9 +68,9 @@ impl Equivalence {
     }
 
     fn check_of(&mut self, pair: Pair) -> usize {
-        *self.known.entry(pair).or_insert_with(|| {
+        *self.memo.entry(pair).or_insert_with(|| {
             let check = self.checks.add();
-            self.waiting.push((check, pair));
+            self.pending.push((check, pair));
             check
         })
     }

@@ -25,9 +25,9 @@ use crate::json::Json;
 use aliases::Aliases;
 
 /// Place of a type in the table.
-type At = usize;
+type TypeIx = usize;
 /// A type of the reader and a type of the writer.
-type Pair = (At, At);
+type Pair = (TypeIx, TypeIx);
 /// The hash of a name.
 type NameId = u64; // I2
 
@@ -41,8 +41,8 @@ enum Shape {
     Double,
     Bytes,
     String,
-    Array(At),
-    Map(At),
+    Array(TypeIx),
+    Map(TypeIx),
     Union(Box<Union>),
     Fixed { name: Box<Name>, size: u64 },
     Enum(Box<Enum>),
@@ -52,7 +52,7 @@ enum Shape {
 #[derive(Clone, Debug, Default)]
 struct Union {
     /// None of them is a union.
-    branches: Vec<At>,
+    branches: Vec<TypeIx>,
     /// Positions in `branches` by [`Shape::branch_key`].
     by_key: Index,
     /// Positions of the records by their names without namespace.
@@ -82,16 +82,16 @@ struct Name {
     full: NameId,
     simple: NameId,
     /// For messages; shortened.
-    shown: String,
+    display: String,
 }
 
 #[derive(Clone, Debug)]
 struct Field {
     name: NameId,
     /// For messages; shortened.
-    shown: String,
+    display: String,
     default: FieldDefault,
-    at: At,
+    at: TypeIx,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -130,7 +130,7 @@ impl Index {
 }
 
 impl Union {
-    fn new(branches: Vec<At>, types: &[Shape]) -> Self {
+    fn new(branches: Vec<TypeIx>, types: &[Shape]) -> Self {
         let shapes = branches.iter().map(|at| &types[*at]).zip(0..);
         let by_key = Index::new(shapes.clone().map(|(shape, position)| (shape.branch_key(), position)));
         let records = Index::new(shapes.filter_map(|(shape, position)| Some((shape.record()?.name.simple, position))));
@@ -178,9 +178,9 @@ impl Shape {
             Self::Array(_) => "an array".to_owned(),
             Self::Map(_) => "a map".to_owned(),
             Self::Union(_) => "a union".to_owned(),
-            Self::Fixed { name, .. } => format!("fixed '{}'", name.shown),
-            Self::Enum(symbols) => format!("enum '{}'", symbols.name.shown),
-            Self::Record(record) => format!("record '{}'", record.name.shown),
+            Self::Fixed { name, .. } => format!("fixed '{}'", name.display),
+            Self::Enum(symbols) => format!("enum '{}'", symbols.name.display),
+            Self::Record(record) => format!("record '{}'", record.name.display),
         }
     }
 }
@@ -189,7 +189,7 @@ impl Shape {
 #[derive(Debug, Default)]
 pub(crate) struct Definition {
     types: Vec<Shape>, // I1
-    root: At,
+    root: TypeIx,
     aliases: Aliases,
     /// Equal for definitions that differ only in documentation and aliases.
     structure: u64,

@@ -37,8 +37,8 @@ impl<'a> Namespace<'a> {
     /// The name of the type `simple` of this namespace.
     pub(super) fn name(self, simple: &'a str) -> Name {
         let dot = if self.id.is_some() { "." } else { "" };
-        let shown = format!("{:.100}{dot}{simple:.100}", self.text);
-        Name { full: self.resolve(simple), simple: hash(&simple), shown }
+        let display = format!("{:.100}{dot}{simple:.100}", self.text);
+        Name { full: self.resolve(simple), simple: hash(&simple), display }
     }
 
     /// Whether Java accepts a type `simple` in this namespace.

@@ -7,7 +7,7 @@
 use super::defaults::RecordSource;
 use super::names::{Namespace, is_identifier};
 use super::{
-    At, Definition, Enum, Field, FieldDefault, Index, Name, NameId, Record, Shape, Union, defaults, primitive,
+    Definition, Enum, Field, FieldDefault, Index, Name, NameId, Record, Shape, TypeIx, Union, defaults, primitive,
 };
 use crate::hash;
 use crate::json::Json;
@@ -25,20 +25,20 @@ const NAME_RULE: &str = "use letters, digits and '_', and no digit first";
 
 /// Where a type is used.
 #[derive(Clone, Copy)]
-enum Place {
+enum TypeUse {
     Root,
     /// In an array or map.
-    Element(At),
-    Branch(At, usize),
-    Field(At, usize),
+    Element(TypeIx),
+    Branch(TypeIx, usize),
+    Field(TypeIx, usize),
 }
 
 enum Task<'a> {
-    Type(&'a Json, Place),
+    Type(&'a Json, TypeUse),
     /// The remaining branches of a union.
-    Branches(&'a [Json], At),
+    Branches(&'a [Json], TypeIx),
     /// The remaining fields of a record.
-    Fields(&'a [Json], At),
+    Fields(&'a [Json], TypeIx),
 }
 
 /// A task, with the namespace and the name of the field around it.
@@ -51,21 +51,21 @@ struct Parser<'a> {
     space: Namespace<'a>,
     field: Option<&'a str>,
     /// Named types, and whether they have properties.
-    named: BTreeMap<NameId, (At, bool)>,
+    named: BTreeMap<NameId, (TypeIx, bool)>,
     /// The aliases of named types.
-    aliases: Vec<(At, NameId)>,
+    aliases: Vec<(TypeIx, NameId)>,
     /// Every use of a type, in the order of the text.
-    uses: Vec<At>,
+    uses: Vec<TypeIx>,
     /// Names that were used before their definition.
-    forward: Vec<(Place, NameId, &'a str, Option<&'a str>)>,
-    records: BTreeMap<At, RecordSource<'a>>,
+    forward: Vec<(TypeUse, NameId, &'a str, Option<&'a str>)>,
+    records: BTreeMap<TypeIx, RecordSource<'a>>,
     structure: DefaultHasher,
 }
 
 pub(super) fn parse(json: &Json) -> Result<Definition, String> {
     let mut parser = Parser {
         definition: Definition::default(),
-        stack: vec![(Task::Type(json, Place::Root), Namespace::NONE, None)],
+        stack: vec![(Task::Type(json, TypeUse::Root), Namespace::NONE, None)],
         space: Namespace::NONE,
         field: None,
         named: BTreeMap::new(),
@@ -87,15 +87,15 @@ impl<'a> Parser<'a> {
         while let Some((task, space, field)) = self.stack.pop() {
             (self.space, self.field) = (space, field);
             match task {
-                Task::Type(json, place) => self.read_type(json, place)?,
+                Task::Type(json, target) => self.read_type(json, target)?,
                 Task::Branches(branches, union) => self.next_branch(branches, union),
                 Task::Fields(fields, record) => self.next_field(fields, record)?,
             }
         }
-        for (place, id, name, field) in std::mem::take(&mut self.forward) {
+        for (target, id, name, field) in std::mem::take(&mut self.forward) {
             self.field = field;
             let (at, _) = self.named.get(&id).ok_or_else(|| format!("type '{name:.100}' is not defined"))?;
-            self.attach(place, *at);
+            self.attach(target, *at);
         }
         self.field = None;
         for at in 0..self.definition.types.len() {
@@ -137,40 +137,40 @@ impl<'a> Parser<'a> {
         self.stack.push((task, self.space, self.field));
     }
 
-    fn add(&mut self, shape: Shape, place: Place) -> At {
+    fn add(&mut self, shape: Shape, target: TypeUse) -> TypeIx {
         let at = self.definition.types.len(); // Definition I1
         self.definition.types.push(shape);
-        self.attach(place, at);
+        self.attach(target, at);
         at
     }
 
-    fn attach(&mut self, place: Place, at: At) {
+    fn attach(&mut self, target: TypeUse, at: TypeIx) {
         self.uses.push(at);
-        let (Place::Element(parent) | Place::Branch(parent, _) | Place::Field(parent, _)) = place else {
+        let (TypeUse::Element(parent) | TypeUse::Branch(parent, _) | TypeUse::Field(parent, _)) = target else {
             self.definition.root = at;
             return;
         };
-        match (&mut self.definition.types[parent], place) {
+        match (&mut self.definition.types[parent], target) {
             (Shape::Array(element) | Shape::Map(element), _) => *element = at,
-            (Shape::Union(union), Place::Branch(_, position)) => union.branches[position] = at,
-            (Shape::Record(record), Place::Field(_, position)) => record.fields[position].at = at,
+            (Shape::Union(union), TypeUse::Branch(_, position)) => union.branches[position] = at,
+            (Shape::Record(record), TypeUse::Field(_, position)) => record.fields[position].at = at,
             _ => (),
         }
     }
 
-    fn read_type(&mut self, json: &'a Json, place: Place) -> Result<(), String> {
+    fn read_type(&mut self, json: &'a Json, target: TypeUse) -> Result<(), String> {
         match json {
-            Json::Text(name) => self.reference(name, place),
+            Json::Text(name) => self.reference(name, target),
             Json::List(branches) => {
                 branches.len().hash(&mut self.structure);
-                let union = self.add(Shape::Union(Box::default()), place);
+                let union = self.add(Shape::Union(Box::default()), target);
                 self.push(Task::Branches(branches, union));
             }
             Json::Object(_) => match json.get("type").ok_or("a type without \"type\"")? {
-                Json::Text(kind) => self.read_object(json, kind, place)?,
+                Json::Text(kind) => self.read_object(json, kind, target)?,
                 inner => {
                     self.warn(format_args!("a type is wrapped in an extra {{\"type\": ...}}"));
-                    self.push(Task::Type(inner, place));
+                    self.push(Task::Type(inner, target));
                 }
             },
             Json::Null => return Err("null is no type".to_owned()),
@@ -180,10 +180,10 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn reference(&mut self, name: &'a str, place: Place) {
+    fn reference(&mut self, name: &'a str, target: TypeUse) {
         if let Some(shape) = primitive(name) {
             name.hash(&mut self.structure);
-            self.add(shape, place);
+            self.add(shape, target);
             return;
         }
         if name.starts_with('.') {
@@ -194,12 +194,12 @@ impl<'a> Parser<'a> {
         let id = ids.into_iter().find(|id| self.named.contains_key(id)).unwrap_or(ids[0]);
         id.hash(&mut self.structure);
         match self.named.get(&id) {
-            Some(&(at, _)) => self.attach(place, at),
-            None => self.forward.push((place, id, name, self.field)),
+            Some(&(at, _)) => self.attach(target, at),
+            None => self.forward.push((target, id, name, self.field)),
         }
     }
 
-    fn read_object(&mut self, json: &'a Json, kind: &'a str, place: Place) -> Result<(), String> {
+    fn read_object(&mut self, json: &'a Json, kind: &'a str, target: TypeUse) -> Result<(), String> {
         match kind {
             "array" | "map" => {
                 let (shape, element) = match kind {
@@ -207,8 +207,8 @@ impl<'a> Parser<'a> {
                     _ => (Shape::Map(0), json.get("values").ok_or("a map without \"values\"")?),
                 };
                 kind.hash(&mut self.structure);
-                let at = self.add(shape, place);
-                self.push(Task::Type(element, Place::Element(at)));
+                let at = self.add(shape, target);
+                self.push(Task::Type(element, TypeUse::Element(at)));
             }
             "fixed" => {
                 let size = if let Some(Json::Number(size)) = json.get("size") { size.as_u64() } else { None };
@@ -218,23 +218,23 @@ impl<'a> Parser<'a> {
                 }
                 (kind, size).hash(&mut self.structure);
                 let name = Box::new(self.read_name(json, false)?);
-                self.define(Shape::Fixed { name, size }, json, place)?;
+                self.define(Shape::Fixed { name, size }, json, target)?;
             }
             "enum" => {
                 let symbols = self.read_enum(json)?;
-                self.define(Shape::Enum(Box::new(symbols)), json, place)?;
+                self.define(Shape::Enum(Box::new(symbols)), json, target)?;
             }
             "record" | "error" => {
                 let name = self.read_name(json, true)?;
                 let fields = json.list("fields").ok_or("a record without \"fields\"")?;
                 ("record", fields.len()).hash(&mut self.structure);
                 let record = Record { name, fields: Vec::new(), by_name: Index::default() };
-                let at = self.define(Shape::Record(Box::new(record)), json, place)?;
+                let at = self.define(Shape::Record(Box::new(record)), json, target)?;
                 self.records.insert(at, RecordSource { fields, end: None });
                 self.push(Task::Fields(fields, at));
             }
             name => {
-                self.reference(name, place);
+                self.reference(name, target);
                 if primitive(name).is_none() {
                     return Ok(());
                 }
@@ -250,10 +250,10 @@ impl<'a> Parser<'a> {
         let (space, simple) = json.text("namespace").map_or(self.space, Namespace::new).split(written);
         let name = space.name(simple);
         if !space.admits(simple) {
-            self.warn(format_args!("'{}' is not a valid type name: {NAME_RULE}", name.shown));
+            self.warn(format_args!("'{}' is not a valid type name: {NAME_RULE}", name.display));
         }
         if is_record {
-            self.note_dollar(simple);
+            self.check_dollar(simple);
         }
         for alias in self.read_aliases(json) {
             if !is_identifier(space.split(alias).1) {
@@ -275,7 +275,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Java applies aliases with Avro's own rule for names, which is stricter than Pulsar's.
-    fn note_dollar(&mut self, name: &str) {
+    fn check_dollar(&mut self, name: &str) {
         if name.contains('$') {
             self.definition.alias_obstacle.get_or_insert_with(|| format!("the name '{name:.100}' contains '$'"));
         }
@@ -289,10 +289,13 @@ impl<'a> Parser<'a> {
             self.warn(format_args!("'{symbol:.100}' is not a valid enum symbol: {NAME_RULE}"));
         }
         if let Some(position) = symbols.duplicates().next() {
-            self.warn(format_args!("enum '{}' has the symbol '{:.100}' twice", name.shown, texts[position]));
+            self.warn(format_args!("enum '{}' has the symbol '{:.100}' twice", name.display, texts[position]));
         }
         if let Some(default) = json.text("default").filter(|default| !texts.contains(default)) {
-            self.warn(format_args!("the default '{default:.100}' of enum '{}' is not one of its symbols", name.shown));
+            self.warn(format_args!(
+                "the default '{default:.100}' of enum '{}' is not one of its symbols",
+                name.display
+            ));
         }
         let sequence = hash(&texts);
         ("enum", sequence).hash(&mut self.structure);
@@ -300,7 +303,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Adds a named type. References to a name that is defined twice mean the first definition.
-    fn define(&mut self, shape: Shape, json: &Json, place: Place) -> Result<At, String> {
+    fn define(&mut self, shape: Shape, json: &Json, target: TypeUse) -> Result<TypeIx, String> {
         let own = (self.definition.types.len(), properties(json).next().is_some());
         let (first, has_properties) = *self.named.entry(shape.branch_key()).or_insert(own);
         // Java compares the first definition with the second before it has read the second one's properties and fields.
@@ -314,10 +317,10 @@ impl<'a> Parser<'a> {
         if !is_allowed {
             return Err(format!("{} is defined twice: refer to it by name the second time", shape.describe()));
         }
-        Ok(self.add(shape, place))
+        Ok(self.add(shape, target))
     }
 
-    fn next_branch(&mut self, branches: &'a [Json], at: At) {
+    fn next_branch(&mut self, branches: &'a [Json], at: TypeIx) {
         let Some((mut branch, rest)) = branches.split_first() else { return };
         self.push(Task::Branches(rest, at));
         while let Some(inner) = branch.get("type").filter(|inner| inner.as_text().is_none()) {
@@ -328,32 +331,32 @@ impl<'a> Parser<'a> {
             self.warn(format_args!("a union contains a union"));
             self.push(Task::Branches(nested, at));
         } else if let Shape::Union(union) = &mut self.definition.types[at] {
-            let place = Place::Branch(at, union.branches.len());
+            let target = TypeUse::Branch(at, union.branches.len());
             union.branches.push(0);
-            self.push(Task::Type(branch, place));
+            self.push(Task::Type(branch, target));
         }
     }
 
-    fn next_field(&mut self, fields: &'a [Json], at: At) -> Result<(), String> {
+    fn next_field(&mut self, fields: &'a [Json], at: TypeIx) -> Result<(), String> {
         let end = self.definition.types.len();
         let Shape::Record(record) = &mut self.definition.types[at] else { return Ok(()) };
         let Some((json, rest)) = fields.split_first() else {
             self.records.entry(at).and_modify(|source| source.end = Some(end));
-            return record.index_fields().map_err(|twice| format!("field '{}' is there twice", twice.shown));
+            return record.index_fields().map_err(|twice| format!("field '{}' is there twice", twice.display));
         };
         let name = json.text("name").ok_or("a field without \"name\"")?;
         let kind = json.get("type").ok_or_else(|| format!("field '{name:.100}' has no \"type\""))?;
-        let (owner, place) = (record.name.full, Place::Field(at, record.fields.len()));
-        let field = Field { name: hash(&name), shown: format!("{name:.100}"), default: FieldDefault::Absent, at: 0 };
+        let (owner, target) = (record.name.full, TypeUse::Field(at, record.fields.len()));
+        let field = Field { name: hash(&name), display: format!("{name:.100}"), default: FieldDefault::Absent, at: 0 };
         record.fields.push(field);
         self.push(Task::Fields(rest, at));
         self.field = Some(name);
-        self.push(Task::Type(kind, place));
+        self.push(Task::Type(kind, target));
 
         if !is_identifier(name) {
             self.warn(format_args!("its name is not valid: {NAME_RULE}"));
         }
-        self.note_dollar(name);
+        self.check_dollar(name);
         let order = json.get("order").map_or(Some("ascending"), Json::as_text).unwrap_or_default();
         let order = ["ascending", "descending", "ignore"].iter().position(|known| known.eq_ignore_ascii_case(order));
         if order.is_none() {

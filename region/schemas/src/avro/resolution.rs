@@ -12,7 +12,7 @@
 
 use super::dependencies::Dependencies;
 use super::equivalence::Equivalence;
-use super::{At, Definition, FieldDefault, Pair, Shape, Union, aliases};
+use super::{Definition, FieldDefault, Pair, Shape, TypeIx, Union, aliases};
 use crate::Budget;
 use std::collections::BTreeMap;
 use std::mem::discriminant;
@@ -55,7 +55,7 @@ enum Cause {
 /// What is known of a pair of records.
 #[derive(Debug)]
 struct RecordPair {
-    reader: At,
+    reader: TypeIx,
     lacks_field: bool,
     /// Whether the type of a field differs outright. Java looks no deeper when it chooses a branch by structure.
     has_mismatch: bool,
@@ -95,7 +95,7 @@ struct Search {
     checks: Dependencies<(usize, Cause)>,
     /// By the number of their check.
     records: Vec<RecordPair>,
-    known: BTreeMap<Pair, usize>,
+    memo: BTreeMap<Pair, usize>,
     equivalence: Equivalence,
     /// The work of the current step.
     work: usize,
@@ -109,7 +109,7 @@ impl Resolution {
             stack: vec![root, Task::ApplyAliases],
             checks: Dependencies::new(),
             records: Vec::new(),
-            known: BTreeMap::new(),
+            memo: BTreeMap::new(),
             equivalence: Equivalence::new(),
             work: 0,
         };
@@ -140,7 +140,7 @@ impl Resolution {
 
     /// An error ends the resolution even if the task belongs to a branch that is not chosen, as an exception does in Java.
     fn run(&mut self, task: Task) -> Result<(), String> {
-        let (search, both) = (&mut self.search, Both { reader: &self.reader, writer: &self.writer });
+        let (search, defs) = (&mut self.search, DefinitionPair { reader: &self.reader, writer: &self.writer });
         let is_lenient = self.is_lenient;
         match task {
             Task::ApplyAliases => {
@@ -150,12 +150,12 @@ impl Resolution {
                     self.writer = Arc::new(renamed);
                 }
             }
-            Task::Resolve(site, pair) => search.resolve(both, site, pair),
-            Task::Fields(check, pair, next) => search.next_field(both, check, pair, next, is_lenient)?,
+            Task::Resolve(site, pair) => search.resolve(defs, site, pair),
+            Task::Fields(check, pair, next) => search.next_field(defs, check, pair, next, is_lenient)?,
             Task::Link(site, check) => search.link(site, check),
-            Task::WriterBranches(site, pair, next) => search.next_writer_branch(both, site, pair, next),
-            Task::Probe(pair, next) => search.probe(both, pair, next),
-            Task::Choose(site, pair, next) => search.choose(both, site, pair, next),
+            Task::WriterBranches(site, pair, next) => search.next_writer_branch(defs, site, pair, next),
+            Task::Probe(pair, next) => search.probe(defs, pair, next),
+            Task::Choose(site, pair, next) => search.choose(defs, site, pair, next),
         }
         Ok(())
     }
@@ -163,13 +163,13 @@ impl Resolution {
     /// The path of fields to a difference, and the difference.
     fn explain(&self) -> String {
         let (mut path, mut check) = (Vec::new(), ROOT);
-        let why = loop {
+        let reason = loop {
             let Some(&(field, cause)) = self.search.checks.failure(check) else { break String::new() };
             if let Some(record) =
                 self.reader.types[self.search.records[check].reader].record().filter(|_| check != ROOT)
                 && path.len() <= PATH_MAX
             {
-                path.push(if path.len() < PATH_MAX { record.fields[field].shown.as_str() } else { "…" });
+                path.push(if path.len() < PATH_MAX { record.fields[field].display.as_str() } else { "…" });
             }
             match cause {
                 Cause::Record(inner) => check = inner,
@@ -179,41 +179,41 @@ impl Resolution {
                 Cause::Missing => break "it is missing in what was written and has no default".to_owned(),
             }
         };
-        if path.is_empty() { why } else { format!("{}: {why}", path.join(".")) }
+        if path.is_empty() { reason } else { format!("{}: {reason}", path.join(".")) }
     }
 }
 
 #[derive(Clone, Copy)]
-struct Both<'a> {
+struct DefinitionPair<'a> {
     reader: &'a Definition,
     writer: &'a Definition,
 }
 
-impl<'a> Both<'a> {
+impl<'a> DefinitionPair<'a> {
     fn shapes(self, (reader, writer): Pair) -> (&'a Shape, &'a Shape) {
         (&self.reader.types[reader], &self.writer.types[writer])
     }
 
     /// The position of the reader's branch that has the kind and full name of the written type.
     fn exact_branch(self, union: &Union, written: &Shape) -> Option<usize> {
-        let has_kind = |at: At| discriminant(&self.reader.types[at]) == discriminant(written);
+        let has_kind = |at: TypeIx| discriminant(&self.reader.types[at]) == discriminant(written);
         union.by_key.get(written.branch_key()).filter(|position| has_kind(union.branches[*position]))
     }
 }
 
 impl Search {
-    fn add_check(&mut self, reader: At) -> usize {
+    fn add_check(&mut self, reader: TypeIx) -> usize {
         self.records.push(RecordPair { reader, lacks_field: false, has_mismatch: false });
         self.checks.add()
     }
 
     /// Returns the check of a pair of records, which starts now unless it did before (I1).
     fn start(&mut self, pair: Pair) -> usize {
-        if let Some(check) = self.known.get(&pair) {
+        if let Some(check) = self.memo.get(&pair) {
             return *check;
         }
         let check = self.add_check(pair.0);
-        self.known.insert(pair, check);
+        self.memo.insert(pair, check);
         self.stack.push(Task::Fields(check, pair, 0));
         self.work += RECORD_WORK;
         check
@@ -235,10 +235,10 @@ impl Search {
         self.stack.push(Task::Resolve(Site { is_direct: false, ..site }, pair));
     }
 
-    fn resolve(&mut self, both: Both<'_>, site: Site, pair: Pair) {
-        match both.shapes(pair) {
+    fn resolve(&mut self, defs: DefinitionPair<'_>, site: Site, pair: Pair) {
+        match defs.shapes(pair) {
             (_, Shape::Union(_)) => {
-                let (is_equivalent, work) = self.equivalence.step(both.reader, both.writer, pair);
+                let (is_equivalent, work) = self.equivalence.step(defs.reader, defs.writer, pair);
                 self.work += work;
                 match is_equivalent {
                     None => self.stack.push(Task::Resolve(site, pair)),
@@ -248,13 +248,13 @@ impl Search {
             }
             (Shape::Union(_), Shape::Record(_)) => {
                 self.stack.push(Task::Choose(site, pair, 0));
-                if both.reader.has_unusable_default {
+                if defs.reader.has_unusable_default {
                     self.stack.push(Task::Probe(pair, 0));
                 }
             }
             (Shape::Union(union), written) => {
                 let promotes = |to: &Shape| union.by_key.get(to.branch_key()).is_some() && is_promotion(to, written);
-                if let Some(position) = both.exact_branch(union, written) {
+                if let Some(position) = defs.exact_branch(union, written) {
                     self.descend(site, (union.branches[position], pair.1));
                 } else if ![Shape::Long, Shape::Float, Shape::Double, Shape::Bytes, Shape::String].iter().any(promotes)
                 {
@@ -275,8 +275,8 @@ impl Search {
         }
     }
 
-    fn next_writer_branch(&mut self, both: Both<'_>, site: Site, pair: Pair, next: usize) {
-        if let (_, Shape::Union(union)) = both.shapes(pair)
+    fn next_writer_branch(&mut self, defs: DefinitionPair<'_>, site: Site, pair: Pair, next: usize) {
+        if let (_, Shape::Union(union)) = defs.shapes(pair)
             && let Some(branch) = union.branches.get(next)
         {
             self.stack.push(Task::WriterBranches(site, pair, next + 1));
@@ -287,13 +287,13 @@ impl Search {
     /// Resolves the writer's fields in their order, then looks for the defaults of the reader's other fields.
     fn next_field(
         &mut self,
-        both: Both<'_>,
+        defs: DefinitionPair<'_>,
         check: usize,
         pair: Pair,
         next: usize,
         is_lenient: bool,
     ) -> Result<(), String> {
-        let (Shape::Record(read), Shape::Record(written)) = both.shapes(pair) else { return Ok(()) };
+        let (Shape::Record(read), Shape::Record(written)) = defs.shapes(pair) else { return Ok(()) };
         if let Some(theirs) = written.fields.get(next) {
             self.stack.push(Task::Fields(check, pair, next + 1));
             if let Some(field) = read.by_name.get(theirs.name) {
@@ -310,7 +310,8 @@ impl Search {
                 continue;
             }
             if field.default == FieldDefault::Unusable {
-                let (record, field, kind) = (&read.name.shown, &field.shown, both.reader.types[field.at].describe());
+                let (record, field, kind) =
+                    (&read.name.display, &field.display, defs.reader.types[field.at].describe());
                 return Err(format!(
                     "field '{field}' of record '{record}' is missing in what was written, and its default does not fit \
                      its type, {kind}: correct the default; in a union, put the default's branch first"
@@ -325,13 +326,13 @@ impl Search {
 
     /// Java resolves a written record against every record branch up to the one of its name. That takes quadratic time, and
     /// matters only if one of them needs an unusable default.
-    fn probe(&mut self, both: Both<'_>, pair: Pair, next: usize) {
-        if let (Shape::Union(union), written) = both.shapes(pair)
+    fn probe(&mut self, defs: DefinitionPair<'_>, pair: Pair, next: usize) {
+        if let (Shape::Union(union), written) = defs.shapes(pair)
             && let Some(branch) = union.branches.get(next)
-            && both.exact_branch(union, written) != Some(next)
+            && defs.exact_branch(union, written) != Some(next)
         {
             self.stack.push(Task::Probe(pair, next + 1));
-            if both.reader.types[*branch].record().is_some() {
+            if defs.reader.types[*branch].record().is_some() {
                 self.start((*branch, pair.1));
             }
         }
@@ -339,18 +340,18 @@ impl Search {
 
     /// The branch of the same full name is chosen. Without one, the first candidate whose own fields fit: the records of the
     /// same simple name from last to first, then all records in their order.
-    fn choose(&mut self, both: Both<'_>, site: Site, pair: Pair, next: usize) {
-        let (Shape::Union(union), written @ Shape::Record(record)) = both.shapes(pair) else { return };
-        if let Some(position) = both.exact_branch(union, written) {
+    fn choose(&mut self, defs: DefinitionPair<'_>, site: Site, pair: Pair, next: usize) {
+        let (Shape::Union(union), written @ Shape::Record(record)) = defs.shapes(pair) else { return };
+        if let Some(position) = defs.exact_branch(union, written) {
             return self.descend(site, (union.branches[position], pair.1));
         }
         let namesakes = union.records.all(record.name.simple);
         let position = next.checked_sub(namesakes.len()).unwrap_or_else(|| namesakes[namesakes.len() - 1 - next].1);
         let Some(branch) = union.branches.get(position) else { return self.mismatch(site, pair) };
         let candidate = (*branch, pair.1);
-        match self.known.get(&candidate).map(|check| &self.records[*check]) {
+        match self.memo.get(&candidate).map(|check| &self.records[*check]) {
             Some(RecordPair { lacks_field: false, has_mismatch: false, .. }) => self.descend(site, candidate),
-            None if both.reader.types[*branch].record().is_some() => {
+            None if defs.reader.types[*branch].record().is_some() => {
                 self.stack.push(Task::Choose(site, pair, next));
                 self.start(candidate);
             }
@@ -389,7 +390,7 @@ fn difference(reader: &Shape, writer: &Shape) -> String {
             format!("it has {size} bytes, written were {written}")
         }
         (.., Some((name, theirs))) if discriminant(reader) == discriminant(writer) => {
-            format!("its name is '{}', what was written has '{}'", name.shown, theirs.shown)
+            format!("its name is '{}', what was written has '{}'", name.display, theirs.display)
         }
         _ => format!("{} does not read {}", reader.describe(), writer.describe()),
     }

@@ -21,15 +21,15 @@ const FORMAT: u32 = 3;
 
 /// The file's content. Later versions may say more.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Mark {
+struct FormatFile {
     format: u32,
     /// Of the last program that opened the folder and knew this file.
     #[serde(default)]
     version: String,
 }
 
-impl Mark {
-    fn own() -> Self {
+impl FormatFile {
+    fn current() -> Self {
         Self { format: FORMAT, version: cluster::VERSION.to_owned() }
     }
 }
@@ -44,18 +44,18 @@ pub(crate) fn check(data: &Path) -> Result<(), BootError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         read => read.map_err(io_error(format!("read {}", path.display())))?,
     };
-    let Some(rule) = objection(&bytes) else { return Ok(()) };
+    let Some(rule) = incompatibility(&bytes) else { return Ok(()) };
     Err(ConfigError::new(&path.display().to_string(), rule).into())
 }
 
-fn objection(bytes: &[u8]) -> Option<String> {
+fn incompatibility(bytes: &[u8]) -> Option<String> {
     let own = cluster::VERSION;
     match serde_json::from_slice(bytes) {
-        Ok(Mark { format, version }) if format > FORMAT => Some(format!(
+        Ok(FormatFile { format, version }) if format > FORMAT => Some(format!(
             "this data folder has format {format}, written by Meridian {version}, and this is Meridian {own}, which reads \
              formats up to {FORMAT}: start Meridian {version} or a later one. Nothing was changed"
         )),
-        Ok(Mark { .. }) => None,
+        Ok(FormatFile { .. }) => None,
         Err(error) => Some(format!(
             "it does not say which format this data folder has ({error}): delete the file if no later version than \
              Meridian {own} has run here"
@@ -67,14 +67,14 @@ fn objection(bytes: &[u8]) -> Option<String> {
 ///
 /// # Errors
 /// When the disk has failed.
-pub(super) fn mark(data: &Path) -> Result<(), BootError> {
+pub(super) fn update(data: &Path) -> Result<(), BootError> {
     let path = data.join(FILE);
     let found = fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    if found == Some(Mark::own()) {
+    if found == Some(FormatFile::current()) {
         return Ok(());
     }
     let draft = path.with_extension("new");
-    match write(&draft).and_then(|()| fs::rename(&draft, &path)).and_then(|()| files::sync_folder(data)) {
+    match write(&draft).and_then(|()| fs::rename(&draft, &path)).and_then(|()| files::sync_dir(data)) {
         Err(error) if files::is_full(&error) => {
             // There may be none.
             let _ = fs::remove_file(draft);
@@ -87,7 +87,7 @@ pub(super) fn mark(data: &Path) -> Result<(), BootError> {
 
 fn write(path: &Path) -> io::Result<()> {
     let mut file = File::create(path)?;
-    file.write_all((serde_json::to_string(&Mark::own())? + "\n").as_bytes())?;
+    file.write_all((serde_json::to_string(&FormatFile::current())? + "\n").as_bytes())?;
     file.sync_all()
 }
 
@@ -98,25 +98,28 @@ mod tests {
     #[test]
     fn i1_a_later_format_is_refused_with_both_versions_whatever_else_its_file_says() {
         let later = format!(r#"{{"format":{},"version":"9.1.0","more":[1]}}"#, FORMAT + 1);
-        let said = objection(later.as_bytes()).unwrap();
-        assert!(said.contains("written by Meridian 9.1.0") && said.contains(&format!("up to {FORMAT}")), "{said}");
+        let message = incompatibility(later.as_bytes()).unwrap();
+        assert!(
+            message.contains("written by Meridian 9.1.0") && message.contains(&format!("up to {FORMAT}")),
+            "{message}"
+        );
         let same = format!(r#"{{"format":{FORMAT},"version":"9.1.0","more":[1]}}"#);
-        assert_eq!(objection(same.as_bytes()), None, "a later version that wrote nothing new");
-        assert_eq!(objection(br#"{"format":1}"#), None);
+        assert_eq!(incompatibility(same.as_bytes()), None, "a later version that wrote nothing new");
+        assert_eq!(incompatibility(br#"{"format":1}"#), None);
         for damaged in [&b""[..], b"{}", br#"{"format":"two"}"#] {
-            assert!(objection(damaged).unwrap().contains("delete the file if"));
+            assert!(incompatibility(damaged).unwrap().contains("delete the file if"));
         }
     }
 
     #[test]
-    fn i2_a_folder_is_marked_over_what_a_crash_left() {
+    fn i2_the_update_replaces_a_temporary_file_left_by_a_crash() {
         let dir = tempfile::tempdir().unwrap();
         check(dir.path()).unwrap();
         fs::write(dir.path().join("format.new"), b"{\"form").unwrap();
         fs::write(dir.path().join(FILE), br#"{"format":1,"version":"0.0.1"}"#).unwrap();
-        mark(dir.path()).unwrap();
-        let written: Mark = serde_json::from_slice(&fs::read(dir.path().join(FILE)).unwrap()).unwrap();
-        assert_eq!((written, fs::read_dir(dir.path()).unwrap().count()), (Mark::own(), 1));
+        update(dir.path()).unwrap();
+        let written: FormatFile = serde_json::from_slice(&fs::read(dir.path().join(FILE)).unwrap()).unwrap();
+        assert_eq!((written, fs::read_dir(dir.path()).unwrap().count()), (FormatFile::current(), 1));
         check(dir.path()).unwrap();
     }
 }

@@ -1,16 +1,16 @@
 //! The TCP ports for clients: bound before anything else starts, served once everything has.
 
 use super::{BootError, io_error};
+use crate::acceptor::{Acceptor, CONCURRENT_KEY_EXCHANGES, HANDSHAKE_TIME_MAX, Protocol};
 use crate::clock::Clock;
-use crate::complaints::Complaints;
 use crate::config::ServerConfig;
-use crate::conn::{self, Arrival, ConnContext};
-use crate::door::{Door, HANDSHAKE_TIME_MAX, Protocol, TURNS};
-use crate::entrance::{Entrance, EntranceLimits};
+use crate::conn::{self, ConnContext, NewConn};
+use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits};
 use crate::http::pages::Pages;
-use crate::http::{self, Web};
-use crate::limits::Places;
-use crate::numbers::ShellNumbers;
+use crate::http::{self, HttpContext};
+use crate::limits::FdBudget;
+use crate::log_limiter::LogLimiter;
+use crate::metrics::ServerMetrics;
 use crate::task;
 use broker::io::ConnId;
 use std::fmt;
@@ -23,7 +23,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// Connections before the handshake; more than a restart makes of all its clients at once.
-const PULSAR_GUESTS: EntranceLimits = EntranceLimits { guests_max: 4096, per_address_max: 1024 };
+const PULSAR_HANDSHAKE_LIMITS: HandshakeLimits = HandshakeLimits { total_max: 4096, per_address_max: 1024 };
 
 /// Where this process listens; `None` for a port that is off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,67 +81,89 @@ impl Listeners {
     }
 
     /// Serves every port as long as the process runs. `tls` is there if a port needs it.
-    pub(super) fn serve(self, tls: Option<&ServerTls>, connections: ConnContext, numbers: ShellNumbers, pool: &Handle) {
+    pub(super) fn serve(
+        self,
+        tls: Option<&ServerTls>,
+        connections: ConnContext,
+        metrics: ServerMetrics,
+        pool: &Handle,
+    ) {
         let ports = self.ports;
-        let turns = Arc::new(Semaphore::new(TURNS));
-        let door = |protocol, own: Option<SocketAddr>, other: Option<SocketAddr>, tls| {
+        let permits = Arc::new(Semaphore::new(CONCURRENT_KEY_EXCHANGES));
+        let acceptor = |protocol, own: Option<SocketAddr>, other: Option<SocketAddr>, tls| {
             let (port, other_port) = (own.map_or(0, |own| own.port()), other.map(|other| other.port()));
-            let (time_max, complaints, clock) = (HANDSHAKE_TIME_MAX, Complaints::default(), Clock::start());
-            Arc::new(Door { protocol, port, tls, other_port, turns: Arc::clone(&turns), time_max, complaints, clock })
+            let (timeout, log_limiter, clock) = (HANDSHAKE_TIME_MAX, LogLimiter::default(), Clock::start());
+            Arc::new(Acceptor {
+                protocol,
+                port,
+                tls,
+                other_port,
+                handshake_permits: Arc::clone(&permits),
+                timeout,
+                log_limiter,
+                clock,
+            })
         };
-        let last = Arc::new(AtomicU64::new(0));
-        let web = Web::new(&connections, Arc::clone(&last), numbers, pool.clone()).with_pages(self.pages);
+        let last_conn_id = Arc::new(AtomicU64::new(0));
+        let web =
+            HttpContext::new(&connections, Arc::clone(&last_conn_id), metrics, pool.clone()).with_pages(self.pages);
         if let Some(listener) = self.http {
-            let door = door(Protocol::Http, ports.http, ports.https, None);
-            task::spawn(pool, "http", http::serve(listener, door, Places::new("http"), web.clone()));
+            let acceptor = acceptor(Protocol::Http, ports.http, ports.https, None);
+            task::spawn(pool, "http", http::serve(listener, acceptor, FdBudget::new("http"), web.clone()));
         }
         if let (Some(listener), Some(tls)) = (self.https, tls) {
-            let door = door(Protocol::Http, ports.https, ports.http, Some(tls.for_web()));
-            task::spawn(pool, "https", http::serve(listener, door, Places::new("https"), web));
+            let acceptor = acceptor(Protocol::Http, ports.https, ports.http, Some(tls.for_web()));
+            task::spawn(pool, "https", http::serve(listener, acceptor, FdBudget::new("https"), web));
         }
-        let gate = Arc::new(Gate { entrance: Entrance::new("pulsar", PULSAR_GUESTS), last });
+        let pulsar =
+            Arc::new(PulsarShared { limiter: HandshakeLimiter::new("pulsar", PULSAR_HANDSHAKE_LIMITS), last_conn_id });
         if let Some(listener) = self.pulsar {
-            let door = door(Protocol::Pulsar, ports.pulsar, ports.pulsar_tls, None);
-            let shared = (Arc::clone(&gate), connections.clone());
-            task::spawn(pool, "pulsar", serve(listener, door, Places::new("pulsar"), shared, pool.clone()));
+            let acceptor = acceptor(Protocol::Pulsar, ports.pulsar, ports.pulsar_tls, None);
+            let shared = (Arc::clone(&pulsar), connections.clone());
+            task::spawn(pool, "pulsar", serve(listener, acceptor, FdBudget::new("pulsar"), shared, pool.clone()));
         }
         if let (Some(listener), Some(tls)) = (self.pulsar_tls, tls) {
-            let door = door(Protocol::Pulsar, ports.pulsar_tls, ports.pulsar, Some(tls.clone()));
-            let shared = (gate, connections);
-            task::spawn(pool, "pulsar-tls", serve(listener, door, Places::new("pulsar-tls"), shared, pool.clone()));
+            let acceptor = acceptor(Protocol::Pulsar, ports.pulsar_tls, ports.pulsar, Some(tls.clone()));
+            let shared = (pulsar, connections);
+            task::spawn(
+                pool,
+                "pulsar-tls",
+                serve(listener, acceptor, FdBudget::new("pulsar-tls"), shared, pool.clone()),
+            );
         }
     }
 }
 
 /// What both ports for Pulsar clients share.
-struct Gate {
-    entrance: Arc<Entrance>,
+struct PulsarShared {
+    limiter: Arc<HandshakeLimiter>,
     /// Connections are numbered, with the clients over HTTP.
-    last: Arc<AtomicU64>,
+    last_conn_id: Arc<AtomicU64>,
 }
 
 async fn serve(
     listener: TcpListener,
-    door: Arc<Door>,
-    places: Places,
-    (gate, context): (Arc<Gate>, ConnContext),
+    acceptor: Arc<Acceptor>,
+    budget: FdBudget,
+    (pulsar, context): (Arc<PulsarShared>, ConnContext),
     pool: Handle,
 ) {
     loop {
-        let (stream, from) = accept(&listener, &places).await;
-        let conn = ConnId(gate.last.fetch_add(1, Ordering::Relaxed) + 1);
-        let (arrival, guest) = (Arrival { conn, from, door: Arc::clone(&door) }, gate.entrance.admit(from.ip()));
-        task::spawn(&pool, "connection", conn::serve(stream, arrival, guest, context.clone()));
+        let (stream, from) = accept(&listener, &budget).await;
+        let conn = ConnId(pulsar.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
+        let (new_conn, pending) =
+            (NewConn { conn, from, acceptor: Arc::clone(&acceptor) }, pulsar.limiter.admit(from.ip()));
+        task::spawn(&pool, "connection", conn::serve(stream, new_conn, pending, context.clone()));
     }
 }
 
 /// The next connection of a port for which there is a place.
-pub(crate) async fn accept(listener: &TcpListener, places: &Places) -> (TcpStream, SocketAddr) {
+pub(crate) async fn accept(listener: &TcpListener, budget: &FdBudget) -> (TcpStream, SocketAddr) {
     loop {
         match listener.accept().await {
-            Ok((stream, _)) if !places.fit(&stream) => (),
+            Ok((stream, _)) if !budget.admits(&stream) => (),
             Ok(accepted) => return accepted,
-            Err(error) => places.wait_after(&error).await,
+            Err(error) => budget.back_off(&error).await,
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use super::BootError;
 use super::urls::Urls;
-use crate::cluster::answers::nodes;
+use crate::cluster::handler::list_nodes;
 use crate::config::{ConfigError, ServerConfig};
 use base::{LedgerId, NodeId, RegionId, RegionName};
 use bookie::LedgerListing;
@@ -21,17 +21,17 @@ use tenancy::{ClusterData, Policies, PolicyRecord, TenantInfo};
 /// Most attempts to write the cluster record: as many nodes may start at once.
 const PUBLISH_TRIES: usize = 20;
 /// Most attempts at one request; each waits for a leader by itself.
-const ASK_TRIES: usize = 12;
-const ASK_AGAIN: Duration = Duration::from_millis(200);
+const REQUEST_TRIES: usize = 12;
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Keys read at once.
 const PAGE: u32 = 1000;
 
 /// Asks the metadata, and again while its nodes look for a leader: they may all be starting. Every request here may be made
 /// twice.
-async fn ask(meta: &MetaHandle, request: MetaRequest) -> MetaResponse {
-    for _ in 1..ASK_TRIES {
+async fn request_with_retry(meta: &MetaHandle, request: MetaRequest) -> MetaResponse {
+    for _ in 1..REQUEST_TRIES {
         match meta.request(request.clone()).await {
-            MetaResponse::Unavailable { .. } => tokio::time::sleep(ASK_AGAIN).await,
+            MetaResponse::Unavailable { .. } => tokio::time::sleep(RETRY_DELAY).await,
             answer => return answer,
         }
     }
@@ -39,7 +39,7 @@ async fn ask(meta: &MetaHandle, request: MetaRequest) -> MetaResponse {
 }
 
 async fn read(meta: &MetaHandle, key: &str) -> Result<Option<Versioned>, BootError> {
-    match ask(meta, MetaRequest::Get { key: key.to_owned() }).await {
+    match request_with_retry(meta, MetaRequest::Get { key: key.to_owned() }).await {
         MetaResponse::Value(found) => Ok(found),
         other => Err(BootError::Storage(format!("metadata record {key} cannot be read: {other:?}"))),
     }
@@ -67,14 +67,14 @@ pub(super) async fn put_if_absent<T: serde::Serialize>(
     let value = serde_json::to_vec(value).map_err(|error| BootError::Storage(error.to_string()))?;
     let compare = vec![Compare::Absent { key: key.clone() }];
     let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.into() }] };
-    match ask(meta, request).await {
+    match request_with_retry(meta, request).await {
         MetaResponse::Committed { .. } | MetaResponse::Conflict { .. } => Ok(()),
         other => Err(BootError::Storage(format!("metadata record {key} cannot be written: {other:?}"))),
     }
 }
 
 /// The number of this region: what was agreed at the first start, or chosen now.
-pub(super) async fn own_number(
+pub(super) async fn region_number(
     meta: &MetaHandle,
     config: &ServerConfig,
     identity: &Identity,
@@ -90,7 +90,7 @@ pub(super) async fn own_number(
         }
         return Ok(number);
     }
-    let number = config.region_number.unwrap_or_else(|| number_of(&config.region));
+    let number = config.region_number.unwrap_or_else(|| number_from_name(&config.region));
     let data = ClusterData {
         number: Some(number),
         replicator_trust: Some(identity.ca_pem().to_owned()),
@@ -101,7 +101,7 @@ pub(super) async fn own_number(
 }
 
 /// 1 to 255 from the name, the same on every machine.
-fn number_of(region: &RegionName) -> RegionId {
+fn number_from_name(region: &RegionName) -> RegionId {
     let hash = region
         .as_str()
         .bytes()
@@ -157,7 +157,7 @@ pub(super) async fn publish_own_cluster(
         let value = serde_json::to_vec(&data).map_err(|error| BootError::Storage(error.to_string()))?;
         let (value, compare) = (bytes::Bytes::from(value), vec![Compare::Version { key: key.clone(), version }]);
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
-        match ask(meta, request).await {
+        match request_with_retry(meta, request).await {
             MetaResponse::Committed { .. } => {
                 if let Some((_, stale)) = snapshot.iter_mut().find(|(found, _)| *found == key) {
                     stale.value = value;
@@ -176,13 +176,13 @@ pub(super) async fn publish_own_cluster(
 }
 
 async fn all_nodes(meta: &MetaHandle) -> Result<BTreeMap<NodeId, NodeRecord>, BootError> {
-    for _ in 1..ASK_TRIES {
-        match nodes(meta).await {
+    for _ in 1..REQUEST_TRIES {
+        match list_nodes(meta).await {
             Ok(nodes) => return Ok(nodes),
-            Err(_) => tokio::time::sleep(ASK_AGAIN).await,
+            Err(_) => tokio::time::sleep(RETRY_DELAY).await,
         }
     }
-    nodes(meta).await.map_err(BootError::Storage)
+    list_nodes(meta).await.map_err(BootError::Storage)
 }
 
 /// `scheme://a:1` and `scheme://b:2` as `scheme://a:1,b:2`, which clients and other regions read as several addresses.
@@ -215,7 +215,7 @@ async fn known_ledgers(meta: &MetaHandle) -> Result<BTreeSet<LedgerId>, BootErro
     let mut after = None;
     loop {
         let request = MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after: after.clone(), limit: PAGE };
-        let MetaResponse::Range { items, more } = ask(meta, request).await else {
+        let MetaResponse::Range { items, more } = request_with_retry(meta, request).await else {
             return Err(BootError::Storage("the list of ledgers cannot be read from the metadata".to_owned()));
         };
         for (key, _) in &items {

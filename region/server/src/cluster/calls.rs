@@ -2,7 +2,7 @@
 //!
 //! **What**  A call is one byte that says whose it is, and its content: a metadata message as `meta` encodes it, or JSON.
 
-use super::founding::Standing;
+use super::bootstrap::JoinStatus;
 use base::{NodeId, RegionName};
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
@@ -43,22 +43,22 @@ pub(crate) struct JoinRequest {
 /// The answer to the call of the same name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ClusterAnswer {
+pub(crate) enum ClusterResponse {
     Standing {
         region: RegionName,
-        standing: Standing,
+        standing: JoinStatus,
     },
     Joined {
         node: NodeId,
         members: BTreeMap<NodeId, String>,
     },
     /// `None`: there is no such node.
-    Known(Option<KnownNode>),
+    Known(Option<RegisteredNode>),
 }
 
 /// What the region knows of a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct KnownNode {
+pub(crate) struct RegisteredNode {
     pub(crate) cookie: u64,
     pub(crate) incarnation: u64,
     pub(crate) stamp: u64,
@@ -97,15 +97,15 @@ pub(crate) fn decode(mut bytes: Bytes) -> Result<Call, String> {
     }
 }
 
-pub(crate) fn encode_answer(answer: &ClusterAnswer) -> Bytes {
-    serde_json::to_vec(answer).unwrap_or_default().into()
+pub(crate) fn encode_response(response: &ClusterResponse) -> Bytes {
+    serde_json::to_vec(response).unwrap_or_default().into()
 }
 
 /// Reads an answer.
 ///
 /// # Errors
 /// A sentence for the log.
-pub(crate) fn decode_answer(bytes: &[u8]) -> Result<ClusterAnswer, String> {
+pub(crate) fn decode_response(bytes: &[u8]) -> Result<ClusterResponse, String> {
     serde_json::from_slice(bytes).map_err(|error| format!("its answer cannot be read: {error}"))
 }
 
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calls_and_answers_are_read_as_they_were_written() {
+    fn calls_and_responses_round_trip() {
         let join = ClusterCall::Join(JoinRequest { cookie: 5, peer_address: "a:1".to_owned(), zone: None });
         for call in [ClusterCall::Standing, join, ClusterCall::Known(NodeId(3))] {
             let Ok(Call::Cluster(read)) = decode(encode(&call)) else { panic!("{call:?} is lost") };
@@ -122,13 +122,13 @@ mod tests {
         }
         let Ok(Call::Meta(message)) = decode(encode_meta(b"raft")) else { panic!("the message is lost") };
         assert_eq!(message, "raft");
-        let answer =
-            ClusterAnswer::Joined { node: NodeId(3), members: BTreeMap::from([(NodeId(1), "a:1".to_owned())]) };
-        assert_eq!(decode_answer(&encode_answer(&answer)).unwrap(), answer);
+        let response =
+            ClusterResponse::Joined { node: NodeId(3), members: BTreeMap::from([(NodeId(1), "a:1".to_owned())]) };
+        assert_eq!(decode_response(&encode_response(&response)).unwrap(), response);
     }
 
     #[test]
-    fn what_is_no_call_is_refused_with_words() {
+    fn an_invalid_call_is_rejected_with_a_reason() {
         for bytes in [&b""[..], &b"\x02{"[..], &b"\x09x"[..]] {
             assert!(decode(Bytes::from_static(bytes)).unwrap_err().contains("this node does not"));
         }

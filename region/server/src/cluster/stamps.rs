@@ -6,8 +6,8 @@
 //!
 //! **Not here**  The comparison (`passport`).
 
-use super::entry::Contacts;
-use super::passport::Passport;
+use super::node_identity::NodeIdentity;
+use super::startup::AddressBook;
 use crate::stop;
 use base::NodeId;
 use bytes::Bytes;
@@ -19,37 +19,37 @@ use std::time::Duration;
 use tenancy::keys;
 
 /// Between two stamps: three small syncs here and one entry of the metadata.
-const EVERY: Duration = Duration::from_secs(10);
+const STAMP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// What the metadata holds, as it answers.
-pub(super) async fn held(meta: &MetaHandle, node: NodeId) -> MetaResponse {
+pub(super) async fn fetch(meta: &MetaHandle, node: NodeId) -> MetaResponse {
     meta.request(MetaRequest::Get { key: keys::stamp_key(node) }).await
 }
 
 /// The number in it.
-pub(super) fn read(held: &Versioned) -> u64 {
+pub(super) fn parse(held: &Versioned) -> u64 {
     std::str::from_utf8(&held.value).ok().and_then(|text| text.parse().ok()).unwrap_or_default()
 }
 
 /// A full disk, or a want of descriptors, keeps a node from writing, not from serving.
-fn passes(error: &io::Error) -> bool {
+fn is_transient(error: &io::Error) -> bool {
     files::is_full(error) || files::is_out_of_files(error)
 }
 
 /// Stamps until the process ends.
-pub(crate) async fn keep_stamping(meta: MetaHandle, data: PathBuf, contacts: Contacts, mut passport: Passport) {
-    let node = contacts.own();
-    let mut ticks = tokio::time::interval(EVERY);
+pub(crate) async fn run(meta: MetaHandle, data: PathBuf, address_book: AddressBook, mut identity: NodeIdentity) {
+    let node = address_book.own();
+    let mut ticks = tokio::time::interval(STAMP_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        let MetaResponse::Value(found) = held(&meta, node).await else { continue };
-        let next = passport.next_stamp(found.as_ref().map_or(0, read));
-        passport.members = contacts.addresses();
-        match tokio::task::block_in_place(|| passport.store(&data)) {
+        let MetaResponse::Value(found) = fetch(&meta, node).await else { continue };
+        let next = identity.next_stamp(found.as_ref().map_or(0, parse));
+        identity.members = address_book.addresses();
+        match tokio::task::block_in_place(|| identity.store(&data)) {
             Ok(()) => (),
             // The file is as it was, and the metadata was not asked.
-            Err(error) if passes(&error) => {
+            Err(error) if is_transient(&error) => {
                 tracing::warn!(
                     "no room for a stamp in node.json: {}; copies of this disk are not told from it meanwhile",
                     files::explain(&error)

@@ -13,7 +13,7 @@ impl PeerTransport for MetaTransport {
     fn exchange(&self, to: NodeId, request: PeerRequest) -> PeerFuture<'_> {
         Box::pin(async move {
             let call = request.encode().map_err(|error| PeerError::not_sent(to, error.to_string()))?;
-            let wait_max = request.answer_wait_max();
+            let wait_max = request.response_timeout();
             let answer = self.0.call(to, encode_meta(&call), wait_max).await.map_err(|error| match error {
                 CallError::Down | CallError::Full | CallError::TooLarge { .. } => {
                     PeerError::not_sent(to, error.to_string())
@@ -25,6 +25,6 @@ impl PeerTransport for MetaTransport {
     }
 
     fn has_hung_up(&self, node: NodeId) -> bool {
-        !self.0.callers().contains_key(&node)
+        !self.0.inbound_peers().contains_key(&node)
     }
 }

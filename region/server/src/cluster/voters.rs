@@ -9,7 +9,7 @@
 //!
 //! **Not here**  Who counts as alive (`cluster`), how a membership is changed (`meta`).
 
-use super::answers::{alive, nodes};
+use super::handler::{list_alive, list_nodes};
 use crate::shard::{NodeHandle, ShardInput};
 use base::NodeId;
 use meta::{MemberError, MetaHandle, MetaStatus};
@@ -23,7 +23,7 @@ const VOTERS_MAX: usize = 5;
 /// The number of voters from which an even one is worth correcting: of two voters neither can be spared.
 const VOTERS_EVEN: usize = 4;
 /// How often the leader looks.
-const PACE: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// One change of the membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,9 +36,9 @@ enum Change {
 
 /// What the leader knows of a node that the region knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Known {
+struct NodeHealth {
     /// It has taken an incarnation.
-    begun: bool,
+    started: bool,
     alive: bool,
     /// It has been down for longer than a voter may be.
     lost: bool,
@@ -48,21 +48,21 @@ struct Known {
 #[derive(Debug)]
 struct Members {
     me: NodeId,
-    nodes: BTreeMap<NodeId, Known>,
+    nodes: BTreeMap<NodeId, NodeHealth>,
     voters: BTreeSet<NodeId>,
     learners: BTreeSet<NodeId>,
 }
 
 /// How many of so many nodes vote (I1).
-fn wanted(nodes: usize) -> usize {
+fn target_voters(nodes: usize) -> usize {
     let most = nodes.min(VOTERS_MAX);
     if most.is_multiple_of(2) { most.saturating_sub(1) } else { most }
 }
 
 /// Waits until a region of so many founders bears the losses that it is meant to bear: before that it is not ready.
-pub(crate) async fn until_founded(meta: &MetaHandle, founders: usize) {
-    let mut ticks = tokio::time::interval(PACE / 6);
-    while meta.status().voters.len() < wanted(founders) {
+pub(crate) async fn wait_for_voters(meta: &MetaHandle, seed_nodes: usize) {
+    let mut ticks = tokio::time::interval(POLL_INTERVAL / 6);
+    while meta.status().voters.len() < target_voters(seed_nodes) {
         ticks.tick().await;
     }
 }
@@ -70,14 +70,14 @@ pub(crate) async fn until_founded(meta: &MetaHandle, founders: usize) {
 impl Members {
     /// The next change towards what the nodes allow; `None` when there is nothing to do.
     fn next_change(&self) -> Option<Change> {
-        self.unknown()
+        self.unregistered_member()
             .map(Change::Remove)
             .or_else(|| self.newcomer().map(Change::AddLearner))
-            .or_else(|| self.next_vote())
+            .or_else(|| self.next_voter_change())
     }
 
     /// A member that the region does not know any more.
-    fn unknown(&self) -> Option<NodeId> {
+    fn unregistered_member(&self) -> Option<NodeId> {
         let gone = |node: &&NodeId| !self.nodes.contains_key(node);
         let learner = self.learners.iter().find(gone);
         learner.or_else(|| self.voters.iter().find(gone).filter(|_| self.voters.len() > 1)).copied()
@@ -88,13 +88,13 @@ impl Members {
         self.nodes.keys().find(is_new).copied()
     }
 
-    fn next_vote(&self) -> Option<Change> {
+    fn next_voter_change(&self) -> Option<Change> {
         let known = |node: &NodeId| self.nodes.get(node).copied();
-        let fit = |node: &&NodeId| known(node).is_some_and(|known| known.begun && known.alive); // I2
+        let eligible = |node: &&NodeId| known(node).is_some_and(|known| known.started && known.alive); // I2
         let lost = self.voters.iter().find(|node| known(node).is_some_and(|known| known.lost));
-        let (voters, wanted) = (self.voters.len(), wanted(self.nodes.len()));
+        let (voters, wanted) = (self.voters.len(), target_voters(self.nodes.len()));
         if voters < wanted || voters == wanted && lost.is_some() {
-            return self.learners.iter().find(fit).map(|node| Change::Promote(*node)); // I3
+            return self.learners.iter().find(eligible).map(|node| Change::Promote(*node)); // I3
         }
         if voters > wanted && voters >= VOTERS_EVEN {
             let others = || self.voters.iter().filter(|node| **node != self.me);
@@ -107,10 +107,10 @@ impl Members {
 
 /// Since when this leader has seen nodes down.
 #[derive(Debug, Default)]
-struct Downs(BTreeMap<NodeId, Instant>);
+struct DownSince(BTreeMap<NodeId, Instant>);
 
-impl Downs {
-    fn note(&mut self, now: Instant, known: &BTreeSet<NodeId>, alive: &BTreeSet<NodeId>) {
+impl DownSince {
+    fn update(&mut self, now: Instant, known: &BTreeSet<NodeId>, alive: &BTreeSet<NodeId>) {
         self.0.retain(|node, _| known.contains(node) && !alive.contains(node));
         for node in known.difference(alive) {
             self.0.entry(*node).or_insert(now);
@@ -123,29 +123,29 @@ impl Downs {
 }
 
 /// Works as long as the store does, and tells the node thread who the members are.
-pub(crate) async fn keep_voters(meta: MetaHandle, node: NodeHandle, grace: Duration) {
-    let mut ticks = tokio::time::interval(PACE);
+pub(crate) async fn manage_voters(meta: MetaHandle, node: NodeHandle, grace: Duration) {
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let (mut downs, mut told) = (Downs::default(), None);
+    let (mut downs, mut notified) = (DownSince::default(), None);
     loop {
         ticks.tick().await;
         let MetaStatus { is_leader, voters, learners, .. } = meta.status();
         let now = Some((voters.clone(), learners.clone()));
-        if told != now {
+        if notified != now {
             let input = ShardInput::Node(Input::Members { voters: voters.clone(), learners: learners.clone() });
             if node.send(input).await.is_err() {
                 return;
             }
-            told = now;
+            notified = now;
         }
         if !is_leader {
-            downs = Downs::default();
+            downs = DownSince::default();
             continue;
         }
         let (voters, learners) = (voters.into_iter().collect(), learners.into_iter().collect());
-        let Some(members) = look(&meta, &mut downs, voters, learners, grace).await else { continue };
+        let Some(members) = read_members(&meta, &mut downs, voters, learners, grace).await else { continue };
         if let Some(change) = members.next_change()
-            && let Err(error) = make(&meta, change).await
+            && let Err(error) = apply(&meta, change).await
         {
             tracing::info!("the members of the metadata stay as they are for now: {error}");
         }
@@ -153,24 +153,24 @@ pub(crate) async fn keep_voters(meta: MetaHandle, node: NodeHandle, grace: Durat
 }
 
 /// What the metadata says of the nodes; `None` when it does not answer.
-async fn look(
+async fn read_members(
     meta: &MetaHandle,
-    downs: &mut Downs,
+    downs: &mut DownSince,
     voters: BTreeSet<NodeId>,
     learners: BTreeSet<NodeId>,
     grace: Duration,
 ) -> Option<Members> {
-    let (records, alive) = (nodes(meta).await.ok()?, alive(meta).await.ok()?);
+    let (records, alive) = (list_nodes(meta).await.ok()?, list_alive(meta).await.ok()?);
     let now = Instant::now();
-    downs.note(now, &records.keys().copied().collect(), &alive);
+    downs.update(now, &records.keys().copied().collect(), &alive);
     let known = records.into_iter().map(|(node, record)| {
         let lost = downs.is_lost(now, node, grace);
-        (node, Known { begun: record.incarnation > 0, alive: alive.contains(&node), lost })
+        (node, NodeHealth { started: record.incarnation > 0, alive: alive.contains(&node), lost })
     });
     Some(Members { me: meta.status().node, nodes: known.collect(), voters, learners })
 }
 
-async fn make(meta: &MetaHandle, change: Change) -> Result<(), MemberError> {
+async fn apply(meta: &MetaHandle, change: Change) -> Result<(), MemberError> {
     match change {
         Change::AddLearner(node) => meta.add_learner(node).await,
         Change::Promote(node) => meta.promote(node).await,

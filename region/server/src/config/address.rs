@@ -5,7 +5,7 @@
 //! and nobody is asked.
 //!
 //! **Invariants**
-//! - I1  the machine is asked once, at the start, and at most for [`ASKING_MAX`]: whatever is told to others names one host.
+//! - I1  the machine is asked once, at the start, and at most for [`LOOKUP_TIMEOUT`]: whatever is told to others names one host.
 //! - I2  every name is asked for by itself: one whose answer stays away hides no other.
 
 use super::ServerConfig;
@@ -17,11 +17,11 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout_at};
 
 /// A resolver that does not answer keeps nobody from starting.
-const ASKING_MAX: Duration = Duration::from_secs(3);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What the machine says of itself.
 #[derive(Clone, Debug, Default)]
-struct Machine {
+struct HostInfo {
     name: String,
     /// What its name resolves to here.
     addresses: Vec<IpAddr>,
@@ -30,7 +30,7 @@ struct Machine {
     /// Of its network interfaces.
     interfaces: Vec<IpAddr>,
     /// What the hosts of the founders resolve to here.
-    founders: BTreeMap<String, Vec<IpAddr>>,
+    seed_addresses: BTreeMap<String, Vec<IpAddr>>,
 }
 
 /// A host as it stands in URLs and before a port: an IPv6 address has brackets.
@@ -53,7 +53,7 @@ fn host_of(address: &str) -> &str {
 
 impl ServerConfig {
     /// Whether others cannot be told where this process listens before the machine was asked for its name.
-    pub(super) fn is_unnamed(&self) -> bool {
+    pub(super) fn needs_host_detection(&self) -> bool {
         self.advertised.is_none() && self.bind.is_unspecified()
     }
 
@@ -63,35 +63,37 @@ impl ServerConfig {
     }
 
     /// Finds the name of a server that listens on all addresses and was given none (I1). False when it needs none.
-    pub(crate) fn find_name(&mut self, pool: &Runtime) -> bool {
-        if !self.is_unnamed() {
+    pub(crate) fn detect_host(&mut self, pool: &Runtime) -> bool {
+        if !self.needs_host_detection() {
             return false;
         }
-        let founders: Vec<String> = self.node.founders.iter().map(|address| host_of(address).to_owned()).collect();
+        let seeds: Vec<String> = self.node.seed_nodes.iter().map(|address| host_of(address).to_owned()).collect();
         let name = dns_lookup::get_hostname().unwrap_or_default();
-        let machine = pool.block_on(Machine::ask(name, founders, SystemNames, ASKING_MAX));
-        let (host, doubt) = machine.host(self.bind);
-        match doubt {
-            Some(doubt) => tracing::warn!("{doubt}: others are told {host}; set --advertised to what they can reach"),
+        let info = pool.block_on(HostInfo::detect(name, seeds, SystemResolver, LOOKUP_TIMEOUT));
+        let (host, warning) = info.host(self.bind);
+        match warning {
+            Some(warning) => {
+                tracing::warn!("{warning}: others are told {host}; set --advertised to what they can reach")
+            }
             None => tracing::info!("listening on all addresses: others are told {host}"),
         }
-        self.node.own_address = machine.founder(&self.node.founders, self.node.peer_port, &host, self.bind);
+        self.node.own_address = info.own_seed_entry(&self.node.seed_nodes, self.node.peer_port, &host, self.bind);
         self.advertised = Some(host);
         true
     }
 }
 
 /// Who knows which names belong to which addresses. An answer may take long.
-trait Names: Clone + Send + 'static {
+trait Resolver: Clone + Send + 'static {
     fn addresses(&self, host: &str) -> Vec<IpAddr>;
     fn name(&self, address: IpAddr) -> Option<String>;
 }
 
 /// The system, which may ask a name server.
 #[derive(Clone)]
-struct SystemNames;
+struct SystemResolver;
 
-impl Names for SystemNames {
+impl Resolver for SystemResolver {
     fn addresses(&self, host: &str) -> Vec<IpAddr> {
         let found = (host.trim_matches(['[', ']']), 0).to_socket_addrs();
         found.map(|found| found.map(|address| address.ip()).collect()).unwrap_or_default()
@@ -103,29 +105,29 @@ impl Names for SystemNames {
 }
 
 /// An answer that is there in time.
-async fn answer<T>(asked: JoinHandle<T>, until: Instant) -> Option<T> {
-    timeout_at(until, asked).await.ok()?.ok()
+async fn result_by<T>(lookup: JoinHandle<T>, until: Instant) -> Option<T> {
+    timeout_at(until, lookup).await.ok()?.ok()
 }
 
-impl Machine {
+impl HostInfo {
     /// Asks for all names at once and keeps what is known when the time is over (I2).
-    async fn ask(name: String, founders: Vec<String>, names: impl Names, time: Duration) -> Self {
+    async fn detect(name: String, seeds: Vec<String>, resolver: impl Resolver, time: Duration) -> Self {
         let until = Instant::now() + time;
-        let ask = |host: &str| {
-            let (names, host) = (names.clone(), host.to_owned());
-            spawn_blocking(move || names.addresses(&host))
+        let resolve = |host: &str| {
+            let (resolver, host) = (resolver.clone(), host.to_owned());
+            spawn_blocking(move || resolver.addresses(&host))
         };
-        let (own, asked) = (ask(&name), founders.iter().map(|host| ask(host)).collect::<Vec<_>>());
-        let addresses = answer(own, until).await.unwrap_or_default();
+        let (own, lookup) = (resolve(&name), seeds.iter().map(|host| resolve(host)).collect::<Vec<_>>());
+        let addresses = result_by(own, until).await.unwrap_or_default();
         let full_name = match addresses.first().copied() {
-            Some(address) => answer(spawn_blocking(move || names.name(address)), until).await.flatten(),
+            Some(address) => result_by(spawn_blocking(move || resolver.name(address)), until).await.flatten(),
             None => None,
         };
         let mut known = BTreeMap::new();
-        for (host, asked) in founders.into_iter().zip(asked) {
-            known.insert(host, answer(asked, until).await.unwrap_or_default());
+        for (host, lookup) in seeds.into_iter().zip(lookup) {
+            known.insert(host, result_by(lookup, until).await.unwrap_or_default());
         }
-        Self { name, addresses, full_name, interfaces: interfaces(), founders: known }
+        Self { name, addresses, full_name, interfaces: interfaces(), seed_addresses: known }
     }
 
     /// The host to name, and what speaks against it.
@@ -137,26 +139,26 @@ impl Machine {
             let full = self.full_name.as_ref().filter(longer).unwrap_or(&self.name);
             return (full.trim_end_matches('.').to_owned(), None);
         }
-        let doubt = match is_local {
+        let warning = match is_local {
             true => "this machine has no name of its own".to_owned(),
             false => format!("this machine's name {} does not resolve to an address that is listened on", self.name),
         };
         let outside = || self.interfaces.iter().filter(reached).filter(|address| !address.is_loopback());
         let found = outside().find(|address| address.is_ipv4()).or_else(|| outside().next()).copied();
         let only_here = if bind.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
-        (found.unwrap_or(only_here).to_string(), Some(doubt))
+        (found.unwrap_or(only_here).to_string(), Some(warning))
     }
 
     /// This node's entry among the founders, however it names the machine: all of them must write the same list.
-    fn founder(&self, founders: &[String], port: u16, host: &str, bind: IpAddr) -> Option<String> {
-        let means_us = |entry: &&String| {
+    fn own_seed_entry(&self, seeds: &[String], port: u16, host: &str, bind: IpAddr) -> Option<String> {
+        let is_this_node = |entry: &&String| {
             let Some((name, entry_port)) = entry.rsplit_once(':') else { return false };
             let begins = host.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-            let resolved = self.founders.get(name).into_iter().flatten();
+            let resolved = self.seed_addresses.get(name).into_iter().flatten();
             let here = resolved.into_iter().any(|address| self.interfaces.contains(address));
             entry_port.parse() == Ok(port) && (begins || here || name == url_host(&bind.to_string()))
         };
-        founders.iter().find(means_us).cloned()
+        seeds.iter().find(is_this_node).cloned()
     }
 }
 
@@ -179,25 +181,25 @@ mod tests {
     const ANY: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
     const ANY_6: IpAddr = IpAddr::V6(Ipv6Addr::UNSPECIFIED);
 
-    fn machine(name: &str, addresses: &[&str], full_name: Option<&str>) -> Machine {
+    fn host_info(name: &str, addresses: &[&str], full_name: Option<&str>) -> HostInfo {
         let parse = |all: &[&str]| all.iter().map(|address| address.parse().unwrap()).collect();
-        Machine {
+        HostInfo {
             name: name.to_owned(),
             addresses: parse(addresses),
             full_name: full_name.map(str::to_owned),
             interfaces: parse(&["127.0.0.1", "::1", "2001:db8::7", "10.0.0.7"]),
-            founders: BTreeMap::new(),
+            seed_addresses: BTreeMap::new(),
         }
     }
 
     /// Names of a test; some are never answered while it runs.
     #[derive(Clone)]
-    struct Known {
+    struct FakeResolver {
         silent: &'static [&'static str],
         end: Arc<Mutex<Receiver<()>>>,
     }
 
-    impl Known {
+    impl FakeResolver {
         fn wait_if_silent(&self, name: &str) {
             if self.silent.contains(&name) {
                 let _ended = self.end.lock().unwrap().recv();
@@ -205,7 +207,7 @@ mod tests {
         }
     }
 
-    impl Names for Known {
+    impl Resolver for FakeResolver {
         fn addresses(&self, host: &str) -> Vec<IpAddr> {
             self.wait_if_silent(host);
             vec![if host.starts_with("m-0") { "10.0.0.7" } else { "10.0.0.8" }.parse().unwrap()]
@@ -218,27 +220,27 @@ mod tests {
     }
 
     #[test]
-    fn i2_a_name_that_is_never_answered_hides_no_other() {
+    fn i2_a_hanging_lookup_does_not_block_the_others() {
         let pool = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-        let founders = ["m-1.m", "m-0.m", "m-2.m"].map(str::to_owned);
+        let seeds = ["m-1.m", "m-0.m", "m-2.m"].map(str::to_owned);
         for silent in [&["m-1.m"][..], &["m-1.m", "10.0.0.7"], &["m-0"]] {
             let (end, ended) = sync_channel(1);
-            let names = Known { silent, end: Arc::new(Mutex::new(ended)) };
+            let resolver = FakeResolver { silent, end: Arc::new(Mutex::new(ended)) };
             // Only what is silent needs it.
             let time = Duration::from_secs(1);
-            let found = pool.block_on(Machine::ask("m-0".to_owned(), founders.to_vec(), names, time));
+            let found = pool.block_on(HostInfo::detect("m-0".to_owned(), seeds.to_vec(), resolver, time));
             drop(end);
             let own: IpAddr = "10.0.0.7".parse().unwrap();
             assert_eq!(found.addresses, if silent == ["m-0"] { vec![] } else { vec![own] }, "{silent:?}");
             assert_eq!(found.full_name.as_deref(), (silent == ["m-1.m"]).then_some("m-0.m"));
-            assert_eq!(found.founders["m-0.m"], [own]);
-            assert_eq!(found.founders["m-1.m"].is_empty(), silent.contains(&"m-1.m"));
+            assert_eq!(found.seed_addresses["m-0.m"], [own]);
+            assert_eq!(found.seed_addresses["m-1.m"].is_empty(), silent.contains(&"m-1.m"));
         }
     }
 
     #[test]
-    fn a_machine_is_told_by_its_name_and_the_full_one_where_it_is_known() {
-        let host = |full| machine("broker-1", &["10.0.0.7"], full).host(ANY);
+    fn the_host_name_is_advertised_fully_qualified_if_known() {
+        let host = |full| host_info("broker-1", &["10.0.0.7"], full).host(ANY);
         assert_eq!(host(Some("broker-1.example.com")), ("broker-1.example.com".to_owned(), None));
         for other in [None, Some("localhost"), Some("broker-11.example.com"), Some("broker-1")] {
             assert_eq!(host(other), ("broker-1".to_owned(), None), "{other:?}");
@@ -246,30 +248,30 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_whose_name_means_nothing_is_told_by_its_first_address_outside() {
+    fn an_unresolvable_name_falls_back_to_the_first_external_address() {
         for (name, addresses) in
             [("broker-1", &[][..]), ("", &[]), ("localhost", &["127.0.0.1"]), ("b", &["2001:db8::7"])]
         {
-            let (host, doubt) = machine(name, addresses, None).host(ANY);
-            assert_eq!((host.as_str(), doubt.is_some()), ("10.0.0.7", true), "{name}");
+            let (host, warning) = host_info(name, addresses, None).host(ANY);
+            assert_eq!((host.as_str(), warning.is_some()), ("10.0.0.7", true), "{name}");
         }
-        let mut alone = machine("broker-1", &[], None);
+        let mut alone = host_info("broker-1", &[], None);
         alone.interfaces.retain(|address| address.is_ipv6());
         assert_eq!(alone.host(ANY_6).0, "2001:db8::7");
         assert_eq!(alone.host(ANY).0, "127.0.0.1", "nothing else is listened on");
     }
 
     #[test]
-    fn a_founder_finds_itself_in_the_list_however_that_names_it() {
-        let mut own = machine("m-0", &["10.0.0.7"], Some("m-0.m.ns.svc"));
-        own.founders.insert("first".to_owned(), vec!["10.0.0.7".parse().unwrap()]);
-        own.founders.insert("[2001:db8::7]".to_owned(), vec!["2001:db8::7".parse().unwrap()]);
+    fn a_seed_node_finds_itself_in_the_list_under_any_name() {
+        let mut own = host_info("m-0", &["10.0.0.7"], Some("m-0.m.ns.svc"));
+        own.seed_addresses.insert("first".to_owned(), vec!["10.0.0.7".parse().unwrap()]);
+        own.seed_addresses.insert("[2001:db8::7]".to_owned(), vec!["2001:db8::7".parse().unwrap()]);
         let (host, _) = own.host(ANY);
         for name in ["m-0", "m-0.m", "m-0.m.ns.svc", "first", "[2001:db8::7]", "0.0.0.0"] {
             let list = [format!("{name}:6665"), "m-1.m:6655".to_owned(), format!("{name}:6655")];
-            assert_eq!(own.founder(&list, 6655, &host, ANY), Some(list[2].clone()));
+            assert_eq!(own.own_seed_entry(&list, 6655, &host, ANY), Some(list[2].clone()));
         }
-        assert_eq!(own.founder(&["m-1:6655".to_owned(), "m:6655".to_owned()], 6655, &host, ANY), None);
+        assert_eq!(own.own_seed_entry(&["m-1:6655".to_owned(), "m:6655".to_owned()], 6655, &host, ANY), None);
     }
 
     #[test]

@@ -13,8 +13,8 @@ const FILES_MAX: u32 = 1000;
 pub enum AuditTarget {
     /// `DATA/audit`.
     #[default]
-    DataFolder,
-    Folder(PathBuf),
+    DataDir,
+    Dir(PathBuf),
     /// Standard error, between the lines of the log.
     Stderr,
 }
@@ -33,7 +33,7 @@ pub struct AuditConfig {
 
 impl Default for AuditConfig {
     fn default() -> Self {
-        Self { enabled: None, target: AuditTarget::DataFolder, file_bytes_max: 16 << 20, files_max: 10 }
+        Self { enabled: None, target: AuditTarget::DataDir, file_bytes_max: 16 << 20, files_max: 10 }
     }
 }
 
@@ -41,9 +41,9 @@ impl AuditTarget {
     /// A folder, or the word `stderr`. A folder of that name is written `./stderr`.
     pub(super) fn parse(text: &str) -> Self {
         match text {
-            "" => Self::DataFolder,
+            "" => Self::DataDir,
             word if word.eq_ignore_ascii_case("stderr") => Self::Stderr,
-            path => Self::Folder(PathBuf::from(path)),
+            path => Self::Dir(PathBuf::from(path)),
         }
     }
 }

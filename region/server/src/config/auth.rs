@@ -8,7 +8,7 @@
 use super::{ConfigError, ServerConfig};
 use ::auth::{
     Authenticator, BasicUsers, ConfigError as AuthConfigError, OpenIdConfig, OpenIdVerifier, Providers, ROLES_CLAIM,
-    TlsLogin, TokenKey, TokenVerifier, TokenVerifierConfig,
+    TlsAuth, TokenKey, TokenVerifier, TokenVerifierConfig,
 };
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -16,7 +16,7 @@ use tenancy::{Authorization, ProxyRules};
 
 /// A way to log in that `authenticationProviders` can name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LoginWay {
+pub enum AuthProvider {
     Token,
     OpenId,
     Basic,
@@ -35,7 +35,7 @@ pub struct AuthConfig {
     /// The roles that may then read all of it, besides super users.
     pub metrics_roles: BTreeSet<String>,
     /// Empty: every way that is configured (A1).
-    pub providers: BTreeSet<LoginWay>,
+    pub providers: BTreeSet<AuthProvider>,
     pub super_user_roles: BTreeSet<String>,
     /// Who may connect for others.
     pub proxies: ProxyRules,
@@ -76,14 +76,16 @@ impl Default for IssuersConfig {
 
 impl AuthConfig {
     /// Whether a way is offered (A1, A2). `missing` says what a way needs that is not `configured`.
-    fn offers(&self, way: LoginWay, configured: bool, missing: &str) -> Result<bool, ConfigError> {
+    fn is_enabled(&self, provider: AuthProvider, configured: bool, missing: &str) -> Result<bool, ConfigError> {
         if self.providers.is_empty() {
             return Ok(configured);
         }
-        match (self.providers.contains(&way), configured) {
+        match (self.providers.contains(&provider), configured) {
             (false, _) => Ok(false),
             (true, true) => Ok(true),
-            (true, false) if matches!(way, LoginWay::Token | LoginWay::Basic) && self.lets_somebody_in() => {
+            (true, false)
+                if matches!(provider, AuthProvider::Token | AuthProvider::Basic) && self.has_other_provider() =>
+            {
                 tracing::warn!("authenticationProviders: {missing}");
                 Ok(false)
             }
@@ -91,7 +93,7 @@ impl AuthConfig {
         }
     }
 
-    fn lets_somebody_in(&self) -> bool {
+    fn has_other_provider(&self) -> bool {
         !self.token_keys.is_empty() || self.basic_users.is_some() || self.anonymous_user_role.is_some()
     }
 
@@ -102,7 +104,7 @@ impl AuthConfig {
 
     fn token_verifier(&self) -> Result<Option<TokenVerifier>, ConfigError> {
         let missing = "tokens are to be accepted, but no key verifies them: set tokenSecretKey or tokenPublicKey";
-        if !self.offers(LoginWay::Token, !self.token_keys.is_empty(), missing)? {
+        if !self.is_enabled(AuthProvider::Token, !self.token_keys.is_empty(), missing)? {
             return Ok(None);
         }
         let defaults = TokenVerifierConfig::new(self.token_keys.clone());
@@ -118,16 +120,16 @@ impl AuthConfig {
     }
 
     /// Whether tokens of issuers are accepted.
-    pub(crate) fn offers_open_id(&self) -> Result<bool, ConfigError> {
+    pub(crate) fn is_open_id_enabled(&self) -> Result<bool, ConfigError> {
         let rules = &self.issuers.rules;
         let configured = !rules.issuers.is_empty() || !rules.audiences.is_empty();
         let missing = "tokens of OpenID Connect are to be accepted, but nobody's: set openIDAllowedTokenIssuers and \
                        openIDAllowedAudiences";
-        self.offers(LoginWay::OpenId, configured, missing)
+        self.is_enabled(AuthProvider::OpenId, configured, missing)
     }
 
     fn open_id_verifier(&self) -> Result<Option<OpenIdVerifier>, ConfigError> {
-        if !self.offers_open_id()? {
+        if !self.is_open_id_enabled()? {
             return Ok(None);
         }
         let name = |error: &AuthConfigError| match error {
@@ -142,7 +144,7 @@ impl AuthConfig {
     fn users(&self) -> Result<Option<BasicUsers>, ConfigError> {
         let missing =
             "users with passwords are to be accepted, but there are none: name an htpasswd file in basicAuthConf";
-        let offered = self.offers(LoginWay::Basic, self.basic_users.is_some(), missing)?;
+        let offered = self.is_enabled(AuthProvider::Basic, self.basic_users.is_some(), missing)?;
         let Some(text) = self.basic_users.as_ref().filter(|_| offered) else { return Ok(None) };
         BasicUsers::parse(text).map(Some).map_err(|error| ConfigError::new("basicAuthConf", error.to_string()))
     }
@@ -156,9 +158,13 @@ impl ServerConfig {
         }
         let missing = "client certificates are to be accepted, but no port can verify them: name their authority in \
                        tlsTrustCertsFilePath, and a port in brokerServicePortTls or webServicePortTls";
-        let tls = match auth.offers(LoginWay::Tls, self.tls.is_on() && self.tls.client_trust.is_some(), missing)? {
-            true => TlsLogin::Offered,
-            false => TlsLogin::NotOffered,
+        let tls = match auth.is_enabled(
+            AuthProvider::Tls,
+            self.tls.is_enabled() && self.tls.client_trust.is_some(),
+            missing,
+        )? {
+            true => TlsAuth::Enabled,
+            false => TlsAuth::Disabled,
         };
         let providers = Providers {
             token: auth.token_verifier()?,
@@ -167,7 +173,7 @@ impl ServerConfig {
             tls,
             anonymous_role: auth.anonymous_user_role.clone(),
         };
-        if !providers.offers_any() {
+        if !providers.has_any_method() {
             let rule = "authentication is on but no way to log in is configured: set tokenSecretKey or tokenPublicKey";
             return Err(ConfigError::new("authenticationEnabled", rule));
         }

@@ -6,7 +6,7 @@
 
 /// One setting.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Entry {
+pub(super) struct Property {
     /// The line where it starts, from 1.
     pub(super) line: usize,
     pub(super) key: String,
@@ -32,7 +32,7 @@ pub(super) fn decode(bytes: &[u8]) -> Option<String> {
 }
 
 /// The settings of a decoded file, in their order.
-pub(super) fn entries(content: &str) -> Result<Vec<Entry>, BadEscape> {
+pub(super) fn entries(content: &str) -> Result<Vec<Property>, BadEscape> {
     let mut lines = (1..).zip(content.split('\n').map(|line| line.trim_start_matches(is_blank)));
     let mut entries = Vec::new();
     while let Some((line, mut part)) = lines.next() {
@@ -52,7 +52,7 @@ pub(super) fn entries(content: &str) -> Result<Vec<Entry>, BadEscape> {
         let has_separator = value.is_some();
         let value = value.unwrap_or(rest).trim_start_matches(is_blank);
         let (key, value) = unescape(key).zip(unescape(value)).ok_or(BadEscape(line))?;
-        entries.push(Entry { line, key, value, has_separator, continuations });
+        entries.push(Property { line, key, value, has_separator, continuations });
     }
     Ok(entries)
 }
@@ -97,7 +97,7 @@ fn unescape(text: &str) -> Option<String> {
     Some(String::from_utf16_lossy(&units))
 }
 
-impl Entry {
+impl Property {
     /// How a log names an entry that is ignored; `None` when it sets nothing. A stray line can be part of a secret, such as the
     /// rest of a wrapped Base64 key, so only a line that has the form `name=value` is identified by its key.
     pub(super) fn label(&self) -> Option<String> {

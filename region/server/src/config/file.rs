@@ -6,12 +6,12 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 /// One value of the file.
-pub(super) struct Entry {
+pub(super) struct TomlEntry {
     pub(super) setting: &'static Setting,
     /// A list is joined with commas.
     pub(super) value: String,
     /// `file:line: section.key`.
-    pub(super) place: String,
+    pub(super) location: String,
 }
 
 /// Sections whose keys may also stand at the top of a file.
@@ -25,7 +25,7 @@ pub(super) fn find(section: &str, key: &str) -> Option<&'static Setting> {
 }
 
 /// What to say about a name that is in no row.
-pub(super) fn unknown(section: &str, key: &str) -> String {
+pub(super) fn unknown_key_message(section: &str, key: &str) -> String {
     let wanted = if section.is_empty() { key.to_owned() } else { format!("{section}.{key}") }.replace('-', "_");
     let names = settings::all().map(|setting| {
         if section.is_empty() && setting.section == TOP {
@@ -34,7 +34,7 @@ pub(super) fn unknown(section: &str, key: &str) -> String {
             format!("{}.{}", setting.section, setting.key)
         }
     });
-    let nearest = names.map(|name| (distance(&wanted, &name), name)).min();
+    let nearest = names.map(|name| (edit_distance(&wanted, &name), name)).min();
     match nearest {
         Some((steps, name)) if steps <= 1 + wanted.len() / 4 => format!("unknown setting; did you mean {name}?"),
         _ => "unknown setting; `meridian server --help` lists the common ones".to_owned(),
@@ -42,7 +42,7 @@ pub(super) fn unknown(section: &str, key: &str) -> String {
 }
 
 /// Reads a file.
-pub(super) fn entries(source: &str, content: &str) -> Result<Vec<Entry>, ConfigError> {
+pub(super) fn entries(source: &str, content: &str) -> Result<Vec<TomlEntry>, ConfigError> {
     let root = DeTable::parse(content).map_err(|error| {
         let line = error.span().map_or(1, |span| line_of(content, span.start));
         ConfigError::new(&format!("{source}:{line}"), error.message().to_owned())
@@ -73,20 +73,20 @@ impl Reader<'_> {
         section: &str,
         key: &Spanned<std::borrow::Cow<'_, str>>,
         value: &Spanned<DeValue<'_>>,
-    ) -> Result<Entry, ConfigError> {
+    ) -> Result<TomlEntry, ConfigError> {
         let line = line_of(self.content, key.span().start);
         let dot = if section.is_empty() { "" } else { "." };
-        let place = format!("{}:{line}: {section}{dot}{}", self.source, key.get_ref());
-        let setting =
-            find(section, key.get_ref()).ok_or_else(|| ConfigError::new(&place, unknown(section, key.get_ref())))?;
+        let location = format!("{}:{line}: {section}{dot}{}", self.source, key.get_ref());
+        let setting = find(section, key.get_ref())
+            .ok_or_else(|| ConfigError::new(&location, unknown_key_message(section, key.get_ref())))?;
         let value = scalar(value.get_ref()).ok_or_else(|| {
             let found = value.get_ref().type_str();
             ConfigError::new(
-                &place,
+                &location,
                 format!("it needs a text, a number, true, false or a list of texts, not a {found}"),
             )
         })?;
-        Ok(Entry { setting, value, place })
+        Ok(TomlEntry { setting, value, location })
     }
 }
 
@@ -108,7 +108,7 @@ fn line_of(content: &str, offset: usize) -> usize {
 }
 
 /// Single letters to insert, remove or replace to make `b` of `a`.
-pub(super) fn distance(a: &str, b: &str) -> usize {
+pub(super) fn edit_distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, left) in a.chars().enumerate() {

@@ -18,7 +18,7 @@ mod tests;
 mod tls;
 mod traces;
 
-pub use self::auth::{AuthConfig, IssuersConfig, LoginWay};
+pub use self::auth::{AuthConfig, AuthProvider, IssuersConfig};
 pub use self::tls::TlsConfig;
 #[cfg(test)]
 pub(crate) use address::url_host;
@@ -78,7 +78,7 @@ pub struct ServerConfig {
     /// `None`: no spans are made.
     pub traces: Option<TracesConfig>,
     /// Which of OpenTelemetry's variables are not followed, and why.
-    pub traces_doubt: Option<String>,
+    pub traces_warning: Option<String>,
 }
 
 /// What holds for topics whose policies do not say anything else.
@@ -158,7 +158,7 @@ impl ServerConfig {
             metrics: broker::stats::MetricsOptions::default(),
             network_gbps: None,
             traces: None,
-            traces_doubt: None,
+            traces_warning: None,
         }
     }
 
@@ -179,15 +179,15 @@ impl ServerConfig {
             let rule = "authorization needs to know who is asking: set authenticationEnabled as well";
             return Err(ConfigError::new("authorizationEnabled", rule));
         }
-        let copies = self.topics.persistence_shared.check();
-        copies.map_err(|rule| ConfigError::new("topics.ensemble_size, write_quorum, ack_quorum", rule.to_string()))?;
+        let quorums = self.topics.persistence_shared.check();
+        quorums.map_err(|rule| ConfigError::new("topics.ensemble_size, write_quorum, ack_quorum", rule.to_string()))?;
         self.check_tls()?;
         self.check_audit()?;
         self.check_node()
     }
 
     /// Announces to clients no more than can be delivered: they cut what is larger, or refuse it.
-    pub(crate) fn bound_message_size(&mut self) {
+    pub(crate) fn clamp_message_size(&mut self) {
         if self.message_bytes_max > MESSAGE_BYTES_MAX {
             tracing::warn!(
                 "max_message_size (maxMessageSize) is {} bytes, more than the {MESSAGE_BYTES_MAX} that can be delivered: \

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeConfig {
     /// Node-to-node addresses (`host:port`) of the nodes that found the region together, the same list on each of them.
-    pub founders: Vec<String>,
+    pub seed_nodes: Vec<String>,
     /// Node-to-node addresses of nodes to join, for a node that comes later.
     pub join: Vec<String>,
     /// TCP port for the other nodes of the region.
@@ -37,15 +37,15 @@ pub struct NodeConfig {
 
 impl NodeConfig {
     /// Whether the region may have other nodes.
-    pub fn is_of_several(&self) -> bool {
-        !self.founders.is_empty() || !self.join.is_empty()
+    pub fn is_multi_node(&self) -> bool {
+        !self.seed_nodes.is_empty() || !self.join.is_empty()
     }
 }
 
 impl ServerConfig {
     pub(super) fn check_node(&self) -> Result<(), ConfigError> {
         let node = &self.node;
-        for address in node.founders.iter().chain(&node.join) {
+        for address in node.seed_nodes.iter().chain(&node.join) {
             let port =
                 address.rsplit_once(':').and_then(|(host, port)| (!host.is_empty()).then(|| port.parse::<u16>()));
             if !matches!(port, Some(Ok(1..))) {
@@ -53,16 +53,16 @@ impl ServerConfig {
                 return Err(ConfigError::new("[node] founders/join", rule));
             }
         }
-        let distinct: BTreeSet<&String> = node.founders.iter().collect();
-        if distinct.len() != node.founders.len() {
+        let distinct: BTreeSet<&String> = node.seed_nodes.iter().collect();
+        if distinct.len() != node.seed_nodes.len() {
             return Err(ConfigError::new("[node] founders", "it names an address twice: name each node once"));
         }
-        if !node.founders.is_empty() && !node.join.is_empty() {
+        if !node.seed_nodes.is_empty() && !node.join.is_empty() {
             let rule =
                 "a node founds the region with others or joins one that exists: set only one of founders and join";
             return Err(ConfigError::new("[node] join", rule));
         }
-        if node.founders.len() == 1 {
+        if node.seed_nodes.len() == 1 {
             let rule = "one founder is a region of one node: leave the setting out, or name all of the first nodes";
             return Err(ConfigError::new("[node] founders", rule));
         }
@@ -73,11 +73,14 @@ impl ServerConfig {
             );
             return Err(ConfigError::new("[node] watchdog_ms", rule));
         }
-        if node.is_of_several() && node.peer_port == 0 {
+        if node.is_multi_node() && node.peer_port == 0 {
             let rule = "the other nodes must know the port: name one";
             return Err(ConfigError::new("[node] peer_port", rule));
         }
-        if !node.founders.is_empty() && !self.is_unnamed() && !node.founders.contains(&self.peer_address()) {
+        if !node.seed_nodes.is_empty()
+            && !self.needs_host_detection()
+            && !node.seed_nodes.contains(&self.peer_address())
+        {
             let rule = format!(
                 "the list lacks this node, whose address is {} (its advertised address, else bind address or host name, \
                  and peer_port)",

@@ -5,8 +5,8 @@
 //!
 //! **Tests**  `broker_conf/tests.rs`.
 
-use super::broker_conf::{Entry, split_key};
-use super::file::distance;
+use super::broker_conf::{Property, split_key};
+use super::file::edit_distance;
 use super::settings;
 
 /// Edits by which a misspelled key may differ. The nearest real keys of Pulsar, such as `servicePortTls`, differ by three.
@@ -34,14 +34,14 @@ fn normalize(key: &str) -> String {
 }
 
 /// The security key that an entry with an unknown key was probably meant to set.
-pub(super) fn near_miss(entry: &Entry) -> Option<&'static str> {
+pub(super) fn near_miss(entry: &Property) -> Option<&'static str> {
     // Forms from shell scripts, from Pulsar's Docker images, and with the TOML section in front.
     let key = if entry.key == "export" { split_key(&entry.value).0 } else { entry.key.as_str() };
     let key = ["PULSAR_PREFIX_", "auth.", "broker."].iter().find_map(|prefix| key.strip_prefix(prefix)).unwrap_or(key);
     let key = normalize(key);
     let near = security_keys().filter_map(|name| {
         let known = normalize(name);
-        let edits = (known.len().abs_diff(key.len()) <= EDITS_MAX).then(|| distance(&key, &known))?;
+        let edits = (known.len().abs_diff(key.len()) <= EDITS_MAX).then(|| edit_distance(&key, &known))?;
         (edits <= EDITS_MAX).then_some((edits, name))
     });
     let synonym = || SYNONYMS.into_iter().find(|(other, _)| *other == key).map(|(_, name)| name);
@@ -49,6 +49,6 @@ pub(super) fn near_miss(entry: &Entry) -> Option<&'static str> {
 }
 
 /// The security setting that a trailing backslash has made part of this entry's value.
-pub(super) fn swallowed(entry: &Entry) -> Option<&'static str> {
+pub(super) fn swallowed(entry: &Property) -> Option<&'static str> {
     entry.continuations.iter().find_map(|line| security_keys().find(|name| *name == split_key(line).0))
 }

@@ -17,12 +17,12 @@ mod tls;
 mod traces;
 mod value;
 
-use super::traces::TracesWords;
+use super::traces::RawTracesConfig;
 use super::{ConfigError, ServerConfig, broker_conf, file, security_keys};
 use ::auth::{KeySource, PublicAlg, TokenKey};
 use std::path::Path;
 use std::sync::LazyLock;
-use tenancy::{Given, RegionSetting};
+use tenancy::{RegionSetting, SettingScope};
 
 /// Prefix of environment variables: `MERIDIAN_SECTION__KEY`.
 const ENV_PREFIX: &str = "MERIDIAN_";
@@ -31,14 +31,14 @@ const ENV_PREFIX: &str = "MERIDIAN_";
 #[derive(Debug)]
 pub struct Settings {
     pub(super) config: ServerConfig,
-    keys: Keys,
-    traces: TracesWords,
+    keys: KeySources,
+    traces: RawTracesConfig,
     ignored: Vec<String>,
 }
 
 /// Places of keys and files, read once everything is known.
 #[derive(Debug, Default)]
-pub(super) struct Keys {
+pub(super) struct KeySources {
     secret: Option<String>,
     public: Option<String>,
     public_alg: Option<String>,
@@ -73,9 +73,9 @@ macro_rules! settings {
 use settings;
 
 /// The rows of the region's settings, which the admin API knows too.
-static OF_REGION: LazyLock<Vec<Setting>> = LazyLock::new(|| {
+static REGION_ROWS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
     let row = |setting: &'static RegionSetting| {
-        let pulsar = if setting.given == Given::OwnFile { "" } else { setting.name };
+        let pulsar = if setting.scope == SettingScope::OwnFile { "" } else { setting.name };
         Setting { section: setting.section, key: setting.key, pulsar, apply: Apply::Region(setting) }
     };
     RegionSetting::all().iter().map(row).collect()
@@ -85,13 +85,13 @@ static OF_REGION: LazyLock<Vec<Setting>> = LazyLock::new(|| {
 pub(super) fn all() -> impl Iterator<Item = &'static Setting> {
     let rest =
         [node::ROWS, replication::ROWS, deduplication::ROWS, tls::ROWS, audit::ROWS, metrics::ROWS, traces::ROWS];
-    [server::ROWS, OF_REGION.as_slice(), auth::ROWS, encryption::ROWS].into_iter().chain(rest).flatten()
+    [server::ROWS, REGION_ROWS.as_slice(), auth::ROWS, encryption::ROWS].into_iter().chain(rest).flatten()
 }
 
 impl Settings {
     /// Starts from the embedded defaults.
     pub fn new(defaults: ServerConfig) -> Self {
-        Self { config: defaults, keys: Keys::default(), traces: TracesWords::default(), ignored: Vec::new() }
+        Self { config: defaults, keys: KeySources::default(), traces: RawTracesConfig::default(), ignored: Vec::new() }
     }
 
     /// Takes the keys that Meridian knows from a Pulsar `broker.conf` or `standalone.conf` and remembers the others.
@@ -109,11 +109,11 @@ impl Settings {
             ConfigError::new(&format!("{source}:{line}"), rule)
         })?;
         for entry in entries {
-            let place = format!("{source}:{}", entry.line);
+            let location = format!("{source}:{}", entry.line);
             if let Some(key) = security_keys::swallowed(&entry) {
                 let rule =
                     format!("a backslash at the end of a line makes {key} part of this value; remove or double it");
-                return Err(ConfigError::new(&place, rule));
+                return Err(ConfigError::new(&location, rule));
             }
             let setting = all().find(|setting| !setting.pulsar.is_empty() && setting.pulsar == entry.key);
             let Some(setting) = setting.filter(|_| !auth::is_custom_provider(&entry)) else {
@@ -121,14 +121,14 @@ impl Settings {
                     let rule = format!(
                         "unknown key that resembles a security setting; did you mean {key}? Correct or remove it"
                     );
-                    return Err(ConfigError::new(&place, rule));
+                    return Err(ConfigError::new(&location, rule));
                 }
                 self.ignored.extend(entry.label()); // I1
                 continue;
             };
             // An empty value is how Pulsar's file writes "the default", and for a port that there is none.
             if !entry.value.trim().is_empty() || setting.key.ends_with("_port") {
-                self.apply_without_quoting(setting, entry.value.trim(), &format!("{place}: {}", entry.key))?;
+                self.apply_without_quoting(setting, entry.value.trim(), &format!("{location}: {}", entry.key))?;
             }
         }
         Ok(())
@@ -136,17 +136,17 @@ impl Settings {
 
     /// Applies a value that must not appear in the error (I3). Rules quote values in many forms, so the rule that is reported is
     /// the one that a placeholder breaks. Small numbers and flags have rules of their own, and are simple to replace.
-    fn apply_without_quoting(&mut self, setting: &Setting, value: &str, place: &str) -> Result<(), ConfigError> {
-        let Err(error) = self.apply(setting, value, place) else { return Ok(()) };
+    fn apply_without_quoting(&mut self, setting: &Setting, value: &str, location: &str) -> Result<(), ConfigError> {
+        let Err(error) = self.apply(setting, value, location) else { return Ok(()) };
         let (shown, rule) = if value.parse::<u16>().is_ok() || value.eq_ignore_ascii_case("true") {
             (value, error.rule)
         } else {
-            let error = self.apply(setting, PLACEHOLDER, place).err();
+            let error = self.apply(setting, PLACEHOLDER, location).err();
             (PLACEHOLDER, error.map_or_else(|| "the value cannot be used".to_owned(), |error| error.rule))
         };
         let quoted = format!("'{shown}'");
         Err(ConfigError::new(
-            place,
+            location,
             rule.replacen(if rule.contains(&quoted) { &quoted } else { shown }, "the value", 1),
         ))
     }
@@ -158,7 +158,7 @@ impl Settings {
     pub fn toml(&mut self, path: &Path) -> Result<(), ConfigError> {
         let content = read_text(path, ::tls::plain_text)?;
         for entry in file::entries(&path.display().to_string(), &content)? {
-            self.apply(entry.setting, &entry.value, &entry.place)?;
+            self.apply(entry.setting, &entry.value, &entry.location)?;
         }
         Ok(())
     }
@@ -169,11 +169,12 @@ impl Settings {
     /// [`ConfigError`] for a variable of that form that names no setting, or a value that cannot be used.
     pub fn env(&mut self, variables: impl Iterator<Item = (String, String)>) -> Result<(), ConfigError> {
         for (name, value) in variables {
-            self.traces.note(&name, &value);
+            self.traces.record_variable(&name, &value);
             let Some(rest) = name.strip_prefix(ENV_PREFIX) else { continue };
             let Some((section, key)) = rest.split_once("__") else { continue };
-            let setting = file::find(&section.to_lowercase(), &key.to_lowercase())
-                .ok_or_else(|| ConfigError::new(&name, file::unknown(&section.to_lowercase(), &key.to_lowercase())))?;
+            let setting = file::find(&section.to_lowercase(), &key.to_lowercase()).ok_or_else(|| {
+                ConfigError::new(&name, file::unknown_key_message(&section.to_lowercase(), &key.to_lowercase()))
+            })?;
             self.apply(setting, &value, &name)?;
         }
         Ok(())
@@ -183,19 +184,20 @@ impl Settings {
     ///
     /// # Errors
     /// [`ConfigError`] for a value that cannot be used.
-    pub fn set(&mut self, section: &str, key: &str, value: &str, place: &str) -> Result<(), ConfigError> {
-        let setting = file::find(section, key).ok_or_else(|| ConfigError::new(place, file::unknown(section, key)))?;
-        self.apply(setting, value, place)
+    pub fn set(&mut self, section: &str, key: &str, value: &str, location: &str) -> Result<(), ConfigError> {
+        let setting = file::find(section, key)
+            .ok_or_else(|| ConfigError::new(location, file::unknown_key_message(section, key)))?;
+        self.apply(setting, value, location)
     }
 
     /// The one place (I2).
-    fn apply(&mut self, setting: &Setting, value: &str, place: &str) -> Result<(), ConfigError> {
+    fn apply(&mut self, setting: &Setting, value: &str, location: &str) -> Result<(), ConfigError> {
         let value = value.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK);
         let applied = match setting.apply {
             Apply::Server(apply) => apply(self, value),
             Apply::Region(setting) => (setting.set)(&mut self.config.topics, value),
         };
-        applied.map_err(|rule| ConfigError::new(place, rule))
+        applied.map_err(|rule| ConfigError::new(location, rule))
     }
 
     /// Reads keys and files, checks everything together. The second part are keys of Pulsar's file that mean nothing here.
@@ -222,8 +224,8 @@ impl Settings {
             let rule = "this is no text: make the file with `htpasswd -m`";
             self.config.auth.basic_users = Some(users.ok_or_else(|| ConfigError::new("basicAuthConf", rule))?);
         }
-        (self.config.traces, self.config.traces_doubt) = self.traces.finish()?;
-        self.config.complete_tls();
+        (self.config.traces, self.config.traces_warning) = self.traces.finish()?;
+        self.config.apply_tls_defaults();
         self.config.check()?;
         Ok((self.config, self.ignored))
     }
@@ -238,23 +240,23 @@ pub fn read_key(setting: &str, source: &str) -> Result<Vec<u8>, ConfigError> {
     let path = match parsed {
         KeySource::Inline(content) => return Ok(content),
         // A random key begins with no folder of this machine; the path of a missing file does.
-        KeySource::FileOrInline { path, content } if !is_in_a_folder(Path::new(&path)) => return Ok(content),
+        KeySource::FileOrInline { path, content } if !has_existing_prefix(Path::new(&path)) => return Ok(content),
         KeySource::FileOrInline { path, .. } | KeySource::File(path) => path,
     };
     std::fs::read(&path).map_err(|error| {
-        ConfigError::new(setting, format!("cannot read the file {}: {error}", KeySource::shown(&path)))
+        ConfigError::new(setting, format!("cannot read the file {}: {error}", KeySource::display_path(&path)))
     })
 }
 
 /// Whether a path, or a folder on its way, exists.
-fn is_in_a_folder(path: &Path) -> bool {
+fn has_existing_prefix(path: &Path) -> bool {
     path.ancestors().any(|part| part.as_os_str().len() > 1 && part.exists())
 }
 
 /// The one place that reads text files: byte-order marks and the line ends of other systems end here.
 fn read_text(path: &Path, decode: fn(&[u8]) -> Option<String>) -> Result<String, ConfigError> {
-    let place = path.display().to_string();
+    let location = path.display().to_string();
     let bytes =
-        std::fs::read(path).map_err(|error| ConfigError::new(&place, format!("cannot read this file: {error}")))?;
-    decode(&bytes).ok_or_else(|| ConfigError::new(&place, "this is no text: save the file as UTF-8"))
+        std::fs::read(path).map_err(|error| ConfigError::new(&location, format!("cannot read this file: {error}")))?;
+    decode(&bytes).ok_or_else(|| ConfigError::new(&location, "this is no text: save the file as UTF-8"))
 }

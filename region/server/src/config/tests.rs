@@ -1,6 +1,6 @@
 //! How settings are read, and what is said about those that cannot be.
 
-use super::file::distance;
+use super::file::edit_distance;
 use super::{DeduplicationConfig, ReplicationConfig, ServerConfig, Settings};
 use base::RegionName;
 use std::path::PathBuf;
@@ -37,7 +37,7 @@ fn a_toml_file_sets_keys_in_snake_or_kebab_case() {
 }
 
 #[test]
-fn the_line_to_other_regions_is_steered_by_name_in_any_case() {
+fn congestion_control_is_selected_by_a_case_insensitive_name() {
     let (_dir, path) = file("node.toml", "[replication]\ncongestion-control = \"CUBIC\"\ncompression = false\n");
     let mut settings = settings();
     settings.toml(&path).unwrap();
@@ -111,7 +111,7 @@ fn a_broker_conf_gives_what_is_known_and_lists_the_rest() {
 }
 
 #[test]
-fn a_broker_conf_says_what_holds_for_topics_without_policies() {
+fn a_broker_conf_sets_the_topic_defaults() {
     let conf = "allowAutoTopicCreationType=partitioned\ndefaultNumPartitions=4\n\
                 backlogQuotaDefaultLimitGB=10\nbacklogQuotaDefaultRetentionPolicy=producer_exception\n\
                 backlogQuotaDefaultLimitSecond=-1\nschemaCompatibilityStrategy=BACKWARD\nisSchemaValidationEnforced=true\n";
@@ -132,15 +132,15 @@ fn a_broker_conf_says_what_holds_for_topics_without_policies() {
 }
 
 #[test]
-fn copies_are_set_in_the_own_file_only_and_must_fit_together() {
+fn quorums_are_not_read_from_broker_conf_and_must_be_consistent() {
     let (_dir, path) =
         file("broker.conf", "managedLedgerDefaultAckQuorum=1\nbrokerDeleteInactiveTopicsFrequencySeconds=900\n");
     let mut read = settings();
     read.broker_conf(&path).unwrap();
     read.set("topics", "ensemble_size", "5", "test").unwrap();
     let (config, ignored) = read.finish().unwrap();
-    let copies = &config.topics.persistence_shared;
-    assert_eq!((copies.bookkeeper_ensemble, copies.bookkeeper_ack_quorum), (5, 2));
+    let quorums = &config.topics.persistence_shared;
+    assert_eq!((quorums.bookkeeper_ensemble, quorums.bookkeeper_ack_quorum), (5, 2));
     assert_eq!(ignored, ["managedLedgerDefaultAckQuorum"]);
     assert_eq!(config.topics.inactive_topics.max_inactive_duration_seconds, 900);
     let mut read = settings();
@@ -150,38 +150,38 @@ fn copies_are_set_in_the_own_file_only_and_must_fit_together() {
 
 #[test]
 fn distance_counts_single_letters() {
-    assert_eq!(distance("", ""), 0);
-    assert_eq!(distance("region", "region"), 0);
-    assert_eq!(distance("regoin", "region"), 2);
-    assert_eq!(distance("port", "ports"), 1);
-    assert_eq!(distance("abc", ""), 3);
+    assert_eq!(edit_distance("", ""), 0);
+    assert_eq!(edit_distance("region", "region"), 0);
+    assert_eq!(edit_distance("regoin", "region"), 2);
+    assert_eq!(edit_distance("port", "ports"), 1);
+    assert_eq!(edit_distance("abc", ""), 3);
 }
 
-fn several(founders: &[&str]) -> ServerConfig {
+fn with_seed_nodes(founders: &[&str]) -> ServerConfig {
     let region = RegionName::parse("east").unwrap();
     let mut config = ServerConfig::standalone(PathBuf::from("data"), region);
-    config.node.founders = founders.iter().map(|address| (*address).to_owned()).collect();
+    config.node.seed_nodes = founders.iter().map(|address| (*address).to_owned()).collect();
     config
 }
 
 #[test]
 fn founders_are_addresses_that_differ_and_name_this_node() {
-    assert!(several(&["127.0.0.1:6655", "127.0.0.1:6665", "127.0.0.1:6675"]).check().is_ok());
+    assert!(with_seed_nodes(&["127.0.0.1:6655", "127.0.0.1:6665", "127.0.0.1:6675"]).check().is_ok());
     let refused = [
         (vec!["127.0.0.1:6655"], "one founder is a region of one node"),
         (vec!["127.0.0.1:6655", "127.0.0.1:6655"], "names an address twice"),
         (vec!["127.0.0.1:6655", "nowhere"], "'nowhere' is no address of a node"),
         (vec!["127.0.0.1:6665", "127.0.0.1:6675"], "lacks this node, whose address is 127.0.0.1:6655"),
     ];
-    for (founders, words) in refused {
-        let error = several(&founders).check().unwrap_err().to_string();
-        assert!(error.contains(words), "{error}");
+    for (founders, expected) in refused {
+        let error = with_seed_nodes(&founders).check().unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn a_node_founds_or_joins_and_not_both() {
-    let mut config = several(&["127.0.0.1:6655", "127.0.0.1:6665"]);
+fn a_node_either_bootstraps_or_joins() {
+    let mut config = with_seed_nodes(&["127.0.0.1:6655", "127.0.0.1:6665"]);
     config.node.join = vec!["127.0.0.1:6665".to_owned()];
     assert!(config.check().unwrap_err().to_string().contains("set only one of founders and join"));
 }
@@ -210,7 +210,7 @@ fn a_broker_conf_opens_ports_for_tls_as_pulsar_does() {
     let options = tls.options().unwrap();
     assert_eq!(options.key, PathBuf::from("/k.pem"));
     assert_eq!(options.client_trust, Some(PathBuf::from("/ca.pem")));
-    assert!(options.demand.certificate && !options.demand.strangers);
+    assert!(options.client_auth.required && !options.client_auth.allow_untrusted);
 }
 
 #[test]
@@ -218,7 +218,7 @@ fn what_pulsars_own_files_say_by_default_opens_no_port_for_tls() {
     let conf = "brokerServicePort=6650\nbrokerServicePortTls=\nwebServicePort=8080\nwebServicePortTls=\ntlsEnabled=false\n\
                 tlsCertificateFilePath=\ntlsCertRefreshCheckDurationSec=300\ntlsProtocols=\ntlsCiphers=\nclusterName=\n";
     let config = from_conf(conf).unwrap();
-    assert!(!config.tls.is_on() && config.tls.options().is_none());
+    assert!(!config.tls.is_enabled() && config.tls.options().is_none());
     assert_eq!((config.pulsar_port, config.region.as_str()), (Some(6650), "standalone"));
 }
 
@@ -230,7 +230,7 @@ fn the_old_switch_for_tls_opens_the_usual_ports() {
 }
 
 #[test]
-fn settings_for_tls_that_cannot_be_are_refused_with_the_remedy() {
+fn invalid_tls_settings_are_rejected_with_the_remedy() {
     let cases = [
         (
             "brokerServicePortTls=x\n",
@@ -246,9 +246,9 @@ fn settings_for_tls_that_cannot_be_are_refused_with_the_remedy() {
             "tlsRequireTrustedClientCertOnConnect: nobody vouches for the certificates that clients must bring: ",
         ),
     ];
-    for (conf, words) in cases {
+    for (conf, expected) in cases {
         let error = from_conf(conf).unwrap_err();
-        assert!(error.starts_with(words), "{error}");
+        assert!(error.starts_with(expected), "{error}");
     }
 }
 
@@ -272,30 +272,30 @@ fn files_are_read_whatever_editor_saved_them() {
 }
 
 #[test]
-fn tokens_in_clear_beyond_loopback_are_permitted_and_warned_of() {
-    let mut config = several(&[]);
+fn plaintext_tokens_beyond_loopback_are_allowed_with_a_warning() {
+    let mut config = with_seed_nodes(&[]);
     config.auth.authentication_enabled = true;
-    assert_eq!(config.doubts(), Vec::<String>::new(), "loopback");
+    assert_eq!(config.warnings(), Vec::<String>::new(), "loopback");
     config.bind = "0.0.0.0".parse().unwrap();
     config.check().unwrap();
-    assert!(config.doubts()[0].starts_with("tokens and passwords travel in clear to 0.0.0.0: "));
+    assert!(config.warnings()[0].starts_with("tokens and passwords travel in clear to 0.0.0.0: "));
     config.tls.automatic = true;
-    config.complete_tls();
-    assert_eq!((config.tls.pulsar_port, config.doubts().len()), (Some(6651), 0));
+    config.apply_tls_defaults();
+    assert_eq!((config.tls.pulsar_port, config.warnings().len()), (Some(6651), 0));
 }
 
 #[test]
-fn the_largest_message_fits_every_part_of_its_way() {
-    let mut config = several(&[]);
+fn the_largest_message_fits_every_component_limit() {
+    let mut config = with_seed_nodes(&[]);
     config.message_bytes_max = 50 << 20;
-    config.bound_message_size();
+    config.clamp_message_size();
     // What stands around a body: the stored head, and the fields of a frame.
     let entry = u64::from(wire::frame::body_bytes_max(config.message_bytes_max)) + 1024;
     let limits = [
         ("the log of a bookie", u64::from(bookie::BookieOptions::standard().entry_bytes_max)),
         ("frames between nodes", u64::from(peer::PeerLimits::standard().frame_bytes_max)),
         ("frames between regions", u64::from(quic::QuicLimits::standard().frame_bytes_max)),
-        ("the connection of a consumer", crate::outlet::WAITING_BYTES_MAX - broker::outbox::WINDOW_BYTES),
+        ("the connection of a consumer", crate::write_buffer::QUEUED_BYTES_MAX - broker::outbox::WINDOW_BYTES),
     ];
     for (what, most) in limits {
         assert!(entry <= most, "{what}: {entry} bytes, {most} fit");
@@ -304,7 +304,7 @@ fn the_largest_message_fits_every_part_of_its_way() {
 
 #[test]
 fn a_server_on_all_addresses_learns_its_name_before_the_founders_are_compared() {
-    let mut config = several(&["m-0.m:6655", "m-1.m:6655"]);
+    let mut config = with_seed_nodes(&["m-0.m:6655", "m-1.m:6655"]);
     config.insecure = true;
     assert!(config.check().is_err(), "a loopback address is in no such list");
     config.bind = "0.0.0.0".parse().unwrap();
@@ -322,6 +322,6 @@ fn founders_on_ipv6_are_found_with_and_without_brackets() {
     let mut settings = settings();
     settings.toml(&path).unwrap();
     let (config, _) = settings.finish().unwrap();
-    assert_eq!(config.node.founders, ["[::1]:6655", "[::1]:6665"]);
+    assert_eq!(config.node.seed_nodes, ["[::1]:6655", "[::1]:6665"]);
     assert_eq!(config.peer_address(), "[::1]:6655");
 }

@@ -1,7 +1,7 @@
 //! The encrypted ports: what they are told, and what that makes together with the other settings.
 
 use super::{ConfigError, ServerConfig};
-use ::tls::{Demand, FileError, Rules, ServerTlsOptions};
+use ::tls::{ClientAuth, FileError, ProtocolSettings, ServerTlsOptions};
 use std::path::PathBuf;
 
 /// Ports that clients of Apache Pulsar expect behind TLS.
@@ -23,9 +23,9 @@ pub struct TlsConfig {
     pub client_trust: Option<PathBuf>,
     /// Who vouches for the HTTPS ports of other nodes and regions, which the console asks.
     pub server_trust: Option<PathBuf>,
-    pub demand: Demand,
-    pub pulsar_rules: Rules,
-    pub web_rules: Rules,
+    pub client_auth: ClientAuth,
+    pub pulsar_rules: ProtocolSettings,
+    pub web_rules: ProtocolSettings,
     /// Versions and suites that were asked for and are not spoken here.
     pub ignored: Vec<String>,
     /// A change of the files is noticed within so many seconds at the latest.
@@ -34,26 +34,26 @@ pub struct TlsConfig {
 
 impl TlsConfig {
     /// Whether any port speaks TLS.
-    pub fn is_on(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.pulsar_port.is_some() || self.https_port.is_some()
     }
 
     /// What the files are read with; `None` while no port needs them.
     pub fn options(&self) -> Option<ServerTlsOptions> {
-        let (Some(certificate), true) = (&self.certificate, self.is_on()) else { return None };
+        let (Some(certificate), true) = (&self.certificate, self.is_enabled()) else { return None };
         Some(ServerTlsOptions {
             certificate: certificate.clone(),
             // One file may hold both.
             key: self.key.clone().unwrap_or_else(|| certificate.clone()),
             client_trust: self.client_trust.clone(),
-            demand: self.demand,
+            client_auth: self.client_auth,
             pulsar: self.pulsar_rules.clone(),
             web: self.web_rules.clone(),
         })
     }
 
     /// Names the setting that a file came from.
-    pub fn name(&self, error: &FileError) -> ConfigError {
+    pub fn config_error(&self, error: &FileError) -> ConfigError {
         let is = |path: &Option<PathBuf>| path.as_ref() == Some(&error.path);
         let setting = if is(&self.certificate) {
             "tlsCertificateFilePath"
@@ -68,7 +68,7 @@ impl TlsConfig {
 
 impl ServerConfig {
     /// The ports that follow from `--tls`.
-    pub(super) fn complete_tls(&mut self) {
+    pub(super) fn apply_tls_defaults(&mut self) {
         let tls = &mut self.tls;
         if tls.automatic {
             tls.pulsar_port.get_or_insert(PULSAR_TLS_PORT);
@@ -77,20 +77,20 @@ impl ServerConfig {
     }
 
     /// The folder of the certificates that `--tls` makes, if it does.
-    pub fn own_certificates(&self) -> Option<PathBuf> {
-        let makes = self.tls.automatic && self.tls.certificate.is_none() && self.tls.is_on();
+    pub fn generated_certificate_dir(&self) -> Option<PathBuf> {
+        let makes = self.tls.automatic && self.tls.certificate.is_none() && self.tls.is_enabled();
         makes.then(|| self.data.join("tls"))
     }
 
     /// What is permitted and probably not meant, one line each.
-    pub fn doubts(&self) -> Vec<String> {
-        let mut doubts = Vec::from_iter(self.traces_doubt.clone());
+    pub fn warnings(&self) -> Vec<String> {
+        let mut doubts = Vec::from_iter(self.traces_warning.clone());
         let tls = &self.tls;
         if !tls.ignored.is_empty() {
             doubts.push(format!("not spoken here and therefore not offered under TLS: {}", tls.ignored.join(", ")));
         }
         let is_open = self.pulsar_port.is_some() || self.http_port.is_some();
-        if self.auth.authentication_enabled && is_open && !self.bind.is_loopback() && !tls.is_on() {
+        if self.auth.authentication_enabled && is_open && !self.bind.is_loopback() && !tls.is_enabled() {
             doubts.push(format!(
                 "tokens and passwords travel in clear to {}: anybody on the way can read and use them. Pass --tls, or set \
                  brokerServicePortTls, webServicePortTls and tlsCertificateFilePath, let clients use these ports, and close the \
@@ -98,10 +98,10 @@ impl ServerConfig {
                 self.bind
             ));
         }
-        if tls.demand.strangers && tls.is_on() {
-            let doubt = "tlsAllowInsecureConnection: clients with any certificate are let in; only those that \
+        if tls.client_auth.allow_untrusted && tls.is_enabled() {
+            let warning = "tlsAllowInsecureConnection: clients with any certificate are let in; only those that \
                          tlsTrustCertsFilePath vouches for get a role by it";
-            doubts.push(doubt.to_owned());
+            doubts.push(warning.to_owned());
         }
         doubts
     }
@@ -116,12 +116,16 @@ impl ServerConfig {
             let rule = "it is empty, and so is webServicePortTls: the admin API needs one of them";
             return Err(ConfigError::new("webServicePort", rule));
         }
-        if tls.is_on() && tls.certificate.is_none() && !tls.automatic {
+        if tls.is_enabled() && tls.certificate.is_none() && !tls.automatic {
             let rule = "a port for TLS needs a certificate: name its file (--tls-cert) and that of its key (--tls-key), \
                         or let --tls make a private one";
             return Err(ConfigError::new("tlsCertificateFilePath", rule));
         }
-        if tls.is_on() && tls.demand.certificate && tls.client_trust.is_none() && !tls.demand.strangers {
+        if tls.is_enabled()
+            && tls.client_auth.required
+            && tls.client_trust.is_none()
+            && !tls.client_auth.allow_untrusted
+        {
             let rule = "nobody vouches for the certificates that clients must bring: name the file of their authority in \
                         tlsTrustCertsFilePath (--tls-client-ca)";
             return Err(ConfigError::new("tlsRequireTrustedClientCertOnConnect", rule));

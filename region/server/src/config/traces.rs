@@ -40,7 +40,7 @@ pub struct TracesConfig {
 
 /// The settings as they are written.
 #[derive(Debug, Default)]
-pub(super) struct TracesWords {
+pub(super) struct RawTracesConfig {
     /// Empty: off, whatever the variables say.
     pub(super) endpoint: Option<String>,
     pub(super) headers: Option<String>,
@@ -49,9 +49,9 @@ pub(super) struct TracesWords {
     variables: BTreeMap<String, String>,
 }
 
-impl TracesWords {
+impl RawTracesConfig {
     /// Keeps a variable if it is one of OpenTelemetry's.
-    pub(super) fn note(&mut self, name: &str, value: &str) {
+    pub(super) fn record_variable(&mut self, name: &str, value: &str) {
         if name.starts_with("OTEL_") && !value.trim().is_empty() {
             self.variables.insert(name.to_owned(), value.trim().to_owned());
         }
@@ -64,11 +64,12 @@ impl TracesWords {
             Some("") => None,
             Some(endpoint) => {
                 let has_path = endpoint.parse::<Uri>().is_ok_and(|url| url.path().len() > 1 || url.query().is_some());
-                let found = self.collector(&if has_path { endpoint.to_owned() } else { below(endpoint) }, &mut ignored);
+                let found = self
+                    .collector(&if has_path { endpoint.to_owned() } else { with_traces_path(endpoint) }, &mut ignored);
                 Some(found.map_err(|rule| ConfigError::new("[tracing]", rule))?)
             }
             // I1
-            None => match self.of_variables(&mut ignored) {
+            None => match self.collector_from_variables(&mut ignored) {
                 Ok(found) => found,
                 Err(rule) => {
                     let warning = format!("no spans are sent, since OTEL_EXPORTER_OTLP_… cannot be used: {rule}");
@@ -79,22 +80,23 @@ impl TracesWords {
         Ok((found, (!ignored.is_empty()).then(|| format!("tracing ignores {}", ignored.join("; ")))))
     }
 
-    fn of_variables(&self, ignored: &mut Vec<&str>) -> Result<Option<TracesConfig>, String> {
+    fn collector_from_variables(&self, ignored: &mut Vec<&str>) -> Result<Option<TracesConfig>, String> {
         let variable = |name: &str| self.variables.get(name).map(|value| value.to_ascii_lowercase());
         let is_off = variable("OTEL_SDK_DISABLED").is_some_and(|value| value == "true")
             || variable("OTEL_TRACES_EXPORTER").is_some_and(|value| !value.contains("otlp"));
         let own = self.variables.get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT").cloned();
-        let Some(url) = own.or_else(|| self.of_exporter("ENDPOINT").map(below)).filter(|_| !is_off) else {
+        let Some(url) = own.or_else(|| self.exporter_variable("ENDPOINT").map(with_traces_path)).filter(|_| !is_off)
+        else {
             return Ok(None);
         };
-        if self.of_exporter("PROTOCOL").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("http/protobuf")) {
+        if self.exporter_variable("PROTOCOL").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("http/protobuf")) {
             return Err("only the protocol http/protobuf is spoken, for which collectors have port 4318".to_owned());
         }
         self.collector(&url, ignored).map(Some)
     }
 
     /// The variable for traces, else that for all signals.
-    fn of_exporter(&self, what: &str) -> Option<&str> {
+    fn exporter_variable(&self, what: &str) -> Option<&str> {
         let names = [format!("OTEL_EXPORTER_OTLP_TRACES_{what}"), format!("OTEL_EXPORTER_OTLP_{what}")];
         names.iter().find_map(|name| self.variables.get(name)).map(String::as_str)
     }
@@ -111,15 +113,16 @@ impl TracesWords {
         if url.port_u16().is_none() && url.host() != Some(authority) {
             return Err("the endpoint's port is no number up to 65535".to_owned());
         }
-        let trust = self.trust.clone().or_else(|| self.of_exporter("CERTIFICATE").map(PathBuf::from));
-        let vouched = || client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, &mut Vec::new());
-        let tls = (url.scheme_str() == Some("https")).then(vouched).transpose().map_err(|error| error.to_string())?;
-        let headers = headers(self.headers.as_deref().or_else(|| self.of_exporter("HEADERS")).unwrap_or_default())?;
+        let trust = self.trust.clone().or_else(|| self.exporter_variable("CERTIFICATE").map(PathBuf::from));
+        let load_tls = || client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, &mut Vec::new());
+        let tls = (url.scheme_str() == Some("https")).then(load_tls).transpose().map_err(|error| error.to_string())?;
+        let headers =
+            headers(self.headers.as_deref().or_else(|| self.exporter_variable("HEADERS")).unwrap_or_default())?;
         let mut attributes = attributes(self.variables.get("OTEL_RESOURCE_ATTRIBUTES").map_or("", String::as_str));
         let named = self.service_name.as_ref().or_else(|| self.variables.get("OTEL_SERVICE_NAME")).cloned();
         let in_attributes = attributes.as_mut().and_then(|attributes| attributes.remove("service.name"));
-        let compression = self.of_exporter("COMPRESSION").unwrap_or("none").to_ascii_lowercase();
-        let timeout = self.of_exporter("TIMEOUT").map_or(Some(TIMEOUT), |ms| {
+        let compression = self.exporter_variable("COMPRESSION").unwrap_or("none").to_ascii_lowercase();
+        let timeout = self.exporter_variable("TIMEOUT").map_or(Some(TIMEOUT), |ms| {
             ms.parse::<u32>().ok().filter(|ms| *ms > 0).map(|ms| Duration::from_millis(ms.into()))
         });
         let checks = [
@@ -130,7 +133,7 @@ impl TracesWords {
             ),
             (timeout.is_none(), "OTEL_EXPORTER_OTLP_TIMEOUT, which is not a positive number of milliseconds"),
             (
-                self.of_exporter("CLIENT_CERTIFICATE").is_some(),
+                self.exporter_variable("CLIENT_CERTIFICATE").is_some(),
                 "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: authenticate with a header instead",
             ),
         ];
@@ -147,7 +150,7 @@ impl TracesWords {
     }
 }
 
-fn below(base: &str) -> String {
+fn with_traces_path(base: &str) -> String {
     format!("{}{PATH}", base.trim_end_matches('/'))
 }
 
@@ -183,15 +186,15 @@ mod tests {
         endpoint: Option<&str>,
         variables: &[(&str, &str)],
     ) -> Result<(Option<TracesConfig>, Option<String>), ConfigError> {
-        let mut words = TracesWords { endpoint: endpoint.map(str::to_owned), ..TracesWords::default() };
-        variables.iter().for_each(|(name, value)| words.note(&format!("OTEL_{name}"), value));
-        words.finish()
+        let mut raw = RawTracesConfig { endpoint: endpoint.map(str::to_owned), ..RawTracesConfig::default() };
+        variables.iter().for_each(|(name, value)| raw.record_variable(&format!("OTEL_{name}"), value));
+        raw.finish()
     }
 
     const ALL: (&str, &str) = ("EXPORTER_OTLP_ENDPOINT", "http://localhost:1/base/");
 
     #[test]
-    fn the_setting_wins_over_the_variables_and_these_mean_what_they_mean_elsewhere() {
+    fn the_setting_overrides_the_standard_variables() {
         let url = |endpoint, variables: &[_]| read(endpoint, variables).unwrap().0.map(|found| found.url.to_string());
         let own = ("EXPORTER_OTLP_TRACES_ENDPOINT", "http://localhost:2/own");
         assert_eq!(url(None, &[ALL]).unwrap(), "http://localhost:1/base/v1/traces");
@@ -236,8 +239,8 @@ mod tests {
             ("EXPORTER_OTLP_HEADERS", "a=canary%0d%0ab: c"),
             ("EXPORTER_OTLP_TRACES_ENDPOINT", "canary"),
         ] {
-            let (found, doubt) = read(None, &[ALL, wrong]).unwrap();
-            assert!(found.is_none() && doubt.is_some_and(|doubt| !doubt.contains("canary")), "{wrong:?}");
+            let (found, warning) = read(None, &[ALL, wrong]).unwrap();
+            assert!(found.is_none() && warning.is_some_and(|warning| !warning.contains("canary")), "{wrong:?}");
         }
     }
 }

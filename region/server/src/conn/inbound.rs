@@ -3,16 +3,16 @@
 //! **States**  reading on the pool ⇄ visiting the node's thread; over (closed, cut, or what came was garbage): reads no more.
 //!
 //! **Invariants**
-//! - I1  the node's thread reads only from peers that it knows, in pieces of at most [`VISIT_READ_BYTES`].
+//! - I1  the node's thread reads only from peers that it knows, in pieces of at most [`NODE_READ_BYTES`].
 //! - I2  whoever is silent holds no memory for reading.
 //! - I3  a reader that moves takes along what has arrived (`transport`).
 
-use super::{Arrival, ConnContext, not_taken};
-use crate::door::is_tls;
+use super::{ConnContext, NewConn, peer_not_reading};
+use crate::acceptor::is_tls;
 use crate::load::Load;
-use crate::outlet::Outlet;
 use crate::shard::{NodeHandle, ShardInput};
-use base::Flow;
+use crate::write_buffer::WriteBuffer;
+use base::TrafficMeter;
 use broker::io::ClientInput;
 use bytes::{Bytes, BytesMut};
 use node::Input;
@@ -31,11 +31,11 @@ const READ_BYTES_MIN: usize = 16 * 1024;
 const READ_BYTES_LARGE: usize = 4 * 1024;
 const LARGE_BYTES: usize = 32 * 1024;
 /// Bytes asked of the socket at once on the node's thread.
-const VISIT_READ_BYTES: usize = 32 * 1024;
+const NODE_READ_BYTES: usize = 32 * 1024;
 /// Frames handed to the node together.
 const FRAMES_MAX: usize = 256;
 /// So many lots of them may wait for the node.
-const HANDED_MAX: usize = 32;
+const QUEUED_INPUTS_MAX: usize = 32;
 /// A payload up to this size is always copied out of the read buffer, so that small messages that stay in memory do not
 /// keep whole buffers alive.
 const COPY_BYTES_MAX: usize = 8 * 1024;
@@ -46,60 +46,65 @@ const SEND_BYTES_MAX: usize = 64;
 
 thread_local! {
     /// Where a visitor's bytes arrive before it is known how many there are.
-    static ARRIVALS: RefCell<Vec<u8>> = RefCell::new(vec![0; VISIT_READ_BYTES]);
+    static ARRIVALS: RefCell<Vec<u8>> = RefCell::new(vec![0; NODE_READ_BYTES]);
 }
 
 /// Why a reader stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum StopReason {
     /// It is to go on at the other place.
-    Elsewhere,
+    Migrate,
     /// Nothing more comes.
-    Ended,
+    Closed,
 }
 
 /// What became of bytes that were read.
-enum Handed {
-    GoOn,
+enum ForwardOutcome {
+    Continue,
     /// What came was garbage.
-    Over,
+    ProtocolError,
     NodeGone,
 }
 
 /// The inbound half of a connection.
 pub(super) struct Inbound {
-    arrival: Arrival,
+    conn: NewConn,
     reader: SocketReader,
-    outlet: Arc<Outlet>,
+    write_buffer: Arc<WriteBuffer>,
     node: NodeHandle,
-    ahead: Arc<Semaphore>,
+    input_permits: Arc<Semaphore>,
     load: Load,
     message_bytes_max: u32,
     splitter: FrameSplitter,
     /// The peer is known and may send large frames.
-    raised: bool,
+    authenticated: bool,
     buffer: BytesMut,
-    want: usize,
-    flow: Flow,
-    over: bool,
+    read_size: usize,
+    flow: TrafficMeter,
+    failed: bool,
 }
 
 impl Inbound {
-    pub(super) fn new(arrival: Arrival, reader: SocketReader, outlet: Arc<Outlet>, context: &ConnContext) -> Self {
+    pub(super) fn new(
+        conn: NewConn,
+        reader: SocketReader,
+        write_buffer: Arc<WriteBuffer>,
+        context: &ConnContext,
+    ) -> Self {
         Self {
-            arrival,
+            conn,
             reader,
-            outlet,
+            write_buffer,
             node: context.node.clone(),
-            ahead: Arc::new(Semaphore::new(HANDED_MAX)),
+            input_permits: Arc::new(Semaphore::new(QUEUED_INPUTS_MAX)),
             load: context.load.clone(),
             message_bytes_max: context.message_bytes_max,
             splitter: FrameSplitter::new(FrameLimits::HANDSHAKE),
-            raised: false,
+            authenticated: false,
             buffer: BytesMut::new(),
-            want: READ_BYTES_MIN,
-            flow: Flow::default(),
-            over: false,
+            read_size: READ_BYTES_MIN,
+            flow: TrafficMeter::default(),
+            failed: false,
         }
     }
 
@@ -111,39 +116,40 @@ impl Inbound {
     ///
     /// # Errors
     /// Of the socket.
-    pub(super) async fn read(&mut self) -> io::Result<Turn> {
+    pub(super) async fn read(&mut self) -> io::Result<StopReason> {
         loop {
-            while self.outlet.is_paused() && !self.is_to_end() {
-                self.reader.settle();
-                self.outlet.wait_resumed().await;
+            while self.write_buffer.is_paused() && !self.should_close() {
+                self.reader.shrink();
+                self.write_buffer.wait_resumed().await;
             }
-            if self.is_to_end() {
+            if self.should_close() {
                 return self.linger().await;
             }
             let room = self.buffer.capacity() - self.buffer.len();
             // The splitter has made room for a frame that has begun.
-            if self.buffer.is_empty() && room < self.want / 2 {
-                self.buffer = BytesMut::with_capacity(self.want); // One that grows is as large as it ever was.
+            if self.buffer.is_empty() && room < self.read_size / 2 {
+                self.buffer = BytesMut::with_capacity(self.read_size); // One that grows is as large as it ever was.
             } else if room == 0 {
-                self.buffer.reserve(self.want);
+                self.buffer.reserve(self.read_size);
             }
             let read = match self.reader.try_read(&mut self.buffer) {
-                Ok(0) => return Ok(Turn::Ended),
+                Ok(0) => return Ok(StopReason::Closed),
                 Ok(read) => read,
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    self.let_go();
+                    self.release_buffer();
                     self.reader.readable().await?;
                     continue;
                 }
-                Err(error) => return ended(error),
+                Err(error) => return closed_if_eof(error),
             };
-            let want = self.want;
-            self.want = if read >= want / 2 { (want * 2).clamp(READ_BYTES_MIN, READ_BYTES) } else { want };
-            match self.hand_over(read).await {
-                Handed::GoOn if self.may_visit() => return Ok(Turn::Elsewhere),
-                Handed::GoOn => (),
-                Handed::Over => self.over = true,
-                Handed::NodeGone => return Ok(Turn::Ended),
+            let read_size = self.read_size;
+            self.read_size =
+                if read >= read_size / 2 { (read_size * 2).clamp(READ_BYTES_MIN, READ_BYTES) } else { read_size };
+            match self.forward_frames(read).await {
+                ForwardOutcome::Continue if self.should_move_to_node() => return Ok(StopReason::Migrate),
+                ForwardOutcome::Continue => (),
+                ForwardOutcome::ProtocolError => self.failed = true,
+                ForwardOutcome::NodeGone => return Ok(StopReason::Closed),
             }
         }
     }
@@ -152,139 +158,144 @@ impl Inbound {
     ///
     /// # Errors
     /// Of the socket.
-    pub(super) fn move_here(self) -> io::Result<Self> {
-        Ok(Self { reader: self.reader.move_here()?, ..self }) // I3
+    pub(super) fn migrate(self) -> io::Result<Self> {
+        Ok(Self { reader: self.reader.migrate()?, ..self }) // I3
     }
 
     /// Reads on the node's thread, which writes to the socket meanwhile.
     ///
     /// # Errors
     /// Of the socket.
-    pub(super) async fn read_on_node(self) -> io::Result<(Self, Turn)> {
-        let mut here = self.move_here()?;
-        if !here.outlet.lend(here.reader.socket()) {
-            here.flow.note_some();
-            return Ok((here, Turn::Elsewhere));
+    pub(super) async fn read_on_node(self) -> io::Result<(Self, StopReason)> {
+        let mut migrated = self.migrate()?;
+        if !migrated.write_buffer.lend(migrated.reader.socket()) {
+            migrated.flow.mark_moderate();
+            return Ok((migrated, StopReason::Migrate));
         }
-        let turn = here.visit().await;
-        here.outlet.take_back();
-        Ok((here, turn?))
+        let stop = migrated.node_read_loop().await;
+        migrated.write_buffer.reclaim();
+        Ok((migrated, stop?))
     }
 
-    async fn visit(&mut self) -> io::Result<Turn> {
+    async fn node_read_loop(&mut self) -> io::Result<StopReason> {
         loop {
             let ready = tokio::select! {
                 biased;
-                () = self.outlet.wait_filled() => None,
+                () = self.write_buffer.wait_filled() => None,
                 ready = self.reader.readable() => Some(ready?),
             };
-            if self.is_to_end() || self.outlet.is_paused() || !self.outlet.is_at_rest() {
-                self.flow.note_much();
-                return Ok(Turn::Elsewhere);
+            if self.should_close() || self.write_buffer.is_paused() || !self.write_buffer.is_idle() {
+                self.flow.mark_heavy();
+                return Ok(StopReason::Migrate);
             }
             if ready.is_none() {
                 continue;
             }
             let read = match receive(&mut self.reader, &mut self.buffer) {
-                Ok(0) => return Ok(Turn::Ended),
+                Ok(0) => return Ok(StopReason::Closed),
                 Ok(read) => read,
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    self.let_go();
+                    self.release_buffer();
                     continue;
                 }
-                Err(error) => return ended(error),
+                Err(error) => return closed_if_eof(error),
             };
-            match self.hand_over(read).await {
-                Handed::GoOn if self.flow.is_much() || self.load.is_busy() => return Ok(Turn::Elsewhere),
-                Handed::GoOn => (),
-                Handed::Over => {
-                    self.over = true;
-                    return Ok(Turn::Elsewhere);
+            match self.forward_frames(read).await {
+                ForwardOutcome::Continue if self.flow.is_heavy() || self.load.is_busy() => {
+                    return Ok(StopReason::Migrate);
                 }
-                Handed::NodeGone => return Ok(Turn::Ended),
+                ForwardOutcome::Continue => (),
+                ForwardOutcome::ProtocolError => {
+                    self.failed = true;
+                    return Ok(StopReason::Migrate);
+                }
+                ForwardOutcome::NodeGone => return Ok(StopReason::Closed),
             }
             tokio::task::consume_budget().await;
         }
     }
 
-    fn may_visit(&self) -> bool {
-        let calm = self.flow.is_little() && !self.load.is_busy() && !self.outlet.is_paused();
-        calm && self.raised && !self.is_to_end() && self.outlet.is_at_rest() // I1
+    fn should_move_to_node(&self) -> bool {
+        let calm = self.flow.is_light() && !self.load.is_busy() && !self.write_buffer.is_paused();
+        calm && self.authenticated && !self.should_close() && self.write_buffer.is_idle() // I1
     }
 
-    fn is_to_end(&self) -> bool {
-        self.over || self.outlet.is_closing() || self.outlet.is_cut()
+    fn should_close(&self) -> bool {
+        self.failed || self.write_buffer.is_closing() || self.write_buffer.is_aborted()
     }
 
     /// I2: called when nothing is left to be read.
-    fn let_go(&mut self) {
+    fn release_buffer(&mut self) {
         if self.buffer.is_empty() {
             self.buffer = BytesMut::new();
         }
     }
 
     /// Gives the node all frames that are complete.
-    async fn hand_over(&mut self, read: usize) -> Handed {
-        self.flow.note(read);
-        if !self.raised && self.outlet.is_authenticated() {
+    async fn forward_frames(&mut self, read: usize) -> ForwardOutcome {
+        self.flow.record_read(read);
+        if !self.authenticated && self.write_buffer.is_authenticated() {
             self.splitter.set_limits(FrameLimits::connected(self.message_bytes_max));
-            self.raised = true;
+            self.authenticated = true;
         }
         loop {
             let mut frames = Vec::new();
             let bad = split(&mut self.splitter, &mut self.buffer, &mut frames);
             let more = frames.len() == FRAMES_MAX;
             if frames.last().and_then(|frame| frame.payload.as_ref()).is_some_and(|body| body.len() >= LARGE_BYTES) {
-                self.want = READ_BYTES_LARGE;
+                self.read_size = READ_BYTES_LARGE;
             }
-            let conn = self.arrival.conn;
+            let conn = self.conn.conn;
             if !frames.is_empty() {
-                let Ok(permit) = Arc::clone(&self.ahead).acquire_owned().await else { return Handed::NodeGone };
+                let Ok(permit) = Arc::clone(&self.input_permits).acquire_owned().await else {
+                    return ForwardOutcome::NodeGone;
+                };
                 if self.node.send(ShardInput::Frames { conn, frames, permit }).await.is_err() {
-                    return Handed::NodeGone;
+                    return ForwardOutcome::NodeGone;
                 }
             }
-            if let Some(garbage) = bad {
-                let reason = self.explain(garbage);
-                let told = self.node.send(ShardInput::Node(Input::Client(ClientInput::Garbage { conn, reason }))).await;
-                return if told.is_ok() { Handed::Over } else { Handed::NodeGone };
+            if let Some(parse_error) = bad {
+                let reason = self.explain(parse_error);
+                let sent =
+                    self.node.send(ShardInput::Node(Input::Client(ClientInput::Malformed { conn, reason }))).await;
+                return if sent.is_ok() { ForwardOutcome::ProtocolError } else { ForwardOutcome::NodeGone };
             }
             if !more {
-                return Handed::GoOn;
+                return ForwardOutcome::Continue;
             }
         }
     }
 
     /// Whoever speaks TLS where that is not spoken is told so.
-    fn explain(&self, garbage: String) -> String {
-        if self.raised || !is_tls(&self.buffer) {
-            return garbage;
+    fn explain(&self, parse_error: String) -> String {
+        if self.authenticated || !is_tls(&self.buffer) {
+            return parse_error;
         }
-        let Arrival { door, from, .. } = &self.arrival;
-        let reason = door.speaks_tls();
-        door.complain(*from, &reason);
+        let NewConn { acceptor, from, .. } = &self.conn;
+        let reason = acceptor.tls_unexpected_message();
+        acceptor.log_rejection(*from, &reason);
         reason
     }
 
     /// Reads no more; the writer ends the connection when it has written what waits.
-    async fn linger(&self) -> io::Result<Turn> {
-        if self.outlet.is_cut() {
-            return Err(not_taken());
+    async fn linger(&self) -> io::Result<StopReason> {
+        if self.write_buffer.is_aborted() {
+            return Err(peer_not_reading());
         }
         std::future::pending().await
     }
 }
 
 /// Clients leave without a word, under TLS too: frames say themselves whether they are whole.
-fn ended(error: io::Error) -> io::Result<Turn> {
-    if error.kind() == io::ErrorKind::UnexpectedEof { Ok(Turn::Ended) } else { Err(error) }
+fn closed_if_eof(error: io::Error) -> io::Result<StopReason> {
+    if error.kind() == io::ErrorKind::UnexpectedEof { Ok(StopReason::Closed) } else { Err(error) }
 }
 
-/// Appends what has arrived, at most [`VISIT_READ_BYTES`] (I1).
+/// Appends what has arrived, at most [`NODE_READ_BYTES`] (I1).
 fn receive(reader: &mut SocketReader, buffer: &mut BytesMut) -> io::Result<usize> {
-    ARRIVALS.with_borrow_mut(|arrivals| {
-        let read = reader.try_read(&mut arrivals.as_mut_slice())?;
-        buffer.extend_from_slice(&arrivals[..read]);
+    ARRIVALS.with_borrow_mut(|scratch| {
+        let read = reader.try_read(&mut scratch.as_mut_slice())?;
+        buffer.extend_from_slice(&scratch[..read]);
         Ok(read)
     })
 }
@@ -322,9 +333,9 @@ fn detach(frame: RawFrame, copy_bytes_max: usize) -> RawFrame {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::door::Protocol;
-    use crate::door::tests::door;
-    use crate::entrance::{Entrance, EntranceLimits};
+    use crate::acceptor::Protocol;
+    use crate::acceptor::tests::acceptor;
+    use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits};
     use broker::io::{ConnId, Outgoing};
     use std::net::IpAddr;
     use tokio::io::AsyncWriteExt;
@@ -334,33 +345,33 @@ mod tests {
 
     /// The reader of a plain connection, its peer, and what the node hears.
     async fn pair() -> (Inbound, TcpStream, mpsc::Receiver<ShardInput>) {
-        let entrance = Entrance::new("test", EntranceLimits { guests_max: 1, per_address_max: 1 });
-        let outlet = Outlet::new(entrance.admit(IpAddr::from([127, 0, 0, 1])));
+        let limiter = HandshakeLimiter::new("test", HandshakeLimits { total_max: 1, per_address_max: 1 });
+        let write_buffer = WriteBuffer::new(limiter.admit(IpAddr::from([127, 0, 0, 1])));
         let (node, inputs) = NodeHandle::channel();
         let load = Load::default();
         let context = ConnContext { node, thread: Handle::current(), load, message_bytes_max: 1 << 20 };
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let far = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (near, from) = listener.accept().await.unwrap();
-        let arrival = Arrival { conn: ConnId(1), from, door: door(Protocol::Pulsar, None, Some(6651)) };
-        (Inbound::new(arrival, Socket::plain(near).unwrap(), outlet, &context), far, inputs)
+        let new_conn = NewConn { conn: ConnId(1), from, acceptor: acceptor(Protocol::Pulsar, None, Some(6651)) };
+        (Inbound::new(new_conn, Socket::plain(near).unwrap(), write_buffer, &context), far, inputs)
     }
 
     #[tokio::test]
-    async fn a_visitor_is_read_until_an_answer_has_to_wait_and_goes_back_with_its_socket() {
+    async fn a_connection_leaves_the_node_thread_when_a_response_has_to_wait() {
         let (inbound, mut far, mut inputs) = pair().await;
-        let outlet = Arc::clone(&inbound.outlet);
+        let write_buffer = Arc::clone(&inbound.write_buffer);
         let peer = async {
             far.write_all(&wire::frame::encode_command(&wire::commands::ping())).await.unwrap();
-            let heard = inputs.recv().await;
-            assert!(matches!(heard, Some(ShardInput::Frames { frames, .. }) if frames.len() == 1));
-            assert_eq!(outlet.push_all([Outgoing::One(Bytes::from_static(b"small"))].into_iter()), 5);
-            assert_eq!(outlet.push_all([Outgoing::One(Bytes::from(vec![0; 1 << 20]))].into_iter()), 0);
+            let input = inputs.recv().await;
+            assert!(matches!(input, Some(ShardInput::Frames { frames, .. }) if frames.len() == 1));
+            assert_eq!(write_buffer.push_all([Outgoing::One(Bytes::from_static(b"small"))].into_iter()), 5);
+            assert_eq!(write_buffer.push_all([Outgoing::One(Bytes::from(vec![0; 1 << 20]))].into_iter()), 0);
         };
         let (visited, ()) = tokio::join!(inbound.read_on_node(), peer);
-        let (inbound, turn) = visited.unwrap();
-        assert!(turn == Turn::Elsewhere && inbound.flow.is_much(), "it stays away for a while");
-        assert_eq!(outlet.take().len(), 1, "for the writer on the pool");
+        let (inbound, stop) = visited.unwrap();
+        assert!(stop == StopReason::Migrate && inbound.flow.is_heavy(), "it stays away for a while");
+        assert_eq!(write_buffer.take().len(), 1, "for the writer on the pool");
     }
 
     #[test]
@@ -378,17 +389,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_speaks_tls_to_a_plain_port_is_told_so() {
+    async fn tls_on_a_plaintext_port_gets_a_clear_error() {
         let (mut inbound, mut far, mut inputs) = pair().await;
         far.write_all(&[22, 3, 1, 2, 0, 1, 0, 1, 252, 3, 3]).await.unwrap();
-        let heard = tokio::select! {
+        let input = tokio::select! {
             _ = inbound.read() => None,
-            heard = inputs.recv() => heard,
+            input = inputs.recv() => input,
         };
         let text = "the client speaks TLS and port 1 does not: connect with pulsar+ssl:// to port 6651";
         assert!(
-            matches!(&heard, Some(ShardInput::Node(Input::Client(ClientInput::Garbage { reason, .. }))) if reason == text),
-            "{heard:?}"
+            matches!(&input, Some(ShardInput::Node(Input::Client(ClientInput::Malformed { reason, .. }))) if reason == text),
+            "{input:?}"
         );
         assert!(inbound.buffer.capacity() <= READ_BYTES_MIN, "what it says is no size of a frame");
     }

@@ -1,32 +1,32 @@
 //! One client that publishes or reads over HTTP: its session, and the way between that and the node.
 
-use super::inbox::{Inbox, Told};
-use super::relay::{Relays, ToNode};
+use super::inbox::{Inbox, InboxItem};
+use super::relay::{RelayCommand, Relays};
 use crate::clock::Clock;
 use crate::shard::{NodeGone, NodeHandle, ShardInput};
 use base::Effects;
-use broker::ask::Ask;
 use broker::io::{ClientInput, ConnId, ConnInfo};
+use broker::request::ClientRequest;
 use bytes::Bytes;
 use node::Input;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-use web::{Effect, End, Request, Session, Wish};
+use web::{Effect, Request, RequestParams, Session, SessionEnd};
 use wire::frame::FrameLimits;
 
 /// Longest that a client may take for its last message, and that it may wait for this.
-const LAST_PIECE_TIME_MAX: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// So long is gone on, at most, with what a client wanted that has left: as long as a topic may be away that moves.
-const LAST_WISHES_TIME_MAX: Duration = Duration::from_secs(30);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// RFC 6455 §7.4.1.
 const TOO_LARGE: u16 = 1009;
 
 /// What goes to a client that was let in.
 #[derive(Debug)]
-pub(super) enum Piece {
+pub(super) enum OutMessage {
     Text(String),
     /// The end; the code is a WebSocket's.
     Close {
@@ -37,18 +37,18 @@ pub(super) enum Piece {
 
 /// What a client says that was let in.
 #[derive(Debug)]
-pub(super) enum Said {
+pub(super) enum InMessage {
     Message(Bytes),
     /// Its frames cannot be read, or are too large.
-    Garbage(String),
+    Invalid(String),
 }
 
 /// What a session wants of its listener.
 #[derive(Debug)]
-pub(super) enum Event {
+pub(super) enum SessionEvent {
     Begin,
     Fetch,
-    End(End),
+    End(SessionEnd),
 }
 
 /// One client.
@@ -61,13 +61,13 @@ pub(super) struct Client {
     session: Session,
     fx: Effects<Effect>,
     /// For this node, which takes none while the client is paused.
-    asks: Vec<Ask>,
-    took: u64,
+    requests: Vec<ClientRequest>,
+    consumed_bytes: u64,
     relays: Relays,
     is_paused: bool,
-    event: Option<Event>,
+    event: Option<SessionEvent>,
     /// The node was told that this client is gone.
-    has_left: bool,
+    is_disconnected: bool,
 }
 
 impl Client {
@@ -77,43 +77,56 @@ impl Client {
         clock: Clock,
         limits: FrameLimits,
         request: &Request,
-        wish: Wish,
+        params: RequestParams,
     ) -> Result<Self, NodeGone> {
         let inbox = Inbox::new();
-        node.send(ShardInput::AskerOpened { conn, info, inbox: Arc::clone(&inbox) }).await?;
+        node.send(ShardInput::ApiClientOpened { conn, info, inbox: Arc::clone(&inbox) }).await?;
         let mut fx = Effects::new();
-        let session = Session::open(clock.now(), request, wish, &mut fx);
-        let (asks, relays) = (Vec::new(), Relays::new(Arc::clone(&inbox), limits));
-        let (took, is_paused, event, has_left) = (0, false, None, false);
-        Ok(Self { conn, node, clock, inbox, session, fx, asks, took, relays, is_paused, event, has_left })
+        let session = Session::open(clock.now(), request, params, &mut fx);
+        let (requests, relays) = (Vec::new(), Relays::new(Arc::clone(&inbox), limits));
+        let (consumed_bytes, is_paused, event, is_disconnected) = (0, false, None, false);
+        Ok(Self {
+            conn,
+            node,
+            clock,
+            inbox,
+            session,
+            fx,
+            requests,
+            consumed_bytes,
+            relays,
+            is_paused,
+            event,
+            is_disconnected,
+        })
     }
 
     /// Ends what is left of the client here and on other nodes, which have done by then what it wanted.
     pub(super) async fn close(mut self) {
-        let _ = timeout(LAST_WISHES_TIME_MAX, self.leave()).await;
+        let _ = timeout(DRAIN_TIMEOUT, self.disconnect()).await;
     }
 
     /// Gives back what the client has: messages that it did not acknowledge, its name, its place. A client that is still there
     /// hears of the end after this, so that it finds them free, but does not wait for ever.
-    pub(super) async fn leave_soon(&mut self) {
-        let _ = timeout(LAST_PIECE_TIME_MAX, self.leave()).await;
+    pub(super) async fn disconnect_before_close(&mut self) {
+        let _ = timeout(CLOSE_TIMEOUT, self.disconnect()).await;
     }
 
-    async fn leave(&mut self) {
-        if !self.has_left {
+    async fn disconnect(&mut self) {
+        if !self.is_disconnected {
             // The node is gone only when the process ends.
             let _ = self.node.send(ShardInput::ConnClosed { conn: self.conn }).await;
-            self.has_left = true;
+            self.is_disconnected = true;
         }
         self.relays.finish().await;
     }
 
-    pub(super) fn bring(&mut self, body: Bytes) {
-        self.session.bring(self.clock.now(), body, &mut self.fx);
+    pub(super) fn handle_body(&mut self, body: Bytes) {
+        self.session.handle_body(self.clock.now(), body, &mut self.fx);
     }
 
     /// Goes on until the session wants something of its listener.
-    pub(super) async fn next_event(&mut self) -> Result<Event, NodeGone> {
+    pub(super) async fn next_event(&mut self) -> Result<SessionEvent, NodeGone> {
         loop {
             self.flush().await?;
             if let Some(event) = self.event.take() {
@@ -121,53 +134,57 @@ impl Client {
             }
             let (inbox, clock, deadline) = (Arc::clone(&self.inbox), self.clock, self.session.next_deadline());
             tokio::select! {
-                told = inbox.next() => self.hear(told),
+                item = inbox.next() => self.handle_inbox_item(item),
                 () = clock.sleep_until(deadline) => self.session.on_deadline(clock.now(), &mut self.fx),
             }
         }
     }
 
     /// Serves a client that was let in, to its end. `said` ends when the client has left.
-    pub(super) async fn serve(&mut self, to: mpsc::Sender<Piece>, said: mpsc::Receiver<Said>) -> Result<(), NodeGone> {
-        let end = self.converse(&to, said).await?;
-        self.leave_soon().await;
+    pub(super) async fn serve(
+        &mut self,
+        to: mpsc::Sender<OutMessage>,
+        incoming: mpsc::Receiver<InMessage>,
+    ) -> Result<(), NodeGone> {
+        let end = self.run(&to, incoming).await?;
+        self.disconnect_before_close().await;
         if let Some((code, reason)) = end {
-            let _ = timeout(LAST_PIECE_TIME_MAX, to.send(Piece::Close { code, reason })).await;
+            let _ = timeout(CLOSE_TIMEOUT, to.send(OutMessage::Close { code, reason })).await;
         }
         Ok(())
     }
 
     /// Answers what the client is to be told at the end, if it is still there.
-    async fn converse(
+    async fn run(
         &mut self,
-        to: &mpsc::Sender<Piece>,
-        mut said: mpsc::Receiver<Said>,
+        to: &mpsc::Sender<OutMessage>,
+        mut incoming: mpsc::Receiver<InMessage>,
     ) -> Result<Option<(u16, String)>, NodeGone> {
-        let mut is_taking = false;
+        let mut is_sending = false;
         let end = loop {
             self.flush().await?;
-            if let Some(Event::End(end)) = self.event.take() {
+            if let Some(SessionEvent::End(end)) = self.event.take() {
                 return Ok(Some(match end {
-                    End::Close { code, reason } => (code, reason),
-                    End::Answer(answer) => (1011, answer.body),
+                    SessionEnd::Close { code, reason } => (code, reason),
+                    SessionEnd::Response(response) => (1011, response.body),
                 }));
             }
             let (inbox, clock, deadline) = (Arc::clone(&self.inbox), self.clock, self.session.next_deadline());
             tokio::select! {
-                told = inbox.next() => self.hear(told),
-                place = to.reserve(), if is_taking || self.session.has_text() => {
-                    let Ok(place) = place else { break None };
+                item = inbox.next() => self.handle_inbox_item(item),
+                permit = to.reserve(), if is_sending || self.session.has_text() => {
+                    let Ok(permit) = permit else { break None };
                     let text = self.session.next_text(clock.now(), &mut self.fx);
-                    is_taking = text.is_some();
+                    is_sending = text.is_some();
                     if let Some(text) = text {
-                        place.send(Piece::Text(text));
+                        permit.send(OutMessage::Text(text));
                     }
                     // A client that takes everything at once must not keep others from their turns.
                     tokio::task::consume_budget().await;
                 }
-                said = said.recv(), if !self.is_paused && self.session.may_read() => match said {
-                    Some(Said::Message(message)) => self.session.read(clock.now(), &message, &mut self.fx),
-                    Some(Said::Garbage(reason)) => break Some((TOO_LARGE, reason)),
+                incoming = incoming.recv(), if !self.is_paused && self.session.may_read() => match incoming {
+                    Some(InMessage::Message(message)) => self.session.handle_message(clock.now(), &message, &mut self.fx),
+                    Some(InMessage::Invalid(reason)) => break Some((TOO_LARGE, reason)),
                     None => break None,
                 },
                 () = to.closed() => break None,
@@ -175,41 +192,43 @@ impl Client {
             }
         };
         // Behind garbage nothing counts.
-        let said = Some(said).filter(|_| end.is_none());
-        timeout(LAST_WISHES_TIME_MAX, self.hear_out(said)).await.unwrap_or(Ok(()))?;
+        let incoming = Some(incoming).filter(|_| end.is_none());
+        timeout(DRAIN_TIMEOUT, self.drain(incoming)).await.unwrap_or(Ok(()))?;
         Ok(end)
     }
 
     /// What a client has said before it left counts, however it left: acknowledgements above all.
-    async fn hear_out(&mut self, mut said: Option<mpsc::Receiver<Said>>) -> Result<(), NodeGone> {
-        self.session.leave();
+    async fn drain(&mut self, mut incoming: Option<mpsc::Receiver<InMessage>>) -> Result<(), NodeGone> {
+        self.session.handle_disconnect();
         loop {
             self.flush().await?;
             // Answers are for nobody, and make room for more of what it said.
             while self.session.has_text() && self.session.next_text(self.clock.now(), &mut self.fx).is_some() {}
-            let is_done = said.is_none() && !self.is_paused && self.session.is_settled();
+            let is_done = incoming.is_none() && !self.is_paused && self.session.is_drained();
             if self.event.is_some() || is_done {
                 return self.flush().await;
             }
             let (inbox, clock, deadline) = (Arc::clone(&self.inbox), self.clock, self.session.next_deadline());
             tokio::select! {
-                told = inbox.next() => self.hear(told),
-                heard = next_said(&mut said), if !self.is_paused && self.session.may_read() => match heard {
-                    Some(Said::Message(message)) => self.session.read(clock.now(), &message, &mut self.fx),
-                    Some(Said::Garbage(_)) | None => said = None,
+                item = inbox.next() => self.handle_inbox_item(item),
+                received = next_incoming(&mut incoming), if !self.is_paused && self.session.may_read() => match received {
+                    Some(InMessage::Message(message)) => self.session.handle_message(clock.now(), &message, &mut self.fx),
+                    Some(InMessage::Invalid(_)) | None => incoming = None,
                 },
                 () = clock.sleep_until(deadline) => self.session.on_deadline(clock.now(), &mut self.fx),
             }
         }
     }
 
-    fn hear(&mut self, told: Told) {
-        match told {
-            Told::Fact(node, fact) => self.session.hear(self.clock.now(), node, fact, &mut self.fx),
-            Told::Paused => self.is_paused = true,
-            Told::Resumed => self.is_paused = false,
-            Told::Lost(node, reason) => self.session.lose_node(self.clock.now(), node, &reason, &mut self.fx),
-            Told::Closed(reason) => self.session.break_off(&reason, &mut self.fx),
+    fn handle_inbox_item(&mut self, item: InboxItem) {
+        match item {
+            InboxItem::Event(node, event) => self.session.handle_event(self.clock.now(), node, event, &mut self.fx),
+            InboxItem::Paused => self.is_paused = true,
+            InboxItem::Resumed => self.is_paused = false,
+            InboxItem::NodeLost(node, reason) => {
+                self.session.handle_node_lost(self.clock.now(), node, &reason, &mut self.fx)
+            }
+            InboxItem::Closed(reason) => self.session.abort(&reason, &mut self.fx),
         }
     }
 
@@ -218,22 +237,22 @@ impl Client {
         for effect in self.fx.take() {
             match effect {
                 Effect::Connect { node, url } => self.relays.connect(node, url),
-                Effect::Ask { node: web::HERE, ask } => self.asks.push(ask),
-                Effect::Ask { node, ask } => self.relays.send(node, ToNode::Ask(ask)).await,
-                Effect::Took { node: web::HERE, bytes } => self.took += bytes,
-                Effect::Took { node, bytes } => self.relays.send(node, ToNode::Took(bytes)).await,
-                Effect::Begin => self.event = Some(Event::Begin),
-                Effect::Fetch => self.event = Some(Event::Fetch),
-                Effect::End(end) => self.event = Some(Event::End(end)),
+                Effect::Request { node: web::LOCAL_NODE, request } => self.requests.push(request),
+                Effect::Request { node, request } => self.relays.send(node, RelayCommand::Request(request)).await,
+                Effect::Consumed { node: web::LOCAL_NODE, bytes } => self.consumed_bytes += bytes,
+                Effect::Consumed { node, bytes } => self.relays.send(node, RelayCommand::Consumed(bytes)).await,
+                Effect::Begin => self.event = Some(SessionEvent::Begin),
+                Effect::ReadBody => self.event = Some(SessionEvent::Fetch),
+                Effect::SessionEnd(end) => self.event = Some(SessionEvent::End(end)),
             }
         }
         let conn = self.conn;
-        if !self.asks.is_empty() && !self.is_paused {
-            let asks = std::mem::take(&mut self.asks);
-            self.node.send(ShardInput::Asks { conn, asks }).await?;
+        if !self.requests.is_empty() && !self.is_paused {
+            let requests = std::mem::take(&mut self.requests);
+            self.node.send(ShardInput::Requests { conn, requests }).await?;
         }
-        if self.took > 0 {
-            let bytes = std::mem::take(&mut self.took);
+        if self.consumed_bytes > 0 {
+            let bytes = std::mem::take(&mut self.consumed_bytes);
             self.node.send(ShardInput::Node(Input::Client(ClientInput::Written { conn, bytes }))).await?;
         }
         Ok(())
@@ -241,9 +260,9 @@ impl Client {
 }
 
 /// What a client says next, if it says anything more.
-async fn next_said(said: &mut Option<mpsc::Receiver<Said>>) -> Option<Said> {
-    match said {
-        Some(said) => said.recv().await,
+async fn next_incoming(incoming: &mut Option<mpsc::Receiver<InMessage>>) -> Option<InMessage> {
+    match incoming {
+        Some(incoming) => incoming.recv().await,
         None => std::future::pending().await,
     }
 }

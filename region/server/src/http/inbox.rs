@@ -1,40 +1,40 @@
 //! What the node tells one client over HTTP, until its session hears it.
 //!
 //! **Invariants**
-//! - I1  what waits is bounded by [`WAITING_BYTES_MAX`]: a session that lets more pile up ends.
+//! - I1  what waits is bounded by [`QUEUED_BYTES_MAX`]: a session that lets more pile up ends.
 
-use crate::outlet::WAITING_BYTES_MAX;
-use broker::fact::Fact;
+use crate::write_buffer::QUEUED_BYTES_MAX;
+use broker::event::ClientEvent;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Notify;
 
 /// One thing that the node tells.
 #[derive(Debug)]
-pub(crate) enum Told {
-    /// Which node it is that tells: [`web::HERE`], or another.
-    Fact(usize, Fact),
+pub(crate) enum InboxItem {
+    /// Which node it is that tells: [`web::LOCAL_NODE`], or another.
+    Event(usize, ClientEvent),
     /// Nothing more is taken from this client for now …
     Paused,
     /// … and again.
     Resumed,
     /// The connection to another node is gone.
-    Lost(usize, String),
+    NodeLost(usize, String),
     /// The broker ended it.
     Closed(String),
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
-    queue: VecDeque<Told>,
+struct InboxState {
+    queue: VecDeque<InboxItem>,
     bytes: u64,
-    is_over: bool,
+    is_closed: bool,
 }
 
 /// Filled by the node's thread, emptied by the client's task.
 #[derive(Debug, Default)]
 pub(crate) struct Inbox {
-    waiting: Mutex<Waiting>,
+    state: Mutex<InboxState>,
     filled: Notify,
 }
 
@@ -43,42 +43,42 @@ impl Inbox {
         Arc::default()
     }
 
-    pub(crate) fn push(&self, told: Told) {
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        if waiting.is_over {
+    pub(crate) fn push(&self, item: InboxItem) {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        if state.is_closed {
             return;
         }
-        if let Told::Fact(_, fact) = &told {
-            waiting.bytes += fact.bytes();
+        if let InboxItem::Event(_, event) = &item {
+            state.bytes += event.bytes();
         }
-        waiting.is_over = matches!(told, Told::Closed(_));
-        waiting.queue.push_back(told);
-        if waiting.bytes > WAITING_BYTES_MAX {
-            waiting.queue.clear(); // I1
-            waiting.queue.push_back(Told::Closed("the client takes too little of what it is sent".to_owned()));
-            waiting.is_over = true;
+        state.is_closed = matches!(item, InboxItem::Closed(_));
+        state.queue.push_back(item);
+        if state.bytes > QUEUED_BYTES_MAX {
+            state.queue.clear(); // I1
+            state.queue.push_back(InboxItem::Closed("the client takes too little of what it is sent".to_owned()));
+            state.is_closed = true;
         }
-        drop(waiting);
+        drop(state);
         self.filled.notify_one();
     }
 
     /// For one listener.
-    pub(super) async fn next(&self) -> Told {
+    pub(super) async fn next(&self) -> InboxItem {
         loop {
-            if let Some(told) = self.take() {
-                return told;
+            if let Some(item) = self.take() {
+                return item;
             }
             self.filled.notified().await;
         }
     }
 
-    fn take(&self) -> Option<Told> {
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        let told = waiting.queue.pop_front()?;
-        if let Told::Fact(_, fact) = &told {
-            waiting.bytes -= fact.bytes();
+    fn take(&self) -> Option<InboxItem> {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let item = state.queue.pop_front()?;
+        if let InboxItem::Event(_, event) = &item {
+            state.bytes -= event.bytes();
         }
-        Some(told)
+        Some(item)
     }
 }
 
@@ -86,28 +86,36 @@ impl Inbox {
 mod tests {
     use super::*;
     use base::{LedgerId, Position};
-    use broker::fact::Delivered;
+    use broker::event::OwnedDelivery;
 
-    fn entry() -> Told {
+    fn entry() -> InboxItem {
         let (position, body) = (Position::new(LedgerId(1), 1), vec![0; 1 << 20].into());
-        let (partition, redeliveries, left, origin) = (-1, 0, Vec::new(), None);
-        Told::Fact(
+        let (partition, redeliveries, ack_set, origin) = (-1, 0, Vec::new(), None);
+        InboxItem::Event(
             0,
-            Fact::Entry(Box::new(Delivered { consumer_id: 0, position, partition, redeliveries, left, origin, body })),
+            ClientEvent::Entry(Box::new(OwnedDelivery {
+                consumer_id: 0,
+                position,
+                partition,
+                redeliveries,
+                ack_set,
+                origin,
+                body,
+            })),
         )
     }
 
     #[tokio::test]
-    async fn what_is_told_is_heard_in_order_and_a_deaf_client_ends() {
+    async fn items_arrive_in_order_and_a_stalled_client_is_closed() {
         let inbox = Inbox::new();
-        inbox.push(Told::Paused);
-        inbox.push(Told::Fact(0, Fact::Welcome));
-        assert!(matches!(inbox.next().await, Told::Paused));
-        assert!(matches!(inbox.next().await, Told::Fact(0, Fact::Welcome)));
+        inbox.push(InboxItem::Paused);
+        inbox.push(InboxItem::Event(0, ClientEvent::Connected));
+        assert!(matches!(inbox.next().await, InboxItem::Paused));
+        assert!(matches!(inbox.next().await, InboxItem::Event(0, ClientEvent::Connected)));
         for _ in 0..100 {
             inbox.push(entry());
         }
-        assert!(matches!(inbox.next().await, Told::Closed(_)), "Inbox I1");
+        assert!(matches!(inbox.next().await, InboxItem::Closed(_)), "Inbox I1");
         assert!(inbox.take().is_none());
     }
 }

@@ -1,6 +1,6 @@
 //! What lies under `/ui` is answered by the program that runs the server: its console.
 
-use crate::numbers::{Encoding, ShellNumbers};
+use crate::metrics::{Encoding, ServerMetrics};
 use crate::shard::NodeHandle;
 use admin::{HttpRequest, Method};
 use axum::http::HeaderMap;
@@ -10,25 +10,25 @@ use futures_util::future::BoxFuture;
 
 /// Answers under `/ui`. Nobody was asked who they are: what needs a right has to go by the admin API.
 pub trait Pages: Send + Sync {
-    fn answer(&self, visit: Visit) -> BoxFuture<'_, Response>;
+    fn handle(&self, visit: PageRequest) -> BoxFuture<'_, Response>;
 }
 
 /// One request for [`Pages`], and the way to this node's admin API in its client's name.
 #[derive(Debug)]
-pub struct Visit {
+pub struct PageRequest {
     pub headers: HeaderMap,
     request: HttpRequest,
     node: NodeHandle,
-    numbers: ShellNumbers,
+    metrics: ServerMetrics,
 }
 
-pub(super) fn is_theirs(path: &str) -> bool {
+pub(super) fn is_console_path(path: &str) -> bool {
     path == "/ui" || path.starts_with("/ui/")
 }
 
-impl Visit {
-    pub(super) fn new(request: HttpRequest, headers: HeaderMap, node: NodeHandle, numbers: ShellNumbers) -> Self {
-        Self { headers, request, node, numbers }
+impl PageRequest {
+    pub(super) fn new(request: HttpRequest, headers: HeaderMap, node: NodeHandle, metrics: ServerMetrics) -> Self {
+        Self { headers, request, node, metrics }
     }
 
     pub fn method(&self) -> &'static str {
@@ -57,6 +57,6 @@ impl Visit {
     pub async fn get(&self, path: &str) -> Response {
         let (path, query, body) = (path.to_owned(), String::new(), Bytes::new());
         let request = HttpRequest { method: Method::Get, path, query, body, ..self.request.clone() };
-        super::ask(&self.node, &self.numbers, request, Encoding::Identity).await
+        super::call_admin(&self.node, &self.metrics, request, Encoding::Identity).await
     }
 }

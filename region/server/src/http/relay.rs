@@ -8,10 +8,10 @@
 //!
 //! **Not here**  What is said (`web::Relay`).
 
-use super::desk::watch_peer;
-use super::inbox::{Inbox, Told};
+use super::inbox::{Inbox, InboxItem};
+use super::sessions::enable_keepalive;
 use crate::task;
-use broker::ask::Ask;
+use broker::request::ClientRequest;
 use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
 use std::io;
@@ -27,23 +27,23 @@ use web::Relay;
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame, decode_command};
 
 /// Asks that may wait for another node.
-const ASKS_AHEAD: usize = 64;
+const QUEUED_REQUESTS_MAX: usize = 64;
 const WINDOW_BYTES: u64 = 1 << 20;
 /// Bytes asked of the socket at once.
 const READ_BYTES: usize = 64 * 1024;
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
 /// How often the other node is asked whether it is there, and hears that this one is: while a slow client has nothing read, the
 /// other's own question would wait too long.
-const BEAT: Duration = Duration::from_secs(15);
+const PING_INTERVAL: Duration = Duration::from_secs(15);
 /// It is lost when it has said nothing for so many of these while it was listened to.
-const SILENT_BEATS_MAX: u32 = 4;
+const MISSED_PINGS_MAX: u32 = 4;
 
 /// What another node is told.
 #[derive(Debug)]
-pub(super) enum ToNode {
-    Ask(Ask),
+pub(super) enum RelayCommand {
+    Request(ClientRequest),
     /// So many bytes of what it told are dealt with.
-    Took(u64),
+    Consumed(u64),
 }
 
 /// One client's connections to other nodes; they end with it, or are cut when it is dropped.
@@ -52,22 +52,22 @@ pub(super) struct Relays {
     inbox: Arc<Inbox>,
     /// Nodes of one region have the same settings.
     limits: FrameLimits,
-    ways: BTreeMap<usize, mpsc::Sender<ToNode>>,
+    senders: BTreeMap<usize, mpsc::Sender<RelayCommand>>,
     tasks: JoinSet<()>,
 }
 
 impl Relays {
     pub(super) fn new(inbox: Arc<Inbox>, limits: FrameLimits) -> Self {
-        Self { inbox, limits, ways: BTreeMap::new(), tasks: JoinSet::new() }
+        Self { inbox, limits, senders: BTreeMap::new(), tasks: JoinSet::new() }
     }
 
     pub(super) fn connect(&mut self, node: usize, url: String) {
-        let (way, said) = mpsc::channel(ASKS_AHEAD);
-        self.ways.insert(node, way);
+        let (conn, commands) = mpsc::channel(QUEUED_REQUESTS_MAX);
+        self.senders.insert(node, conn);
         let (inbox, splitter) = (Arc::clone(&self.inbox), FrameSplitter::new(self.limits));
-        task::join_on(&mut self.tasks, &Handle::current(), "http-relay", async move {
-            if let Err(error) = carry((node, &url), splitter, &inbox, said).await {
-                inbox.push(Told::Lost(
+        task::spawn_in_set(&mut self.tasks, &Handle::current(), "http-relay", async move {
+            if let Err(error) = run_relay((node, &url), splitter, &inbox, commands).await {
+                inbox.push(InboxItem::NodeLost(
                     node,
                     format!("the node at {url}, which serves a part of the topic, is lost: {error}"),
                 ));
@@ -75,95 +75,96 @@ impl Relays {
         });
     }
 
-    pub(super) async fn send(&self, node: usize, said: ToNode) {
-        if let Some(way) = self.ways.get(&node) {
-            let _ = way.send(said).await; // Whoever ended has told why.
+    pub(super) async fn send(&self, node: usize, commands: RelayCommand) {
+        if let Some(conn) = self.senders.get(&node) {
+            let _ = conn.send(commands).await; // Whoever ended has told why.
         }
     }
 
     /// Nothing more is said. Waits until the other nodes have heard what was said before (I2); may be given up and called again.
     pub(super) async fn finish(&mut self) {
-        self.ways.clear();
+        self.senders.clear();
         while self.tasks.join_next().await.is_some() {}
     }
 }
 
 /// One connection to another node.
-struct Way<'a> {
+struct RelayConn<'a> {
     node: usize,
     inbox: &'a Inbox,
     relay: Relay,
     /// For the other node.
     out: Vec<Bytes>,
     /// Bytes that the client was told and has not taken.
-    waiting: u64,
+    unconsumed_bytes: u64,
     /// The client has left: what it wanted is still said, and what comes is for nobody.
-    is_leaving: bool,
+    is_draining: bool,
 }
 
-impl Way<'_> {
-    fn hear(&mut self, frame: RawFrame) -> io::Result<()> {
+impl RelayConn<'_> {
+    fn handle_frame(&mut self, frame: RawFrame) -> io::Result<()> {
         let Some(command) = decode_command(&frame.command).map_err(io::Error::other)?.command else { return Ok(()) };
-        let fact = self.relay.hear(command, frame.payload, &mut self.out);
-        if let Some(fact) = fact.filter(|_| !self.is_leaving) {
-            self.waiting += fact.bytes();
-            self.inbox.push(Told::Fact(self.node, fact));
+        let event = self.relay.handle_command(command, frame.payload, &mut self.out);
+        if let Some(event) = event.filter(|_| !self.is_draining) {
+            self.unconsumed_bytes += event.bytes();
+            self.inbox.push(InboxItem::Event(self.node, event));
         }
         Ok(())
     }
 
-    fn say(&mut self, said: Option<ToNode>) {
-        match said {
-            Some(ToNode::Ask(ask)) => self.relay.ask(ask, &mut self.out),
-            Some(ToNode::Took(bytes)) => self.waiting = self.waiting.saturating_sub(bytes),
-            None => self.is_leaving = true,
+    fn handle_command(&mut self, commands: Option<RelayCommand>) {
+        match commands {
+            Some(RelayCommand::Request(request)) => self.relay.encode_request(request, &mut self.out),
+            Some(RelayCommand::Consumed(bytes)) => self.unconsumed_bytes = self.unconsumed_bytes.saturating_sub(bytes),
+            None => self.is_draining = true,
         }
     }
 
     fn may_read(&self) -> bool {
-        self.is_leaving || self.waiting < WINDOW_BYTES // I1
+        self.is_draining || self.unconsumed_bytes < WINDOW_BYTES // I1
     }
 }
 
-async fn carry(
+async fn run_relay(
     (node, url): (usize, &str),
     mut splitter: FrameSplitter,
     inbox: &Inbox,
-    mut said: mpsc::Receiver<ToNode>,
+    mut commands: mpsc::Receiver<RelayCommand>,
 ) -> io::Result<()> {
     let address = url.strip_prefix("pulsar://").unwrap_or(url).trim_end_matches('/');
     let mut stream = timeout(CONNECT_TIME_MAX, TcpStream::connect(address)).await??;
     stream.set_nodelay(true)?;
-    watch_peer(&stream)?;
+    enable_keepalive(&stream)?;
     let (mut reader, mut writer) = stream.split();
-    let mut way = Way { node, inbox, relay: Relay::default(), out: Vec::new(), waiting: 0, is_leaving: false };
+    let mut conn =
+        RelayConn { node, inbox, relay: Relay::default(), out: Vec::new(), unconsumed_bytes: 0, is_draining: false };
     let (mut buffer, mut has_ended) = (BytesMut::new(), false);
-    let (mut beat, mut silent_beats) = (tokio::time::interval(BEAT), 0);
+    let (mut ticks, mut missed_pings) = (tokio::time::interval(PING_INTERVAL), 0);
     loop {
         while let Some(frame) = splitter.next(&mut buffer).map_err(io::Error::other)? {
-            way.hear(frame)?;
+            conn.handle_frame(frame)?;
         }
-        for piece in way.out.drain(..).filter(|_| !has_ended) {
+        for piece in conn.out.drain(..).filter(|_| !has_ended) {
             writer.write_all(&piece).await?;
         }
-        if way.is_leaving && way.relay.is_done() && !has_ended {
+        if conn.is_draining && conn.relay.is_done() && !has_ended {
             writer.shutdown().await?; // I2
             has_ended = true;
         }
         buffer.reserve(READ_BYTES);
         tokio::select! {
-            said = said.recv(), if !way.is_leaving => way.say(said),
-            read = reader.read_buf(&mut buffer), if way.may_read() => match read? {
+            commands = commands.recv(), if !conn.is_draining => conn.handle_command(commands),
+            read = reader.read_buf(&mut buffer), if conn.may_read() => match read? {
                 0 if has_ended => return Ok(()),
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-                _ => silent_beats = 0,
+                _ => missed_pings = 0,
             },
-            _ = beat.tick() => {
-                silent_beats = if way.may_read() { silent_beats + 1 } else { 0 };
-                if silent_beats > SILENT_BEATS_MAX {
+            _ = ticks.tick() => {
+                missed_pings = if conn.may_read() { missed_pings + 1 } else { 0 };
+                if missed_pings > MISSED_PINGS_MAX {
                     return Err(io::Error::new(io::ErrorKind::TimedOut, "it has said nothing for a minute"));
                 }
-                way.relay.beat(&mut way.out);
+                conn.relay.ping(&mut conn.out);
             }
         }
     }

@@ -20,7 +20,7 @@ const KEYS: &str = r#"{"keys": [{"kty": "EC", "crv": "P-256", "kid": "a", "x": "
     "y": "lJulCK_ezUTdSbDStwqko9zRxfWVCfwysM15vwR5-oo"}]}"#;
 
 /// What the issuer says to a request for `path`, the `count`th of all.
-type Answer = fn(own: &str, path: &str, count: usize) -> Option<String>;
+type Responder = fn(own: &str, path: &str, count: usize) -> Option<String>;
 
 fn json(body: &str) -> Option<String> {
     Some(format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len()))
@@ -39,40 +39,45 @@ fn good(own: &str, path: &str, _count: usize) -> Option<String> {
 
 struct TestIssuer {
     url: String,
-    asked: Arc<AtomicUsize>,
+    requests: Arc<AtomicUsize>,
 }
 
 impl TestIssuer {
-    async fn start(answer: Answer, tls: Option<TlsAcceptor>) -> Self {
+    async fn start(responder: Responder, tls: Option<TlsAcceptor>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let scheme = if tls.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://localhost:{}", listener.local_addr().unwrap().port());
-        let asked = Arc::new(AtomicUsize::new(0));
-        let (own, count) = (url.clone(), Arc::clone(&asked));
+        let requests = Arc::new(AtomicUsize::new(0));
+        let (own, count) = (url.clone(), Arc::clone(&requests));
         crate::task::spawn(&Handle::current(), "test-issuer", async move {
             loop {
                 let (stream, _) = listener.accept().await.unwrap();
                 match &tls {
-                    None => say(stream, answer, &own, &count).await,
+                    None => serve_request(stream, responder, &own, &count).await,
                     // A client that does not trust the certificate leaves here.
                     Some(tls) => {
                         if let Ok(stream) = tls.accept(stream).await {
-                            say(stream, answer, &own, &count).await;
+                            serve_request(stream, responder, &own, &count).await;
                         }
                     }
                 }
             }
         });
-        Self { url, asked }
+        Self { url, requests }
     }
 
-    fn asked(&self) -> usize {
-        self.asked.load(Ordering::SeqCst)
+    fn requests(&self) -> usize {
+        self.requests.load(Ordering::SeqCst)
     }
 }
 
 /// Answers one request; one without an answer is kept open for as long as the client stays.
-async fn say<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S, answer: Answer, own: &str, asked: &AtomicUsize) {
+async fn serve_request<S: AsyncRead + AsyncWrite + Unpin>(
+    mut stream: S,
+    responder: Responder,
+    own: &str,
+    requests: &AtomicUsize,
+) {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") {
         if stream.read_buf(&mut request).await.unwrap_or(0) == 0 {
@@ -80,12 +85,12 @@ async fn say<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S, answer: Answer, o
         }
     }
     let request = String::from_utf8(request).unwrap();
-    let count = asked.fetch_add(1, Ordering::SeqCst);
+    let count = requests.fetch_add(1, Ordering::SeqCst);
     let path = request.split(' ').nth(1).unwrap();
     // As kube-apiserver 1.34 does.
     let is_unacceptable = path == "/openid/v1/jwks" && !request.contains("application/jwk-set+json");
     let refusal = || "HTTP/1.1 406 Not Acceptable\r\nContent-Length: 0\r\n\r\n".to_owned();
-    match is_unacceptable.then(refusal).or_else(|| answer(own, path, count)) {
+    match is_unacceptable.then(refusal).or_else(|| responder(own, path, count)) {
         // The client may have heard enough before the end.
         Some(text) => drop(stream.write_all(text.as_bytes()).await),
         None => drop(stream.read_buf(&mut Vec::new()).await),
@@ -104,8 +109,8 @@ fn client(trust: Option<&Path>, read_ms: u64) -> IssuerClient {
     IssuerClient::new(&options).unwrap()
 }
 
-async fn fetched(answer: Answer) -> FetchedKeys {
-    fetch(&client(None, 10_000), &TestIssuer::start(answer, None).await.url).await
+async fn fetched(responder: Responder) -> FetchedKeys {
+    fetch(&client(None, 10_000), &TestIssuer::start(responder, None).await.url).await
 }
 
 /// A trust file, and a server's settings with a certificate for `host`.
@@ -133,7 +138,7 @@ fn certificates(host: &str) -> (tempfile::TempDir, std::path::PathBuf, TlsAccept
     (dir, trust, TlsAcceptor::from(Arc::new(server)))
 }
 
-fn words(fetched: FetchedKeys) -> String {
+fn error_text(fetched: FetchedKeys) -> String {
     fetched.map(|keys| keys.count()).unwrap_err().to_string()
 }
 
@@ -143,87 +148,87 @@ async fn the_keys_of_an_issuer_are_found_by_its_configuration() {
 }
 
 #[tokio::test]
-async fn an_issuer_is_reached_over_https_if_somebody_trusted_vouches_for_it() {
+async fn an_https_issuer_needs_a_trusted_certificate() {
     let (_dir, trust, server) = certificates("localhost");
     let issuer = TestIssuer::start(good, Some(server)).await;
     assert_eq!(fetch(&client(Some(&trust), 10_000), &issuer.url).await.unwrap().count(), 1);
     let (_other_dir, other, _) = certificates("localhost");
-    let refused = words(fetch(&client(Some(&other), 10_000), &issuer.url).await);
+    let refused = error_text(fetch(&client(Some(&other), 10_000), &issuer.url).await);
     assert!(refused.contains("vouches"), "{refused}");
 
     let (_dir, trust, server) = certificates("elsewhere.example");
     let issuer = TestIssuer::start(good, Some(server)).await;
-    let refused = words(fetch(&client(Some(&trust), 10_000), &issuer.url).await);
+    let refused = error_text(fetch(&client(Some(&trust), 10_000), &issuer.url).await);
     assert!(refused.contains("elsewhere.example"), "the host's name is verified: {refused}");
 }
 
 #[tokio::test]
 async fn kubernetes_serves_its_keys_and_a_refusal_names_the_role_to_bind() {
-    let kubernetes: Answer = |own, path, _| match path {
+    let kubernetes: Responder = |own, path, _| match path {
         "/openid/v1/jwks" => json(KEYS),
         _ => json(&format!(r#"{{"issuer": "{own}", "jwks_uri": "{own}/openid/v1/jwks"}}"#)),
     };
     assert_eq!(fetched(kubernetes).await.unwrap().count(), 1);
-    let closed: Answer = |_, _, _| Some("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n".to_owned());
-    assert!(words(fetched(closed).await).contains("system:service-account-issuer-discovery"));
+    let closed: Responder = |_, _, _| Some("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n".to_owned());
+    assert!(error_text(fetched(closed).await).contains("system:service-account-issuer-discovery"));
 }
 
 #[tokio::test]
 async fn a_redirect_is_not_followed() {
-    let elsewhere: Answer = |own, _, _| {
+    let elsewhere: Responder = |own, _, _| {
         Some(format!(
             "HTTP/1.1 302 Found\r\nLocation: {own}/.well-known/openid-configuration\r\nContent-Length: 0\r\n\r\n"
         ))
     };
-    let refused = words(fetched(elsewhere).await);
+    let refused = error_text(fetched(elsewhere).await);
     assert!(refused.contains("redirects are not followed"), "{refused}");
 }
 
 #[tokio::test]
 async fn nonsense_and_endless_answers_are_refused_with_their_cause() {
     assert_eq!(fetched(|_, _, _| json("<html>welcome</html>")).await.unwrap_err(), IssuerError::BadDiscovery);
-    let no_keys: Answer =
+    let no_keys: Responder =
         |own, path, count| if path.starts_with("/keys") { json("{}") } else { good(own, path, count) };
     assert_eq!(fetched(no_keys).await.unwrap_err(), IssuerError::BadKeys);
-    let large: Answer = |_, _, _| json(&"[".repeat(10 << 20));
-    assert!(words(fetched(large).await).contains(&DOCUMENT_BYTES_MAX.to_string()));
-    let endless_head: Answer = |_, _, _| Some(format!("HTTP/1.1 200 OK\r\nx: {}", "x".repeat(10 << 20)));
+    let large: Responder = |_, _, _| json(&"[".repeat(10 << 20));
+    assert!(error_text(fetched(large).await).contains(&DOCUMENT_BYTES_MAX.to_string()));
+    let endless_head: Responder = |_, _, _| Some(format!("HTTP/1.1 200 OK\r\nx: {}", "x".repeat(10 << 20)));
     assert!(fetched(endless_head).await.is_err());
-    let other: Answer = |_, path, count| good("http://localhost:1", path, count);
+    let other: Responder = |_, path, count| good("http://localhost:1", path, count);
     assert!(matches!(fetched(other).await.unwrap_err(), IssuerError::OtherIssuer { .. }));
-    let broken: Answer = |_, _, _| Some("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{".to_owned());
-    assert!(words(fetched(broken).await).contains("broke off"));
-    let gone: Answer = |_, _, _| Some("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n".to_owned());
-    assert!(words(fetched(gone).await).contains("503"));
+    let broken: Responder = |_, _, _| Some("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{".to_owned());
+    assert!(error_text(fetched(broken).await).contains("broke off"));
+    let gone: Responder = |_, _, _| Some("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n".to_owned());
+    assert!(error_text(fetched(gone).await).contains("503"));
 }
 
 #[tokio::test]
-async fn an_issuer_that_is_silent_or_gone_is_given_up() {
+async fn a_silent_or_unreachable_issuer_fails_the_fetch() {
     let silent = TestIssuer::start(|_, _, _| None, None).await;
-    let refused = words(fetch(&client(None, 50), &silent.url).await);
+    let refused = error_text(fetch(&client(None, 50), &silent.url).await);
     assert!(refused.contains("no whole answer within 50 ms"), "{refused}");
     // Nobody listens on a port that was given back.
     let port = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
-    let refused = words(fetch(&client(None, 10_000), &format!("http://127.0.0.1:{port}")).await);
+    let refused = error_text(fetch(&client(None, 10_000), &format!("http://127.0.0.1:{port}")).await);
     assert!(refused.contains("refused"), "{refused}");
 }
 
 #[tokio::test]
-async fn an_issuer_is_asked_at_the_start_and_whenever_somebody_wants_its_keys() {
+async fn keys_are_fetched_at_startup_and_on_demand() {
     let issuer = TestIssuer::start(good, None).await;
-    let (news, mut heard) = mpsc::channel(8);
+    let (sender, mut results) = mpsc::channel(8);
     let options = config(&issuer.url, 10_000);
     let deliver = move |issuer: String, fetched: FetchedKeys| {
-        let news = news.clone();
-        async move { news.send((issuer, fetched)).await.unwrap() }
+        let sender = sender.clone();
+        async move { sender.send((issuer, fetched)).await.unwrap() }
     };
-    let issuers = Issuers::look_after(&Handle::current(), IssuerClient::new(&options).unwrap(), &options, deliver);
-    let (name, keys) = heard.recv().await.unwrap();
-    assert_eq!((name.as_str(), keys.unwrap().count(), issuer.asked()), (issuer.url.as_str(), 1, 2));
-    issuers.ask("https://elsewhere.example");
-    issuers.ask(&issuer.url);
-    assert!(heard.recv().await.unwrap().1.is_ok());
-    assert_eq!(issuer.asked(), 4);
-    let more = tokio::time::timeout(Duration::from_millis(50), heard.recv()).await;
+    let issuers = Issuers::spawn_all(&Handle::current(), IssuerClient::new(&options).unwrap(), &options, deliver);
+    let (name, keys) = results.recv().await.unwrap();
+    assert_eq!((name.as_str(), keys.unwrap().count(), issuer.requests()), (issuer.url.as_str(), 1, 2));
+    issuers.refresh("https://elsewhere.example");
+    issuers.refresh(&issuer.url);
+    assert!(results.recv().await.unwrap().1.is_ok());
+    assert_eq!(issuer.requests(), 4);
+    let more = tokio::time::timeout(Duration::from_millis(50), results.recv()).await;
     assert!(more.is_err(), "nobody asked for more");
 }

@@ -9,11 +9,11 @@
 //! - I2  at most [`LINES_MAX`] slow steps are logged per [`WINDOW`]; all are counted.
 
 use super::ShardInput;
-use crate::numbers::ShellNumbers;
+use crate::metrics::ServerMetrics;
 use base::{Mono, TopicName};
 use broker::Broker;
 use broker::io::{ClientInput, ConnId};
-use broker::payers::Payer;
+use broker::scheduling::SchedulingClass;
 use node::Input;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -43,7 +43,7 @@ enum Source {
     /// Its tenant is looked up only if the step is slow.
     Connection(ConnId),
     /// For a connection that the step removes.
-    Tenant(Payer),
+    Tenant(SchedulingClass),
     Request(String),
 }
 
@@ -59,13 +59,13 @@ impl Step {
     pub(super) fn of(input: &ShardInput, broker: &Broker) -> Self {
         let (kind, source) = match input {
             ShardInput::Frames { conn, .. }
-            | ShardInput::Asks { conn, .. }
+            | ShardInput::Requests { conn, .. }
             | ShardInput::Node(Input::Client(ClientInput::Frames { conn, .. })) => {
                 ("commands", Source::Connection(*conn))
             }
             ShardInput::Node(Input::Client(ClientInput::Written { conn, .. })) => return Self::written(*conn),
-            ShardInput::ConnClosed { conn } => ("disconnect", Source::Tenant(broker.share_of_connection(*conn).payer)),
-            ShardInput::ConnOpened { .. } | ShardInput::AskerOpened { .. } => ("connect", Source::Node),
+            ShardInput::ConnClosed { conn } => ("disconnect", Source::Tenant(broker.share_of_connection(*conn).class)),
+            ShardInput::ConnOpened { .. } | ShardInput::ApiClientOpened { .. } => ("connect", Source::Node),
             ShardInput::Http { request, .. } => {
                 ("admin", Source::Request(request.path.chars().take(PATH_CHARS_MAX).collect()))
             }
@@ -89,13 +89,13 @@ pub(super) struct SlowStep {
 impl SlowStep {
     /// `topic` is the largest one that the step touched.
     pub(super) fn log(&self, broker: &Broker, topic: Option<&TopicName>) {
-        let (payer, path) = match &self.step.source {
+        let (class, path) = match &self.step.source {
             Source::Node => (None, None),
-            Source::Connection(conn) => (Some(broker.share_of_connection(*conn).payer), None),
-            Source::Tenant(payer) => (Some(*payer), None),
+            Source::Connection(conn) => (Some(broker.share_of_connection(*conn).class), None),
+            Source::Tenant(class) => (Some(*class), None),
             Source::Request(path) => (None, Some(path.as_str())),
         };
-        let tenant = topic.map(TopicName::tenant).or_else(|| broker.tenant_of(payer?));
+        let tenant = topic.map(TopicName::tenant).or_else(|| broker.tenant_of(class?));
         tracing::warn!(
             kind = self.step.kind,
             tenant = tenant.map(tracing::field::display),
@@ -120,7 +120,7 @@ pub(super) fn thread_cpu_time() -> Option<Duration> {
 
 /// See the module.
 pub(super) struct StepMonitor {
-    numbers: ShellNumbers,
+    metrics: ServerMetrics,
     /// Where it gives `None`, elapsed time counts.
     cpu_time: fn() -> Option<Duration>,
     /// The last reading of the CPU time, and when the next one is due.
@@ -134,9 +134,9 @@ pub(super) struct StepMonitor {
 }
 
 impl StepMonitor {
-    pub(super) fn new(numbers: ShellNumbers, cpu_time: fn() -> Option<Duration>) -> Self {
+    pub(super) fn new(metrics: ServerMetrics, cpu_time: fn() -> Option<Duration>) -> Self {
         let (sample, window_end, longest) = ((None, Mono(0)), Mono(0), [Duration::ZERO; 2]);
-        Self { numbers, cpu_time, sample, running: None, window_end, longest, lines: 0, slow_total: 0 }
+        Self { metrics, cpu_time, sample, running: None, window_end, longest, lines: 0, slow_total: 0 }
     }
 
     /// Ends the running step, if any, and starts `next`. Returns the ended step if it is to be logged.
@@ -169,9 +169,9 @@ impl StepMonitor {
     fn export(&self) {
         let longest = self.longest[0].max(self.longest[1]).as_secs_f64();
         let help = "CPU time of the longest step on the node thread in the last one to two minutes.";
-        self.numbers.gauge("meridian_longest_step_seconds", help, &[], longest);
+        self.metrics.gauge("meridian_longest_step_seconds", help, &[], longest);
         let help = "Steps on the node thread that used more than 50 ms of CPU time.";
-        self.numbers.counter("meridian_slow_steps_total", help, &[], f64::from(self.slow_total));
+        self.metrics.counter("meridian_slow_steps_total", help, &[], f64::from(self.slow_total));
     }
 }
 
@@ -197,8 +197,8 @@ mod tests {
                 READS.set(READS.get() + 1);
                 Some(CPU.get())
             };
-            let numbers = ShellNumbers::new(&RegionName::parse("east").unwrap());
-            Self { monitor: StepMonitor::new(numbers, cpu_time), now: Mono(1) }
+            let metrics = ServerMetrics::new(&RegionName::parse("east").unwrap());
+            Self { monitor: StepMonitor::new(metrics, cpu_time), now: Mono(1) }
         }
 
         fn run(&mut self, elapsed_us: u64, cpu_us: u64) -> Option<SlowStep> {
@@ -210,7 +210,7 @@ mod tests {
 
         /// The longest step in seconds and the number of slow steps.
         fn exported(&self) -> Vec<String> {
-            let text = self.monitor.numbers.text();
+            let text = self.monitor.metrics.text();
             text.lines().filter_map(|line| Some(line.split_once("} ")?.1.to_owned())).collect()
         }
     }

@@ -12,13 +12,13 @@ use std::fmt::Display;
 use std::io::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
-const ANSWER_BYTES_MAX: usize = 64 << 10;
+const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// Below the time after which load balancers drop an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// What a collector may ask to be left in peace for.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
 /// After these OTLP has a request sent again.
-const PASSING: [StatusCode; 4] = [
+const RETRYABLE: [StatusCode; 4] = [
     StatusCode::TOO_MANY_REQUESTS,
     StatusCode::BAD_GATEWAY,
     StatusCode::SERVICE_UNAVAILABLE,
@@ -32,15 +32,15 @@ pub(super) struct Collector {
 
 /// Why a request was not taken.
 #[derive(Debug)]
-pub(super) struct Refusal {
-    pub(super) why: String,
+pub(super) struct ExportError {
+    pub(super) reason: String,
     /// Another try may succeed, after this time.
-    pub(super) may_pass: bool,
-    pub(super) after: Duration,
+    pub(super) retryable: bool,
+    pub(super) retry_after: Duration,
 }
 
-fn lost(why: impl Display) -> Refusal {
-    Refusal { why: why.to_string(), may_pass: true, after: Duration::ZERO }
+fn transport_error(reason: impl Display) -> ExportError {
+    ExportError { reason: reason.to_string(), retryable: true, retry_after: Duration::ZERO }
 }
 
 impl Collector {
@@ -56,7 +56,7 @@ impl Collector {
             connect_timeout: config.timeout,
             response_timeout: config.timeout,
             idle_timeout: Some(IDLE_TIMEOUT),
-            response_bytes_max: ANSWER_BYTES_MAX,
+            response_bytes_max: RESPONSE_BYTES_MAX,
         });
         Self { config, http }
     }
@@ -67,13 +67,13 @@ impl Collector {
     }
 
     /// The body of its answer.
-    pub(super) async fn post(&self, mut body: Bytes) -> Result<Bytes, Refusal> {
+    pub(super) async fn post(&self, mut body: Bytes) -> Result<Bytes, ExportError> {
         let mut request = Request::post(self.config.url.clone()).header(CONTENT_TYPE, "application/x-protobuf");
         if self.config.gzip {
             request = request.header(CONTENT_ENCODING, "gzip");
-            body = gzip(&body).map_err(lost)?.into();
+            body = gzip(&body).map_err(transport_error)?.into();
         }
-        let mut request = request.body(body).map_err(lost)?;
+        let mut request = request.body(body).map_err(transport_error)?;
         request.headers_mut().extend(self.config.headers.clone());
         let (status, after, body) = match self.http.send(request).await {
             Ok(response) => {
@@ -82,12 +82,16 @@ impl Collector {
                 (response.status(), after.unwrap_or_default(), response.into_body())
             }
             // The status decides even if the body is unreadable: spans that were accepted are not sent twice.
-            Err(error) => (error.status().ok_or_else(|| lost(&error))?, Duration::ZERO, Bytes::new()),
+            Err(error) => (error.status().ok_or_else(|| transport_error(&error))?, Duration::ZERO, Bytes::new()),
         };
         if status.is_success() {
             return Ok(body);
         }
-        Err(Refusal { why: format!("it answers {status}"), may_pass: PASSING.contains(&status), after })
+        Err(ExportError {
+            reason: format!("it answers {status}"),
+            retryable: RETRYABLE.contains(&status),
+            retry_after: after,
+        })
     }
 }
 

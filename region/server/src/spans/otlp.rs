@@ -4,7 +4,7 @@
 
 use crate::config::TracesConfig;
 use base::{NodeId, RegionName};
-use broker::spans::{Spans, Step};
+use broker::spans::{SpanKind, Spans};
 use bytes::Bytes;
 use prost::Message;
 
@@ -135,18 +135,19 @@ pub(super) fn request(resource: &Resource, batch: Vec<Spans>) -> Bytes {
 }
 
 /// How many spans a response says were rejected, and the collector's message.
-pub(super) fn partial_success(answer: &[u8]) -> (u64, String) {
-    let partial = ExportResponse::decode(answer).ok().and_then(|answer| answer.partial_success).unwrap_or_default();
+pub(super) fn partial_success(response: &[u8]) -> (u64, String) {
+    let partial =
+        ExportResponse::decode(response).ok().and_then(|response| response.partial_success).unwrap_or_default();
     (u64::try_from(partial.rejected_spans).unwrap_or(0), partial.error_message)
 }
 
 fn spans(Spans { step, topic, position, start_ms, duration, bytes, spans }: Spans) -> impl Iterator<Item = Span> {
     let (operation, kind, mut shared) = match step {
-        Step::Stored { producer } => ("store", KIND_CONSUMER, vec![text("messaging.client.id", producer)]),
-        Step::Replicated { from } => {
+        SpanKind::Stored { producer } => ("store", KIND_CONSUMER, vec![text("messaging.client.id", producer)]),
+        SpanKind::Replicated { from } => {
             ("replicate", KIND_CONSUMER, from.iter().map(|from| text("meridian.origin.region", from)).collect())
         }
-        Step::Delivered { subscription, consumer, redeliveries } => {
+        SpanKind::Delivered { subscription, consumer, redeliveries } => {
             let subscription = text("messaging.destination.subscription.name", subscription);
             (
                 "deliver",

@@ -1,18 +1,18 @@
 //! Every form of a file gives the same result, or one line with file, cause and remedy.
 
-use super::{Folder, bytes, fixture, load, made, options, text};
-use crate::material::Material;
+use super::{TestDir, bytes, fixture, load, options, self_signed, text};
+use crate::cert_file::CertFile;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::CertificateDer;
 use std::path::Path;
 
 fn der(pem: &str) -> Vec<u8> {
-    Material::parse(text(pem).as_bytes()).unwrap().certificates.remove(0).to_vec()
+    CertFile::parse(text(pem).as_bytes()).unwrap().certificates.remove(0).to_vec()
 }
 
 fn key_der(pem: &str) -> Vec<u8> {
-    Material::parse(text(pem).as_bytes()).unwrap().keys.remove(0).secret_der().to_vec()
+    CertFile::parse(text(pem).as_bytes()).unwrap().keys.remove(0).secret_der().to_vec()
 }
 
 fn wide(text: &str) -> Vec<u8> {
@@ -20,10 +20,11 @@ fn wide(text: &str) -> Vec<u8> {
 }
 
 /// What the files of a test present: the chain.
-fn presented(folder: &Folder, certificate: &[u8], key: &[u8]) -> Vec<CertificateDer<'static>> {
-    let (certificate, key) = (folder.write("tls.crt", certificate), folder.write("tls.key", key));
+fn presented(dir: &TestDir, certificate: &[u8], key: &[u8]) -> Vec<CertificateDer<'static>> {
+    let (certificate, key) = (dir.write("tls.crt", certificate), dir.write("tls.key", key));
     let provider = rustls::crypto::ring::default_provider();
-    let pair = crate::pair::Pair::read(&certificate, &key, &provider).unwrap_or_else(|error| panic!("{error}"));
+    let pair =
+        crate::pair::CertificateAndKey::read(&certificate, &key, &provider).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(pair.warnings, Vec::<String>::new());
     pair.certified.cert.clone()
 }
@@ -46,16 +47,16 @@ fn every_form_of_a_certificate_is_the_same_certificate() {
         ("indented, with empty lines", broker.replace('\n', "\n\n   ").into_bytes()),
         ("the key in the same file", format!("{key}{broker}").into_bytes()),
     ];
-    let folder = Folder::new();
+    let dir = TestDir::new();
     for (form, content) in forms {
-        let chain = presented(&folder, &content, key.as_bytes());
+        let chain = presented(&dir, &content, key.as_bytes());
         assert_eq!(chain, [CertificateDer::from(der("broker.pem"))], "{form}");
     }
 }
 
 #[test]
 fn every_form_of_a_key_fits_its_certificate() {
-    let folder = Folder::new();
+    let dir = TestDir::new();
     let pkcs8 = text("broker.key");
     let forms: [(&str, Vec<u8>); 7] = [
         ("PKCS#8", pkcs8.clone().into_bytes()),
@@ -67,18 +68,18 @@ fn every_form_of_a_key_fits_its_certificate() {
         ("behind the certificate", format!("{}{pkcs8}", text("broker.pem")).into_bytes()),
     ];
     for (form, content) in forms {
-        assert_eq!(presented(&folder, &bytes("broker.pem"), &content).len(), 1, "{form}");
+        assert_eq!(presented(&dir, &bytes("broker.pem"), &content).len(), 1, "{form}");
     }
     for (form, content) in [("SEC1", bytes("curve.key")), ("SEC1 in DER", key_der("curve.key"))] {
-        assert_eq!(presented(&folder, &bytes("curve.pem"), &content).len(), 1, "{form}");
+        assert_eq!(presented(&dir, &bytes("curve.pem"), &content).len(), 1, "{form}");
     }
 }
 
 #[test]
 fn the_certificate_of_the_key_comes_first_and_its_issuers_follow() {
-    let folder = Folder::new();
+    let dir = TestDir::new();
     let shuffled = format!("{}{}{}{}", text("ca.pem"), text("curve.pem"), text("broker.pem"), text("ca.pem"));
-    let chain = presented(&folder, shuffled.as_bytes(), &bytes("broker.key"));
+    let chain = presented(&dir, shuffled.as_bytes(), &bytes("broker.key"));
     assert_eq!(chain, ["broker.pem", "ca.pem", "curve.pem"].map(|name| CertificateDer::from(der(name))));
 }
 
@@ -135,15 +136,15 @@ fn what_is_no_certificate_is_named_with_the_remedy() {
             "it holds no certificate: name a file with -----BEGIN CERTIFICATE-----",
         ),
     ];
-    let folder = Folder::new();
+    let dir = TestDir::new();
     for (name, content, expected) in cases {
-        let path = folder.write(name, content);
+        let path = dir.write(name, content);
         let error = load(options(&path, &fixture("broker.key"))).unwrap_err();
-        assert_eq!(folder.anonymous(&error), format!("{name}: {expected}"));
+        assert_eq!(dir.strip_path(&error), format!("{name}: {expected}"));
     }
     let missing = load(options(Path::new("/nowhere/tls.crt"), &fixture("broker.key"))).unwrap_err();
     assert_eq!(missing, "/nowhere/tls.crt: there is no such file");
-    let error = load(options(folder.0.path(), &fixture("broker.key"))).unwrap_err();
+    let error = load(options(dir.0.path(), &fixture("broker.key"))).unwrap_err();
     assert!(error.ends_with(": it is a folder: name a file"), "{error}");
 }
 
@@ -195,19 +196,19 @@ fn what_is_no_key_is_named_with_the_remedy() {
                 .to_owned(),
         ),
     ];
-    let folder = Folder::new();
-    let certificate = folder.write("broker.pem", bytes("broker.pem"));
+    let dir = TestDir::new();
+    let certificate = dir.write("broker.pem", bytes("broker.pem"));
     for (name, content, expected) in cases {
-        let path = folder.write(name, content);
+        let path = dir.write(name, content);
         let error = load(options(&certificate, &path)).unwrap_err();
-        assert_eq!(folder.anonymous(&error), format!("{name}: {expected}"));
+        assert_eq!(dir.strip_path(&error), format!("{name}: {expected}"));
     }
 }
 
 #[test]
-fn a_certificate_out_of_its_time_and_a_key_for_everybody_are_warned_of() {
+fn an_invalid_period_and_a_world_readable_key_cause_warnings() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = Folder::new();
+    let dir = TestDir::new();
     let cases = [
         (2001..2002, "tls.crt: the certificate ended on 2002-01-01, clients refuse it: put a new one in its place"),
         (
@@ -217,15 +218,15 @@ fn a_certificate_out_of_its_time_and_a_key_for_everybody_are_warned_of() {
         ),
     ];
     for (years, expected) in cases {
-        let (certificate, key) = made("old", years);
-        let (certificate, key) = (folder.write("tls.crt", certificate), folder.write("tls.key", key));
+        let (certificate, key) = self_signed("old", years);
+        let (certificate, key) = (dir.write("tls.crt", certificate), dir.write("tls.key", key));
         let (_, warnings) = load(options(&certificate, &key)).unwrap();
-        assert_eq!(warnings.iter().map(|warning| folder.anonymous(warning)).collect::<Vec<_>>(), [expected]);
+        assert_eq!(warnings.iter().map(|warning| dir.strip_path(warning)).collect::<Vec<_>>(), [expected]);
     }
-    let key = folder.write("open.key", bytes("broker.key"));
+    let key = dir.write("open.key", bytes("broker.key"));
     std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).unwrap();
     let (_, warnings) = load(options(&fixture("broker.pem"), &key)).unwrap();
     let expected =
         "open.key: everybody on this machine can read this private key: `chmod o-rwx open.key` keeps it private";
-    assert_eq!(warnings.iter().map(|warning| folder.anonymous(warning)).collect::<Vec<_>>(), [expected]);
+    assert_eq!(warnings.iter().map(|warning| dir.strip_path(warning)).collect::<Vec<_>>(), [expected]);
 }

@@ -24,9 +24,9 @@ fn text(name: &str) -> String {
 }
 
 /// A folder with files of one test.
-struct Folder(TempDir);
+struct TestDir(TempDir);
 
-impl Folder {
+impl TestDir {
     fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -41,13 +41,13 @@ impl Folder {
     }
 
     /// What a message says, without where the test ran.
-    fn anonymous(&self, message: &str) -> String {
+    fn strip_path(&self, message: &str) -> String {
         message.replace(&format!("{}/", self.0.path().display()), "")
     }
 }
 
 /// A certificate signed by its own key, valid between two years.
-fn made(name: &str, years: std::ops::Range<i32>) -> (String, String) {
+fn self_signed(name: &str, years: std::ops::Range<i32>) -> (String, String) {
     let mut params = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
     params.distinguished_name.push(DnType::CommonName, name);
     params.not_before = rcgen::date_time_ymd(years.start, 1, 1);

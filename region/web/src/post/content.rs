@@ -1,11 +1,11 @@
 //! What a request publishes: its body as messages.
 
-use crate::answer::Refusal;
-use crate::draft::{Draft, ProducerMessage};
 use crate::lenient;
+use crate::outgoing::{OutgoingMessage, ProducerMessage};
 use crate::publish::{ProducerSpec, Routing};
 use crate::query::{Query, shorten};
-use crate::text::{Json, unbase64, unmarked};
+use crate::response::WebError;
+use crate::text::{Json, decode_base64, strip_bom};
 use base::Now;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -22,7 +22,7 @@ const MESSAGES_MAX: usize = 1000;
 
 /// What a client wants to publish.
 #[derive(Debug)]
-pub(crate) struct PostWish {
+pub(crate) struct PostParams {
     pub spec: ProducerSpec,
     /// Of a message that is the whole body.
     key: Option<String>,
@@ -84,8 +84,8 @@ struct SchemaInfo {
     properties: BTreeMap<String, String>,
 }
 
-impl PostWish {
-    pub(crate) fn of(query: &Query) -> Result<Self, Refusal> {
+impl PostParams {
+    pub(crate) fn of(query: &Query) -> Result<Self, WebError> {
         let spec = ProducerSpec::of(query, Routing::RoundRobin)?;
         Ok(Self { spec, key: query.text("key").map(str::to_owned), content: Content::Plain(Bytes::new()) })
     }
@@ -96,23 +96,25 @@ impl PostWish {
 
     /// # Errors
     /// It is said to be JSON, and is none, or not of messages.
-    pub(crate) fn set_body(&mut self, body: Bytes, content_type: Option<&str>) -> Result<(), Refusal> {
+    pub(crate) fn set_body(&mut self, body: Bytes, content_type: Option<&str>) -> Result<(), WebError> {
         let kind = content_type.unwrap_or_default().split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         if !(kind.ends_with("/json") || kind.ends_with("+json")) {
             self.content = Content::Plain(body);
             return Ok(());
         }
-        let sent: ProducerMessages = serde_json::from_slice(unmarked(&body)).map_err(|error| {
+        let sent: ProducerMessages = serde_json::from_slice(strip_bom(&body)).map_err(|error| {
             let remedy = "send {\"messages\":[{\"payload\":\"…\"}]}, or another Content-Type for one message as it is";
-            Refusal::bad(format!("the body is no JSON of messages: {error}; {remedy}"))
+            WebError::bad_request(format!("the body is no JSON of messages: {error}; {remedy}"))
         })?;
         if sent.messages.is_empty() || sent.messages.len() > MESSAGES_MAX {
             let count = if sent.messages.is_empty() { "no messages" } else { "more messages" };
-            return Err(Refusal::bad(format!("the body has {count}, and a request takes 1 to {MESSAGES_MAX}")));
+            return Err(WebError::bad_request(format!(
+                "the body has {count}, and a request takes 1 to {MESSAGES_MAX}"
+            )));
         }
         if !is_empty(&sent.key_schema) {
             let text = "keySchema: keys have no schema over HTTP; leave it out, or use a Pulsar client";
-            return Err(Refusal::new(501, text));
+            return Err(WebError::new(501, text));
         }
         self.spec.schema = schema_of(&sent.value_schema)?;
         self.spec.name = sent.producer_name.filter(|name| !name.is_empty()).or_else(|| self.spec.name.take());
@@ -128,32 +130,38 @@ impl PostWish {
     ///
     /// # Errors
     /// What is wrong with one of them: then none is published.
-    pub(crate) fn drafts(&mut self, now: Now) -> Result<Vec<Draft>, Refusal> {
+    pub(crate) fn take_messages(&mut self, now: Now) -> Result<Vec<OutgoingMessage>, WebError> {
         let messages = match &mut self.content {
             Content::Plain(body) => {
-                return Ok(vec![Draft { payload: body.clone(), key: self.key.take(), ..Draft::default() }]);
+                return Ok(vec![OutgoingMessage {
+                    payload: body.clone(),
+                    key: self.key.take(),
+                    ..OutgoingMessage::default()
+                }]);
             }
             Content::Messages(messages) => std::mem::take(messages),
         };
         let is_json = self.spec.schema.as_ref().is_some_and(|schema| schema.r#type() == Type::Json);
-        let drafts = messages.into_iter().enumerate().map(|(index, mut message)| {
-            let draft = payload_of(&mut message, is_json).and_then(|payload| message.draft(now, payload));
-            draft.map_err(|refusal| Refusal { reason: format!("messages[{index}]: {}", refusal.reason), ..refusal })
+        let outgoing = messages.into_iter().enumerate().map(|(index, mut message)| {
+            let result = payload_of(&mut message, is_json).and_then(|payload| message.into_outgoing(now, payload));
+            result.map_err(|error| WebError { reason: format!("messages[{index}]: {}", error.reason), ..error })
         });
-        drafts.collect()
+        outgoing.collect()
     }
 }
 
 /// Text as it is, other JSON as its text.
-fn payload_of(message: &mut ProducerMessage, is_json: bool) -> Result<Bytes, Refusal> {
+fn payload_of(message: &mut ProducerMessage, is_json: bool) -> Result<Bytes, WebError> {
     if let Some(text) = &message.payload_base64 {
-        let payload = unbase64(text);
-        return payload.map(Bytes::from).map_err(|error| Refusal::bad(format!("payloadBase64 is no Base64: {error}")));
+        let payload = decode_base64(text);
+        return payload
+            .map(Bytes::from)
+            .map_err(|error| WebError::bad_request(format!("payloadBase64 is no Base64: {error}")));
     }
     match std::mem::take(&mut message.payload) {
-        Json::Null => Err(Refusal::bad("payload is missing")),
+        Json::Null => Err(WebError::bad_request("payload is missing")),
         Json::Text(text) if is_json && serde_json::from_str::<IgnoredAny>(&text).is_err() => {
-            Err(Refusal::bad("the topic's messages are JSON, and the payload is none"))
+            Err(WebError::bad_request("the topic's messages are JSON, and the payload is none"))
         }
         Json::Text(text) | Json::Other(text) => Ok(text.into()),
     }
@@ -164,14 +172,14 @@ fn is_empty(value: &Json) -> bool {
 }
 
 /// The schema that a producer registers; none for plain bytes.
-fn schema_of(value: &Json) -> Result<Option<Schema>, Refusal> {
+fn schema_of(value: &Json) -> Result<Option<Schema>, WebError> {
     // Pulsar's clients put its JSON into a text.
     let (Json::Text(text) | Json::Other(text)) = value else { return Ok(None) };
     if text.is_empty() {
         return Ok(None);
     }
     let info: SchemaInfo = serde_json::from_str(text)
-        .map_err(|error| Refusal::bad(format!("valueSchema is no JSON of a schema: {error}")))?;
+        .map_err(|error| WebError::bad_request(format!("valueSchema is no JSON of a schema: {error}")))?;
     let kind = match info.r#type.to_ascii_uppercase().as_str() {
         "BYTES" | "NONE" => return Ok(None),
         "STRING" => Type::String,
@@ -179,7 +187,7 @@ fn schema_of(value: &Json) -> Result<Option<Schema>, Refusal> {
         _ => {
             let text =
                 format!("valueSchema has type '{}': over HTTP it is BYTES, STRING or JSON", shorten(&info.r#type));
-            return Err(Refusal::new(501, text));
+            return Err(WebError::new(501, text));
         }
     };
     let properties = info.properties.into_iter().map(|(key, value)| KeyValue { key, value }).collect();

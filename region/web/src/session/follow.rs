@@ -1,102 +1,108 @@
 //! A session whose topics move.
 
-use super::{Effect, HERE, Next, Outcome, Phase, Session};
-use crate::answer::Refusal;
+use super::{Effect, HandlerResult, LOCAL_NODE, Phase, Session, Transition};
+use crate::response::WebError;
 use base::{Effects, Now};
-use broker::ask::Ask;
-use broker::fact::{Fact, Home, Why};
+use broker::event::{ClientEvent, ErrorCode, LookupResult};
+use broker::request::ClientRequest;
 
 /// The partition that an answer is about.
-fn lane_of(fact: &Fact) -> Option<u64> {
-    match fact {
-        Fact::Owner { request_id, .. }
-        | Fact::Done { request_id }
-        | Fact::Refused { request_id, .. }
-        | Fact::ConsumerRefused { request_id, .. } => Some(*request_id),
-        Fact::ProducerReady(ready) => Some(ready.request_id),
+fn response_id(event: &ClientEvent) -> Option<u64> {
+    match event {
+        ClientEvent::Lookup { request_id, .. }
+        | ClientEvent::Success { request_id }
+        | ClientEvent::Rejected { request_id, .. }
+        | ClientEvent::ConsumerRejected { request_id, .. } => Some(*request_id),
+        ClientEvent::ProducerReady(ready) => Some(ready.request_id),
         _ => None,
     }
 }
 
 impl Session {
     /// Whether a fact is about finding a lost partition again. One that is back is the role's to hear.
-    pub(super) fn is_of_a_move(&mut self, now: Now, fact: &Fact) -> bool {
-        let Some(lane) = lane_of(fact).filter(|lane| self.moves.is_lost(*lane)) else { return false };
-        match fact {
-            Fact::Owner { .. } => true,
-            Fact::Refused { why: Why::NotReady | Why::NodeApart | Why::Storage, .. }
-            | Fact::ConsumerRefused { why: Why::NotReady | Why::NodeApart | Why::Storage, .. } => {
-                self.moves.lose(now.mono, lane);
+    pub(super) fn is_reconnect_event(&mut self, now: Now, event: &ClientEvent) -> bool {
+        let Some(id) = response_id(event).filter(|id| self.reconnects.is_lost(*id)) else { return false };
+        match event {
+            ClientEvent::Lookup { .. } => true,
+            ClientEvent::Rejected {
+                code: ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage,
+                ..
+            }
+            | ClientEvent::ConsumerRejected {
+                code: ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage,
+                ..
+            } => {
+                self.reconnects.mark_lost(now.mono, id);
                 true
             }
             _ => {
-                self.moves.end(lane);
+                self.reconnects.remove(id);
                 false
             }
         }
     }
 
     /// It is known where a lost partition is.
-    pub(super) fn follow(&mut self, now: Now, fact: Fact, fx: &mut Effects<Effect>) -> Outcome {
-        let Fact::Owner { request_id: lane, outcome } = fact else { return Ok(Next::Wait) };
-        let Ok(home) = outcome else {
-            self.moves.lose(now.mono, lane);
-            return Ok(Next::Wait);
+    pub(super) fn handle_new_owner(&mut self, now: Now, event: ClientEvent, fx: &mut Effects<Effect>) -> HandlerResult {
+        let ClientEvent::Lookup { request_id: id, outcome } = event else { return Ok(Transition::Wait) };
+        let Ok(owner) = outcome else {
+            self.reconnects.mark_lost(now.mono, id);
+            return Ok(Transition::Wait);
         };
-        let node = self.node_of(&home)?;
-        self.places.homes.insert(lane, node);
-        let mut wants = Effects::new();
-        if let Phase::Serving(role) = &mut self.phase {
-            role.reopen(lane, &mut wants);
+        let node = self.node_of(&owner)?;
+        self.placement.owners.insert(id, node);
+        let mut actions = Effects::new();
+        if let Phase::Serving(handler) = &mut self.phase {
+            handler.reopen(id, &mut actions);
         }
-        self.pass_on(wants, fx);
-        Ok(Next::Wait)
+        self.dispatch(actions, fx);
+        Ok(Transition::Wait)
     }
 
     /// The number of a node.
-    fn node_of(&mut self, home: &Home) -> Result<usize, Refusal> {
-        if home.is_here {
-            return Ok(HERE);
+    fn node_of(&mut self, owner: &LookupResult) -> Result<usize, WebError> {
+        if owner.is_local {
+            return Ok(LOCAL_NODE);
         }
-        if let Some(region) = &home.region {
-            return Err(Refusal::new(503, format!("region {region} serves the topic now: connect again")));
+        if let Some(region) = &owner.region {
+            return Err(WebError::new(503, format!("region {region} serves the topic now: connect again")));
         }
-        let url = home.urls.plain.as_ref().filter(|_| self.places.is_relayed);
-        let url = url.ok_or_else(|| Refusal::new(503, "another node serves the topic now: connect again"))?;
-        if let Some(known) = self.places.others.iter().position(|other| other == url) {
-            return Ok(HERE + 1 + known);
+        let url = owner.urls.plain.as_ref().filter(|_| self.placement.may_relay);
+        let url = url.ok_or_else(|| WebError::new(503, "another node serves the topic now: connect again"))?;
+        if let Some(known) = self.placement.remote_urls.iter().position(|other| other == url) {
+            return Ok(LOCAL_NODE + 1 + known);
         }
-        self.places.others.push(url.clone());
-        Ok(HERE + self.places.others.len())
+        self.placement.remote_urls.push(url.clone());
+        Ok(LOCAL_NODE + self.placement.remote_urls.len())
     }
 
     /// Asks for partitions that were lost a moment ago.
-    pub(super) fn look_for_lost(&mut self, now: Now, fx: &mut Effects<Effect>) {
-        let Some(due) = self.moves.take_due(now.mono) else {
+    pub(super) fn look_up_lost(&mut self, now: Now, fx: &mut Effects<Effect>) {
+        let Some(due) = self.reconnects.take_due(now.mono) else {
             let text = "the topic, or a part of it, is served nowhere for now: connect again";
-            return self.conclude(Err(Refusal::new(503, text)), fx);
+            return self.conclude(Err(WebError::new(503, text)), fx);
         };
         for request_id in due {
-            let topic = self.places.topics.get(&request_id).map(ToString::to_string).unwrap_or_default();
-            fx.push(Effect::Ask { node: HERE, ask: Ask::Owner { request_id, topic } });
+            let topic = self.placement.topics.get(&request_id).map(ToString::to_string).unwrap_or_default();
+            fx.push(Effect::Request { node: LOCAL_NODE, request: ClientRequest::Lookup { request_id, topic } });
         }
     }
 
     /// A connection to another node is gone, with all that the client had there.
-    pub fn lose_node(&mut self, now: Now, node: usize, reason: &str, fx: &mut Effects<Effect>) {
-        let Phase::Serving(role) = &mut self.phase else { return self.break_off(reason, fx) };
-        if !self.begun || !role.can_move() {
-            return self.break_off(reason, fx);
+    pub fn handle_node_lost(&mut self, now: Now, node: usize, reason: &str, fx: &mut Effects<Effect>) {
+        let Phase::Serving(handler) = &mut self.phase else { return self.abort(reason, fx) };
+        if !self.accepted || !handler.can_reconnect() {
+            return self.abort(reason, fx);
         }
-        let mut wants = Effects::new();
-        for (&lane, _) in self.places.homes.iter().filter(|(_, home)| **home == node) {
-            role.lose(lane, &mut wants);
-            self.moves.lose(now.mono, lane);
+        let mut actions = Effects::new();
+        for (&id, _) in self.placement.owners.iter().filter(|(_, owner)| **owner == node) {
+            handler.handle_lost(id, &mut actions);
+            self.reconnects.mark_lost(now.mono, id);
         }
         // Under that number nobody is reached any more.
-        if let Some(url) = self.places.others.get_mut(node - HERE - 1) {
+        if let Some(url) = self.placement.remote_urls.get_mut(node - LOCAL_NODE - 1) {
             url.clear();
         }
-        self.pass_on(wants, fx);
+        self.dispatch(actions, fx);
     }
 }

@@ -1,19 +1,19 @@
 //! Bodies that cannot be: refused before anything is published or acknowledged.
 
-use super::bed::{Client, request};
+use super::fixture::{Client, request};
 use crate::route::{Request, Verb};
 
 fn refused(target: &str, body: &str) -> u16 {
     let request = Request { content_type: Some("application/json".to_owned()), ..request(Verb::Post, target) };
-    let client = Client::found(&request, body, 0);
-    assert!(client.asks.is_empty(), "{body}");
-    let (status, answer) = client.answer();
-    assert!(answer["reason"].as_str().is_some_and(|reason| reason.len() > 20), "{answer}");
+    let client = Client::resolved(&request, body, 0);
+    assert!(client.requests.is_empty(), "{body}");
+    let (status, response) = client.response();
+    assert!(response["reason"].as_str().is_some_and(|reason| reason.len() > 20), "{response}");
     status
 }
 
 #[test]
-fn what_is_no_json_of_messages_is_refused() {
+fn invalid_message_json_is_rejected() {
     let many = format!(r#"{{"messages":[{}{{}}]}}"#, "{},".repeat(1000));
     for body in ["", "hello", "[1]", "{}", r#"{"messages":[]}"#, r#"{"messages":3}"#, &many] {
         assert_eq!(refused("/topics/persistent/public/default/orders", body), 400, "{}", &body[..body.len().min(50)]);
@@ -21,7 +21,7 @@ fn what_is_no_json_of_messages_is_refused() {
 }
 
 #[test]
-fn schemas_that_cannot_be_had_over_http_are_named() {
+fn unsupported_schemas_are_rejected() {
     for schema in [r#""keySchema":"x""#, r#""valueSchema":{"type":"AVRO"}"#] {
         let body = format!(r#"{{{schema},"messages":[{{"payload":"x"}}]}}"#);
         assert_eq!(refused("/topics/persistent/public/default/orders", &body), 501, "{schema}");

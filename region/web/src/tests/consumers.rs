@@ -1,12 +1,12 @@
 //! WebSockets that read.
 
-use super::bed::{Client, at, delivered, entry, request};
-use crate::End;
+use super::fixture::{Client, at, delivered, entry, request};
+use crate::SessionEnd;
 use crate::id::MessageId;
 use crate::route::Verb;
 use broker::admin_command::StartAt;
-use broker::ask::{AckAsk, Acked, Ask};
-use broker::fact::{Delivered, Fact, Why};
+use broker::event::{ClientEvent, ErrorCode, OwnedDelivery};
+use broker::request::{AckRequest, AckedIds, ClientRequest};
 use broker::subscription::{Durability, SubType};
 use serde_json::json;
 use std::time::Duration;
@@ -19,21 +19,24 @@ fn consumer(query: &str, partitions: u32) -> Client {
 }
 
 fn reader(query: &str) -> Client {
-    Client::found(&request(Verb::Get, &format!("/ws/v2/reader/persistent/public/default/orders{query}")), "", 0)
+    Client::resolved(&request(Verb::Get, &format!("/ws/v2/reader/persistent/public/default/orders{query}")), "", 0)
 }
 
 /// Permits given since the last look.
 fn permits(client: &mut Client) -> u32 {
-    let flows = client.asks.extract_if(.., |ask| matches!(ask, Ask::Flow { .. }));
-    flows.map(|ask| if let Ask::Flow { messages, .. } = ask { messages } else { 0 }).sum()
+    let flows = client.requests.extract_if(.., |request| matches!(request, ClientRequest::Flow { .. }));
+    flows.map(|request| if let ClientRequest::Flow { messages, .. } = request { messages } else { 0 }).sum()
 }
 
-fn acks(client: &mut Client) -> Vec<Acked> {
-    let acks = client.asks.extract_if(.., |ask| matches!(ask, Ask::Ack(_)));
-    acks.filter_map(|ask| if let Ask::Ack(AckAsk { acked, .. }) = ask { Some(acked) } else { None }).collect()
+fn acks(client: &mut Client) -> Vec<AckedIds> {
+    let acks = client.requests.extract_if(.., |request| matches!(request, ClientRequest::Ack(_)));
+    acks.filter_map(
+        |request| if let ClientRequest::Ack(AckRequest { acked, .. }) = request { Some(acked) } else { None },
+    )
+    .collect()
 }
 
-fn batch(texts: &[&str]) -> Delivered {
+fn batch(texts: &[&str]) -> OwnedDelivery {
     let mut builder = BatchBuilder::default();
     for text in texts {
         builder.push(SingleMessageMetadata::default(), text.as_bytes());
@@ -53,7 +56,7 @@ fn batch(texts: &[&str]) -> Delivered {
 fn a_message_has_the_shape_of_pulsars_and_is_acknowledged_by_its_id() {
     let mut client = consumer("", 0);
     assert!(client.begun && permits(&mut client) == 1000);
-    client.hear(Fact::Entry(Box::new(entry(0, 3, "hello"))));
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 3, "hello"))));
     assert_eq!(
         client.json(),
         json!({
@@ -64,22 +67,22 @@ fn a_message_has_the_shape_of_pulsars_and_is_acknowledged_by_its_id() {
             "redeliveryCount": 0,
         })
     );
-    client.says(&json!({ "messageId": MessageId::new(at(3), -1).encode() }).to_string());
-    assert_eq!(acks(&mut client), [Acked::Each(vec![MessageId::new(at(3), -1).acked()])]);
+    client.send(&json!({ "messageId": MessageId::new(at(3), -1).encode() }).to_string());
+    assert_eq!(acks(&mut client), [AckedIds::Individual(vec![MessageId::new(at(3), -1).acked()])]);
 }
 
 #[test]
 fn the_messages_of_a_compressed_batch_come_one_by_one_and_are_acknowledged_alone() {
     let mut client = consumer("", 0);
-    client.hear(Fact::Entry(Box::new(batch(&["a", "b", "c"]))));
+    client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b", "c"]))));
     assert_eq!(client.json()["payload"], "YQ==");
     let second = client.json();
-    client.says(&json!({ "messageId": second["messageId"] }).to_string());
-    let Some(Acked::Each(ids)) = acks(&mut client).pop() else { panic!("no acknowledgement") };
-    assert_eq!((ids[0].position, ids[0].left.as_slice()), (at(1), [0b101].as_slice()));
-    let again = Delivered { left: vec![0b101], redeliveries: 1, ..batch(&["a", "b", "c"]) };
+    client.send(&json!({ "messageId": second["messageId"] }).to_string());
+    let Some(AckedIds::Individual(ids)) = acks(&mut client).pop() else { panic!("no acknowledgement") };
+    assert_eq!((ids[0].position, ids[0].ack_set.as_slice()), (at(1), [0b101].as_slice()));
+    let again = OwnedDelivery { ack_set: vec![0b101], redeliveries: 1, ..batch(&["a", "b", "c"]) };
     let mut client = consumer("", 0);
-    client.hear(Fact::Entry(Box::new(again)));
+    client.handle_event(ClientEvent::Entry(Box::new(again)));
     assert_eq!(client.payloads(), ["YQ==", "Yw=="], "not what is acknowledged");
 }
 
@@ -87,12 +90,12 @@ fn the_messages_of_a_compressed_batch_come_one_by_one_and_are_acknowledged_alone
 fn a_client_that_acknowledges_nothing_gets_only_so_many() {
     let mut client = consumer("?receiverQueueSize=2", 0);
     assert_eq!(permits(&mut client), 2);
-    client.hear(Fact::Entry(Box::new(batch(&["a", "b", "c"]))));
+    client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b", "c"]))));
     assert_eq!(client.payloads().len(), 2, "consume I1");
-    assert_eq!((permits(&mut client), client.took), (0, 64 * 4), "consume I2: the entry is held");
-    client.says(&json!({ "messageId": MessageId::new(at(1), -1).encode() }).to_string());
+    assert_eq!((permits(&mut client), client.consumed_bytes), (0, 64 * 4), "consume I2: the entry is held");
+    client.send(&json!({ "messageId": MessageId::new(at(1), -1).encode() }).to_string());
     assert_eq!(client.payloads().len(), 1);
-    assert!(client.took > 64 * 4, "the entry is let go");
+    assert!(client.consumed_bytes > 64 * 4, "the entry is let go");
 }
 
 #[test]
@@ -101,11 +104,11 @@ fn batches_larger_than_the_queue_never_leave_the_broker_without_permits() {
     let mut held = i64::from(permits(&mut client));
     for _ in 0..10 {
         assert!(held > 0, "the broker counts below zero, and sends nothing any more");
-        client.hear(Fact::Entry(Box::new(batch(&["a", "b", "c", "d", "e"]))));
+        client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b", "c", "d", "e"]))));
         held -= 5;
         for _ in 0..5 {
             let message = client.json();
-            client.says(&json!({ "messageId": message["messageId"] }).to_string());
+            client.send(&json!({ "messageId": message["messageId"] }).to_string());
             held += i64::from(permits(&mut client));
         }
     }
@@ -118,7 +121,7 @@ fn an_entry_without_messages_for_the_client_makes_room_for_the_next() {
     let metadata = MessageMetadata { num_messages_in_batch: Some(1), ..MessageMetadata::default() };
     let mut client = consumer("?receiverQueueSize=1", 0);
     assert_eq!(permits(&mut client), 1);
-    client.hear(Fact::Entry(Box::new(delivered(0, 1, build_body(&metadata, &builder.finish())))));
+    client.handle_event(ClientEvent::Entry(Box::new(delivered(0, 1, build_body(&metadata, &builder.finish())))));
     assert_eq!((client.text(), permits(&mut client)), (None, 1));
 }
 
@@ -126,84 +129,84 @@ fn an_entry_without_messages_for_the_client_makes_room_for_the_next() {
 fn in_pull_mode_each_message_needs_a_permit() {
     let mut client = consumer("?pullMode=true", 0);
     assert_eq!(permits(&mut client), 0);
-    client.says(r#"{"type":"permit","permitMessages":2}"#);
+    client.send(r#"{"type":"permit","permitMessages":2}"#);
     assert_eq!(permits(&mut client), 2);
-    client.hear(Fact::Entry(Box::new(batch(&["a", "b", "c"]))));
+    client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b", "c"]))));
     assert_eq!(client.payloads().len(), 2);
-    client.says(r#"{"type":"permit","permitMessages":1}"#);
+    client.send(r#"{"type":"permit","permitMessages":1}"#);
     assert_eq!((permits(&mut client), client.payloads().len()), (0, 1), "the third is here already");
 }
 
 #[test]
-fn what_is_refused_or_forgotten_comes_again() {
+fn nacked_and_timed_out_messages_are_redelivered() {
     let mut client = consumer("?negativeAckRedeliveryDelay=5000&ackTimeoutMillis=20000", 0);
     for number in 0..3 {
-        client.hear(Fact::Entry(Box::new(entry(0, number, "x"))));
+        client.handle_event(ClientEvent::Entry(Box::new(entry(0, number, "x"))));
     }
     assert_eq!(client.payloads().len(), 3);
     let id = |number| MessageId::new(at(number), -1).encode();
-    client.says(&json!({ "messageId": id(0) }).to_string());
-    client.says(&json!({ "type": "negativeAcknowledge", "messageId": id(1) }).to_string());
-    client.asks.clear();
-    let back = |client: &mut Client| match client.asks.pop() {
-        Some(Ask::GiveBack(ask)) => ask.positions,
+    client.send(&json!({ "messageId": id(0) }).to_string());
+    client.send(&json!({ "type": "negativeAcknowledge", "messageId": id(1) }).to_string());
+    client.requests.clear();
+    let back = |client: &mut Client| match client.requests.pop() {
+        Some(ClientRequest::Redeliver(request)) => request.positions,
         _ => Vec::new(),
     };
-    client.pass(Duration::from_secs(5));
+    client.advance(Duration::from_secs(5));
     assert_eq!(back(&mut client), [at(1)]);
-    client.pass(Duration::from_secs(15));
+    client.advance(Duration::from_secs(15));
     assert_eq!(back(&mut client), [at(2)]);
 }
 
 #[test]
 fn a_client_asks_for_the_end_and_ends_its_subscription() {
     let mut client = consumer("", 2);
-    client.says(r#"{"type":"isEndOfTopic"}"#);
+    client.send(r#"{"type":"isEndOfTopic"}"#);
     assert_eq!(client.json(), json!({ "endOfTopic": false }));
-    client.hear(Fact::EndOfTopic { consumer_id: 0 });
-    client.hear(Fact::EndOfTopic { consumer_id: 1 });
-    client.says(r#"{"type":"isEndOfTopic"}"#);
+    client.handle_event(ClientEvent::EndOfTopic { consumer_id: 0 });
+    client.handle_event(ClientEvent::EndOfTopic { consumer_id: 1 });
+    client.send(r#"{"type":"isEndOfTopic"}"#);
     assert_eq!(client.json(), json!({ "endOfTopic": true }));
-    client.says(r#"{"type":"unsubscribe"}"#);
-    client.hear(Fact::Done { request_id: 0 });
-    client.hear(Fact::ConsumerClosed { consumer_id: 0 });
+    client.send(r#"{"type":"unsubscribe"}"#);
+    client.handle_event(ClientEvent::Success { request_id: 0 });
+    client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
     assert_eq!(client.end, None);
-    client.hear(Fact::Done { request_id: 1 });
-    assert!(matches!(client.end, Some(End::Close { code: 1000, .. })));
+    client.handle_event(ClientEvent::Success { request_id: 1 });
+    assert!(matches!(client.end, Some(SessionEnd::Close { code: 1000, .. })));
 }
 
 #[test]
-fn nonsense_ends_the_connection_with_a_reason() {
+fn an_invalid_command_closes_the_connection_with_a_reason() {
     for text in ["x", "{}", r#"{"messageId":"x"}"#, r#"{"type":"permit"}"#, r#"{"messageId":"1:2:9"}"#] {
         let mut client = consumer("", 0);
-        client.says(text);
-        assert!(matches!(&client.end, Some(End::Close { code: 1008, reason }) if !reason.is_empty()), "{text}");
+        client.send(text);
+        assert!(matches!(&client.end, Some(SessionEnd::Close { code: 1008, reason }) if !reason.is_empty()), "{text}");
     }
 }
 
 #[test]
-fn what_cannot_be_opened_goes_out_as_it_is_with_what_opens_it() {
+fn undecodable_payloads_are_delivered_raw_with_their_context() {
     let mut metadata = MessageMetadata { producer_name: "p".to_owned(), ..MessageMetadata::default() };
     metadata.encryption_keys.push(EncryptionKeys { key: "k".to_owned(), value: vec![1].into(), metadata: Vec::new() });
-    let sealed = || Fact::Entry(Box::new(delivered(0, 1, build_body(&metadata, b"secret"))));
+    let sealed = || ClientEvent::Entry(Box::new(delivered(0, 1, build_body(&metadata, b"secret"))));
     let mut client = consumer("", 0);
-    client.hear(sealed());
+    client.handle_event(sealed());
     let message = client.json();
     assert_eq!(message["payload"], "c2VjcmV0");
     assert_eq!(message["encryptionContext"]["keys"]["k"]["keyValue"], "AQ==");
     let mut client = consumer("?cryptoFailureAction=DISCARD", 0);
-    client.hear(sealed());
+    client.handle_event(sealed());
     assert_eq!((client.text(), acks(&mut client).len()), (None, 1));
     let mut client = consumer("?cryptoFailureAction=FAIL", 0);
-    client.hear(sealed());
+    client.handle_event(sealed());
     assert_eq!(client.text(), None);
-    client.pass(Duration::ZERO);
-    assert!(matches!(client.end, Some(End::Close { code: 1008, .. })));
+    client.advance(Duration::ZERO);
+    assert!(matches!(client.end, Some(SessionEnd::Close { code: 1008, .. })));
     let mut damaged = MessageMetadata { uncompressed_size: Some(50), ..metadata };
     damaged.encryption_keys.clear();
     damaged.set_compression(CompressionType::Zstd);
     let mut client = consumer("", 0);
-    client.hear(Fact::Entry(Box::new(delivered(0, 1, build_body(&damaged, b"secret")))));
+    client.handle_event(ClientEvent::Entry(Box::new(delivered(0, 1, build_body(&damaged, b"secret")))));
     let message = client.json();
     assert_eq!(
         (&message["payload"], &message["encryptionContext"]["compressionType"]),
@@ -213,7 +216,7 @@ fn what_cannot_be_opened_goes_out_as_it_is_with_what_opens_it() {
 }
 
 #[test]
-fn a_piece_of_a_large_message_says_which_it_is() {
+fn a_chunk_carries_its_chunk_metadata() {
     let metadata = MessageMetadata {
         uuid: Some("p-1".to_owned()),
         chunk_id: Some(1),
@@ -222,7 +225,7 @@ fn a_piece_of_a_large_message_says_which_it_is() {
         ..MessageMetadata::default()
     };
     let mut client = consumer("", 0);
-    client.hear(Fact::Entry(Box::new(delivered(0, 1, build_body(&metadata, b"piece")))));
+    client.handle_event(ClientEvent::Entry(Box::new(delivered(0, 1, build_body(&metadata, b"piece")))));
     let message = client.json();
     assert_eq!(message["chunk"], json!({ "uuid": "p-1", "index": 1, "count": 3, "totalBytes": 15 }));
     assert_eq!((&message["payload"], message.get("error")), (&json!("cGllY2U="), None));
@@ -230,16 +233,16 @@ fn a_piece_of_a_large_message_says_which_it_is() {
 
 #[test]
 fn a_reader_begins_where_it_says_and_acknowledges_for_itself() {
-    let start = |query: &str| match reader(query).asks.remove(0) {
-        Ask::Subscribe(ask) => (ask.start, ask.durability, ask.sub_type),
+    let start = |query: &str| match reader(query).requests.remove(0) {
+        ClientRequest::Subscribe(ask) => (ask.start, ask.durability, ask.sub_type),
         other => panic!("{other:?}"),
     };
-    let volatile = |start| (start, Durability::Volatile, SubType::Exclusive);
+    let volatile = |start| (start, Durability::NonDurable, SubType::Exclusive);
     assert_eq!(start(""), volatile(StartAt::Latest));
     assert_eq!(start("?messageId=earliest"), volatile(StartAt::Earliest));
     assert_eq!(start("?messageId=7:1"), volatile(StartAt::After(at(1))));
     let mut client = Client::serving(&request(Verb::Get, "/ws/v2/reader/persistent/a/b/c?messageId=earliest"), "", 0);
-    client.hear(Fact::Entry(Box::new(batch(&["a", "b"]))));
+    client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b"]))));
     assert_eq!(client.payloads().len(), 2);
     assert_eq!(acks(&mut client).len(), 1, "the entry as a whole");
 }
@@ -247,66 +250,75 @@ fn a_reader_begins_where_it_says_and_acknowledges_for_itself() {
 #[test]
 fn a_reader_goes_on_in_the_middle_of_a_batch() {
     let mut client = consumer("", 0);
-    client.hear(Fact::Entry(Box::new(batch(&["a", "b", "c"]))));
+    client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b", "c"]))));
     let first = client.json()["messageId"].as_str().unwrap().to_owned();
     for id in [first.replace('+', "%2B"), first.trim_end_matches('=').to_owned(), "7:1:-1:0".to_owned()] {
         let target = format!("/ws/v2/reader/persistent/public/default/orders?messageId={id}");
         let mut client = Client::serving(&request(Verb::Get, &target), "", 0);
-        client.hear(Fact::Entry(Box::new(batch(&["a", "b", "c"]))));
+        client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b", "c"]))));
         assert_eq!(client.payloads(), ["Yg==", "Yw=="], "{id}");
     }
 }
 
 #[test]
-fn what_is_acknowledged_while_a_topic_moves_does_not_come_again() {
+fn acks_during_a_topic_move_are_sent_before_new_permits() {
     let mut client = consumer("", 0);
-    client.hear(Fact::Entry(Box::new(entry(0, 0, "x"))));
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 0, "x"))));
     let message = client.json();
-    client.hear(Fact::ConsumerClosed { consumer_id: 0 });
-    client.asks.clear();
-    client.says(&json!({ "messageId": message["messageId"] }).to_string());
+    client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
+    client.requests.clear();
+    client.send(&json!({ "messageId": message["messageId"] }).to_string());
     assert!(acks(&mut client).is_empty(), "nobody would hear it");
-    client.pass(Duration::from_secs(1));
-    client.hear(Fact::Owner { request_id: 0, outcome: Ok(super::bed::here()) });
-    client.asks.clear();
-    client.hear(Fact::Done { request_id: 0 });
-    assert!(matches!(client.asks[..], [Ask::Ack(_), Ask::Flow { .. }]), "{:?}", client.asks);
+    client.advance(Duration::from_secs(1));
+    client.handle_event(ClientEvent::Lookup { request_id: 0, outcome: Ok(super::fixture::local_owner()) });
+    client.requests.clear();
+    client.handle_event(ClientEvent::Success { request_id: 0 });
+    assert!(
+        matches!(client.requests[..], [ClientRequest::Ack(_), ClientRequest::Flow { .. }]),
+        "{:?}",
+        client.requests
+    );
 }
 
 #[test]
 fn what_a_client_acknowledged_before_it_left_reaches_a_topic_that_moves() {
     let mut client = consumer("", 0);
-    client.hear(Fact::Entry(Box::new(entry(0, 0, "x"))));
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 0, "x"))));
     let message = client.json();
-    client.hear(Fact::ConsumerClosed { consumer_id: 0 });
-    client.says(&json!({ "messageId": message["messageId"] }).to_string());
-    client.session.leave();
-    assert!(!client.session.is_settled());
-    client.pass(Duration::from_secs(1));
-    client.hear(Fact::Owner { request_id: 0, outcome: Ok(super::bed::here()) });
-    client.asks.clear();
-    client.hear(Fact::Done { request_id: 0 });
-    assert!(matches!(client.asks[..], [Ask::Ack(_)]), "and no permits: {:?}", client.asks);
-    assert!(client.session.is_settled());
+    client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
+    client.send(&json!({ "messageId": message["messageId"] }).to_string());
+    client.session.handle_disconnect();
+    assert!(!client.session.is_drained());
+    client.advance(Duration::from_secs(1));
+    client.handle_event(ClientEvent::Lookup { request_id: 0, outcome: Ok(super::fixture::local_owner()) });
+    client.requests.clear();
+    client.handle_event(ClientEvent::Success { request_id: 0 });
+    assert!(matches!(client.requests[..], [ClientRequest::Ack(_)]), "and no permits: {:?}", client.requests);
+    assert!(client.session.is_drained());
 }
 
 #[test]
 fn a_reader_whose_topic_moves_goes_on_where_it_was() {
     let mut client = Client::serving(&request(Verb::Get, "/ws/v2/reader/persistent/a/b/c?messageId=earliest"), "", 0);
-    client.hear(Fact::Entry(Box::new(entry(0, 0, "x"))));
-    client.hear(Fact::Entry(Box::new(batch(&["a", "b"]))));
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 0, "x"))));
+    client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b"]))));
     assert!(client.text().is_some() && client.text().is_some());
-    client.hear(Fact::ConsumerClosed { consumer_id: 0 });
+    client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
     assert_eq!(client.text(), None, "what waited is gone");
-    client.pass(Duration::from_secs(1));
-    client.asks.clear();
-    client.hear(Fact::Owner { request_id: 0, outcome: Ok(super::bed::here()) });
-    assert!(matches!(&client.asks[..], [Ask::Subscribe(ask)] if ask.start == StartAt::Position(at(1))));
-    client.hear(Fact::ConsumerRefused { request_id: 0, consumer_id: 0, why: Why::NotReady, text: String::new() });
-    client.pass(Duration::from_secs(1));
-    client.hear(Fact::Owner { request_id: 0, outcome: Ok(super::bed::here()) });
-    client.hear(Fact::Done { request_id: 0 });
+    client.advance(Duration::from_secs(1));
+    client.requests.clear();
+    client.handle_event(ClientEvent::Lookup { request_id: 0, outcome: Ok(super::fixture::local_owner()) });
+    assert!(matches!(&client.requests[..], [ClientRequest::Subscribe(ask)] if ask.start == StartAt::Position(at(1))));
+    client.handle_event(ClientEvent::ConsumerRejected {
+        request_id: 0,
+        consumer_id: 0,
+        code: ErrorCode::NotReady,
+        text: String::new(),
+    });
+    client.advance(Duration::from_secs(1));
+    client.handle_event(ClientEvent::Lookup { request_id: 0, outcome: Ok(super::fixture::local_owner()) });
+    client.handle_event(ClientEvent::Success { request_id: 0 });
     assert!(permits(&mut client) > 0);
-    client.hear(Fact::Entry(Box::new(batch(&["a", "b"]))));
+    client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b"]))));
     assert_eq!((client.payloads(), client.end), (vec!["Yg==".to_owned()], None));
 }

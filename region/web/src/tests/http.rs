@@ -1,10 +1,10 @@
 //! Publishing, reading and acknowledging with plain HTTP.
 
-use super::bed::{Client, at, entry, request, stored};
-use crate::End;
+use super::fixture::{Client, at, entry, request, stored};
+use crate::SessionEnd;
 use crate::route::{Request, Verb};
-use broker::ask::Ask;
-use broker::fact::{Fact, Why};
+use broker::event::{ClientEvent, ErrorCode};
+use broker::request::ClientRequest;
 use serde_json::json;
 use std::time::Duration;
 use wire::payload::PayloadView;
@@ -23,12 +23,12 @@ fn reads(query: &str) -> Client {
 #[test]
 fn a_body_that_is_no_json_is_one_message() {
     let mut client = post("application/x-www-form-urlencoded", "?key=k", "hello=1&x");
-    let ask = client.published();
-    let view = PayloadView::parse(&ask.body).unwrap();
+    let publish = client.published();
+    let view = PayloadView::parse(&publish.body).unwrap();
     assert_eq!((view.payload.as_ref(), view.metadata.partition_key.as_deref()), (&b"hello=1&x"[..], Some("k")));
-    client.hear(stored(&ask, 3));
+    client.handle_event(stored(&publish, 3));
     let result = json!({ "messageId": "7:3:-1", "errorCode": 0, "schemaVersion": 0 });
-    assert_eq!(client.answer(), (200, json!({ "messagePublishResults": [result], "schemaVersion": 0 })));
+    assert_eq!(client.response(), (200, json!({ "messagePublishResults": [result], "schemaVersion": 0 })));
 }
 
 #[test]
@@ -36,45 +36,55 @@ fn each_message_of_a_request_has_its_own_result() {
     let body = "\u{feff}".to_owned()
         + r#"{"producerName":"x","messages":[{"payload":"a"},{"payload":{"b":1}},{"payload":"c"}]}"#;
     let mut client = post("application/json; charset=utf-8", "", &body);
-    let asks = [client.published(), client.published(), client.published()];
-    assert_eq!(PayloadView::parse(&asks[1].body).unwrap().payload, r#"{"b":1}"#);
-    client.hear(stored(&asks[2], 9));
-    let (producer_id, sequence_id) = (asks[0].producer_id, asks[0].sequence_id);
-    client.hear(Fact::NotStored { producer_id, sequence_id, why: Why::Storage, text: "full".to_owned() });
+    let publishes = [client.published(), client.published(), client.published()];
+    assert_eq!(PayloadView::parse(&publishes[1].body).unwrap().payload, r#"{"b":1}"#);
+    client.handle_event(stored(&publishes[2], 9));
+    let (producer_id, sequence_id) = (publishes[0].producer_id, publishes[0].sequence_id);
+    client.handle_event(ClientEvent::SendError {
+        producer_id,
+        sequence_id,
+        code: ErrorCode::Storage,
+        text: "full".to_owned(),
+    });
     assert_eq!(client.end, None);
-    client.pass(Duration::from_secs(30));
-    let (status, answer) = client.answer();
-    let results = &answer["messagePublishResults"];
+    client.advance(Duration::from_secs(30));
+    let (status, response) = client.response();
+    let results = &response["messagePublishResults"];
     assert_eq!((status, &results[0]["errorMsg"], &results[0]["errorCode"]), (200, &json!("full"), &json!(1)));
     assert!(results[1]["errorMsg"].as_str().unwrap().contains("unknown"), "post I1");
     assert_eq!(results[2]["messageId"], "7:9:-1");
 }
 
 #[test]
-fn the_refusal_of_a_single_message_is_that_of_the_request() {
+fn the_error_of_a_single_message_becomes_the_http_status() {
     let mut client = post("text/plain", "", "hello");
-    let ask = client.published();
-    let (producer_id, sequence_id) = (ask.producer_id, ask.sequence_id);
-    client.hear(Fact::NotStored { producer_id, sequence_id, why: Why::Invalid, text: "too large".to_owned() });
-    assert_eq!(client.answer(), (400, json!({ "reason": "too large" })));
+    let publish = client.published();
+    let (producer_id, sequence_id) = (publish.producer_id, publish.sequence_id);
+    client.handle_event(ClientEvent::SendError {
+        producer_id,
+        sequence_id,
+        code: ErrorCode::Invalid,
+        text: "too large".to_owned(),
+    });
+    assert_eq!(client.response(), (400, json!({ "reason": "too large" })));
 }
 
 #[test]
-fn a_single_message_that_may_not_be_stored_is_no_success() {
+fn a_single_message_with_an_unknown_outcome_is_an_error() {
     let mut client = post("text/plain", "", "hello");
     client.published();
-    client.pass(Duration::from_secs(30));
-    let (status, answer) = client.answer();
-    assert!(status == 503 && answer["reason"].as_str().unwrap().contains("unknown"), "{answer}");
+    client.advance(Duration::from_secs(30));
+    let (status, response) = client.response();
+    assert!(status == 503 && response["reason"].as_str().unwrap().contains("unknown"), "{response}");
 }
 
 #[test]
 fn a_message_needs_only_the_partition_that_it_goes_to() {
-    let mut client = Client::found(&request(Verb::Post, &format!("{TOPIC}?key=k")), "hello", 100);
-    let Ask::Produce(ask) = client.asks.remove(0) else { panic!("no producer") };
-    assert!(client.asks.is_empty(), "others are left in peace");
-    client.hear(super::bed::ready(ask.producer_id));
-    assert_eq!(client.published().producer_id, ask.producer_id);
+    let mut client = Client::resolved(&request(Verb::Post, &format!("{TOPIC}?key=k")), "hello", 100);
+    let ClientRequest::CreateProducer(publish) = client.requests.remove(0) else { panic!("no producer") };
+    assert!(client.requests.is_empty(), "others are left in peace");
+    client.handle_event(super::fixture::ready(publish.producer_id));
+    assert_eq!(client.published().producer_id, publish.producer_id);
 }
 
 #[test]
@@ -83,15 +93,15 @@ fn a_partition_that_moves_takes_no_results_of_others_with_it() {
     let body = json!({ "messages": [keyed("a"), keyed("b"), keyed("a")] }).to_string();
     let request = Request { content_type: Some("application/json".to_owned()), ..request(Verb::Post, TOPIC) };
     let mut client = Client::serving(&request, &body, 2);
-    let asks = [client.published(), client.published(), client.published()];
-    assert_ne!(asks[0].producer_id, asks[1].producer_id);
-    client.hear(Fact::ProducerClosed { producer_id: asks[1].producer_id });
-    client.hear(stored(&asks[0], 1));
+    let publishes = [client.published(), client.published(), client.published()];
+    assert_ne!(publishes[0].producer_id, publishes[1].producer_id);
+    client.handle_event(ClientEvent::ProducerClosed { producer_id: publishes[1].producer_id });
+    client.handle_event(stored(&publishes[0], 1));
     assert_eq!(client.end, None);
     let mut fx = base::Effects::new();
-    client.session.break_off("the node is lost", &mut fx);
-    let [crate::Effect::End(End::Answer(answer))] = &fx.take()[..] else { panic!("no answer") };
-    let results: serde_json::Value = serde_json::from_str(&answer.body).unwrap();
+    client.session.abort("the node is lost", &mut fx);
+    let [crate::Effect::SessionEnd(SessionEnd::Response(response))] = &fx.take()[..] else { panic!("no answer") };
+    let results: serde_json::Value = serde_json::from_str(&response.body).unwrap();
     let results = &results["messagePublishResults"];
     assert!(results[0]["messageId"].is_string(), "{results}");
     assert!(results[1]["errorMsg"].is_string() && results[2]["errorMsg"].is_string(), "post I1: {results}");
@@ -101,20 +111,24 @@ fn a_partition_that_moves_takes_no_results_of_others_with_it() {
 fn a_read_ends_when_the_client_has_what_it_wants() {
     let mut client = reads("?max=2");
     for number in 0..3 {
-        client.hear(Fact::Entry(Box::new(entry(0, number, "x"))));
+        client.handle_event(ClientEvent::Entry(Box::new(entry(0, number, "x"))));
     }
     assert_eq!(client.payloads().len(), 2, "stream I1");
-    client.pass(Duration::ZERO);
-    assert!(matches!(client.end, Some(End::Close { code: 1000, .. })), "{:?}", client.end);
-    assert!(!client.asks.iter().any(|ask| matches!(ask, Ask::Ack(_))), "that is for the client to say");
+    client.advance(Duration::ZERO);
+    assert!(matches!(client.end, Some(SessionEnd::Close { code: 1000, .. })), "{:?}", client.end);
+    assert!(
+        !client.requests.iter().any(|publish| matches!(publish, ClientRequest::Ack(_))),
+        "that is for the client to say"
+    );
 }
 
 #[test]
 fn with_automatic_acknowledgement_a_message_counts_once_it_was_taken() {
     let mut client = reads("?ack=auto");
-    client.hear(Fact::Entry(Box::new(entry(0, 0, "x"))));
-    client.hear(Fact::Entry(Box::new(entry(0, 1, "y"))));
-    let acks = |client: &Client| client.asks.iter().filter(|ask| matches!(ask, Ask::Ack(_))).count();
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 0, "x"))));
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 1, "y"))));
+    let acks =
+        |client: &Client| client.requests.iter().filter(|publish| matches!(publish, ClientRequest::Ack(_))).count();
     assert!(client.text().is_some() && acks(&client) == 0);
     assert!(client.text().is_some() && acks(&client) == 1);
     assert!(client.text().is_none() && acks(&client) == 2);
@@ -123,23 +137,23 @@ fn with_automatic_acknowledgement_a_message_counts_once_it_was_taken() {
 #[test]
 fn a_read_ends_when_the_client_waits_no_longer() {
     let mut client = reads("?wait=50");
-    client.pass(Duration::from_secs(49));
-    client.hear(Fact::Entry(Box::new(entry(0, 0, "x"))));
+    client.advance(Duration::from_secs(49));
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 0, "x"))));
     assert_eq!(client.payloads(), ["x"]);
-    client.pass(Duration::from_secs(49));
+    client.advance(Duration::from_secs(49));
     assert_eq!(client.end, None);
-    client.pass(Duration::from_secs(1));
-    assert!(matches!(client.end, Some(End::Close { code: 1000, .. })), "{:?}", client.end);
+    client.advance(Duration::from_secs(1));
+    assert!(matches!(client.end, Some(SessionEnd::Close { code: 1000, .. })), "{:?}", client.end);
 }
 
 #[test]
 fn text_is_readable_and_the_rest_is_base64() {
     let mut client = reads("");
-    client.hear(Fact::Entry(Box::new(entry(0, 0, "grüße"))));
+    client.handle_event(ClientEvent::Entry(Box::new(entry(0, 0, "grüße"))));
     let line = client.json();
     assert!(line["payload"] == "grüße" && line.get("payloadBase64").is_none());
     let body = wire::payload::build_body(&Default::default(), &[0xff, 0]);
-    client.hear(Fact::Entry(Box::new(super::bed::delivered(0, 1, body))));
+    client.handle_event(ClientEvent::Entry(Box::new(super::fixture::delivered(0, 1, body))));
     let line = client.json();
     assert!(line["payloadBase64"] == "/wA=" && line.get("payload").is_none());
 }
@@ -155,10 +169,10 @@ fn messages_are_acknowledged_by_their_ids_or_by_the_lines_that_were_read() {
         r#"{"messageIds":["7:1","7:2"]}"#,
         "{\"messageId\":\"7:1\",\"payload\":\"x\"}\n\n{\"messageId\":\"7:2\"}\n",
     ] {
-        let mut client = Client::found(&request(Verb::Post, &target), body, 0);
-        let Ask::AckFor(ask) = client.asks.remove(0) else { panic!("no acknowledgement") };
-        assert_eq!(ask.ids.iter().map(|id| id.position).collect::<Vec<_>>(), [at(1), at(2)], "{body}");
-        client.hear(Fact::Done { request_id: 0 });
-        assert_eq!(client.answer().0, 204);
+        let mut client = Client::resolved(&request(Verb::Post, &target), body, 0);
+        let ClientRequest::AckSubscription(publish) = client.requests.remove(0) else { panic!("no acknowledgement") };
+        assert_eq!(publish.ids.iter().map(|id| id.position).collect::<Vec<_>>(), [at(1), at(2)], "{body}");
+        client.handle_event(ClientEvent::Success { request_id: 0 });
+        assert_eq!(client.response().0, 204);
     }
 }

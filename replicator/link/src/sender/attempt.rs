@@ -2,9 +2,9 @@
 //!
 //! **What**  Every attempt has a number of its own in its frames, starts from the durable cursor and is dropped whole.
 
-use super::plan::{Decision, Known, RemoteCopy, Resumption, decide, decide_for_another};
+use super::plan::{LocalState, RemoteReplica, ResumeDecision, Resumption, decide, decide_backfill};
 use super::{Fx, LinkSender, Phase};
-use crate::number::frame_link;
+use crate::link_id::frame_link;
 use crate::{LinkAlarm, LinkEffect, SeededBug};
 use base::Now;
 use wire::region::RegionFrame;
@@ -19,26 +19,26 @@ impl LinkSender {
         let topic = self.topic.clone();
         fx.push(LinkEffect::Send(match self.origin {
             None => RegionFrame::Open { link, topic },
-            Some(origin) => RegionFrame::Carry { link, topic, origin },
+            Some(origin) => RegionFrame::OpenBackfill { link, topic, origin },
         }));
     }
 
-    pub(super) fn handle_opened(&mut self, now: Now, mut remote: RemoteCopy, fx: &mut Fx) {
-        if self.planted.has(SeededBug::IncarnationIgnored) {
+    pub(super) fn handle_opened(&mut self, now: Now, mut remote: RemoteReplica, fx: &mut Fx) {
+        if self.seeded.has(SeededBug::IncarnationIgnored) {
             remote.incarnation = self.durable.incarnation.unwrap_or(remote.incarnation);
         }
-        let mut known = self.known();
-        if self.planted.has(SeededBug::ForgottenLastForwarded) {
-            known.durable.last_forwarded = None;
+        let mut local = self.local_state();
+        if self.seeded.has(SeededBug::ForgottenLastForwarded) {
+            local.durable.last_forwarded = None;
         }
-        let decision = if self.origin.is_some() { decide_for_another(known, remote) } else { decide(known, remote) };
+        let decision = if self.origin.is_some() { decide_backfill(local, remote) } else { decide(local, remote) };
         match decision {
-            Decision::Resume(resumption) => self.stream(now, remote, resumption, fx),
-            Decision::Halt(alarm) => self.halt(now, alarm, fx),
+            ResumeDecision::Resume(resumption) => self.stream(now, remote, resumption, fx),
+            ResumeDecision::Halt(alarm) => self.halt(now, alarm, fx),
         }
     }
 
-    pub(super) fn stream(&mut self, now: Now, remote: RemoteCopy, resumption: Resumption, fx: &mut Fx) {
+    pub(super) fn stream(&mut self, now: Now, remote: RemoteReplica, resumption: Resumption, fx: &mut Fx) {
         let Resumption { after, previous, resume, alarms } = resumption;
         for alarm in alarms {
             fx.push(LinkEffect::Alarm(alarm));
@@ -53,15 +53,18 @@ impl LinkSender {
         self.durable = resume;
         self.last_sent = previous;
         self.reader.seek(after);
-        assert!(!self.known().lacks_history_after(after), "LinkSender I6: nothing after {after} has been trimmed");
-        self.patience.restart_clock(now.mono);
+        assert!(
+            !self.local_state().lacks_history_after(after),
+            "LinkSender I6: nothing after {after} has been trimmed"
+        );
+        self.backoff.restart_clock(now.mono);
         self.phase = Phase::Streaming { incarnation: remote.incarnation };
     }
 
     pub(super) fn handle_refused(&mut self, now: Now, retry: bool, reason: &str, fx: &mut Fx) {
         let refused = LinkAlarm::Refused { reason: reason.to_owned() };
         if retry {
-            self.trouble = Some(refused.to_string());
+            self.last_error = Some(refused.to_string());
             return self.back_off(now);
         }
         self.raise(refused, fx);
@@ -70,14 +73,14 @@ impl LinkSender {
     }
 
     /// The remote broke a rule: start anew, loudly.
-    pub(super) fn break_off(&mut self, now: Now, rule: &'static str, fx: &mut Fx) {
+    pub(super) fn fail_protocol(&mut self, now: Now, rule: &'static str, fx: &mut Fx) {
         self.raise(LinkAlarm::ProtocolViolation { rule }, fx);
         self.back_off(now);
     }
 
     pub(super) fn back_off(&mut self, now: Now) {
         self.drop_attempt();
-        self.phase = Phase::BackingOff { until: now.mono + self.patience.next_pause(&self.options) };
+        self.phase = Phase::BackingOff { until: now.mono + self.backoff.next_pause(&self.options) };
     }
 
     pub(super) fn halt(&mut self, now: Now, alarm: LinkAlarm, fx: &mut Fx) {
@@ -94,8 +97,8 @@ impl LinkSender {
         }
     }
 
-    pub(super) fn known(&self) -> Known {
-        Known { durable: self.durable, log: self.log, cursor_high: self.cursor_high }
+    pub(super) fn local_state(&self) -> LocalState {
+        LocalState { durable: self.durable, log: self.log, cursor_high: self.cursor_high }
     }
 
     /// Nothing of this attempt counts any more; what waits unacknowledged keeps its age.

@@ -6,9 +6,9 @@
 //! - I3  bytes under way ≤ min(window, credit), or one entry alone.
 
 use super::alias::Aliases;
-use super::window::Item;
+use super::window::WindowItem;
 use super::{Fx, LinkSender, Phase};
-use crate::number::frame_link;
+use crate::link_id::frame_link;
 use crate::{Forward, LinkEffect, LinkEntry, SeededBug, Transport, entry_cost};
 use base::{Now, Position, RequestId};
 use std::ops::ControlFlow;
@@ -20,9 +20,9 @@ const SCAN_ENTRIES_MAX: u32 = 64;
 impl LinkSender {
     pub(super) fn handle_ack(&mut self, now: Now, incarnation: u64, position: Position, fx: &mut Fx) {
         if position > self.log_end() {
-            return self.break_off(now, "it acknowledged what was never sent", fx);
+            return self.fail_protocol(now, "it acknowledged what was never sent", fx);
         }
-        self.settle(now, Some((incarnation, position)));
+        self.advance_cursor(now, Some((incarnation, position)));
     }
 
     /// The end of the log as far as this end knows it: the remote cannot have got more.
@@ -31,7 +31,7 @@ impl LinkSender {
     }
 
     pub(super) fn handle_rewind(&mut self, now: Now, watermark: Position, fx: &mut Fx) {
-        if self.planted.has(SeededBug::RewindIgnored) {
+        if self.seeded.has(SeededBug::RewindIgnored) {
             return;
         }
         self.stats.rewinds += 1;
@@ -43,7 +43,7 @@ impl LinkSender {
             return self.back_off(now);
         }
         if watermark > self.log_end() {
-            return self.break_off(now, "it asked to go back to what was never sent", fx);
+            return self.fail_protocol(now, "it asked to go back to what was never sent", fx);
         }
         if watermark > self.reader.after() {
             return; // A later question than the last, of what went out before that: what is sent again includes it.
@@ -53,7 +53,7 @@ impl LinkSender {
         self.last_sent = watermark;
         if self.rewinds_in_row > 0 {
             // Asked again and nothing was taken meanwhile: the remote has no room, so do not press.
-            self.reader.pause_until(now.mono + self.patience.next_pause(&self.options));
+            self.reader.pause_until(now.mono + self.backoff.next_pause(&self.options));
         }
         self.rewinds_in_row += 1;
     }
@@ -73,14 +73,14 @@ impl LinkSender {
 
     pub(super) fn take_skipped(&mut self, entry: &LinkEntry) -> ControlFlow<()> {
         self.reader.advance(entry.position);
-        self.window.push(Item {
+        self.window.push(WindowItem {
             position: entry.position,
             sent_as: entry.position,
             messages_end: entry.messages_end,
             published_ms: entry.published_ms,
             cost: None,
         });
-        if self.planted.has(SeededBug::SkipPassesUnacked) {
+        if self.seeded.has(SeededBug::SkipPassesUnacked) {
             self.durable.mark_delete = entry.position;
             self.unreported = true;
         }
@@ -94,8 +94,8 @@ impl LinkSender {
             return ControlFlow::Break(());
         };
         let cost = entry_cost(&entry.data);
-        let fits = self.window.takes(cost, &self.options);
-        if !fits && !self.planted.has(SeededBug::CreditIgnored) {
+        let fits = self.window.has_room_for(cost, &self.options);
+        if !fits && !self.seeded.has(SeededBug::CreditIgnored) {
             self.reader.wait_for_room(cost); // I3
             return ControlFlow::Break(());
         }
@@ -103,10 +103,10 @@ impl LinkSender {
             Aliases::of(&self.durable).map_or(entry.position, |aliases| aliases.position_of(&entry, self.last_sent));
         assert!(sent_as > self.last_sent, "LinkSender I2: {sent_as} after {}", self.last_sent);
         if std::mem::take(&mut self.is_reopened) {
-            self.note_delayed();
+            self.record_delayed();
         }
         self.reader.advance(entry.position);
-        self.window.push(Item {
+        self.window.push(WindowItem {
             position: entry.position,
             sent_as,
             messages_end: entry.messages_end,
@@ -126,11 +126,11 @@ impl LinkSender {
     }
 
     /// Moves the cursor over what is dealt with: I1.
-    pub(super) fn settle(&mut self, now: Now, acked: Option<(u64, Position)>) {
-        let settled = self.window.settle(acked.map(|(_, position)| position));
+    pub(super) fn advance_cursor(&mut self, now: Now, acked: Option<(u64, Position)>) {
+        let settled = self.window.pop_acked(acked.map(|(_, position)| position));
         let Some(last) = settled.last else { return };
         assert!(
-            last.position > self.durable.mark_delete || self.planted.has(SeededBug::SkipPassesUnacked),
+            last.position > self.durable.mark_delete || self.seeded.has(SeededBug::SkipPassesUnacked),
             "LinkSender I1: the cursor moves forward, {} to {}",
             self.durable.mark_delete,
             last.position
@@ -138,22 +138,22 @@ impl LinkSender {
         self.durable.mark_delete = self.durable.mark_delete.max(last.position);
         self.durable.messages_done = last.messages_end;
         self.behind_since_ms = self.behind_since_ms.map(|ms| ms.max(last.published_ms));
-        self.patience.restart_clock(now.mono);
+        self.backoff.restart_clock(now.mono);
         if let (Some(last_sent), Some((incarnation, _))) = (settled.last_sent, acked) {
             self.durable.last_forwarded = Some(last_sent);
             self.durable.incarnation = Some(incarnation);
             self.stats.entries_acked += settled.sent;
-            self.patience.note_progress(now.mono);
+            self.backoff.record_progress(now.mono);
             self.times.acked_ms = Some(now.wall_ms);
-            self.trouble = None;
+            self.last_error = None;
             self.rewinds_in_row = 0;
         }
         self.unreported = true;
     }
 
-    pub(super) fn read_on(&mut self, now: Now, fx: &mut Fx) {
+    pub(super) fn read_next(&mut self, now: Now, fx: &mut Fx) {
         let bytes_max = self.read_bytes_max();
-        let has_room = |cost| self.window.takes(cost, &self.options);
+        let has_room = |cost| self.window.has_room_for(cost, &self.options);
         if bytes_max == 0
             || !self.reader.room_needed().is_none_or(has_room)
             || self.reader.retry_at().is_some_and(|at| now.mono < at)

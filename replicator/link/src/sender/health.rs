@@ -22,11 +22,11 @@ pub struct LinkTimes {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkHealth {
     /// Nothing waits, or what waits moves.
-    Well,
+    Healthy,
     /// Something waits, not yet for long.
-    Unsure,
+    Pending,
     /// What is wrong, with what helps.
-    Ill(String),
+    Unhealthy(String),
 }
 
 impl LinkSender {
@@ -36,27 +36,28 @@ impl LinkSender {
 
     /// How the link is, and what helps when it is not well.
     pub fn health(&self, now: Now) -> LinkHealth {
-        if let (Phase::Halted { .. } | Phase::Closed, Some(trouble)) = (self.phase, &self.trouble) {
-            return LinkHealth::Ill(trouble.clone());
+        if let (Phase::Halted { .. } | Phase::Closed, Some(error)) = (self.phase, &self.last_error) {
+            return LinkHealth::Unhealthy(error.clone());
         }
-        if !self.is_behind() || self.phase == Phase::Closed || (self.reader.is_held() && !self.window.has_sent()) {
-            return LinkHealth::Well;
+        if !self.is_behind() || self.phase == Phase::Closed || (self.reader.is_throttled() && !self.window.has_sent()) {
+            return LinkHealth::Healthy;
         }
-        let waited_ms = match (self.phase, &self.trouble) {
+        let waited_ms = match (self.phase, &self.last_error) {
             // What has waited for long may have been sent only now.
             (Phase::Streaming { .. }, None) => {
-                u64::try_from(self.patience.idle(now.mono).as_millis()).unwrap_or(u64::MAX)
+                u64::try_from(self.backoff.idle(now.mono).as_millis()).unwrap_or(u64::MAX)
             }
             _ => now.wall_ms.saturating_sub(self.waiting_since_ms().max(self.times.acked_ms).unwrap_or(now.wall_ms)),
         };
-        let patience_ms = u64::try_from(self.options.stall_timeout.as_millis()).unwrap_or(u64::MAX);
-        if waited_ms < patience_ms {
-            let moves = self.times.acked_ms.is_some_and(|acked| now.wall_ms.saturating_sub(acked) < patience_ms);
-            return if moves { LinkHealth::Well } else { LinkHealth::Unsure };
+        let timeout_ms = u64::try_from(self.options.stall_timeout.as_millis()).unwrap_or(u64::MAX);
+        if waited_ms < timeout_ms {
+            let is_progressing =
+                self.times.acked_ms.is_some_and(|acked| now.wall_ms.saturating_sub(acked) < timeout_ms);
+            return if is_progressing { LinkHealth::Healthy } else { LinkHealth::Pending };
         }
-        LinkHealth::Ill(match (self.phase, &self.trouble) {
+        LinkHealth::Unhealthy(match (self.phase, &self.last_error) {
             (Phase::Offline, _) => "there is no connection to the region".to_owned(),
-            (_, Some(trouble)) => trouble.clone(),
+            (_, Some(error)) => error.clone(),
             _ => format!(
                 "the region has confirmed nothing for {} s: look whether it runs, at its log, and at the network between",
                 waited_ms / 1000
@@ -68,7 +69,7 @@ impl LinkSender {
     pub(super) fn raise(&mut self, alarm: LinkAlarm, fx: &mut Fx) {
         // Of a stall only its length matters, which grows.
         if !matches!(alarm, LinkAlarm::Stalled { .. }) {
-            self.trouble = Some(alarm.to_string());
+            self.last_error = Some(alarm.to_string());
         }
         fx.push(LinkEffect::Alarm(alarm));
     }

@@ -23,7 +23,7 @@ pub(crate) struct Reader {
     exhausted_at: Option<Position>,
     retry_at: Option<Mono>,
     /// Until then because the topic has sent what it may, not because a read failed.
-    is_held: bool,
+    is_throttled: bool,
     /// While not streaming: the next entry is to be forwarded and was published then (Unix ms); no use reading it yet.
     blocked_ms: Option<u64>,
     /// While streaming: the next entry needs this much room in the window; no use reading it yet.
@@ -38,7 +38,7 @@ impl Reader {
             next_seq: 0,
             exhausted_at: None,
             retry_at: None,
-            is_held: false,
+            is_throttled: false,
             blocked_ms: None,
             room_needed: None,
         }
@@ -75,7 +75,7 @@ impl Reader {
     }
 
     /// Notes that the read found nothing up to the end that the log had then.
-    pub(crate) fn note_exhausted(&mut self, seq: u64) {
+    pub(crate) fn record_exhausted(&mut self, seq: u64) {
         if let Some(o) = self.outstanding.filter(|o| o.seq == seq) {
             self.exhausted_at = Some(o.tail);
         }
@@ -91,12 +91,12 @@ impl Reader {
         self.retry_at = Some(at);
     }
 
-    pub(crate) fn hold_until(&mut self, at: Mono) {
-        (self.retry_at, self.is_held) = (Some(at), true);
+    pub(crate) fn throttle_until(&mut self, at: Mono) {
+        (self.retry_at, self.is_throttled) = (Some(at), true);
     }
 
-    pub(crate) fn is_held(&self) -> bool {
-        self.is_held
+    pub(crate) fn is_throttled(&self) -> bool {
+        self.is_throttled
     }
 
     pub(crate) fn block(&mut self, published_ms: u64) {
@@ -109,7 +109,7 @@ impl Reader {
 
     pub(crate) fn on_deadline(&mut self, now: Mono) {
         if self.retry_at.is_some_and(|at| now >= at) {
-            (self.retry_at, self.is_held) = (None, false);
+            (self.retry_at, self.is_throttled) = (None, false);
         }
     }
 

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 /// An entry that was sent, or the last of a run of entries that are not to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Item {
+pub(crate) struct WindowItem {
     pub(crate) position: Position,
     /// The position that the remote knows it by: the same, or an alias.
     pub(crate) sent_as: Position,
@@ -22,9 +22,9 @@ pub(crate) struct Item {
 
 /// What left the window at its front.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Settled {
+pub(crate) struct Popped {
     /// The last item that left, sent or skipped.
-    pub(crate) last: Option<Item>,
+    pub(crate) last: Option<WindowItem>,
     /// The last sent one among them.
     pub(crate) last_sent: Option<Position>,
     pub(crate) sent: u64,
@@ -32,16 +32,16 @@ pub(crate) struct Settled {
 
 #[derive(Debug, Default)]
 pub(crate) struct Window {
-    items: VecDeque<Item>,
+    items: VecDeque<WindowItem>,
     bytes: u64,
     sent: usize,
     credit: u64,
     /// Of `bytes`, what is not known to have left: it waits in front of the line.
-    ahead: u64,
+    queued: u64,
 }
 
 impl Window {
-    pub(crate) fn push(&mut self, item: Item) {
+    pub(crate) fn push(&mut self, item: WindowItem) {
         if let Some(last) = self.items.back_mut() {
             assert!(last.position < item.position, "Window I1: positions ascend, {last:?} then {item:?}");
             if last.cost.is_none() && item.cost.is_none() {
@@ -51,15 +51,15 @@ impl Window {
         }
         if let Some(cost) = item.cost {
             self.bytes += cost;
-            self.ahead += cost;
+            self.queued += cost;
             self.sent += 1;
         }
         self.items.push_back(item);
     }
 
     /// Takes from the front what is acknowledged, and skipped items that nothing unacknowledged precedes.
-    pub(crate) fn settle(&mut self, acked: Option<Position>) -> Settled {
-        let mut settled = Settled::default();
+    pub(crate) fn pop_acked(&mut self, acked: Option<Position>) -> Popped {
+        let mut popped = Popped::default();
         while let Some(&item) = self.items.front() {
             if let Some(cost) = item.cost {
                 if acked < Some(item.sent_as) {
@@ -67,14 +67,14 @@ impl Window {
                 }
                 self.bytes -= cost;
                 self.sent -= 1;
-                settled.sent += 1;
-                settled.last_sent = Some(item.sent_as);
+                popped.sent += 1;
+                popped.last_sent = Some(item.sent_as);
             }
-            settled.last = Some(item);
+            popped.last = Some(item);
             self.items.pop_front();
         }
-        self.ahead = self.ahead.min(self.bytes);
-        settled
+        self.queued = self.queued.min(self.bytes);
+        popped
     }
 
     /// Forgets what stands after `watermark`: it will be read and sent again.
@@ -88,7 +88,7 @@ impl Window {
                 self.sent -= 1;
             }
         }
-        self.ahead = self.ahead.min(self.bytes);
+        self.queued = self.queued.min(self.bytes);
     }
 
     pub(crate) fn clear(&mut self) {
@@ -100,22 +100,22 @@ impl Window {
     }
 
     /// So much has left for the other region.
-    pub(crate) fn note_left(&mut self, bytes: u64) {
-        self.ahead = self.ahead.saturating_sub(bytes);
+    pub(crate) fn record_dequeued(&mut self, bytes: u64) {
+        self.queued = self.queued.saturating_sub(bytes);
     }
 
     /// Whether an entry of this cost may be sent: within the bounds, or alone when it is larger than they are.
-    pub(crate) fn takes(&self, cost: u64, options: &LinkOptions) -> bool {
+    pub(crate) fn has_room_for(&self, cost: u64, options: &LinkOptions) -> bool {
         let bound = options.window_bytes_max.min(self.credit);
-        let fits = self.bytes + cost <= bound && self.ahead < options.ahead_bytes_max;
+        let fits = self.bytes + cost <= bound && self.queued < options.queued_bytes_max;
         bound > 0 && (self.sent == 0 || fits)
     }
 
     /// Bytes worth reading: those that may still be sent, unless it is soon worth more.
     pub(crate) fn room(&self, options: &LinkOptions) -> u64 {
         let room = options.window_bytes_max.min(self.credit).saturating_sub(self.bytes);
-        let ahead = options.ahead_bytes_max.saturating_sub(self.ahead);
-        if ahead < options.ahead_bytes_max / 4 && self.sent > 0 { 0 } else { room.min(ahead.max(1)) }
+        let ahead = options.queued_bytes_max.saturating_sub(self.queued);
+        if ahead < options.queued_bytes_max / 4 && self.sent > 0 { 0 } else { room.min(ahead.max(1)) }
     }
 
     pub(crate) fn bytes(&self) -> u64 {

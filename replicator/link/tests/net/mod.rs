@@ -6,11 +6,11 @@
 //! - N2  when the connections that are left join all regions, everything arrives everywhere, whatever happened before.
 #![allow(dead_code, reason = "each test file uses a part of the net")]
 
-mod site;
+mod region;
 
 use base::{Mono, Now, RegionName, Rng};
-use link::TransitEffect;
-use site::Site;
+use link::RelayEffect;
+use region::TestRegion;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use wire::region::RegionFrame;
@@ -20,12 +20,12 @@ use wire::region::RegionFrame;
 struct Edge {
     alive: bool,
     /// Sites that take it for connected.
-    believed: BTreeSet<usize>,
+    seen_up_by: BTreeSet<usize>,
 }
 
 /// How hostile a run is.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Weather {
+pub(crate) struct FaultRates {
     pub(crate) steps: u32,
     /// One step in so many cuts or makes a connection, kills a region; 0: never.
     pub(crate) change_one_in: u64,
@@ -38,15 +38,15 @@ pub(crate) struct Weather {
 }
 
 pub(crate) struct Net {
-    weather: Weather,
+    faults: FaultRates,
     rng: Rng,
     now: Now,
-    sites: Vec<Site>,
+    regions: Vec<TestRegion>,
     edges: BTreeMap<(usize, usize), Edge>,
     queues: BTreeMap<(usize, usize), VecDeque<RegionFrame>>,
     /// Bytes of entries that went over each connection, in either direction.
-    pub(crate) carried: BTreeMap<(usize, usize), u64>,
-    calm: bool,
+    pub(crate) bytes_by_edge: BTreeMap<(usize, usize), u64>,
+    faults_stopped: bool,
 }
 
 pub(crate) fn name(index: usize) -> RegionName {
@@ -67,26 +67,26 @@ fn body_of(frame: &RegionFrame) -> u64 {
 }
 
 impl Net {
-    pub(crate) fn new(seed: u64, regions: usize, weather: Weather) -> Self {
+    pub(crate) fn new(seed: u64, regions: usize, faults: FaultRates) -> Self {
         let rng = Rng::new(seed);
-        let sites = (0..regions).map(|index| Site::new(index, regions, &rng)).collect();
+        let sites = (0..regions).map(|index| TestRegion::new(index, regions, &rng)).collect();
         let now = Now { mono: Mono(1), wall_ms: 1_000_000 };
-        let (edges, queues, carried) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Self { weather, rng, now, sites, edges, queues, carried, calm: false }
+        let (edges, queues, bytes_by_edge) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        Self { faults, rng, now, regions: sites, edges, queues, bytes_by_edge, faults_stopped: false }
     }
 
     /// Hostile weather, then only these connections, over which all is to arrive.
     pub(crate) fn run(&mut self, last: &[(usize, usize)]) -> Result<(), String> {
-        for _ in 0..self.weather.steps {
+        for _ in 0..self.faults.steps {
             self.step()?;
-            self.trouble();
+            self.inject_faults();
         }
         self.heal(last)
     }
 
     /// N2
     pub(crate) fn heal(&mut self, edges: &[(usize, usize)]) -> Result<(), String> {
-        self.calm = true;
+        self.faults_stopped = true;
         for edge in self.edges.keys().copied().collect::<Vec<_>>() {
             if !edges.contains(&edge) {
                 self.cut(edge);
@@ -103,16 +103,16 @@ impl Net {
     }
 
     /// How many entries of an origin the other regions hold.
-    pub(crate) fn copies(&self, origin: usize) -> Vec<usize> {
-        let others = self.sites.iter().enumerate().filter(|(index, _)| *index != origin);
-        others.map(|(_, site)| site.copy_of(origin).len()).collect()
+    pub(crate) fn replica_sizes(&self, origin: usize) -> Vec<usize> {
+        let others = self.regions.iter().enumerate().filter(|(index, _)| *index != origin);
+        others.map(|(_, site)| site.replica_of(origin).len()).collect()
     }
 
     fn missing(&self) -> Option<String> {
-        for (to, site) in self.sites.iter().enumerate() {
-            for (from, origin) in self.sites.iter().enumerate().filter(|(from, _)| *from != to) {
+        for (to, site) in self.regions.iter().enumerate() {
+            for (from, origin) in self.regions.iter().enumerate().filter(|(from, _)| *from != to) {
                 let due: Vec<_> = origin.published_for(to).collect();
-                let has = site.copy_of(from);
+                let has = site.replica_of(from);
                 if has != due {
                     let (has, due) = (has.len(), due.len());
                     return Some(format!("{to} has {has} of {due} from {from}, {:?}", origin.phase(to)));
@@ -123,64 +123,64 @@ impl Net {
     }
 
     pub(crate) fn publish(&mut self, at: usize, bytes: usize, to: Option<BTreeSet<usize>>) {
-        self.sites[at].publish(self.now, bytes, to);
-        self.settle(at);
+        self.regions[at].publish(self.now, bytes, to);
+        self.flush(at);
     }
 
     pub(crate) fn step(&mut self) -> Result<(), String> {
         self.advance();
-        let at = self.rng.below(self.sites.len() as u64) as usize;
-        if !self.calm && self.rng.one_in(8) {
-            let chosen = self.rng.percent(self.weather.choose);
-            let to = chosen.then(|| (0..self.sites.len()).filter(|_| self.rng.one_in(2)).collect());
+        let at = self.rng.below(self.regions.len() as u64) as usize;
+        if !self.faults_stopped && self.rng.one_in(8) {
+            let chosen = self.rng.percent(self.faults.choose);
+            let to = chosen.then(|| (0..self.regions.len()).filter(|_| self.rng.one_in(2)).collect());
             self.publish(at, 40, to);
         }
         for _ in 0..4 {
             self.deliver()?;
         }
-        self.sites[at].work(self.now, &mut self.rng);
-        self.settle(at);
-        for index in 0..self.sites.len() {
-            self.sites[index].on_deadline(self.now);
-            self.settle(index);
+        self.regions[at].complete_reads(self.now, &mut self.rng);
+        self.flush(at);
+        for index in 0..self.regions.len() {
+            self.regions[index].on_deadline(self.now);
+            self.flush(index);
         }
-        self.notice();
+        self.detect_cuts();
         Ok(())
     }
 
     /// A quiet net jumps to its next deadline.
     fn advance(&mut self) {
-        let quiet = self.queues.values().all(VecDeque::is_empty) && self.sites.iter().all(Site::is_idle);
-        let deadline = self.sites.iter().filter_map(Site::next_deadline).min().filter(|_| quiet);
+        let quiet = self.queues.values().all(VecDeque::is_empty) && self.regions.iter().all(TestRegion::is_idle);
+        let deadline = self.regions.iter().filter_map(TestRegion::next_deadline).min().filter(|_| quiet);
         let mono = deadline.map_or(self.now.mono + Duration::from_millis(1), |at| at.max(self.now.mono));
         self.now = Now { mono, wall_ms: self.now.wall_ms + mono.since(self.now.mono).as_millis() as u64 };
     }
 
     fn deliver(&mut self) -> Result<(), String> {
         let busy: Vec<(usize, usize)> =
-            self.queues.iter().filter(|(_, queue)| !queue.is_empty()).map(|(way, _)| *way).collect();
+            self.queues.iter().filter(|(_, queue)| !queue.is_empty()).map(|(key, _)| *key).collect();
         let Some(&(from, to)) = busy.get(self.rng.below(busy.len().max(1) as u64) as usize) else { return Ok(()) };
         let Some(frame) = self.queues.get_mut(&(from, to)).and_then(VecDeque::pop_front) else { return Ok(()) };
-        let (lose, repeat) = if self.calm { (0, 0) } else { (self.weather.lose, self.weather.repeat) };
+        let (lose, repeat) = if self.faults_stopped { (0, 0) } else { (self.faults.lose, self.faults.repeat) };
         // What neighbours tell of ways goes over a stream that loses nothing.
-        let is_told = matches!(frame, RegionFrame::Ways { .. });
-        if !is_told && self.rng.percent(lose) {
+        let is_advertisement = matches!(frame, RegionFrame::Routes { .. });
+        if !is_advertisement && self.rng.percent(lose) {
             return Ok(());
         }
-        *self.carried.entry(pair(from, to)).or_default() += body_of(&frame);
-        for _ in 0..=u64::from(!is_told && self.rng.percent(repeat)) {
-            self.sites[to].hear(self.now, name(from), frame.clone())?;
-            self.settle(to);
+        *self.bytes_by_edge.entry(pair(from, to)).or_default() += body_of(&frame);
+        for _ in 0..=u64::from(!is_advertisement && self.rng.percent(repeat)) {
+            self.regions[to].receive(self.now, name(from), frame.clone())?;
+            self.flush(to);
         }
         Ok(())
     }
 
-    fn settle(&mut self, at: usize) {
-        for effect in self.sites[at].take_sent() {
-            let TransitEffect::Send { to, frame, .. } = effect else { continue };
-            let to = (0..self.sites.len()).find(|index| name(*index) == to).unwrap_or(at);
+    fn flush(&mut self, at: usize) {
+        for effect in self.regions[at].take_sent() {
+            let RelayEffect::Send { to, frame, .. } = effect else { continue };
+            let to = (0..self.regions.len()).find(|index| name(*index) == to).unwrap_or(at);
             let edge = self.edges.get(&pair(at, to));
-            if edge.is_some_and(|edge| edge.alive && edge.believed.contains(&at)) {
+            if edge.is_some_and(|edge| edge.alive && edge.seen_up_by.contains(&at)) {
                 self.queues.entry((at, to)).or_default().push_back(frame);
             }
         }
@@ -188,13 +188,13 @@ impl Net {
 
     pub(crate) fn connect(&mut self, (a, b): (usize, usize)) {
         let edge = self.edges.entry(pair(a, b)).or_default();
-        if edge.alive || !edge.believed.is_empty() {
+        if edge.alive || !edge.seen_up_by.is_empty() {
             return;
         }
-        (edge.alive, edge.believed) = (true, BTreeSet::from([a, b]));
+        (edge.alive, edge.seen_up_by) = (true, BTreeSet::from([a, b]));
         for (at, other) in [(a, b), (b, a)] {
-            self.sites[at].connected(self.now, name(other));
-            self.settle(at);
+            self.regions[at].connected(self.now, name(other));
+            self.flush(at);
         }
     }
 
@@ -207,22 +207,22 @@ impl Net {
         }
     }
 
-    fn notice(&mut self) {
+    fn detect_cuts(&mut self) {
         let dead = self.edges.iter().filter(|(_, edge)| !edge.alive);
-        let unaware: Vec<_> = dead.flat_map(|(way, edge)| edge.believed.iter().map(|at| (*way, *at))).collect();
-        for (way, at) in unaware {
-            if self.calm || self.rng.one_in(20) {
-                self.edges.entry(way).or_default().believed.remove(&at);
-                self.sites[at].disconnected(self.now, &name(way.0 + way.1 - at));
-                self.settle(at);
+        let unaware: Vec<_> = dead.flat_map(|(key, edge)| edge.seen_up_by.iter().map(|at| (*key, *at))).collect();
+        for (key, at) in unaware {
+            if self.faults_stopped || self.rng.one_in(20) {
+                self.edges.entry(key).or_default().seen_up_by.remove(&at);
+                self.regions[at].disconnected(self.now, &name(key.0 + key.1 - at));
+                self.flush(at);
             }
         }
     }
 
-    fn trouble(&mut self) {
+    fn inject_faults(&mut self) {
         let happens = |rng: &mut Rng, n: u64| n > 0 && rng.one_in(n);
-        let regions = self.sites.len() as u64;
-        if happens(&mut self.rng, self.weather.change_one_in) {
+        let regions = self.regions.len() as u64;
+        if happens(&mut self.rng, self.faults.change_one_in) {
             let (a, b) = (self.rng.below(regions) as usize, self.rng.below(regions) as usize);
             if a != b && self.edges.get(&pair(a, b)).is_some_and(|edge| edge.alive) {
                 self.cut(pair(a, b));
@@ -230,13 +230,13 @@ impl Net {
                 self.connect(pair(a, b));
             }
         }
-        if happens(&mut self.rng, self.weather.crash_one_in) {
+        if happens(&mut self.rng, self.faults.crash_one_in) {
             let at = self.rng.below(regions) as usize;
-            for way in self.edges.keys().copied().filter(|(a, b)| *a == at || *b == at).collect::<Vec<_>>() {
-                self.cut(way);
-                self.edges.entry(way).or_default().believed.remove(&at);
+            for key in self.edges.keys().copied().filter(|(a, b)| *a == at || *b == at).collect::<Vec<_>>() {
+                self.cut(key);
+                self.edges.entry(key).or_default().seen_up_by.remove(&at);
             }
-            self.sites[at].restart(self.now);
+            self.regions[at].restart(self.now);
         }
     }
 }

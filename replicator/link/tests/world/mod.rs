@@ -13,7 +13,7 @@ mod origin;
 mod remote;
 mod run;
 
-pub(crate) use origin::Wish;
+pub(crate) use origin::Disposition;
 pub(crate) use run::World;
 
 use link::SeededBug;
@@ -40,10 +40,10 @@ pub(crate) struct Setup {
     pub(crate) cut_one_in: u64,
     pub(crate) crash_one_in: u64,
     /// Per cent of entries that the remote topic has no room for.
-    pub(crate) refuse: u64,
+    pub(crate) reject: u64,
     /// Per cent of entries that are not to be forwarded, and that change their mind at every read.
     pub(crate) skip: u64,
-    pub(crate) waver: u64,
+    pub(crate) flapping: u64,
     pub(crate) window_bytes_max: u64,
     pub(crate) credit_bytes: u64,
     /// Whether the origin trims what its cursor has passed.
@@ -61,9 +61,9 @@ impl Setup {
             reorder: 0,
             cut_one_in: 60,
             crash_one_in: 80,
-            refuse: 3,
+            reject: 3,
             skip: 30,
-            waver: 0,
+            flapping: 0,
             window_bytes_max: 4_000,
             credit_bytes: 3_000,
             trim: true,

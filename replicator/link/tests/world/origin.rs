@@ -9,17 +9,17 @@ pub(crate) const ORIGIN: RegionId = RegionId(1);
 
 /// What is to become of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wish {
+pub(crate) enum Disposition {
     Forward,
     Skip,
     /// Decided anew at every read, as when policies change.
-    Waver,
+    Flapping,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct OriginEntry {
     pub(crate) position: Position,
-    pub(crate) wish: Wish,
+    pub(crate) disposition: Disposition,
     pub(crate) data: EntryData,
     pub(crate) published_ms: u64,
 }
@@ -47,17 +47,17 @@ impl Origin {
         }
     }
 
-    pub(crate) fn publish(&mut self, rng: &mut Rng, skip: u64, waver: u64, published_ms: u64) {
+    pub(crate) fn publish(&mut self, rng: &mut Rng, skip: u64, flapping: u64, published_ms: u64) {
         let draw = rng.below(100);
-        let wish = match draw {
-            d if d < skip => Wish::Skip,
-            d if d < skip + waver => Wish::Waver,
-            _ => Wish::Forward,
+        let disposition = match draw {
+            d if d < skip => Disposition::Skip,
+            d if d < skip + flapping => Disposition::Flapping,
+            _ => Disposition::Forward,
         };
         let size = if rng.one_in(20) { rng.range(3_000, 6_000) } else { rng.range(0, 600) };
         let body = Bytes::from(vec![rng.next_u64() as u8; size as usize]);
         let head = Bytes::from(self.next.to_string());
-        self.log.push(OriginEntry { position: self.next, wish, data: EntryData::new(head, body), published_ms });
+        self.log.push(OriginEntry { position: self.next, disposition, data: EntryData::new(head, body), published_ms });
         self.next = match rng.one_in(8) {
             true => Position::new(LedgerId(self.next.ledger.0 + rng.range(1, 3)), 0),
             false => self.next.next(),
@@ -87,11 +87,11 @@ impl Origin {
             if !entries.is_empty() && (entries.len() >= entries_max as usize || bytes > bytes_max) {
                 break;
             }
-            let forward = match entry.wish {
-                Wish::Forward => Forward::Yes,
-                Wish::Skip => Forward::Skip,
-                Wish::Waver if rng.one_in(2) => Forward::Yes,
-                Wish::Waver => Forward::Skip,
+            let forward = match entry.disposition {
+                Disposition::Forward => Forward::Yes,
+                Disposition::Skip => Forward::Skip,
+                Disposition::Flapping if rng.one_in(2) => Forward::Yes,
+                Disposition::Flapping => Forward::Skip,
             };
             entries.push(LinkEntry {
                 position: entry.position,

@@ -1,9 +1,9 @@
 //! The copy: a log whose tail is not durable yet, the tracker derived from it, and the receiver of the link.
 
 use super::origin::{ORIGIN, Origin};
-use super::{Check, Setup, Wish, violation};
+use super::{Check, Disposition, Setup, violation};
 use base::{Effects, EntryData, Now, Position, Rng};
-use link::{EntryVerdict, LinkReceiver, OriginTracker, ReceiverEffect, ReceiverOptions};
+use link::{EntryAction, LinkReceiver, OriginTracker, ReceiverEffect, ReceiverOptions};
 use std::time::Duration;
 use wire::region::RegionFrame;
 
@@ -44,13 +44,13 @@ impl Remote {
         frame: RegionFrame,
         ctx: (&Setup, &Origin, &mut Rng, bool),
     ) -> Check {
-        let (setup, origin, rng, calm) = ctx;
+        let (setup, origin, rng, faults_stopped) = ctx;
         match frame {
-            RegionFrame::Open { link, .. } => self.handle_open(link, setup, rng, calm),
+            RegionFrame::Open { link, .. } => self.handle_open(link, setup, rng, faults_stopped),
             RegionFrame::Entry { link, previous, position, data }
                 if self.receiver.as_ref().is_some_and(|r| r.link() == link) =>
             {
-                let refuse = !calm && rng.percent(setup.refuse);
+                let refuse = !faults_stopped && rng.percent(setup.reject);
                 return self.handle_entry(now, (previous, position, data), origin, refuse);
             }
             RegionFrame::Close { link, .. } if self.receiver.as_ref().is_some_and(|r| r.link() == link) => {
@@ -61,11 +61,11 @@ impl Remote {
         Ok(())
     }
 
-    fn handle_open(&mut self, link: u64, setup: &Setup, rng: &mut Rng, calm: bool) {
+    fn handle_open(&mut self, link: u64, setup: &Setup, rng: &mut Rng, faults_stopped: bool) {
         if self.receiver.as_ref().is_some_and(|r| !r.is_replaced_by(link)) {
             return;
         }
-        if !calm && rng.percent(setup.refuse) {
+        if !faults_stopped && rng.percent(setup.reject) {
             let reason = "the topic is being loaded".to_owned();
             self.fx.push(ReceiverEffect::Send(RegionFrame::Refused { link, retry: true, reason }));
             return;
@@ -88,12 +88,12 @@ impl Remote {
         let Some(receiver) = &mut self.receiver else { return Ok(()) };
         let verdict = receiver.handle_entry(now, &self.tracker, previous, position, &data, &mut self.fx);
         match verdict {
-            EntryVerdict::Drop => Ok(()),
-            EntryVerdict::Store if refuse => {
+            EntryAction::Drop => Ok(()),
+            EntryAction::Store if refuse => {
                 receiver.handle_refused(now);
                 Ok(())
             }
-            EntryVerdict::Store => {
+            EntryAction::Store => {
                 check_stored(self.log.last().copied().unwrap_or(self.starts_after), position, &data, origin)?;
                 receiver.handle_added(&mut self.tracker, position, &data);
                 self.pending_bytes_max = self.pending_bytes_max.max(receiver.pending_bytes());
@@ -169,12 +169,15 @@ fn check_stored(last: Position, position: Position, data: &EntryData, origin: &O
     }
     match origin.get(position) {
         None => return violation(format!("C1: {position} is no entry of the origin")),
-        Some(entry) if entry.wish == Wish::Skip => return violation(format!("C1: {position} is not to be forwarded")),
+        Some(entry) if entry.disposition == Disposition::Skip => {
+            return violation(format!("C1: {position} is not to be forwarded"));
+        }
         Some(entry) if entry.data != *data => return violation(format!("C1: {position} has other bytes")),
         Some(_) => (),
     }
     let from = origin.log.partition_point(|e| e.position <= last);
-    let missed = origin.log[from..].iter().take_while(|e| e.position < position).find(|e| e.wish == Wish::Forward);
+    let missed =
+        origin.log[from..].iter().take_while(|e| e.position < position).find(|e| e.disposition == Disposition::Forward);
     match missed {
         Some(entry) => violation(format!("C1: {} was left out before {position}", entry.position)),
         None => Ok(()),

@@ -2,7 +2,7 @@
 
 use super::origin::Origin;
 use super::remote::Remote;
-use super::{Check, Setup, Wish, violation};
+use super::{Check, Disposition, Setup, violation};
 use base::{Effects, Mono, Now, OwnerId, Position, RequestId, Rng, TopicName, earliest};
 use link::{
     LinkAlarm, LinkEffect, LinkLag, LinkOptions, LinkResume, LinkSender, ReadFailed, ReceiverEffect, Transport,
@@ -39,16 +39,16 @@ pub(crate) struct World {
     to_remote: VecDeque<RegionFrame>,
     to_origin: VecDeque<RegionFrame>,
     /// No faults from here on.
-    pub(crate) calm: bool,
+    pub(crate) faults_stopped: bool,
     /// The cursor's last word, for C2; `None` while the copy is known to have lost what it acknowledged.
     pub(crate) cursor_is_checked: bool,
-    sender_lives: u64,
+    sender_restarts: u64,
 }
 
 fn make_sender(origin: &Origin, setup: &Setup, rng: &Rng, life: u64) -> LinkSender {
     let options = LinkOptions {
         window_bytes_max: setup.window_bytes_max,
-        ahead_bytes_max: setup.window_bytes_max,
+        queued_bytes_max: setup.window_bytes_max,
         read_entries_max: 16,
         read_bytes_max: 2_000,
         open_timeout: Duration::from_secs(2),
@@ -84,9 +84,9 @@ impl World {
             connected: false,
             to_remote: VecDeque::new(),
             to_origin: VecDeque::new(),
-            calm: false,
+            faults_stopped: false,
             cursor_is_checked: true,
-            sender_lives: 0,
+            sender_restarts: 0,
             rng,
         };
         world.sender.handle_disconnected(world.now, &mut world.fx);
@@ -105,7 +105,7 @@ impl World {
 
     /// Ends the faults and demands C4 and C5.
     pub(crate) fn heal(&mut self) -> Check {
-        self.calm = true;
+        self.faults_stopped = true;
         for _ in 0..40_000 {
             if self.is_complete() {
                 return self.check_end();
@@ -126,7 +126,9 @@ impl World {
     fn check_end(&self) -> Check {
         let stored: Vec<Position> = self.remote.log[..self.remote.durable].to_vec();
         let mut expected = self.origin.log.iter().filter(|e| e.position > self.remote.starts_after);
-        if let Some(lost) = expected.find(|e| e.wish == Wish::Forward && stored.binary_search(&e.position).is_err()) {
+        if let Some(lost) =
+            expected.find(|e| e.disposition == Disposition::Forward && stored.binary_search(&e.position).is_err())
+        {
             return violation(format!("C4: {} never arrived", lost.position));
         }
         if self.setup.is_ordered() && !self.alarms.is_empty() && self.cursor_is_checked {
@@ -141,22 +143,22 @@ impl World {
         let millis = if self.rng.one_in(50) { jump } else { self.rng.range(0, 10) };
         self.advance(Duration::from_millis(millis));
         match self.rng.below(100) {
-            0..20 if !self.calm => self.publish(),
+            0..20 if !self.faults_stopped => self.publish(),
             0..35 => self.deliver_to_remote()?,
             35..50 => self.deliver_to_origin(),
             50..65 => self.complete_read(),
             65..80 => self.remote.persist(&mut self.rng),
             80..90 => self.origin.sync_cursor(&mut self.rng),
-            90..92 if self.setup.trim && !self.calm => self.trim(),
+            90..92 if self.setup.trim && !self.faults_stopped => self.trim(),
             92..96 => self.toggle_transport(),
             _ if !self.connected => self.connect(),
             _ => (),
         }
-        if !self.calm {
+        if !self.faults_stopped {
             self.fault();
         }
         self.fire_deadlines();
-        self.settle()
+        self.run_effects()
     }
 
     fn advance(&mut self, by: Duration) {
@@ -185,7 +187,7 @@ impl World {
     }
 
     pub(crate) fn publish(&mut self) {
-        self.origin.publish(&mut self.rng, self.setup.skip, self.setup.waver, self.now.wall_ms);
+        self.origin.publish(&mut self.rng, self.setup.skip, self.setup.flapping, self.now.wall_ms);
         self.sender.handle_log(self.now, self.origin.view(), &mut self.fx);
     }
 
@@ -195,7 +197,7 @@ impl World {
     }
 
     fn toggle_transport(&mut self) {
-        let full = !self.calm && self.rng.one_in(2);
+        let full = !self.faults_stopped && self.rng.one_in(2);
         let transport = if full { Transport::Full } else { Transport::Writable };
         self.sender.handle_transport(self.now, transport, &mut self.fx);
     }
@@ -235,8 +237,8 @@ impl World {
         self.origin.sync_cursor(&mut self.rng);
         self.origin.cursor_writes.clear();
         self.reads.clear();
-        self.sender_lives += 1;
-        self.sender = make_sender(&self.origin, &self.setup, &self.rng, self.sender_lives);
+        self.sender_restarts += 1;
+        self.sender = make_sender(&self.origin, &self.setup, &self.rng, self.sender_restarts);
         self.sender.handle_disconnected(self.now, &mut self.fx);
     }
 
@@ -247,7 +249,7 @@ impl World {
 
     /// Which frame comes next, after what the channel does to it.
     fn pick(&mut self, to_remote: bool) -> Option<RegionFrame> {
-        let (lose, repeat, reorder) = match self.calm {
+        let (lose, repeat, reorder) = match self.faults_stopped {
             true => (0, 0, 0),
             false => (self.setup.lose, self.setup.repeat, self.setup.reorder),
         };
@@ -264,7 +266,7 @@ impl World {
     fn deliver_to_remote(&mut self) -> Check {
         for _ in 0..self.rng.range(1, 4) {
             if let Some(frame) = self.pick(true) {
-                let ctx = (&self.setup, &self.origin, &mut self.rng, self.calm);
+                let ctx = (&self.setup, &self.origin, &mut self.rng, self.faults_stopped);
                 self.remote.handle_frame(self.now, frame, ctx)?;
             }
         }
@@ -285,7 +287,7 @@ impl World {
         }
         let index = self.rng.below(self.reads.len() as u64) as usize;
         let read = self.reads.swap_remove(index);
-        let result = match !self.calm && self.rng.one_in(30) {
+        let result = match !self.faults_stopped && self.rng.one_in(30) {
             true => Err(ReadFailed),
             false => Ok(self.origin.read(&mut self.rng, read.from, read.entries_max, read.bytes_max)),
         };
@@ -293,7 +295,7 @@ impl World {
     }
 
     /// Executes all effects and checks what they promise.
-    fn settle(&mut self) -> Check {
+    fn run_effects(&mut self) -> Check {
         for effect in self.remote.fx.take() {
             let ReceiverEffect::Send(frame) = effect;
             if self.connected {
@@ -338,7 +340,8 @@ impl World {
         }
         let durable = &self.remote.log[..self.remote.durable];
         let covered = self.origin.log.iter().take_while(|e| e.position <= resume.mark_delete);
-        let mut forwarded = covered.filter(|e| e.wish == Wish::Forward && e.position > self.remote.starts_after);
+        let mut forwarded =
+            covered.filter(|e| e.disposition == Disposition::Forward && e.position > self.remote.starts_after);
         match forwarded.find(|e| durable.binary_search(&e.position).is_err()) {
             Some(lost) => violation(format!("C2: the cursor covers {}, which is not durable there", lost.position)),
             None => Ok(()),

@@ -1,12 +1,12 @@
 //! How a move goes, and how it ended.
 
-use super::Obstacle;
+use super::MoveBlocker;
 use base::RegionName;
 use std::time::Duration;
 
 /// What a region that takes over may lack of another one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Missing {
+pub struct PossibleLoss {
     pub from: RegionName,
     /// Nothing was heard of it since then; `None`: that is not known.
     pub since_ms: Option<u64>,
@@ -16,30 +16,30 @@ pub struct Missing {
 
 /// What came of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum MoveOutcome {
     Moved {
         from: Option<RegionName>,
         /// How long nobody was served.
         pause: Duration,
         /// Delivered again in the new home.
         redelivered: u64,
-        missing: Vec<Missing>,
+        missing: Vec<PossibleLoss>,
         /// What was passed over because it was asked for.
-        accepted: Vec<Obstacle>,
+        accepted: Vec<MoveBlocker>,
         /// Of a failback: what proves that the regions hold the same.
-        proof: Option<String>,
+        verification: Option<String>,
     },
     /// It was there already, by whom and since when.
-    Already { by: String, since_ms: Option<u64>, proof: Option<String> },
+    AlreadyPrimary { by: String, since_ms: Option<u64>, verification: Option<String> },
     /// It stays where it is, or went back there.
-    Refused(Obstacle),
+    Rejected(MoveBlocker),
     /// Of a look: what would be done, and what stands in the way of it now.
-    Would { from: Option<RegionName>, steps: Vec<String>, obstacles: Vec<Obstacle>, missing: Vec<Missing> },
+    DryRun { from: Option<RegionName>, steps: Vec<String>, blockers: Vec<MoveBlocker>, missing: Vec<PossibleLoss> },
 }
 
 /// Where a move is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Progress {
+pub struct MoveProgress {
     pub step: &'static str,
     /// What it waits for.
     pub waits_for: String,

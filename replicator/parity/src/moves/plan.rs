@@ -2,11 +2,11 @@
 
 use base::{RegionId, RegionName};
 use std::time::Duration;
-use tenancy::HomeRecord;
+use tenancy::PrimaryRecord;
 
 /// How a namespace is to be moved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum MoveKind {
     /// Planned: the old home is left in order.
     Switchover,
     /// The old home is lost.
@@ -17,11 +17,11 @@ pub enum Kind {
 
 /// What whoever drives it has decided.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
-    pub kind: Kind,
+pub struct MovePlan {
+    pub kind: MoveKind,
     pub to: RegionName,
     /// Look only.
-    pub is_dry: bool,
+    pub is_dry_run: bool,
     /// Fail over although something is known to be missing there.
     pub accepts_loss: bool,
     /// Leave although something that was delivered is not acknowledged: it comes again in the new home.
@@ -32,9 +32,9 @@ pub struct Plan {
 
 /// A region among which the namespace is replicated, as it was found when the move began.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct MoveRegion {
     pub name: RegionName,
     pub number: RegionId,
     /// Its record, or why it does not answer.
-    pub home: Result<HomeRecord, String>,
+    pub record: Result<PrimaryRecord, String>,
 }

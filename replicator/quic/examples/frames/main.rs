@@ -8,7 +8,9 @@
 
 use base::{EntryData, LedgerId, Position, RegionId, RegionName};
 use bytes::Bytes;
-use quic::{Congestion, Identity, Peer, PeerAddress, QuicConfig, QuicEndpoint, QuicEvent, QuicLimits, Sent, Trust};
+use quic::{
+    Congestion, Identity, Peer, PeerAddress, QuicConfig, QuicEndpoint, QuicEvent, QuicLimits, SendStatus, Trust,
+};
 use std::error::Error;
 use std::net::SocketAddr;
 use tokio::sync::mpsc;
@@ -21,7 +23,7 @@ mod relay;
 type Failure = Box<dyn Error>;
 
 /// Entries that one answer stands for.
-const ANSWERED_EVERY: u64 = 256;
+const ACK_EVERY: u64 = 256;
 
 struct Run {
     total_bytes: u64,
@@ -97,9 +99,11 @@ async fn send_all(sender: &mut End, to: &RegionName, run: &Run) -> Result<(), Fa
         let data = EntryData::new(Bytes::from_static(&[0; 32]), body.clone());
         let frame = RegionFrame::Entry { link: number % run.groups, previous, position, data };
         match sender.endpoint.send(to, number % run.groups, frame) {
-            Ok(Sent::Room) => (),
-            Ok(Sent::Full) => while !matches!(sender.events.recv().await, Some(QuicEvent::Writable { .. }) | None) {},
-            Err(refused) => return Err(format!("{:?}", refused.refusal).into()),
+            Ok(SendStatus::Writable) => (),
+            Ok(SendStatus::Full) => {
+                while !matches!(sender.events.recv().await, Some(QuicEvent::Writable { .. }) | None) {}
+            }
+            Err(refused) => return Err(format!("{:?}", refused.kind).into()),
         }
         previous = position;
     }
@@ -114,7 +118,7 @@ async fn receive_all(receiver: &mut End, from: &RegionName, run: &Run) -> u64 {
         match receiver.events.recv().await {
             Some(QuicEvent::Frame { frame: RegionFrame::Entry { data, .. }, .. }) => {
                 frames += 1;
-                if frames % ANSWERED_EVERY == 0 {
+                if frames % ACK_EVERY == 0 {
                     let ack = RegionFrame::Ack { link: 0, position: Position::EARLIEST, credit_bytes: 1 };
                     // A lost connection shows in the next event.
                     let _ = receiver.endpoint.send(from, 0, ack);

@@ -41,13 +41,13 @@ pub(crate) async fn start(
         [(&front, &back, &to, Some(Arc::clone(&client)), 1), (&back, &front, &client, None, 2)]
     {
         let (tx, rx) = mpsc::channel(QUEUE_MAX);
-        tasks.spawn(take(Arc::clone(from_socket), tx, half, loss_per_mille, learn, seed));
-        tasks.spawn(give(Arc::clone(to_socket), rx, Arc::clone(to)));
+        tasks.spawn(receive_loop(Arc::clone(from_socket), tx, half, loss_per_mille, learn, seed));
+        tasks.spawn(send_loop(Arc::clone(to_socket), rx, Arc::clone(to)));
     }
     Ok(address)
 }
 
-async fn take(
+async fn receive_loop(
     socket: Arc<UdpSocket>,
     queue: mpsc::Sender<(Instant, Vec<u8>)>,
     delay: Duration,
@@ -67,7 +67,11 @@ async fn take(
     }
 }
 
-async fn give(socket: Arc<UdpSocket>, mut queue: mpsc::Receiver<(Instant, Vec<u8>)>, to: Arc<OnceLock<SocketAddr>>) {
+async fn send_loop(
+    socket: Arc<UdpSocket>,
+    mut queue: mpsc::Receiver<(Instant, Vec<u8>)>,
+    to: Arc<OnceLock<SocketAddr>>,
+) {
     while let Some((at, datagram)) = queue.recv().await {
         tokio::time::sleep_until(at).await;
         if let Some(to) = to.get() {

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use wire::region::RegionFrame;
 
 /// Longer than anything here takes on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A region with its identity on disk.
 pub(crate) struct Region {
@@ -62,7 +62,7 @@ impl Region {
     }
 
     /// On a path that exists only in memory.
-    pub(crate) fn start_over(&mut self, socket: Arc<dyn quinn::AsyncUdpSocket>, limits: QuicLimits) -> Running {
+    pub(crate) fn start_on(&mut self, socket: Arc<dyn quinn::AsyncUdpSocket>, limits: QuicLimits) -> Running {
         let config = self.config(socket.local_addr().unwrap(), limits);
         let (tx, events) = mpsc::channel(200_000);
         let endpoint = QuicEndpoint::open_over(config, socket, move |event| drop(tx.try_send(event))).unwrap();
@@ -98,7 +98,7 @@ impl Running {
     }
 
     pub(crate) async fn next(&mut self) -> QuicEvent {
-        tokio::time::timeout(PATIENCE, self.events.recv()).await.expect("an event in time").expect("an endpoint")
+        tokio::time::timeout(TIMEOUT, self.events.recv()).await.expect("an event in time").expect("an endpoint")
     }
 
     /// Skips events until one of this kind.
@@ -166,8 +166,8 @@ pub(crate) fn entry(link: u64, number: i64, bytes: usize) -> RegionFrame {
 pub(crate) struct Relay {
     pub(crate) address: SocketAddr,
     open: Arc<AtomicBool>,
-    answers: Arc<AtomicBool>,
-    forgets: Arc<Notify>,
+    responses: Arc<AtomicBool>,
+    rebinds: Arc<Notify>,
     _task: JoinSet<()>,
 }
 
@@ -177,10 +177,10 @@ impl Relay {
         let mut back = connected_socket(target).await;
         let address = front.local_addr().unwrap();
         let open = Arc::new(AtomicBool::new(true));
-        let answers = Arc::new(AtomicBool::new(true));
-        let (is_open, has_answers) = (Arc::clone(&open), Arc::clone(&answers));
-        let forgets = Arc::new(Notify::new());
-        let forgotten = Arc::clone(&forgets);
+        let responses = Arc::new(AtomicBool::new(true));
+        let (is_open, has_answers) = (Arc::clone(&open), Arc::clone(&responses));
+        let rebinds = Arc::new(Notify::new());
+        let forgotten = Arc::clone(&rebinds);
         let mut task = JoinSet::new();
         task.spawn(async move {
             let mut client: Option<SocketAddr> = None;
@@ -203,17 +203,17 @@ impl Relay {
                 }
             }
         });
-        Self { address, open, answers, forgets, _task: task }
+        Self { address, open, responses, rebinds, _task: task }
     }
 
     /// From now on the target's answers are lost.
-    pub(crate) fn drop_answers(&self) {
-        self.answers.store(false, Ordering::Relaxed);
+    pub(crate) fn drop_responses(&self) {
+        self.responses.store(false, Ordering::Relaxed);
     }
 
     /// From now on the target sees the client under another address, as behind a NAT that was restarted.
-    pub(crate) fn forget(&self) {
-        self.forgets.notify_one();
+    pub(crate) fn rebind(&self) {
+        self.rebinds.notify_one();
     }
 
     pub(crate) fn set_open(&self, open: bool) {

@@ -37,7 +37,7 @@ impl Path {
 }
 
 #[derive(Debug)]
-struct Line {
+struct Uplink {
     rng: Rng,
     free_at: Instant,
 }
@@ -52,7 +52,7 @@ struct Port {
 struct State {
     path: Path,
     /// By the sender's address.
-    lines: BTreeMap<SocketAddr, Line>,
+    uplinks: BTreeMap<SocketAddr, Uplink>,
     ports: BTreeMap<SocketAddr, Port>,
     /// Under which address others see a sender.
     seen_as: BTreeMap<SocketAddr, SocketAddr>,
@@ -65,8 +65,8 @@ pub(crate) struct Wan(Arc<Mutex<State>>);
 
 impl Wan {
     pub(crate) fn new(path: Path) -> Self {
-        let (lines, ports, seen_as) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Self(Arc::new(Mutex::new(State { path, lines, ports, seen_as, is_cut: false })))
+        let (uplinks, ports, seen_as) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        Self(Arc::new(Mutex::new(State { path, uplinks, ports, seen_as, is_cut: false })))
     }
 
     /// A socket with this address.
@@ -74,13 +74,13 @@ impl Wan {
         let address: SocketAddr = address.parse().unwrap();
         let mut state = self.0.lock().unwrap();
         let seed = u64::from(address.port()) << 32 | address.ip().to_string().len() as u64;
-        state.lines.insert(address, Line { rng: Rng::new(seed), free_at: Instant::now() });
+        state.uplinks.insert(address, Uplink { rng: Rng::new(seed), free_at: Instant::now() });
         state.ports.insert(address, Port::default());
         Arc::new(Socket { wan: self.clone(), address, timer: Mutex::new(Box::pin(sleep_until(Instant::now()))) })
     }
 
     /// From now on the others see this socket under another address, as behind a NAT that has forgotten it.
-    pub(crate) fn rename(&self, socket: &str, seen_as: &str) {
+    pub(crate) fn rebind(&self, socket: &str, seen_as: &str) {
         let mut state = self.0.lock().unwrap();
         state.seen_as.insert(socket.parse().unwrap(), seen_as.parse().unwrap());
     }
@@ -93,7 +93,7 @@ impl Wan {
 impl State {
     fn pass(&mut self, from: SocketAddr, to: SocketAddr, datagram: &[u8]) {
         let now = Instant::now();
-        let Some(line) = self.lines.get_mut(&from) else { return };
+        let Some(line) = self.uplinks.get_mut(&from) else { return };
         let lost = line.rng.below(1_000_000) < self.path.loss_per_million;
         let start = line.free_at.max(now);
         if self.is_cut || datagram.len() > PAYLOAD_BYTES_MAX || start.duration_since(now) > self.path.queue {

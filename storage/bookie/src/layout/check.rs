@@ -12,7 +12,7 @@ pub(crate) enum GroupCheck {
     /// A group of `footprint` bytes; `damaged` are the records whose content is not what was written.
     Group { footprint: u64, damaged: Vec<(RecordView, u64)> },
     /// The bytes end before the group does: it needs so many.
-    Longer { footprint: u64 },
+    Incomplete { footprint: u64 },
     /// No group, or one whose records cannot be told apart.
     Unreadable,
 }
@@ -25,12 +25,12 @@ pub(crate) fn check_group(file: FileId, offset: u64, raw: &Bytes) -> GroupCheck 
     let footprint = group_footprint(u64::from(header.records_len));
     let end = usize::try_from(header.records_len).ok().and_then(|len| len.checked_add(GROUP_HEADER_BYTES));
     let Some(end) = end.filter(|end| *end <= raw.len()) else {
-        return GroupCheck::Longer { footprint };
+        return GroupCheck::Incomplete { footprint };
     };
     let records = raw.slice(GROUP_HEADER_BYTES..end);
     let Some((records, _)) = split_records(&header, &records, offset + GROUP_HEADER_BYTES as u64) else {
         return GroupCheck::Unreadable;
     };
-    let damaged = records.iter().filter(|record| !record.view.content_holds(&record.content));
+    let damaged = records.iter().filter(|record| !record.view.content_matches(&record.content));
     GroupCheck::Group { footprint, damaged: damaged.map(|record| (record.view, record.offset)).collect() }
 }

@@ -1,6 +1,6 @@
 //! Takes records out of a block that was read from the log.
 //!
-//! **What**  [`Walk`] steps from record to record, over group borders; [`collect`] gathers the entries of one ledger and
+//! **What**  [`RecordScanner`] steps from record to record, over group borders; [`collect`] gathers the entries of one ledger and
 //! gives out only what checksum and identity prove to be right.
 
 use super::group::{GROUP_ALIGN, GROUP_FIRST_BYTE, GROUP_HEADER_BYTES, GroupHeader};
@@ -11,7 +11,7 @@ use wire::bookie::StoredEntry;
 
 /// What stands next in a block.
 #[derive(Clone, Debug)]
-pub enum Step {
+pub enum ScanStep {
     /// A record; whether `content` (head and body) is right is for the caller to check.
     Record { view: RecordView, offset: u64, content: Bytes },
     /// The block ends before the record or group at `offset` does.
@@ -22,25 +22,25 @@ pub enum Step {
 
 /// Steps through a block of a log file, from a record's or group's beginning.
 #[derive(Clone, Debug)]
-pub struct Walk {
+pub struct RecordScanner {
     block: Bytes,
     base: u64,
     at: usize,
 }
 
-impl Walk {
+impl RecordScanner {
     /// A walk through `block`, which stands at `base` in its file.
     pub fn new(block: Bytes, base: u64) -> Self {
         Self { block, base, at: 0 }
     }
 
     /// The next record. `End` and `Damaged` repeat themselves.
-    pub fn step(&mut self) -> Step {
+    pub fn step(&mut self) -> ScanStep {
         loop {
             let offset = self.base + self.at as u64;
             let rest = self.block.get(self.at..).unwrap_or_default();
             let Some(&first) = rest.first() else {
-                return Step::End { offset };
+                return ScanStep::End { offset };
             };
             if first == 0 {
                 let border = (offset + 1).next_multiple_of(GROUP_ALIGN);
@@ -49,10 +49,10 @@ impl Walk {
             }
             if offset.is_multiple_of(GROUP_ALIGN) && first == GROUP_FIRST_BYTE {
                 if rest.len() < GROUP_HEADER_BYTES {
-                    return Step::End { offset };
+                    return ScanStep::End { offset };
                 }
                 if GroupHeader::decode(rest).is_none_or(|(header, _)| header.offset != offset) {
-                    return Step::Damaged { offset };
+                    return ScanStep::Damaged { offset };
                 }
                 self.at += GROUP_HEADER_BYTES;
                 continue;
@@ -68,21 +68,21 @@ impl Walk {
         self.at += usize::try_from(border - offset).unwrap_or(0);
     }
 
-    fn record(&mut self, offset: u64) -> Step {
+    fn record(&mut self, offset: u64) -> ScanStep {
         let Some(raw) = self.block.get(self.at..self.at + RECORD_HEADER_BYTES) else {
-            return Step::End { offset };
+            return ScanStep::End { offset };
         };
         let header: Option<&RecordHeader> = raw.try_into().ok();
         let Some(view) = header.and_then(RecordView::decode) else {
-            return Step::Damaged { offset };
+            return ScanStep::Damaged { offset };
         };
         let end = self.at.saturating_add(view.len());
         if end > self.block.len() {
-            return Step::End { offset };
+            return ScanStep::End { offset };
         }
         let content = self.block.slice(self.at + RECORD_HEADER_BYTES..end);
         self.at = end;
-        Step::Record { view, offset, content }
+        ScanStep::Record { view, offset, content }
     }
 }
 
@@ -97,16 +97,22 @@ pub struct Collected {
 
 /// The entries of `ledger` from `from` on that stand in the block in order: at most `entries_max`, and no further one once
 /// there are `bytes_max` bytes.
-pub fn collect(mut walk: Walk, ledger: LedgerId, from: EntryId, entries_max: u32, bytes_max: u32) -> Collected {
+pub fn collect(
+    mut scanner: RecordScanner,
+    ledger: LedgerId,
+    from: EntryId,
+    entries_max: u32,
+    bytes_max: u32,
+) -> Collected {
     let mut found = Collected { entries: Vec::new(), damaged: false };
     let (mut next, mut bytes) = (from, 0);
     while found.entries.len() < entries_max.max(1) as usize {
-        match walk.step() {
-            Step::Record { view, content, .. } => {
+        match scanner.step() {
+            ScanStep::Record { view, content, .. } => {
                 if !view.is_entry() || view.ledger != ledger || view.entry != next {
                     continue;
                 }
-                if !view.content_holds(&content) {
+                if !view.content_matches(&content) {
                     found.damaged = true;
                     break;
                 }
@@ -117,8 +123,8 @@ pub fn collect(mut walk: Walk, ledger: LedgerId, from: EntryId, entries_max: u32
                 found.entries.push(StoredEntry { entry: next, lac: view.lac, data: entry_data(&view, &content) });
                 next = next.next();
             }
-            Step::End { .. } => break,
-            Step::Damaged { .. } => {
+            ScanStep::End { .. } => break,
+            ScanStep::Damaged { .. } => {
                 found.damaged = true;
                 break;
             }

@@ -11,7 +11,7 @@
 //!
 //! **Tests**  `layout/tests.rs`.
 
-use super::record::{Loss, Mark, RecordKind, RecordView, i64_at, u32_at, u64_at};
+use super::record::{LimboMark, Loss, RecordKind, RecordView, i64_at, u32_at, u64_at};
 use crate::disk::FileId;
 use base::{EntryId, LedgerId};
 use bytes::{BufMut, Bytes, BytesMut};
@@ -46,7 +46,7 @@ pub struct FileRun {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedgerInFile {
     pub fenced: bool,
-    pub mark: Option<Mark>,
+    pub mark: Option<LimboMark>,
     /// The highest last-confirmed entry that an entry of this file carries.
     pub lac: EntryId,
     /// In the order in which they were written.
@@ -66,9 +66,9 @@ pub struct FileIndex {
 
 impl FileIndex {
     /// Takes note of a record at `offset`. Records must come in file order.
-    pub(crate) fn note(&mut self, view: &RecordView, offset: u64) {
+    pub(crate) fn apply(&mut self, view: &RecordView, offset: u64) {
         match view.kind {
-            RecordKind::Entry | RecordKind::Relocated => self.note_entry(view, offset),
+            RecordKind::Entry | RecordKind::Relocated => self.apply_entry(view, offset),
             RecordKind::Fence => self.ledger(view.ledger).fenced = true,
             RecordKind::Delete => {
                 if let Some(gone) = self.ledgers.remove(&view.ledger) {
@@ -92,7 +92,7 @@ impl FileIndex {
         self.ledgers.entry(ledger).or_insert_with(fresh)
     }
 
-    fn note_entry(&mut self, view: &RecordView, offset: u64) {
+    fn apply_entry(&mut self, view: &RecordView, offset: u64) {
         let (Ok(offset), Ok(len)) = (u32::try_from(offset), u32::try_from(view.len())) else {
             panic!("FileIndex: offset {offset} and length {} lie within a file below 4 GiB", view.len());
         };
@@ -201,8 +201,8 @@ fn encode_flags(ledger: &LedgerInFile) -> u32 {
     mark | u32::from(ledger.fenced)
 }
 
-fn decode_flags(flags: u32) -> (bool, Option<Mark>) {
-    let mark = Mark { loss: flags >> 2, repaired: flags & 2 != 0 };
+fn decode_flags(flags: u32) -> (bool, Option<LimboMark>) {
+    let mark = LimboMark { loss: flags >> 2, repaired: flags & 2 != 0 };
     (flags & 1 != 0, (mark.loss > 0).then_some(mark))
 }
 

@@ -19,26 +19,26 @@ mod check;
 mod collect;
 mod group;
 mod index;
+mod read_ahead;
 mod record;
 mod recover;
 mod scan;
 mod select;
-mod window;
 mod writer;
 
 pub(crate) use check::{GroupCheck, check_group};
 pub(crate) use collect::entry_data;
-pub use collect::{Collected, Step, Walk, collect};
+pub use collect::{Collected, RecordScanner, ScanStep, collect};
 pub use group::{GROUP_ALIGN, GROUP_HEADER_BYTES};
 pub use index::{CHUNK_BYTES, FileIndex, FileRun, LedgerInFile};
+pub use read_ahead::LogBytes;
 pub use record::{
-    Loss, Mark, RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView, delete_record, entry_record, fence_record,
-    loss_record, mark_record, relocated_record,
+    LimboMark, Loss, RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView, delete_record, entry_record,
+    fence_record, loss_record, mark_record, relocated_record,
 };
 pub use recover::{LostRange, RecoverError, RecoveredFile, RecoveredLog, Recovery, recover};
 pub use scan::{DamageReport, ScanOutcome, TornTail, scan};
 pub use select::RecordLocator;
-pub use window::LogBytes;
 pub use writer::{GroupWriter, NextWrite, WritePlan};
 
 /// Sizes that the layout is planned with.

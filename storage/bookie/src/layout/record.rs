@@ -102,7 +102,7 @@ impl Loss {
 
 /// What became of a ledger of which records may have been lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Mark {
+pub struct LimboMark {
     /// Numbers losses in the order in which they were measured, from 1.
     pub loss: u32,
     /// It was repaired since.
@@ -150,7 +150,7 @@ impl RecordView {
     }
 
     /// Whether these are the head and body that the record was written with.
-    pub fn content_holds(&self, content: &[u8]) -> bool {
+    pub fn content_matches(&self, content: &[u8]) -> bool {
         content.len() == self.head_len + self.body_len && crc32c::crc32c(content) == self.content_crc
     }
 
@@ -166,8 +166,8 @@ impl RecordView {
     }
 
     /// What a `Suspect` or `Repaired` record says.
-    pub(crate) fn mark(&self) -> Mark {
-        Mark { loss: u32::try_from(self.entry.0).unwrap_or(0), repaired: self.kind == RecordKind::Repaired }
+    pub(crate) fn mark(&self) -> LimboMark {
+        LimboMark { loss: u32::try_from(self.entry.0).unwrap_or(0), repaired: self.kind == RecordKind::Repaired }
     }
 
     /// The file that a `Freed` record names.
@@ -205,7 +205,7 @@ pub fn loss_record(loss: Loss) -> Record {
     build(RecordKind::Loss, measured, file_as_entry(loss.file), up_to, EntryData::default())
 }
 
-pub fn mark_record(ledger: LedgerId, mark: Mark) -> Record {
+pub fn mark_record(ledger: LedgerId, mark: LimboMark) -> Record {
     let kind = if mark.repaired { RecordKind::Repaired } else { RecordKind::Suspect };
     build(kind, ledger, EntryId(i64::from(mark.loss)), EntryId::NONE, EntryData::default())
 }

@@ -6,9 +6,9 @@
 //!
 //! **Not here**  Applying the indexes (`Bookie`), opening files and syncing the tail (the device).
 
+use super::read_ahead::LogBytes;
 use super::record::Loss;
 use super::scan::{DamageReport, ScanOutcome, TornTail, read_footer, scan};
-use super::window::LogBytes;
 use super::writer::{GroupWriter, OpenFile, Resume};
 use super::{FileIndex, FooterRef, LayoutOptions};
 use crate::disk::FileId;
@@ -73,10 +73,10 @@ pub enum RecoverError {
 pub fn recover(files: &BTreeMap<FileId, &dyn LogBytes>, options: LayoutOptions) -> Result<Recovery, RecoverError> {
     check_formats(files)?;
     let (tail, blank) = find_tail(files);
-    let mut opening = Opening { files, options, log: RecoveredLog::default(), sealed: BTreeMap::new() };
+    let mut builder = RecoveryBuilder { files, options, log: RecoveredLog::default(), sealed: BTreeMap::new() };
     Ok(match tail {
-        Some((file, outcome)) => opening.with_tail(file, outcome, &blank),
-        None => opening.without_tail(&blank),
+        Some((file, outcome)) => builder.with_tail(file, outcome, &blank),
+        None => builder.without_tail(&blank),
     })
 }
 
@@ -103,23 +103,23 @@ fn find_tail(files: &BTreeMap<FileId, &dyn LogBytes>) -> (Option<(FileId, ScanOu
     (None, blank)
 }
 
-struct Opening<'a> {
+struct RecoveryBuilder<'a> {
     files: &'a BTreeMap<FileId, &'a dyn LogBytes>,
     options: LayoutOptions,
     log: RecoveredLog,
     sealed: BTreeMap<FileId, FooterRef>,
 }
 
-impl Opening<'_> {
+impl RecoveryBuilder<'_> {
     fn without_tail(&mut self, blank: &BTreeSet<FileId>) -> Recovery {
         let first = FileId(1);
         // A log begins with file 1; blank files with higher numbers alone once had older neighbours (I1).
         if let Some(&lowest) = blank.first().filter(|lowest| **lowest != first) {
-            self.lose(lowest, 0, u64::MAX >> 1, "the files before it are missing");
+            self.report_loss(lowest, 0, u64::MAX >> 1, "the files before it are missing");
         }
-        let spare = self.usable(first, blank).then_some(first);
+        let spare = self.is_usable(first, blank).then_some(first);
         if spare.is_none() && blank.contains(&first) {
-            self.lose(first, 0, u64::MAX >> 1, "the file is shorter than it was made");
+            self.report_loss(first, 0, u64::MAX >> 1, "the file is shorter than it was made");
         }
         let next_file_id = spare.unwrap_or_else(|| self.next_free_id(FileId(0)));
         self.finish(None, spare, Resume { current: None, next_file_id, sealed: BTreeMap::new(), seq: 0, prev_crc: 0 })
@@ -137,7 +137,7 @@ impl Opening<'_> {
         let unknown = size.max(self.options.file_bytes);
         let file_bytes = outcome.files.as_ref().map_or(unknown, |list| list.file_bytes);
         if size < file_bytes {
-            self.lose(tail, size, file_bytes, "the file is shorter than it was made");
+            self.report_loss(tail, size, file_bytes, "the file is shorter than it was made");
         }
         self.log.files.push(RecoveredFile {
             file: tail,
@@ -149,11 +149,11 @@ impl Opening<'_> {
         if let Some((footer, next)) = outcome.sealed {
             self.sealed.insert(tail, footer);
             highest = next;
-            if !self.usable(next, blank) {
-                self.lose(next, 0, u64::MAX >> 1, "the file was begun and is missing or shortened");
+            if !self.is_usable(next, blank) {
+                self.report_loss(next, 0, u64::MAX >> 1, "the file was begun and is missing or shortened");
             }
         }
-        let spare = Some(FileId(tail.0 + 1)).filter(|file| self.usable(*file, blank));
+        let spare = Some(FileId(tail.0 + 1)).filter(|file| self.is_usable(*file, blank));
         let next_file_id = spare.unwrap_or_else(|| self.next_free_id(highest));
         let current = outcome.sealed.is_none().then_some(OpenFile {
             file: tail,
@@ -168,7 +168,7 @@ impl Opening<'_> {
     }
 
     /// A blank file is taken as the next one only in full size: a shortened one may have held something.
-    fn usable(&self, file: FileId, blank: &BTreeSet<FileId>) -> bool {
+    fn is_usable(&self, file: FileId, blank: &BTreeSet<FileId>) -> bool {
         blank.contains(&file) && self.files.get(&file).is_some_and(|bytes| bytes.size() == self.options.file_bytes)
     }
 
@@ -179,7 +179,7 @@ impl Opening<'_> {
 
     fn load_sealed_files(&mut self, tail: FileId, outcome: &ScanOutcome) {
         let Some(list) = &outcome.files else {
-            self.lose(tail, 0, outcome.end, "the list of files in use cannot be read");
+            self.report_loss(tail, 0, outcome.end, "the list of files in use cannot be read");
             for (&file, &bytes) in self.files.range(..tail) {
                 let found = scan(file, bytes);
                 let complete = found.sealed.is_some();
@@ -189,7 +189,7 @@ impl Opening<'_> {
         };
         for (&file, &footer) in list.sealed.iter().filter(|(file, _)| !outcome.freed.contains(file)) {
             let Some(&bytes) = self.files.get(&file) else {
-                self.lose(file, 0, footer.offset + footer.len, "the file is missing");
+                self.report_loss(file, 0, footer.offset + footer.len, "the file is missing");
                 continue;
             };
             if let Some(index) = read_footer(file, bytes, footer) {
@@ -198,7 +198,7 @@ impl Opening<'_> {
                 continue;
             }
             let report =
-                DamageReport { file, offset: footer.offset, what: "the footer cannot be read; scanned the file" };
+                DamageReport { file, offset: footer.offset, reason: "the footer cannot be read; scanned the file" };
             self.log.damage.push(report);
             let found = scan(file, bytes);
             let complete = found.end == footer.offset;
@@ -211,7 +211,7 @@ impl Opening<'_> {
         let up_to = footer.map_or(found.end, |footer| footer.offset + footer.len);
         self.log.damage.append(&mut found.damage);
         if !complete {
-            self.lose(file, found.end, up_to.max(1), "the file ends before its footer");
+            self.report_loss(file, found.end, up_to.max(1), "the file ends before its footer");
         } else if found.lost_up_to > 0 {
             self.log.lost.push(LostRange { file, up_to: found.lost_up_to });
         }
@@ -219,8 +219,8 @@ impl Opening<'_> {
         self.log.files.push(RecoveredFile { file, used: found.end, sealed: true, index: found.index });
     }
 
-    fn lose(&mut self, file: FileId, offset: u64, up_to: u64, what: &'static str) {
-        self.log.damage.push(DamageReport { file, offset, what });
+    fn report_loss(&mut self, file: FileId, offset: u64, up_to: u64, reason: &'static str) {
+        self.log.damage.push(DamageReport { file, offset, reason });
         self.log.lost.push(LostRange { file, up_to });
     }
 

@@ -10,27 +10,27 @@
 use super::FooterRef;
 use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader};
 use super::index::FileIndex;
+use super::read_ahead::{LogBytes, ReadAhead};
 use super::record::{RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView};
-use super::window::{LogBytes, Window};
 use super::writer::FilesList;
 use crate::disk::FileId;
 use bytes::Bytes;
 use std::fmt;
 
 /// How often a search asks whether the next stretch of the file was written at all.
-const LOOK_FOR_HOLES_BYTES: u64 = 1 << 20;
+const HOLE_CHECK_BYTES: u64 = 1 << 20;
 
 /// One damaged place.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DamageReport {
     pub file: FileId,
     pub offset: u64,
-    pub what: &'static str,
+    pub reason: &'static str,
 }
 
 impl fmt::Display for DamageReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "log file {} is damaged at byte {}: {}", self.file.0, self.offset, self.what)
+        write!(f, "log file {} is damaged at byte {}: {}", self.file.0, self.offset, self.reason)
     }
 }
 
@@ -66,7 +66,7 @@ pub struct ScanOutcome {
 pub fn scan(file: FileId, bytes: &dyn LogBytes) -> ScanOutcome {
     let mut scanner = Scanner {
         file,
-        window: Window::new(bytes),
+        window: ReadAhead::new(bytes),
         out: ScanOutcome {
             index: FileIndex::default(),
             end: 0,
@@ -99,17 +99,17 @@ pub(crate) fn read_footer(file: FileId, bytes: &dyn LogBytes, footer: FooterRef)
 }
 
 /// How a group looks.
-enum Group {
-    Good(GroupHeader, u32, Vec<Placed>),
+enum GroupStatus {
+    Good(GroupHeader, u32, Vec<LocatedRecord>),
     /// The record headers are the ones written, but not every content is.
-    BadContent(GroupHeader, u32, Vec<Placed>),
+    BadContent(GroupHeader, u32, Vec<LocatedRecord>),
     /// A header of this life, but the record headers do not agree with it.
     BadRecords,
     /// No header of this life.
     NoHeader,
 }
 
-pub(super) struct Placed {
+pub(super) struct LocatedRecord {
     pub(super) view: RecordView,
     pub(super) offset: u64,
     pub(super) content: Bytes,
@@ -117,7 +117,7 @@ pub(super) struct Placed {
 
 struct Scanner<'a> {
     file: FileId,
-    window: Window<'a>,
+    window: ReadAhead<'a>,
     out: ScanOutcome,
 }
 
@@ -126,36 +126,36 @@ impl Scanner<'_> {
     fn step(&mut self) -> bool {
         let at = self.out.end;
         match self.group_at(at) {
-            Group::Good(header, crc, records) => {
+            GroupStatus::Good(header, crc, records) => {
                 self.check_chain(&header);
-                self.take(&header, crc, records);
+                self.apply_group(&header, crc, records);
                 true
             }
-            Group::BadContent(header, crc, records) => match self.later_group(at) {
+            GroupStatus::BadContent(header, crc, records) => match self.later_group(at) {
                 // The successor stands where it must: nothing else was in between.
                 Some(later) if later == at + header.footprint() => {
-                    for record in records.iter().filter(|record| !record.view.content_holds(&record.content)) {
+                    for record in records.iter().filter(|record| !record.view.content_matches(&record.content)) {
                         self.report(record.offset, "a record's content does not match its checksum");
                     }
                     self.check_chain(&header);
-                    self.take(&header, crc, records);
+                    self.apply_group(&header, crc, records);
                     true
                 }
-                later => self.pass_over(at, later, true),
+                later => self.skip_bad_group(at, later, true),
             },
-            Group::BadRecords => {
+            GroupStatus::BadRecords => {
                 let later = self.later_group(at);
-                self.pass_over(at, later, true)
+                self.skip_bad_group(at, later, true)
             }
-            Group::NoHeader => {
+            GroupStatus::NoHeader => {
                 let later = self.later_group(at);
-                self.pass_over(at, later, false)
+                self.skip_bad_group(at, later, false)
             }
         }
     }
 
     /// I2: without a later group the bad one is a torn write (or nothing at all); with one, something durable is lost.
-    fn pass_over(&mut self, at: u64, later: Option<u64>, began: bool) -> bool {
+    fn skip_bad_group(&mut self, at: u64, later: Option<u64>, began: bool) -> bool {
         let Some(later) = later else {
             self.out.torn = began.then_some(TornTail { file: self.file, offset: at });
             return false;
@@ -167,8 +167,8 @@ impl Scanner<'_> {
         true
     }
 
-    fn report(&mut self, offset: u64, what: &'static str) {
-        self.out.damage.push(DamageReport { file: self.file, offset, what });
+    fn report(&mut self, offset: u64, reason: &'static str) {
+        self.out.damage.push(DamageReport { file: self.file, offset, reason });
     }
 
     /// Two neighbours that do not follow each other: whatever stood between them is lost (I3).
@@ -180,17 +180,17 @@ impl Scanner<'_> {
         }
     }
 
-    fn take(&mut self, header: &GroupHeader, crc: u32, records: Vec<Placed>) {
-        for placed in &records {
-            self.out.index.note(&placed.view, placed.offset);
-            match placed.view.kind {
-                RecordKind::Files if placed.view.content_holds(&placed.content) => {
-                    self.out.files = FilesList::decode(&placed.content);
+    fn apply_group(&mut self, header: &GroupHeader, crc: u32, records: Vec<LocatedRecord>) {
+        for record in &records {
+            self.out.index.apply(&record.view, record.offset);
+            match record.view.kind {
+                RecordKind::Files if record.view.content_matches(&record.content) => {
+                    self.out.files = FilesList::decode(&record.content);
                 }
-                RecordKind::Freed => self.out.freed.push(placed.view.freed_file()),
+                RecordKind::Freed => self.out.freed.push(record.view.freed_file()),
                 RecordKind::Footer => {
                     let footer = FooterRef { offset: header.offset, len: header.footprint() };
-                    self.out.sealed = Some((footer, placed.view.next_file()));
+                    self.out.sealed = Some((footer, record.view.next_file()));
                 }
                 RecordKind::Files
                 | RecordKind::Entry
@@ -211,29 +211,29 @@ impl Scanner<'_> {
         let raw = self.window.get(at, GROUP_HEADER_BYTES)?;
         let (header, crc) = GroupHeader::decode(&raw)?;
         // I1. Once the life's nonce is known, nothing that a tenant wrote can pass for a group.
-        let this_life = self.out.nonce == 0 || header.nonce == self.out.nonce;
-        if header.file != self.file || header.offset != at || !this_life {
+        let same_incarnation = self.out.nonce == 0 || header.nonce == self.out.nonce;
+        if header.file != self.file || header.offset != at || !same_incarnation {
             return None;
         }
         self.out.seq_max = self.out.seq_max.max(header.seq);
         Some((header, crc))
     }
 
-    fn group_at(&mut self, at: u64) -> Group {
+    fn group_at(&mut self, at: u64) -> GroupStatus {
         let Some((header, crc)) = self.header_at(at) else {
-            return Group::NoHeader;
+            return GroupStatus::NoHeader;
         };
         let Ok(records_len) = usize::try_from(header.records_len) else {
-            return Group::BadRecords;
+            return GroupStatus::BadRecords;
         };
         let start = at + GROUP_HEADER_BYTES as u64;
         let Some(raw) = self.window.get(start, records_len) else {
-            return Group::BadRecords;
+            return GroupStatus::BadRecords;
         };
         match split_records(&header, &raw, start) {
-            Some((records, true)) => Group::Good(header, crc, records),
-            Some((records, false)) => Group::BadContent(header, crc, records),
-            None => Group::BadRecords,
+            Some((records, true)) => GroupStatus::Good(header, crc, records),
+            Some((records, false)) => GroupStatus::BadContent(header, crc, records),
+            None => GroupStatus::BadRecords,
         }
     }
 
@@ -242,7 +242,7 @@ impl Scanner<'_> {
         let seq = self.out.last.map_or(0, |(seq, _)| seq);
         let mut at = bad + GROUP_ALIGN;
         while at < self.window.size() {
-            if at.is_multiple_of(LOOK_FOR_HOLES_BYTES) {
+            if at.is_multiple_of(HOLE_CHECK_BYTES) {
                 at = at.max(self.window.next_written(at) / GROUP_ALIGN * GROUP_ALIGN);
             }
             if self.header_at(at).is_some_and(|(header, _)| header.seq > seq) {
@@ -255,7 +255,7 @@ impl Scanner<'_> {
 }
 
 /// The records of a group and whether every content holds; `None` when the record headers are not the ones written.
-pub(super) fn split_records(header: &GroupHeader, raw: &Bytes, start: u64) -> Option<(Vec<Placed>, bool)> {
+pub(super) fn split_records(header: &GroupHeader, raw: &Bytes, start: u64) -> Option<(Vec<LocatedRecord>, bool)> {
     let (mut records, mut at, mut records_crc, mut good) = (Vec::new(), 0usize, 0, true);
     while at < raw.len() {
         let bytes = raw.get(at..at.checked_add(RECORD_HEADER_BYTES)?)?;
@@ -267,8 +267,8 @@ pub(super) fn split_records(header: &GroupHeader, raw: &Bytes, start: u64) -> Op
         }
         records_crc = crc32c::crc32c_append(records_crc, record_header);
         let content = raw.slice(at + RECORD_HEADER_BYTES..end);
-        good &= view.content_holds(&content);
-        records.push(Placed { view, offset: start + at as u64, content });
+        good &= view.content_matches(&content);
+        records.push(LocatedRecord { view, offset: start + at as u64, content });
         at = end;
     }
     let count = u32::try_from(records.len()).ok()?;

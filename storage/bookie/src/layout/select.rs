@@ -10,7 +10,7 @@
 //!
 //! **Not here**  Verifying entries (`collect`), choosing the runs (`machine/reads`).
 
-use super::{CHUNK_BYTES, Step, Walk};
+use super::{CHUNK_BYTES, RecordScanner, ScanStep};
 use crate::disk::{FileId, Selection};
 use base::{EntryId, FixedMap, LedgerId};
 use bytes::Bytes;
@@ -130,10 +130,10 @@ impl<R: FnMut(Range<u64>) -> Bytes> RunCopy<'_, R> {
             return Some(locations);
         }
         let block = (self.read)(range.clone());
-        let mut walk = Walk::new(block.clone(), range.start);
+        let mut walk = RecordScanner::new(block.clone(), range.start);
         loop {
             match walk.step() {
-                Step::Record { view, offset, .. } if view.is_entry() => {
+                ScanStep::Record { view, offset, .. } if view.is_entry() => {
                     let at = usize::try_from(offset - range.start).ok()?;
                     let (offset, len) = (u32::try_from(offset).ok()?, u32::try_from(view.len()).ok()?);
                     let location = Location { ledger: view.ledger, entry: view.entry, offset, len };
@@ -142,9 +142,9 @@ impl<R: FnMut(Range<u64>) -> Bytes> RunCopy<'_, R> {
                     }
                     locations.push(location);
                 }
-                Step::Record { .. } => (),
-                Step::End { offset } => return (offset >= range.end).then_some(locations),
-                Step::Damaged { .. } => return None,
+                ScanStep::Record { .. } => (),
+                ScanStep::End { offset } => return (offset >= range.end).then_some(locations),
+                ScanStep::Damaged { .. } => return None,
             }
         }
     }
@@ -178,7 +178,7 @@ mod tests {
             read += range.end - range.start;
             Bytes::copy_from_slice(&log[range.start as usize..range.end as usize])
         });
-        let found = collect(Walk::new(records, 0), selection.ledger, EntryId(0), 10, u32::MAX);
+        let found = collect(RecordScanner::new(records, 0), selection.ledger, EntryId(0), 10, u32::MAX);
         (found.entries.iter().map(|entry| entry.data.body[0]).collect(), read)
     }
 

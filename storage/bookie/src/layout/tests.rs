@@ -64,7 +64,7 @@ fn read(log: &RecoveredLog, files: &Files, ledger: LedgerId, entry: EntryId) -> 
         let covers = |r: &&FileRun| (r.first.0..r.first.0 + i64::from(r.count)).contains(&entry.0);
         if let Some(run) = found.runs.iter().find(covers) {
             let block = &files[&file.file][run.offset as usize..(run.offset + run.span) as usize];
-            let walk = Walk::new(Bytes::copy_from_slice(block), u64::from(run.offset));
+            let walk = RecordScanner::new(Bytes::copy_from_slice(block), u64::from(run.offset));
             let got = collect(walk, ledger, entry, 1, 0);
             return got.entries.into_iter().next().map(|e| e.data).ok_or(true);
         }
@@ -211,12 +211,12 @@ fn check_damaged(written: &Written) -> Result<(), TestCaseError> {
             }
         }
     }
-    check_goes_on(files.clone());
+    check_still_writable(files.clone());
     Ok(())
 }
 
 /// Whatever was found, new entries are stored, also over the end of the file, and survive the next crash.
-fn check_goes_on(files: Files) {
+fn check_still_writable(files: Files) {
     let (mut disk, _) = MemoryDisk::open(files, OPTIONS, 1_000_000);
     for entry in 0..8 {
         let record = entry_record(LedgerId(77), EntryId(entry), EntryId::NONE, data(77, entry, 30_000));
@@ -230,7 +230,7 @@ fn check_goes_on(files: Files) {
 }
 
 #[test]
-fn writing_goes_on_behind_a_cut_tail_and_the_next_crash_keeps_both() {
+fn writes_after_a_truncated_tail_survive_the_next_crash() {
     let mut written = write(&[vec![(1, 100)], vec![(1, 100)]], OPTIONS);
     let record = |e: i64| entry_record(LedgerId(1), EntryId(e), EntryId::NONE, data(1, e, 6000));
     written.disk.writer.push(AppendId(77), record(2));
@@ -248,7 +248,7 @@ fn writing_goes_on_behind_a_cut_tail_and_the_next_crash_keeps_both() {
 }
 
 #[test]
-fn damage_in_the_last_group_is_told_from_a_torn_write_after_a_clean_close() {
+fn after_a_clean_close_damage_in_the_last_group_is_not_a_torn_write() {
     let mut written = write(&[vec![(1, 100)], vec![(1, 100)]], OPTIONS);
     written.disk.writer.close();
     assert!(written.disk.write_one().is_some());
@@ -264,7 +264,7 @@ fn damage_in_the_last_group_is_told_from_a_torn_write_after_a_clean_close() {
 }
 
 #[test]
-fn a_recycled_file_never_shows_its_former_life() {
+fn a_recycled_file_never_exposes_stale_records() {
     let options = LayoutOptions { file_bytes: 64 << 10, group_bytes_max: 16 << 10 };
     let mut written = write(&vec![vec![(1, 3000), (2, 3000)]; 40], options);
     let sealed: Vec<FileId> = written.disk.files.keys().copied().take(3).collect();
@@ -287,7 +287,7 @@ fn a_recycled_file_never_shows_its_former_life() {
 }
 
 #[test]
-fn a_group_forged_inside_an_entry_is_not_believed() {
+fn a_group_forged_inside_an_entry_is_ignored() {
     // The forger knows everything but the nonce: file, offset and sequence number of the group to come.
     let mut written = write(&[vec![(1, 10)]], OPTIONS);
     let group_offset = 4096;
@@ -318,7 +318,7 @@ fn a_group_forged_inside_an_entry_is_not_believed() {
 }
 
 #[test]
-fn neighbours_that_do_not_follow_each_other_are_a_loss() {
+fn a_break_in_the_group_chain_is_a_loss() {
     let mut written = write(&[vec![(1, 10)], vec![(1, 10)], vec![(1, 10)]], OPTIONS);
     let file = written.disk.files.get_mut(&FileId(1)).unwrap();
     let (mut header, _) = group::GroupHeader::decode(&file[4096..]).unwrap();
@@ -388,7 +388,7 @@ fn the_bytes_of_records_and_groups_are_pinned() {
 }
 
 #[test]
-fn an_entry_that_changed_on_its_way_to_the_disk_is_damaged_when_it_is_read() {
+fn corruption_before_the_write_is_detected_on_read() {
     let made = data(1, 0, 100);
     let mut changed = made.body.to_vec();
     changed[7] ^= 1;
@@ -396,6 +396,6 @@ fn an_entry_that_changed_on_its_way_to_the_disk_is_damaged_when_it_is_read() {
     for (sent, whole) in [(made, true), (arrived, false)] {
         let record = entry_record(LedgerId(1), EntryId(0), EntryId::NONE, sent);
         let view = RecordView::decode(&record.header).unwrap();
-        assert_eq!(view.content_holds(&[&record.head[..], &record.body[..]].concat()), whole);
+        assert_eq!(view.content_matches(&[&record.head[..], &record.body[..]].concat()), whole);
     }
 }

@@ -165,7 +165,7 @@ impl GroupWriter {
 
     /// The file being written and how many bytes of it are free for groups.
     pub fn current(&self) -> Option<(FileId, u64)> {
-        self.current.as_ref().map(|open| (open.file, open.room()))
+        self.current.as_ref().map(|open| (open.file, open.free_bytes()))
     }
 
     /// Takes what fits into one group. The plan must be durable before the next call (I1).
@@ -178,7 +178,7 @@ impl GroupWriter {
             return NextWrite::NeedFile;
         };
         let control = self.control_len(open);
-        let (count, fits) = (self.fitting(open), open.fits(control, 0, CONTROL_BYTES));
+        let (count, fits) = (self.appends_that_fit(open), open.fits(control, 0, CONTROL_BYTES));
         let fits_reserve = open.fits(control, 0, 0);
         if count > 0 || (self.queue.is_empty() && fits) {
             return NextWrite::Write(self.group(count));
@@ -207,7 +207,7 @@ impl GroupWriter {
     }
 
     /// How many appends of the queue fit the next group.
-    fn fitting(&self, open: &OpenFile) -> usize {
+    fn appends_that_fit(&self, open: &OpenFile) -> usize {
         let control = self.control_len(open);
         let mut records_len = control;
         for (count, (_, record)) in self.queue.iter().enumerate() {
@@ -265,9 +265,9 @@ impl GroupWriter {
             let Some(view) = RecordView::decode(&record.header) else {
                 panic!("GroupWriter: a record that was built here can be read");
             };
-            open.index.note(&view, offset);
+            open.index.apply(&view, offset);
             if let Some(id) = id {
-                placements.push((*id, Placement { file: open.file, offset, len: narrow(record.len() as u64) }));
+                placements.push((*id, Placement { file: open.file, offset, len: to_u32(record.len() as u64) }));
             }
             records_crc = crc32c::crc32c_append(records_crc, &record.header);
             records_len += record.len() as u64;
@@ -279,8 +279,8 @@ impl GroupWriter {
             seq: self.seq,
             nonce: open.nonce,
             prev_crc: self.prev_crc,
-            records_len: narrow(records_len),
-            record_count: narrow(records.len() as u64),
+            records_len: to_u32(records_len),
+            record_count: to_u32(records.len() as u64),
             records_crc,
         };
         let (encoded, crc) = header.encode();
@@ -295,7 +295,7 @@ impl GroupWriter {
 
 impl OpenFile {
     /// Bytes left for groups, the places of footer and frees kept.
-    fn room(&self) -> u64 {
+    fn free_bytes(&self) -> u64 {
         let footer = footer_footprint(self.index.encoded_len());
         self.file_bytes.saturating_sub(self.offset + footer + CONTROL_BYTES)
     }
@@ -311,7 +311,7 @@ fn footer_footprint(encoded_len: usize) -> u64 {
     group_footprint((RECORD_HEADER_BYTES + encoded_len) as u64)
 }
 
-fn narrow(len: u64) -> u32 {
+fn to_u32(len: u64) -> u32 {
     let Ok(len) = u32::try_from(len) else {
         panic!("GroupWriter: {len} bytes lie within a file below 4 GiB");
     };

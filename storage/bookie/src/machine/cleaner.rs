@@ -12,10 +12,10 @@
 //! - I3  a file out of which something could not be copied (damage) is kept and not tried again.
 
 use super::files::{FileNo, FileTable, file_id};
-use super::pending::Appending;
+use super::pending::AppendOp;
 use super::{Bookie, Fx};
 use crate::disk::{DiskOp, DiskReadError, Placement, ReadId};
-use crate::layout::{self, RecordKind, RecordView, Step, Walk};
+use crate::layout::{self, RecordKind, RecordScanner, RecordView, ScanStep};
 use crate::options::BookieEffect;
 use base::{Mono, Now};
 use bytes::Bytes;
@@ -24,9 +24,9 @@ use std::time::Duration;
 /// What the cleaner reads at a time.
 const BLOCK_BYTES: u32 = 1 << 20;
 /// How long the cleaner rests when no file is worth cleaning.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// Reading costs this much less of the rate than copying.
-const READ_SHARE: u64 = 4;
+const READ_COST_DIVISOR: u64 = 4;
 
 #[derive(Debug, Default)]
 enum Phase {
@@ -69,9 +69,9 @@ impl Bookie {
             return;
         }
         if matches!(self.cleaner.phase, Phase::Idle) {
-            let Some(file) = self.index.files.worth_cleaning(self.options.clean_below_percent) else {
+            let Some(file) = self.index.files.cleaning_candidate(self.options.clean_below_percent) else {
                 self.cleaner.idle_since = Some(self.index.files.changes());
-                self.cleaner.next_at = now.mono + LOOK_AGAIN;
+                self.cleaner.next_at = now.mono + IDLE_INTERVAL;
                 return;
             };
             self.cleaner.phase = Phase::Reading { file, at: 0, len: BLOCK_BYTES, read: None };
@@ -99,17 +99,17 @@ impl Bookie {
         };
         let before = self.pending.len();
         let copied_before = self.stats.relocated_bytes_total;
-        let mut walk = Walk::new(block, at);
+        let mut walk = RecordScanner::new(block, at);
         let end = loop {
             match walk.step() {
-                Step::Record { view, .. } if view.kind == RecordKind::Footer => break None,
-                Step::Record { view, offset, content } => self.copy_record(file, &view, offset, &content, fx),
-                Step::Damaged { .. } => walk.skip_damage(),
-                Step::End { offset } => break Some(offset),
+                ScanStep::Record { view, .. } if view.kind == RecordKind::Footer => break None,
+                ScanStep::Record { view, offset, content } => self.copy_record(file, &view, offset, &content, fx),
+                ScanStep::Damaged { .. } => walk.skip_damage(),
+                ScanStep::End { offset } => break Some(offset),
             }
         };
         let copied = self.stats.relocated_bytes_total - copied_before;
-        self.pace(now, u64::from(len) / READ_SHARE + copied);
+        self.throttle_cleaner(now, u64::from(len) / READ_COST_DIVISOR + copied);
         let copies = self.pending.len() - before;
         let next = end.filter(|end| *end < used);
         if next == Some(at) && copies == 0 {
@@ -123,34 +123,34 @@ impl Bookie {
             return;
         }
         self.cleaner.phase = Phase::Copying { file, next, copies };
-        self.go_on();
+        self.advance_cleaner();
     }
 
     fn copy_record(&mut self, file: FileNo, view: &RecordView, offset: u64, content: &Bytes, fx: &mut Fx) {
         let ledger = view.ledger;
-        let (what, record) = match view.kind {
+        let (op, record) = match view.kind {
             RecordKind::Entry | RecordKind::Relocated => {
-                let wanted = self.index.get(ledger).is_some_and(|l| l.runs.stands_at(view.entry, file, offset));
-                if !wanted || !view.content_holds(content) {
+                let live = self.index.get(ledger).is_some_and(|l| l.runs.is_located_at(view.entry, file, offset));
+                if !live || !view.content_matches(content) {
                     return;
                 }
                 let data = layout::entry_data(view, content);
                 let record = layout::relocated_record(ledger, view.entry, view.lac, data);
-                (Appending::MovedEntry { ledger, entry: view.entry, from: file }, record)
+                (AppendOp::MovedEntry { ledger, entry: view.entry, from: file }, record)
             }
-            RecordKind::Fence if self.index.fence_stands_in(ledger, file) => {
-                (Appending::MovedFence { ledger, from: file }, layout::fence_record(ledger))
+            RecordKind::Fence if self.index.is_fence_in(ledger, file) => {
+                (AppendOp::MovedFence { ledger, from: file }, layout::fence_record(ledger))
             }
-            RecordKind::Delete if self.index.tombstone_stands_in(ledger, file) => {
-                (Appending::MovedTombstone { ledger }, layout::delete_record(ledger))
+            RecordKind::Delete if self.index.is_tombstone_in(ledger, file) => {
+                (AppendOp::MovedTombstone { ledger }, layout::delete_record(ledger))
             }
-            RecordKind::Suspect | RecordKind::Repaired if self.index.mark_stands_in(ledger, view.mark(), file) => {
+            RecordKind::Suspect | RecordKind::Repaired if self.index.is_mark_in(ledger, view.mark(), file) => {
                 let mark = view.mark();
-                (Appending::MovedMark { ledger, mark, from: file }, layout::mark_record(ledger, mark))
+                (AppendOp::MovedMark { ledger, mark, from: file }, layout::mark_record(ledger, mark))
             }
-            RecordKind::Loss if self.index.loss_stands_in(view.loss(), file) => {
+            RecordKind::Loss if self.index.is_loss_in(view.loss(), file) => {
                 let loss = view.loss();
-                (Appending::MovedLoss { loss }, layout::loss_record(loss))
+                (AppendOp::MovedLoss { loss }, layout::loss_record(loss))
             }
             RecordKind::Fence
             | RecordKind::Delete
@@ -163,44 +163,44 @@ impl Bookie {
         };
         self.stats.relocated_records_total += 1;
         self.stats.relocated_bytes_total += record.len() as u64;
-        self.append(what, record, None, fx);
+        self.append(op, record, None, fx);
     }
 
     /// A copy is durable: the index points to it from now on (I1).
-    pub(super) fn moved(&mut self, _now: Now, what: Appending, placement: Placement) {
+    pub(super) fn on_relocated(&mut self, _now: Now, op: AppendOp, placement: Placement) {
         let file = super::file_no(placement.file);
-        match what {
-            Appending::MovedEntry { ledger, entry, from } => {
+        match op {
+            AppendOp::MovedEntry { ledger, entry, from } => {
                 self.index.apply_relocated(ledger, entry, from, placement);
             }
-            Appending::MovedFence { ledger, from } => {
-                if self.index.fence_stands_in(ledger, from) {
+            AppendOp::MovedFence { ledger, from } => {
+                if self.index.is_fence_in(ledger, from) {
                     self.index.apply_fence(ledger, file);
                 }
             }
-            Appending::MovedTombstone { ledger } => self.index.apply_tombstone(ledger, file),
-            Appending::MovedMark { ledger, mark, from } => {
-                if self.index.mark_stands_in(ledger, mark, from) {
+            AppendOp::MovedTombstone { ledger } => self.index.apply_tombstone(ledger, file),
+            AppendOp::MovedMark { ledger, mark, from } => {
+                if self.index.is_mark_in(ledger, mark, from) {
                     self.index.apply_mark(ledger, mark, file);
                 }
             }
-            Appending::MovedLoss { loss } => self.index.apply_loss(loss, file),
-            Appending::Entry { .. }
-            | Appending::Fence { .. }
-            | Appending::Delete { .. }
-            | Appending::Mark { .. }
-            | Appending::Loss { .. } => {
+            AppendOp::MovedLoss { loss } => self.index.apply_loss(loss, file),
+            AppendOp::Entry { .. }
+            | AppendOp::Fence { .. }
+            | AppendOp::Delete { .. }
+            | AppendOp::Mark { .. }
+            | AppendOp::Loss { .. } => {
                 unreachable!("Bookie: only copies are moved");
             }
         }
         if let Phase::Copying { copies, .. } = &mut self.cleaner.phase {
             *copies -= 1;
-            self.go_on();
+            self.advance_cleaner();
         }
     }
 
     /// When every copy of a block is durable, the next block may be read.
-    fn go_on(&mut self) {
+    fn advance_cleaner(&mut self) {
         let Phase::Copying { file, next, copies: 0 } = self.cleaner.phase else {
             return;
         };
@@ -214,15 +214,15 @@ impl Bookie {
     fn finish_file(&mut self, file: FileNo) {
         if self.index.files.get(file).is_some_and(|f| f.pins > 0) {
             self.index.files.mark_stuck(file);
-            self.note_damage(file, 0, u64::MAX);
+            self.record_damage(file, 0, u64::MAX);
         }
         self.cleaner.phase = Phase::Idle;
         self.cleaner.idle_since = None;
     }
 
-    fn pace(&mut self, now: Now, cost: u64) {
-        let short = self.stats.total_bytes > 0 && self.stats.free_bytes < 2 * self.options.reserve_bytes;
+    fn throttle_cleaner(&mut self, now: Now, cost: u64) {
+        let low_space = self.stats.total_bytes > 0 && self.stats.free_bytes < 2 * self.options.reserve_bytes;
         let nanos = cost.saturating_mul(1_000_000_000) / self.options.clean_bytes_per_s.max(1);
-        self.cleaner.next_at = if short { now.mono } else { now.mono + Duration::from_nanos(nanos) };
+        self.cleaner.next_at = if low_space { now.mono } else { now.mono + Duration::from_nanos(nanos) };
     }
 }

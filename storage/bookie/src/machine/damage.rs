@@ -18,23 +18,23 @@ use super::files::FileNo;
 use super::{Bookie, Fx, respond};
 use base::{EntryId, LedgerId, NodeId, RequestId};
 use std::collections::BTreeSet;
-use wire::bookie::{BookieResponse, EntryRange, InLimbo, LimboFound};
+use wire::bookie::{BookieResponse, EntryRange, LimboLedger, LimboStatus};
 
 /// Damaged entries remembered.
 const ENTRIES_MAX: usize = 100_000;
 /// Ledgers in one answer.
-const LEDGERS_PER_ANSWER: usize = 1_000;
+const LEDGERS_PER_RESPONSE: usize = 1_000;
 /// Missing ranges in one answer.
-const RANGES_PER_ANSWER: usize = 1_000;
+const RANGES_PER_RESPONSE: usize = 1_000;
 
 #[derive(Debug, Default)]
-pub(super) struct Damaged {
+pub(super) struct DamagedEntries {
     entries: BTreeSet<(LedgerId, EntryId)>,
 }
 
-impl Damaged {
+impl DamagedEntries {
     /// Whether the entry is newly known to be damaged.
-    pub(super) fn note(&mut self, ledger: LedgerId, entry: EntryId) -> bool {
+    pub(super) fn insert(&mut self, ledger: LedgerId, entry: EntryId) -> bool {
         self.entries.len() < ENTRIES_MAX && self.entries.insert((ledger, entry)) // I1
     }
 
@@ -42,25 +42,25 @@ impl Damaged {
         self.entries.contains(&(ledger, entry))
     }
 
-    pub(super) fn touches(&self, ledger: LedgerId) -> bool {
-        self.of(ledger, EntryId(0)).next().is_some()
+    pub(super) fn has_ledger(&self, ledger: LedgerId) -> bool {
+        self.entries_from(ledger, EntryId(0)).next().is_some()
     }
 
     pub(super) fn ledgers(&self) -> BTreeSet<LedgerId> {
         self.entries.iter().map(|(ledger, _)| *ledger).collect()
     }
 
-    fn of(&self, ledger: LedgerId, from: EntryId) -> impl Iterator<Item = EntryId> {
+    fn entries_from(&self, ledger: LedgerId, from: EntryId) -> impl Iterator<Item = EntryId> {
         self.entries.range((ledger, from)..=(ledger, EntryId(i64::MAX))).map(|(_, entry)| *entry)
     }
 
     /// The entry was written again; whether it was damaged.
-    fn heal(&mut self, ledger: LedgerId, entry: EntryId) -> bool {
+    fn remove(&mut self, ledger: LedgerId, entry: EntryId) -> bool {
         self.entries.remove(&(ledger, entry))
     }
 
-    fn forget(&mut self, ledger: LedgerId) {
-        let gone: Vec<EntryId> = self.of(ledger, EntryId(i64::MIN)).collect();
+    fn remove_ledger(&mut self, ledger: LedgerId) {
+        let gone: Vec<EntryId> = self.entries_from(ledger, EntryId(i64::MIN)).collect();
         for entry in gone {
             self.entries.remove(&(ledger, entry));
         }
@@ -69,59 +69,70 @@ impl Damaged {
 
 impl Bookie {
     /// Whatever the index has in these bytes of a file counts as damaged. Answers how many entries that are.
-    pub(super) fn note_damage(&mut self, file: FileNo, from: u64, end: u64) -> usize {
-        let mut noted = 0;
-        for (ledger, range) in self.index.standing_in(file, from, end) {
-            noted += (range.first.0..range.end.0).filter(|at| self.damaged.note(ledger, EntryId(*at))).count();
+    pub(super) fn record_damage(&mut self, file: FileNo, from: u64, end: u64) -> usize {
+        let mut recorded = 0;
+        for (ledger, range) in self.index.entries_within(file, from, end) {
+            recorded += (range.first.0..range.end.0).filter(|at| self.damaged.insert(ledger, EntryId(*at))).count();
         }
-        noted
+        recorded
     }
 
     /// An entry is durable at a new place.
-    pub(super) fn healed(&mut self, ledger: LedgerId, entry: EntryId) {
-        if self.damaged.heal(ledger, entry) && !self.damaged.touches(ledger) {
-            self.index.files.unstick(); // What could not be copied out of a file may be wanted there no more.
+    pub(super) fn clear_damage(&mut self, ledger: LedgerId, entry: EntryId) {
+        if self.damaged.remove(ledger, entry) && !self.damaged.has_ledger(ledger) {
+            self.index.files.clear_stuck(); // What could not be copied out of a file may be wanted there no more.
         }
     }
 
     pub(super) fn forget_damage(&mut self, ledger: LedgerId) {
-        self.damaged.forget(ledger);
+        self.damaged.remove_ledger(ledger);
     }
 
     /// Ledgers that may lack something here.
-    pub(super) fn lacking(&self) -> BTreeSet<LedgerId> {
-        let mut lacking = self.damaged.ledgers();
-        lacking.extend(self.index.suspects().map(|(ledger, _)| ledger));
-        lacking
+    pub(super) fn incomplete_ledgers(&self) -> BTreeSet<LedgerId> {
+        let mut ledgers = self.damaged.ledgers();
+        ledgers.extend(self.index.suspects().map(|(ledger, _)| ledger));
+        ledgers
     }
 
-    pub(super) fn answer_limbo(&self, to: NodeId, id: RequestId, after: LedgerId, fx: &mut Fx) {
-        let found = if self.limbo.is_whole() {
-            LimboFound::Unmeasured
+    pub(super) fn respond_limbo(&self, to: NodeId, id: RequestId, after: LedgerId, fx: &mut Fx) {
+        let status = if self.limbo.is_global() {
+            LimboStatus::Unmeasured
         } else {
-            let mut above = self.lacking().into_iter().filter(|ledger| *ledger > after);
+            let mut above = self.incomplete_ledgers().into_iter().filter(|ledger| *ledger > after);
             let loss = |ledger| self.index.mark(ledger).filter(|mark| !mark.repaired).map_or(0, |mark| mark.loss);
-            let page = above.by_ref().take(LEDGERS_PER_ANSWER);
-            let ledgers = page.map(|ledger| InLimbo { ledger, loss: loss(ledger) }).collect();
-            LimboFound::Ledgers { ledgers, more: above.next().is_some() }
+            let page = above.by_ref().take(LEDGERS_PER_RESPONSE);
+            let ledgers = page.map(|ledger| LimboLedger { ledger, loss: loss(ledger) }).collect();
+            LimboStatus::Ledgers { ledgers, more: above.next().is_some() }
         };
-        respond(to, BookieResponse::Limbo { id, found }, fx);
+        respond(to, BookieResponse::Limbo { id, status }, fx);
     }
 
-    pub(super) fn answer_missing(&self, to: NodeId, id: RequestId, ledger: LedgerId, asked: EntryRange, fx: &mut Fx) {
-        let (ranges, until) = self.missing(ledger, asked);
+    pub(super) fn respond_missing(
+        &self,
+        to: NodeId,
+        id: RequestId,
+        ledger: LedgerId,
+        requested: EntryRange,
+        fx: &mut Fx,
+    ) {
+        let (ranges, until) = self.missing(ledger, requested);
         respond(to, BookieResponse::Missing { id, ledger, until, ranges }, fx);
     }
 
     /// Which entries of the range are not here, or cannot be read, as far as the entry that comes with them: the end of the range
     /// or where an answer is full; its beginning while nobody knows what was lost.
-    pub fn missing(&self, ledger: LedgerId, asked: EntryRange) -> (Vec<EntryRange>, EntryId) {
-        let (mut ranges, mut until) = (Vec::new(), asked.first);
-        if !self.limbo.is_whole() {
-            until = asked.end.max(asked.first);
-            let mut damaged = self.damaged.of(ledger, asked.first).take_while(|entry| *entry < asked.end).peekable();
-            let held = self.index.get(ledger).map(|known| known.runs.held(asked)).unwrap_or_default();
-            let mut next = asked.first;
+    pub fn missing(&self, ledger: LedgerId, requested: EntryRange) -> (Vec<EntryRange>, EntryId) {
+        let (mut ranges, mut until) = (Vec::new(), requested.first);
+        if !self.limbo.is_global() {
+            until = requested.end.max(requested.first);
+            let mut damaged = self
+                .damaged
+                .entries_from(ledger, requested.first)
+                .take_while(|entry| *entry < requested.end)
+                .peekable();
+            let held = self.index.get(ledger).map(|known| known.runs.present_ranges(requested)).unwrap_or_default();
+            let mut next = requested.first;
             for held in held.into_iter().chain([EntryRange { first: until, end: until }]) {
                 if held.first > next {
                     push_range(&mut ranges, next, held.first);
@@ -130,7 +141,7 @@ impl Bookie {
                     push_range(&mut ranges, entry, entry.next()); // I3
                 }
                 next = held.end;
-                if ranges.len() >= RANGES_PER_ANSWER {
+                if ranges.len() >= RANGES_PER_RESPONSE {
                     until = next;
                     break;
                 }

@@ -23,7 +23,7 @@ pub(crate) fn file_id(file: FileNo) -> FileId {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct FileUse {
+pub(crate) struct FileUsage {
     /// Bytes written, padding included.
     pub(crate) used: u64,
     /// Bytes of wanted records; when overlapping copies were split, an estimate.
@@ -36,7 +36,7 @@ pub(crate) struct FileUse {
 
 #[derive(Debug, Default)]
 pub(crate) struct FileTable {
-    files: BTreeMap<FileNo, FileUse>,
+    files: BTreeMap<FileNo, FileUsage>,
     /// Sealed files whose last pin went, to be given back.
     empty: Vec<FileNo>,
     /// Grows whenever a file may have become worth cleaning.
@@ -46,12 +46,12 @@ pub(crate) struct FileTable {
 impl FileTable {
     /// A file found at boot.
     pub(crate) fn add(&mut self, file: FileNo, used: u64, sealed: bool) {
-        self.files.insert(file, FileUse { used, sealed, ..FileUse::default() });
+        self.files.insert(file, FileUsage { used, sealed, ..FileUsage::default() });
         self.changes += 1;
     }
 
     /// A record has become durable: the file exists, and every older one is sealed.
-    pub(crate) fn note_written(&mut self, placement: Placement) {
+    pub(crate) fn record_written(&mut self, placement: Placement) {
         let file = file_no(placement.file);
         let end = placement.offset + u64::from(placement.len);
         if let Some(known) = self.files.get_mut(&file) {
@@ -59,7 +59,7 @@ impl FileTable {
             return;
         }
         self.seal_all(); // I2
-        self.files.insert(file, FileUse { used: end, ..FileUse::default() });
+        self.files.insert(file, FileUsage { used: end, ..FileUsage::default() });
     }
 
     /// After boot, files that are known to be sealed and hold nothing are found here.
@@ -116,8 +116,8 @@ impl FileTable {
     }
 
     /// The sealed file with the smallest wanted part, if that is below `percent`.
-    pub(crate) fn worth_cleaning(&self, percent: u32) -> Option<FileNo> {
-        let part = |f: &FileUse| f.live.saturating_mul(100) / f.used.max(1);
+    pub(crate) fn cleaning_candidate(&self, percent: u32) -> Option<FileNo> {
+        let part = |f: &FileUsage| f.live.saturating_mul(100) / f.used.max(1);
         self.files
             .iter()
             .filter(|(_, f)| f.sealed && !f.stuck && f.pins > 0 && part(f) < u64::from(percent))
@@ -138,12 +138,12 @@ impl FileTable {
     }
 
     /// Gives the cleaner another try at files that it could not empty.
-    pub(crate) fn unstick(&mut self) {
+    pub(crate) fn clear_stuck(&mut self) {
         self.files.values_mut().for_each(|file| file.stuck = false);
         self.changes += 1;
     }
 
-    pub(crate) fn get(&self, file: FileNo) -> Option<&FileUse> {
+    pub(crate) fn get(&self, file: FileNo) -> Option<&FileUsage> {
         self.files.get(&file)
     }
 

@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn i1_neighbours_join_to_one_range() {
+    fn i1_adjacent_ids_merge_into_one_range() {
         let mut ids = IdRanges::default();
         for id in [5, 1, 3, 2, 9, 4, 3] {
             ids.insert(LedgerId(id));
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_known_lies_between_the_ranges() {
+    fn between_excludes_known_ids() {
         let known: BTreeSet<LedgerId> = [0, 1, 4, 5, 9, 30].map(LedgerId).into();
         assert_eq!(held(&IdRanges::between(LedgerId(1), LedgerId(9), known)), [2, 3, 6, 7, 8]);
         assert_eq!(held(&IdRanges::between(LedgerId(3), LedgerId(3), [])), [] as [u64; 0]);

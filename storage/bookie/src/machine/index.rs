@@ -11,13 +11,13 @@ use super::files::{FileNo, FileTable, file_no};
 use super::id_ranges::IdRanges;
 use super::runs::{Run, RunList};
 use crate::disk::Placement;
-use crate::layout::{Loss, Mark, RECORD_HEADER_BYTES, RecoveredFile};
+use crate::layout::{LimboMark, Loss, RECORD_HEADER_BYTES, RecoveredFile};
 use base::{EntryId, LedgerId};
 use std::collections::BTreeMap;
 use wire::bookie::EntryRange;
 
 /// Bytes of a record without content.
-const BARE_BYTES: u32 = RECORD_HEADER_BYTES as u32;
+const EMPTY_RECORD_BYTES: u32 = RECORD_HEADER_BYTES as u32;
 
 #[derive(Debug)]
 pub(crate) struct Ledger {
@@ -27,7 +27,7 @@ pub(crate) struct Ledger {
     /// Where the fence stands.
     pub(crate) fence: Option<FileNo>,
     /// Whether it may have lost something, and where that stands.
-    pub(crate) mark: Option<(Mark, FileNo)>,
+    pub(crate) mark: Option<(LimboMark, FileNo)>,
     /// Found at boot and not written to since.
     pub(crate) untouched: bool,
 }
@@ -97,7 +97,7 @@ impl Index {
         self.forgotten.insert(ledger);
     }
 
-    pub(crate) fn mark(&self, ledger: LedgerId) -> Option<Mark> {
+    pub(crate) fn mark(&self, ledger: LedgerId) -> Option<LimboMark> {
         self.get(ledger)?.mark.map(|(mark, _)| mark)
     }
 
@@ -148,7 +148,7 @@ impl Index {
         let bare: Vec<FileNo> = ledger.fence.into_iter().chain(ledger.mark.map(|(_, file)| file)).collect();
         let first = ledger.runs.first_file().into_iter().chain(bare.iter().copied()).min().unwrap_or(newest);
         for file in bare {
-            self.files.unpin(file, BARE_BYTES);
+            self.files.unpin(file, EMPTY_RECORD_BYTES);
         }
         ledger.runs.release(&mut self.files);
         self.deleted.insert(id, Tombstone { file: None, first, last: newest });
@@ -180,7 +180,7 @@ impl Index {
     }
 
     /// A mark is durable; it creates the ledger when nothing else of it is known. An older one than the present is void.
-    pub(crate) fn apply_mark(&mut self, id: LedgerId, mark: Mark, file: FileNo) {
+    pub(crate) fn apply_mark(&mut self, id: LedgerId, mark: LimboMark, file: FileNo) {
         if self.is_deleted(id) {
             return;
         }
@@ -193,9 +193,9 @@ impl Index {
     }
 
     fn move_pin(&mut self, old: Option<FileNo>, new: FileNo) {
-        self.files.pin(new, BARE_BYTES); // I3; runs do it themselves.
+        self.files.pin(new, EMPTY_RECORD_BYTES); // I3; runs do it themselves.
         if let Some(old) = old {
-            self.files.unpin(old, BARE_BYTES);
+            self.files.unpin(old, EMPTY_RECORD_BYTES);
         }
     }
 
@@ -217,24 +217,24 @@ impl Index {
             needed
         });
         for file in released {
-            files.unpin(file, BARE_BYTES);
+            files.unpin(file, EMPTY_RECORD_BYTES);
         }
     }
 
     /// Whether this fence, mark, tombstone or loss record is the one that counts.
-    pub(crate) fn fence_stands_in(&self, id: LedgerId, file: FileNo) -> bool {
+    pub(crate) fn is_fence_in(&self, id: LedgerId, file: FileNo) -> bool {
         self.ledgers.get(&id).is_some_and(|ledger| ledger.fence == Some(file))
     }
 
-    pub(crate) fn tombstone_stands_in(&self, id: LedgerId, file: FileNo) -> bool {
+    pub(crate) fn is_tombstone_in(&self, id: LedgerId, file: FileNo) -> bool {
         self.deleted.get(&id).is_some_and(|tombstone| tombstone.file == Some(file))
     }
 
-    pub(crate) fn mark_stands_in(&self, id: LedgerId, mark: Mark, file: FileNo) -> bool {
+    pub(crate) fn is_mark_in(&self, id: LedgerId, mark: LimboMark, file: FileNo) -> bool {
         self.ledgers.get(&id).is_some_and(|ledger| ledger.mark == Some((mark, file)))
     }
 
-    pub(crate) fn loss_stands_in(&self, loss: Loss, file: FileNo) -> bool {
+    pub(crate) fn is_loss_in(&self, loss: Loss, file: FileNo) -> bool {
         self.losses.get(&loss) == Some(&file)
     }
 
@@ -252,16 +252,16 @@ impl Index {
     }
 
     /// Ledgers that may have lost something and are not repaired.
-    pub(crate) fn suspects(&self) -> impl Iterator<Item = (LedgerId, Mark)> {
+    pub(crate) fn suspects(&self) -> impl Iterator<Item = (LedgerId, LimboMark)> {
         let mark = |ledger: &Ledger| ledger.mark.map(|(mark, _)| mark).filter(|mark| !mark.repaired);
         self.ledgers.iter().filter_map(move |(id, ledger)| Some((*id, mark(ledger)?)))
     }
 
     /// The entries that have bytes in this part of a file.
-    pub(crate) fn standing_in(&self, file: FileNo, from: u64, end: u64) -> Vec<(LedgerId, EntryRange)> {
+    pub(crate) fn entries_within(&self, file: FileNo, from: u64, end: u64) -> Vec<(LedgerId, EntryRange)> {
         let of = |(id, ledger): (&LedgerId, &Ledger)| {
             let id = *id;
-            ledger.runs.standing_in(file, from, end).map(move |range| (id, range)).collect::<Vec<_>>()
+            ledger.runs.entries_within(file, from, end).map(move |range| (id, range)).collect::<Vec<_>>()
         };
         self.ledgers.iter().flat_map(of).collect()
     }

@@ -16,9 +16,9 @@
 //! **Not here**  Repairing (`ledger`), deciding that a start may have lost something (the node: cookie and incarnation).
 
 use super::index::Index;
-use super::pending::{Appending, Waiting};
+use super::pending::{AppendOp, Waiter};
 use super::{Bookie, Fx, respond};
-use crate::layout::{self, Loss, LostRange, Mark};
+use crate::layout::{self, LimboMark, Loss, LostRange};
 use crate::options::BookieStart;
 use base::{LedgerId, NodeId, RequestId};
 use std::collections::BTreeSet;
@@ -50,12 +50,12 @@ impl LimboState {
     }
 
     /// The extent of some loss is not known: everything is in limbo.
-    pub(super) fn is_whole(&self) -> bool {
+    pub(super) fn is_global(&self) -> bool {
         !self.unmeasured.is_empty()
     }
 
     /// Something is to be written as soon as possible.
-    pub(super) fn is_due(&self) -> bool {
+    pub(super) fn needs_write(&self) -> bool {
         matches!(self.unrecorded, Some((_, false)))
     }
 }
@@ -69,64 +69,66 @@ impl Bookie {
 
     /// Whether "no such ledger" or "no such entry" could be a lie (Bookie I3).
     pub(super) fn may_have_lost(&self, ledger: LedgerId) -> bool {
-        self.limbo.is_whole() || self.index.mark(ledger).is_some_and(|mark| !mark.repaired)
+        self.limbo.is_global() || self.index.mark(ledger).is_some_and(|mark| !mark.repaired)
     }
 
     /// Writes down that the whole disk is in doubt, before anything else is written.
     pub(super) fn record_start(&mut self, fx: &mut Fx) {
-        if let Some((loss, on_its_way @ false)) = &mut self.limbo.unrecorded {
-            *on_its_way = true;
+        if let Some((loss, in_flight @ false)) = &mut self.limbo.unrecorded {
+            *in_flight = true;
             let loss = *loss;
-            self.append(Appending::Loss { loss }, layout::loss_record(loss), None, fx);
+            self.append(AppendOp::Loss { loss }, layout::loss_record(loss), None, fx);
         }
     }
 
     /// After a loss: marks every ledger that existed before it. `known` are those of the metadata, as listed after this
     /// process started; one that is neither listed nor on this disk was created later or is deleted.
     pub(super) fn measure_losses(&mut self, known: &BTreeSet<LedgerId>, fx: &mut Fx) {
-        if self.limbo.measuring || !self.limbo.is_whole() {
+        if self.limbo.measuring || !self.limbo.is_global() {
             return;
         }
         self.limbo.measuring = true;
         let on_disk: BTreeSet<LedgerId> = self.index.ledgers().map(|(id, _)| id).collect();
         let before = self.index.ledgers().filter_map(|(_, ledger)| ledger.mark).map(|(mark, _)| mark.loss).max();
-        let mark = Mark { loss: before.unwrap_or(0) + 1, repaired: false }; // I2
+        let mark = LimboMark { loss: before.unwrap_or(0) + 1, repaired: false }; // I2
         for &ledger in on_disk.union(known) {
-            self.append(Appending::Mark { ledger, mark }, layout::mark_record(ledger, mark), None, fx);
+            self.append(AppendOp::Mark { ledger, mark }, layout::mark_record(ledger, mark), None, fx);
         }
         for loss in self.limbo.unmeasured.clone() {
             let loss = Loss { measured: true, ..loss };
-            self.append(Appending::Loss { loss }, layout::loss_record(loss), None, fx); // I1: behind all marks.
+            self.append(AppendOp::Loss { loss }, layout::loss_record(loss), None, fx); // I1: behind all marks.
         }
     }
 
     /// A loss record is durable, and with it everything that was appended before.
-    pub(super) fn loss_recorded(&mut self, loss: Loss) {
+    pub(super) fn on_loss_durable(&mut self, loss: Loss) {
         let open = Loss { measured: false, ..loss };
         if loss.measured {
             self.limbo.unmeasured.retain(|other| *other != open);
-            self.limbo.measuring = self.limbo.is_whole();
+            self.limbo.measuring = self.limbo.is_global();
         } else if self.limbo.unrecorded.is_some_and(|(unrecorded, _)| unrecorded == loss) {
             self.limbo.unrecorded = None;
         }
     }
 
     /// The ledger has its entries back that it lacked at this loss.
-    pub(super) fn repaired(&mut self, to: NodeId, id: RequestId, ledger: LedgerId, loss: u32, fx: &mut Fx) {
-        let room = self.pending.bytes() <= 2 * self.options.pending_bytes_max;
+    pub(super) fn handle_repaired(&mut self, to: NodeId, id: RequestId, ledger: LedgerId, loss: u32, fx: &mut Fx) {
+        let has_capacity = self.pending.bytes() <= 2 * self.options.pending_bytes_max;
         match self.index.mark(ledger).filter(|mark| !mark.repaired) {
             // I2: what was lost since is not made good. Nor is what was found damaged since.
-            Some(mark) if mark.loss == loss && room && !self.limbo.is_whole() && !self.damaged.touches(ledger) => {
-                let mark = Mark { repaired: true, ..mark };
-                let waiting = Waiting::Repaired { to, id, ledger };
-                self.append(Appending::Mark { ledger, mark }, layout::mark_record(ledger, mark), Some(waiting), fx);
+            Some(mark)
+                if mark.loss == loss && has_capacity && !self.limbo.is_global() && !self.damaged.has_ledger(ledger) =>
+            {
+                let mark = LimboMark { repaired: true, ..mark };
+                let waiting = Waiter::Repaired { to, id, ledger };
+                self.append(AppendOp::Mark { ledger, mark }, layout::mark_record(ledger, mark), Some(waiting), fx);
             }
-            Some(_) | None => self.answer_repaired(to, id, ledger, fx),
+            Some(_) | None => self.respond_repaired(to, id, ledger, fx),
         }
     }
 
-    pub(super) fn answer_repaired(&self, to: NodeId, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
-        let lifted = !self.may_have_lost(ledger) && !self.damaged.touches(ledger);
+    pub(super) fn respond_repaired(&self, to: NodeId, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
+        let lifted = !self.may_have_lost(ledger) && !self.damaged.has_ledger(ledger);
         respond(to, BookieResponse::Repaired { id, ledger, lifted }, fx);
     }
 }

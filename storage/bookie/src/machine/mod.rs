@@ -23,7 +23,6 @@
 
 mod cleaner;
 mod damage;
-mod doubts;
 mod files;
 mod id_ranges;
 mod index;
@@ -35,22 +34,23 @@ mod runs;
 mod scrub;
 #[cfg(test)]
 mod tests;
+mod unverified;
 
 use crate::disk::{AppendId, DiskEvent, DiskOp, Placement, Record};
 use crate::layout::{self, RecoveredLog};
 use crate::options::{BookieEffect, BookieOptions, BookieStats};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use cleaner::Cleaner;
-use damage::Damaged;
-use doubts::Doubts;
-pub use doubts::LedgerProof;
+use damage::DamagedEntries;
 use files::file_no;
 use index::Index;
 use limbo::LimboState;
 use orphans::Orphans;
-use pending::{Appending, Pending, ReadQuestion, Waiting};
+use pending::{AppendOp, Pending, ReadParams, Waiter};
 use reads::Reads;
 use scrub::Scrubber;
+pub use unverified::LedgerExistence;
+use unverified::UnverifiedLedgers;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome};
 
 type Fx = Effects<BookieEffect>;
@@ -66,9 +66,9 @@ pub struct Bookie {
     cleaner: Cleaner,
     scrubber: Scrubber,
     limbo: LimboState,
-    damaged: Damaged,
+    damaged: DamagedEntries,
     orphans: Orphans,
-    doubts: Doubts,
+    unverified: UnverifiedLedgers,
     read_only: bool,
     stats: BookieStats,
 }
@@ -100,16 +100,16 @@ impl Bookie {
             reads: Reads::default(),
             pending: Pending::default(),
             limbo: LimboState::open(options.start, &log.lost, &index),
-            damaged: Damaged::default(),
+            damaged: DamagedEntries::default(),
             orphans: Orphans::default(),
-            doubts: Doubts::default(),
+            unverified: UnverifiedLedgers::default(),
             read_only: false,
             options,
             index,
             stats,
         };
         for report in &log.damage {
-            bookie.note_damage(file_no(report.file), report.offset, report.offset + 1);
+            bookie.record_damage(file_no(report.file), report.offset, report.offset + 1);
         }
         bookie
     }
@@ -122,26 +122,26 @@ impl Bookie {
                 self.add(from, Add { id, ledger, entry, lac, recovery, data }, fx);
             }
             BookieRequest::Read { id, ledger, from: entry, entries_max, bytes_max, fence } => {
-                let question = ReadQuestion { id, ledger, from: entry, entries_max, bytes_max };
+                let params = ReadParams { id, ledger, from: entry, entries_max, bytes_max };
                 if fence {
-                    self.fence(ledger, Waiting::Read { to: from, question }, fx);
+                    self.fence(ledger, Waiter::Read { to: from, params }, fx);
                 } else {
-                    self.read(from, question, 0, fx);
+                    self.read(from, params, 0, fx);
                 }
             }
             BookieRequest::ReadLac { id, ledger, fence } => {
                 if fence {
-                    self.fence(ledger, Waiting::Lac { to: from, id, ledger }, fx);
+                    self.fence(ledger, Waiter::Lac { to: from, id, ledger }, fx);
                 } else {
-                    self.answer_lac(from, id, ledger, fx);
+                    self.respond_lac(from, id, ledger, fx);
                 }
             }
             BookieRequest::Delete { id, ledger } => {
-                self.delete(ledger, Some(Waiting::Delete { to: from, id, ledger }), fx);
+                self.delete(ledger, Some(Waiter::Delete { to: from, id, ledger }), fx);
             }
-            BookieRequest::Repaired { id, ledger, loss } => self.repaired(from, id, ledger, loss, fx),
-            BookieRequest::Limbo { id, after } => self.answer_limbo(from, id, after, fx),
-            BookieRequest::Missing { id, ledger, range } => self.answer_missing(from, id, ledger, range, fx),
+            BookieRequest::Repaired { id, ledger, loss } => self.handle_repaired(from, id, ledger, loss, fx),
+            BookieRequest::Limbo { id, after } => self.respond_limbo(from, id, after, fx),
+            BookieRequest::Missing { id, ledger, range } => self.respond_missing(from, id, ledger, range, fx),
         }
         self.release_files(fx);
     }
@@ -151,7 +151,7 @@ impl Bookie {
         match event {
             DiskEvent::Appended { done } => {
                 for (id, placement) in done {
-                    self.appended(now, id, placement, fx);
+                    self.on_appended(now, id, placement, fx);
                 }
             }
             DiskEvent::Read { id, outcome } => {
@@ -163,17 +163,17 @@ impl Bookie {
                     self.read_done(id, outcome, fx);
                 }
             }
-            DiskEvent::Space { free_bytes, total_bytes } => self.note_space(free_bytes, total_bytes),
+            DiskEvent::Space { free_bytes, total_bytes } => self.update_space(free_bytes, total_bytes),
         }
         self.release_files(fx);
     }
 
     /// When [`Bookie::on_deadline`] wants to be called.
     pub fn next_deadline(&self) -> Option<Mono> {
-        let start = self.limbo.is_due().then_some(Mono::default());
-        let waiting = earliest(start, self.orphans.next_deadline());
-        let waiting = earliest(waiting, self.scrubber.next_deadline(&self.options));
-        earliest(waiting, self.cleaner.next_deadline(&self.index.files))
+        let start = self.limbo.needs_write().then_some(Mono::default());
+        let waiter = earliest(start, self.orphans.next_deadline());
+        let waiter = earliest(waiter, self.scrubber.next_deadline(&self.options));
+        earliest(waiter, self.cleaner.next_deadline(&self.index.files))
     }
 
     /// Does what is due: the record of the start, orphans, the next steps of the cleaner and the scrubber.
@@ -202,8 +202,8 @@ impl Bookie {
             live_bytes,
             files: self.index.files.len() as u64,
             ledgers: self.index.ledger_count() as u64,
-            limbo_ledgers: self.lacking().len() as u64,
-            limbo: self.limbo.is_whole(),
+            limbo_ledgers: self.incomplete_ledgers().len() as u64,
+            limbo: self.limbo.is_global(),
             index_points: self.index.points() as u64,
             read_only: self.read_only,
             pending_appends: self.pending.len() as u64,
@@ -215,9 +215,9 @@ impl Bookie {
 
     fn add(&mut self, to: NodeId, add: Add, fx: &mut Fx) {
         let (id, ledger, entry) = (add.id, add.ledger, add.entry);
-        let answer = |outcome| BookieResponse::Added { id, ledger, entry, outcome };
-        if self.doubts.contains(ledger) {
-            return self.doubt(to, add, fx); // I7
+        let response = |outcome| BookieResponse::Added { id, ledger, entry, outcome };
+        if self.unverified.contains(ledger) {
+            return self.defer_add(to, add, fx); // I7
         }
         match self.check_add(&add) {
             Err(outcome) => {
@@ -226,12 +226,12 @@ impl Bookie {
                     AddOutcome::Unknown => self.stats.overloaded_total += 1,
                     AddOutcome::Stored | AddOutcome::ReadOnly => (),
                 }
-                respond(to, answer(outcome), fx);
+                respond(to, response(outcome), fx);
             }
             Ok(Some(append)) => {
-                if !self.pending.join(append, Waiting::Add { to, id }) {
+                if !self.pending.join(append, Waiter::Add { to, id }) {
                     self.stats.overloaded_total += 1;
-                    respond(to, answer(AddOutcome::Unknown), fx);
+                    respond(to, response(AddOutcome::Unknown), fx);
                 }
             }
             Ok(None) => {
@@ -239,8 +239,8 @@ impl Bookie {
                 self.stats.entries_added_total += 1;
                 self.stats.bytes_added_total += bytes;
                 let record = layout::entry_record(ledger, entry, add.lac, add.data);
-                let what = Appending::Entry { ledger, entry, lac: add.lac };
-                self.append(what, record, Some(Waiting::Add { to, id }), fx);
+                let op = AppendOp::Entry { ledger, entry, lac: add.lac };
+                self.append(op, record, Some(Waiter::Add { to, id }), fx);
             }
         }
     }
@@ -257,7 +257,7 @@ impl Bookie {
         if fenced && !add.recovery {
             return Err(AddOutcome::Fenced); // I2
         }
-        if self.limbo.is_whole() && !add.recovery {
+        if self.limbo.is_global() && !add.recovery {
             // Until the loss is measured, a ledger known here may be incomplete and an unknown one may have been fenced.
             return Err(if known.is_some() { AddOutcome::Fenced } else { AddOutcome::Unknown });
         }
@@ -275,133 +275,130 @@ impl Bookie {
         let valid = add.entry >= EntryId(0)
             && len <= u64::from(self.options.entry_bytes_max)
             && add.data.head.len() <= usize::from(u16::MAX);
-        let room = self.pending.bytes() + len <= self.options.pending_bytes_max || self.pending.len() == 0;
-        if !valid || !room {
+        let has_capacity = self.pending.bytes() + len <= self.options.pending_bytes_max || self.pending.len() == 0;
+        if !valid || !has_capacity {
             return Err(AddOutcome::Unknown); // I5
         }
         Ok(None)
     }
 
     /// Makes the ledger fenced, then looks at the waiting question.
-    fn fence(&mut self, ledger: LedgerId, waiting: Waiting, fx: &mut Fx) {
+    fn fence(&mut self, ledger: LedgerId, waiter: Waiter, fx: &mut Fx) {
         let fenced = self.index.get(ledger).is_some_and(|l| l.fence.is_some());
         if fenced || self.index.is_deleted(ledger) {
-            return self.wake(waiting, fx);
+            return self.resume(waiter, fx);
         }
         if let Some(append) = self.pending.fence(ledger) {
-            if !self.pending.join(append, waiting) {
-                self.refuse(waiting, fx);
+            if !self.pending.join(append, waiter) {
+                self.reject_overloaded(waiter, fx);
             }
             return;
         }
         if self.pending.bytes() > 2 * self.options.pending_bytes_max {
-            return self.refuse(waiting, fx);
+            return self.reject_overloaded(waiter, fx);
         }
-        self.append(Appending::Fence { ledger }, layout::fence_record(ledger), Some(waiting), fx);
+        self.append(AppendOp::Fence { ledger }, layout::fence_record(ledger), Some(waiter), fx);
     }
 
-    fn delete(&mut self, ledger: LedgerId, waiting: Option<Waiting>, fx: &mut Fx) {
+    fn delete(&mut self, ledger: LedgerId, waiter: Option<Waiter>, fx: &mut Fx) {
         if let Some(append) = self.pending.delete(ledger) {
-            if let Some(waiting) = waiting
-                && !self.pending.join(append, waiting)
+            if let Some(waiter) = waiter
+                && !self.pending.join(append, waiter)
             {
-                self.refuse(waiting, fx);
+                self.reject_overloaded(waiter, fx);
             }
             return;
         }
         let known = self.index.delete(ledger);
         self.forget_damage(ledger);
         if !known {
-            let unseen = !self.index.is_deleted(ledger) && self.pending.touches(ledger);
+            let unseen = !self.index.is_deleted(ledger) && self.pending.has_ledger(ledger);
             if !unseen {
                 // Deleted before, or never seen: there is nothing to make durable.
                 self.index.forget(ledger);
-                if let Some(waiting) = waiting {
-                    self.wake(waiting, fx);
+                if let Some(waiter) = waiter {
+                    self.resume(waiter, fx);
                 }
                 return;
             }
             self.index.delete_unseen(ledger);
         }
-        self.append(Appending::Delete { ledger }, layout::delete_record(ledger), waiting, fx);
+        self.append(AppendOp::Delete { ledger }, layout::delete_record(ledger), waiter, fx);
     }
 
-    fn append(&mut self, what: Appending, record: Record, waiting: Option<Waiting>, fx: &mut Fx) {
-        let id = self.pending.begin(what, record.len() as u64, waiting);
+    fn append(&mut self, op: AppendOp, record: Record, waiter: Option<Waiter>, fx: &mut Fx) {
+        let id = self.pending.begin(op, record.len() as u64, waiter);
         fx.push(BookieEffect::Disk(DiskOp::Append { id, record }));
     }
 
     /// A record is durable: what it says is true from now on, and whoever waited is answered (I1).
-    fn appended(&mut self, now: Now, id: AppendId, placement: Placement, fx: &mut Fx) {
+    fn on_appended(&mut self, now: Now, id: AppendId, placement: Placement, fx: &mut Fx) {
         let Some(done) = self.pending.finish(id) else {
             return;
         };
-        self.index.files.note_written(placement);
+        self.index.files.record_written(placement);
         let file = file_no(placement.file);
-        match done.what {
-            Appending::Entry { ledger, entry, lac } => {
+        match done.op {
+            AppendOp::Entry { ledger, entry, lac } => {
                 let kept = self.index.apply_entry(ledger, entry, lac, placement);
-                self.healed(ledger, entry);
+                self.clear_damage(ledger, entry);
                 let outcome = if kept { AddOutcome::Stored } else { AddOutcome::Fenced };
-                for waiting in done.waiting() {
-                    match waiting {
-                        Waiting::Add { to, id } => {
+                for waiter in done.waiters() {
+                    match waiter {
+                        Waiter::Add { to, id } => {
                             respond(to, BookieResponse::Added { id, ledger, entry, outcome }, fx);
                         }
-                        Waiting::Delete { .. }
-                        | Waiting::Read { .. }
-                        | Waiting::Lac { .. }
-                        | Waiting::Repaired { .. } => {
-                            self.wake(waiting, fx);
+                        Waiter::Delete { .. } | Waiter::Read { .. } | Waiter::Lac { .. } | Waiter::Repaired { .. } => {
+                            self.resume(waiter, fx);
                         }
                     }
                 }
                 return;
             }
-            Appending::Fence { ledger } => self.index.apply_fence(ledger, file),
-            Appending::Delete { ledger } => self.index.apply_tombstone(ledger, file),
-            Appending::Mark { ledger, mark } => self.index.apply_mark(ledger, mark, file),
-            Appending::Loss { loss } => {
+            AppendOp::Fence { ledger } => self.index.apply_fence(ledger, file),
+            AppendOp::Delete { ledger } => self.index.apply_tombstone(ledger, file),
+            AppendOp::Mark { ledger, mark } => self.index.apply_mark(ledger, mark, file),
+            AppendOp::Loss { loss } => {
                 self.index.apply_loss(loss, file);
-                self.loss_recorded(loss);
+                self.on_loss_durable(loss);
             }
-            Appending::MovedEntry { .. }
-            | Appending::MovedFence { .. }
-            | Appending::MovedTombstone { .. }
-            | Appending::MovedMark { .. }
-            | Appending::MovedLoss { .. } => self.moved(now, done.what, placement),
+            AppendOp::MovedEntry { .. }
+            | AppendOp::MovedFence { .. }
+            | AppendOp::MovedTombstone { .. }
+            | AppendOp::MovedMark { .. }
+            | AppendOp::MovedLoss { .. } => self.on_relocated(now, done.op, placement),
         }
-        for waiting in done.waiting() {
-            self.wake(waiting, fx);
+        for waiter in done.waiters() {
+            self.resume(waiter, fx);
         }
     }
 
     /// What a request waited for has happened.
-    fn wake(&mut self, waiting: Waiting, fx: &mut Fx) {
-        match waiting {
-            Waiting::Add { .. } => unreachable!("Bookie: adds wait only for their own entry"),
-            Waiting::Delete { to, id, ledger } => respond(to, BookieResponse::Deleted { id, ledger }, fx),
-            Waiting::Read { to, question } => self.read(to, question, 0, fx),
-            Waiting::Lac { to, id, ledger } => self.answer_lac(to, id, ledger, fx),
-            Waiting::Repaired { to, id, ledger } => self.answer_repaired(to, id, ledger, fx),
+    fn resume(&mut self, waiter: Waiter, fx: &mut Fx) {
+        match waiter {
+            Waiter::Add { .. } => unreachable!("Bookie: adds wait only for their own entry"),
+            Waiter::Delete { to, id, ledger } => respond(to, BookieResponse::Deleted { id, ledger }, fx),
+            Waiter::Read { to, params } => self.read(to, params, 0, fx),
+            Waiter::Lac { to, id, ledger } => self.respond_lac(to, id, ledger, fx),
+            Waiter::Repaired { to, id, ledger } => self.respond_repaired(to, id, ledger, fx),
         }
     }
 
     /// Too much is waiting (I5).
-    fn refuse(&mut self, waiting: Waiting, fx: &mut Fx) {
+    fn reject_overloaded(&mut self, waiter: Waiter, fx: &mut Fx) {
         self.stats.overloaded_total += 1;
-        match waiting {
-            Waiting::Read { to, question } => reads::answer_unknown(to, &question, fx),
-            Waiting::Lac { to, id, ledger } => {
+        match waiter {
+            Waiter::Read { to, params } => reads::respond_unknown(to, &params, fx),
+            Waiter::Lac { to, id, ledger } => {
                 respond(to, BookieResponse::Lac { id, ledger, outcome: LacOutcome::Unknown }, fx);
             }
-            Waiting::Repaired { to, id, ledger } => self.answer_repaired(to, id, ledger, fx),
+            Waiter::Repaired { to, id, ledger } => self.respond_repaired(to, id, ledger, fx),
             // These have no word for it; the asker's timeout says the same.
-            Waiting::Add { .. } | Waiting::Delete { .. } => (),
+            Waiter::Add { .. } | Waiter::Delete { .. } => (),
         }
     }
 
-    fn answer_lac(&mut self, to: NodeId, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
+    fn respond_lac(&mut self, to: NodeId, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
         let outcome = match self.index.get(ledger) {
             Some(known) => LacOutcome::Lac { lac: known.lac, last: known.runs.last() },
             None if self.may_have_lost(ledger) => LacOutcome::Unknown,
@@ -410,7 +407,7 @@ impl Bookie {
         respond(to, BookieResponse::Lac { id, ledger, outcome }, fx);
     }
 
-    fn note_space(&mut self, free_bytes: u64, total_bytes: u64) {
+    fn update_space(&mut self, free_bytes: u64, total_bytes: u64) {
         self.stats.free_bytes = free_bytes;
         self.stats.total_bytes = total_bytes;
         let reserve = self.options.reserve_bytes;

@@ -2,31 +2,31 @@
 //!
 //! **Invariants**
 //! - I1  an entry, a fence or a deletion is on its way at most once; whoever asks again waits with the others.
-//! - I2  at most [`WAITING_MAX`] requests wait in all.
+//! - I2  at most [`WAITERS_MAX`] requests wait in all.
 //! - I3  appends are finished in the order in which they were begun.
 
 use super::files::FileNo;
 use crate::disk::AppendId;
-use crate::layout::{Loss, Mark};
+use crate::layout::{LimboMark, Loss};
 use base::{EntryId, FixedMap, LedgerId, NodeId, RequestId};
 use std::collections::VecDeque;
 
 /// Requests that may wait for appends, over all appends.
-pub(crate) const WAITING_MAX: usize = 65_536;
+pub(crate) const WAITERS_MAX: usize = 65_536;
 
 /// A request that will be answered, or looked at again, when an append is durable.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Waiting {
+pub(crate) enum Waiter {
     Add { to: NodeId, id: RequestId },
     Delete { to: NodeId, id: RequestId, ledger: LedgerId },
-    Read { to: NodeId, question: ReadQuestion },
+    Read { to: NodeId, params: ReadParams },
     Lac { to: NodeId, id: RequestId, ledger: LedgerId },
     Repaired { to: NodeId, id: RequestId, ledger: LedgerId },
 }
 
 /// A read without its fence.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ReadQuestion {
+pub(crate) struct ReadParams {
     pub(crate) id: RequestId,
     pub(crate) ledger: LedgerId,
     pub(crate) from: EntryId,
@@ -36,7 +36,7 @@ pub(crate) struct ReadQuestion {
 
 /// What an append will have done once it is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Appending {
+pub(crate) enum AppendOp {
     Entry {
         ledger: LedgerId,
         entry: EntryId,
@@ -50,7 +50,7 @@ pub(crate) enum Appending {
     },
     Mark {
         ledger: LedgerId,
-        mark: Mark,
+        mark: LimboMark,
     },
     Loss {
         loss: Loss,
@@ -70,7 +70,7 @@ pub(crate) enum Appending {
     },
     MovedMark {
         ledger: LedgerId,
-        mark: Mark,
+        mark: LimboMark,
         from: FileNo,
     },
     MovedLoss {
@@ -79,24 +79,24 @@ pub(crate) enum Appending {
 }
 
 #[derive(Debug)]
-struct OnItsWay {
-    what: Appending,
+struct InFlightAppend {
+    op: AppendOp,
     bytes: u64,
     /// Almost always there is exactly one; the list behind it costs nothing while it is empty.
-    first: Option<Waiting>,
-    more: Vec<Waiting>,
+    first: Option<Waiter>,
+    more: Vec<Waiter>,
 }
 
 /// A finished append.
 #[derive(Debug)]
-pub(crate) struct Done {
-    pub(crate) what: Appending,
-    first: Option<Waiting>,
-    more: Vec<Waiting>,
+pub(crate) struct FinishedAppend {
+    pub(crate) op: AppendOp,
+    first: Option<Waiter>,
+    more: Vec<Waiter>,
 }
 
-impl Done {
-    pub(crate) fn waiting(self) -> impl Iterator<Item = Waiting> {
+impl FinishedAppend {
+    pub(crate) fn waiters(self) -> impl Iterator<Item = Waiter> {
         self.first.into_iter().chain(self.more)
     }
 }
@@ -104,62 +104,62 @@ impl Done {
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
     /// Those up to `last_id`, oldest first: the device answers in this order.
-    appends: VecDeque<OnItsWay>,
+    appends: VecDeque<InFlightAppend>,
     /// By ledger, in the order of their entries, in which they nearly always come and go.
     entries: FixedMap<LedgerId, VecDeque<(EntryId, AppendId)>>,
     fences: FixedMap<LedgerId, AppendId>,
     deletes: FixedMap<LedgerId, AppendId>,
     last_id: u64,
     bytes: u64,
-    waiting: usize,
+    waiter_count: usize,
 }
 
 impl Pending {
     /// Registers an append; the caller hands it to the disk under the id given.
-    pub(crate) fn begin(&mut self, what: Appending, bytes: u64, waiting: Option<Waiting>) -> AppendId {
+    pub(crate) fn begin(&mut self, op: AppendOp, bytes: u64, waiter: Option<Waiter>) -> AppendId {
         self.last_id += 1;
         let id = AppendId(self.last_id);
-        let twin = match what {
-            Appending::Entry { ledger, entry, .. } => {
+        let duplicate = match op {
+            AppendOp::Entry { ledger, entry, .. } => {
                 let entries = self.entries.entry(ledger).or_default();
-                place_of(entries, entry).map_err(|at| entries.insert(at, (entry, id))).ok().map(|at| entries[at].1)
+                search(entries, entry).map_err(|at| entries.insert(at, (entry, id))).ok().map(|at| entries[at].1)
             }
-            Appending::Fence { ledger } => self.fences.insert(ledger, id),
-            Appending::Delete { ledger } => self.deletes.insert(ledger, id),
-            Appending::Mark { .. }
-            | Appending::Loss { .. }
-            | Appending::MovedEntry { .. }
-            | Appending::MovedFence { .. }
-            | Appending::MovedTombstone { .. }
-            | Appending::MovedMark { .. }
-            | Appending::MovedLoss { .. } => None,
+            AppendOp::Fence { ledger } => self.fences.insert(ledger, id),
+            AppendOp::Delete { ledger } => self.deletes.insert(ledger, id),
+            AppendOp::Mark { .. }
+            | AppendOp::Loss { .. }
+            | AppendOp::MovedEntry { .. }
+            | AppendOp::MovedFence { .. }
+            | AppendOp::MovedTombstone { .. }
+            | AppendOp::MovedMark { .. }
+            | AppendOp::MovedLoss { .. } => None,
         };
-        assert!(twin.is_none(), "Pending I1: {what:?} is on its way once");
+        assert!(duplicate.is_none(), "Pending I1: {op:?} is on its way once");
         self.bytes += bytes;
-        self.waiting += usize::from(waiting.is_some());
-        self.appends.push_back(OnItsWay { what, bytes, first: waiting, more: Vec::new() });
+        self.waiter_count += usize::from(waiter.is_some());
+        self.appends.push_back(InFlightAppend { op, bytes, first: waiter, more: Vec::new() });
         id
     }
 
     /// Lets a request wait for an append that is on its way; false when too many wait (I2).
-    pub(crate) fn join(&mut self, id: AppendId, waiting: Waiting) -> bool {
-        let index = self.index_of(id).filter(|_| self.waiting < WAITING_MAX);
+    pub(crate) fn join(&mut self, id: AppendId, waiter: Waiter) -> bool {
+        let index = self.index_of(id).filter(|_| self.waiter_count < WAITERS_MAX);
         let Some(append) = index.and_then(|index| self.appends.get_mut(index)) else {
             return false;
         };
-        append.more.push(waiting);
-        self.waiting += 1;
+        append.more.push(waiter);
+        self.waiter_count += 1;
         true
     }
 
     /// The append is durable. `None` for an id that is not on its way.
-    pub(crate) fn finish(&mut self, id: AppendId) -> Option<Done> {
+    pub(crate) fn finish(&mut self, id: AppendId) -> Option<FinishedAppend> {
         assert!(self.index_of(id)? == 0, "Pending I3: {id:?} is the oldest append");
-        let OnItsWay { what, bytes, first, more } = self.appends.pop_front()?;
-        match what {
-            Appending::Entry { ledger, entry, .. } => {
+        let InFlightAppend { op, bytes, first, more } = self.appends.pop_front()?;
+        match op {
+            AppendOp::Entry { ledger, entry, .. } => {
                 if let Some(entries) = self.entries.get_mut(&ledger)
-                    && let Ok(at) = place_of(entries, entry)
+                    && let Ok(at) = search(entries, entry)
                 {
                     entries.remove(at);
                     if entries.is_empty() {
@@ -167,28 +167,28 @@ impl Pending {
                     }
                 }
             }
-            Appending::Fence { ledger } => {
+            AppendOp::Fence { ledger } => {
                 self.fences.remove(&ledger);
             }
-            Appending::Delete { ledger } => {
+            AppendOp::Delete { ledger } => {
                 self.deletes.remove(&ledger);
             }
-            Appending::Mark { .. }
-            | Appending::Loss { .. }
-            | Appending::MovedEntry { .. }
-            | Appending::MovedFence { .. }
-            | Appending::MovedTombstone { .. }
-            | Appending::MovedMark { .. }
-            | Appending::MovedLoss { .. } => (),
+            AppendOp::Mark { .. }
+            | AppendOp::Loss { .. }
+            | AppendOp::MovedEntry { .. }
+            | AppendOp::MovedFence { .. }
+            | AppendOp::MovedTombstone { .. }
+            | AppendOp::MovedMark { .. }
+            | AppendOp::MovedLoss { .. } => (),
         }
         self.bytes -= bytes;
-        self.waiting -= usize::from(first.is_some()) + more.len();
-        Some(Done { what, first, more })
+        self.waiter_count -= usize::from(first.is_some()) + more.len();
+        Some(FinishedAppend { op, first, more })
     }
 
     pub(crate) fn entry(&self, ledger: LedgerId, entry: EntryId) -> Option<AppendId> {
         let entries = self.entries.get(&ledger)?;
-        place_of(entries, entry).ok().map(|at| entries[at].1)
+        search(entries, entry).ok().map(|at| entries[at].1)
     }
 
     fn index_of(&self, id: AppendId) -> Option<usize> {
@@ -205,7 +205,7 @@ impl Pending {
     }
 
     /// Whether entries or a fence of the ledger are on their way.
-    pub(crate) fn touches(&self, ledger: LedgerId) -> bool {
+    pub(crate) fn has_ledger(&self, ledger: LedgerId) -> bool {
         self.entries.contains_key(&ledger) || self.fences.contains_key(&ledger)
     }
 
@@ -219,7 +219,7 @@ impl Pending {
 }
 
 /// Where an entry stands, or would.
-fn place_of(entries: &VecDeque<(EntryId, AppendId)>, entry: EntryId) -> Result<usize, usize> {
+fn search(entries: &VecDeque<(EntryId, AppendId)>, entry: EntryId) -> Result<usize, usize> {
     match (entries.front(), entries.back()) {
         (Some((first, _)), _) if *first == entry => Ok(0),
         (_, Some((last, _))) if *last < entry => Err(entries.len()),

@@ -11,11 +11,11 @@
 //! - I4  only verified entries leave: checksum, ledger and entry match.
 
 use super::files::{FileNo, file_id};
-use super::pending::{ReadQuestion, Waiting};
+use super::pending::{ReadParams, Waiter};
 use super::runs::Run;
 use super::{Bookie, Fx, respond};
 use crate::disk::{DiskOp, DiskReadError, ReadId, Selection};
-use crate::layout::{self, DamageReport, RECORD_HEADER_BYTES, Walk};
+use crate::layout::{self, DamageReport, RECORD_HEADER_BYTES, RecordScanner};
 use crate::options::{BookieEffect, Damage};
 use base::{EntryId, FixedMap, NodeId};
 use bytes::Bytes;
@@ -47,16 +47,16 @@ impl Span {
 }
 
 #[derive(Debug)]
-struct OnItsWay {
+struct InFlightRead {
     to: NodeId,
-    question: ReadQuestion,
+    params: ReadParams,
     span: Span,
     attempt: u32,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Reads {
-    open: FixedMap<ReadId, OnItsWay>,
+    in_flight: FixedMap<ReadId, InFlightRead>,
     bytes: u64,
     last_id: u64,
 }
@@ -68,85 +68,85 @@ impl Reads {
     }
 
     pub(super) fn len(&self) -> usize {
-        self.open.len()
+        self.in_flight.len()
     }
 }
 
 impl Bookie {
     /// Answers a read, now when it is negative, otherwise after the device has read.
-    pub(super) fn read(&mut self, to: NodeId, question: ReadQuestion, attempt: u32, fx: &mut Fx) {
-        let ledger = question.ledger;
+    pub(super) fn read(&mut self, to: NodeId, params: ReadParams, attempt: u32, fx: &mut Fx) {
+        let ledger = params.ledger;
         let known = self.index.get(ledger);
-        if let Some(runs) = known.and_then(|l| l.runs.from(question.from)) {
-            let span = span_of(runs, &question);
-            return self.start_read(OnItsWay { to, question, span, attempt }, fx);
+        if let Some(runs) = known.and_then(|l| l.runs.from(params.from)) {
+            let span = plan_read(runs, &params);
+            return self.start_read(InFlightRead { to, params, span, attempt }, fx);
         }
-        if let Some(append) = self.pending.entry(ledger, question.from) {
+        if let Some(append) = self.pending.entry(ledger, params.from) {
             // On its way to disk: a negative answer would be wrong in a moment (I3).
-            if !self.pending.join(append, Waiting::Read { to, question }) {
+            if !self.pending.join(append, Waiter::Read { to, params }) {
                 self.stats.overloaded_total += 1;
-                answer_unknown(to, &question, fx);
+                respond_unknown(to, &params, fx);
             }
             return;
         }
         let outcome = match known {
             _ if self.may_have_lost(ledger) && !self.index.is_deleted(ledger) => ReadOutcome::Unknown,
             Some(_) => ReadOutcome::NoSuchEntry,
-            None if self.pending.touches(ledger) => ReadOutcome::NoSuchEntry,
+            None if self.pending.has_ledger(ledger) => ReadOutcome::NoSuchEntry,
             None => ReadOutcome::NoSuchLedger,
         };
-        respond(to, BookieResponse::Read { id: question.id, ledger, outcome }, fx);
+        respond(to, BookieResponse::Read { id: params.id, ledger, outcome }, fx);
     }
 
-    fn start_read(&mut self, read: OnItsWay, fx: &mut Fx) {
+    fn start_read(&mut self, read: InFlightRead, fx: &mut Fx) {
         let room = self.options.pending_read_bytes_max.saturating_sub(self.reads.bytes);
         if read.span.response_bytes() > room && self.reads.len() > 0 {
             self.stats.overloaded_total += 1;
-            return answer_unknown(read.to, &read.question, fx);
+            return respond_unknown(read.to, &read.params, fx);
         }
         let id = self.reads.next_id();
         let Span { file, offset, len, only } = read.span.clone();
         fx.push(BookieEffect::Disk(DiskOp::Read { id, file: file_id(file), offset, len, only }));
         self.reads.bytes += read.span.response_bytes();
-        self.reads.open.insert(id, read);
+        self.reads.in_flight.insert(id, read);
     }
 
     /// The device has read, or could not.
     pub(super) fn read_done(&mut self, id: ReadId, outcome: Result<Bytes, DiskReadError>, fx: &mut Fx) {
-        let Some(OnItsWay { to, question, span, attempt }) = self.reads.open.remove(&id) else {
+        let Some(InFlightRead { to, params, span, attempt }) = self.reads.in_flight.remove(&id) else {
             return;
         };
         self.reads.bytes -= span.response_bytes();
         let block = outcome.unwrap_or_default();
         let block_bytes = block.len();
-        let walk = Walk::new(block, span.offset);
-        let mut found = layout::collect(walk, question.ledger, question.from, question.entries_max, question.bytes_max);
+        let walk = RecordScanner::new(block, span.offset);
+        let mut found = layout::collect(walk, params.ledger, params.from, params.entries_max, params.bytes_max);
         if !found.entries.is_empty() {
             // I4: `collect` gives out only what is verified.
             self.stats.entries_read_total += found.entries.len() as u64;
             self.stats.bytes_read_total += found.entries.iter().map(|e| e.data.len() as u64).sum::<u64>();
             release_if_mostly_unused(&mut found.entries, block_bytes);
             let outcome = ReadOutcome::Entries(found.entries);
-            return respond(to, BookieResponse::Read { id: question.id, ledger: question.ledger, outcome }, fx);
+            return respond(to, BookieResponse::Read { id: params.id, ledger: params.ledger, outcome }, fx);
         }
-        let runs = self.index.get(question.ledger).and_then(|l| l.runs.from(question.from));
-        let is_unmoved = runs.is_some_and(|runs| span_of(runs, &question) == span);
+        let runs = self.index.get(params.ledger).and_then(|l| l.runs.from(params.from));
+        let is_unmoved = runs.is_some_and(|runs| plan_read(runs, &params) == span);
         if !is_unmoved && attempt < ATTEMPTS_MAX {
-            return self.read(to, question, attempt + 1, fx);
+            return self.read(to, params, attempt + 1, fx);
         }
         self.stats.damaged_reads_total += 1;
-        if is_unmoved && self.damaged.note(question.ledger, question.from) {
+        if is_unmoved && self.damaged.insert(params.ledger, params.from) {
             let (file, offset) = (file_id(span.file), span.offset);
-            let report = DamageReport { file, offset, what: "an entry cannot be read" };
-            fx.push(BookieEffect::Damaged(Damage { report, entry: Some((question.ledger, question.from)) }));
+            let report = DamageReport { file, offset, reason: "an entry cannot be read" };
+            fx.push(BookieEffect::Damaged(Damage { report, entry: Some((params.ledger, params.from)) }));
         }
-        answer_unknown(to, &question, fx); // I3: it is indexed, so it once was here.
+        respond_unknown(to, &params, fx); // I3: it is indexed, so it once was here.
     }
 }
 
 /// Neither yes nor no.
-pub(super) fn answer_unknown(to: NodeId, question: &ReadQuestion, fx: &mut Fx) {
-    let ReadQuestion { id, ledger, .. } = *question;
+pub(super) fn respond_unknown(to: NodeId, params: &ReadParams, fx: &mut Fx) {
+    let ReadParams { id, ledger, .. } = *params;
     respond(to, BookieResponse::Read { id, ledger, outcome: ReadOutcome::Unknown }, fx);
 }
 
@@ -169,24 +169,24 @@ fn release_if_mostly_unused(entries: &mut [StoredEntry], buffer_bytes: usize) {
 }
 
 /// What to read: the first run, and those behind it while they bring what was asked for.
-fn span_of(runs: &[Run], question: &ReadQuestion) -> Span {
+fn plan_read(runs: &[Run], params: &ReadParams) -> Span {
     let Some(first) = runs.first() else {
         unreachable!("Bookie: a read is planned over at least one run");
     };
     let offset = u64::from(first.offset);
     let length = |runs: &[Run]| runs.iter().map(Run::end_offset).max().unwrap_or(offset) - offset;
-    let near = wanted(runs, question, |_, run| run.end_offset().saturating_sub(offset) <= READ_BYTES_MAX);
+    let near = runs_to_read(runs, params, |_, run| run.end_offset().saturating_sub(offset) <= READ_BYTES_MAX);
     let own_bytes: u64 = near.iter().map(|run| u64::from(run.bytes)).sum();
     let is_dense = length(near) > LONG_READ_BYTES && own_bytes * 2 >= length(near);
     let mut spans = u64::from(first.span);
-    let scattered = wanted(runs, question, |count, run| {
+    let scattered = runs_to_read(runs, params, |count, run| {
         spans += u64::from(run.span);
         !is_dense && count < SELECTED_RUNS_MAX && spans <= READ_BYTES_MAX
     });
     let only = (scattered.len() > 1).then(|| {
-        let end = EntryId(question.from.0.saturating_add(i64::from(question.entries_max.max(1))));
+        let end = EntryId(params.from.0.saturating_add(i64::from(params.entries_max.max(1))));
         let runs = scattered.iter().map(Run::in_file).collect();
-        Box::new(Selection { ledger: question.ledger, entries: question.from..end, runs })
+        Box::new(Selection { ledger: params.ledger, entries: params.from..end, runs })
     });
     let Ok(len) = u32::try_from(length(if is_dense { near } else { scattered })) else {
         unreachable!("Bookie: a run lies within a file below 4 GiB");
@@ -195,15 +195,15 @@ fn span_of(runs: &[Run], question: &ReadQuestion) -> Span {
 }
 
 /// The first run, and those that follow it in the same file while more is asked for and `fits(count so far, run)`.
-fn wanted<'a>(runs: &'a [Run], question: &ReadQuestion, mut fits: impl FnMut(usize, &Run) -> bool) -> &'a [Run] {
+fn runs_to_read<'a>(runs: &'a [Run], params: &ReadParams, mut fits: impl FnMut(usize, &Run) -> bool) -> &'a [Run] {
     let mut bytes = 0;
     let ends = |(before, pair): (usize, &[Run])| {
         let (first, last, run) = (&runs[0], &pair[0], &pair[1]);
         bytes += u64::from(last.bytes);
         let in_order = run.file == first.file && run.first().0 == last.end() && run.offset >= first.offset;
-        let is_asked =
-            bytes < u64::from(question.bytes_max) && last.end() - question.from.0 < i64::from(question.entries_max);
-        !(in_order && is_asked && fits(before + 1, run))
+        let is_needed =
+            bytes < u64::from(params.bytes_max) && last.end() - params.from.0 < i64::from(params.entries_max);
+        !(in_order && is_needed && fits(before + 1, run))
     };
     runs.windows(2).enumerate().position(ends).map_or(runs, |before| &runs[..=before])
 }

@@ -128,7 +128,7 @@ impl RunList {
     }
 
     /// The parts of this range that are there, in order.
-    pub(crate) fn held(&self, within: EntryRange) -> Vec<EntryRange> {
+    pub(crate) fn present_ranges(&self, within: EntryRange) -> Vec<EntryRange> {
         let first = self.runs.partition_point(|r| r.end() <= within.first.0);
         let inside = self.runs.get(first..).unwrap_or_default().iter().take_while(|r| r.first < within.end.0);
         let part = |r: &Run| EntryRange {
@@ -139,13 +139,13 @@ impl RunList {
     }
 
     /// The runs that have bytes in this part of a file.
-    pub(crate) fn standing_in(&self, file: FileNo, from: u64, end: u64) -> impl Iterator<Item = EntryRange> {
+    pub(crate) fn entries_within(&self, file: FileNo, from: u64, end: u64) -> impl Iterator<Item = EntryRange> {
         let there = move |r: &&Run| r.file == file && u64::from(r.offset) < end && r.end_offset() > from;
         self.runs.iter().filter(there).map(|r| EntryRange { first: r.first(), end: EntryId(r.end()) })
     }
 
     /// Whether the indexed copy of `entry` is the one at this place.
-    pub(crate) fn stands_at(&self, entry: EntryId, file: FileNo, offset: u64) -> bool {
+    pub(crate) fn is_located_at(&self, entry: EntryId, file: FileNo, offset: u64) -> bool {
         let run = self.from(entry).and_then(|rest| rest.first());
         run.is_some_and(|r| r.file == file && (u64::from(r.offset)..r.end_offset()).contains(&offset))
     }

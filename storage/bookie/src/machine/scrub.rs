@@ -25,7 +25,7 @@ use std::time::Duration;
 /// What is read at a time, unless one group is longer.
 const BLOCK_BYTES: u32 = 256 << 10;
 /// Rest before the first block and between passes.
-const REST: Duration = Duration::from_secs(600);
+const PASS_DELAY: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Default)]
 pub(super) struct Scrubber {
@@ -34,9 +34,9 @@ pub(super) struct Scrubber {
     /// Where the next group begins.
     at: u64,
     /// Bytes that the next group needs, if more than a block.
-    need: u32,
+    needed_bytes: u32,
     /// Nothing readable since the last report: the same damage is not reported again (I3).
-    lost: bool,
+    in_damage: bool,
     read: Option<ReadId>,
     /// Not before this; `None` before the first call.
     next_at: Option<Mono>,
@@ -60,7 +60,7 @@ impl Scrubber {
     }
 
     fn next_file(&mut self) {
-        (self.file, self.at, self.need, self.lost) = (self.file.saturating_add(1), 0, 0, false);
+        (self.file, self.at, self.needed_bytes, self.in_damage) = (self.file.saturating_add(1), 0, 0, false);
     }
 }
 
@@ -70,12 +70,12 @@ impl Bookie {
         let due = self.scrubber.next_deadline(&self.options).is_some_and(|at| at <= now.mono);
         let (true, Some(pass)) = (due, self.options.scrub_pass) else { return };
         if self.scrubber.next_at.is_none() {
-            self.scrubber.next_at = Some(now.mono + REST.min(pass));
+            self.scrubber.next_at = Some(now.mono + PASS_DELAY.min(pass));
             return;
         }
         let Some((file, used)) = self.index.files.sealed_from(self.scrubber.file) else {
             self.stats.scrub_passes_total += u64::from(self.scrubber.file > 0);
-            self.scrubber = Scrubber { next_at: Some(now.mono + REST.min(pass)), ..Scrubber::default() };
+            self.scrubber = Scrubber { next_at: Some(now.mono + PASS_DELAY.min(pass)), ..Scrubber::default() };
             return;
         };
         if file != self.scrubber.file {
@@ -86,7 +86,7 @@ impl Bookie {
             self.scrubber.next_file();
             return self.scrub(now, fx);
         }
-        let (id, len) = (self.reads.next_id(), BLOCK_BYTES.max(self.scrubber.need));
+        let (id, len) = (self.reads.next_id(), BLOCK_BYTES.max(self.scrubber.needed_bytes));
         let cost = u64::from(len).min(used - self.scrubber.at);
         self.scrubber.read = Some(id);
         self.scrubber.next_at = Some(now.mono + Scrubber::pause(pass, &self.index.files, cost)); // I1
@@ -107,10 +107,11 @@ impl Bookie {
             return self.scrubber.next_file(); // Given back meanwhile.
         };
         let Some(block) = outcome.ok().filter(|block| !block.is_empty()) else {
-            self.report(None, base, "a block cannot be read", fx);
-            self.note_damage(file, base, base + u64::from(BLOCK_BYTES.max(self.scrubber.need)));
-            self.scrubber.at = (base + u64::from(BLOCK_BYTES.max(self.scrubber.need))).next_multiple_of(GROUP_ALIGN);
-            self.scrubber.need = 0;
+            self.report_scrub_damage(None, base, "a block cannot be read", fx);
+            self.record_damage(file, base, base + u64::from(BLOCK_BYTES.max(self.scrubber.needed_bytes)));
+            self.scrubber.at =
+                (base + u64::from(BLOCK_BYTES.max(self.scrubber.needed_bytes))).next_multiple_of(GROUP_ALIGN);
+            self.scrubber.needed_bytes = 0;
             return;
         };
         self.stats.scrubbed_bytes_total += block.len() as u64;
@@ -122,48 +123,48 @@ impl Bookie {
             }
             match check_group(file_id(file), offset, &raw) {
                 GroupCheck::Group { footprint, damaged } => {
-                    self.scrubber.lost = false;
-                    for (view, place) in damaged {
-                        self.report(Some(view), place, "an entry is not what was written", fx);
-                        self.scrubber.lost = false;
+                    self.scrubber.in_damage = false;
+                    for (view, record_offset) in damaged {
+                        self.report_scrub_damage(Some(view), record_offset, "an entry is not what was written", fx);
+                        self.scrubber.in_damage = false;
                     }
                     at += usize::try_from(footprint).unwrap_or(usize::MAX);
                 }
-                GroupCheck::Longer { footprint } => {
+                GroupCheck::Incomplete { footprint } => {
                     let Ok(need) = u32::try_from(footprint) else { return self.scrubber.next_file() };
-                    let again = at == 0 && self.scrubber.need >= need; // The file is shorter than its group.
+                    let again = at == 0 && self.scrubber.needed_bytes >= need; // The file is shorter than its group.
                     if again {
-                        self.report(None, offset, "a group is cut short", fx);
-                        self.note_damage(file, offset, u64::MAX);
+                        self.report_scrub_damage(None, offset, "a group is cut short", fx);
+                        self.record_damage(file, offset, u64::MAX);
                         return self.scrubber.next_file();
                     }
-                    (self.scrubber.at, self.scrubber.need) = (offset, need);
+                    (self.scrubber.at, self.scrubber.needed_bytes) = (offset, need);
                     return;
                 }
                 GroupCheck::Unreadable => {
-                    self.report(None, offset, "a group cannot be read", fx);
-                    self.note_damage(file, offset, offset + GROUP_ALIGN);
+                    self.report_scrub_damage(None, offset, "a group cannot be read", fx);
+                    self.record_damage(file, offset, offset + GROUP_ALIGN);
                     at += usize::try_from(GROUP_ALIGN).unwrap_or(usize::MAX);
                 }
             }
         }
-        (self.scrubber.at, self.scrubber.need) = (base + at as u64, 0);
+        (self.scrubber.at, self.scrubber.needed_bytes) = (base + at as u64, 0);
     }
 
     /// I3: `record` is what is damaged, `None` when nobody can tell.
-    fn report(&mut self, record: Option<RecordView>, offset: u64, what: &'static str, fx: &mut Fx) {
+    fn report_scrub_damage(&mut self, record: Option<RecordView>, offset: u64, reason: &'static str, fx: &mut Fx) {
         let file = self.scrubber.file;
         let entry = record.filter(RecordView::is_entry).map(|view| (view.ledger, view.entry));
-        let wanted = |ledger, entry| self.index.get(ledger).is_some_and(|l| l.runs.stands_at(entry, file, offset));
-        if self.scrubber.lost || entry.is_some_and(|(ledger, entry)| !wanted(ledger, entry)) {
+        let is_live = |ledger, entry| self.index.get(ledger).is_some_and(|l| l.runs.is_located_at(entry, file, offset));
+        if self.scrubber.in_damage || entry.is_some_and(|(ledger, entry)| !is_live(ledger, entry)) {
             return;
         }
         if let Some((ledger, entry)) = entry {
-            self.damaged.note(ledger, entry);
+            self.damaged.insert(ledger, entry);
         }
-        self.scrubber.lost = true;
+        self.scrubber.in_damage = true;
         self.stats.scrub_damage_total += 1;
-        let report = DamageReport { file: file_id(file), offset, what };
+        let report = DamageReport { file: file_id(file), offset, reason };
         fx.push(BookieEffect::Damaged(Damage { report, entry }));
     }
 }

@@ -16,12 +16,12 @@ fn open(fragments: Vec<Fragment>) -> LedgerMetadata {
 }
 
 #[test]
-fn a_bookie_is_wanted_where_it_sits_and_its_turn_comes() {
+fn a_bookie_is_assigned_the_entries_of_its_slot() {
     let replication = ReplicationConfig::new(3, 2, 2).unwrap();
     let fragments = vec![fragment(0, &[1, 2, 3]), fragment(10, &[4, 2, 3])];
     let metadata = LedgerMetadata { replication, ..open(fragments) };
     let wanted =
-        |node, first, end| metadata.is_wanted(NodeId(node), EntryRange { first: EntryId(first), end: EntryId(end) });
+        |node, first, end| metadata.is_assigned(NodeId(node), EntryRange { first: EntryId(first), end: EntryId(end) });
     // Entry 0 is for slots 0 and 1, entry 1 for 1 and 2, entry 2 for 2 and 0.
     assert_eq!([0, 1, 2].map(|entry| wanted(1, entry, entry + 1)), [true, false, true]);
     assert!(wanted(1, 1, 3) && wanted(1, 8, 11) && !wanted(1, 10, 20));
@@ -78,10 +78,10 @@ fn an_ensemble_without_entries_is_replaced_rather_than_kept() {
 }
 
 #[test]
-fn as_many_seats_may_be_vacant_as_leave_every_entry_its_ack_quorum() {
-    let of = |seats: &[u64]| {
+fn vacancies_must_leave_every_entry_its_ack_quorum() {
+    let of = |ensemble: &[u64]| {
         let replication = ReplicationConfig::new(3, 3, 2).unwrap();
-        LedgerMetadata { replication, ..open(vec![fragment(0, seats)]) }
+        LedgerMetadata { replication, ..open(vec![fragment(0, ensemble)]) }
     };
     assert_eq!(of(&[0, 1, 2]).check(), Ok(()));
     assert_eq!(of(&[0, 1, 2]).bookies(), nodes(&[1, 2]).into_iter().collect());
@@ -91,7 +91,7 @@ fn as_many_seats_may_be_vacant_as_leave_every_entry_its_ack_quorum() {
 }
 
 #[test]
-fn a_seat_is_vacated_for_a_run_of_entries_and_only_where_there_is_room() {
+fn a_slot_is_vacated_only_where_a_vacancy_is_allowed() {
     let replication = ReplicationConfig::new(3, 3, 2).unwrap();
     let fragments = vec![fragment(0, &[1, 2, 3]), fragment(10, &[1, 2, 0]), fragment(20, &[1, 2, 3])];
     let metadata = LedgerMetadata { replication, ..open(fragments) };
@@ -108,7 +108,7 @@ fn a_seat_is_vacated_for_a_run_of_entries_and_only_where_there_is_room() {
 }
 
 #[test]
-fn a_seat_is_given_but_for_some_entries_which_keep_their_bookies() {
+fn excepted_entries_keep_their_bookies_when_a_slot_is_replaced() {
     let fragments = vec![fragment(0, &[1, 2, 3]), fragment(10, &[1, 2, 4])];
     let state = LedgerState::Closed { last_entry: EntryId(19), length: 0 };
     let metadata = LedgerMetadata { state, ..open(fragments) };

@@ -12,7 +12,7 @@ use wire::bookie::StoredEntry;
 
 /// A request under way for one part of a read.
 #[derive(Debug)]
-pub(super) struct Asked {
+pub(super) struct PartRequest {
     pub(super) id: RequestId,
     pub(super) to: NodeId,
     pub(super) slot: u32,
@@ -24,7 +24,7 @@ pub(super) struct Asked {
     pub(super) speculate_at: Option<Mono>,
 }
 
-impl Asked {
+impl PartRequest {
     pub(super) fn next_deadline(&self) -> Mono {
         self.speculate_at.unwrap_or(self.deadline).min(self.deadline)
     }
@@ -42,7 +42,7 @@ pub(super) struct Part {
     /// read ends there and its caller asks again.
     is_short: bool,
     /// The bookies that may still answer for `next`.
-    pub(super) asked: Vec<Asked>,
+    pub(super) in_flight: Vec<PartRequest>,
     /// Slots asked for `next` so far, and those of them that denied it.
     pub(super) tried: SlotSet,
     pub(super) denied: SlotSet,
@@ -59,7 +59,7 @@ impl Part {
             self.next = self.next.next();
         }
         (self.tried, self.denied) = (SlotSet::EMPTY, SlotSet::EMPTY);
-        self.asked.clear(); // I5: late answers of the others find nobody.
+        self.in_flight.clear(); // I5: late answers of the others find nobody.
     }
 
     /// Whether there is more of it to ask for.
@@ -68,14 +68,14 @@ impl Part {
     }
 
     /// Whether nobody is left who could answer.
-    pub(super) fn is_silent(&self) -> bool {
-        self.asked.is_empty()
+    pub(super) fn has_no_requests(&self) -> bool {
+        self.in_flight.is_empty()
     }
 }
 
 /// One read.
 #[derive(Debug)]
-pub(super) struct Read {
+pub(super) struct PendingRead {
     pub(super) id: ReadId,
     pub(super) found: Vec<(EntryId, EntryData)>,
     pub(super) parts: VecDeque<Part>,
@@ -86,20 +86,20 @@ pub(super) struct Read {
     bytes_left: u32,
 }
 
-impl Read {
+impl PendingRead {
     pub(super) fn new(id: ReadId, from: EntryId, last: EntryId, bytes_max: u32) -> Self {
         let (found, parts) = (Vec::new(), VecDeque::new());
         Self { id, found, parts, ahead: from, last, bytes_found: 0, bytes_left: bytes_max }
     }
 
     /// The part and the request of it that this answer is to.
-    pub(super) fn part_that_asked(&self, id: RequestId, to: NodeId) -> Option<(usize, usize)> {
-        let asks = |asked: &Asked| asked.id == id && asked.to == to;
-        self.parts.iter().enumerate().find_map(|(at, part)| Some((at, part.asked.iter().position(asks)?)))
+    pub(super) fn find_request(&self, id: RequestId, to: NodeId) -> Option<(usize, usize)> {
+        let matches = |request: &PartRequest| request.id == id && request.to == to;
+        self.parts.iter().enumerate().find_map(|(at, part)| Some((at, part.in_flight.iter().position(matches)?)))
     }
 
     /// Takes what follows what was found before; answers whether the read goes on.
-    pub(super) fn take_found(&mut self) -> bool {
+    pub(super) fn collect_results(&mut self) -> bool {
         while let Some(front) = self.parts.front_mut() {
             for (entry, data) in front.found.drain(..) {
                 if self.bytes_left == 0 && !self.found.is_empty() {
@@ -111,7 +111,7 @@ impl Read {
                 self.found.push((entry, data));
             }
             if front.may_get_more() {
-                return self.bytes_left > 0 && !front.is_silent();
+                return self.bytes_left > 0 && !front.has_no_requests();
             }
             if self.bytes_left == 0 || front.is_short {
                 return false;
@@ -123,7 +123,7 @@ impl Read {
 
     /// The next part to ask for, as far as it is known: where it ends shows when a bookie is chosen.
     pub(super) fn next_part(&self) -> Option<Part> {
-        let bytes_max = self.room()?;
+        let bytes_max = self.byte_budget()?;
         let wanted = self.ahead <= self.last && self.parts.len() < PARTS_MAX;
         wanted.then(|| Part {
             next: self.ahead,
@@ -131,25 +131,25 @@ impl Read {
             bytes_max,
             found: Vec::new(),
             is_short: false,
-            asked: Vec::new(),
+            in_flight: Vec::new(),
             tried: SlotSet::EMPTY,
             denied: SlotSet::EMPTY,
         })
     }
 
     /// Bytes that may be asked for beside the parts under way (I2).
-    fn room(&self) -> Option<u32> {
+    fn byte_budget(&self) -> Option<u32> {
         let Some(front) = self.parts.front() else { return Some(self.bytes_left) };
         let found = u64::try_from(self.found.len()).ok().filter(|found| *found > 0)?;
-        let under_way = u64::try_from(self.ahead.0 - front.next.0).unwrap_or(u64::MAX);
-        let expected = under_way.saturating_mul(u64::from(self.bytes_found).div_ceil(found));
+        let in_flight = u64::try_from(self.ahead.0 - front.next.0).unwrap_or(u64::MAX);
+        let expected = in_flight.saturating_mul(u64::from(self.bytes_found).div_ceil(found));
         u32::try_from(u64::from(self.bytes_left).saturating_sub(expected)).ok().filter(|room| *room > 0)
     }
 
     /// Takes a part that was asked of a bookie; it ends where that bookie's entries do.
     pub(super) fn push(&mut self, mut part: Part) {
-        if let Some(asked) = part.asked.first() {
-            part.end = EntryId(part.next.0 + i64::from(asked.count));
+        if let Some(request) = part.in_flight.first() {
+            part.end = EntryId(part.next.0 + i64::from(request.count));
         }
         self.ahead = part.end; // I1
         self.parts.push_back(part);

@@ -15,8 +15,10 @@
 //! **Tests**  the table below; the simulator in `tests/`.
 
 use super::{RecoveryEffects, RecoveryOptions};
-use crate::answer::follows;
-use crate::{LedgerEffect, ReadTally, ReadVerdict, ReplicationConfig, RequestIds, Seeded, SeededBug, SlotSet, VACANT};
+use crate::validate::is_consecutive_from;
+use crate::{
+    LedgerEffect, ReadTally, Recoverability, ReplicationConfig, RequestIds, Seeded, SeededBug, SlotSet, VACANT,
+};
 use base::{EntryData, EntryId, LedgerId, NodeId, RequestId};
 use std::collections::BTreeMap;
 use wire::bookie::{BookieRequest, ReadOutcome, StoredEntry};
@@ -33,13 +35,13 @@ pub(super) enum TailStep {
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
-struct Asked {
+struct InFlightRead {
     id: RequestId,
     from: EntryId,
 }
 
 #[derive(Clone, Debug, Hash)]
-struct Answers {
+struct EntryResponses {
     tally: ReadTally,
     data: Option<EntryData>,
 }
@@ -52,11 +54,11 @@ pub(super) struct TailReads {
     options: RecoveryOptions,
     bookies: Vec<NodeId>,
     next: EntryId,
-    answers: BTreeMap<EntryId, Answers>,
+    responses: BTreeMap<EntryId, EntryResponses>,
     /// Per slot, the read under way.
-    asked: Vec<Option<Asked>>,
+    in_flight: Vec<Option<InFlightRead>>,
     /// Slots whose last read brought no clear answer.
-    silent: SlotSet,
+    unresponsive: SlotSet,
     /// Slots where nobody sits.
     vacant: SlotSet,
 }
@@ -69,23 +71,23 @@ impl TailReads {
         bookies: Vec<NodeId>,
         next: EntryId,
     ) -> Self {
-        let asked = vec![None; bookies.len()];
-        let (answers, silent) = (BTreeMap::new(), SlotSet::EMPTY);
+        let in_flight = vec![None; bookies.len()];
+        let (responses, unresponsive) = (BTreeMap::new(), SlotSet::EMPTY);
         let vacant = (0..).zip(&bookies).filter(|(_, node)| **node == VACANT).map(|(slot, _)| slot).collect();
-        Self { ledger, replication, options, bookies, next, answers, asked, silent, vacant }
+        Self { ledger, replication, options, bookies, next, responses, in_flight, unresponsive, vacant }
     }
 
     /// Asks the slots that may know the next entry and have not been asked; silent ones only when told to.
-    pub(super) fn ask(&mut self, include_silent: IncludeSilent, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
+    pub(super) fn send_reads(&mut self, retry: RetryUnresponsive, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
         let from = self.next;
-        let mut slots = self.answers_of(from).tally.unanswered();
-        match include_silent {
-            IncludeSilent::No => slots = slots.without(self.silent),
-            IncludeSilent::Yes => (),
+        let mut slots = self.responses_for(from).tally.unanswered();
+        match retry {
+            RetryUnresponsive::No => slots = slots.without(self.unresponsive),
+            RetryUnresponsive::Yes => (),
         }
         for slot in slots.iter() {
             let Ok(index) = usize::try_from(slot) else { continue };
-            if self.asked[index].is_some() {
+            if self.in_flight[index].is_some() {
                 continue;
             }
             let entries_max =
@@ -95,59 +97,59 @@ impl TailReads {
             assert!(fence || self.options.seeded != Seeded::NONE, "TailReads I3: recovery reads fence");
             let request = BookieRequest::Read { id, ledger, from, entries_max, bytes_max, fence };
             fx.push(LedgerEffect::Bookie { to: self.bookies[index], request });
-            self.asked[index] = Some(Asked { id, from });
+            self.in_flight[index] = Some(InFlightRead { id, from });
         }
     }
 
     /// Takes one answer; false when it is not waited for or says neither yes nor no.
     pub(super) fn handle_read(&mut self, from: NodeId, id: RequestId, outcome: ReadOutcome) -> bool {
         let Some(index) = self.bookies.iter().position(|bookie| *bookie == from) else { return false };
-        let (Some(asked), Ok(slot)) = (self.asked[index], u32::try_from(index)) else { return false };
-        if asked.id != id {
+        let (Some(read), Ok(slot)) = (self.in_flight[index], u32::try_from(index)) else { return false };
+        if read.id != id {
             return false; // Late: the same slot was asked again.
         }
-        self.asked[index] = None;
-        self.silent.remove(slot);
+        self.in_flight[index] = None;
+        self.unresponsive.remove(slot);
         match outcome {
-            ReadOutcome::Entries(entries) if follows(&entries, asked.from) => {
+            ReadOutcome::Entries(entries) if is_consecutive_from(&entries, read.from) => {
                 self.record_entries(slot, entries);
                 true
             }
-            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger if asked.from >= self.next => {
-                self.answers_of(asked.from).tally.record_negative(slot);
+            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger if read.from >= self.next => {
+                self.responses_for(read.from).tally.record_negative(slot);
                 true
             }
             ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => true, // Decided meanwhile.
             ReadOutcome::Entries(_) | ReadOutcome::Unknown => {
-                self.mark_silent(slot, asked.from); // I2
+                self.mark_unresponsive(slot, read.from); // I2
                 false
             }
         }
     }
 
     /// The reads under way have taken too long: their slots count as silent.
-    pub(super) fn give_up_waiting(&mut self) {
+    pub(super) fn time_out_reads(&mut self) {
         for slot in SlotSet::first(self.replication.ensemble()).iter() {
-            let asked = usize::try_from(slot).ok().and_then(|index| self.asked[index].take());
-            if let Some(asked) = asked {
-                self.mark_silent(slot, asked.from);
+            let read = usize::try_from(slot).ok().and_then(|index| self.in_flight[index].take());
+            if let Some(read) = read {
+                self.mark_unresponsive(slot, read.from);
             }
         }
     }
 
     /// Decides the next entry if its answers allow it.
     pub(super) fn take_next(&mut self) -> TailStep {
-        let silent = self.silent;
-        let answers = self.answers_of(self.next);
-        let tally = answers.tally;
-        let alone = tally.has_positive() && tally.unanswered().without(silent).is_empty();
-        match tally.verdict() {
-            ReadVerdict::Unrecoverable => TailStep::End, // I1
-            ReadVerdict::Unknown if !alone => TailStep::Wait,
-            ReadVerdict::Recoverable | ReadVerdict::Unknown => {
-                let data = answers.data.take();
+        let unresponsive = self.unresponsive;
+        let responses = self.responses_for(self.next);
+        let tally = responses.tally;
+        let alone = tally.has_positive() && tally.unanswered().without(unresponsive).is_empty();
+        match tally.recoverability() {
+            Recoverability::Unrecoverable => TailStep::End, // I1
+            Recoverability::Unknown if !alone => TailStep::Wait,
+            Recoverability::Recoverable | Recoverability::Unknown => {
+                let data = responses.data.take();
                 assert!(data.is_some(), "TailReads I1: entry {} was read from a copy", self.next);
-                self.answers.remove(&self.next);
+                self.responses.remove(&self.next);
                 self.next = self.next.next();
                 TailStep::Entry(data.unwrap_or_default())
             }
@@ -163,34 +165,34 @@ impl TailReads {
         let window = usize::try_from(self.options.window_entries).unwrap_or(usize::MAX);
         for stored in entries.into_iter().take(window) {
             if stored.entry >= self.next {
-                let answers = self.answers_of(stored.entry);
-                answers.tally.record_positive(slot);
-                answers.data.get_or_insert(stored.data);
+                let responses = self.responses_for(stored.entry);
+                responses.tally.record_positive(slot);
+                responses.data.get_or_insert(stored.data);
             }
         }
     }
 
-    fn mark_silent(&mut self, slot: u32, from: EntryId) {
-        self.silent.insert(slot);
+    fn mark_unresponsive(&mut self, slot: u32, from: EntryId) {
+        self.unresponsive.insert(slot);
         if self.options.seeded.has(SeededBug::UnknownCountedNegative) && from >= self.next {
-            self.answers_of(from).tally.record_negative(slot);
+            self.responses_for(from).tally.record_negative(slot);
         }
     }
 
-    fn answers_of(&mut self, entry: EntryId) -> &mut Answers {
+    fn responses_for(&mut self, entry: EntryId) -> &mut EntryResponses {
         assert!(entry >= self.next, "TailReads I4: {entry} is not decided yet, {} is next", self.next);
         let (replication, vacant) = (self.replication, self.vacant);
-        self.answers.entry(entry).or_insert_with(|| {
+        self.responses.entry(entry).or_insert_with(|| {
             let mut tally = ReadTally::new(replication, replication.write_set(entry));
             vacant.iter().for_each(|slot| tally.record_negative(slot)); // I5
-            Answers { tally, data: None }
+            EntryResponses { tally, data: None }
         })
     }
 }
 
 /// Whether slots that gave no clear answer are asked again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum IncludeSilent {
+pub(super) enum RetryUnresponsive {
     Yes,
     No,
 }

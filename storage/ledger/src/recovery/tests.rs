@@ -31,8 +31,8 @@ struct Setup {
     recovery: LedgerRecovery,
     fx: RecoveryEffects,
     /// The last request to every bookie, and to the store.
-    asked: Vec<(u64, RequestId)>,
-    asked_store: Option<RequestId>,
+    requests: Vec<(u64, RequestId)>,
+    store_request: Option<RequestId>,
 }
 
 impl Setup {
@@ -56,13 +56,13 @@ impl Setup {
         let (ids, mut fx) = (RequestIds::new(OwnerId(1), 2), Effects::new());
         let metadata = VersionedMetadata { metadata, version: 1 };
         let recovery = LedgerRecovery::start(ids, LEDGER, metadata, options, placement, ms(0), &mut fx);
-        Self { recovery, fx, asked: Vec::new(), asked_store: None }
+        Self { recovery, fx, requests: Vec::new(), store_request: None }
     }
 
     /// Marked as in recovery, and fenced by `bookies`, which answer this LAC.
     fn fenced(mut self, bookies: &[u64], lac: i64) -> Self {
         assert_eq!(self.seen(), [Seen::Cas(LedgerState::InRecovery)]);
-        self.answer_store(MetadataOutcome::Committed { version: 2 });
+        self.respond_store(MetadataOutcome::Committed { version: 2 });
         self.seen();
         bookies.iter().for_each(|&from| self.fence(from, lac));
         self
@@ -73,7 +73,7 @@ impl Setup {
         for effect in self.fx.take() {
             all.push(match effect {
                 LedgerEffect::Bookie { to, request } => {
-                    self.asked.push((to.0, request.id()));
+                    self.requests.push((to.0, request.id()));
                     match request {
                         BookieRequest::ReadLac { fence: true, .. } => Seen::Fence { to: to.0 },
                         BookieRequest::Read { from, fence: true, .. } => Seen::Read { to: to.0, from: from.0 },
@@ -84,11 +84,11 @@ impl Setup {
                     }
                 }
                 LedgerEffect::CasMetadata { id, metadata, .. } => {
-                    self.asked_store = Some(id);
+                    self.store_request = Some(id);
                     Seen::Cas(metadata.state)
                 }
                 LedgerEffect::ReadMetadata { id, .. } => {
-                    self.asked_store = Some(id);
+                    self.store_request = Some(id);
                     Seen::ReadMetadata
                 }
                 LedgerEffect::Event(event) => Seen::Event(event),
@@ -97,38 +97,38 @@ impl Setup {
         all
     }
 
-    fn answer_store(&mut self, outcome: MetadataOutcome) {
-        self.recovery.handle_metadata(ms(1), self.asked_store.unwrap(), outcome, &mut self.fx);
+    fn respond_store(&mut self, outcome: MetadataOutcome) {
+        self.recovery.handle_metadata(ms(1), self.store_request.unwrap(), outcome, &mut self.fx);
     }
 
     fn id_of(&self, from: u64) -> RequestId {
-        self.asked.iter().rev().find(|(to, _)| *to == from).map(|(_, id)| *id).unwrap()
+        self.requests.iter().rev().find(|(to, _)| *to == from).map(|(_, id)| *id).unwrap()
     }
 
-    fn answer(&mut self, from: u64, response: BookieResponse) {
+    fn respond(&mut self, from: u64, response: BookieResponse) {
         self.recovery.handle_bookie(ms(1), NodeId(from), response, &mut self.fx);
     }
 
     fn fence(&mut self, from: u64, lac: i64) {
         let outcome = LacOutcome::Lac { lac: EntryId(lac), last: EntryId(lac) };
-        self.answer(from, BookieResponse::Lac { id: self.id_of(from), ledger: LEDGER, outcome });
+        self.respond(from, BookieResponse::Lac { id: self.id_of(from), ledger: LEDGER, outcome });
     }
 
     /// Answers the last request to a bookie, which was a read.
     fn read(&mut self, from: u64, outcome: ReadOutcome) {
-        self.answer(from, BookieResponse::Read { id: self.id_of(from), ledger: LEDGER, outcome });
+        self.respond(from, BookieResponse::Read { id: self.id_of(from), ledger: LEDGER, outcome });
     }
 
     fn stored(&mut self, from: u64, entry: i64) {
         let (id, entry) = (self.id_of(from), EntryId(entry));
-        self.answer(from, BookieResponse::Added { id, ledger: LEDGER, entry, outcome: AddOutcome::Stored });
+        self.respond(from, BookieResponse::Added { id, ledger: LEDGER, entry, outcome: AddOutcome::Stored });
     }
 
     /// An add answered whatever was asked of the bookie since.
-    fn answer_added(&mut self, from: u64, entry: i64) {
+    fn respond_added(&mut self, from: u64, entry: i64) {
         let id = RequestId::new(OwnerId(1), self.id_of(from).seq);
         let (entry, outcome) = (EntryId(entry), AddOutcome::Stored);
-        self.answer(from, BookieResponse::Added { id, ledger: LEDGER, entry, outcome });
+        self.respond(from, BookieResponse::Added { id, ledger: LEDGER, entry, outcome });
     }
 
     fn tick(&mut self, at: u64) -> Vec<Seen> {
@@ -155,7 +155,7 @@ fn recovered(last_entry: i64, length: u64) -> Seen {
 fn a_ledger_on_one_bookie_is_marked_fenced_read_written_back_and_closed() {
     let mut setup = Setup::new(1, 1, 1, 0);
     assert_eq!(setup.seen(), [Seen::Cas(LedgerState::InRecovery)]);
-    setup.answer_store(MetadataOutcome::Committed { version: 2 });
+    setup.respond_store(MetadataOutcome::Committed { version: 2 });
     assert_eq!(setup.seen(), [Seen::Fence { to: 1 }]);
     setup.fence(1, 0);
     assert_eq!(setup.seen(), [Seen::Read { to: 1, from: 1 }]);
@@ -167,7 +167,7 @@ fn a_ledger_on_one_bookie_is_marked_fenced_read_written_back_and_closed() {
     assert_eq!(setup.seen(), [], "entry 2 is not written back yet");
     setup.stored(1, 2);
     assert_eq!(setup.seen(), [closed(2, 30)]);
-    setup.answer_store(MetadataOutcome::Committed { version: 3 });
+    setup.respond_store(MetadataOutcome::Committed { version: 3 });
     assert_eq!(setup.seen(), [recovered(2, 30)]);
     assert_eq!((setup.recovery.version(), setup.recovery.next_deadline()), (3, None));
     setup.stored(1, 2);
@@ -186,7 +186,7 @@ fn b2_no_entry_is_read_before_the_fence_is_complete() {
     let mut setup = Setup::new(5, 3, 2, 0).fenced(&[1, 2, 3, 3], -1);
     assert_eq!(setup.seen(), [], "four of five are needed");
     let unknown = LacOutcome::Unknown;
-    setup.answer(4, BookieResponse::Lac { id: setup.id_of(4), ledger: LEDGER, outcome: unknown });
+    setup.respond(4, BookieResponse::Lac { id: setup.id_of(4), ledger: LEDGER, outcome: unknown });
     assert_eq!(setup.seen(), [], "a bookie that cannot say is not fenced");
     assert_eq!(setup.tick(110), [Seen::Fence { to: 4 }, Seen::Fence { to: 5 }]);
     setup.fence(5, -1);
@@ -220,18 +220,18 @@ fn b4_reading_starts_at_the_current_fragment_even_when_no_lac_is_known() {
     setup.read(2, ReadOutcome::NoSuchLedger);
     setup.read(1, ReadOutcome::NoSuchEntry);
     assert_eq!(setup.seen(), [closed(6, 0)]);
-    setup.answer_store(MetadataOutcome::Committed { version: 3 });
+    setup.respond_store(MetadataOutcome::Committed { version: 3 });
     assert_eq!(setup.recovery.metadata().fragments.len(), 1, "the empty fragment is gone");
 }
 
 #[test]
-fn a_ledger_is_closed_as_unchecked_where_a_copy_may_lack() {
+fn a_ledger_is_closed_as_unchecked_if_a_replica_may_be_missing() {
     for (copies, acks, lac, unchecked) in [(3, 2, 4, true), (3, 2, -1, false), (2, 2, 4, false)] {
         let mut setup = Setup::new(copies, copies, acks, 0).fenced(&[1, 2], lac);
         setup.seen();
         [1, 2].into_iter().for_each(|from| setup.read(from, ReadOutcome::NoSuchEntry));
         setup.seen();
-        setup.answer_store(MetadataOutcome::Committed { version: 3 });
+        setup.respond_store(MetadataOutcome::Committed { version: 3 });
         let metadata = setup.recovery.metadata();
         assert_eq!(metadata.closed().map(|(last, _)| last), Some(EntryId(lac)));
         assert_eq!(metadata.unchecked, unchecked, "{copies} copies, {acks} acks, up to {lac}");
@@ -239,7 +239,7 @@ fn a_ledger_is_closed_as_unchecked_where_a_copy_may_lack() {
 }
 
 #[test]
-fn b5_unclear_answers_and_silence_never_end_a_ledger() {
+fn b5_unknown_responses_and_timeouts_never_end_a_ledger() {
     let mut setup = Setup::new(3, 3, 2, 0).fenced(&[1, 2], -1);
     setup.seen();
     setup.read(1, ReadOutcome::NoSuchEntry);
@@ -253,7 +253,7 @@ fn b5_unclear_answers_and_silence_never_end_a_ledger() {
 }
 
 #[test]
-fn an_entry_with_one_copy_survives_when_the_others_stay_silent_or_unclear() {
+fn an_entry_with_one_replica_survives_if_the_others_are_inconclusive() {
     let mut setup = Setup::new(3, 3, 2, 0).fenced(&[1, 2], -1);
     setup.seen();
     setup.read(1, entries(0..1));
@@ -286,7 +286,7 @@ fn b6_a_bookie_that_takes_nothing_is_replaced_and_the_close_commits_the_new_ense
     assert!(!seen.iter().any(|seen| matches!(seen, Seen::Read { to: 4, .. })), "bookie 4 has nothing of the writer");
     setup.stored(4, 1);
     assert_eq!(setup.seen(), [closed(1, 20)]);
-    setup.answer_store(MetadataOutcome::Committed { version: 3 });
+    setup.respond_store(MetadataOutcome::Committed { version: 3 });
     let fragments = &setup.recovery.metadata().fragments;
     assert_eq!(fragments[1], Fragment { first_entry: EntryId(1), bookies: nodes(&[1, 2, 4]) });
 }
@@ -330,7 +330,7 @@ fn of_two_recoveries_the_loser_takes_over_the_winners_result() {
     setup.read(1, ReadOutcome::NoSuchEntry);
     assert_eq!(setup.seen(), [closed(-1, 0)]);
     let metadata = setup.recovery.metadata().closed_at(EntryId(3), 44);
-    setup.answer_store(MetadataOutcome::Conflict { actual: Some(VersionedMetadata { metadata, version: 8 }) });
+    setup.respond_store(MetadataOutcome::Conflict { actual: Some(VersionedMetadata { metadata, version: 8 }) });
     assert_eq!(setup.seen(), [recovered(3, 44)], "LedgerRecovery I4");
     assert_eq!((setup.recovery.metadata().closed(), setup.recovery.version()), (Some((EntryId(3), 44)), 8));
 }
@@ -340,9 +340,9 @@ fn an_ensemble_changed_before_the_mark_is_the_one_that_is_fenced() {
     let mut setup = Setup::new(1, 1, 1, 0);
     setup.seen();
     let metadata = setup.recovery.metadata().with_ensemble(EntryId(5), nodes(&[9]));
-    setup.answer_store(MetadataOutcome::Conflict { actual: Some(VersionedMetadata { metadata, version: 2 }) });
+    setup.respond_store(MetadataOutcome::Conflict { actual: Some(VersionedMetadata { metadata, version: 2 }) });
     assert_eq!(setup.seen(), [Seen::Cas(LedgerState::InRecovery)]);
-    setup.answer_store(MetadataOutcome::Committed { version: 3 });
+    setup.respond_store(MetadataOutcome::Committed { version: 3 });
     assert_eq!(setup.seen(), [Seen::Fence { to: 9 }]);
 }
 
@@ -358,7 +358,7 @@ fn a_recovery_without_progress_gives_up_with_the_reason() {
 
     let mut setup = Setup::new(1, 1, 1, 0);
     setup.seen();
-    setup.answer_store(MetadataOutcome::Conflict { actual: None });
+    setup.respond_store(MetadataOutcome::Conflict { actual: None });
     assert_eq!(setup.seen(), [failed(RecoveryError::Deleted { ledger: LEDGER })]);
 
     let mut setup = Setup::new(1, 1, 1, 0);
@@ -369,21 +369,21 @@ fn a_recovery_without_progress_gives_up_with_the_reason() {
 }
 
 #[test]
-fn late_answers_to_reads_that_were_asked_again_are_ignored() {
+fn late_responses_to_retried_reads_are_ignored() {
     let mut setup = Setup::new(1, 1, 1, 0).fenced(&[1], -1);
     setup.seen();
     let late = BookieResponse::Read { id: setup.id_of(1), ledger: LEDGER, outcome: ReadOutcome::NoSuchEntry };
     assert_eq!(setup.tick(110), [Seen::Read { to: 1, from: 0 }]);
-    setup.answer(1, late.clone());
+    setup.respond(1, late.clone());
     assert_eq!(setup.seen(), []);
     setup.read(1, entries(0..1));
     assert_eq!(setup.seen().len(), 2);
-    setup.answer(1, late);
+    setup.respond(1, late);
     assert_eq!(setup.seen(), []);
 }
 
 #[test]
-fn a_vacant_seat_is_fenced_and_denies_and_a_bookie_that_is_away_is_left_at_once() {
+fn a_vacant_slot_counts_as_fenced_and_an_unavailable_bookie_is_replaced_at_once() {
     let replication = ReplicationConfig::new(3, 3, 2).unwrap();
     let metadata = LedgerMetadata::new(replication, vec![VACANT, NodeId(2), NodeId(3)], 0).unwrap();
     let mut setup = Setup::of(metadata, 0);
@@ -397,7 +397,7 @@ fn a_vacant_seat_is_fenced_and_denies_and_a_bookie_that_is_away_is_left_at_once(
     let seen = setup.seen();
     let both = [1, 2].map(|to| Seen::WriteBack { to, entry: 0 });
     assert!(both.iter().all(|one| seen.contains(one)), "no timeout of bookie 3 is waited for: {seen:?}");
-    [1, 2].into_iter().for_each(|from| setup.answer_added(from, 0));
+    [1, 2].into_iter().for_each(|from| setup.respond_added(from, 0));
     setup.read(2, ReadOutcome::NoSuchEntry);
     assert!(setup.seen().contains(&closed(0, 10)), "the vacant seat and bookie 2 deny entry 1");
     assert_eq!(setup.recovery.metadata().replication, replication);

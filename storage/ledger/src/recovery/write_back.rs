@@ -45,7 +45,7 @@ impl WriteBack {
     pub(super) fn push(&mut self, now: Now, data: EntryData, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
         self.bytes += u64::try_from(data.len()).unwrap_or(u64::MAX);
         let entry = self.pending.push(0, data.clone(), now.mono + self.options.request_timeout);
-        self.send_copies(entry, &data, self.metadata.replication.write_set(entry), ids, fx);
+        self.send_adds(entry, &data, self.metadata.replication.write_set(entry), ids, fx);
     }
 
     /// Takes one bookie's answer; false when it changes nothing.
@@ -90,10 +90,11 @@ impl WriteBack {
     }
 
     /// Leaves the bookies that are not available: others take their places, or nobody. Answers whether the ensemble changed.
-    pub(super) fn leave_unavailable(&mut self, placement: &mut Placement) -> bool {
-        let seats = self.metadata.last_fragment().bookies.iter().zip(0..);
-        let away = seats.filter(|(node, _)| !placement.available().contains(node)).map(|(_, slot)| slot).collect();
-        self.suspects = self.suspects.union(away);
+    pub(super) fn replace_unavailable(&mut self, placement: &mut Placement) -> bool {
+        let ensemble = self.metadata.last_fragment().bookies.iter().zip(0..);
+        let unavailable =
+            ensemble.filter(|(node, _)| !placement.available().contains(node)).map(|(_, slot)| slot).collect();
+        self.suspects = self.suspects.union(unavailable);
         self.replace_suspects(placement)
     }
 
@@ -101,7 +102,7 @@ impl WriteBack {
     pub(super) fn resend(&self, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
         let missing: Vec<_> = self.pending.iter().map(|(entry, add, slots)| (entry, add.data.clone(), slots)).collect();
         for (entry, data, slots) in missing {
-            self.send_copies(entry, &data, slots, ids, fx);
+            self.send_adds(entry, &data, slots, ids, fx);
         }
     }
 
@@ -126,8 +127,9 @@ impl WriteBack {
     }
 
     fn replace_suspects(&mut self, placement: &mut Placement) -> bool {
-        let seats = &self.metadata.last_fragment().bookies;
-        let Some((bookies, replaced)) = placement.reseat(seats, self.suspects, self.metadata.replication) else {
+        let ensemble = &self.metadata.last_fragment().bookies;
+        let Some((bookies, replaced)) = placement.replace_suspects(ensemble, self.suspects, self.metadata.replication)
+        else {
             return false;
         };
         self.suspects = self.suspects.without(replaced);
@@ -138,7 +140,7 @@ impl WriteBack {
         true
     }
 
-    fn send_copies(
+    fn send_adds(
         &self,
         entry: EntryId,
         data: &EntryData,

@@ -8,7 +8,7 @@
 //! - I2  an entry goes to exactly those targets whose slot is in its write set, and only when it is missing there.
 //! - I3  an entry is passed over only after a read that no copy answered, and is remembered: the fragment is complete but
 //!   for these.
-//! - I4  entries are passed over at most [`PASSES_MAX`] times and no longer than [`PASSING_MAX`]; then all the rest is.
+//! - I4  entries are passed over at most [`SKIPS_MAX`] times and no longer than [`SKIP_TIME_MAX`]; then all the rest is.
 
 use super::search::Search;
 use super::targets::Targets;
@@ -22,17 +22,17 @@ use wire::bookie::{AddOutcome, BookieRequest, EntryRange};
 /// Entries in one batch at most, however small they are.
 const BATCH_ENTRIES: i64 = 4_096;
 /// How often entries that no copy gives are passed over in one fragment …
-const PASSES_MAX: u32 = 1_000;
+const SKIPS_MAX: u32 = 1_000;
 /// … and for how long: whoever comes later knows by then what its bookies lack.
-const PASSING_MAX: Duration = Duration::from_secs(60);
+const SKIP_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// What can be done now.
 #[derive(Debug)]
-pub(super) enum Step {
+pub(super) enum CopyStep {
     /// Something is under way, or it is too early.
     Wait,
     /// What the targets lack from here on.
-    Ask,
+    QueryMissing,
     Read {
         from: EntryId,
         entries_max: u32,
@@ -43,7 +43,7 @@ pub(super) enum Step {
 
 /// One copy that is not durable yet.
 #[derive(Debug)]
-struct Missing {
+struct PendingWrite {
     entry: EntryId,
     to: NodeId,
     data: EntryData,
@@ -53,20 +53,20 @@ struct Missing {
 enum Stage {
     /// Not before this.
     Pausing(Mono),
-    Asking {
+    Querying {
         deadline: Mono,
     },
     Reading,
     Searching(Search),
     Writing {
-        missing: Vec<Missing>,
+        missing: Vec<PendingWrite>,
         deadline: Mono,
     },
 }
 
 /// The copying of one fragment.
 #[derive(Debug)]
-pub(super) struct Copying {
+pub(super) struct FragmentCopy {
     ledger: LedgerId,
     options: RepairOptions,
     first: EntryId,
@@ -78,25 +78,25 @@ pub(super) struct Copying {
     stage: Stage,
     /// What no copy gave (I3), in order.
     unreadable: Vec<EntryRange>,
-    passes: u32,
-    passing_until: Option<Mono>,
+    skips: u32,
+    skip_deadline: Option<Mono>,
     /// Who was asked what it lacks and said nothing.
-    silent: BTreeSet<NodeId>,
+    unresponsive: BTreeSet<NodeId>,
 }
 
-impl Copying {
+impl FragmentCopy {
     /// `lacks`: exactly what the targets lack; `None` asks them.
     pub(super) fn new(
         ledger: LedgerId,
         replication: ReplicationConfig,
         options: RepairOptions,
         (first, end): (EntryId, EntryId),
-        seats: Vec<(u32, NodeId)>,
-        lacks: Option<&[EntryRange]>,
+        slots: Vec<(u32, NodeId)>,
+        missing: Option<&[EntryRange]>,
     ) -> Self {
-        let targets = match lacks {
-            Some(lacks) => Targets::lacking(replication, seats, lacks, end),
-            None => Targets::unknown(replication, seats, first),
+        let targets = match missing {
+            Some(missing) => Targets::with_missing(replication, slots, missing, end),
+            None => Targets::unknown(replication, slots, first),
         };
         Self {
             ledger,
@@ -107,9 +107,9 @@ impl Copying {
             next: first,
             stage: Stage::Pausing(Mono::default()),
             unreadable: Vec::new(),
-            passes: 0,
-            passing_until: None,
-            silent: BTreeSet::new(),
+            skips: 0,
+            skip_deadline: None,
+            unresponsive: BTreeSet::new(),
         }
     }
 
@@ -122,8 +122,8 @@ impl Copying {
     }
 
     /// Slots, and the bookies that take them.
-    pub(super) fn seats(&self) -> Vec<(u32, NodeId)> {
-        self.targets.seats()
+    pub(super) fn slots(&self) -> Vec<(u32, NodeId)> {
+        self.targets.slots()
     }
 
     /// What could not be copied.
@@ -132,7 +132,7 @@ impl Copying {
     }
 
     pub(super) fn is_complete(&self) -> bool {
-        let known = self.targets.known() >= self.end && self.targets.wanted(self.next).is_none();
+        let known = self.targets.known_until() >= self.end && self.targets.next_missing(self.next).is_none();
         known && !matches!(self.stage, Stage::Writing { .. })
     }
 
@@ -147,45 +147,45 @@ impl Copying {
         self.stage = Stage::Pausing(Mono::default());
     }
 
-    pub(super) fn next_step(&mut self, now: Now, paced_until: Mono) -> Step {
+    pub(super) fn next_step(&mut self, now: Now, throttled_until: Mono) -> CopyStep {
         let early = self.options.seeded.has(SeededBug::RepairSwapsEarly) && self.next > self.first;
         match &mut self.stage {
-            Stage::Writing { .. } | Stage::Pausing(_) if early => Step::Copied,
-            Stage::Asking { .. } | Stage::Reading | Stage::Searching(_) | Stage::Writing { .. } => Step::Wait,
-            Stage::Pausing(until) => match self.targets.wanted(self.next) {
-                None if self.targets.known() < self.end => Step::Ask,
-                None => Step::Copied,
+            Stage::Writing { .. } | Stage::Pausing(_) if early => CopyStep::Copied,
+            Stage::Querying { .. } | Stage::Reading | Stage::Searching(_) | Stage::Writing { .. } => CopyStep::Wait,
+            Stage::Pausing(until) => match self.targets.next_missing(self.next) {
+                None if self.targets.known_until() < self.end => CopyStep::QueryMissing,
+                None => CopyStep::Copied,
                 Some(range) => {
-                    *until = paced_until.max(*until);
+                    *until = throttled_until.max(*until);
                     if now.mono < *until {
-                        return Step::Wait;
+                        return CopyStep::Wait;
                     }
                     self.next = range.first;
                     self.stage = Stage::Reading;
                     let entries_max = (range.end.0 - range.first.0).min(BATCH_ENTRIES);
-                    Step::Read { from: range.first, entries_max: u32::try_from(entries_max).unwrap_or(1) }
+                    CopyStep::Read { from: range.first, entries_max: u32::try_from(entries_max).unwrap_or(1) }
                 }
             },
         }
     }
 
     /// Asks the targets what they lack behind what is known; again those that did not answer in time. One that owes an answer.
-    pub(super) fn ask(&mut self, now: Now, ids: &mut RequestIds, fx: &mut RepairEffects) -> Option<NodeId> {
-        self.stage = Stage::Asking { deadline: now.mono + self.options.request_timeout };
-        let range = EntryRange { first: self.targets.known(), end: self.end };
-        self.targets.ask(self.ledger, range, ids, fx)
+    pub(super) fn query_missing(&mut self, now: Now, ids: &mut RequestIds, fx: &mut RepairEffects) -> Option<NodeId> {
+        self.stage = Stage::Querying { deadline: now.mono + self.options.request_timeout };
+        let range = EntryRange { first: self.targets.known_until(), end: self.end };
+        self.targets.query(self.ledger, range, ids, fx)
     }
 
     /// What a bookie lacks.
-    pub(super) fn handle_missing(&mut self, now: Now, id: RequestId, until: EntryId, lacks: Vec<EntryRange>) {
+    pub(super) fn handle_missing(&mut self, now: Now, id: RequestId, until: EntryId, missing: Vec<EntryRange>) {
         match &mut self.stage {
-            Stage::Asking { .. } => {
-                if self.targets.handle_missing(id, until, lacks) {
+            Stage::Querying { .. } => {
+                if self.targets.handle_missing(id, until, missing) {
                     self.stage = Stage::Pausing(Mono::default());
                 }
             }
             Stage::Searching(search) => {
-                search.handle_missing(id, until, &lacks);
+                search.handle_missing(id, until, &missing);
                 self.end_search(now);
             }
             Stage::Pausing(_) | Stage::Reading | Stage::Writing { .. } => (),
@@ -204,8 +204,8 @@ impl Copying {
         for (entry, data) in entries {
             assert!(entry >= self.next && entry < self.end, "Copying I1: {entry} in {}..{}", self.next, self.end);
             self.next = entry.next();
-            let copies = self.targets.wanting(entry).map(|to| Missing { entry, to, data: data.clone() }); // I2
-            missing.extend(copies);
+            let writes = self.targets.targets_for(entry).map(|to| PendingWrite { entry, to, data: data.clone() }); // I2
+            missing.extend(writes);
         }
         self.stage = Stage::Writing { missing, deadline: now.mono };
         self.resend_overdue(now, ids, fx);
@@ -218,43 +218,43 @@ impl Copying {
     }
 
     /// The next entry cannot be read from any copy: looks for one behind it, on these bookies.
-    pub(super) fn pass_over(
+    pub(super) fn skip_unreadable(
         &mut self,
         now: Now,
         bookies: &BTreeSet<NodeId>,
         ids: &mut RequestIds,
         fx: &mut RepairEffects,
     ) {
-        let until = *self.passing_until.get_or_insert(now.mono + PASSING_MAX);
-        self.passes += 1;
-        if self.passes > PASSES_MAX || now.mono > until {
-            return self.pass_rest(); // I4
+        let until = *self.skip_deadline.get_or_insert(now.mono + SKIP_TIME_MAX);
+        self.skips += 1;
+        if self.skips > SKIPS_MAX || now.mono > until {
+            return self.skip_rest(); // I4
         }
         let deadline = now.mono + self.options.request_timeout;
-        let range = EntryRange { first: self.next.next(), end: self.targets.known().max(self.next.next()) };
-        let asked = bookies.difference(&self.silent).filter(|_| range.first < range.end).copied();
-        self.stage = Stage::Searching(Search::start(self.ledger, range, asked, deadline, ids, fx));
+        let range = EntryRange { first: self.next.next(), end: self.targets.known_until().max(self.next.next()) };
+        let sources = bookies.difference(&self.unresponsive).filter(|_| range.first < range.end).copied();
+        self.stage = Stage::Searching(Search::start(self.ledger, range, sources, deadline, ids, fx));
         self.end_search(now);
     }
 
     fn end_search(&mut self, now: Now) {
         let Stage::Searching(search) = &self.stage else { return };
-        if !search.is_over() && now.mono < search.deadline() {
+        if !search.is_done() && now.mono < search.deadline() {
             return;
         }
-        self.silent.extend(search.silent());
+        self.unresponsive.extend(search.unresponsive());
         let found = search.found();
-        self.forgo(found);
+        self.skip_below(found);
     }
 
-    fn pass_rest(&mut self) {
-        self.targets.give_up(self.end);
-        self.forgo(self.end);
+    fn skip_rest(&mut self) {
+        self.targets.assume_missing(self.end);
+        self.skip_below(self.end);
     }
 
     /// What lacks below `below` stays as it is (I3).
-    fn forgo(&mut self, below: EntryId) {
-        while let Some(range) = self.targets.wanted(self.next).filter(|range| range.first < below) {
+    fn skip_below(&mut self, below: EntryId) {
+        while let Some(range) = self.targets.next_missing(self.next).filter(|range| range.first < below) {
             let end = range.end.min(below);
             match self.unreadable.last_mut() {
                 Some(last) if last.end == range.first => last.end = end,
@@ -277,14 +277,14 @@ impl Copying {
         outcome: AddOutcome,
     ) -> Result<Option<usize>, NodeId> {
         let Stage::Writing { missing, .. } = &mut self.stage else { return Ok(None) };
-        let Some(index) = missing.iter().position(|copy| copy.to == from && copy.entry == entry) else {
+        let Some(index) = missing.iter().position(|write| write.to == from && write.entry == entry) else {
             return Ok(None);
         };
         match outcome {
             AddOutcome::Stored => {
-                let copy = missing.swap_remove(index);
+                let write = missing.swap_remove(index);
                 self.finish_batch();
-                Ok(Some(copy.data.len()))
+                Ok(Some(write.data.len()))
             }
             AddOutcome::ReadOnly => Err(from),
             // No outcome, or deleted there, which the metadata will say: the deadline asks again.
@@ -303,20 +303,20 @@ impl Copying {
             Stage::Pausing(until) => Some(*until),
             Stage::Reading => None, // The reader has its own.
             Stage::Searching(search) => Some(search.deadline()),
-            Stage::Asking { deadline } | Stage::Writing { deadline, .. } => Some(*deadline),
+            Stage::Querying { deadline } | Stage::Writing { deadline, .. } => Some(*deadline),
         }
     }
 
     /// Asks again what was not answered in time; one of the bookies that owe an answer.
     pub(super) fn on_deadline(&mut self, now: Now, ids: &mut RequestIds, fx: &mut RepairEffects) -> Option<NodeId> {
         match &self.stage {
-            Stage::Asking { deadline } if *deadline <= now.mono => self.ask(now, ids, fx),
+            Stage::Querying { deadline } if *deadline <= now.mono => self.query_missing(now, ids, fx),
             Stage::Searching(_) => {
                 self.end_search(now);
                 None
             }
             Stage::Writing { .. } => self.resend_overdue(now, ids, fx),
-            Stage::Asking { .. } | Stage::Pausing(_) | Stage::Reading => None,
+            Stage::Querying { .. } | Stage::Pausing(_) | Stage::Reading => None,
         }
     }
 
@@ -327,13 +327,13 @@ impl Copying {
             return None;
         }
         *deadline = now.mono + self.options.request_timeout;
-        for Missing { entry, to, data } in missing.iter() {
+        for PendingWrite { entry, to, data } in missing.iter() {
             let (id, ledger, data) = (ids.allocate(), self.ledger, data.clone());
             // Everything below a settled entry is confirmed.
             let (entry, lac) = (*entry, entry.previous());
             let request = BookieRequest::Add { id, ledger, entry, lac, recovery: true, data };
             fx.push(LedgerEffect::Bookie { to: *to, request });
         }
-        missing.first().map(|copy| copy.to)
+        missing.first().map(|write| write.to)
     }
 }

@@ -14,7 +14,7 @@ use wire::bookie::{BookieRequest, EntryRange};
 #[derive(Debug)]
 pub(super) struct Search {
     range: EntryRange,
-    waiting: Vec<(RequestId, NodeId)>,
+    pending: Vec<(RequestId, NodeId)>,
     /// The first entry of the range that somebody has; its end for none.
     found: EntryId,
     deadline: Mono,
@@ -29,25 +29,25 @@ impl Search {
         ids: &mut RequestIds,
         fx: &mut RepairEffects,
     ) -> Self {
-        let mut waiting = Vec::new();
+        let mut pending = Vec::new();
         for to in bookies {
             let id = ids.allocate();
             fx.push(LedgerEffect::Bookie { to, request: BookieRequest::Missing { id, ledger, range } });
-            waiting.push((id, to));
+            pending.push((id, to));
         }
-        Self { range, waiting, found: range.end, deadline }
+        Self { range, pending, found: range.end, deadline }
     }
 
     /// What one bookie lacks of the range up to `until`; nothing at all when it cannot say.
-    pub(super) fn handle_missing(&mut self, id: RequestId, until: EntryId, lacks: &[EntryRange]) {
-        let waits = self.waiting.iter().position(|(asked, _)| *asked == id);
+    pub(super) fn handle_missing(&mut self, id: RequestId, until: EntryId, missing: &[EntryRange]) {
+        let waits = self.pending.iter().position(|(sent, _)| *sent == id);
         let Some(index) = waits else { return };
-        self.waiting.swap_remove(index);
+        self.pending.swap_remove(index);
         if until <= self.range.first {
             return;
         }
         let mut has = self.range.first;
-        for range in lacks.iter().take_while(|range| range.end <= until) {
+        for range in missing.iter().take_while(|range| range.end <= until) {
             if range.first > has {
                 break;
             }
@@ -57,8 +57,8 @@ impl Search {
         self.found = self.found.min(has);
     }
 
-    pub(super) fn is_over(&self) -> bool {
-        self.waiting.is_empty()
+    pub(super) fn is_done(&self) -> bool {
+        self.pending.is_empty()
     }
 
     pub(super) fn found(&self) -> EntryId {
@@ -70,8 +70,8 @@ impl Search {
     }
 
     /// Those who have not answered.
-    pub(super) fn silent(&self) -> impl Iterator<Item = NodeId> {
-        self.waiting.iter().map(|(_, node)| *node)
+    pub(super) fn unresponsive(&self) -> impl Iterator<Item = NodeId> {
+        self.pending.iter().map(|(_, node)| *node)
     }
 }
 
@@ -81,15 +81,15 @@ mod tests {
     use base::{Effects, OwnerId};
 
     /// Up to where a bookie has answered, and what it lacks.
-    type Said<'a> = (i64, &'a [EntryRange]);
+    type MissingResponse<'a> = (i64, &'a [EntryRange]);
 
     fn range(first: i64, end: i64) -> EntryRange {
         EntryRange { first: EntryId(first), end: EntryId(end) }
     }
 
     #[test]
-    fn i1_the_first_entry_that_anybody_has_is_found() {
-        let table: [(&[Said<'_>], i64); 6] = [
+    fn i1_the_first_entry_on_any_bookie_is_found() {
+        let table: [(&[MissingResponse<'_>], i64); 6] = [
             (&[(20, &[range(5, 20)]), (20, &[range(5, 9), range(12, 20)])], 9),
             (&[(20, &[range(5, 20)]), (20, &[range(5, 20)])], 20),
             (&[(20, &[range(7, 20)]), (20, &[range(5, 20)])], 5),
@@ -98,16 +98,16 @@ mod tests {
             // A page that ends within what lacks: it is asked again from there.
             (&[(11, &[range(5, 11)]), (20, &[range(5, 20)])], 11),
         ];
-        for (answers, found) in table {
+        for (responses, found) in table {
             let (mut ids, mut fx) = (RequestIds::new(OwnerId(1), 1), Effects::new());
             let bookies = [NodeId(1), NodeId(2)].into_iter();
             let mut search = Search::start(LedgerId(1), range(5, 20), bookies, Mono(9), &mut ids, &mut fx);
-            for (effect, (until, lacks)) in fx.take().into_iter().zip(answers) {
+            for (effect, (until, missing)) in fx.take().into_iter().zip(responses) {
                 let LedgerEffect::Bookie { request, .. } = effect else { panic!("{effect:?}") };
-                assert!(!search.is_over());
-                search.handle_missing(request.id(), EntryId(*until), lacks);
+                assert!(!search.is_done());
+                search.handle_missing(request.id(), EntryId(*until), missing);
             }
-            assert!(search.is_over());
+            assert!(search.is_done());
             assert_eq!(search.found().0, found, "Search I1");
         }
     }

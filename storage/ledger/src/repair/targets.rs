@@ -16,9 +16,9 @@ struct Target {
     slot: u32,
     node: NodeId,
     /// In order.
-    lacks: Vec<EntryRange>,
+    missing: Vec<EntryRange>,
     /// A question that is not answered.
-    asked: Option<RequestId>,
+    pending: Option<RequestId>,
     /// Its last answer reaches up to this.
     until: EntryId,
 }
@@ -28,84 +28,84 @@ pub(super) struct Targets {
     replication: ReplicationConfig,
     all: Vec<Target>,
     /// What they lack is known below this.
-    known: EntryId,
+    known_until: EntryId,
 }
 
 impl Targets {
     /// Bookies that are asked what they lack from `first` on.
-    pub(super) fn unknown(replication: ReplicationConfig, seats: Vec<(u32, NodeId)>, first: EntryId) -> Self {
-        let target = |(slot, node)| Target { slot, node, lacks: Vec::new(), asked: None, until: first };
-        Self { replication, all: seats.into_iter().map(target).collect(), known: first }
+    pub(super) fn unknown(replication: ReplicationConfig, slots: Vec<(u32, NodeId)>, first: EntryId) -> Self {
+        let target = |(slot, node)| Target { slot, node, missing: Vec::new(), pending: None, until: first };
+        Self { replication, all: slots.into_iter().map(target).collect(), known_until: first }
     }
 
     /// Bookies that lack exactly this below `end`.
-    pub(super) fn lacking(
+    pub(super) fn with_missing(
         replication: ReplicationConfig,
-        seats: Vec<(u32, NodeId)>,
-        lacks: &[EntryRange],
+        slots: Vec<(u32, NodeId)>,
+        missing: &[EntryRange],
         end: EntryId,
     ) -> Self {
-        let target = |(slot, node)| Target { slot, node, lacks: lacks.to_vec(), asked: None, until: end };
-        Self { replication, all: seats.into_iter().map(target).collect(), known: end }
+        let target = |(slot, node)| Target { slot, node, missing: missing.to_vec(), pending: None, until: end };
+        Self { replication, all: slots.into_iter().map(target).collect(), known_until: end }
     }
 
     /// Which bookie takes which slot.
-    pub(super) fn seats(&self) -> Vec<(u32, NodeId)> {
+    pub(super) fn slots(&self) -> Vec<(u32, NodeId)> {
         self.all.iter().map(|target| (target.slot, target.node)).collect()
     }
 
     /// What they lack is known below this.
-    pub(super) fn known(&self) -> EntryId {
-        self.known
+    pub(super) fn known_until(&self) -> EntryId {
+        self.known_until
     }
 
     /// Nobody is asked any more: whatever is not known up to `end` counts as lacking.
-    pub(super) fn give_up(&mut self, end: EntryId) {
-        let rest = EntryRange { first: self.known, end };
+    pub(super) fn assume_missing(&mut self, end: EntryId) {
+        let rest = EntryRange { first: self.known_until, end };
         if rest.first < rest.end {
             self.all.iter_mut().for_each(|target| {
-                target.lacks.retain(|range| range.end <= rest.first);
-                target.lacks.push(rest);
+                target.missing.retain(|range| range.end <= rest.first);
+                target.missing.push(rest);
             });
-            self.known = end;
+            self.known_until = end;
         }
     }
 
     /// Nothing from `end` on is of interest.
     pub(super) fn limit(&mut self, end: EntryId) {
-        self.known = self.known.min(end);
+        self.known_until = self.known_until.min(end);
     }
 
     /// The first entry from `from` on that one of them is to get, and where the range ends in which it lacks that one.
-    pub(super) fn wanted(&self, from: EntryId) -> Option<EntryRange> {
-        self.all.iter().filter_map(|target| self.wanted_of(target, from)).min_by_key(|range| range.first)
+    pub(super) fn next_missing(&self, from: EntryId) -> Option<EntryRange> {
+        self.all.iter().filter_map(|target| self.next_missing_of(target, from)).min_by_key(|range| range.first)
     }
 
-    fn wanted_of(&self, target: &Target, from: EntryId) -> Option<EntryRange> {
+    fn next_missing_of(&self, target: &Target, from: EntryId) -> Option<EntryRange> {
         let period = i64::from(self.replication.ensemble());
-        let ranges = target.lacks.iter().skip(target.lacks.partition_point(|range| range.end <= from));
-        ranges.take_while(|range| range.first < self.known).find_map(|range| {
-            let (first, end) = (range.first.max(from), range.end.min(self.known)); // I1
-            let turn = first.0..end.0.min(first.0.saturating_add(period));
-            let mut here = turn.map(EntryId);
+        let ranges = target.missing.iter().skip(target.missing.partition_point(|range| range.end <= from));
+        ranges.take_while(|range| range.first < self.known_until).find_map(|range| {
+            let (first, end) = (range.first.max(from), range.end.min(self.known_until)); // I1
+            let period_range = first.0..end.0.min(first.0.saturating_add(period));
+            let mut here = period_range.map(EntryId);
             let first = here.find(|entry| self.replication.write_set(*entry).contains(target.slot))?;
             Some(EntryRange { first, end })
         })
     }
 
     /// Who is to get this entry.
-    pub(super) fn wanting(&self, entry: EntryId) -> impl Iterator<Item = NodeId> {
+    pub(super) fn targets_for(&self, entry: EntryId) -> impl Iterator<Item = NodeId> {
         let write_set = self.replication.write_set(entry);
-        let lacks = move |target: &&Target| {
-            let index = target.lacks.partition_point(|range| range.end <= entry);
-            write_set.contains(target.slot) && target.lacks.get(index).is_some_and(|range| range.first <= entry)
+        let missing = move |target: &&Target| {
+            let index = target.missing.partition_point(|range| range.end <= entry);
+            write_set.contains(target.slot) && target.missing.get(index).is_some_and(|range| range.first <= entry)
         };
-        let known = entry < self.known; // I1
-        self.all.iter().filter(move |target| known && lacks(target)).map(|target| target.node)
+        let known = entry < self.known_until; // I1
+        self.all.iter().filter(move |target| known && missing(target)).map(|target| target.node)
     }
 
     /// Asks those who have not said yet what they lack of `range`; one of them.
-    pub(super) fn ask(
+    pub(super) fn query(
         &mut self,
         ledger: LedgerId,
         range: EntryRange,
@@ -114,23 +114,23 @@ impl Targets {
     ) -> Option<NodeId> {
         for target in self.all.iter_mut().filter(|target| target.until <= range.first) {
             let id = ids.allocate();
-            target.asked = Some(id);
+            target.pending = Some(id);
             fx.push(LedgerEffect::Bookie { to: target.node, request: BookieRequest::Missing { id, ledger, range } });
         }
-        self.all.iter().find(|target| target.asked.is_some()).map(|target| target.node)
+        self.all.iter().find(|target| target.pending.is_some()).map(|target| target.node)
     }
 
     /// What one of them lacks; whether all have answered. One that cannot say now is asked again.
     pub(super) fn handle_missing(&mut self, id: RequestId, until: EntryId, ranges: Vec<EntryRange>) -> bool {
-        let asked = self.all.iter_mut().find(|target| target.asked == Some(id) && until > target.until);
+        let asked = self.all.iter_mut().find(|target| target.pending == Some(id) && until > target.until);
         let Some(target) = asked else { return false };
-        (target.asked, target.until, target.lacks) = (None, until, ranges);
-        if self.all.iter().any(|target| target.asked.is_some()) {
+        (target.pending, target.until, target.missing) = (None, until, ranges);
+        if self.all.iter().any(|target| target.pending.is_some()) {
             return false;
         }
-        let until = self.all.iter().map(|target| target.until).min().unwrap_or(self.known);
-        assert!(until >= self.known, "Targets I1: {until} after {}", self.known);
-        self.known = until;
+        let until = self.all.iter().map(|target| target.until).min().unwrap_or(self.known_until);
+        assert!(until >= self.known_until, "Targets I1: {until} after {}", self.known_until);
+        self.known_until = until;
         // Who has said more is asked anew behind that: a question is about all of them.
         self.all.iter_mut().for_each(|target| target.until = until);
         true
@@ -147,17 +147,17 @@ mod tests {
     }
 
     fn wanted(targets: &Targets, from: i64) -> Option<(i64, i64)> {
-        targets.wanted(EntryId(from)).map(|range| (range.first.0, range.end.0))
+        targets.next_missing(EntryId(from)).map(|range| (range.first.0, range.end.0))
     }
 
     #[test]
-    fn i1_what_lacks_is_known_as_far_as_everybody_has_answered() {
+    fn i1_missing_entries_count_only_as_far_as_all_targets_responded() {
         let replication = ReplicationConfig::new(3, 3, 1).unwrap();
-        let seats = vec![(0, NodeId(5)), (2, NodeId(6))];
-        let (mut targets, mut ids) = (Targets::unknown(replication, seats, EntryId(0)), RequestIds::new(OwnerId(1), 1));
+        let slots = vec![(0, NodeId(5)), (2, NodeId(6))];
+        let (mut targets, mut ids) = (Targets::unknown(replication, slots, EntryId(0)), RequestIds::new(OwnerId(1), 1));
         let mut ask = |targets: &mut Targets, first: i64| {
             let mut fx = Effects::new();
-            targets.ask(LedgerId(1), range(first, 100), &mut ids, &mut fx);
+            targets.query(LedgerId(1), range(first, 100), &mut ids, &mut fx);
             let asked = fx.take().into_iter().map(|effect| match effect {
                 LedgerEffect::Bookie { request, .. } => request.id(),
                 other => panic!("{other:?}"),
@@ -175,15 +175,15 @@ mod tests {
             (wanted(&targets, 0), wanted(&targets, 4), wanted(&targets, 11)),
             (Some((3, 4)), Some((9, 11)), None)
         );
-        assert_eq!(targets.wanting(EntryId(10)).collect::<Vec<_>>(), [NodeId(6)]);
-        assert_eq!((targets.known(), ask(&mut targets, 40).len()), (EntryId(40), 2));
+        assert_eq!(targets.targets_for(EntryId(10)).collect::<Vec<_>>(), [NodeId(6)]);
+        assert_eq!((targets.known_until(), ask(&mut targets, 40).len()), (EntryId(40), 2));
     }
 
     #[test]
-    fn of_a_striped_range_a_target_wants_what_its_slot_holds() {
+    fn a_striped_target_needs_only_the_entries_of_its_slot() {
         let replication = ReplicationConfig::new(3, 2, 2).unwrap();
-        let targets = Targets::lacking(replication, vec![(0, NodeId(5))], &[range(1, 2), range(4, 9)], EntryId(8));
+        let targets = Targets::with_missing(replication, vec![(0, NodeId(5))], &[range(1, 2), range(4, 9)], EntryId(8));
         assert_eq!((wanted(&targets, 0), wanted(&targets, 6)), (Some((5, 8)), Some((6, 8))));
-        assert_eq!(targets.wanting(EntryId(7)).count() + targets.wanting(EntryId(8)).count(), 0);
+        assert_eq!(targets.targets_for(EntryId(7)).count() + targets.targets_for(EntryId(8)).count(), 0);
     }
 }

@@ -98,7 +98,7 @@ impl Setup {
             match effect {
                 LedgerEffect::Bookie { to, request } => {
                     if let Some(response) = self.bookies.get_mut(&to).and_then(|held| {
-                        answer(held, request, self.outcome, &mut self.reads, self.now, to, &mut self.lifted)
+                        respond(held, request, self.outcome, &mut self.reads, self.now, to, &mut self.lifted)
                     }) {
                         repair.handle_bookie(ms(self.now), to, response, &mut next);
                     }
@@ -147,7 +147,7 @@ impl Setup {
     }
 }
 
-fn answer(
+fn respond(
     held: &mut BTreeMap<EntryId, EntryData>,
     request: BookieRequest,
     outcome: AddOutcome,
@@ -263,7 +263,7 @@ fn reading_keeps_to_its_rate_whatever_the_speed_of_the_bookies() {
 }
 
 #[test]
-fn a_close_meanwhile_does_not_cost_the_copies_but_another_repair_does_the_rest() {
+fn a_concurrent_close_keeps_the_replicas_and_a_concurrent_repair_wins() {
     let mut setup = Setup::new(LedgerState::Open);
     setup.start(Setup::replace(&[1], &[7]));
     setup.store = VersionedMetadata { metadata: metadata(CLOSED), version: 8 };
@@ -279,7 +279,7 @@ fn a_close_meanwhile_does_not_cost_the_copies_but_another_repair_does_the_rest()
 }
 
 #[test]
-fn a_repair_goes_on_where_a_killed_one_stopped() {
+fn a_repair_resumes_where_a_killed_one_stopped() {
     let mut setup = Setup::new(CLOSED);
     setup.bookies.remove(&NodeId(3));
     setup.start(Setup::replace(&[3], &[1, 4, 7]));
@@ -315,7 +315,7 @@ fn only_what_is_missing_is_read_and_copied() {
 }
 
 #[test]
-fn a_refilled_bookie_gets_what_it_lost_in_its_place_and_is_told() {
+fn a_refill_restores_entries_in_place_and_notifies_the_bookie() {
     let mut setup = Setup::new(CLOSED);
     setup.bookies.insert(NodeId(2), BTreeMap::new());
     setup.start(refill(0, 20));
@@ -328,7 +328,7 @@ fn a_refilled_bookie_gets_what_it_lost_in_its_place_and_is_told() {
 }
 
 #[test]
-fn what_cannot_be_repaired_now_is_said_and_changes_nothing() {
+fn a_failed_repair_reports_its_error_and_changes_nothing() {
     let ledger = LEDGER;
     let mut setup = Setup::new(CLOSED);
     setup.start(Setup::replace(&[3], &[1, 2, 3]));
@@ -351,7 +351,7 @@ fn what_cannot_be_repaired_now_is_said_and_changes_nothing() {
 }
 
 #[test]
-fn what_a_repair_before_has_copied_is_not_copied_again() {
+fn entries_from_an_earlier_repair_are_not_copied_again() {
     let mut setup = Setup::new(CLOSED);
     for entry in [0, 1, 2, 6].map(EntryId) {
         setup.bookies.get_mut(&NodeId(7)).unwrap().insert(entry, data(entry));
@@ -362,13 +362,13 @@ fn what_a_repair_before_has_copied_is_not_copied_again() {
 }
 
 #[test]
-fn only_what_became_durable_counts_as_copied_and_what_was_read_is_paid_for() {
+fn only_durable_writes_count_as_copied_but_all_reads_are_throttled() {
     let mut setup = Setup::new(CLOSED);
     setup.outcome = AddOutcome::ReadOnly;
     setup.start(Setup::replace(&[1], &[7]));
     assert!(matches!(setup.run(), RepairEvent::Failed(RepairError::BookieUnavailable { .. })));
     let repair = setup.repair.as_ref().unwrap();
-    assert_eq!((repair.copied(), repair.paid_at()), ((0, 0), ms(300).mono));
+    assert_eq!((repair.copied(), repair.throttled_until()), ((0, 0), ms(300).mono));
 }
 
 /// None of bookies 1 to 4 has these.
@@ -379,7 +379,7 @@ fn lose(setup: &mut Setup, entries: &[i64]) {
 }
 
 #[test]
-fn the_seat_is_taken_around_entries_that_no_copy_gives_and_later_there_too() {
+fn a_slot_is_replaced_around_unreadable_entries_and_completed_later() {
     let mut setup = Setup::new(CLOSED);
     lose(&mut setup, &[3, 4, 8, 15]);
     setup.bookies.remove(&NodeId(2));
@@ -403,7 +403,7 @@ fn the_seat_is_taken_around_entries_that_no_copy_gives_and_later_there_too() {
 }
 
 #[test]
-fn a_refill_goes_on_behind_what_no_copy_gives_and_does_not_lift_the_limbo() {
+fn a_refill_skips_unreadable_entries_and_does_not_lift_limbo() {
     let mut setup = Setup::new(CLOSED);
     lose(&mut setup, &[5, 11]);
     setup.bookies.insert(NodeId(2), BTreeMap::new());
@@ -414,7 +414,7 @@ fn a_refill_goes_on_behind_what_no_copy_gives_and_does_not_lift_the_limbo() {
 }
 
 #[test]
-fn a_fragment_that_would_fall_into_too_many_parts_waits_whole_and_keeps_its_copies() {
+fn a_fragment_is_not_split_into_too_many_parts_but_keeps_its_replicas() {
     let mut setup = Setup::new(CLOSED);
     let last = EntryId(99);
     let replication = ReplicationConfig::new(3, 3, 2).unwrap();
@@ -432,7 +432,7 @@ fn a_fragment_that_would_fall_into_too_many_parts_waits_whole_and_keeps_its_copi
 }
 
 #[test]
-fn a_bookie_that_does_not_answer_costs_its_timeout_once_when_entries_are_passed_over() {
+fn an_unresponsive_bookie_costs_one_timeout_when_entries_are_skipped() {
     let mut setup = Setup::new(CLOSED);
     lose(&mut setup, &[3, 5, 7]);
     setup.bookies.remove(&NodeId(1));
@@ -445,7 +445,7 @@ fn a_bookie_that_does_not_answer_costs_its_timeout_once_when_entries_are_passed_
 }
 
 #[test]
-fn a_bookie_that_has_lost_something_since_keeps_nobody_waiting() {
+fn a_refill_fails_fast_after_a_newer_loss() {
     let mut setup = Setup::new(CLOSED);
     setup.start(RepairWork::Refill { bookie: NodeId(2), loss: 2, missing: Vec::new() });
     let error = RepairError::BookieUnavailable { ledger: LEDGER, bookie: NodeId(2) };
@@ -453,7 +453,7 @@ fn a_bookie_that_has_lost_something_since_keeps_nobody_waiting() {
 }
 
 #[test]
-fn a_ledger_that_was_deleted_meanwhile_keeps_nobody_waiting() {
+fn a_repair_ends_at_once_if_the_ledger_was_deleted() {
     let mut setup = Setup::new(CLOSED);
     setup.bookies.values_mut().for_each(BTreeMap::clear);
     setup.deleted = true;
@@ -462,7 +462,7 @@ fn a_ledger_that_was_deleted_meanwhile_keeps_nobody_waiting() {
 }
 
 #[test]
-fn the_lost_bookie_itself_is_the_last_one_asked() {
+fn the_lost_bookie_is_read_as_a_last_resort() {
     let mut setup = Setup::new(CLOSED);
     for node in [1, 2, 4] {
         setup.bookies.insert(NodeId(node), BTreeMap::new());

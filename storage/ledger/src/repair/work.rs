@@ -18,7 +18,7 @@ pub enum RepairWork {
 }
 
 impl RepairWork {
-    pub(super) fn concerns(&self, node: NodeId) -> bool {
+    pub(super) fn affects(&self, node: NodeId) -> bool {
         match self {
             Self::Replace { lost, .. } => node == VACANT || lost.contains(&node),
             Self::Refill { bookie, .. } => *bookie == node,
@@ -26,7 +26,7 @@ impl RepairWork {
     }
 
     /// Of the entries `first..end`: whether a repair has any to copy.
-    pub(super) fn lacks_within(&self, first: EntryId, end: EntryId) -> bool {
+    pub(super) fn has_missing_within(&self, first: EntryId, end: EntryId) -> bool {
         match self {
             Self::Replace { .. } => true,
             Self::Refill { missing, .. } => missing.iter().any(|range| range.first < end && range.end > first),

@@ -13,7 +13,7 @@ pub(super) struct ModelBookie {
     pub(super) up: bool,
     pub(super) read_only: bool,
     /// Counts crashes: completions of an earlier life are void.
-    pub(super) life: u64,
+    pub(super) incarnation: u64,
     limbo: bool,
     known: bool,
     fenced: bool,
@@ -38,7 +38,7 @@ impl ModelBookie {
             self.journal.push_back(request);
             return None;
         }
-        Some(self.answer(request))
+        Some(self.respond(request))
     }
 
     /// The oldest journal write is durable: its effect and its answer.
@@ -53,18 +53,18 @@ impl ModelBookie {
             self.apply(request);
         }
         self.up = false;
-        self.life += 1;
+        self.incarnation += 1;
     }
 
     /// Its disk is empty from now on.
     pub(super) fn wipe(&mut self, limbo: bool) {
-        let Self { life, entries: wiped, .. } = std::mem::take(self);
-        *self = Self { life, wiped, limbo, known: true, fenced: true, ..Self::default() };
+        let Self { incarnation, entries: wiped, .. } = std::mem::take(self);
+        *self = Self { incarnation, wiped, limbo, known: true, fenced: true, ..Self::default() };
     }
 
     /// The node is lost with all that it held.
     pub(super) fn lose(&mut self) {
-        *self = Self { life: self.life + 1, ..Self::default() };
+        *self = Self { incarnation: self.incarnation + 1, ..Self::default() };
     }
 
     pub(super) fn is_fenced(&self) -> bool {
@@ -87,12 +87,12 @@ impl ModelBookie {
             }
             BookieRequest::Read { .. } | BookieRequest::ReadLac { .. } => {
                 (self.known, self.fenced) = (true, true);
-                self.answer(request)
+                self.respond(request)
             }
             BookieRequest::Delete { .. }
             | BookieRequest::Repaired { .. }
             | BookieRequest::Limbo { .. }
-            | BookieRequest::Missing { .. } => self.answer(request),
+            | BookieRequest::Missing { .. } => self.respond(request),
         }
     }
 
@@ -108,7 +108,7 @@ impl ModelBookie {
         AddOutcome::Stored
     }
 
-    fn answer(&self, request: BookieRequest) -> BookieResponse {
+    fn respond(&self, request: BookieRequest) -> BookieResponse {
         match request {
             BookieRequest::Read { id, ledger, from, entries_max, bytes_max, .. } => {
                 BookieResponse::Read { id, ledger, outcome: self.read(from, entries_max, bytes_max) }

@@ -25,9 +25,9 @@ pub trait Bookies {
     ///
     /// # Errors
     /// What it must never do; so for all that bookies do.
-    fn start(&mut self, node: NodeId, turn: &mut Turn<'_, Self::Event>) -> Result<(), Violation>;
+    fn start(&mut self, node: NodeId, turn: &mut SimContext<'_, Self::Event>) -> Result<(), Violation>;
 
-    fn crash(&mut self, node: NodeId, turn: &mut Turn<'_, Self::Event>);
+    fn crash(&mut self, node: NodeId, turn: &mut SimContext<'_, Self::Event>);
 
     /// The disk of a bookie that is down is lost: it will start empty, and in limbo.
     fn wipe(&mut self, node: NodeId);
@@ -37,43 +37,53 @@ pub trait Bookies {
 
     /// # Errors
     /// As [`Bookies::start`].
-    fn set_read_only(&mut self, node: NodeId, is: bool, turn: &mut Turn<'_, Self::Event>) -> Result<(), Violation>;
+    fn set_read_only(
+        &mut self,
+        node: NodeId,
+        is: bool,
+        turn: &mut SimContext<'_, Self::Event>,
+    ) -> Result<(), Violation>;
 
     /// # Errors
     /// As [`Bookies::start`].
-    fn ask(
+    fn handle_request(
         &mut self,
         node: NodeId,
         client: usize,
         request: BookieRequest,
-        turn: &mut Turn<'_, Self::Event>,
+        turn: &mut SimContext<'_, Self::Event>,
     ) -> Result<(), Violation>;
 
     /// Something that it planned happens.
     ///
     /// # Errors
     /// As [`Bookies::start`].
-    fn handle(&mut self, node: NodeId, event: Self::Event, turn: &mut Turn<'_, Self::Event>) -> Result<(), Violation>;
+    fn handle(
+        &mut self,
+        node: NodeId,
+        event: Self::Event,
+        turn: &mut SimContext<'_, Self::Event>,
+    ) -> Result<(), Violation>;
 }
 
 /// What a bookie wants.
 #[derive(Debug)]
-pub(super) enum Wanted<E> {
-    Answer { client: usize, from: NodeId, response: BookieResponse },
-    Later { at: u64, node: NodeId, event: E },
+pub(super) enum BookieAction<E> {
+    Respond { client: usize, from: NodeId, response: BookieResponse },
+    Schedule { at: u64, node: NodeId, event: E },
 }
 
 /// The moment in which a bookie does something.
 #[derive(Debug)]
-pub struct Turn<'a, E> {
+pub struct SimContext<'a, E> {
     /// Microseconds of simulated time.
     pub now: u64,
     pub rng: &'a mut Rng,
     pub(super) sync_max: u64,
-    pub(super) wanted: Vec<Wanted<E>>,
+    pub(super) actions: Vec<BookieAction<E>>,
 }
 
-impl<E> Turn<'_, E> {
+impl<E> SimContext<'_, E> {
     /// The time as machines are told it.
     pub fn clock(&self) -> Now {
         Now { mono: Mono(self.now * 1_000), wall_ms: self.now / 1_000 }
@@ -85,12 +95,12 @@ impl<E> Turn<'_, E> {
     }
 
     /// Has [`Bookies::handle`] called.
-    pub fn plan(&mut self, at: u64, node: NodeId, event: E) {
-        self.wanted.push(Wanted::Later { at, node, event });
+    pub fn schedule(&mut self, at: u64, node: NodeId, event: E) {
+        self.actions.push(BookieAction::Schedule { at, node, event });
     }
 
-    pub fn answer(&mut self, client: usize, from: NodeId, response: BookieResponse) {
-        self.wanted.push(Wanted::Answer { client, from, response });
+    pub fn respond(&mut self, client: usize, from: NodeId, response: BookieResponse) {
+        self.actions.push(BookieAction::Respond { client, from, response });
     }
 }
 
@@ -129,14 +139,14 @@ impl Bookies for ModelBookies {
         self.bookies[&node].stored(entry)
     }
 
-    fn start(&mut self, node: NodeId, _: &mut Turn<'_, u64>) -> Result<(), Violation> {
+    fn start(&mut self, node: NodeId, _: &mut SimContext<'_, u64>) -> Result<(), Violation> {
         self.down(node).into_iter().for_each(|bookie| bookie.up = true);
         Ok(())
     }
 
-    fn crash(&mut self, node: NodeId, turn: &mut Turn<'_, u64>) {
+    fn crash(&mut self, node: NodeId, cx: &mut SimContext<'_, u64>) {
         let journal = u64::try_from(self.bookies[&node].journal_len()).unwrap();
-        let durable = usize::try_from(turn.rng.below(journal + 1)).unwrap();
+        let durable = usize::try_from(cx.rng.below(journal + 1)).unwrap();
         if let Some(bookie) = self.bookies.get_mut(&node).filter(|bookie| bookie.up) {
             bookie.crash(durable);
         }
@@ -151,32 +161,32 @@ impl Bookies for ModelBookies {
         self.bookies.get_mut(&node).into_iter().for_each(ModelBookie::lose);
     }
 
-    fn set_read_only(&mut self, node: NodeId, is: bool, _: &mut Turn<'_, u64>) -> Result<(), Violation> {
-        self.bookies.get_mut(&node).into_iter().for_each(|bookie| bookie.read_only = is);
+    fn set_read_only(&mut self, node: NodeId, read_only: bool, _: &mut SimContext<'_, u64>) -> Result<(), Violation> {
+        self.bookies.get_mut(&node).into_iter().for_each(|bookie| bookie.read_only = read_only);
         Ok(())
     }
 
-    fn ask(
+    fn handle_request(
         &mut self,
         node: NodeId,
         client: usize,
         request: BookieRequest,
-        turn: &mut Turn<'_, u64>,
+        cx: &mut SimContext<'_, u64>,
     ) -> Result<(), Violation> {
-        let synced = turn.disk_done_at();
+        let synced = cx.disk_done_at();
         if let Some(bookie) = self.bookies.get_mut(&node).filter(|bookie| bookie.up) {
             match bookie.handle(request) {
-                Some(response) => turn.answer(client, node, response),
-                None => turn.plan(synced, node, bookie.life),
+                Some(response) => cx.respond(client, node, response),
+                None => cx.schedule(synced, node, bookie.incarnation),
             }
         }
         Ok(())
     }
 
-    fn handle(&mut self, node: NodeId, life: u64, turn: &mut Turn<'_, u64>) -> Result<(), Violation> {
-        let bookie = self.bookies.get_mut(&node).filter(|bookie| bookie.life == life);
+    fn handle(&mut self, node: NodeId, incarnation: u64, cx: &mut SimContext<'_, u64>) -> Result<(), Violation> {
+        let bookie = self.bookies.get_mut(&node).filter(|bookie| bookie.incarnation == incarnation);
         if let Some((owner, response)) = bookie.and_then(ModelBookie::complete) {
-            turn.answer(usize::try_from(owner.0).unwrap(), node, response);
+            cx.respond(usize::try_from(owner.0).unwrap(), node, response);
         }
         Ok(())
     }

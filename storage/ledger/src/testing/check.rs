@@ -61,7 +61,7 @@ impl Checker {
     }
 
     /// The entries up to `last` are where `metadata` says they are (C2, C4, C9).
-    pub(super) fn check_copies(
+    pub(super) fn check_replicas(
         &self,
         metadata: &LedgerMetadata,
         range: std::ops::RangeInclusive<i64>,

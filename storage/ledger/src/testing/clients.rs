@@ -68,7 +68,7 @@ impl<B: Bookies> World<B> {
             match event {
                 WriterEvent::Confirmed { ctx, entry } => {
                     self.checker.check_confirmed(entry, ctx)?;
-                    self.check_copies(self.writer.metadata(), entry.0..=entry.0)?;
+                    self.check_replicas(self.writer.metadata(), entry.0..=entry.0)?;
                 }
                 WriterEvent::Fenced { unknown } => {
                     self.checker.check_fenced(&unknown)?;
@@ -198,15 +198,17 @@ impl<B: Bookies> World<B> {
             match effect {
                 LedgerEffect::Bookie { to, request } => {
                     // Where bookies are lost, copies cannot be counted until they are repaired (R3).
-                    let counts = self.gone.is_empty();
+                    let counts = self.lost.is_empty();
                     if let (true, BookieRequest::Add { lac, .. }) = (counts, &request) {
-                        self.check_copies(&self.store.current.metadata, lac.0.max(0)..=lac.0)?; // C9
+                        self.check_replicas(&self.store.current.metadata, lac.0.max(0)..=lac.0)?; // C9
                     }
                     self.send(client, to, Event::ToBookie { client, to, request });
                 }
-                LedgerEffect::ReadMetadata { id, .. } => self.ask_store(client, id, Event::ReadStore { client, id }),
+                LedgerEffect::ReadMetadata { id, .. } => {
+                    self.send_to_store(client, id, Event::ReadStore { client, id })
+                }
                 LedgerEffect::CasMetadata { id, version, metadata, .. } => {
-                    self.ask_store(client, id, Event::CasStore { client, id, version, metadata });
+                    self.send_to_store(client, id, Event::CasStore { client, id, version, metadata });
                 }
                 LedgerEffect::Event(event) => events.push(event),
             }
@@ -214,11 +216,11 @@ impl<B: Bookies> World<B> {
         Ok(events)
     }
 
-    pub(super) fn check_copies(
+    pub(super) fn check_replicas(
         &self,
         metadata: &LedgerMetadata,
         range: std::ops::RangeInclusive<i64>,
     ) -> Result<(), Violation> {
-        self.checker.check_copies(metadata, range, &self.bookies)
+        self.checker.check_replicas(metadata, range, &self.bookies)
     }
 }

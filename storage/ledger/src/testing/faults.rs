@@ -9,8 +9,8 @@ impl<B: Bookies> World<B> {
         match fault {
             Fault::Crash(node) => {
                 self.frozen_bookies.remove(&node);
-                return self.with_bookies(|bookies, turn| {
-                    bookies.crash(node, turn);
+                return self.with_bookies(|bookies, cx| {
+                    bookies.crash(node, cx);
                     Ok(())
                 });
             }
@@ -18,10 +18,10 @@ impl<B: Bookies> World<B> {
                 if wiped {
                     self.bookies.wipe(node);
                 }
-                return self.with_bookies(|bookies, turn| bookies.start(node, turn));
+                return self.with_bookies(|bookies, cx| bookies.start(node, cx));
             }
             Fault::Cut { client, node } => drop(self.cuts.insert((client, node))),
-            Fault::Mend { client, node } => drop(self.cuts.remove(&(client, node))),
+            Fault::Reconnect { client, node } => drop(self.cuts.remove(&(client, node))),
             Fault::Freeze => drop(self.frozen.get_or_insert_default()),
             Fault::Thaw => return self.thaw(),
             Fault::FreezeBookie(node) => drop(self.frozen_bookies.entry(node).or_default()),
@@ -34,12 +34,12 @@ impl<B: Bookies> World<B> {
         Ok(())
     }
 
-    fn set_read_only(&mut self, node: NodeId, is: bool) -> Result<(), Violation> {
-        self.with_bookies(|bookies, turn| bookies.set_read_only(node, is, turn))
+    fn set_read_only(&mut self, node: NodeId, read_only: bool) -> Result<(), Violation> {
+        self.with_bookies(|bookies, cx| bookies.set_read_only(node, read_only, cx))
     }
 
     fn thaw_bookie(&mut self, node: NodeId) -> Result<(), Violation> {
-        self.frozen_bookies.remove(&node).into_iter().flatten().try_for_each(|event| self.play(event))
+        self.frozen_bookies.remove(&node).into_iter().flatten().try_for_each(|event| self.dispatch(event))
     }
 
     fn announce(&mut self) -> Result<(), Violation> {
@@ -52,7 +52,7 @@ impl<B: Bookies> World<B> {
 
     fn thaw(&mut self) -> Result<(), Violation> {
         for event in self.frozen.take().unwrap_or_default() {
-            self.play(event)?;
+            self.dispatch(event)?;
         }
         Ok(())
     }
@@ -60,9 +60,9 @@ impl<B: Bookies> World<B> {
     pub(super) fn heal(&mut self) -> Result<(), Violation> {
         self.healed = true;
         self.cuts.clear();
-        for node in self.plan.nodes().filter(|node| !self.gone.contains(node)).collect::<Vec<_>>() {
+        for node in self.plan.nodes().filter(|node| !self.lost.contains(node)).collect::<Vec<_>>() {
             self.set_read_only(node, false)?;
-            self.with_bookies(|bookies, turn| bookies.start(node, turn))?;
+            self.with_bookies(|bookies, cx| bookies.start(node, cx))?;
             self.thaw_bookie(node)?;
         }
         self.thaw()?;

@@ -25,7 +25,7 @@ mod store;
 
 use crate::{LedgerMetadata, LedgerReader, LedgerWriter, MetadataOutcome, Placement, RequestIds, VersionedMetadata};
 use base::{EntryId, LedgerId, Mono, NodeId, Now, OwnerId, RequestId};
-use bookies::Wanted;
+use bookies::BookieAction;
 use check::{Checker, check_end};
 use clients::Recoverer;
 use plan::{Fault, WRITER};
@@ -34,7 +34,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use store::ModelStore;
 use wire::bookie::{BookieRequest, BookieResponse};
 
-pub use bookies::{Bookies, ModelBookies, Turn};
+pub use bookies::{Bookies, ModelBookies, SimContext};
 pub use check::Violation;
 pub use plan::Plan;
 
@@ -73,7 +73,7 @@ pub struct World<B: Bookies> {
     /// What came for bookies while they were frozen.
     frozen_bookies: BTreeMap<NodeId, Vec<Event<B::Event>>>,
     /// Bookies that were lost for good.
-    gone: BTreeSet<NodeId>,
+    lost: BTreeSet<NodeId>,
     store: ModelStore,
     writer: LedgerWriter,
     writer_ended: bool,
@@ -108,8 +108,8 @@ impl<B: Bookies> World<B> {
             ticks: BTreeMap::new(),
             bookies,
             frozen_bookies: BTreeMap::new(),
-            gone: BTreeSet::new(),
-            store: ModelStore { current, is_blind: plan.store_is_blind },
+            lost: BTreeSet::new(),
+            store: ModelStore { current, ignores_versions: plan.store_ignores_versions },
             writer,
             writer_ended: false,
             recoverers,
@@ -144,7 +144,7 @@ impl<B: Bookies> World<B> {
     /// What was broken.
     pub fn run(&mut self) -> Result<(), Violation> {
         for node in self.plan.nodes() {
-            self.with_bookies(|bookies, turn| bookies.start(node, turn))?;
+            self.with_bookies(|bookies, cx| bookies.start(node, cx))?;
         }
         let end = self.plan.heal_at + LIVENESS_US;
         while !(self.healed && self.is_finished()) {
@@ -188,31 +188,31 @@ impl<B: Bookies> World<B> {
             frozen.push(event);
             return Ok(());
         }
-        self.play(event)
+        self.dispatch(event)
     }
 
-    fn play(&mut self, event: Event<B::Event>) -> Result<(), Violation> {
+    fn dispatch(&mut self, event: Event<B::Event>) -> Result<(), Violation> {
         match event {
             Event::ToBookie { client, to, request } => {
-                return self.with_bookies(|bookies, turn| bookies.ask(to, client, request, turn));
+                return self.with_bookies(|bookies, cx| bookies.handle_request(to, client, request, cx));
             }
             Event::OfBookie { node, event } => {
-                return self.with_bookies(|bookies, turn| bookies.handle(node, event, turn));
+                return self.with_bookies(|bookies, cx| bookies.handle(node, event, cx));
             }
             Event::ToClient { client, from, response } => return self.deliver(client, from, response),
-            Event::ReadStore { client, id } => self.answer_store(client, id, self.store.read()),
+            Event::ReadStore { client, id } => self.respond_from_store(client, id, self.store.read()),
             Event::CasStore { client, id, version, metadata } => {
                 let before = self.store.current.metadata.clone();
                 let outcome = self.store.cas(version, metadata)?;
                 self.check_repaired(&before)?;
                 if let (None, Some(end)) = (before.closed(), self.store.closed_at()) {
                     self.checker.check_closed(end)?;
-                    self.check_copies(&self.store.current.metadata, 0..=end.0)?;
+                    self.check_replicas(&self.store.current.metadata, 0..=end.0)?;
                     if self.recoverers.len() == 1 && !self.plan.wipes {
                         check_end(&before, end, &self.bookies)?;
                     }
                 }
-                self.answer_store(client, id, outcome);
+                self.respond_from_store(client, id, outcome);
             }
             Event::FromStore { client, id, outcome } => return self.deliver_metadata(client, id, outcome),
             Event::Tick { client } => return self.tick(client),
@@ -237,17 +237,17 @@ impl<B: Bookies> World<B> {
     /// Has bookies do something, and does what they want.
     fn with_bookies(
         &mut self,
-        act: impl FnOnce(&mut B, &mut Turn<'_, B::Event>) -> Result<(), Violation>,
+        act: impl FnOnce(&mut B, &mut SimContext<'_, B::Event>) -> Result<(), Violation>,
     ) -> Result<(), Violation> {
         let (rng, sync_max) = (&mut self.plan.rng, self.plan.sync_max);
-        let mut turn = Turn { now: self.now, rng, sync_max, wanted: Vec::new() };
-        act(&mut self.bookies, &mut turn)?;
-        for wanted in turn.wanted {
-            match wanted {
-                Wanted::Answer { client, from, response } => {
+        let mut cx = SimContext { now: self.now, rng, sync_max, actions: Vec::new() };
+        act(&mut self.bookies, &mut cx)?;
+        for action in cx.actions {
+            match action {
+                BookieAction::Respond { client, from, response } => {
                     self.send(client, from, Event::ToClient { client, from, response });
                 }
-                Wanted::Later { at, node, event } => self.push(at, Event::OfBookie { node, event }),
+                BookieAction::Schedule { at, node, event } => self.push(at, Event::OfBookie { node, event }),
             }
         }
         Ok(())
@@ -267,15 +267,15 @@ impl<B: Bookies> World<B> {
         self.push(self.now + delay, event);
     }
 
-    fn answer_store(&mut self, client: usize, id: RequestId, outcome: MetadataOutcome) {
-        let outcome = if self.store_loses() { MetadataOutcome::Unavailable } else { outcome };
+    fn respond_from_store(&mut self, client: usize, id: RequestId, outcome: MetadataOutcome) {
+        let outcome = if self.drops_store_message() { MetadataOutcome::Unavailable } else { outcome };
         let delay = self.delay();
         self.push(self.now + delay, Event::FromStore { client, id, outcome });
     }
 
-    fn ask_store(&mut self, client: usize, id: RequestId, event: Event<B::Event>) {
+    fn send_to_store(&mut self, client: usize, id: RequestId, event: Event<B::Event>) {
         let delay = self.delay();
-        if self.store_loses() {
+        if self.drops_store_message() {
             let outcome = MetadataOutcome::Unavailable;
             self.push(self.now + delay, Event::FromStore { client, id, outcome });
             if self.plan.rng.percent(50) {
@@ -286,7 +286,7 @@ impl<B: Bookies> World<B> {
         self.push(self.now + delay, event);
     }
 
-    fn store_loses(&mut self) -> bool {
+    fn drops_store_message(&mut self) -> bool {
         !self.healed && self.plan.rng.percent(self.plan.store_loss_percent)
     }
 

@@ -23,7 +23,7 @@ pub(super) enum Fault {
         client: usize,
         node: NodeId,
     },
-    Mend {
+    Reconnect {
         client: usize,
         node: NodeId,
     },
@@ -63,7 +63,7 @@ pub struct Plan {
     pub(super) repairs: Vec<(u64, NodeId)>,
     pub(super) repair: RepairOptions,
     pub(super) writer_closes: bool,
-    pub(super) store_is_blind: bool,
+    pub(super) store_ignores_versions: bool,
     pub(super) wipes: bool,
     /// Eight times slower than the others.
     pub(super) slow_links: BTreeSet<(usize, NodeId)>,
@@ -125,7 +125,7 @@ impl Plan {
             repairs: Vec::new(),
             repair,
             writer_closes: rng.percent(50),
-            store_is_blind: false,
+            store_ignores_versions: false,
             wipes: false,
             slow_links: BTreeSet::new(),
             faults: Vec::new(),
@@ -151,8 +151,8 @@ impl Plan {
 
     /// The metadata store takes every change, whatever it was made of.
     #[must_use]
-    pub fn with_blind_store(self) -> Self {
-        Self { store_is_blind: true, ..self }
+    pub fn with_unchecked_versions(self) -> Self {
+        Self { store_ignores_versions: true, ..self }
     }
 
     /// The bookies that there are.
@@ -181,7 +181,7 @@ impl Plan {
                     self.wipes |= wiped;
                     (Fault::Crash(node), Fault::Restart { node, wiped })
                 }
-                2 => (Fault::Cut { client, node }, Fault::Mend { client, node }),
+                2 => (Fault::Cut { client, node }, Fault::Reconnect { client, node }),
                 3 => (Fault::Freeze, Fault::Thaw),
                 _ => (Fault::ReadOnly(node), Fault::Writable(node)),
             };

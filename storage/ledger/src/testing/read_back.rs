@@ -9,7 +9,7 @@ use std::time::Duration;
 impl<B: Bookies> World<B> {
     /// Each time another bookie is asked first.
     pub(super) fn read_back(&mut self) -> Result<(), Violation> {
-        let left = self.plan.nodes().filter(|node| !self.gone.contains(node));
+        let left = self.plan.nodes().filter(|node| !self.lost.contains(node));
         let preferred: Vec<_> = [None].into_iter().chain(left.map(Some)).collect();
         (1..).zip(preferred).try_for_each(|(reader, prefer)| self.read_all(reader, prefer))
     }

@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 pub(super) struct Repairer {
     pub(super) lost: BTreeSet<NodeId>,
     machine: Option<LedgerRepair>,
-    lives: u32,
+    incarnations: u32,
     pub(super) done: bool,
 }
 
@@ -39,13 +39,13 @@ impl<B: Bookies> World<B> {
     /// Starts a repairer on what the store has now.
     pub(super) fn start_repair(&mut self, client: usize) -> Result<(), Violation> {
         let (metadata, now, options) = (self.store.current.clone(), self.now(), self.plan.repair);
-        let spare = self.plan.nodes().filter(|node| !self.gone.contains(node)).collect();
+        let spare = self.plan.nodes().filter(|node| !self.lost.contains(node)).collect();
         let rng = self.plan.rng.fork("repair");
         let Some(repairer) = self.repairers.get_mut(client - REPAIRERS).filter(|repairer| !repairer.done) else {
             return Ok(());
         };
-        repairer.lives += 1;
-        let ids = RequestIds::new(OwnerId(u64::try_from(client).unwrap()), repairer.lives);
+        repairer.incarnations += 1;
+        let ids = RequestIds::new(OwnerId(u64::try_from(client).unwrap()), repairer.incarnations);
         let work = RepairWork::Replace { lost: repairer.lost.clone(), placement: Placement::new(spare, rng) };
         let mut fx = Effects::new();
         repairer.machine = Some(LedgerRepair::start(ids, LEDGER, metadata, work, options, now, &mut fx));
@@ -99,7 +99,7 @@ impl<B: Bookies> World<B> {
         let settled = parts.iter().filter(|part| *part != old && before.settled_end(old.first_entry).is_some());
         for part in settled {
             if let Some(end) = after.settled_end(part.first_entry) {
-                self.check_copies(after, part.first_entry.0..=end.previous().0)?;
+                self.check_replicas(after, part.first_entry.0..=end.previous().0)?;
             }
         }
         Ok(())
@@ -116,9 +116,9 @@ impl<B: Bookies> World<B> {
         let lost = self.lose_bookies(losses);
         for client in REPAIRERS..REPAIRERS + 2 {
             let index = client - REPAIRERS;
-            let lives = self.repairers.get(index).map_or(0, |repairer| repairer.lives);
+            let incarnations = self.repairers.get(index).map_or(0, |repairer| repairer.incarnations);
             self.repairers.resize_with(self.repairers.len().max(index + 1), Repairer::default);
-            self.repairers[index] = Repairer { lost: lost.clone(), lives, ..Repairer::default() };
+            self.repairers[index] = Repairer { lost: lost.clone(), incarnations, ..Repairer::default() };
             let (start, kill) = (self.plan.rng.below(3_000), self.plan.rng.below(30_000));
             self.push(self.now + start, Event::Repair { client });
             self.push(self.now + kill, Event::KillRepair { client });
@@ -134,7 +134,7 @@ impl<B: Bookies> World<B> {
             return Err(format!("R3: after the repair {lacking:?}"));
         }
         self.checker
-            .check_copies(&metadata, 0..=end.0, &self.bookies)
+            .check_replicas(&metadata, 0..=end.0, &self.bookies)
             .map_err(|violation| format!("R3: {violation}"))?;
         self.lose_bookies(losses);
         Ok(())
@@ -143,10 +143,10 @@ impl<B: Bookies> World<B> {
     fn lose_bookies(&mut self, count: u64) -> BTreeSet<NodeId> {
         let mut lost = BTreeSet::new();
         for _ in 0..count {
-            let left: Vec<NodeId> = self.plan.nodes().filter(|node| !self.gone.contains(node)).collect();
+            let left: Vec<NodeId> = self.plan.nodes().filter(|node| !self.lost.contains(node)).collect();
             let node = *self.plan.rng.pick(&left).unwrap();
             self.bookies.lose(node);
-            self.gone.insert(node);
+            self.lost.insert(node);
             lost.insert(node);
         }
         lost

@@ -8,7 +8,7 @@ use base::EntryId;
 pub(super) struct ModelStore {
     pub(super) current: VersionedMetadata,
     /// Whether it takes changes of any version: a mistake of whoever keeps the metadata.
-    pub(super) is_blind: bool,
+    pub(super) ignores_versions: bool,
 }
 
 impl ModelStore {
@@ -18,7 +18,7 @@ impl ModelStore {
 
     /// Applies a compare-and-put and judges the step that it makes.
     pub(super) fn cas(&mut self, version: u64, metadata: LedgerMetadata) -> Result<MetadataOutcome, Violation> {
-        if version != self.current.version && !self.is_blind {
+        if version != self.current.version && !self.ignores_versions {
             return Ok(MetadataOutcome::Conflict { actual: Some(self.current.clone()) });
         }
         check_step(&self.current.metadata, &metadata)?;
@@ -54,7 +54,7 @@ fn is_repair(before: &LedgerMetadata, after: &LedgerMetadata) -> bool {
 }
 
 /// Below the last fragment seats may only become vacant. A recovery's close may drop fragments at the end.
-fn keeps_its_past(before: &LedgerMetadata, after: &LedgerMetadata) -> bool {
+fn preserves_history(before: &LedgerMetadata, after: &LedgerMetadata) -> bool {
     let end = before.last_fragment().first_entry;
     let firsts = before.fragments.iter().chain(&after.fragments).map(|fragment| fragment.first_entry);
     let fewer = after.fragments.len() < before.fragments.len();
@@ -77,7 +77,7 @@ fn check_step(before: &LedgerMetadata, after: &LedgerMetadata) -> Result<(), Vio
     if is_repair(before, after) {
         return Ok(());
     }
-    if legal && keeps_its_past(before, after) && before.replication == after.replication {
+    if legal && preserves_history(before, after) && before.replication == after.replication {
         return Ok(());
     }
     Err(format!("B7: metadata went from {before:?} to {after:?}"))

@@ -14,7 +14,7 @@
 //! **Tests**  `writer/tests.rs`; the simulator in `tests/`.
 
 use super::{LedgerWriter, Phase, WriterEffects, WriterEvent};
-use crate::cas::{CasVerdict, MetadataCas};
+use crate::cas::{CasStatus, MetadataCas};
 use crate::{
     LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, RequestIds, Seeded, SeededBug, SlotSet, VACANT,
     VersionedMetadata,
@@ -71,14 +71,14 @@ impl LedgerWriter {
             Phase::Open | Phase::Draining if self.change.is_none() => (),
             Phase::Open | Phase::Draining | Phase::Closing(_) | Phase::Closed | Phase::Fenced => return,
         }
-        let seats = &self.metadata.last_fragment().bookies;
-        let reseated = self.placement.reseat(seats, self.slots.suspects(), self.metadata.replication);
-        let Some((bookies, replaced)) = reseated else { return };
-        self.leave_at = None;
+        let ensemble = &self.metadata.last_fragment().bookies;
+        let changed = self.placement.replace_suspects(ensemble, self.slots.suspects(), self.metadata.replication);
+        let Some((bookies, replaced)) = changed else { return };
+        self.replace_at = None;
         let start = self.pending.first();
         assert!(start == self.last_confirmed().next(), "EnsembleChange I1: the new ensemble starts at LAC + 1");
         let start = if self.options.seeded.has(SeededBug::EnsembleStartsAtLac) { start.previous() } else { start };
-        let proposed = self.without_owed(replaced).with_ensemble(start.max(EntryId(0)), bookies);
+        let proposed = self.with_unacked_vacated(replaced).with_ensemble(start.max(EntryId(0)), bookies);
         if !self.options.seeded.has(SeededBug::LacCountsReplacedBookies) {
             self.pending.forget_acks(replaced);
         }
@@ -89,14 +89,14 @@ impl LedgerWriter {
             return self.use_ensemble(now, won, replaced, Vec::new(), fx);
         }
         self.change = Some(Box::new(EnsembleChange { cas, replaced, kept: Vec::new(), kept_bytes: 0 }));
-        self.slots.leave(replaced);
+        self.slots.begin_replace(replaced);
     }
 
     /// The metadata with the seats of those who leave vacant for what was confirmed without them since they sat down (I3).
-    pub(super) fn without_owed(&self, leaving: SlotSet) -> LedgerMetadata {
+    pub(super) fn with_unacked_vacated(&self, leaving: SlotSet) -> LedgerMetadata {
         let mut metadata = self.metadata.clone();
         for (node, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
-            for (from, to) in self.slots.owed(slot).filter(|_| leaving.contains(slot)) {
+            for (from, to) in self.slots.unacked(slot).filter(|_| leaving.contains(slot)) {
                 metadata = metadata.with_vacated(*node, from, to.next());
             }
         }
@@ -105,18 +105,18 @@ impl LedgerWriter {
 
     /// Finds the seats whose bookies are not available, and whether somebody waits for another ensemble. An idle ledger waits
     /// a while: its bookie may come back before it has missed anything.
-    pub(super) fn check_seats(&mut self, now: Now) -> bool {
+    pub(super) fn check_availability(&mut self, now: Now) -> bool {
         let mut urgent = false;
         for (node, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
             if self.placement.available().contains(node) {
                 self.slots.clear_absence(slot);
             } else {
                 self.slots.suspect_absent(slot);
-                urgent |= *node == VACANT || self.slots.owed(slot).next().is_some();
+                urgent |= *node == VACANT || self.slots.unacked(slot).next().is_some();
             }
         }
         let absent = !self.slots.suspects().is_empty();
-        self.leave_at = absent.then(|| self.leave_at.unwrap_or(now.mono + IDLE_MAX));
+        self.replace_at = absent.then(|| self.replace_at.unwrap_or(now.mono + IDLE_MAX));
         urgent || !self.pending.is_empty()
     }
 
@@ -129,18 +129,18 @@ impl LedgerWriter {
     ) {
         let Some(mut change) = self.change.take() else { return };
         match change.cas.handle(&mut self.ids, now, id, outcome, fx) {
-            CasVerdict::Pending => self.change = Some(change),
-            CasVerdict::Won { version } => {
+            CasStatus::Pending => self.change = Some(change),
+            CasStatus::Won { version } => {
                 let EnsembleChange { cas, replaced, kept, .. } = *change;
                 let won = VersionedMetadata { metadata: cas.into_proposed(), version };
                 self.use_ensemble(now, won, replaced, kept, fx);
             }
-            CasVerdict::Lost(Some(actual)) => self.handle_change_lost(now, actual, *change, fx),
-            CasVerdict::Lost(None) => self.become_fenced(fx),
+            CasStatus::Lost(Some(actual)) => self.handle_change_conflict(now, actual, *change, fx),
+            CasStatus::Lost(None) => self.become_fenced(fx),
         }
     }
 
-    fn handle_change_lost(
+    fn handle_change_conflict(
         &mut self,
         now: Now,
         mut actual: VersionedMetadata,
@@ -188,8 +188,8 @@ impl LedgerWriter {
         self.slots.replace(replaced);
         // Confirmed since the proposal by those who stay.
         for entry in (start.0..self.pending.first().0).map(EntryId) {
-            let sitting = replaced.without(self.metadata.last_fragment().vacant());
-            self.slots.record_confirmed(entry, self.metadata.replication.write_set(entry).intersection(sitting));
+            let occupied = replaced.without(self.metadata.last_fragment().vacant());
+            self.slots.record_confirmed(entry, self.metadata.replication.write_set(entry).intersection(occupied));
         }
         fx.push(LedgerEffect::Event(WriterEvent::EnsembleChanged));
         if !self.options.seeded.has(SeededBug::EnsembleWithoutResend) {
@@ -198,9 +198,9 @@ impl LedgerWriter {
         for (entry, data) in kept {
             assert!(entry >= start, "EnsembleChange I4: {entry} is in the fragment that begins at {start}");
             let newcomers = self.metadata.replication.write_set(entry).intersection(replaced);
-            self.send_copies(now, entry, &data, newcomers, fx);
+            self.send_adds(now, entry, &data, newcomers, fx);
         }
-        self.check_seats(now);
+        self.check_availability(now);
         self.start_change(now, fx); // Others may have become suspects meanwhile.
         self.close_when_drained(now, fx);
     }

@@ -9,7 +9,7 @@
 //! - I1  a slot that owes nothing is never waited for.
 //! - I2  any acknowledgement clears the suspicion: only silence and refusal make a suspect, and being away.
 
-use super::owed::Owed;
+use super::unacked::UnackedRuns;
 use crate::{ReplicationConfig, SlotSet};
 use base::{EntryId, Mono, earliest};
 use std::time::Duration;
@@ -20,18 +20,23 @@ struct Slot {
     acked_up_to: EntryId,
     /// Since when it owes an answer without having given any.
     waiting_since: Option<Mono>,
-    owed: Owed,
+    unacked: UnackedRuns,
 }
 
 impl Slot {
     fn fresh() -> Self {
-        Self { sent_up_to: EntryId::NONE, acked_up_to: EntryId::NONE, waiting_since: None, owed: Owed::default() }
+        Self {
+            sent_up_to: EntryId::NONE,
+            acked_up_to: EntryId::NONE,
+            waiting_since: None,
+            unacked: UnackedRuns::default(),
+        }
     }
 }
 
 /// The slots of one writer's current ensemble.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct SlotWatch {
+pub(super) struct SlotMonitor {
     slots: Vec<Slot>,
     suspects: SlotSet,
     /// Slots whose bookies are away, or where nobody sits.
@@ -40,7 +45,7 @@ pub(super) struct SlotWatch {
     timeout: Duration,
 }
 
-impl SlotWatch {
+impl SlotMonitor {
     pub(super) fn new(replication: ReplicationConfig, timeout: Duration) -> Self {
         let slots = (0..replication.ensemble()).map(|_| Slot::fresh()).collect();
         Self { slots, suspects: SlotSet::EMPTY, absent: SlotSet::EMPTY, replication, timeout }
@@ -60,7 +65,7 @@ impl SlotWatch {
         self.suspects.remove(slot); // I2
         if let Some(slot) = self.slot_mut(slot) {
             slot.acked_up_to = slot.acked_up_to.max(entry);
-            slot.owed.remove(entry);
+            slot.unacked.remove(entry);
             slot.waiting_since = (slot.acked_up_to < slot.sent_up_to).then_some(now); // I1
         }
     }
@@ -74,15 +79,15 @@ impl SlotWatch {
         for index in missing.iter() {
             let previous = self.replication.previous_of(entry, index);
             if let Some(slot) = self.slot_mut(index) {
-                slot.owed.insert(previous, entry);
+                slot.unacked.insert(previous, entry);
             }
         }
     }
 
     /// The confirmed entries that a slot has not acknowledged, as runs from the first to the last.
-    pub(super) fn owed(&self, slot: u32) -> impl Iterator<Item = (EntryId, EntryId)> {
+    pub(super) fn unacked(&self, slot: u32) -> impl Iterator<Item = (EntryId, EntryId)> {
         let slot = usize::try_from(slot).ok().and_then(|index| self.slots.get(index));
-        slot.into_iter().flat_map(|slot| slot.owed.runs())
+        slot.into_iter().flat_map(|slot| slot.unacked.runs())
     }
 
     /// The slot's bookie is away.
@@ -97,7 +102,7 @@ impl SlotWatch {
 
     /// Makes suspects of the slots that have been silent for the timeout. They are waited for again from the next
     /// entry on, so that an idle ledger has no deadline.
-    pub(super) fn check_silent(&mut self, now: Mono) {
+    pub(super) fn check_timeouts(&mut self, now: Mono) {
         for (slot, index) in self.slots.iter_mut().zip(0..) {
             if slot.waiting_since.is_some_and(|since| since + self.timeout <= now) {
                 assert!(slot.acked_up_to < slot.sent_up_to, "SlotWatch I1: slot {index} owes an answer");
@@ -108,7 +113,7 @@ impl SlotWatch {
     }
 
     /// Other bookies are proposed for these slots: nobody waits for those who leave. What they owe is still to be said.
-    pub(super) fn leave(&mut self, slots: SlotSet) {
+    pub(super) fn begin_replace(&mut self, slots: SlotSet) {
         (self.suspects, self.absent) = (self.suspects.without(slots), self.absent.without(slots));
         for slot in slots.iter() {
             if let Some(slot) = self.slot_mut(slot) {
@@ -148,20 +153,20 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_nanos(10);
 
-    fn watch() -> SlotWatch {
-        SlotWatch::new(ReplicationConfig::new(3, 3, 2).unwrap(), TIMEOUT)
+    fn monitor() -> SlotMonitor {
+        SlotMonitor::new(ReplicationConfig::new(3, 3, 2).unwrap(), TIMEOUT)
     }
 
     #[test]
-    fn only_a_slot_that_owes_an_answer_becomes_a_suspect() {
-        let mut watch = watch();
+    fn only_a_slot_with_an_outstanding_add_becomes_a_suspect() {
+        let mut watch = monitor();
         watch.record_sent(Mono(0), 0, EntryId(0));
         watch.record_sent(Mono(0), 1, EntryId(0));
         watch.record_acked(Mono(3), 0, EntryId(0));
         assert_eq!(watch.next_deadline(), Some(Mono(10)));
-        watch.check_silent(Mono(9));
+        watch.check_timeouts(Mono(9));
         assert!(watch.suspects().is_empty());
-        watch.check_silent(Mono(10));
+        watch.check_timeouts(Mono(10));
         assert_eq!(watch.suspects().iter().collect::<Vec<_>>(), [1]);
         assert_eq!(watch.next_deadline(), None, "an idle ledger has no deadline");
         watch.record_acked(Mono(11), 1, EntryId(0));
@@ -170,23 +175,23 @@ mod tests {
 
     #[test]
     fn a_slow_slot_that_keeps_answering_is_no_suspect() {
-        let mut watch = watch();
+        let mut watch = monitor();
         for entry in 0..5 {
             watch.record_sent(Mono(0), 2, EntryId(entry));
         }
         for entry in 0..4 {
             let now = Mono(9 * (u64::try_from(entry).unwrap() + 1));
-            watch.check_silent(now);
+            watch.check_timeouts(now);
             watch.record_acked(now, 2, EntryId(entry));
         }
         assert!(watch.suspects().is_empty());
-        watch.check_silent(Mono(46));
+        watch.check_timeouts(Mono(46));
         assert_eq!(watch.suspects().count(), 1);
     }
 
     #[test]
     fn a_replaced_slot_starts_afresh() {
-        let mut watch = watch();
+        let mut watch = monitor();
         watch.record_sent(Mono(0), 1, EntryId(7));
         watch.suspect(SlotSet::from_iter([0, 1]));
         watch.replace(SlotSet::from_iter([1]));

@@ -1,6 +1,6 @@
 //! The writer against tables of events and against a naive model of the LAC.
 
-mod copies;
+mod replicas;
 
 use super::*;
 use crate::{Fragment, ReplicationConfig};
@@ -56,18 +56,18 @@ impl Setup {
         self.writer.add_entry(ms(at), ctx, data, &mut self.fx).unwrap();
     }
 
-    fn answer(&mut self, at: u64, from: u64, entry: i64, outcome: AddOutcome) {
+    fn respond(&mut self, at: u64, from: u64, entry: i64, outcome: AddOutcome) {
         let id = RequestId::new(OwnerId(1), 0);
         let response = BookieResponse::Added { id, ledger: LEDGER, entry: EntryId(entry), outcome };
         self.writer.handle_add_response(ms(at), NodeId(from), &response, &mut self.fx);
     }
 
     fn stored(&mut self, from: u64, entry: i64) {
-        self.answer(1, from, entry, AddOutcome::Stored);
+        self.respond(1, from, entry, AddOutcome::Stored);
     }
 
     /// Answers the metadata request that is under way and returns it.
-    fn answer_metadata(&mut self, at: u64, outcome: MetadataOutcome) -> Option<LedgerMetadata> {
+    fn respond_metadata(&mut self, at: u64, outcome: MetadataOutcome) -> Option<LedgerMetadata> {
         let effects = self.fx.take();
         let (id, proposed) = effects
             .into_iter()
@@ -108,7 +108,7 @@ impl Setup {
 }
 
 #[test]
-fn one_copy_on_one_bookie_is_confirmed_by_its_answer() {
+fn a_single_replica_is_confirmed_by_its_ack() {
     let mut setup = Setup::new(1, 1, 1, 0);
     setup.add(0, 70);
     setup.add(0, 71);
@@ -155,11 +155,11 @@ fn a_fenced_writer_reports_its_pending_adds_as_unknown_and_confirms_nothing_more
     (5..8).for_each(|ctx| setup.add(0, ctx));
     setup.stored(1, 0);
     setup.seen();
-    setup.answer(1, 2, 0, AddOutcome::Fenced);
+    setup.respond(1, 2, 0, AddOutcome::Fenced);
     assert_eq!(setup.seen(), [Setup::fenced(&[5, 6, 7])]);
     setup.stored(2, 0);
     setup.stored(3, 0);
-    setup.answer(1, 3, 1, AddOutcome::Fenced);
+    setup.respond(1, 3, 1, AddOutcome::Fenced);
     assert_eq!(setup.seen(), []);
     assert!(setup.writer.is_fenced());
     let refused = setup.writer.add_entry(ms(2), 9, EntryData::default(), &mut setup.fx);
@@ -188,7 +188,7 @@ fn b7_a_new_ensemble_starts_above_the_lac_and_is_used_only_once_its_cas_won() {
         setup.stored(from, entry);
     }
     setup.seen();
-    setup.answer(1, 3, 2, AddOutcome::ReadOnly);
+    setup.respond(1, 3, 2, AddOutcome::ReadOnly);
     // Entry 0 was confirmed without bookie 3, which never acknowledged it.
     let lacking = setup.writer.metadata().with_ensemble(EntryId(0), vec![NodeId(1), NodeId(2), VACANT]);
     let changed = lacking.with_ensemble(EntryId(1), nodes(&[1, 2, 4]));
@@ -197,7 +197,7 @@ fn b7_a_new_ensemble_starts_above_the_lac_and_is_used_only_once_its_cas_won() {
     setup.stored(1, 1);
     setup.stored(4, 1);
     assert_eq!(setup.writer.last_confirmed(), EntryId(0), "I5: bookie 3 no longer counts and bookie 4 not yet");
-    setup.answer_metadata(2, MetadataOutcome::Committed { version: 2 });
+    setup.respond_metadata(2, MetadataOutcome::Committed { version: 2 });
     let resent = [Seen::Add { to: 4, entry: 1, lac: 0 }, Seen::Add { to: 4, entry: 2, lac: 0 }];
     let mut expected = vec![Seen::Event(WriterEvent::EnsembleChanged)];
     expected.extend(resent);
@@ -213,7 +213,7 @@ fn b7_a_new_ensemble_starts_above_the_lac_and_is_used_only_once_its_cas_won() {
 fn entries_with_an_ack_quorum_among_the_staying_bookies_are_confirmed_during_a_change() {
     let mut setup = Setup::new(3, 3, 2, 1);
     setup.add(0, 0);
-    setup.answer(1, 3, 0, AddOutcome::ReadOnly);
+    setup.respond(1, 3, 0, AddOutcome::ReadOnly);
     setup.seen();
     setup.add(1, 1);
     let to_staying = [Seen::Add { to: 1, entry: 1, lac: -1 }, Seen::Add { to: 2, entry: 1, lac: -1 }];
@@ -230,9 +230,9 @@ fn b7_a_change_that_meets_a_recovery_or_a_closed_ledger_ends_the_writer() {
     for met in [Some(open.in_recovery()), Some(open.closed_at(EntryId(5), 1)), None] {
         let mut setup = Setup::new(3, 3, 2, 1);
         setup.add(0, 33);
-        setup.answer(1, 1, 0, AddOutcome::ReadOnly);
+        setup.respond(1, 1, 0, AddOutcome::ReadOnly);
         let actual = met.map(|metadata| VersionedMetadata { metadata, version: 2 });
-        setup.answer_metadata(2, MetadataOutcome::Conflict { actual });
+        setup.respond_metadata(2, MetadataOutcome::Conflict { actual });
         assert_eq!(setup.seen(), [Setup::fenced(&[33])]);
     }
 }
@@ -245,15 +245,15 @@ fn a_change_that_meets_a_repair_of_older_fragments_is_proposed_again_upon_it() {
         setup.stored(from, 0);
     }
     setup.add(1, 1);
-    setup.answer(1, 3, 1, AddOutcome::ReadOnly);
-    setup.answer_metadata(2, MetadataOutcome::Committed { version: 2 });
+    setup.respond(1, 3, 1, AddOutcome::ReadOnly);
+    setup.respond_metadata(2, MetadataOutcome::Committed { version: 2 });
     let mut repaired = setup.writer.metadata().clone();
     repaired.fragments[0].bookies = nodes(&[1, 2, 5]);
     setup.seen();
-    setup.answer(3, 1, 1, AddOutcome::ReadOnly);
+    setup.respond(3, 1, 1, AddOutcome::ReadOnly);
     let actual = Some(VersionedMetadata { metadata: repaired.clone(), version: 3 });
-    setup.answer_metadata(4, MetadataOutcome::Conflict { actual });
-    let proposed = setup.answer_metadata(5, MetadataOutcome::Committed { version: 4 }).unwrap();
+    setup.respond_metadata(4, MetadataOutcome::Conflict { actual });
+    let proposed = setup.respond_metadata(5, MetadataOutcome::Committed { version: 4 }).unwrap();
     assert_eq!(proposed.fragments[0], repaired.fragments[0]);
     assert_eq!(proposed.fragments[1].first_entry, EntryId(1));
     assert_eq!(setup.writer.version(), 4);
@@ -314,7 +314,7 @@ fn closing_waits_for_the_pending_adds_and_closes_at_the_lac() {
         metadata: closed.clone(),
     };
     assert_eq!(setup.fx.iter().last(), Some(&cas));
-    setup.answer_metadata(3, MetadataOutcome::Committed { version: 2 });
+    setup.respond_metadata(3, MetadataOutcome::Committed { version: 2 });
     assert_eq!(setup.seen(), [Seen::Event(WriterEvent::Closed { last_entry: EntryId(1), length: 20 })]);
     assert_eq!((setup.writer.metadata(), setup.writer.version()), (&closed, 2));
 }
@@ -324,7 +324,7 @@ fn an_empty_ledger_closes_at_none() {
     let mut setup = Setup::new(3, 3, 2, 0);
     setup.writer.close(ms(0), &mut setup.fx);
     setup.writer.close(ms(0), &mut setup.fx);
-    setup.answer_metadata(1, MetadataOutcome::Committed { version: 2 });
+    setup.respond_metadata(1, MetadataOutcome::Committed { version: 2 });
     assert_eq!(setup.seen(), [Seen::Event(WriterEvent::Closed { last_entry: EntryId::NONE, length: 0 })]);
     assert_eq!(setup.writer.metadata().check(), Ok(()));
 }
@@ -338,7 +338,7 @@ fn a_close_that_lost_to_a_recovery_ends_closed_only_at_the_same_end() {
         setup.writer.close(ms(2), &mut setup.fx);
         let metadata = setup.writer.metadata().closed_at(EntryId(last_entry), 7);
         let actual = Some(VersionedMetadata { metadata, version: 9 });
-        setup.answer_metadata(3, MetadataOutcome::Conflict { actual });
+        setup.respond_metadata(3, MetadataOutcome::Conflict { actual });
         let expected = match state {
             "closed" => Seen::Event(WriterEvent::Closed { last_entry: EntryId(0), length: 10 }),
             _ => Setup::fenced(&[]),
@@ -348,18 +348,18 @@ fn a_close_that_lost_to_a_recovery_ends_closed_only_at_the_same_end() {
 }
 
 #[test]
-fn a_store_without_an_answer_is_asked_again_until_the_close_is_known() {
+fn a_close_is_retried_until_its_outcome_is_known() {
     let mut setup = Setup::new(1, 1, 1, 0);
     setup.writer.close(ms(0), &mut setup.fx);
-    let proposed = setup.answer_metadata(1, MetadataOutcome::Unavailable).unwrap();
+    let proposed = setup.respond_metadata(1, MetadataOutcome::Unavailable).unwrap();
     setup.writer.on_deadline(ms(101), &mut setup.fx);
     let current = MetadataOutcome::Current(Some(VersionedMetadata { metadata: proposed, version: 2 }));
-    assert_eq!(setup.answer_metadata(102, current), None, "it reads first: the put may have happened");
+    assert_eq!(setup.respond_metadata(102, current), None, "it reads first: the put may have happened");
     assert_eq!(setup.seen(), [Seen::Event(WriterEvent::Closed { last_entry: EntryId::NONE, length: 0 })]);
 }
 
 #[test]
-fn a_bookie_that_is_away_leaves_its_seat_vacant_and_gets_it_back() {
+fn an_unavailable_bookie_vacates_its_slot_and_gets_it_back() {
     let mut setup = Setup::new(3, 3, 2, 0);
     (0..2).for_each(|ctx| setup.add(0, ctx));
     for (from, entry) in [(1, 0), (2, 0), (3, 0), (1, 1)] {
@@ -369,7 +369,7 @@ fn a_bookie_that_is_away_leaves_its_seat_vacant_and_gets_it_back() {
     setup.seen();
     // Entry 1 was confirmed without bookie 3, which goes away.
     setup.writer.set_available(ms(1), nodes(&[1, 2]), &mut setup.fx);
-    let left = setup.answer_metadata(2, MetadataOutcome::Committed { version: 2 }).unwrap();
+    let left = setup.respond_metadata(2, MetadataOutcome::Committed { version: 2 }).unwrap();
     let vacant = Fragment { first_entry: EntryId(1), bookies: vec![NodeId(1), NodeId(2), VACANT] };
     assert_eq!(left.fragments[1], vacant, "EnsembleChange I3");
     setup.seen();
@@ -379,7 +379,7 @@ fn a_bookie_that_is_away_leaves_its_seat_vacant_and_gets_it_back() {
     [1, 2].into_iter().for_each(|from| setup.stored(from, 2));
     assert_eq!(setup.confirmed(), [2], "two copies are the ack quorum");
     setup.writer.set_available(ms(4), nodes(&[1, 2, 3]), &mut setup.fx);
-    let back = setup.answer_metadata(5, MetadataOutcome::Committed { version: 3 }).unwrap();
+    let back = setup.respond_metadata(5, MetadataOutcome::Committed { version: 3 }).unwrap();
     assert_eq!(back.fragments.last(), Some(&Fragment { first_entry: EntryId(3), bookies: nodes(&[1, 2, 3]) }));
     let ends = [1, 2].map(|first| back.settled_end(EntryId(first)));
     assert_eq!(ends, [Some(EntryId(2)), Some(EntryId(3))], "a repair may fill what lacks");
@@ -401,7 +401,7 @@ fn an_idle_ledger_keeps_a_bookie_that_is_soon_back() {
 }
 
 #[test]
-fn bookies_that_are_needed_for_the_ack_quorum_keep_their_seats() {
+fn bookies_needed_for_the_ack_quorum_keep_their_slots() {
     let mut setup = Setup::new(3, 3, 2, 0);
     setup.add(0, 0);
     setup.seen();
@@ -410,14 +410,14 @@ fn bookies_that_are_needed_for_the_ack_quorum_keep_their_seats() {
 }
 
 #[test]
-fn a_close_goes_on_when_the_change_it_waits_for_lost_to_a_repair_and_nobody_need_leave_any_more() {
+fn a_close_proceeds_when_a_conflicting_change_is_no_longer_needed() {
     let mut setup = Setup::new(3, 3, 2, 0);
     setup.add(0, 0);
     [1, 2].into_iter().for_each(|from| setup.stored(from, 0));
     setup.seen();
     for (at, available, version) in [(1, &[1, 2][..], 2), (2, &[1, 2, 3], 3)] {
         setup.writer.set_available(ms(at), nodes(available), &mut setup.fx);
-        setup.answer_metadata(at, MetadataOutcome::Committed { version });
+        setup.respond_metadata(at, MetadataOutcome::Committed { version });
     }
     setup.add(3, 1);
     [1, 2].into_iter().for_each(|from| setup.stored(from, 1));
@@ -429,11 +429,11 @@ fn a_close_goes_on_when_the_change_it_waits_for_lost_to_a_repair_and_nobody_need
     let vacant = repaired.fragments.iter_mut().find(|fragment| fragment.bookies.contains(&VACANT)).unwrap();
     vacant.bookies = nodes(&[1, 2, 3]);
     let actual = Some(VersionedMetadata { metadata: repaired, version: 9 });
-    setup.answer_metadata(7, MetadataOutcome::Conflict { actual });
+    setup.respond_metadata(7, MetadataOutcome::Conflict { actual });
     while let Some(due) = setup.writer.next_deadline().filter(|_| setup.fx.is_empty()) {
         setup.writer.on_deadline(Now { mono: due, wall_ms: 0 }, &mut setup.fx);
     }
-    let closed = setup.answer_metadata(300, MetadataOutcome::Committed { version: 10 }).unwrap();
+    let closed = setup.respond_metadata(300, MetadataOutcome::Committed { version: 10 }).unwrap();
     assert!(matches!(closed.state, LedgerState::Closed { last_entry: EntryId(1), .. }), "{closed:?}");
 }
 
@@ -449,15 +449,15 @@ proptest! {
         (0..8).for_each(|ctx| setup.add(0, ctx));
         setup.seen();
         let replication = ReplicationConfig::new(e, w, a).unwrap();
-        let mut copies = [SlotSet::EMPTY; 8];
+        let mut acked = [SlotSet::EMPTY; 8];
         let mut confirmed = Vec::new();
         for (from, entry) in acks {
             setup.stored(from, entry);
             let slot = u32::try_from(from).unwrap().wrapping_sub(1);
             if slot < e && entry < 8 && replication.write_set(EntryId(entry)).contains(slot) {
-                copies[usize::try_from(entry).unwrap()].insert(slot);
+                acked[usize::try_from(entry).unwrap()].insert(slot);
             }
-            let prefix = copies.iter().take_while(|set| set.count() >= a).count();
+            let prefix = acked.iter().take_while(|set| set.count() >= a).count();
             prop_assert_eq!(setup.writer.last_confirmed().count(), u64::try_from(prefix).unwrap());
             confirmed.extend(setup.confirmed());
             prop_assert_eq!(confirmed.len(), prefix);

@@ -14,7 +14,7 @@ fn world(seed: u64, seeded: Seeded, trace: bool) -> World<ModelBookies> {
 }
 
 /// Plays one seed; the violation or the trace.
-fn play(seed: u64, seeded: Seeded, trace: bool) -> Result<Vec<String>, String> {
+fn run_seed(seed: u64, seeded: Seeded, trace: bool) -> Result<Vec<String>, String> {
     let mut world = world(seed, seeded, trace);
     world.run().map_err(|violation| format!("seed {seed}: {violation}"))?;
     Ok(world.into_trace())
@@ -29,7 +29,7 @@ const PAST_FAILURES: [u64; 1] = [67_047];
 fn no_acked_entry_is_lost_whatever_the_network_and_the_bookies_do() {
     let seeds = std::env::var("LEDGER_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(3_000);
     for seed in PAST_FAILURES.into_iter().chain(0..seeds) {
-        if let Err(violation) = play(seed, Seeded::NONE, false) {
+        if let Err(violation) = run_seed(seed, Seeded::NONE, false) {
             panic!("{violation}\nreplay: LEDGER_SEED={seed} cargo test -p ledger --test sim replay -- --nocapture");
         }
     }
@@ -38,7 +38,7 @@ fn no_acked_entry_is_lost_whatever_the_network_and_the_bookies_do() {
 #[test]
 fn the_same_seed_gives_the_same_trace() {
     for seed in 0..40 {
-        assert_eq!(play(seed, Seeded::NONE, true), play(seed, Seeded::NONE, true), "seed {seed}");
+        assert_eq!(run_seed(seed, Seeded::NONE, true), run_seed(seed, Seeded::NONE, true), "seed {seed}");
     }
 }
 

@@ -1,6 +1,6 @@
 //! Switches on one known bug after the other and demands that the simulator notices each within a bounded number of seeds.
 
-use crate::play;
+use crate::run_seed;
 use ledger::{Seeded, SeededBug};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -11,7 +11,7 @@ const SEEDS_MAX: u64 = 5_000;
 /// Seeds until the bug is noticed, by a check or by an assertion of a machine.
 fn hunt(bug: SeededBug, first_seed: u64) -> Option<(u64, String)> {
     (first_seed..first_seed + SEEDS_MAX).find_map(|seed| {
-        let outcome = catch_unwind(AssertUnwindSafe(|| play(seed, Seeded::with(bug), false)));
+        let outcome = catch_unwind(AssertUnwindSafe(|| run_seed(seed, Seeded::with(bug), false)));
         let violation = match outcome {
             Ok(Ok(_)) => return None,
             Ok(Err(violation)) => violation,

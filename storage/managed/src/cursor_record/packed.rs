@@ -6,7 +6,7 @@
 //!
 //! Versions up to 8d82549 cannot read it, so it is written only for cursors that they cannot hold (`ManagedOptions::cursor_plain_max`).
 
-use super::{CursorOp, PACKED, RecordError, put_bytes, put_head, put_number, take_bytes, take_number};
+use super::{CursorOp, PACKED, RecordError, put_bytes, put_head, put_varint, take_bytes, take_varint};
 use crate::{AckSet, Cursor};
 use base::{LedgerId, Position};
 
@@ -22,7 +22,7 @@ pub(crate) fn pack(id: u64, cursor: &Cursor, emit: impl FnMut(&[u8])) {
     packer.flush();
     for (Position { ledger, entry }, left) in cursor.batch_acks() {
         packer.push(ledger, entry.0, entry.0, (left.words().len() as u64) << 1 | 1);
-        left.words().iter().for_each(|word| put_number(&mut packer.items, *word));
+        left.words().iter().for_each(|word| put_varint(&mut packer.items, *word));
     }
     packer.flush();
 }
@@ -41,8 +41,8 @@ impl<E: FnMut(&[u8])> Packer<E> {
         if ledger != self.ledger || self.items.len() >= ITEMS_BYTES {
             self.flush();
         }
-        put_number(&mut self.items, start.abs_diff(self.last));
-        put_number(&mut self.items, kind);
+        put_varint(&mut self.items, start.abs_diff(self.last));
+        put_varint(&mut self.items, kind);
         (self.ledger, self.last) = (ledger, end);
     }
 
@@ -52,7 +52,7 @@ impl<E: FnMut(&[u8])> Packer<E> {
         }
         let mut op = Vec::new();
         put_head(&mut op, PACKED, self.id);
-        put_number(&mut op, self.ledger.0);
+        put_varint(&mut op, self.ledger.0);
         put_bytes(&mut op, &self.items);
         (self.emit)(&op);
         self.items.clear();
@@ -62,17 +62,17 @@ impl<E: FnMut(&[u8])> Packer<E> {
 
 /// Decodes one operation whose tag was taken already.
 pub(super) fn unpack(rest: &mut &[u8], ops: &mut Vec<CursorOp>) -> Result<(), RecordError> {
-    let (id, ledger) = (take_number(rest)?, LedgerId(take_number(rest)?));
+    let (id, ledger) = (take_varint(rest)?, LedgerId(take_varint(rest)?));
     let add = |entry: i64, distance| entry.checked_add_unsigned(distance).ok_or(RecordError::Field("packed range"));
     let (mut items, mut last) = (take_bytes(rest)?, 0);
     while !items.is_empty() {
-        let start = add(last, take_number(&mut items)?)?;
-        let kind = take_number(&mut items)?;
+        let start = add(last, take_varint(&mut items)?)?;
+        let kind = take_varint(&mut items)?;
         if kind & 1 == 0 {
             last = add(start, kind >> 1)?;
             ops.push(CursorOp::Ack { id, ledger, start, end: last });
         } else {
-            let words = (0..kind >> 1).map(|_| take_number(&mut items)).collect::<Result<_, _>>()?;
+            let words = (0..kind >> 1).map(|_| take_varint(&mut items)).collect::<Result<_, _>>()?;
             ops.push(CursorOp::Partial { id, position: Position::new(ledger, start), left: AckSet::from_words(words) });
             last = start;
         }

@@ -2,9 +2,9 @@
 
 use super::ManagedLedger;
 use super::Phase;
-use crate::site::Fx;
+use crate::context::Fx;
 use crate::store::Change;
-use crate::{AddRefused, Entry, ManagedEffect, ManagedEvent, Read, ReadCounts};
+use crate::{AddRejected, Entry, ManagedEffect, ManagedEvent, Read, ReadCounts};
 use base::{EntryData, Now, Position};
 use ledger::WriterEvent;
 
@@ -13,13 +13,13 @@ impl ManagedLedger {
     /// [`ManagedEvent::AddsUnknown`]. While no ledger is open the entry waits, within the bounds of the options.
     ///
     /// # Errors
-    /// [`AddRefused`]: nothing was written and no event follows.
-    pub fn add(&mut self, now: Now, ctx: u64, data: EntryData, fx: &mut Fx) -> Result<(), AddRefused> {
-        let Phase::Open = self.phase else { return Err(AddRefused::NotOpen { state: self.state() }) };
-        self.appender.add(ctx, data, &self.site)?;
-        let events = self.appender.flush(now, &mut self.site, &mut self.store, fx);
+    /// [`AddRejected`]: nothing was written and no event follows.
+    pub fn add(&mut self, now: Now, ctx: u64, data: EntryData, fx: &mut Fx) -> Result<(), AddRejected> {
+        let Phase::Open = self.phase else { return Err(AddRejected::NotOpen { state: self.state_name() }) };
+        self.appender.add(ctx, data, &self.cx)?;
+        let events = self.appender.flush(now, &mut self.cx, &mut self.store, fx);
         self.handle_writer(now, events, fx);
-        self.store.pump(now, &mut self.site, fx);
+        self.store.pump(now, &mut self.cx, fx);
         Ok(())
     }
 
@@ -60,7 +60,7 @@ impl ManagedLedger {
             self.count_hits(&entries);
             return Read::Ready(entries);
         }
-        let (reads, mut scope) = self.reading(now, fx);
+        let (reads, mut scope) = self.read_scope(now, fx);
         let read = reads.read(rank, entries_max, bytes_max, &mut scope);
         if let Read::Ready(entries) = &read {
             self.count_hits(entries);
@@ -85,13 +85,13 @@ impl ManagedLedger {
 
     /// What the tail ring may hold: the budget, of which blocks may take up to half.
     fn ring_bytes_max(&self) -> u64 {
-        let budget = self.site.options.cache_bytes_max;
+        let budget = self.cx.options.cache_bytes_max;
         budget - self.reads.blocks().bytes().min(budget / 2)
     }
 
     /// Evicts until ring and blocks fit the budget.
     pub(super) fn fit_cache(&mut self) {
-        let budget = self.site.options.cache_bytes_max;
+        let budget = self.cx.options.cache_bytes_max;
         let ring = self.ring_bytes_max();
         self.cache.evict_to(ring);
         let blocks = budget - self.cache.bytes();
@@ -100,7 +100,7 @@ impl ManagedLedger {
 
     /// New bound of the memory for cached entries; evicts at once.
     pub fn set_cache_budget(&mut self, bytes: u64) {
-        self.site.set_options(|options| options.cache_bytes_max = bytes);
+        self.cx.set_options(|options| options.cache_bytes_max = bytes);
         self.fit_cache();
     }
 
@@ -112,7 +112,7 @@ impl ManagedLedger {
     /// Evicts until at most `bytes` are held: read-ahead blocks first, then the oldest entries.
     pub fn evict_to(&mut self, bytes: u64) {
         let blocks = bytes.saturating_sub(self.cache.bytes());
-        self.reads.blocks_mut().give_up_to(blocks);
+        self.reads.blocks_mut().evict_under_pressure(blocks);
         self.cache.evict_to(bytes);
     }
 

@@ -1,9 +1,9 @@
 //! Cursor operations: checked, applied in memory, made durable, answered.
 
 use super::{ManagedLedger, Phase};
+use crate::context::Fx;
 use crate::cursor_record::CursorOp;
 use crate::pending_ops::Waiter;
-use crate::site::Fx;
 use crate::{
     ACK_SET_WORDS_MAX, AckSet, CHECKPOINT_BYTES_MAX, Checkpoint, Cursor, CursorError, CursorId, CursorKind,
     ManagedEffect, ManagedEvent,
@@ -38,7 +38,7 @@ impl ManagedLedger {
     /// Lets a test reach the limit of holes with few entries.
     #[cfg(feature = "testing")]
     pub fn set_cursor_ranges_max(&mut self, holes: usize) {
-        self.site.set_options(|options| options.cursor_ranges_max = holes);
+        self.cx.set_options(|options| options.cursor_ranges_max = holes);
     }
 
     // ---- operations ----
@@ -155,7 +155,7 @@ impl ManagedLedger {
         let listed = || self.cursors.get(id).ok_or(CursorError::NoSuchCursor { id: id.0 });
         let result = self.check_serving().and_then(|()| listed().map(|_| vec![CursorOp::Delete { id: id.0 }]));
         self.finish_op(now, id, result, ctx, fx);
-        self.trimming.look();
+        self.trimming.recheck();
     }
 
     /// Replaces the cursor's properties.
@@ -189,13 +189,13 @@ impl ManagedLedger {
     // ---- checks ----
 
     fn check_serving(&self) -> Result<(), CursorError> {
-        let Phase::Open = self.phase else { return Err(CursorError::NotOpen { state: self.state() }) };
+        let Phase::Open = self.phase else { return Err(CursorError::NotOpen { state: self.state_name() }) };
         Ok(())
     }
 
     fn check_open(&self) -> Result<(), CursorError> {
         self.check_serving()?;
-        let (pending, pending_max) = (self.cursor_log.unanswered(), self.site.options.pending_requests_max);
+        let (pending, pending_max) = (self.cursor_log.pending_count(), self.cx.options.pending_requests_max);
         let full = pending >= pending_max || self.cursor_log.pending_bytes() >= RECORD_BYTES_MAX;
         if full { Err(CursorError::Busy { pending, pending_max }) } else { Ok(()) }
     }
@@ -206,7 +206,7 @@ impl ManagedLedger {
     }
 
     fn check_new(&self, name: &str, properties: &BTreeMap<String, String>) -> Result<(), CursorError> {
-        let cursors_max = self.site.options.cursors_max;
+        let cursors_max = self.cx.options.cursors_max;
         if self.cursors.len() >= cursors_max {
             return Err(CursorError::TooManyCursors { cursors_max });
         }

@@ -1,10 +1,10 @@
 //! The layout of a file against the stored types (I1).
 
 use super::fields_of;
+use crate::admin::manifest::fetch::NAMESPACE_ALIASES;
 use crate::admin::manifest::layout::{FILE, GROUP, NAMESPACE_POLICIES, TENANT, TOPIC_POLICIES};
 use crate::admin::manifest::plan::plan;
 use crate::admin::manifest::shape::{Shape, read};
-use crate::admin::manifest::survey::IN_NAMESPACE;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tenancy::{
@@ -57,7 +57,7 @@ fn policy(name: &str) -> &'static Shape {
 fn i1_every_stored_field_is_in_the_layout() {
     assert_covered::<TenantInfo>(&TENANT, &[]);
     assert_covered::<ResourceGroup>(&GROUP, &[]);
-    assert_covered::<Policies>(&NAMESPACE_POLICIES, IN_NAMESPACE);
+    assert_covered::<Policies>(&NAMESPACE_POLICIES, NAMESPACE_ALIASES);
     assert_covered::<LocalPolicies>(&NAMESPACE_POLICIES, &[("antiAffinity", "antiAffinityGroup")]);
     assert_covered::<TopicPolicies>(&TOPIC_POLICIES, STORED_OF_TOPIC);
     assert_covered::<AutoSubscriptionCreation>(policy("autoSubscriptionCreation"), &[]);
@@ -91,7 +91,7 @@ fn a_tenant_with_every_field_set_survives_export_and_apply() {
     let record: Value = TENANT.keys().map(|key| (key.name, sample(key.shape))).collect();
     let stored: TenantInfo = serde_json::from_value(record).unwrap();
     assert_eq!((stored.max_stored_bytes, stored.is_suspended()), (Some(i64::MAX.cast_unsigned()), true));
-    let file = FILE.written(&json!({ "tenants": { "a": stored } })).to_string();
+    let file = FILE.normalize(&json!({ "tenants": { "a": stored } })).to_string();
     assert_eq!(serde_json::from_value::<TenantInfo>(applied(&Value::Null, &file)).unwrap(), stored);
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::backup::samples::{log, manifest, namespace, topic};
 
-const WORDS: &str = "--backup 1";
+const FLAGS: &str = "--backup 1";
 
 fn wanted() -> Contents {
     let mut contents = manifest(0, [("t", log(0, []))]).contents;
@@ -19,7 +19,7 @@ fn wanted() -> Contents {
 }
 
 fn claim(found: &Settings, topics: &[&str]) -> Result<Claim, Vec<String>> {
-    Claim::of(&wanted(), found, &topics.iter().map(|local| topic(local)).collect(), WORDS)
+    Claim::of(&wanted(), found, &topics.iter().map(|local| topic(local)).collect(), FLAGS)
 }
 
 fn fresh() -> Claim {
@@ -27,7 +27,7 @@ fn fresh() -> Claim {
 }
 
 #[test]
-fn limits_rights_and_what_drops_messages_come_last_and_no_hold_stays() {
+fn limits_and_permissions_are_set_last_and_no_temporary_policy_remains() {
     let wanted = wanted().settings;
     let early = json!([fresh().marked(&wanted, Stage::Filling), fresh().held(&wanted)]).to_string();
     assert!(
@@ -44,7 +44,7 @@ fn limits_rights_and_what_drops_messages_come_last_and_no_hold_stays() {
 }
 
 #[test]
-fn the_same_restore_goes_on_and_another_one_is_refused() {
+fn the_same_restore_resumes_and_another_one_is_rejected() {
     let wanted = wanted().settings;
     for stage in [Stage::Filling, Stage::Filled] {
         let found = fresh().marked(&wanted, stage);
@@ -57,7 +57,7 @@ fn the_same_restore_goes_on_and_another_one_is_refused() {
 }
 
 #[test]
-fn a_topic_that_exists_is_an_obstacle_and_a_namespace_in_use_stays_as_it_is() {
+fn an_existing_topic_is_a_conflict_and_a_namespace_in_use_is_unchanged() {
     let (wanted, blank) = (wanted().settings, manifest(0, []).contents.settings);
     assert_eq!(claim(&blank, &[]).unwrap().of_others(&wanted), Settings::default());
     assert_eq!(claim(&blank, &["t"]).unwrap_err(), ["persistent://acme/orders/t exists"]);

@@ -5,30 +5,30 @@ use wire::payload::build_body;
 use wire::pulsar::{CommandSend, MessageMetadata};
 
 /// Whether a bundle with two topics, each with one message, is divided under these settings.
-fn is_divided(settings: &str) -> bool {
-    let mut bed = Bed::new(true);
-    bed.give(1);
-    bed.connect();
-    let bundle = bed.broker.core().bundle_of(&topic());
+fn is_split(settings: &str) -> bool {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.connect();
+    let bundle = fixture.broker.core().bundle_of(&topic());
     let names = (0..).map(|number| TopicName::parse(&format!("{}{number}", topic())).unwrap());
-    let names: Vec<_> = names.filter(|name| bed.broker.core().bundle_of(name) == bundle).take(2).collect();
+    let names: Vec<_> = names.filter(|name| fixture.broker.core().bundle_of(name) == bundle).take(2).collect();
     for (producer_id, name) in (1..).zip(names) {
-        bed.frame(CommandProducer { topic: name.to_string(), producer_id, ..CommandProducer::default() });
+        fixture.frame(CommandProducer { topic: name.to_string(), producer_id, ..CommandProducer::default() });
         let command = encode_command(&CommandSend { producer_id, ..CommandSend::default() }.into()).slice(8..);
         let frames = vec![RawFrame { command, payload: Some(build_body(&MessageMetadata::default(), b"m")) }];
-        bed.hear(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames }));
+        fixture.handle(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames }));
     }
     for (name, value) in settings.split_whitespace().map(|pair| pair.split_once('=').unwrap()) {
-        bed.put(keys::dynamic_config_key(&format!("loadBalancer{name}")), value.to_owned().into());
+        fixture.put(keys::dynamic_config_key(&format!("loadBalancer{name}")), value.to_owned().into());
     }
-    bed.broker.take_effects();
+    fixture.broker.take_effects();
     let later = Now { mono: NOW.mono + std::time::Duration::from_secs(2), ..NOW };
-    (0..3).for_each(|_| drop(bed.broker.sample_load(later)));
-    bed.broker.topics.by_slot.values().any(|topic| !topic.is_ready())
+    (0..3).for_each(|_| drop(fixture.broker.sample_load(later)));
+    fixture.broker.topics.by_slot.values().any(|topic| !topic.is_ready())
 }
 
 #[test]
-fn each_limit_of_a_bundle_divides_it_unless_that_is_off_or_there_are_enough() {
+fn each_limit_splits_a_bundle_unless_disabled_or_at_the_bundle_maximum() {
     for (settings, expected) in [
         ("", false),
         ("NamespaceBundleMaxTopics=1", true),
@@ -37,6 +37,6 @@ fn each_limit_of_a_bundle_divides_it_unless_that_is_off_or_there_are_enough() {
         ("NamespaceBundleMaxTopics=1 AutoBundleSplitEnabled=false", false),
         ("NamespaceBundleMaxTopics=1 NamespaceMaximumBundles=4", false),
     ] {
-        assert_eq!(is_divided(settings), expected, "{settings}");
+        assert_eq!(is_split(settings), expected, "{settings}");
     }
 }

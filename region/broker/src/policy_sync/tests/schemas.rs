@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn schemas_reach_a_reconnecting_region_in_several_steps_each_once() {
-    let (mut east, mut west) = met();
+    let (mut east, mut west) = synced_pair();
     down(&mut east, &mut west);
     let schema = wire::pulsar::Schema { schema_data: vec![b' '; 500_000].into(), ..Default::default() };
     let topics = ["a", "a-b", "b"].map(|name| TopicName::parse(&format!("acme/orders/{name}")).unwrap());
@@ -13,7 +13,7 @@ fn schemas_reach_a_reconnecting_region_in_several_steps_each_once() {
     for key in &keys {
         east.write(vec![Write::Put { key: key.clone(), value: crate::schema::encode(&schema, 0) }]);
     }
-    east.hear(BrokerInput::Region(RegionEvent::Up { region: region("west") }));
+    east.handle(BrokerInput::Region(RegionEvent::Up { region: region("west") }));
     assert!(east.sent.len() <= 10, "{} frames in one step", east.sent.len());
     while east.broker.policy_sync.transfers.next_deadline().is_some() {
         east.broker.on_deadline(NOW);

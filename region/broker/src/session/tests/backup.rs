@@ -1,9 +1,9 @@
 //! Readers of a backup: a super user's are exempt from the tenant's limits, and no other's are.
 
 use crate::accounting::{Amount, Meter, Usage};
-use crate::ask::BACKUP_READER;
-use crate::bed::Bed;
-use crate::bed::clients::{earliest, named};
+use crate::fixture::TestBroker;
+use crate::fixture::clients::{earliest, named};
+use crate::request::BACKUP_READER;
 use base::NamespaceName;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -13,21 +13,21 @@ use wire::pulsar::{CommandLookupTopic, CommandSubscribe, KeyValue};
 
 const MESSAGES: usize = 20;
 
-fn set_limits(bed: &mut Bed, mut tenant: Value, policies: &Value) {
+fn set_limits(fixture: &mut TestBroker, mut tenant: Value, policies: &Value) {
     let namespace = NamespaceName::parse("acme/orders").unwrap();
     tenant["adminRoles"] = json!(["boss"]);
-    bed.put(keys::tenant_key(namespace.tenant()), &tenant);
-    bed.put(keys::namespace_key(&namespace), &json!({ "policies": policies }));
+    fixture.put(keys::tenant_key(namespace.tenant()), &tenant);
+    fixture.put(keys::namespace_key(&namespace), &json!({ "policies": policies }));
 }
 
 /// A topic with messages and one consumer of the tenant.
-fn in_use() -> Bed {
-    let mut bed = Bed::guarded();
-    let conn = bed.log_in("boss");
-    bed.subscribe(conn, earliest(1, SubType::Shared));
-    bed.produce(conn, named(2, "p"));
-    (0..MESSAGES as u64).for_each(|number| bed.publish(conn, number, "x"));
-    bed
+fn in_use() -> TestBroker {
+    let mut fixture = TestBroker::with_auth();
+    let conn = fixture.log_in("boss");
+    fixture.subscribe(conn, earliest(1, SubType::Shared));
+    fixture.produce(conn, named(2, "p"));
+    (0..MESSAGES as u64).for_each(|number| fixture.publish(conn, number, "x"));
+    fixture
 }
 
 fn backup_reader() -> CommandSubscribe {
@@ -37,17 +37,17 @@ fn backup_reader() -> CommandSubscribe {
 }
 
 /// How many messages this role gets at once, on its fifth attempt.
-fn read(bed: &mut Bed, role: &str, command: &CommandSubscribe) -> usize {
+fn read(fixture: &mut TestBroker, role: &str, command: &CommandSubscribe) -> usize {
     for _ in 0..4 {
-        let earlier = bed.log_in(role);
-        bed.subscribe(earlier, command.clone());
-        bed.close(earlier);
+        let earlier = fixture.log_in(role);
+        fixture.subscribe(earlier, command.clone());
+        fixture.close(earlier);
     }
-    let conn = bed.log_in(role);
-    bed.subscribe(conn, command.clone());
-    bed.flow(conn, 100);
-    let got = bed.said(conn).iter().filter(|line| line.starts_with("message")).count();
-    bed.close(conn);
+    let conn = fixture.log_in(role);
+    fixture.subscribe(conn, command.clone());
+    fixture.flow(conn, 100);
+    let got = fixture.lines(conn).iter().filter(|line| line.starts_with("message")).count();
+    fixture.close(conn);
     got
 }
 
@@ -73,58 +73,61 @@ fn every_limit_of_a_tenant_binds_its_admin_and_none_a_super_user() {
     ];
     let all = of_tenant.map(|tenant| (tenant, json!({}))).into_iter();
     for (tenant, policies) in all.chain(of_namespace.map(|policies| (json!({}), policies))) {
-        let mut bed = in_use();
-        set_limits(&mut bed, tenant.clone(), &policies);
-        assert!(read(&mut bed, "boss", &backup_reader()) < MESSAGES, "{tenant} {policies}");
-        assert_eq!(read(&mut bed, "super", &backup_reader()), MESSAGES, "{tenant} {policies}");
+        let mut fixture = in_use();
+        set_limits(&mut fixture, tenant.clone(), &policies);
+        assert!(read(&mut fixture, "boss", &backup_reader()) < MESSAGES, "{tenant} {policies}");
+        assert_eq!(read(&mut fixture, "super", &backup_reader()), MESSAGES, "{tenant} {policies}");
     }
 }
 
 #[test]
-fn only_a_reader_that_says_so_is_exempt() {
-    let mut bed = in_use();
-    set_limits(&mut bed, json!({ "maxConsumers": 1 }), &json!({}));
+fn only_a_marked_backup_reader_is_exempt() {
+    let mut fixture = in_use();
+    set_limits(&mut fixture, json!({ "maxConsumers": 1 }), &json!({}));
     for command in [
         CommandSubscribe { metadata: Vec::new(), ..backup_reader() },
         CommandSubscribe { durable: Some(true), ..backup_reader() },
         CommandSubscribe { sub_type: SubType::Shared as i32, ..backup_reader() },
     ] {
-        assert_eq!(read(&mut bed, "super", &command), 0);
+        assert_eq!(read(&mut fixture, "super", &command), 0);
     }
 }
 
 #[test]
-fn a_backup_takes_no_place_of_the_tenant_and_outlasts_its_suspension() {
-    let mut bed = in_use();
+fn a_backup_does_not_count_against_the_tenant_and_outlasts_its_suspension() {
+    let mut fixture = in_use();
     let limits = json!({ "maxConsumers": 2, "maxSubscriptionsPerTopic": 2, "maxConnections": 2 });
-    set_limits(&mut bed, limits, &json!({ "max_consumers_per_topic": 2 }));
-    let (backup, app) = (bed.log_in("super"), bed.log_in("boss"));
-    bed.subscribe(backup, backup_reader());
-    assert_eq!(bed.may_consume(app, 1, "second"), Ok(()));
-    set_limits(&mut bed, json!({ "suspended": true }), &json!({}));
-    bed.pass(Duration::from_secs(120));
-    assert_eq!(bed.handles(), (0, 1));
+    set_limits(&mut fixture, limits, &json!({ "max_consumers_per_topic": 2 }));
+    let (backup, app) = (fixture.log_in("super"), fixture.log_in("boss"));
+    fixture.subscribe(backup, backup_reader());
+    assert_eq!(fixture.try_consume(app, 1, "second"), Ok(()));
+    set_limits(&mut fixture, json!({ "suspended": true }), &json!({}));
+    fixture.advance(Duration::from_secs(120));
+    assert_eq!(fixture.handle_counts(), (0, 1));
 }
 
 #[test]
 fn only_a_backup_of_a_super_user_is_not_billed() {
     for (role, billed) in [("super", 0), ("boss", MESSAGES as u64)] {
-        let mut bed = in_use();
-        assert_eq!(read(&mut bed, role, &backup_reader()), MESSAGES);
-        bed.pass(Duration::from_secs(5));
+        let mut fixture = in_use();
+        assert_eq!(read(&mut fixture, role, &backup_reader()), MESSAGES);
+        fixture.advance(Duration::from_secs(5));
         let mut usage = Usage::default();
-        bed.meta.iter_prefix(keys::USAGE).for_each(|(_, record)| usage += Usage::decode(&record.value).unwrap());
+        fixture.meta.iter_prefix(keys::USAGE).for_each(|(_, record)| usage += Usage::decode(&record.value).unwrap());
         assert_eq!([usage[Meter::Out], usage[Meter::Egress]].map(|Amount(messages, _)| messages), [billed; 2]);
     }
 }
 
 #[test]
 fn the_lookup_rate_of_a_tenant_does_not_bind_a_super_user() {
-    let mut bed = in_use();
-    set_limits(&mut bed, json!({ "lookupRate": 1 }), &json!({}));
-    let conn = bed.log_in("super");
+    let mut fixture = in_use();
+    set_limits(&mut fixture, json!({ "lookupRate": 1 }), &json!({}));
+    let conn = fixture.log_in("super");
     for request_id in 1..=5 {
-        bed.say(conn, CommandLookupTopic { topic: crate::bed::TOPIC.to_owned(), request_id, ..Default::default() });
+        fixture.send_command(
+            conn,
+            CommandLookupTopic { topic: crate::fixture::TOPIC.to_owned(), request_id, ..Default::default() },
+        );
     }
-    assert_eq!(bed.said(conn).iter().filter(|line| line.contains("connect")).count(), 5);
+    assert_eq!(fixture.lines(conn).iter().filter(|line| line.contains("connect")).count(), 5);
 }

@@ -1,8 +1,8 @@
 //! SUBSCRIBE, FLOW, CLOSE_CONSUMER and UNSUBSCRIBE.
 
 use crate::admin_command::{StartAt, TopicOp};
-use crate::bed::clients::earliest;
-use crate::bed::{Bed, TOPIC, options};
+use crate::fixture::clients::earliest;
+use crate::fixture::{TOPIC, TestBroker, options};
 use base::SubscriptionName;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,15 +11,15 @@ use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 use wire::pulsar::{CommandCloseConsumer, CommandFlow, CommandProducer, CommandSubscribe, CommandUnsubscribe};
 
 /// Connected clients, the first of which has a producer and published three messages.
-fn bed(connections: u64, set: impl FnOnce(&mut Policies)) -> Bed {
-    let mut bed = Bed::new(options(), set);
-    (1..=connections).for_each(|conn| bed.connect(conn));
-    bed.produce(1, CommandProducer::default());
+fn setup(connections: u64, set: impl FnOnce(&mut Policies)) -> TestBroker {
+    let mut fixture = TestBroker::new(options(), set);
+    (1..=connections).for_each(|conn| fixture.connect(conn));
+    fixture.produce(1, CommandProducer::default());
     for (sequence, text) in [(0, "a"), (1, "b"), (2, "c")] {
-        bed.publish(1, sequence, text);
+        fixture.publish(1, sequence, text);
     }
-    assert_eq!(bed.said(1).len(), 4);
-    bed
+    assert_eq!(fixture.lines(1).len(), 4);
+    fixture
 }
 
 fn to(request_id: u64, topic: &str, subscription: &str) -> CommandSubscribe {
@@ -38,167 +38,171 @@ fn close(request_id: u64) -> CommandCloseConsumer {
 #[test]
 fn every_type_gets_as_many_messages_as_it_permits_after_its_success() {
     for kind in [SubType::Exclusive, SubType::Shared, SubType::Failover, SubType::KeyShared] {
-        let mut bed = bed(2, |_| ());
-        bed.subscribe(2, earliest(7, kind));
-        bed.flow(2, 2);
+        let mut fixture = setup(2, |_| ());
+        fixture.subscribe(2, earliest(7, kind));
+        fixture.flow(2, 2);
         let active = if kind == SubType::Failover { vec!["active 1"] } else { vec![] };
         let first = [vec!["success 7"], active, vec!["message 1 at 0 a", "message 1 at 1 b"]].concat();
-        assert_eq!(bed.said(2), first, "{kind:?}");
-        bed.flow(2, 5);
-        bed.publish(1, 3, "d");
-        assert_eq!(bed.said(2), ["message 1 at 2 c", "message 1 at 3 d"], "{kind:?}");
+        assert_eq!(fixture.lines(2), first, "{kind:?}");
+        fixture.flow(2, 5);
+        fixture.publish(1, 3, "d");
+        assert_eq!(fixture.lines(2), ["message 1 at 2 c", "message 1 at 3 d"], "{kind:?}");
     }
 }
 
 #[test]
-fn success_is_not_said_before_the_subscription_is_stored() {
-    let mut bed = bed(2, |_| ());
-    bed.hold_storage = true;
-    bed.subscribe(2, earliest(7, SubType::Shared));
-    bed.flow(2, 10);
-    assert!(bed.said(2).is_empty());
-    bed.release_storage();
-    assert_eq!(bed.said(2)[0], "success 7");
+fn success_is_not_sent_before_the_subscription_is_stored() {
+    let mut fixture = setup(2, |_| ());
+    fixture.hold_storage = true;
+    fixture.subscribe(2, earliest(7, SubType::Shared));
+    fixture.flow(2, 10);
+    assert!(fixture.lines(2).is_empty());
+    fixture.release_storage();
+    assert_eq!(fixture.lines(2)[0], "success 7");
 }
 
 #[test]
-fn the_same_consumer_asked_for_again_succeeds_and_another_needs_another_id() {
-    let mut bed = bed(2, |_| ());
-    bed.subscribe(2, earliest(7, SubType::Shared));
-    bed.subscribe(2, earliest(8, SubType::Shared));
-    assert_eq!(bed.said(2), ["success 7", "success 8"]);
-    bed.subscribe(2, to(9, TOPIC, "other"));
-    assert_eq!(bed.refusal(2, &["consumer id 1", "already in use"]), "error 9 ServiceNotReady");
-    bed.flow(2, 1);
-    assert_eq!(bed.said(2), ["message 1 at 0 a"], "the first one goes on");
+fn a_repeated_subscribe_succeeds_and_another_subscription_needs_another_id() {
+    let mut fixture = setup(2, |_| ());
+    fixture.subscribe(2, earliest(7, SubType::Shared));
+    fixture.subscribe(2, earliest(8, SubType::Shared));
+    assert_eq!(fixture.lines(2), ["success 7", "success 8"]);
+    fixture.subscribe(2, to(9, TOPIC, "other"));
+    assert_eq!(fixture.error_line(2, &["consumer id 1", "already in use"]), "error 9 ServiceNotReady");
+    fixture.flow(2, 1);
+    assert_eq!(fixture.lines(2), ["message 1 at 0 a"], "the first one goes on");
 }
 
 #[test]
 fn a_repeated_subscribe_redelivers_unacknowledged_messages_after_the_next_flow() {
     for kind in [SubType::Exclusive, SubType::Shared, SubType::Failover, SubType::KeyShared] {
-        let mut bed = bed(2, |_| ());
-        bed.subscribe(2, earliest(7, kind));
-        bed.flow(2, 1_000);
-        bed.ack(2, &[0], None);
-        bed.taken(2);
-        bed.subscribe(2, earliest(8, kind));
-        assert_eq!(bed.said(2), ["success 8"], "{kind:?}: the old permits are void");
-        bed.flow(2, 1_000);
-        let redelivered: Vec<_> = bed.said(2).iter().map(|line| line.replace(" again 1", "")).collect();
+        let mut fixture = setup(2, |_| ());
+        fixture.subscribe(2, earliest(7, kind));
+        fixture.flow(2, 1_000);
+        fixture.ack(2, &[0], None);
+        fixture.take_commands(2);
+        fixture.subscribe(2, earliest(8, kind));
+        assert_eq!(fixture.lines(2), ["success 8"], "{kind:?}: the old permits are void");
+        fixture.flow(2, 1_000);
+        let redelivered: Vec<_> = fixture.lines(2).iter().map(|line| line.replace(" again 1", "")).collect();
         assert_eq!(redelivered, ["message 1 at 1 b", "message 1 at 2 c"], "{kind:?}");
     }
 }
 
 #[test]
-fn a_subscription_has_one_type_as_long_as_somebody_is_connected() {
-    let mut bed = bed(3, |_| ());
-    bed.subscribe(2, earliest(7, SubType::Exclusive));
-    bed.subscribe(3, earliest(8, SubType::Exclusive));
-    assert_eq!(bed.refusal(3, &["Exclusive consumer is already connected", "'s'"]), "error 8 ConsumerBusy");
-    bed.subscribe(3, earliest(9, SubType::Shared));
-    assert_eq!(bed.refusal(3, &["different type", "'s'"]), "error 9 ConsumerBusy");
-    bed.say(2, close(10));
-    bed.subscribe(3, earliest(11, SubType::Shared));
-    assert_eq!((bed.said(2), bed.said(3)), (vec!["success 7".into(), "success 10".into()], vec!["success 11".into()]));
+fn a_subscription_keeps_its_type_while_a_consumer_is_connected() {
+    let mut fixture = setup(3, |_| ());
+    fixture.subscribe(2, earliest(7, SubType::Exclusive));
+    fixture.subscribe(3, earliest(8, SubType::Exclusive));
+    assert_eq!(fixture.error_line(3, &["Exclusive consumer is already connected", "'s'"]), "error 8 ConsumerBusy");
+    fixture.subscribe(3, earliest(9, SubType::Shared));
+    assert_eq!(fixture.error_line(3, &["different type", "'s'"]), "error 9 ConsumerBusy");
+    fixture.send_command(2, close(10));
+    fixture.subscribe(3, earliest(11, SubType::Shared));
+    assert_eq!(
+        (fixture.lines(2), fixture.lines(3)),
+        (vec!["success 7".into(), "success 10".into()], vec!["success 11".into()])
+    );
 }
 
 #[test]
 fn a_type_that_the_namespace_does_not_enable_is_refused() {
-    let mut bed = bed(2, |policies| policies.subscription_types_enabled = BTreeSet::from([SubscriptionKind::Shared]));
-    bed.subscribe(2, earliest(7, SubType::KeyShared));
-    assert_eq!(bed.refusal(2, &["Key_Shared", "not enabled", TOPIC]), "error 7 NotAllowedError");
-    bed.subscribe(2, earliest(8, SubType::Shared));
-    assert_eq!(bed.said(2), ["success 8"]);
+    let mut fixture =
+        setup(2, |policies| policies.subscription_types_enabled = BTreeSet::from([SubscriptionKind::Shared]));
+    fixture.subscribe(2, earliest(7, SubType::KeyShared));
+    assert_eq!(fixture.error_line(2, &["Key_Shared", "not enabled", TOPIC]), "error 7 NotAllowedError");
+    fixture.subscribe(2, earliest(8, SubType::Shared));
+    assert_eq!(fixture.lines(2), ["success 8"]);
 }
 
 #[test]
-fn a_consumer_is_refused_by_what_it_names() {
-    let mut bed = bed(2, |_| ());
+fn invalid_subscribe_requests_are_rejected() {
+    let mut fixture = setup(2, |_| ());
     for (topic, subscription, line, name) in [
         ("persistent://acme", "s", "InvalidTopicName", "persistent://acme"),
         ("persistent://acme/other/t", "s", "TopicNotFound", "namespace acme/other"),
         (TOPIC, "pulsar.repl.west", "ProducerBusy", "pulsar.repl"),
     ] {
-        bed.subscribe(2, to(7, topic, subscription));
-        assert_eq!(bed.refusal(2, &[name]), format!("error 7 {line}"));
+        fixture.subscribe(2, to(7, topic, subscription));
+        assert_eq!(fixture.error_line(2, &[name]), format!("error 7 {line}"));
     }
-    bed.subscribe(2, CommandSubscribe { read_compacted: Some(true), ..earliest(8, SubType::Shared) });
-    assert_eq!(bed.refusal(2, &["readCompacted", "Exclusive"]), "error 8 NotAllowedError");
+    fixture.subscribe(2, CommandSubscribe { read_compacted: Some(true), ..earliest(8, SubType::Shared) });
+    assert_eq!(fixture.error_line(2, &["readCompacted", "Exclusive"]), "error 8 NotAllowedError");
 }
 
 #[test]
 fn a_compacted_read_of_a_topic_that_was_never_compacted_gets_every_message() {
-    let mut bed = bed(2, |_| ());
-    bed.subscribe(2, CommandSubscribe { read_compacted: Some(true), ..earliest(7, SubType::Exclusive) });
-    assert_eq!(bed.said(2), ["success 7"]);
+    let mut fixture = setup(2, |_| ());
+    fixture.subscribe(2, CommandSubscribe { read_compacted: Some(true), ..earliest(7, SubType::Exclusive) });
+    assert_eq!(fixture.lines(2), ["success 7"]);
 }
 
 #[test]
 fn a_topic_is_not_created_for_a_consumer_that_does_not_want_it_or_where_that_is_off() {
     let missing = "persistent://acme/orders/missing";
-    let mut bed = bed(2, |_| ());
-    bed.subscribe(2, CommandSubscribe { force_topic_creation: Some(false), ..to(7, missing, "s") });
-    assert_eq!(bed.refusal(2, &[missing, "create it first"]), "error 7 TopicNotFound");
-    bed.set_policies(|policies| policies.auto_topic_creation = Some(AutoTopicCreation::default()));
-    bed.subscribe(2, to(8, missing, "s"));
-    assert_eq!(bed.refusal(2, &[missing, "create it first"]), "error 8 TopicNotFound");
-    bed.set_policies(|_| ());
-    bed.subscribe(2, to(9, missing, "s"));
-    assert_eq!(bed.said(2), ["success 9"]);
+    let mut fixture = setup(2, |_| ());
+    fixture.subscribe(2, CommandSubscribe { force_topic_creation: Some(false), ..to(7, missing, "s") });
+    assert_eq!(fixture.error_line(2, &[missing, "create it first"]), "error 7 TopicNotFound");
+    fixture.set_policies(|policies| policies.auto_topic_creation = Some(AutoTopicCreation::default()));
+    fixture.subscribe(2, to(8, missing, "s"));
+    assert_eq!(fixture.error_line(2, &[missing, "create it first"]), "error 8 TopicNotFound");
+    fixture.set_policies(|_| ());
+    fixture.subscribe(2, to(9, missing, "s"));
+    assert_eq!(fixture.lines(2), ["success 9"]);
 }
 
 #[test]
 fn where_subscriptions_are_not_created_on_use_an_operator_creates_them() {
     let allow_auto_subscription_creation = false;
-    let mut bed = bed(2, |policies| {
+    let mut fixture = setup(2, |policies| {
         policies.auto_subscription_creation = Some(AutoSubscriptionCreation { allow_auto_subscription_creation });
     });
-    bed.subscribe(2, earliest(7, SubType::Shared));
-    assert_eq!(bed.refusal(2, &["subscription s", TOPIC, "create it first"]), "error 7 SubscriptionNotFound");
-    bed.subscribe(2, CommandSubscribe { durable: Some(false), ..to(8, TOPIC, "reader") });
-    assert_eq!(bed.said(2), ["success 8"], "a reader needs none");
+    fixture.subscribe(2, earliest(7, SubType::Shared));
+    assert_eq!(fixture.error_line(2, &["subscription s", TOPIC, "create it first"]), "error 7 SubscriptionNotFound");
+    fixture.subscribe(2, CommandSubscribe { durable: Some(false), ..to(8, TOPIC, "reader") });
+    assert_eq!(fixture.lines(2), ["success 8"], "a reader needs none");
     let name = SubscriptionName::parse("s").unwrap();
-    bed.ask(TopicOp::CreateSubscription { name, start: StartAt::Earliest, properties: Default::default() });
-    bed.subscribe(2, CommandSubscribe { consumer_id: 2, ..earliest(9, SubType::Shared) });
-    assert_eq!(bed.said(2), ["success 9"]);
+    fixture.topic_op(TopicOp::CreateSubscription { name, start: StartAt::Earliest, properties: Default::default() });
+    fixture.subscribe(2, CommandSubscribe { consumer_id: 2, ..earliest(9, SubType::Shared) });
+    assert_eq!(fixture.lines(2), ["success 9"]);
 }
 
 #[test]
 fn consumers_and_subscriptions_are_counted_against_every_limit() {
-    let mut bed = bed(3, |policies| {
+    let mut fixture = setup(3, |policies| {
         policies.max_consumers_per_topic = Some(3);
         policies.max_consumers_per_subscription = Some(2);
         policies.max_subscriptions_per_topic = Some(2);
     });
     let consumer = |consumer_id, name| CommandSubscribe { consumer_id, ..to(consumer_id, TOPIC, name) };
-    bed.subscribe(2, consumer(1, "s"));
-    bed.subscribe(2, consumer(2, "s"));
-    assert_eq!(bed.said(2), ["success 1", "success 2"]);
-    bed.subscribe(2, consumer(3, "s"));
-    assert_eq!(bed.refusal(2, &["subscription s", "limit of consumers"]), "error 3 ConsumerBusy");
-    bed.subscribe(2, consumer(4, "u"));
-    assert_eq!(bed.said(2), ["success 4"]);
-    bed.subscribe(2, consumer(5, "u"));
-    assert_eq!(bed.refusal(2, &[TOPIC, "limit of consumers"]), "error 5 ConsumerBusy");
-    bed.subscribe(2, consumer(6, "v"));
-    assert_eq!(bed.refusal(2, &[TOPIC, "limit of 2 subscriptions"]), "error 6 NotAllowedError");
-    bed.set_tenant(&TenantInfo { max_consumers: Some(3), ..TenantInfo::default() });
-    bed.subscribe(3, consumer(7, "s"));
-    assert_eq!(bed.refusal(3, &["tenant acme", "maxConsumers is 3"]), "error 7 ConsumerBusy");
+    fixture.subscribe(2, consumer(1, "s"));
+    fixture.subscribe(2, consumer(2, "s"));
+    assert_eq!(fixture.lines(2), ["success 1", "success 2"]);
+    fixture.subscribe(2, consumer(3, "s"));
+    assert_eq!(fixture.error_line(2, &["subscription s", "limit of consumers"]), "error 3 ConsumerBusy");
+    fixture.subscribe(2, consumer(4, "u"));
+    assert_eq!(fixture.lines(2), ["success 4"]);
+    fixture.subscribe(2, consumer(5, "u"));
+    assert_eq!(fixture.error_line(2, &[TOPIC, "limit of consumers"]), "error 5 ConsumerBusy");
+    fixture.subscribe(2, consumer(6, "v"));
+    assert_eq!(fixture.error_line(2, &[TOPIC, "limit of 2 subscriptions"]), "error 6 NotAllowedError");
+    fixture.set_tenant(&TenantInfo { max_consumers: Some(3), ..TenantInfo::default() });
+    fixture.subscribe(3, consumer(7, "s"));
+    assert_eq!(fixture.error_line(3, &["tenant acme", "maxConsumers is 3"]), "error 7 ConsumerBusy");
 }
 
 #[test]
 fn a_subscription_starts_where_its_first_consumer_says() {
-    let mut bed = bed(2, |_| ());
-    bed.pass(Duration::from_secs(60));
-    bed.publish(1, 3, "d");
+    let mut fixture = setup(2, |_| ());
+    fixture.advance(Duration::from_secs(60));
+    fixture.publish(1, 3, "d");
     let start = |subscription: &str, command| CommandSubscribe {
         subscription: subscription.to_owned(),
         consumer_id: 1,
         request_id: 7,
         ..command
     };
-    let id = Some(bed.id(1));
+    let id = Some(fixture.id(1));
     let latest = CommandSubscribe { initial_position: Some(InitialPosition::Latest as i32), ..Default::default() };
     let rollback = CommandSubscribe { start_message_rollback_duration_sec: Some(30), ..latest.clone() };
     let reader = CommandSubscribe { durable: Some(false), start_message_id: id.clone(), ..latest.clone() };
@@ -209,25 +213,25 @@ fn a_subscription_starts_where_its_first_consumer_says() {
         ("reader", reader, Some("message 1 at 1 b")),
         ("durable", durable, Some("message 1 at 0 a")),
     ] {
-        bed.subscribe(2, start(name, command));
-        bed.flow(2, 1);
+        fixture.subscribe(2, start(name, command));
+        fixture.flow(2, 1);
         let expected: Vec<&str> = ["success 7"].into_iter().chain(first).collect();
-        assert_eq!(bed.said(2), expected, "{name}");
-        bed.say(2, close(8));
-        bed.taken(2);
+        assert_eq!(fixture.lines(2), expected, "{name}");
+        fixture.send_command(2, close(8));
+        fixture.take_commands(2);
     }
 }
 
 /// A reader on connection 2 whose place is still searched for, on a topic that was just opened.
-fn searching() -> Bed {
-    let mut bed = bed(3, |_| ());
-    bed.pass(std::time::Duration::from_secs(1)); // What is counted is not read into the cache by the next owner.
-    bed.restart();
-    (1..=3).for_each(|conn| bed.connect(conn));
-    bed.produce(1, CommandProducer::default());
-    bed.hold_storage = true;
+fn searching() -> TestBroker {
+    let mut fixture = setup(3, |_| ());
+    fixture.advance(std::time::Duration::from_secs(1)); // What is counted is not read into the cache by the next owner.
+    fixture.restart();
+    (1..=3).for_each(|conn| fixture.connect(conn));
+    fixture.produce(1, CommandProducer::default());
+    fixture.hold_storage = true;
     let start_message_rollback_duration_sec = Some(60);
-    bed.subscribe(
+    fixture.subscribe(
         2,
         CommandSubscribe {
             durable: Some(false),
@@ -235,120 +239,123 @@ fn searching() -> Bed {
             ..earliest(7, SubType::Exclusive)
         },
     );
-    assert!(bed.said(2).is_empty());
-    bed
+    assert!(fixture.lines(2).is_empty());
+    fixture
 }
 
 #[test]
-fn a_reader_that_closes_while_its_place_is_searched_for_does_not_join() {
-    let mut bed = searching();
-    bed.say(2, close(8));
-    bed.release_storage();
-    assert_eq!((bed.said(2), bed.handles()), (vec!["success 8".to_owned()], (1, 0)));
+fn a_reader_that_closes_during_its_position_search_does_not_join() {
+    let mut fixture = searching();
+    fixture.send_command(2, close(8));
+    fixture.release_storage();
+    assert_eq!((fixture.lines(2), fixture.handle_counts()), (vec!["success 8".to_owned()], (1, 0)));
 }
 
 #[test]
-fn a_name_that_two_want_while_a_place_is_searched_for_is_one_subscription() {
-    let mut bed = searching();
-    bed.subscribe(3, earliest(8, SubType::Exclusive));
-    bed.release_storage();
-    assert_eq!(bed.said(3), ["success 8"]);
-    assert_eq!(bed.refusal(2, &["subscription s exists and is Durable"]), "error 7 NotAllowedError");
-    assert_eq!(bed.handles(), (1, 1));
+fn two_subscribes_during_a_position_search_create_one_subscription() {
+    let mut fixture = searching();
+    fixture.subscribe(3, earliest(8, SubType::Exclusive));
+    fixture.release_storage();
+    assert_eq!(fixture.lines(3), ["success 8"]);
+    assert_eq!(fixture.error_line(2, &["subscription s exists and is Durable"]), "error 7 NotAllowedError");
+    assert_eq!(fixture.handle_counts(), (1, 1));
 }
 
 #[test]
 fn a_durable_subscription_takes_no_reader_and_the_other_way_round() {
-    let mut bed = bed(3, |_| ());
-    bed.subscribe(2, earliest(7, SubType::Shared));
-    bed.subscribe(3, CommandSubscribe { durable: Some(false), ..earliest(8, SubType::Shared) });
-    assert_eq!(bed.refusal(3, &["subscription s", "Durable"]), "error 8 NotAllowedError");
+    let mut fixture = setup(3, |_| ());
+    fixture.subscribe(2, earliest(7, SubType::Shared));
+    fixture.subscribe(3, CommandSubscribe { durable: Some(false), ..earliest(8, SubType::Shared) });
+    assert_eq!(fixture.error_line(3, &["subscription s", "Durable"]), "error 8 NotAllowedError");
 }
 
 #[test]
 fn more_permits_than_can_be_counted_end_the_connection() {
-    let mut bed = bed(2, |_| ());
-    bed.subscribe(2, to(7, TOPIC, "s"));
-    bed.taken(2);
-    bed.say(2, CommandFlow { consumer_id: 9, message_permits: u32::MAX });
-    assert_eq!((bed.said(2), bed.ended.len()), (vec![], 0), "an unknown consumer has none");
-    bed.flow(2, u32::MAX);
-    assert_eq!(bed.refusal(2, &["consumer 1", "4294967295", "2147483647"]), "error - NotAllowedError");
-    assert!(bed.ended.contains_key(&2));
+    let mut fixture = setup(2, |_| ());
+    fixture.subscribe(2, to(7, TOPIC, "s"));
+    fixture.take_commands(2);
+    fixture.send_command(2, CommandFlow { consumer_id: 9, message_permits: u32::MAX });
+    assert_eq!((fixture.lines(2), fixture.closed.len()), (vec![], 0), "an unknown consumer has none");
+    fixture.flow(2, u32::MAX);
+    assert_eq!(fixture.error_line(2, &["consumer 1", "4294967295", "2147483647"]), "error - NotAllowedError");
+    assert!(fixture.closed.contains_key(&2));
 }
 
 #[test]
-fn what_a_closed_consumer_did_not_acknowledge_goes_to_the_next_one() {
-    let mut bed = bed(3, |_| ());
+fn unacked_messages_of_a_closed_consumer_go_to_the_next_one() {
+    let mut fixture = setup(3, |_| ());
     for conn in [2, 3] {
-        bed.subscribe(conn, earliest(conn, SubType::Shared));
+        fixture.subscribe(conn, earliest(conn, SubType::Shared));
     }
-    bed.flow(2, 10);
-    assert_eq!(bed.said(2).len(), 4);
-    bed.ack(2, &[1], None);
-    bed.flow(3, 10);
-    bed.say(2, close(8));
-    bed.say(2, close(9));
-    assert_eq!(bed.said(2), ["success 8", "success 9"], "one that never was is closed, too");
-    assert_eq!(bed.said(3), ["success 3", "message 1 at 0 a", "message 1 at 2 c"]);
+    fixture.flow(2, 10);
+    assert_eq!(fixture.lines(2).len(), 4);
+    fixture.ack(2, &[1], None);
+    fixture.flow(3, 10);
+    fixture.send_command(2, close(8));
+    fixture.send_command(2, close(9));
+    assert_eq!(fixture.lines(2), ["success 8", "success 9"], "one that never was is closed, too");
+    assert_eq!(fixture.lines(3), ["success 3", "message 1 at 0 a", "message 1 at 2 c"]);
 }
 
 #[test]
 fn a_subscription_ends_with_its_only_consumer_or_by_force() {
-    let mut bed = bed(3, |_| ());
-    bed.say(2, unsubscribe(6));
-    assert_eq!(bed.refusal(2, &["Consumer not found", "id 1"]), "error 6 MetadataError");
+    let mut fixture = setup(3, |_| ());
+    fixture.send_command(2, unsubscribe(6));
+    assert_eq!(fixture.error_line(2, &["Consumer not found", "id 1"]), "error 6 MetadataError");
     for conn in [2, 3] {
-        bed.subscribe(conn, earliest(7, SubType::Shared));
-        bed.taken(conn);
+        fixture.subscribe(conn, earliest(7, SubType::Shared));
+        fixture.take_commands(conn);
     }
-    bed.say(2, unsubscribe(8));
-    assert_eq!(bed.refusal(2, &["'s'", "1 other connected", "force"]), "error 8 MetadataError");
-    bed.say(2, CommandUnsubscribe { force: Some(true), ..unsubscribe(9) });
-    assert_eq!((bed.said(2), bed.said(3)), (vec!["success 9".to_owned()], vec!["close consumer 1".to_owned()]));
+    fixture.send_command(2, unsubscribe(8));
+    assert_eq!(fixture.error_line(2, &["'s'", "1 other connected", "force"]), "error 8 MetadataError");
+    fixture.send_command(2, CommandUnsubscribe { force: Some(true), ..unsubscribe(9) });
+    assert_eq!(
+        (fixture.lines(2), fixture.lines(3)),
+        (vec!["success 9".to_owned()], vec!["close consumer 1".to_owned()])
+    );
     let latest = Some(InitialPosition::Latest as i32);
-    bed.subscribe(2, CommandSubscribe { initial_position: latest, ..earliest(10, SubType::Shared) });
-    bed.flow(2, 10);
-    assert_eq!(bed.said(2), ["success 10"], "it begins anew");
-    bed.say(2, unsubscribe(11));
-    assert_eq!(bed.said(2), ["success 11"]);
+    fixture.subscribe(2, CommandSubscribe { initial_position: latest, ..earliest(10, SubType::Shared) });
+    fixture.flow(2, 10);
+    assert_eq!(fixture.lines(2), ["success 10"], "it begins anew");
+    fixture.send_command(2, unsubscribe(11));
+    assert_eq!(fixture.lines(2), ["success 11"]);
 }
 
 #[test]
 fn an_unsubscribe_that_fails_sends_its_client_back_to_the_subscription() {
-    let mut bed = bed(2, |_| ());
-    bed.subscribe(2, earliest(7, SubType::Shared));
-    bed.taken(2);
-    bed.fence();
-    bed.say(2, unsubscribe(8));
-    assert_eq!(bed.refusal(2, &["unknown"]), "error 8 UnknownError, close consumer 1");
-    bed.subscribe(2, earliest(9, SubType::Shared));
-    bed.flow(2, 1);
-    assert_eq!(bed.said(2), ["success 9", "message 1 at 0 a"]);
+    let mut fixture = setup(2, |_| ());
+    fixture.subscribe(2, earliest(7, SubType::Shared));
+    fixture.take_commands(2);
+    fixture.fence();
+    fixture.send_command(2, unsubscribe(8));
+    assert_eq!(fixture.error_line(2, &["unknown"]), "error 8 UnknownError, close consumer 1");
+    fixture.subscribe(2, earliest(9, SubType::Shared));
+    fixture.flow(2, 1);
+    assert_eq!(fixture.lines(2), ["success 9", "message 1 at 0 a"]);
 }
 
 #[test]
-fn a_consumer_whose_topic_cannot_be_opened_now_is_told_to_come_back_and_closed() {
-    let mut bed = bed(2, |_| ());
-    bed.no_meta = true;
-    bed.subscribe(2, to(7, "persistent://acme/orders/other", "s"));
-    let heard = bed.refusal(2, &["metadata is unavailable"]);
-    assert_eq!(heard, "error 7 ServiceNotReady");
+fn a_subscribe_to_a_topic_that_cannot_be_opened_gets_a_retriable_error() {
+    let mut fixture = setup(2, |_| ());
+    fixture.meta_unavailable = true;
+    fixture.subscribe(2, to(7, "persistent://acme/orders/other", "s"));
+    let received = fixture.error_line(2, &["metadata is unavailable"]);
+    assert_eq!(received, "error 7 ServiceNotReady");
 }
 
 #[test]
 fn subscriptions_that_are_being_created_count_towards_the_limit() {
-    let mut bed = Bed::new(options(), |policies| policies.max_subscriptions_per_topic = Some(1));
-    bed.connect(1);
-    bed.subscribe(1, CommandSubscribe { subscription: "a".to_owned(), ..earliest(5, SubType::Shared) });
-    bed.say(1, CommandUnsubscribe { consumer_id: 1, request_id: 6, ..CommandUnsubscribe::default() });
-    assert_eq!(bed.said(1), ["success 5", "success 6"]);
-    bed.hold_storage = true;
+    let mut fixture = TestBroker::new(options(), |policies| policies.max_subscriptions_per_topic = Some(1));
+    fixture.connect(1);
+    fixture.subscribe(1, CommandSubscribe { subscription: "a".to_owned(), ..earliest(5, SubType::Shared) });
+    fixture.send_command(1, CommandUnsubscribe { consumer_id: 1, request_id: 6, ..CommandUnsubscribe::default() });
+    assert_eq!(fixture.lines(1), ["success 5", "success 6"]);
+    fixture.hold_storage = true;
     for (consumer_id, name) in [(2, "b"), (3, "c")] {
         let command = CommandSubscribe { consumer_id, subscription: name.to_owned(), ..earliest(0, SubType::Shared) };
-        bed.subscribe(1, CommandSubscribe { request_id: 7 + consumer_id, ..command });
+        fixture.subscribe(1, CommandSubscribe { request_id: 7 + consumer_id, ..command });
     }
-    assert_eq!(bed.refusal(1, &["limit of 1 subscriptions"]), "error 10 NotAllowedError");
-    bed.release_storage();
-    assert_eq!(bed.said(1), ["success 9"]);
+    assert_eq!(fixture.error_line(1, &["limit of 1 subscriptions"]), "error 10 NotAllowedError");
+    fixture.release_storage();
+    assert_eq!(fixture.lines(1), ["success 9"]);
 }

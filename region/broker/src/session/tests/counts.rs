@@ -1,8 +1,8 @@
 //! Whatever way a producer or consumer ends, its place within its tenant's limit is free again.
 
 use crate::admin_command::{Force, StartAt, TopicOp};
-use crate::bed::clients::{earliest, named};
-use crate::bed::{Bed, options};
+use crate::fixture::clients::{earliest, named};
+use crate::fixture::{TestBroker, options};
 use base::SubscriptionName;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, BacklogQuotaType, TenantInfo};
@@ -14,18 +14,18 @@ use wire::pulsar::{
 };
 
 /// Something that ends, or never gets, the one producer or consumer of connection 1.
-type Way = (&'static str, fn(&mut Bed));
+type Scenario = (&'static str, fn(&mut TestBroker));
 
 /// Three connections; the last one has a consumer and a producer that are counted, too.
-fn bed() -> Bed {
-    let mut bed = Bed::new(options(), |_| ());
-    (1..=3).for_each(|conn| bed.connect(conn));
-    bed.set_tenant(&TenantInfo { max_producers: Some(2), max_consumers: Some(2), ..TenantInfo::default() });
+fn setup() -> TestBroker {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    (1..=3).for_each(|conn| fixture.connect(conn));
+    fixture.set_tenant(&TenantInfo { max_producers: Some(2), max_consumers: Some(2), ..TenantInfo::default() });
     let topic = || "persistent://acme/orders/other".to_owned();
-    bed.produce(3, CommandProducer { topic: topic(), ..named(1, "q") });
-    bed.subscribe(3, wire::pulsar::CommandSubscribe { topic: topic(), ..earliest(2, SubType::Exclusive) });
-    assert_eq!(bed.said(3), ["producer 1 q", "success 2"]);
-    bed
+    fixture.produce(3, CommandProducer { topic: topic(), ..named(1, "q") });
+    fixture.subscribe(3, wire::pulsar::CommandSubscribe { topic: topic(), ..earliest(2, SubType::Exclusive) });
+    assert_eq!(fixture.lines(3), ["producer 1 q", "success 2"]);
+    fixture
 }
 
 fn close_producer() -> CommandCloseProducer {
@@ -43,165 +43,169 @@ fn with_schema(kind: Type) -> CommandProducer {
     }
 }
 
-const PRODUCERS: [Way; 13] = [
-    ("it closes", |bed| {
-        bed.produce(1, named(3, "p"));
-        bed.say(1, close_producer());
+const PRODUCERS: [Scenario; 13] = [
+    ("it closes", |fixture| {
+        fixture.produce(1, named(3, "p"));
+        fixture.send_command(1, close_producer());
     }),
-    ("it closes behind a message that is not stored", |bed| {
-        bed.produce(1, named(3, "p"));
-        bed.hold_storage = true;
-        bed.publish(1, 0, "x");
-        bed.say(1, close_producer());
-        bed.release_storage();
+    ("it closes behind a message that is not stored", |fixture| {
+        fixture.produce(1, named(3, "p"));
+        fixture.hold_storage = true;
+        fixture.publish(1, 0, "x");
+        fixture.send_command(1, close_producer());
+        fixture.release_storage();
     }),
-    ("its connection ends", |bed| {
-        bed.produce(1, named(3, "p"));
-        bed.close(1);
+    ("its connection ends", |fixture| {
+        fixture.produce(1, named(3, "p"));
+        fixture.close(1);
     }),
-    ("it is asked for again", |bed| {
-        bed.produce(1, named(3, "p"));
-        bed.produce(1, named(4, "p"));
-        bed.say(1, close_producer());
+    ("it is asked for again", |fixture| {
+        fixture.produce(1, named(3, "p"));
+        fixture.produce(1, named(4, "p"));
+        fixture.send_command(1, close_producer());
     }),
-    ("its topic is unloaded", |bed| {
-        bed.produce(1, named(3, "p"));
-        bed.ask(TopicOp::Unload);
+    ("its topic is unloaded", |fixture| {
+        fixture.produce(1, named(3, "p"));
+        fixture.topic_op(TopicOp::Unload);
     }),
-    ("its topic is deleted", |bed| {
-        bed.produce(1, named(3, "p"));
-        bed.ask(TopicOp::Delete { force: Force::Yes });
+    ("its topic is deleted", |fixture| {
+        fixture.produce(1, named(3, "p"));
+        fixture.topic_op(TopicOp::Delete { force: Force::Yes });
     }),
-    ("its topic cannot be opened", |bed| {
-        bed.no_meta = true;
-        bed.produce(1, named(3, "p"));
-        bed.no_meta = false;
+    ("its topic cannot be opened", |fixture| {
+        fixture.meta_unavailable = true;
+        fixture.produce(1, named(3, "p"));
+        fixture.meta_unavailable = false;
     }),
-    ("its connection ends while the topic opens", |bed| {
-        bed.hold_meta = true;
-        bed.produce(1, named(3, "p"));
-        bed.close(1);
-        bed.release_meta();
+    ("its connection ends while the topic opens", |fixture| {
+        fixture.hold_meta = true;
+        fixture.produce(1, named(3, "p"));
+        fixture.close(1);
+        fixture.release_meta();
     }),
-    ("its schema does not fit", |bed| {
-        bed.produce(1, with_schema(Type::Json));
-        bed.say(1, close_producer());
-        bed.produce(1, with_schema(Type::String));
+    ("its schema does not fit", |fixture| {
+        fixture.produce(1, with_schema(Type::Json));
+        fixture.send_command(1, close_producer());
+        fixture.produce(1, with_schema(Type::String));
     }),
-    ("it closes while its schema is registered", |bed| {
-        bed.hold_meta = true;
-        bed.produce(1, with_schema(Type::Json));
-        bed.say(1, close_producer());
-        bed.release_meta();
+    ("it closes while its schema is registered", |fixture| {
+        fixture.hold_meta = true;
+        fixture.produce(1, with_schema(Type::Json));
+        fixture.send_command(1, close_producer());
+        fixture.release_meta();
     }),
-    ("its connection ends while its schema is registered", |bed| {
-        bed.hold_meta = true;
-        bed.produce(1, with_schema(Type::Json));
-        bed.close(1);
-        bed.release_meta();
+    ("its connection ends while its schema is registered", |fixture| {
+        fixture.hold_meta = true;
+        fixture.produce(1, with_schema(Type::Json));
+        fixture.close(1);
+        fixture.release_meta();
     }),
-    ("it is fenced while it waits", |bed| {
+    ("it is fenced while it waits", |fixture| {
         let with =
             |access: ProducerAccessMode| CommandProducer { producer_access_mode: Some(access as i32), ..named(3, "p") };
-        bed.set_tenant(&TenantInfo { max_producers: Some(4), max_consumers: Some(2), ..TenantInfo::default() });
-        bed.connect(4);
-        bed.produce(4, with(ProducerAccessMode::Exclusive));
-        bed.produce(1, with(ProducerAccessMode::WaitForExclusive));
-        bed.produce(2, with(ProducerAccessMode::ExclusiveWithFencing));
-        bed.say(2, close_producer());
-        bed.set_tenant(&TenantInfo { max_producers: Some(2), max_consumers: Some(2), ..TenantInfo::default() });
+        fixture.set_tenant(&TenantInfo { max_producers: Some(4), max_consumers: Some(2), ..TenantInfo::default() });
+        fixture.connect(4);
+        fixture.produce(4, with(ProducerAccessMode::Exclusive));
+        fixture.produce(1, with(ProducerAccessMode::WaitForExclusive));
+        fixture.produce(2, with(ProducerAccessMode::ExclusiveWithFencing));
+        fixture.send_command(2, close_producer());
+        fixture.set_tenant(&TenantInfo { max_producers: Some(2), max_consumers: Some(2), ..TenantInfo::default() });
     }),
-    ("the backlog is over its quota", |bed| {
-        bed.subscribe(2, earliest(3, SubType::Shared));
-        bed.produce(1, named(3, "p"));
-        bed.set_policies(|policies| {
+    ("the backlog is over its quota", |fixture| {
+        fixture.subscribe(2, earliest(3, SubType::Shared));
+        fixture.produce(1, named(3, "p"));
+        fixture.set_policies(|policies| {
             let quota =
                 BacklogQuota { limit_bytes: Some(1), limit_s: None, policy: BacklogPolicy::ProducerRequestHold };
             policies.backlog_quotas.insert(BacklogQuotaType::DestinationStorage, quota);
         });
-        bed.publish(1, 0, "x");
-        bed.pass(Duration::from_secs(1));
-        bed.set_policies(|_| ());
+        fixture.publish(1, 0, "x");
+        fixture.advance(Duration::from_secs(1));
+        fixture.set_policies(|_| ());
     }),
 ];
 
 #[test]
-fn a_producer_gives_its_place_back_once() {
-    for (way, end) in PRODUCERS {
-        let mut bed = bed();
-        end(&mut bed);
-        bed.connect(9);
-        bed.produce(9, named(8, "new"));
-        assert_eq!(bed.said(9).pop().unwrap().split(" epoch").next(), Some("producer 8 new"), "{way}");
-        bed.produce(9, CommandProducer { producer_id: 2, ..named(9, "one more") });
-        assert_eq!(bed.said(9), ["error 9 ProducerBusy"], "no place is given back twice: {way}");
+fn a_producer_is_uncounted_exactly_once() {
+    for (scenario, end) in PRODUCERS {
+        let mut fixture = setup();
+        end(&mut fixture);
+        fixture.connect(9);
+        fixture.produce(9, named(8, "new"));
+        assert_eq!(fixture.lines(9).pop().unwrap().split(" epoch").next(), Some("producer 8 new"), "{scenario}");
+        fixture.produce(9, CommandProducer { producer_id: 2, ..named(9, "one more") });
+        assert_eq!(fixture.lines(9), ["error 9 ProducerBusy"], "no place is given back twice: {scenario}");
     }
 }
 
-const CONSUMERS: [Way; 11] = [
-    ("it closes", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.say(1, close_consumer());
+const CONSUMERS: [Scenario; 11] = [
+    ("it closes", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.send_command(1, close_consumer());
     }),
-    ("its connection ends", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.close(1);
+    ("its connection ends", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.close(1);
     }),
-    ("it unsubscribes", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.say(1, CommandUnsubscribe { consumer_id: 1, request_id: 4, ..CommandUnsubscribe::default() });
+    ("it unsubscribes", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.send_command(1, CommandUnsubscribe { consumer_id: 1, request_id: 4, ..CommandUnsubscribe::default() });
     }),
-    ("it seeks", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.say(1, CommandSeek { consumer_id: 1, request_id: 4, message_publish_time: Some(1), ..Default::default() });
+    ("it seeks", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.send_command(
+            1,
+            CommandSeek { consumer_id: 1, request_id: 4, message_publish_time: Some(1), ..Default::default() },
+        );
     }),
-    ("its subscription is reset", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.ask(TopicOp::Reset { name: SubscriptionName::parse("s").unwrap(), to: StartAt::Latest });
+    ("its subscription is reset", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.topic_op(TopicOp::Reset { name: SubscriptionName::parse("s").unwrap(), to: StartAt::Latest });
     }),
-    ("its subscription is deleted", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.ask(TopicOp::DeleteSubscription { name: SubscriptionName::parse("s").unwrap(), force: Force::Yes });
+    ("its subscription is deleted", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture
+            .topic_op(TopicOp::DeleteSubscription { name: SubscriptionName::parse("s").unwrap(), force: Force::Yes });
     }),
-    ("its topic is unloaded", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.ask(TopicOp::Unload);
+    ("its topic is unloaded", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.topic_op(TopicOp::Unload);
     }),
-    ("its topic cannot be opened", |bed| {
-        bed.no_meta = true;
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.no_meta = false;
+    ("its topic cannot be opened", |fixture| {
+        fixture.meta_unavailable = true;
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.meta_unavailable = false;
     }),
-    ("it closes while its subscription is created", |bed| {
-        bed.hold_storage = true;
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.say(1, close_consumer());
-        bed.release_storage();
+    ("it closes while its subscription is created", |fixture| {
+        fixture.hold_storage = true;
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.send_command(1, close_consumer());
+        fixture.release_storage();
     }),
-    ("its connection ends while its subscription is created", |bed| {
-        bed.hold_storage = true;
-        bed.subscribe(1, earliest(3, SubType::Shared));
-        bed.close(1);
-        bed.release_storage();
+    ("its connection ends while its subscription is created", |fixture| {
+        fixture.hold_storage = true;
+        fixture.subscribe(1, earliest(3, SubType::Shared));
+        fixture.close(1);
+        fixture.release_storage();
     }),
-    ("its subscription has another type", |bed| {
-        bed.subscribe(1, earliest(3, SubType::Exclusive));
-        bed.say(1, close_consumer());
-        bed.subscribe(2, earliest(4, SubType::Exclusive));
-        bed.subscribe(1, earliest(5, SubType::Shared));
-        bed.say(2, close_consumer());
+    ("its subscription has another type", |fixture| {
+        fixture.subscribe(1, earliest(3, SubType::Exclusive));
+        fixture.send_command(1, close_consumer());
+        fixture.subscribe(2, earliest(4, SubType::Exclusive));
+        fixture.subscribe(1, earliest(5, SubType::Shared));
+        fixture.send_command(2, close_consumer());
     }),
 ];
 
 #[test]
-fn a_consumer_gives_its_place_back_once() {
-    for (way, end) in CONSUMERS {
-        let mut bed = bed();
-        end(&mut bed);
-        bed.connect(9);
-        bed.subscribe(9, earliest(8, SubType::Shared));
-        assert_eq!(bed.said(9), ["success 8"], "{way}");
-        bed.subscribe(9, wire::pulsar::CommandSubscribe { consumer_id: 2, ..earliest(9, SubType::Shared) });
-        assert_eq!(bed.said(9), ["error 9 ConsumerBusy"], "no place is given back twice: {way}");
+fn a_consumer_is_uncounted_exactly_once() {
+    for (scenario, end) in CONSUMERS {
+        let mut fixture = setup();
+        end(&mut fixture);
+        fixture.connect(9);
+        fixture.subscribe(9, earliest(8, SubType::Shared));
+        assert_eq!(fixture.lines(9), ["success 8"], "{scenario}");
+        fixture.subscribe(9, wire::pulsar::CommandSubscribe { consumer_id: 2, ..earliest(9, SubType::Shared) });
+        assert_eq!(fixture.lines(9), ["error 9 ConsumerBusy"], "no place is given back twice: {scenario}");
     }
 }

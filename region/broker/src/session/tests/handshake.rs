@@ -1,6 +1,6 @@
 //! CONNECT, PING, and commands that nobody answers.
 
-use crate::bed::{Bed, options};
+use crate::fixture::{TestBroker, options};
 use crate::io::{BrokerInput, ClientEffect, ClientInput, ConnId};
 use crate::{BrokerOptions, io::BrokerEffect};
 use bytes::Bytes;
@@ -17,12 +17,12 @@ const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
 fn connected_names_the_lower_version_and_the_largest_message() {
-    let mut bed = Bed::new(BrokerOptions { message_bytes_max: 1_000_000, ..options() }, |_| ());
+    let mut fixture = TestBroker::new(BrokerOptions { message_bytes_max: 1_000_000, ..options() }, |_| ());
     for (conn, theirs, agreed) in [(1, Some(12), 12), (2, Some(21), 21), (3, Some(99), 21), (4, None, 0)] {
-        bed.open(conn);
-        bed.say(conn, CommandConnect { protocol_version: theirs, ..CommandConnect::default() });
-        let heard = bed.taken(conn);
-        let [Command::Connected(connected)] = &heard[..] else { panic!("{heard:?}") };
+        fixture.open(conn);
+        fixture.send_command(conn, CommandConnect { protocol_version: theirs, ..CommandConnect::default() });
+        let received = fixture.take_commands(conn);
+        let [Command::Connected(connected)] = &received[..] else { panic!("{received:?}") };
         assert_eq!((connected.protocol_version(), connected.max_message_size()), (agreed, 1_000_000));
         assert_eq!(connected.server_version, options().server_version);
         let flags = connected.feature_flags.unwrap();
@@ -34,74 +34,75 @@ fn connected_names_the_lower_version_and_the_largest_message() {
 
 #[test]
 fn a_ping_is_answered_at_any_time_and_a_pong_never() {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.open(1);
-    bed.say(1, CommandPing {});
-    bed.say(1, CommandPong {});
-    assert_eq!(bed.said(1), ["pong"]);
-    bed.connect(2);
-    bed.say(2, CommandPong {});
-    bed.say(2, CommandPing {});
-    assert_eq!(bed.said(2), ["pong"]);
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.open(1);
+    fixture.send_command(1, CommandPing {});
+    fixture.send_command(1, CommandPong {});
+    assert_eq!(fixture.lines(1), ["pong"]);
+    fixture.connect(2);
+    fixture.send_command(2, CommandPong {});
+    fixture.send_command(2, CommandPing {});
+    assert_eq!(fixture.lines(2), ["pong"]);
 }
 
 #[test]
 fn a_client_that_is_silent_twice_as_long_as_keep_alive_is_closed() {
-    let mut bed = Bed::new(BrokerOptions { keep_alive: 30 * SECOND, ..options() }, |_| ());
-    bed.connect(1);
-    bed.connect(2);
-    bed.dead.insert(2);
-    bed.pass(59 * SECOND);
-    assert!(bed.ended.is_empty());
-    bed.pass(3 * SECOND);
-    assert_eq!(bed.ended[&2], "no answer to a ping");
-    bed.pass(600 * SECOND);
-    assert!(!bed.ended.contains_key(&1), "whoever answers stays");
+    let mut fixture = TestBroker::new(BrokerOptions { keep_alive: 30 * SECOND, ..options() }, |_| ());
+    fixture.connect(1);
+    fixture.connect(2);
+    fixture.dead.insert(2);
+    fixture.advance(59 * SECOND);
+    assert!(fixture.closed.is_empty());
+    fixture.advance(3 * SECOND);
+    assert_eq!(fixture.closed[&2], "no answer to a ping");
+    fixture.advance(600 * SECOND);
+    assert!(!fixture.closed.contains_key(&1), "whoever answers stays");
 }
 
 #[test]
-fn one_connection_too_many_is_told_the_limit_and_closed() {
-    let mut bed = Bed::new(BrokerOptions { connections_max: 2, ..options() }, |_| ());
-    (1..=3).for_each(|conn| bed.open(conn));
-    assert_eq!(bed.refusal(3, &["limit of 2 connections"]), "error - TooManyRequests");
-    assert!(bed.ended.contains_key(&3));
-    bed.say(3, CommandConnect::default());
-    assert!(bed.said(3).is_empty(), "it is closed");
-    bed.close(2);
-    bed.close(3);
-    bed.connect(4);
-    bed.say(4, CommandPing {});
-    assert_eq!(bed.said(4), ["pong"], "there is room again");
+fn a_connection_over_the_limit_is_rejected_and_closed() {
+    let mut fixture = TestBroker::new(BrokerOptions { connections_max: 2, ..options() }, |_| ());
+    (1..=3).for_each(|conn| fixture.open(conn));
+    assert_eq!(fixture.error_line(3, &["limit of 2 connections"]), "error - TooManyRequests");
+    assert!(fixture.closed.contains_key(&3));
+    fixture.send_command(3, CommandConnect::default());
+    assert!(fixture.lines(3).is_empty(), "it is closed");
+    fixture.close(2);
+    fixture.close(3);
+    fixture.connect(4);
+    fixture.send_command(4, CommandPing {});
+    assert_eq!(fixture.lines(4), ["pong"], "there is room again");
 }
 
 #[test]
-fn bytes_that_are_no_command_end_the_connection_with_the_reason() {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.connect(1);
-    bed.hear(BrokerInput::Client(ClientInput::Garbage { conn: ConnId(1), reason: "a frame of 3 GiB".to_owned() }));
-    assert_eq!(bed.refusal(1, &["malformed frame", "a frame of 3 GiB"]), "error - UnknownError");
-    bed.connect(2);
+fn a_malformed_frame_closes_the_connection_with_the_reason() {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.connect(1);
+    fixture
+        .handle(BrokerInput::Client(ClientInput::Malformed { conn: ConnId(1), reason: "a frame of 3 GiB".to_owned() }));
+    assert_eq!(fixture.error_line(1, &["malformed frame", "a frame of 3 GiB"]), "error - UnknownError");
+    fixture.connect(2);
     let frame = RawFrame { command: Bytes::from_static(&[0xff, 0xff, 0xff]), payload: None };
-    bed.hear(BrokerInput::Client(ClientInput::Frames { conn: ConnId(2), frames: vec![frame] }));
-    assert_eq!(bed.refusal(2, &["malformed frame"]), "error - UnknownError");
-    assert_eq!(Vec::from_iter(bed.ended.keys()), [&1, &2]);
-    bed.say(2, CommandPing {});
-    assert!(bed.said(2).is_empty(), "nothing is answered after that");
+    fixture.handle(BrokerInput::Client(ClientInput::Frames { conn: ConnId(2), frames: vec![frame] }));
+    assert_eq!(fixture.error_line(2, &["malformed frame"]), "error - UnknownError");
+    assert_eq!(Vec::from_iter(fixture.closed.keys()), [&1, &2]);
+    fixture.send_command(2, CommandPing {});
+    assert!(fixture.lines(2).is_empty(), "nothing is answered after that");
 }
 
 #[test]
-fn a_command_of_the_future_is_refused_by_its_number_and_the_connection_goes_on() {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.connect(1);
+fn an_unknown_command_is_rejected_and_the_connection_stays_open() {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.connect(1);
     let frame = RawFrame { command: Bytes::from_static(&[0x08, 0xc8, 0x01]), payload: None };
-    bed.hear(BrokerInput::Client(ClientInput::Frames { conn: ConnId(1), frames: vec![frame] }));
-    assert_eq!(bed.refusal(1, &["command type 200"]), "error - NotAllowedError");
-    bed.say(1, CommandPing {});
-    assert_eq!(bed.said(1), ["pong"]);
+    fixture.handle(BrokerInput::Client(ClientInput::Frames { conn: ConnId(1), frames: vec![frame] }));
+    assert_eq!(fixture.error_line(1, &["command type 200"]), "error - NotAllowedError");
+    fixture.send_command(1, CommandPing {});
+    assert_eq!(fixture.lines(1), ["pong"]);
 }
 
 #[test]
-fn what_is_not_built_is_refused_in_answer_to_its_request() {
+fn unsupported_commands_are_rejected_with_their_request_id() {
     const TRANSACTIONS: &str = "Transactions are not enabled.";
     let request_id = 7;
     let commands: [(BaseCommand, &str); 5] = [
@@ -111,31 +112,33 @@ fn what_is_not_built_is_refused_in_answer_to_its_request() {
         (CommandAddSubscriptionToTxn { request_id, ..Default::default() }.into(), TRANSACTIONS),
         (CommandEndTxn { request_id, ..Default::default() }.into(), TRANSACTIONS),
     ];
-    let mut bed = Bed::new(options(), |_| ());
-    bed.connect(1);
-    for (command, words) in commands {
-        bed.say(1, command);
-        assert_eq!(bed.refusal(1, &[words]), "error 7 NotAllowedError");
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.connect(1);
+    for (command, text) in commands {
+        fixture.send_command(1, command);
+        assert_eq!(fixture.error_line(1, &[text]), "error 7 NotAllowedError");
     }
     let unanswerable: [BaseCommand; 2] = [
         CommandEndTxnOnPartition { request_id, ..Default::default() }.into(),
         CommandSuccess { request_id, ..Default::default() }.into(),
     ];
     for command in unanswerable {
-        bed.say(1, command);
-        assert_eq!(bed.refusal(1, &["not built in Meridian"]), "error - NotAllowedError");
+        fixture.send_command(1, command);
+        assert_eq!(fixture.error_line(1, &["not built in Meridian"]), "error - NotAllowedError");
     }
-    assert!(bed.ended.is_empty());
+    assert!(fixture.closed.is_empty());
 }
 
 #[test]
-fn frames_may_have_their_full_size_before_the_client_hears_that_it_is_connected() {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.open(1);
+fn the_frame_size_limit_is_raised_before_connected_is_sent() {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.open(1);
     let command = BaseCommand::from(CommandConnect::default());
     let frame = RawFrame { command: wire::frame::encode_command(&command).slice(8..), payload: None };
-    bed.broker.handle(bed.now, BrokerInput::Client(ClientInput::Frames { conn: ConnId(1), frames: vec![frame] }));
-    let effects = bed.broker.take_effects();
+    fixture
+        .broker
+        .handle(fixture.now, BrokerInput::Client(ClientInput::Frames { conn: ConnId(1), frames: vec![frame] }));
+    let effects = fixture.broker.take_effects();
     assert!(
         matches!(
             &effects[..],
@@ -150,9 +153,12 @@ fn frames_may_have_their_full_size_before_the_client_hears_that_it_is_connected(
 
 #[test]
 fn nothing_of_a_connection_that_ended_is_answered() {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.connect(1);
-    bed.close(1);
-    bed.say(1, CommandLookupTopic { topic: crate::bed::TOPIC.to_owned(), ..CommandLookupTopic::default() });
-    assert!(bed.said(1).is_empty());
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.connect(1);
+    fixture.close(1);
+    fixture.send_command(
+        1,
+        CommandLookupTopic { topic: crate::fixture::TOPIC.to_owned(), ..CommandLookupTopic::default() },
+    );
+    assert!(fixture.lines(1).is_empty());
 }

@@ -1,7 +1,7 @@
 //! GET_TOPICS_OF_NAMESPACE.
 
 use crate::BrokerOptions;
-use crate::bed::{Bed, options};
+use crate::fixture::{TestBroker, options};
 use std::time::Duration;
 use tenancy::{PartitionedRecord, keys};
 use wire::pulsar::base_command::Command;
@@ -9,17 +9,17 @@ use wire::pulsar::command_get_topics_of_namespace::Mode;
 use wire::pulsar::{CommandGetTopicsOfNamespace, CommandGetTopicsOfNamespaceResponse, CommandProducer};
 
 /// A namespace with `a`, `b` and the two partitions of `parts`, and a topic that the system keeps for itself.
-fn bed() -> Bed {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.connect(1);
+fn setup() -> TestBroker {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.connect(1);
     for (producer_id, name) in (1..).zip(["b", "a", "__change_events"]) {
         let topic = format!("persistent://acme/orders/{name}");
-        bed.produce(1, CommandProducer { producer_id, topic, ..CommandProducer::default() });
+        fixture.produce(1, CommandProducer { producer_id, topic, ..CommandProducer::default() });
     }
     let parts = base::TopicName::parse("persistent://acme/orders/parts").unwrap();
-    bed.put(keys::partitioned_key(&parts), &PartitionedRecord { partitions: 2, ..Default::default() });
-    bed.taken(1);
-    bed
+    fixture.put(keys::partitioned_key(&parts), &PartitionedRecord { partitions: 2, ..Default::default() });
+    fixture.take_commands(1);
+    fixture
 }
 
 fn of(namespace: &str, pattern: Option<&str>) -> CommandGetTopicsOfNamespace {
@@ -27,9 +27,9 @@ fn of(namespace: &str, pattern: Option<&str>) -> CommandGetTopicsOfNamespace {
     CommandGetTopicsOfNamespace { request_id: 9, namespace: namespace.to_owned(), topics_pattern, ..Default::default() }
 }
 
-fn list(bed: &mut Bed, command: CommandGetTopicsOfNamespace) -> CommandGetTopicsOfNamespaceResponse {
-    bed.say(1, command);
-    match &bed.taken(1)[..] {
+fn list(fixture: &mut TestBroker, command: CommandGetTopicsOfNamespace) -> CommandGetTopicsOfNamespaceResponse {
+    fixture.send_command(1, command);
+    match &fixture.take_commands(1)[..] {
         [Command::GetTopicsOfNamespaceResponse(list)] => list.clone(),
         other => panic!("{other:?}"),
     }
@@ -42,82 +42,82 @@ fn short(list: &CommandGetTopicsOfNamespaceResponse) -> Vec<&str> {
 
 #[test]
 fn topics_are_listed_in_order_partition_by_partition_without_those_of_the_system() {
-    let mut bed = bed();
-    let all = list(&mut bed, of("acme/orders", None));
+    let mut fixture = setup();
+    let all = list(&mut fixture, of("acme/orders", None));
     assert_eq!(short(&all), ["a", "b", "parts-partition-0", "parts-partition-1"]);
     assert!(all.changed() && !all.filtered());
-    let none = list(&mut bed, of("acme/other", None));
+    let none = list(&mut fixture, of("acme/other", None));
     assert!(none.topics.is_empty(), "a namespace that does not exist is no error");
     let mode = Some(Mode::NonPersistent as i32);
-    assert!(list(&mut bed, CommandGetTopicsOfNamespace { mode, ..of("acme/orders", None) }).topics.is_empty());
+    assert!(list(&mut fixture, CommandGetTopicsOfNamespace { mode, ..of("acme/orders", None) }).topics.is_empty());
 }
 
 #[test]
 fn a_pattern_matches_names_without_domain_and_partition_unless_only_its_client_can_evaluate_it() {
-    let mut bed = bed();
+    let mut fixture = setup();
     for (pattern, expected) in [
         ("persistent://acme/orders/[ab]", vec!["a", "b"]),
         ("acme/orders/parts", vec!["parts-partition-0", "parts-partition-1"]),
         ("acme/orders/par", vec![]),
     ] {
-        let found = list(&mut bed, of("acme/orders", Some(pattern)));
+        let found = list(&mut fixture, of("acme/orders", Some(pattern)));
         assert_eq!((short(&found), found.filtered()), (expected, true), "{pattern}");
     }
-    for beyond in [&format!("acme/orders/a{}", "|a".repeat(500)), "acme/orders/(?!a).*", r"acme/orders/(a)\1"] {
-        let whole = list(&mut bed, of("acme/orders", Some(beyond)));
-        assert_eq!((whole.topics.len(), whole.filtered()), (4, false), "the client chooses itself: {beyond}");
+    for unsupported in [&format!("acme/orders/a{}", "|a".repeat(500)), "acme/orders/(?!a).*", r"acme/orders/(a)\1"] {
+        let whole = list(&mut fixture, of("acme/orders", Some(unsupported)));
+        assert_eq!((whole.topics.len(), whole.filtered()), (4, false), "the client chooses itself: {unsupported}");
     }
 }
 
 #[test]
 fn a_list_that_the_client_has_already_is_not_sent_again() {
-    let mut bed = bed();
-    let all = list(&mut bed, of("acme/orders", None));
+    let mut fixture = setup();
+    let all = list(&mut fixture, of("acme/orders", None));
     let again = CommandGetTopicsOfNamespace { topics_hash: all.topics_hash.clone(), ..of("acme/orders", None) };
-    let unchanged = list(&mut bed, again.clone());
+    let unchanged = list(&mut fixture, again.clone());
     assert_eq!((unchanged.topics.len(), unchanged.changed(), &unchanged.topics_hash), (0, false, &all.topics_hash));
-    bed.produce(
+    fixture.produce(
         1,
         CommandProducer { producer_id: 9, topic: "persistent://acme/orders/c".into(), ..Default::default() },
     );
-    bed.taken(1);
-    let changed = list(&mut bed, again);
+    fixture.take_commands(1);
+    let changed = list(&mut fixture, again);
     assert_eq!((changed.topics.len(), changed.changed()), (5, true));
     assert_ne!(changed.topics_hash, all.topics_hash);
 }
 
 #[test]
 fn a_bad_namespace_and_a_bad_pattern_are_refused_by_name() {
-    let mut bed = bed();
-    bed.say(1, of("acme", None));
-    assert_eq!(bed.refusal(1, &["acme", "tenant/namespace"]), "error 9 InvalidTopicName");
-    bed.say(1, of("acme/orders", Some("acme/orders/(")));
-    assert_eq!(bed.refusal(1, &["'acme/orders/('", "not a regular expression"]), "error 9 InvalidTopicName");
+    let mut fixture = setup();
+    fixture.send_command(1, of("acme", None));
+    assert_eq!(fixture.error_line(1, &["acme", "tenant/namespace"]), "error 9 InvalidTopicName");
+    fixture.send_command(1, of("acme/orders", Some("acme/orders/(")));
+    assert_eq!(fixture.error_line(1, &["'acme/orders/('", "not a regular expression"]), "error 9 InvalidTopicName");
 }
 
-fn divide(bed: &mut Bed, local: &str, partitions: u32) {
+fn set_partitions(fixture: &mut TestBroker, local: &str, partitions: u32) {
     let topic = base::TopicName::parse(&format!("persistent://acme/orders/{local}")).unwrap();
-    bed.put(keys::partitioned_key(&topic), &PartitionedRecord { partitions, ..Default::default() });
+    fixture.put(keys::partitioned_key(&topic), &PartitionedRecord { partitions, ..Default::default() });
 }
 
 #[test]
 fn a_long_listing_takes_several_steps_while_other_commands_are_answered() {
-    let mut bed = bed();
-    divide(&mut bed, "wide", 10_000);
-    bed.say(1, of("acme/orders", None));
-    bed.say(1, wire::pulsar::CommandPing::default());
-    assert_eq!(bed.said(1), ["pong"]);
-    bed.pass(Duration::ZERO);
-    let [Command::GetTopicsOfNamespaceResponse(all)] = &bed.taken(1)[..] else { panic!("no list") };
+    let mut fixture = setup();
+    set_partitions(&mut fixture, "wide", 10_000);
+    fixture.send_command(1, of("acme/orders", None));
+    fixture.send_command(1, wire::pulsar::CommandPing::default());
+    assert_eq!(fixture.lines(1), ["pong"]);
+    fixture.advance(Duration::ZERO);
+    let [Command::GetTopicsOfNamespaceResponse(all)] = &fixture.take_commands(1)[..] else { panic!("no list") };
     assert!(all.topics.len() == 10_004 && all.topics.is_sorted());
 }
 
 #[test]
 fn partitions_that_cannot_be_part_of_the_answer_are_not_enumerated() {
-    let mut bed = Bed::new(BrokerOptions { message_bytes_max: 10_000, ..options() }, |_| ());
-    bed.connect(1);
-    (0..100).for_each(|number| divide(&mut bed, &format!("wide-{number}"), 10_000));
-    assert!(list(&mut bed, of("acme/orders", Some("acme/orders/narrow"))).topics.is_empty());
-    bed.say(1, of("acme/orders", None));
-    assert_eq!(bed.refusal(1, &["acme/orders", "narrower pattern"]), "error 9 TooManyRequests");
+    let mut fixture = TestBroker::new(BrokerOptions { message_bytes_max: 10_000, ..options() }, |_| ());
+    fixture.connect(1);
+    (0..100).for_each(|number| set_partitions(&mut fixture, &format!("wide-{number}"), 10_000));
+    assert!(list(&mut fixture, of("acme/orders", Some("acme/orders/narrow"))).topics.is_empty());
+    fixture.send_command(1, of("acme/orders", None));
+    assert_eq!(fixture.error_line(1, &["acme/orders", "narrower pattern"]), "error 9 TooManyRequests");
 }

@@ -1,16 +1,15 @@
 //! Connections of clients, through a whole broker: what each command is answered, in which order, and why it is refused.
 
 mod acknowledge;
-mod answers;
-mod askers;
+mod api_clients;
+mod authentication;
 mod backup;
+mod batching;
 mod consume;
 mod counts;
-mod far_quotas;
 mod handshake;
-mod keys;
+mod issuer_keys;
 mod listing;
-mod login;
 mod lookup;
 mod multi_roles;
 mod produce;
@@ -18,9 +17,10 @@ mod proxies;
 mod pulsar_5_0_1;
 mod pulsar_5_0_1_producers;
 mod quotas;
+mod random_requests;
+mod remote_quotas;
 mod renewal;
-mod revoked;
-mod runs;
+mod revocation;
 mod scalable;
 mod schemas;
 mod seek;

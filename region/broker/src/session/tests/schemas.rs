@@ -1,6 +1,6 @@
 //! GET_SCHEMA, GET_OR_CREATE_SCHEMA, and the schemas that producers and consumers bring.
 
-use crate::bed::{Bed, TOPIC, options};
+use crate::fixture::{TOPIC, TestBroker, options};
 use bytes::Bytes;
 use std::time::Duration;
 use tenancy::TenantInfo;
@@ -9,10 +9,10 @@ use wire::pulsar::base_command::Command;
 use wire::pulsar::schema::Type;
 use wire::pulsar::{CommandGetOrCreateSchema, CommandGetSchema, CommandProducer, CommandSubscribe, Schema};
 
-fn bed() -> Bed {
-    let mut bed = Bed::new(options(), |_| ());
-    bed.connect(1);
-    bed
+fn setup() -> TestBroker {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    fixture.connect(1);
+    fixture
 }
 
 /// A record with a field of this name.
@@ -39,9 +39,9 @@ fn get(version: Option<Bytes>) -> CommandGetSchema {
 }
 
 /// Definition and version of what GET_SCHEMA found.
-fn found(bed: &mut Bed, version: Option<u64>) -> (Bytes, Bytes) {
-    bed.say(1, get(version.map(|version| schema_version_bytes(Some(version)))));
-    match &bed.taken(1)[..] {
+fn found(fixture: &mut TestBroker, version: Option<u64>) -> (Bytes, Bytes) {
+    fixture.send_command(1, get(version.map(|version| schema_version_bytes(Some(version)))));
+    match &fixture.take_commands(1)[..] {
         [Command::GetSchemaResponse(found)] => {
             (found.schema.clone().unwrap().schema_data, found.schema_version().to_vec().into())
         }
@@ -51,64 +51,64 @@ fn found(bed: &mut Bed, version: Option<u64>) -> (Bytes, Bytes) {
 
 #[test]
 fn each_definition_that_a_producer_brings_is_a_version_once() {
-    let mut bed = bed();
-    bed.produce(1, producer(1, schema(Type::Json, "one")));
-    bed.produce(1, producer(2, schema(Type::Json, "two")));
-    bed.produce(1, producer(3, schema(Type::Json, "one")));
-    bed.produce(1, producer(4, schema(Type::None, "")));
+    let mut fixture = setup();
+    fixture.produce(1, producer(1, schema(Type::Json, "one")));
+    fixture.produce(1, producer(2, schema(Type::Json, "two")));
+    fixture.produce(1, producer(3, schema(Type::Json, "one")));
+    fixture.produce(1, producer(4, schema(Type::None, "")));
     assert_eq!(
-        bed.said(1),
+        fixture.lines(1),
         ["producer 1 p1 schema 0", "producer 2 p2 schema 1", "producer 3 p3 schema 0", "producer 4 p4"]
     );
-    assert_eq!(found(&mut bed, None), (definition("two"), schema_version_bytes(Some(1))));
-    assert_eq!(found(&mut bed, Some(0)), (definition("one"), schema_version_bytes(Some(0))));
+    assert_eq!(found(&mut fixture, None), (definition("two"), schema_version_bytes(Some(1))));
+    assert_eq!(found(&mut fixture, Some(0)), (definition("one"), schema_version_bytes(Some(0))));
 }
 
 #[test]
 fn the_version_of_bytes_without_structure_is_never_that_of_another_schema() {
-    let mut bed = bed();
-    bed.produce(1, producer(1, schema(Type::None, "")));
-    bed.taken(1);
-    bed.say(1, create(schema(Type::None, "")));
-    let [Command::GetOrCreateSchemaResponse(created)] = &bed.taken(1)[..] else { panic!() };
+    let mut fixture = setup();
+    fixture.produce(1, producer(1, schema(Type::None, "")));
+    fixture.take_commands(1);
+    fixture.send_command(1, create(schema(Type::None, "")));
+    let [Command::GetOrCreateSchemaResponse(created)] = &fixture.take_commands(1)[..] else { panic!() };
     let version = created.schema_version.clone();
-    bed.produce(1, producer(2, schema(Type::Json, "one")));
-    assert_eq!(bed.said(1), ["producer 2 p2 schema 0"]);
-    bed.say(1, get(version.clone()));
-    let [Command::GetSchemaResponse(found)] = &bed.taken(1)[..] else { panic!() };
+    fixture.produce(1, producer(2, schema(Type::Json, "one")));
+    assert_eq!(fixture.lines(1), ["producer 2 p2 schema 0"]);
+    fixture.send_command(1, get(version.clone()));
+    let [Command::GetSchemaResponse(found)] = &fixture.take_commands(1)[..] else { panic!() };
     assert_eq!((found.schema.as_ref().unwrap().r#type(), &found.schema_version), (Type::None, &version));
 }
 
 #[test]
 fn two_producers_that_register_at_once_get_their_own_versions_or_the_same() {
-    let mut bed = bed();
-    bed.hold_meta = true;
-    bed.produce(1, producer(1, schema(Type::Json, "one")));
-    bed.produce(1, producer(2, schema(Type::Json, "two")));
-    bed.produce(1, producer(3, schema(Type::Json, "one")));
-    bed.release_meta();
-    let mut said = bed.said(1);
-    said.sort_unstable();
-    assert_eq!(said, ["producer 1 p1 schema 0", "producer 2 p2 schema 1", "producer 3 p3 schema 0"]);
+    let mut fixture = setup();
+    fixture.hold_meta = true;
+    fixture.produce(1, producer(1, schema(Type::Json, "one")));
+    fixture.produce(1, producer(2, schema(Type::Json, "two")));
+    fixture.produce(1, producer(3, schema(Type::Json, "one")));
+    fixture.release_meta();
+    let mut lines = fixture.lines(1);
+    lines.sort_unstable();
+    assert_eq!(lines, ["producer 1 p1 schema 0", "producer 2 p2 schema 1", "producer 3 p3 schema 0"]);
 }
 
 #[test]
 fn a_schema_that_does_not_fit_is_refused_and_its_producer_does_not_join() {
-    let mut bed = bed();
-    bed.produce(1, producer(1, schema(Type::Json, "one")));
-    bed.taken(1);
-    bed.produce(1, producer(2, schema(Type::String, "")));
-    assert_eq!(bed.refusal(1, &[TOPIC, "Json", "new schema type String"]), "error 2 IncompatibleSchema");
-    bed.set_policies(|policies| policies.is_allow_auto_update_schema = Some(false));
-    bed.produce(1, producer(2, schema(Type::Json, "two")));
-    assert_eq!(bed.refusal(1, &[TOPIC, "auto updating is disabled"]), "error 2 IncompatibleSchema");
-    bed.produce(1, producer(2, schema(Type::Json, "one")));
-    assert_eq!(bed.said(1), ["producer 2 p2 schema 0"], "what is known is welcome");
+    let mut fixture = setup();
+    fixture.produce(1, producer(1, schema(Type::Json, "one")));
+    fixture.take_commands(1);
+    fixture.produce(1, producer(2, schema(Type::String, "")));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "Json", "new schema type String"]), "error 2 IncompatibleSchema");
+    fixture.set_policies(|policies| policies.is_allow_auto_update_schema = Some(false));
+    fixture.produce(1, producer(2, schema(Type::Json, "two")));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "auto updating is disabled"]), "error 2 IncompatibleSchema");
+    fixture.produce(1, producer(2, schema(Type::Json, "one")));
+    assert_eq!(fixture.lines(1), ["producer 2 p2 schema 0"], "what is known is welcome");
 }
 
 #[test]
 fn a_consumer_registers_what_it_reads_by_unless_it_takes_anything() {
-    let mut bed = bed();
+    let mut fixture = setup();
     let consumer = |consumer_id, schema| CommandSubscribe {
         consumer_id,
         request_id: consumer_id,
@@ -116,82 +116,83 @@ fn a_consumer_registers_what_it_reads_by_unless_it_takes_anything() {
         schema: Some(schema),
         ..CommandSubscribe::default()
     };
-    bed.subscribe(1, consumer(1, schema(Type::AutoConsume, "")));
-    bed.subscribe(1, consumer(2, schema(Type::Json, "one")));
-    bed.subscribe(1, consumer(3, schema(Type::String, "")));
-    assert_eq!(bed.refusal(1, &[]), "success 1, success 2, error 3 IncompatibleSchema");
-    assert_eq!(found(&mut bed, None).0, definition("one"));
+    fixture.subscribe(1, consumer(1, schema(Type::AutoConsume, "")));
+    fixture.subscribe(1, consumer(2, schema(Type::Json, "one")));
+    fixture.subscribe(1, consumer(3, schema(Type::String, "")));
+    assert_eq!(fixture.error_line(1, &[]), "success 1, success 2, error 3 IncompatibleSchema");
+    assert_eq!(found(&mut fixture, None).0, definition("one"));
 }
 
 #[test]
 fn a_schema_can_be_registered_by_itself_for_a_topic_that_exists() {
-    let mut bed = bed();
-    bed.say(1, create(schema(Type::Json, "one")));
-    assert_eq!(bed.refusal(1, &["Topic not found", TOPIC]), "registered 9 TopicNotFound");
-    bed.produce(1, CommandProducer::default());
-    bed.taken(1);
+    let mut fixture = setup();
+    fixture.send_command(1, create(schema(Type::Json, "one")));
+    assert_eq!(fixture.error_line(1, &["Topic not found", TOPIC]), "registered 9 TopicNotFound");
+    fixture.produce(1, CommandProducer::default());
+    fixture.take_commands(1);
     for (field, version) in [("one", 0), ("two", 1), ("one", 0)] {
-        bed.say(1, create(schema(Type::Json, field)));
-        let heard = bed.taken(1);
-        let [Command::GetOrCreateSchemaResponse(made)] = &heard[..] else { panic!("{heard:?}") };
+        fixture.send_command(1, create(schema(Type::Json, field)));
+        let received = fixture.take_commands(1);
+        let [Command::GetOrCreateSchemaResponse(made)] = &received[..] else { panic!("{received:?}") };
         assert_eq!((made.error_code, made.schema_version()), (None, &schema_version_bytes(Some(version))[..]));
     }
-    bed.say(1, create(schema(Type::Avro, "one")));
-    assert_eq!(bed.refusal(1, &[TOPIC, "Json"]), "registered 9 IncompatibleSchema");
-    bed.say(1, create(schema(Type::Json, &"x".repeat(512 * 1024))));
-    assert_eq!(bed.refusal(1, &["at most 524288 bytes"]), "registered 9 IncompatibleSchema");
-    bed.no_meta = true;
-    bed.say(1, create(schema(Type::Json, "three")));
-    assert_eq!(bed.refusal(1, &[TOPIC, "could not be stored"]), "registered 9 ServiceNotReady");
+    fixture.send_command(1, create(schema(Type::Avro, "one")));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "Json"]), "registered 9 IncompatibleSchema");
+    fixture.send_command(1, create(schema(Type::Json, &"x".repeat(512 * 1024))));
+    assert_eq!(fixture.error_line(1, &["at most 524288 bytes"]), "registered 9 IncompatibleSchema");
+    fixture.meta_unavailable = true;
+    fixture.send_command(1, create(schema(Type::Json, "three")));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "could not be stored"]), "registered 9 ServiceNotReady");
 }
 
 #[test]
 fn producers_with_large_schemas_join_over_several_steps_unless_they_have_left() {
-    let mut bed = bed();
+    let mut fixture = setup();
     let large = |id: u64| producer(id, schema(Type::Json, &"x".repeat(200_000 + id as usize)));
-    (1..=4).for_each(|id| bed.produce(1, large(id)));
-    bed.say(1, wire::pulsar::CommandCloseProducer { producer_id: 2, request_id: 7, ..Default::default() });
-    assert_eq!(bed.said(1), ["success 7"]);
-    bed.pass(Duration::ZERO);
-    assert_eq!(bed.said(1), ["producer 1 p1 schema 0", "producer 3 p3 schema 1", "producer 4 p4 schema 2"]);
+    (1..=4).for_each(|id| fixture.produce(1, large(id)));
+    fixture.send_command(1, wire::pulsar::CommandCloseProducer { producer_id: 2, request_id: 7, ..Default::default() });
+    assert_eq!(fixture.lines(1), ["success 7"]);
+    fixture.advance(Duration::ZERO);
+    assert_eq!(fixture.lines(1), ["producer 1 p1 schema 0", "producer 3 p3 schema 1", "producer 4 p4 schema 2"]);
 }
 
 #[test]
 fn schemas_count_towards_stored_bytes_while_they_are_written_and_after_a_restart() {
-    let mut bed = bed();
-    let limit =
-        |bed: &mut Bed, bytes| bed.set_tenant(&TenantInfo { max_stored_bytes: Some(bytes), ..Default::default() });
+    let mut fixture = setup();
+    let limit = |fixture: &mut TestBroker, bytes| {
+        fixture.set_tenant(&TenantInfo { max_stored_bytes: Some(bytes), ..Default::default() })
+    };
     let sized = |id, topic: &str| CommandProducer {
         topic: format!("{TOPIC}{topic}"),
         ..producer(id, schema(Type::Json, &"x".repeat(1_000)))
     };
-    limit(&mut bed, 2_000);
-    bed.hold_meta = true;
-    (1..=3).for_each(|id| bed.produce(1, sized(id, "")));
-    bed.produce(1, sized(4, "-other"));
-    let words = ["tenant acme", "maxStoredBytes", "erase schemas"];
-    assert_eq!(bed.refusal(1, &words), "error 4 ProducerBlockedQuotaExceededException", "Registrar I4");
-    bed.release_meta();
-    assert_eq!(bed.said(1).iter().filter(|line| line.ends_with("schema 0")).count(), 3, "they share one version");
+    limit(&mut fixture, 2_000);
+    fixture.hold_meta = true;
+    (1..=3).for_each(|id| fixture.produce(1, sized(id, "")));
+    fixture.produce(1, sized(4, "-other"));
+    let text = ["tenant acme", "maxStoredBytes", "erase schemas"];
+    assert_eq!(fixture.error_line(1, &text), "error 4 ProducerBlockedQuotaExceededException", "Registrar I4");
+    fixture.release_meta();
+    assert_eq!(fixture.lines(1).iter().filter(|line| line.ends_with("schema 0")).count(), 3, "they share one version");
 
-    limit(&mut bed, 1_000);
-    bed.restart();
-    bed.connect(1);
-    bed.produce(1, sized(5, ""));
-    assert_eq!(bed.refusal(1, &words), "error 5 ProducerBlockedQuotaExceededException");
+    limit(&mut fixture, 1_000);
+    fixture.restart();
+    fixture.connect(1);
+    fixture.produce(1, sized(5, ""));
+    assert_eq!(fixture.error_line(1, &text), "error 5 ProducerBlockedQuotaExceededException");
 }
 
 #[test]
 fn a_schema_that_is_not_there_is_not_found() {
-    let mut bed = bed();
-    bed.say(1, get(None));
-    assert_eq!(bed.refusal(1, &[TOPIC, "no such schema"]), "schema 9 TopicNotFound");
-    bed.produce(1, producer(1, schema(Type::Json, "one")));
-    bed.taken(1);
-    bed.say(1, get(Some(schema_version_bytes(Some(7)))));
-    assert_eq!(bed.refusal(1, &[TOPIC, "no such schema"]), "schema 9 TopicNotFound");
-    bed.say(1, get(Some(Bytes::new())));
-    assert_eq!(bed.refusal(1, &["Empty schema version"]), "schema 9 IncompatibleSchema");
-    bed.say(1, CommandGetSchema { topic: "persistent://acme".to_owned(), ..get(None) });
-    assert_eq!(bed.refusal(1, &["persistent://acme"]), "schema 9 InvalidTopicName");
+    let mut fixture = setup();
+    fixture.send_command(1, get(None));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "no such schema"]), "schema 9 TopicNotFound");
+    fixture.produce(1, producer(1, schema(Type::Json, "one")));
+    fixture.take_commands(1);
+    fixture.send_command(1, get(Some(schema_version_bytes(Some(7)))));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "no such schema"]), "schema 9 TopicNotFound");
+    fixture.send_command(1, get(Some(Bytes::new())));
+    assert_eq!(fixture.error_line(1, &["Empty schema version"]), "schema 9 IncompatibleSchema");
+    fixture.send_command(1, CommandGetSchema { topic: "persistent://acme".to_owned(), ..get(None) });
+    assert_eq!(fixture.error_line(1, &["persistent://acme"]), "schema 9 InvalidTopicName");
 }

@@ -1,7 +1,7 @@
 //! Selectors against the verdicts of DataStax's JMS filter, and the selectors that JMS would read differently.
 
 use super::passes;
-use crate::subscription::filter_text::{DEPTH_MAX, parse};
+use crate::subscription::filter_parser::{DEPTH_MAX, parse};
 use crate::subscription::{active_selector, check_rule};
 use prost::Message;
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use wire::pulsar::MessageMetadata;
 
 /// `fixtures/README.md` says how the messages and verdicts were made.
 #[test]
-fn verdicts_are_those_of_the_datastax_filter() {
+fn results_match_the_datastax_filter() {
     let body = |hex: &str| {
         let bytes: Vec<u8> =
             (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect();
@@ -19,11 +19,11 @@ fn verdicts_are_those_of_the_datastax_filter() {
     let bodies: Vec<_> = include_str!("../../../fixtures/jms-messages.txt").lines().map(body).collect();
     let mut differences = Vec::new();
     for line in include_str!("../../../fixtures/jms-selectors.txt").lines() {
-        let (verdicts, selector) = line.split_once(' ').unwrap();
-        assert_eq!(verdicts.len(), bodies.len(), "{line}");
+        let (results, selector) = line.split_once(' ').unwrap();
+        assert_eq!(results.len(), bodies.len(), "{line}");
         let rule = parse(selector).unwrap_or_else(|error| panic!("{selector}: {error}"));
-        for (index, verdict) in verdicts.chars().enumerate().filter(|(_, verdict)| *verdict != '?') {
-            if rule.passes(&Labels::of_entry(&bodies[index]).unwrap(), None) != (verdict == '1') {
+        for (index, outcome) in results.chars().enumerate().filter(|(_, outcome)| *outcome != '?') {
+            if rule.passes(&Labels::of_entry(&bodies[index]).unwrap(), None) != (outcome == '1') {
                 differences.push((line, index));
             }
         }

@@ -1,13 +1,13 @@
 //! What the promises allow to be delivered.
 
-use super::{Known, World};
+use super::{ModelEntry, World};
 use crate::subscription::KeyOrder;
-use crate::subscription::tests_bed::Delivered;
+use crate::subscription::tests_fixture::Delivered;
 use managed::ManagedEvent;
 
 impl World {
     /// Entries can be delivered before the subscription hears of them.
-    pub(super) fn note_published(&mut self) {
+    pub(super) fn record_published(&mut self) {
         let persisted = self.bed.events.iter().filter_map(|event| match event {
             ManagedEvent::Persisted { position, .. } => Some(*position),
             _ => None,
@@ -16,7 +16,7 @@ impl World {
         for position in news {
             let (key, batch) = self.drafts.pop_front().expect("only drafts are persisted");
             let all = (1 << batch.max(1)) - 1;
-            let known = Known { key, all, left: all, holder: None, given_back: 0 };
+            let known = ModelEntry { key, all, left: all, holder: None, redeliveries: 0 };
             self.entries.insert(position, known);
             self.keys.entry(key).or_default().unsent.push_back(position);
             self.last_published = Some(position);
@@ -25,7 +25,7 @@ impl World {
 
     /// Holds what was delivered against the promises.
     pub(super) fn check(&mut self) {
-        self.note_published();
+        self.record_published();
         self.bed.commands.clear();
         self.bed.bodies.clear();
         for delivered in self.bed.taken() {
@@ -40,15 +40,15 @@ impl World {
         assert_eq!(known.holder, None, "{sent:?} lies with another consumer");
         let bits = sent.ack_set.first().map_or(known.all, |word| word.cast_unsigned());
         assert_eq!(bits, known.left, "{sent:?} has what is left of {known:?}");
-        assert_eq!(sent.redeliveries, known.given_back, "{sent:?}");
-        if self.order == KeyOrder::Kept {
+        assert_eq!(sent.redeliveries, known.redeliveries, "{sent:?}");
+        if self.order == KeyOrder::Strict {
             assert!(of_key.held.keys().all(|holder| *holder == id), "K1: {sent:?}, {known:?}: {of_key:?}");
             let failed = of_key.failed.first();
             assert!(failed.is_none_or(|failed| position <= *failed), "K3: {sent:?}, {known:?}: {of_key:?}");
         }
         if of_key.unsent.front() == Some(&position) {
             of_key.unsent.pop_front();
-        } else if self.order == KeyOrder::Kept {
+        } else if self.order == KeyOrder::Strict {
             let is_first = of_key.unsent.front().is_some_and(|first| position >= *first);
             assert!(!is_first, "K2: {sent:?} before {:?}", of_key.unsent.front());
         } else {

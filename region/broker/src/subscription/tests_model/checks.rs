@@ -1,19 +1,19 @@
 //! What the model allows to be sent and answered.
 
-use super::{Known, World};
+use super::{ModelEntry, World};
 use crate::admin_command::AdminReply;
-use crate::subscription::tests_bed::Delivered;
+use crate::subscription::tests_fixture::Delivered;
 use base::Position;
 use wire::pulsar::base_command::Command;
 
 impl World {
     /// Compares what was sent with what may be sent.
     pub(super) fn check(&mut self) {
-        self.note_readable();
+        self.record_readable();
         for (conn, command) in std::mem::take(&mut self.bed.commands) {
             match command.command {
                 Some(Command::AckResponse(response)) => {
-                    let named = self.asking.remove(&response.request_id.unwrap());
+                    let named = self.acks.remove(&response.request_id.unwrap());
                     assert!(named.is_none() || response.error.is_none(), "{response:?}");
                     named.into_iter().flatten().for_each(|(position, left)| self.acked(position, left));
                 }
@@ -56,7 +56,7 @@ impl World {
         };
         assert!(!self.resetting, "nothing is sent while the cursor is reset");
         assert!(bits & !known.left == 0, "{sent:?} was acknowledged: {known:?}");
-        assert!(known.unasked & !bits == 0, "{sent:?} leaves out what nobody acknowledged: {known:?}");
+        assert!(known.unacked & !bits == 0, "{sent:?} leaves out what nobody acknowledged: {known:?}");
         let client = self.clients.get_mut(&id).expect("only connected consumers get anything");
         assert!(client.permits > 0 && !client.stalled, "Subscription I5: {sent:?} without permits: {client:?}");
         client.permits -= i64::from(bits.count_ones());
@@ -78,22 +78,22 @@ impl World {
         let from = self.last_sent.map_or(Position::EARLIEST, Position::next);
         assert!(from <= sent.position, "Subscription I4: {sent:?} comes after {:?}", self.last_sent);
         for (position, passed) in self.entries.range(from..sent.position) {
-            assert_eq!(passed.unasked, 0, "{position} was left out before {}", sent.position);
+            assert_eq!(passed.unacked, 0, "{position} was left out before {}", sent.position);
         }
         self.last_sent = Some(sent.position);
     }
 
     /// Shared and Key_Shared: with one consumer at a time; a key or a chunked message in order and with one consumer at a time.
-    fn check_sharing(&self, sent: &Delivered, id: u64, known: &Known) {
+    fn check_sharing(&self, sent: &Delivered, id: u64, known: &ModelEntry) {
         assert_eq!(known.holder, None, "Subscription I2: {sent:?} lies with another consumer");
-        assert_eq!(sent.redeliveries, known.given_back, "{sent:?}");
+        assert_eq!(sent.redeliveries, known.redelivered, "{sent:?}");
         let max = self.setup.unacked_max;
-        let held = self.entries.values().filter(|k| k.holder == Some(id)).map(|k| k.unasked.count_ones()).sum::<u32>();
+        let held = self.entries.values().filter(|k| k.holder == Some(id)).map(|k| k.unacked.count_ones()).sum::<u32>();
         assert!(max == 0 || held < max, "{sent:?} beyond the limit: {held}");
-        if !known.is_kept {
+        if !known.is_ordered {
             return;
         }
-        let of_same = |other: &Known| other.is_kept && other.slot == known.slot && other.unasked > 0;
+        let of_same = |other: &ModelEntry| other.is_ordered && other.slot == known.slot && other.unacked > 0;
         for (position, other) in self.entries.iter().filter(|(_, other)| of_same(other)) {
             let elsewhere = other.holder.is_some_and(|holder| holder != id);
             assert!(!elsewhere, "{sent:?}: {position} of the same key lies with {:?}", other.holder);

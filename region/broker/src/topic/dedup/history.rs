@@ -56,7 +56,7 @@ impl History {
     }
 
     /// The entry with the highest id became durable, `age_ms` after its publish time.
-    pub(super) fn note_highest(&mut self, arrival: Arrival, age_ms: u64) {
+    pub(super) fn record_highest(&mut self, arrival: Arrival, age_ms: u64) {
         (self.local, self.late) = match arrival {
             Arrival::Local(position) => (Some(position), false),
             Arrival::Replicated => (None, age_ms >= LATE_MS),
@@ -64,7 +64,7 @@ impl History {
     }
 
     /// The highest id arrived after a producer had been told a lower one.
-    pub(super) fn note_late(&mut self) {
+    pub(super) fn record_late(&mut self) {
         (self.local, self.late) = (None, true);
     }
 

@@ -1,7 +1,7 @@
 //! Publishes that were accepted just before the disk or the metadata store was full: their producers hear of it.
 //!
 //! **What**  The bookie refuses such an entry, and the log offers it again until there is space. Nobody knows when
-//! that is, so after [`PATIENCE`] the producer gets the error that a new message would get. The entry stays in the
+//! that is, so after [`FULL_TIMEOUT`] the producer gets the error that a new message would get. The entry stays in the
 //! log's queue, in its place: it may be stored later, as after any error or lost connection, and deduplication then knows it.
 //!
 //! **Invariants**
@@ -15,15 +15,15 @@
 mod tests;
 
 use super::{PublishQueue, Source};
-use crate::core::LOG_FULL;
-use crate::fact::{Fact, Why};
+use crate::context::LOG_FULL;
+use crate::event::{ClientEvent, ErrorCode};
 use crate::topic::{Topic, TopicEnv};
 use crate::topics::Topics;
 use base::Mono;
 use std::time::Duration;
 
 /// How long an accepted message waits while the disk is full. Clients give up after 30 s, which tells them nothing.
-const PATIENCE: Duration = Duration::from_secs(5);
+const FULL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whom to answer instead of the log.
 #[derive(Debug)]
@@ -31,14 +31,14 @@ struct Overdue {
     source: Source,
     bytes: u64,
     /// The answer to the producer's close, which waited for this one.
-    then: Option<Box<Fact>>,
+    on_close: Option<Box<ClientEvent>>,
 }
 
 impl PublishQueue {
-    /// Whether a client has waited for longer than [`PATIENCE`].
+    /// Whether a client has waited for longer than [`FULL_TIMEOUT`].
     fn has_overdue(&self, now: Mono) -> bool {
-        let oldest = self.pending.iter().find(|pending| pending.source.asker().is_some());
-        oldest.is_some_and(|pending| pending.since + PATIENCE <= now)
+        let oldest = self.pending.iter().find(|pending| pending.source.producer().is_some());
+        oldest.is_some_and(|pending| pending.since + FULL_TIMEOUT <= now)
     }
 
     /// Every client that waits, when one of them is overdue (I2); they are not answered again (I1).
@@ -46,11 +46,11 @@ impl PublishQueue {
         if !self.has_overdue(now) {
             return Vec::new();
         }
-        let clients = self.pending.iter_mut().filter(|pending| pending.source.asker().is_some());
+        let clients = self.pending.iter_mut().filter(|pending| pending.source.producer().is_some());
         let overdue = clients.map(|pending| Overdue {
-            source: std::mem::replace(&mut pending.source, Source::Refused),
+            source: std::mem::replace(&mut pending.source, Source::TimedOut),
             bytes: pending.bytes,
-            then: pending.then.take(),
+            on_close: pending.on_close.take(),
         });
         let overdue = overdue.collect();
         assert!(!self.has_overdue(now), "overdue I1: nobody is answered twice");
@@ -60,32 +60,32 @@ impl PublishQueue {
 
 impl Topic {
     /// Why the topic takes no messages, while the metadata store refuses its next ledger.
-    pub(crate) fn rollover_refusal(&self) -> Option<String> {
-        self.ledger.rollover_refusal().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
+    pub(crate) fn rollover_error(&self) -> Option<String> {
+        self.ledger.rollover_error().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
     }
 
     /// Called at the topic's deadlines, among them each new attempt to create the ledger.
-    pub(crate) fn refuse_waiting_for_ledger(&mut self, env: &mut TopicEnv<'_>) {
-        if let Some(reason) = self.rollover_refusal() {
-            self.refuse_overdue(&reason, env);
+    pub(crate) fn fail_waiting_for_ledger(&mut self, env: &mut TopicEnv<'_>) {
+        if let Some(reason) = self.rollover_error() {
+            self.fail_overdue(&reason, env);
         }
     }
 
-    fn refuse_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        for Overdue { source, bytes, then } in self.publishing.take_overdue(env.now.mono) {
+    fn fail_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        for Overdue { source, bytes, on_close } in self.publishing.take_overdue(env.now.mono) {
             self.release(&source, bytes, env);
-            let (key, refusal) = match source {
+            let (key, error) = match source {
                 Source::Client { key, sequence_id, highest_sequence_id, .. } => {
                     let sequence_id = sequence_id.max(highest_sequence_id.unwrap_or(0));
-                    let (producer_id, why, text) = (key.producer_id, Why::Storage, reason.to_owned());
-                    (key, Fact::NotStored { producer_id, sequence_id, why, text })
+                    let (producer_id, code, text) = (key.producer_id, ErrorCode::Storage, reason.to_owned());
+                    (key, ClientEvent::SendError { producer_id, sequence_id, code, text })
                 }
-                Source::Turned { key, refusal } => (key, *refusal),
-                Source::Link | Source::Refused => continue,
+                Source::Rejected { key, error } => (key, *error),
+                Source::Link | Source::TimedOut => continue,
             };
-            env.out.tell(key.conn, refusal);
-            if let Some(then) = then {
-                env.out.tell(key.conn, *then);
+            env.out.emit(key.conn, error);
+            if let Some(on_close) = on_close {
+                env.out.emit(key.conn, *on_close);
             }
         }
         self.settle_termination(env);
@@ -94,13 +94,13 @@ impl Topic {
 
 impl Topics {
     /// Called every now and then: while the disk is full, nobody waits for ever.
-    pub(crate) fn refuse_overdue(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn fail_overdue(&mut self, env: &mut TopicEnv<'_>) {
         if !env.core.is_log_full() {
             return;
         }
         let concerned = self.by_slot.iter().filter(|(_, topic)| topic.publishing.has_overdue(env.now.mono));
         for slot in concerned.map(|(slot, _)| *slot).collect::<Vec<_>>() {
-            self.with(slot, env, |topic, env| topic.refuse_overdue(LOG_FULL, env));
+            self.with(slot, env, |topic, env| topic.fail_overdue(LOG_FULL, env));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Messages as large as the setting allows, with metadata of some KiB.
 
 use crate::BrokerOptions;
-use crate::bed::{Bed, options};
+use crate::fixture::{TestBroker, options};
 use wire::frame::body_bytes_max;
 use wire::payload::PayloadView;
 use wire::pulsar::base_command::Command;
@@ -10,18 +10,18 @@ use wire::pulsar::{CommandProducer, CommandSubscribe, KeyValue, MessageMetadata,
 const MESSAGE_MAX: usize = 5 << 20;
 
 /// A producer and a consumer of a broker that allows messages of 5 MiB.
-fn bed() -> Bed {
-    let mut bed = Bed::new(BrokerOptions { message_bytes_max: 5 << 20, ..options() }, |_| ());
-    bed.connect(1);
-    bed.produce(1, CommandProducer::default());
-    bed.subscribe(1, CommandSubscribe::default());
-    bed.flow(1, 10);
-    bed.taken(1);
-    bed
+fn fixture() -> TestBroker {
+    let mut broker = TestBroker::new(BrokerOptions { message_bytes_max: 5 << 20, ..options() }, |_| ());
+    broker.connect(1);
+    broker.produce(1, CommandProducer::default());
+    broker.subscribe(1, CommandSubscribe::default());
+    broker.flow(1, 10);
+    broker.take_commands(1);
+    broker
 }
 
 /// Metadata with a property that is as long as it takes to fill a body of `body_bytes` around the payload.
-fn filling(body_bytes: usize, payload: &[u8]) -> MessageMetadata {
+fn padded_metadata(body_bytes: usize, payload: &[u8]) -> MessageMetadata {
     let with = |length: usize| MessageMetadata {
         partition_key: Some("k".repeat(1000)),
         properties: vec![KeyValue { key: "trace".to_owned(), value: "v".repeat(length) }],
@@ -34,26 +34,26 @@ fn filling(body_bytes: usize, payload: &[u8]) -> MessageMetadata {
 
 #[test]
 fn a_message_of_exactly_the_permitted_size_passes_with_its_metadata() {
-    let mut bed = bed();
+    let mut broker = fixture();
     let payload = vec![7; MESSAGE_MAX];
     let most = usize::try_from(body_bytes_max(5 << 20)).unwrap();
     assert!(most >= MESSAGE_MAX + 9 * 1024, "clients reckon with 10 KiB around the payload");
-    bed.send(1, 0, filling(most, &payload), &payload);
-    assert!(matches!(&bed.taken(1)[..], [Command::SendReceipt(_), Command::Message(_)]));
-    let [body] = &bed.delivered[..] else { panic!("{} messages", bed.delivered.len()) };
+    broker.send(1, 0, padded_metadata(most, &payload), &payload);
+    assert!(matches!(&broker.take_commands(1)[..], [Command::SendReceipt(_), Command::Message(_)]));
+    let [body] = &broker.delivered[..] else { panic!("{} messages", broker.delivered.len()) };
     assert_eq!(body.len(), most);
     assert_eq!(PayloadView::parse(body).unwrap().payload.len(), MESSAGE_MAX);
 }
 
 #[test]
 fn one_byte_more_is_refused_with_the_limit_and_its_setting() {
-    let mut bed = bed();
+    let mut broker = fixture();
     let payload = vec![7; MESSAGE_MAX];
     let most = usize::try_from(body_bytes_max(5 << 20)).unwrap();
-    bed.send(1, 0, filling(most + 1, &payload), &payload);
-    let answers = bed.taken(1);
+    broker.send(1, 0, padded_metadata(most + 1, &payload), &payload);
+    let answers = broker.take_commands(1);
     let [Command::SendError(error)] = &answers[..] else { panic!("{answers:?}") };
     assert_eq!(error.error, ServerError::NotAllowedError as i32);
     assert!(error.message.contains("maxMessageSize") && error.message.contains("5242880"), "{}", error.message);
-    assert!(bed.ended.is_empty(), "the connection goes on");
+    assert!(broker.closed.is_empty(), "the connection goes on");
 }

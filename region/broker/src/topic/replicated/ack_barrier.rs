@@ -30,7 +30,7 @@ impl AckBarriers {
     }
 
     /// Until when the entries for a region wait at the most; `None`: they do not.
-    pub(super) fn holds_until(&self, now: Mono, region: &RegionName) -> Option<Mono> {
+    pub(super) fn blocks_until(&self, now: Mono, region: &RegionName) -> Option<Mono> {
         self.0.get(region).map(|(_, until)| *until).filter(|until| *until > now)
     }
 
@@ -55,9 +55,9 @@ mod tests {
         let (mut barriers, west, now) = (AckBarriers::default(), RegionName::parse("west").unwrap(), Mono(1));
         barriers.raise(now, &west, [SubId(1), SubId(2)].into());
         assert!(!barriers.confirm(&west, SubId(1)) && !barriers.confirm(&west, SubId(1)));
-        assert_eq!(barriers.holds_until(now, &west), Some(now + WAIT_MAX));
-        assert_eq!(barriers.holds_until(now + WAIT_MAX, &west), None);
+        assert_eq!(barriers.blocks_until(now, &west), Some(now + WAIT_MAX));
+        assert_eq!(barriers.blocks_until(now + WAIT_MAX, &west), None);
         assert!(barriers.confirm(&west, SubId(2)));
-        assert_eq!(barriers.holds_until(now, &west), None);
+        assert_eq!(barriers.blocks_until(now, &west), None);
     }
 }

@@ -1,6 +1,6 @@
 //! Subscribing through a standby region: the subscription is created in the primary region before the client is redirected there.
 //!
-//! **What**  Stock clients must get a success response before they can be redirected (`home::topics`), and applications publish as
+//! **What**  Stock clients must get a success response before they can be redirected (`primary::topics`), and applications publish as
 //! soon as `subscribe` returns. This file connects `cursors::Forwarder` to the topic's link and to the waiting clients.
 //!
 //! **Invariants**
@@ -9,17 +9,17 @@
 //!
 //! **Tests**  `topic/tests/standby.rs`.
 
-use super::{is_own_property, send_heard, send_told};
+use super::{is_own_property, send_sync, send_sync_reply};
 use crate::admin_command::StartAt;
-use crate::fact::Why;
-use crate::home::Stand;
+use crate::event::ErrorCode;
 use crate::outbox::Outbox;
+use crate::primary::Routing;
 use crate::subscription::{ConsumerKey, Durability};
-use crate::topic::contest::Silent;
-use crate::topic::subscribe::{SubscribeSpec, refuse_consumer};
+use crate::topic::subscribe::{SubscribeSpec, reject_consumer};
+use crate::topic::takeover::ConnSet;
 use crate::topic::{Topic, TopicEnv, WAITERS_MAX};
 use base::{RegionName, SubscriptionName};
-use cursors::{Control, CreateStatus, InitialPosition, NewSubscription, Placed};
+use cursors::{ControlFrame, CreateStatus, InitialPosition, NewSubscription, PositionMap};
 use std::time::Duration;
 
 /// How long a client waits for the primary region before it is refused.
@@ -62,17 +62,17 @@ impl Topic {
             return;
         }
         let core = env.core;
-        let Stand::By(primary) = core.consumers_stand(self.name.namespace()) else {
+        let Routing::Remote(primary) = core.consumer_routing(self.name.namespace()) else {
             for spec in self.replicated.forwarder.take_all() {
-                self.handle_subscribe(spec, &Silent::new(), env);
+                self.handle_subscribe(spec, &ConnSet::new(), env);
             }
             return;
         };
         let due = self.replicated.forwarder.poll(env.now.mono);
         if let Some(link) = self.replicated.links.get(primary).copied() {
-            let probe = due.probe.then(|| Placed(Vec::new()).encode());
-            for frame in due.requests.iter().map(Control::encode).chain(probe) {
-                send_told(env.out, primary, link, frame);
+            let probe = due.probe.then(|| PositionMap(Vec::new()).encode());
+            for frame in due.requests.iter().map(ControlFrame::encode).chain(probe) {
+                send_sync(env.out, primary, link, frame);
             }
         }
         due.expired.iter().for_each(|spec| self.time_out_forwarded(spec, primary, env));
@@ -87,7 +87,7 @@ impl Topic {
              connect to region {primary}",
             spec.name, self.name
         );
-        refuse_consumer(&spec.consumer, Why::NotReady, &text, env.out); // I1
+        reject_consumer(&spec.consumer, ErrorCode::NotReady, &text, env.out); // I1
     }
 
     /// A region responds to a request (`Some`) or to a probe (`None`).
@@ -97,7 +97,9 @@ impl Topic {
         response: Option<(u64, CreateStatus)>,
         env: &mut TopicEnv<'_>,
     ) {
-        if self.replicated.forwarder.is_empty() || env.core.consumers_stand(self.name.namespace()) != Stand::By(from) {
+        if self.replicated.forwarder.is_empty()
+            || env.core.consumer_routing(self.name.namespace()) != Routing::Remote(from)
+        {
             return;
         }
         let waiters = match &response {
@@ -106,8 +108,10 @@ impl Topic {
         };
         for SubscribeSpec { consumer, .. } in waiters {
             match response.as_ref().map(|(_, status)| status) {
-                Some(CreateStatus::NotFound(text)) => refuse_consumer(&consumer, Why::NoSubscription, text, env.out),
-                Some(CreateStatus::Refused(text)) => refuse_consumer(&consumer, Why::NotAllowed, text, env.out),
+                Some(CreateStatus::NotFound(text)) => {
+                    reject_consumer(&consumer, ErrorCode::SubscriptionNotFound, text, env.out)
+                }
+                Some(CreateStatus::Refused(text)) => reject_consumer(&consumer, ErrorCode::NotAllowed, text, env.out),
                 Some(CreateStatus::Exists | CreateStatus::Creating) | None => {
                     self.redirect_consumer(&consumer, from, env);
                 }
@@ -123,11 +127,11 @@ impl Topic {
     }
 
     /// The topic closes: waiting clients look it up again.
-    pub(crate) fn refuse_forwarded(&mut self, reason: &str, out: &mut Outbox) {
+    pub(crate) fn reject_forwarded(&mut self, reason: &str, out: &mut Outbox) {
         let Some(replicated) = self.replicated.if_used() else { return };
-        replicated.sequence_queries.refuse_all(reason, out);
+        replicated.sequence_queries.reject_all(reason, out);
         for spec in replicated.forwarder.take_all() {
-            refuse_consumer(&spec.consumer, Why::NotReady, reason, out);
+            reject_consumer(&spec.consumer, ErrorCode::NotReady, reason, out);
         }
     }
 
@@ -141,7 +145,7 @@ impl Topic {
         env: &mut TopicEnv<'_>,
     ) {
         let status = self.create_as_requested(subscription, env);
-        send_heard(env.out, from, link, Control::Status { request, status }.encode());
+        send_sync_reply(env.out, from, link, ControlFrame::Status { request, status }.encode());
     }
 
     fn create_as_requested(&mut self, subscription: NewSubscription, env: &mut TopicEnv<'_>) -> CreateStatus {
@@ -162,7 +166,7 @@ impl Topic {
         }
         match self.check_new_subscription(&name, Durability::Durable, true) {
             Ok(()) => (),
-            Err((Why::NoSubscription, text)) => return CreateStatus::NotFound(text),
+            Err((ErrorCode::SubscriptionNotFound, text)) => return CreateStatus::NotFound(text),
             Err((_, text)) => return CreateStatus::Refused(text),
         }
         properties.retain(|name, _| !is_own_property(name));

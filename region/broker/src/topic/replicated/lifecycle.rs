@@ -13,20 +13,20 @@
 //!
 //! **Tests**  `topic/tests/generations.rs`.
 
-use super::{REPLICATED, STANDING, Time, UNCONFIRMED, WAITING_MAX, mark_replicated, send_heard};
+use super::{Attempt, EPOCH_START, REPLICATED, UNCONFIRMED, WAITING_MAX, mark_replicated, send_sync_reply};
 use crate::admin_command::StartAt;
 use crate::env::SubId;
-use crate::home::Stand;
+use crate::primary::Routing;
 use crate::subscription::{MoveReply, Subscription};
 use crate::topic::{Topic, TopicEnv};
 use base::{Position, RegionName, SubscriptionName};
-use cursors::{Control, CursorView, Epoch, Standing, Told, Verdict, first_after};
+use cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAction, first_after};
 use managed::Cursor;
 use std::collections::BTreeMap;
 
 impl Topic {
-    pub(super) fn standing_of(&self, id: SubId) -> Standing {
-        self.property(id, STANDING).and_then(Standing::parse).unwrap_or_default()
+    pub(super) fn epoch_start_of(&self, id: SubId) -> EpochState {
+        self.property(id, EPOCH_START).and_then(EpochState::parse).unwrap_or_default()
     }
 
     /// The reply leaves when the change is durable.
@@ -46,14 +46,19 @@ impl Topic {
     }
 
     /// Completes the properties of a cursor that is created at `mark_delete`, unless another region has supplied them.
-    pub(crate) fn note_start(&self, name: &str, mark_delete: Position, properties: &mut BTreeMap<String, String>) {
-        let generation = self.log.ended.next_generation(name);
-        if properties.contains_key(STANDING) || (generation == 0 && self.settings.remote_regions.is_empty()) {
+    pub(crate) fn init_cursor_properties(
+        &self,
+        name: &str,
+        mark_delete: Position,
+        properties: &mut BTreeMap<String, String>,
+    ) {
+        let generation = self.log.tombstones.next_generation(name);
+        if properties.contains_key(EPOCH_START) || (generation == 0 && self.settings.remote_regions.is_empty()) {
             return;
         }
-        let base = self.log.names.floors(mark_delete);
-        let standing = Standing { epoch: Epoch::first_of(generation), start: base.clone(), base };
-        properties.insert(STANDING.to_owned(), standing.to_text());
+        let base = self.log.origin_index.floors(mark_delete);
+        let standing = EpochState { epoch: Epoch::first_of(generation), start: base.clone(), base };
+        properties.insert(EPOCH_START.to_owned(), standing.to_text());
         if properties.contains_key(REPLICATED) || self.settings.policies.replicate_subscription_state == Some(true) {
             self.mark_unconfirmed(properties);
         }
@@ -66,17 +71,17 @@ impl Topic {
 
     /// Records a tombstone for a subscription that is about to be deleted, if other regions may have it. The checkpoint is written
     /// before the deletion of the cursor, so a crash never leaves the deletion without it.
-    pub(crate) fn note_deletion(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+    pub(crate) fn record_deletion(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         let Some(sub) = self.subs.by_id.get(&id) else { return };
         let was_replicated = sub.is_replicated() || self.property(id, REPLICATED).is_some();
-        let has_peers = self.property(id, STANDING).is_some() || !self.settings.remote_regions.is_empty();
+        let has_peers = self.property(id, EPOCH_START).is_some() || !self.settings.remote_regions.is_empty();
         if was_replicated && has_peers {
-            let generation = self.standing_of(id).epoch.generation();
-            self.log.ended.insert(sub.name().as_str(), generation);
+            let generation = self.epoch_start_of(id).epoch.generation();
+            self.log.tombstones.insert(sub.name().as_str(), generation);
             // Otherwise a region learns of it only when it has new acknowledgements to send.
-            let declined = Control::Declined { subscription: sub.name().to_string(), deleted: Some(generation) };
+            let declined = ControlFrame::Declined { subscription: sub.name().to_string(), deleted: Some(generation) };
             for ((region, _), receiver) in self.links.incoming.iter() {
-                send_heard(env.out, region, receiver.link(), declined.encode());
+                send_sync_reply(env.out, region, receiver.link(), declined.encode());
             }
             self.checkpoint_now(env);
         }
@@ -86,77 +91,90 @@ impl Topic {
     }
 
     /// Another region sends the acknowledgements of a subscription.
-    pub(super) fn take_told(&mut self, from: &RegionName, link: u64, told: Told, time: Time, env: &mut TopicEnv<'_>) {
-        let Ok(name) = SubscriptionName::parse(&told.subscription) else { return };
-        let generation = told.standing.epoch.generation();
-        let declined = |deleted| Control::Declined { subscription: name.to_string(), deleted }.encode();
+    pub(super) fn apply_ack_sync(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        sync: AckSync,
+        attempt: Attempt,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Ok(name) = SubscriptionName::parse(&sync.subscription) else { return };
+        let generation = sync.epoch_state.epoch.generation();
+        let declined = |deleted| ControlFrame::Declined { subscription: name.to_string(), deleted }.encode();
         let Some(id) = self.subs.by_name.get(&name).copied() else {
             if !self.has_subscription(&name) {
-                match self.log.ended.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
-                    Some(deleted) => return send_heard(env.out, from, link, declined(Some(deleted))), // I1
-                    None => self.create_as_told(&name, &told, env),
+                match self.log.tombstones.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
+                    Some(deleted) => return send_sync_reply(env.out, from, link, declined(Some(deleted))), // I1
+                    None => self.create_from_sync(&name, &sync, env),
                 }
             }
-            return self.wait_for_cursor(name, from, link, told);
+            return self.wait_for_cursor(name, from, link, sync);
         };
-        let is_local_successor = !self.is_shared(id) && generation < self.standing_of(id).epoch.generation();
+        let is_local_successor = !self.is_shared(id) && generation < self.epoch_start_of(id).epoch.generation();
         if is_local_successor || self.property(id, REPLICATED) == Some("0") {
-            return send_heard(env.out, from, link, declined(None)); // I1
+            return send_sync_reply(env.out, from, link, declined(None)); // I1
         }
-        self.want_replicated(id, env);
+        self.request_replication(id, env);
         if self.subs.by_id.get(&id).is_some_and(Subscription::is_resetting) {
-            return self.wait_for_cursor(name, from, link, told);
+            return self.wait_for_cursor(name, from, link, sync);
         }
         // I2: the epochs of two generations differ.
-        match self.with_shared(id, |shared, shown| shared.handle_told(&told, shown)) {
-            Some(Verdict::Answer(heard)) => {
-                if heard.epoch == told.standing.epoch && (told.up_to.is_some() || !told.acked.is_empty()) {
-                    self.note_confirmed(id, from, env); // These acknowledgements must not move on to a later generation.
+        match self.with_shared(id, |shared, view| shared.handle_sync(&sync, view)) {
+            Some(SyncAction::Reply(reply)) => {
+                if reply.epoch == sync.epoch_state.epoch && (sync.up_to.is_some() || !sync.acked.is_empty()) {
+                    self.record_confirmed(id, from, env); // These acknowledgements must not move on to a later generation.
                 }
-                self.replicated.answers.entry(id).or_default().push((from.clone(), link, heard));
+                self.replicated.pending_replies.entry(id).or_default().push((from.clone(), link, reply));
             }
             // It could not be moved; the region tells it again.
-            Some(Verdict::Move { .. }) if time == Time::Again => (),
-            Some(Verdict::Move { standing, first }) => {
-                self.follow_epoch(id, standing, first, env);
-                self.wait_for_cursor(name, from, link, told);
+            Some(SyncAction::Seek { .. }) if attempt == Attempt::Retry => (),
+            Some(SyncAction::Seek { epoch_state, first }) => {
+                self.follow_epoch(id, epoch_state, first, env);
+                self.wait_for_cursor(name, from, link, sync);
             }
-            Some(Verdict::Nothing) | None => (),
+            Some(SyncAction::InboxFull) | None => (),
         }
     }
 
     /// Resets the cursor to the start of another region's later epoch; `first` is the first entry of that epoch here.
-    fn follow_epoch(&mut self, id: SubId, mut standing: Standing, mut first: Option<Position>, env: &mut TopicEnv<'_>) {
+    fn follow_epoch(
+        &mut self,
+        id: SubId,
+        mut standing: EpochState,
+        mut first: Option<Position>,
+        env: &mut TopicEnv<'_>,
+    ) {
         let Some(sub) = self.subs.by_id.get(&id) else { return };
         let (core, namespace) = (env.core, self.name.namespace());
-        let is_primary = core.home_record(namespace).is_some() && core.consumers_stand(namespace) == Stand::Here;
+        let is_primary = core.primary_record(namespace).is_some() && core.consumer_routing(namespace) == Routing::Local;
         let is_recreation = standing.epoch == Epoch::first_of(standing.epoch.generation());
         if is_recreation && (is_primary || sub.is_active()) {
-            let shown = self.shown(Some(sub.cursor()));
+            let view = self.cursor_view(Some(sub.cursor()));
             let base = standing.base.clone();
-            standing.limit_base(&self.log.names.floors(shown.mark_delete())); // I3
+            standing.limit_base(&self.log.origin_index.floors(view.mark_delete())); // I3
             if is_primary && standing.base != base {
                 standing.epoch = standing.epoch.after(core.options.region);
             }
-            first = first_after(&standing.base, &shown);
+            first = first_after(&standing.base, &view);
         }
-        let to = self.mark_for(first);
-        self.keep_standing(id, &standing.begun_at(to, &self.log.names));
-        self.with_sub(id, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Nobody, sub_env));
+        let to = self.mark_delete_before(first);
+        self.store_epoch_start(id, &standing.started_at(to, &self.log.origin_index));
+        self.with_sub(id, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
     }
 
     /// The last thing that a region told waits until the cursor is there; the region repeats the others.
-    fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, told: Told) {
-        if self.replicated.waiting.len() < WAITING_MAX {
-            self.replicated.waiting.insert((name, from.clone()), (link, told));
+    fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, sync: AckSync) {
+        if self.replicated.deferred.len() < WAITING_MAX {
+            self.replicated.deferred.insert((name, from.clone()), (link, sync));
         }
     }
 
     /// A subscription that another region has is missing here.
-    fn create_as_told(&mut self, name: &SubscriptionName, told: &Told, env: &mut TopicEnv<'_>) {
-        let to = self.mark_for(first_after(&told.standing.base, &self.shown(None)));
-        let standing = told.standing.clone().begun_at(to, &self.log.names);
-        let mut properties = BTreeMap::from([(STANDING.to_owned(), standing.to_text())]);
+    fn create_from_sync(&mut self, name: &SubscriptionName, sync: &AckSync, env: &mut TopicEnv<'_>) {
+        let to = self.mark_delete_before(first_after(&sync.epoch_state.base, &self.cursor_view(None)));
+        let standing = sync.epoch_state.clone().started_at(to, &self.log.origin_index);
+        let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), standing.to_text())]);
         mark_replicated(&mut properties);
         self.create_subscription_as(name.clone(), StartAt::After(to), properties, env);
     }
@@ -166,9 +184,9 @@ impl Topic {
     }
 
     /// A region has this subscription: if it reports a deletion later, it has deleted this one.
-    pub(super) fn note_confirmed(&mut self, id: SubId, region: &RegionName, env: &mut TopicEnv<'_>) {
+    pub(super) fn record_confirmed(&mut self, id: SubId, region: &RegionName, env: &mut TopicEnv<'_>) {
         if self.is_unconfirmed(id, region) {
-            self.edit_cursor_properties(id, MoveReply::Nobody, env, |properties| {
+            self.edit_cursor_properties(id, MoveReply::Ignore, env, |properties| {
                 let list = properties.remove(UNCONFIRMED).unwrap_or_default();
                 set_unconfirmed(properties, list.split(',').filter(|name| *name != region.as_str()));
             });
@@ -177,16 +195,24 @@ impl Topic {
 
     /// A region has deleted a subscription of this name. If it never had this one, this one moves on to the next generation, with
     /// its cursor unchanged, and the region then accepts it.
-    pub(super) fn handle_deleted_there(&mut self, id: SubId, from: &RegionName, deleted: u32, env: &mut TopicEnv<'_>) {
-        let standing = self.standing_of(id);
+    pub(super) fn handle_remote_deletion(
+        &mut self,
+        id: SubId,
+        from: &RegionName,
+        deleted: u32,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let standing = self.epoch_start_of(id);
         let is_settled = self.is_shared(id) && self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
         if !is_settled || standing.epoch.generation() > deleted {
             return;
         }
         if self.is_unconfirmed(id, from) {
-            let text = Standing { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
-            self.edit_cursor_properties(id, MoveReply::Nobody, env, |all| drop(all.insert(STANDING.to_owned(), text)));
-            self.replicated.moving.insert(id);
+            let text = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
+            self.edit_cursor_properties(id, MoveReply::Ignore, env, |all| {
+                drop(all.insert(EPOCH_START.to_owned(), text))
+            });
+            self.replicated.resetting.insert(id);
             self.replicated.active.insert(id);
         } else {
             self.replicated.deleted_in.entry(id).or_default().insert(from.clone());

@@ -5,54 +5,56 @@ use crate::env::SubId;
 use crate::topic::{Topic, TopicEnv};
 use base::{Mono, RegionName, SubscriptionName};
 use bytes::Bytes;
-use cursors::{Control, Heard, Known};
+use cursors::{AckSyncReply, ControlFrame, PositionMapAck};
 use link::LinkSender;
 use std::collections::BTreeSet;
 
 impl Topic {
     /// A region answers what was told on our link.
-    pub(crate) fn handle_region_heard(&mut self, from: &RegionName, link: u64, said: &Bytes, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
         if self.replicated.links.get(from) != Some(&link) {
             return; // Of an earlier link.
         }
-        if let Ok(response) = cursors::Announcement::decode(said) {
+        if let Ok(response) = cursors::Announcement::decode(payload) {
             return self.handle_id_claim_confirmed(from, response);
         }
-        match Control::decode(said) {
-            Ok(Control::Status { request, status }) => {
+        match ControlFrame::decode(payload) {
+            Ok(ControlFrame::Status { request, status }) => {
                 return self.handle_forward_response(from, Some((request, status)), env);
             }
-            Ok(Control::Declined { subscription, deleted }) => {
+            Ok(ControlFrame::Declined { subscription, deleted }) => {
                 let Some(id) = self.sub_named(&subscription) else { return };
-                deleted.into_iter().for_each(|deleted| self.handle_deleted_there(id, from, deleted, env));
-                if !self.replicated.moving.contains(&id) {
+                deleted.into_iter().for_each(|deleted| self.handle_remote_deletion(id, from, deleted, env));
+                if !self.replicated.resetting.contains(&id) {
                     self.lower_barrier(from, id, env);
                 }
                 return;
             }
-            Ok(Control::Sequence { request, last, in_use }) => {
+            Ok(ControlFrame::Sequence { request, last, in_use }) => {
                 return super::sequence_query::handle_response(self, from, request, (last, in_use), env);
             }
-            Ok(Control::Create { .. } | Control::GetSequence { .. }) | Err(_) => (),
+            Ok(ControlFrame::Create { .. } | ControlFrame::GetSequence { .. }) | Err(_) => (),
         }
-        if let (Ok(known), Some(placing)) = (Known::decode(said), self.replicated.placing.get_mut(from)) {
-            placing.handle_known(env.now.mono, known);
+        if let (Ok(known), Some(placing)) =
+            (PositionMapAck::decode(payload), self.replicated.position_sync.get_mut(from))
+        {
+            placing.handle_ack(env.now.mono, known);
             return self.handle_forward_response(from, None, env);
         }
-        let Ok(heard) = Heard::decode(said) else { return };
-        let Some(id) = self.sub_named(&heard.subscription) else { return };
-        let handled = self.with_shared(id, |shared, shown| {
-            shared.handle_heard(env.now.mono, from, &heard, shown);
-            (shared.standing().epoch, shared.is_synced_with(from))
+        let Ok(reply) = AckSyncReply::decode(payload) else { return };
+        let Some(id) = self.sub_named(&reply.subscription) else { return };
+        let handled = self.with_shared(id, |shared, view| {
+            shared.handle_reply(env.now.mono, from, &reply, view);
+            (shared.epoch_state().epoch, shared.is_synced_with(from))
         });
         let Some((epoch, is_synced)) = handled else { return };
-        if heard.epoch.generation() >= epoch.generation() {
-            self.note_confirmed(id, from, env);
+        if reply.epoch.generation() >= epoch.generation() {
+            self.record_confirmed(id, from, env);
             if let Some(regions) = self.replicated.deleted_in.get_mut(&id) {
                 regions.remove(from);
             }
         }
-        if is_synced || heard.epoch > epoch {
+        if is_synced || reply.epoch > epoch {
             self.lower_barrier(from, id, env);
         }
     }
@@ -66,13 +68,13 @@ impl Topic {
         if self.replicated.by_sub.is_empty() {
             return None;
         }
-        self.follow_links(env); // A link reads in the step in which it opens.
-        self.replicated.barriers.holds_until(env.now.mono, region)
+        self.refresh_open_links(env); // A link reads in the step in which it opens.
+        self.replicated.barriers.blocks_until(env.now.mono, region)
     }
 
     fn lower_barrier(&mut self, region: &RegionName, id: SubId, env: &mut TopicEnv<'_>) {
         if self.replicated.barriers.confirm(region, id) {
-            self.with_sender(region, env, LinkSender::handle_released);
+            self.with_sender(region, env, LinkSender::handle_unthrottled);
         }
     }
 

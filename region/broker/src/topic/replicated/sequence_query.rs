@@ -8,16 +8,16 @@
 //!
 //! **Tests**  `topic/tests/standby.rs`.
 
-use super::{send_heard, send_told};
-use crate::fact::Why;
-use crate::home::Stand;
-use crate::home::topics::{LastSequenceId, turn_producer_away};
-use crate::outbox::{Note, Outbox};
-use crate::topic::contest::Silent;
+use super::{send_sync, send_sync_reply};
+use crate::event::ErrorCode;
+use crate::outbox::{Outbox, TopicEvent};
+use crate::primary::Routing;
+use crate::primary::topics::{LastSequenceId, redirect_if_remote};
 use crate::topic::producers::{ProducerKey, ProducerSpec};
+use crate::topic::takeover::ConnSet;
 use crate::topic::{Topic, TopicEnv, WAITERS_MAX};
 use base::{Mono, RegionName, earliest};
-use cursors::Control;
+use cursors::ControlFrame;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -60,9 +60,9 @@ impl SequenceQueries {
         earliest(Some(self.waiting.values().next()?.0), self.resend_at)
     }
 
-    pub(super) fn refuse_all(&mut self, reason: &str, out: &mut Outbox) {
+    pub(super) fn reject_all(&mut self, reason: &str, out: &mut Outbox) {
         for (_, spec) in std::mem::take(&mut self.waiting).into_values() {
-            refuse(&spec, Why::NotReady, reason.to_owned(), out);
+            reject(&spec, ErrorCode::NotReady, reason.to_owned(), out);
         }
     }
 
@@ -71,7 +71,7 @@ impl SequenceQueries {
     }
 
     /// The requests that are due; none while no link is open.
-    fn poll(&mut self, now: Mono, is_linked: bool) -> Vec<Control> {
+    fn poll(&mut self, now: Mono, is_linked: bool) -> Vec<ControlFrame> {
         if !is_linked {
             self.resend_at = None;
             return Vec::new();
@@ -80,14 +80,14 @@ impl SequenceQueries {
             (self.sent, self.resend_at) = (0, Some(now + RETRY));
         }
         let unsent = self.waiting.range(std::mem::replace(&mut self.sent, self.last_request) + 1..);
-        unsent.map(|(&request, (_, spec))| Control::GetSequence { request, producer: spec.name.clone() }).collect()
+        unsent.map(|(&request, (_, spec))| ControlFrame::GetSequence { request, producer: spec.name.clone() }).collect()
     }
 }
 
-fn refuse(spec: &ProducerSpec, why: Why, text: String, out: &mut Outbox) {
+fn reject(spec: &ProducerSpec, code: ErrorCode, text: String, out: &mut Outbox) {
     let ProducerKey { conn, producer_id } = spec.key;
-    out.refuse(conn, spec.request_id, (why, text));
-    out.note(Note::ProducerGone { conn, producer_id });
+    out.reject(conn, spec.request_id, (code, text));
+    out.notify(TopicEvent::ProducerGone { conn, producer_id });
 }
 
 /// Sends the requests that are due. After a failover or during a switchover, the waiting producers start over.
@@ -96,19 +96,19 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
         return;
     }
     let (core, replicated) = (env.core, &mut *topic.replicated);
-    let Stand::By(primary) = core.producers_stand(topic.name.namespace()) else {
+    let Routing::Remote(primary) = core.producer_routing(topic.name.namespace()) else {
         for (_, spec) in std::mem::take(&mut replicated.sequence_queries.waiting).into_values() {
-            topic.handle_produce(spec, &Silent::new(), env);
+            topic.handle_produce(spec, &ConnSet::new(), env);
         }
         return;
     };
     while let Some(spec) = replicated.sequence_queries.pop_expired(env.now.mono) {
-        turn_producer_away(&topic.name, LastSequenceId::Unknown, &spec, env);
+        redirect_if_remote(&topic.name, LastSequenceId::Unknown, &spec, env);
     }
     let link = replicated.links.get(primary).copied();
     let requests = replicated.sequence_queries.poll(env.now.mono, link.is_some());
     if let Some(link) = link {
-        requests.iter().for_each(|request| send_told(env.out, primary, link, request.encode()));
+        requests.iter().for_each(|request| send_sync(env.out, primary, link, request.encode()));
     }
 }
 
@@ -120,9 +120,9 @@ pub(super) fn handle_request(
     producer: &str,
     env: &mut TopicEnv<'_>,
 ) {
-    if env.core.producers_stand(topic.name.namespace()) == Stand::Here && !topic.log.dedup.is_under_way(producer) {
+    if env.core.producer_routing(topic.name.namespace()) == Routing::Local && !topic.log.dedup.is_in_flight(producer) {
         let (last, in_use) = (topic.log.dedup.last_persisted(producer), topic.producers.has_name(producer));
-        send_heard(env.out, from, link, Control::Sequence { request, last, in_use }.encode());
+        send_sync_reply(env.out, from, link, ControlFrame::Sequence { request, last, in_use }.encode());
     }
 }
 
@@ -134,7 +134,7 @@ pub(super) fn handle_response(
     (last, in_use): (Option<u64>, bool),
     env: &mut TopicEnv<'_>,
 ) {
-    if env.core.producers_stand(topic.name.namespace()) != Stand::By(from) {
+    if env.core.producer_routing(topic.name.namespace()) != Routing::Remote(from) {
         return;
     }
     let Some((_, spec)) = topic.replicated.sequence_queries.waiting.remove(&request) else { return };
@@ -143,7 +143,7 @@ pub(super) fn handle_response(
             "producer {} is already connected to topic {} in the primary region {from}: close it, or use another name",
             spec.name, topic.name
         );
-        return refuse(&spec, Why::ProducerBusy, text, env.out); // I1
+        return reject(&spec, ErrorCode::ProducerBusy, text, env.out); // I1
     }
-    turn_producer_away(&topic.name, LastSequenceId::Known(last), &spec, env);
+    redirect_if_remote(&topic.name, LastSequenceId::Known(last), &spec, env);
 }

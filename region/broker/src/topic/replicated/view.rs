@@ -1,23 +1,23 @@
 //! Presents a cursor and its log to the machines that merge acknowledgements (`cursors`).
 
 use base::{LedgerId, Position};
-use cursors::{Acked, CursorView, NameIndex};
+use cursors::{AckedSet, CursorView, OriginIndex};
 use managed::{Cursor, ManagedLedger};
 
 /// A cursor as the machines see it; without one, the copy alone.
-pub(in crate::topic) struct Shown<'a> {
+pub(in crate::topic) struct LocalCursor<'a> {
     pub(super) ledger: &'a ManagedLedger,
-    pub(super) names: &'a NameIndex,
+    pub(super) names: &'a OriginIndex,
     pub(super) cursor: Option<&'a Cursor>,
 }
 
-impl CursorView for Shown<'_> {
-    fn index(&self) -> &NameIndex {
+impl CursorView for LocalCursor<'_> {
+    fn index(&self) -> &OriginIndex {
         self.names
     }
 
     fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)> {
-        self.ledger.ledgers_from(first).filter(|info| info.entries > 0).map(crate::topic::elsewhere::last_entry)
+        self.ledger.ledgers_from(first).filter(|info| info.entries > 0).map(crate::topic::foreign_ids::last_entry)
     }
 
     fn mark_delete(&self) -> Position {
@@ -28,11 +28,11 @@ impl CursorView for Shown<'_> {
         self.cursor.map_or(Position::LATEST, |cursor| cursor.page_end(from, pieces))
     }
 
-    fn beyond(&self, page: std::ops::Range<Position>) -> Acked {
-        let mut acked = Acked::default();
+    fn individual_acks(&self, page: std::ops::Range<Position>) -> AckedSet {
+        let mut acked = AckedSet::default();
         let Some(cursor) = self.cursor else { return acked };
         cursor.acked_within(page.clone()).for_each(|(ledger, start, end)| acked.insert(ledger, start, end));
-        cursor.batch_acks_within(page).for_each(|(position, left)| acked.insert_part(position, left.to_wire()));
+        cursor.batch_acks_within(page).for_each(|(position, left)| acked.insert_partial(position, left.to_wire()));
         acked
     }
 }

@@ -1,6 +1,6 @@
 //! A replicated subscription that is deleted and created again, in two regions.
 
-use super::everywhere::{EAST, Regions, WEST};
+use super::replicated::{EAST, Regions, WEST};
 use crate::admin_command::{AdminReply, Force, StartAt, TopicOp};
 use crate::topic::replicated::mark_replicated;
 use base::SubscriptionName;
@@ -14,7 +14,7 @@ fn name() -> SubscriptionName {
 impl Regions {
     #[track_caller]
     fn must(&mut self, at: usize, op: TopicOp) {
-        let replies = self.beds[at].ask(op);
+        let replies = self.brokers[at].topic_op(op);
         assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
     }
 
@@ -29,7 +29,7 @@ impl Regions {
     }
 
     pub(super) fn has_subscription(&mut self, at: usize) -> bool {
-        matches!(&self.beds[at].ask(TopicOp::Subscriptions)[..], [AdminReply::Names(names)] if !names.is_empty())
+        matches!(&self.brokers[at].topic_op(TopicOp::Subscriptions)[..], [AdminReply::Names(names)] if !names.is_empty())
     }
 
     /// Long enough for unanswered frames to be repeated.
@@ -43,8 +43,8 @@ impl Regions {
         let mut regions = Self::new();
         regions.consume(EAST, 2, SubType::Shared, true);
         regions.publish(EAST, &["a0", "a1", "a2"]);
-        regions.beds[EAST].ack(2, &[0, 1, 2], None);
-        regions.beds[EAST].close(2);
+        regions.brokers[EAST].ack(2, &[0, 1, 2], None);
+        regions.brokers[EAST].close(2);
         regions.settle();
         assert_eq!(regions.backlog(WEST), 0);
         regions
@@ -62,7 +62,7 @@ fn a_new_subscription_does_not_inherit_the_deletion() {
             [EAST, WEST].into_iter().for_each(|at| regions.delete(at));
             if restarted {
                 regions.cut();
-                regions.beds.iter_mut().for_each(|bed| bed.restart());
+                regions.brokers.iter_mut().for_each(|broker| broker.restart());
             }
         }
     }
@@ -77,7 +77,7 @@ fn i2_a_new_subscription_does_not_inherit_acknowledgements() {
         regions.converge();
         assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (3, 3));
         assert_eq!(regions.consume(at, 3, SubType::Shared, true), ["a0", "a1", "a2"]);
-        regions.beds[at].ack(3, &[1], None);
+        regions.brokers[at].ack(3, &[1], None);
         regions.settle();
         assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (2, 2));
     }
@@ -112,7 +112,7 @@ fn a_region_that_never_saw_the_old_subscription_replicates_its_own() {
     regions.create(EAST, StartAt::Latest);
     regions.delete(EAST);
     regions.consume(WEST, 2, SubType::Shared, true);
-    regions.beds[WEST].ack(2, &[0], None);
+    regions.brokers[WEST].ack(2, &[0], None);
     regions.converge();
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
     regions.delete(EAST);
@@ -127,7 +127,7 @@ fn subscriptions_that_two_regions_create_again_at_once_are_one() {
     for (at, entry) in [(EAST, 0), (WEST, 2)] {
         regions.delete(at);
         regions.consume(at, 3, SubType::Shared, true);
-        regions.beds[at].ack(3, &[entry], None);
+        regions.brokers[at].ack(3, &[entry], None);
     }
     regions.converge();
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
@@ -139,9 +139,9 @@ fn i3_a_new_subscription_at_the_end_drops_the_backlog_only_where_it_is_not_consu
         let mut regions = Regions::new();
         regions.consume(EAST, 2, SubType::Shared, true);
         regions.publish(EAST, &["a0", "a1", "a2"]);
-        regions.beds[EAST].ack(2, &[0], None);
+        regions.brokers[EAST].ack(2, &[0], None);
         if !is_consumed {
-            regions.beds[EAST].close(2);
+            regions.brokers[EAST].close(2);
         }
         regions.delete(WEST);
         regions.create(WEST, StartAt::Latest);
@@ -154,8 +154,8 @@ fn i3_a_new_subscription_at_the_end_drops_the_backlog_only_where_it_is_not_consu
 fn an_idle_replicated_subscription_is_not_visited_for_new_messages() {
     let mut regions = Regions::with_everything_acked();
     regions.publish(EAST, &["a3"]);
-    for bed in &regions.beds {
-        assert!(bed.broker.topics.by_slot.values().all(|topic| topic.replicated.active.is_empty()));
+    for broker in &regions.brokers {
+        assert!(broker.broker.topics.by_slot.values().all(|topic| topic.replicated.active.is_empty()));
     }
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
 }
@@ -165,8 +165,8 @@ fn subscriptions_that_wait_for_a_response_are_not_visited_for_every_input() {
     let mut regions = Regions::with_everything_acked();
     regions.publish(EAST, &["a3"]);
     regions.must(EAST, TopicOp::Reset { name: name(), to: StartAt::Latest });
-    regions.beds[EAST].sent.clear();
-    assert!(regions.beds[EAST].broker.topics.by_slot.values().all(|topic| topic.replicated.active.is_empty()));
+    regions.brokers[EAST].sent.clear();
+    assert!(regions.brokers[EAST].broker.topics.by_slot.values().all(|topic| topic.replicated.active.is_empty()));
     (0..6).for_each(|_| regions.settle());
     assert_eq!(regions.backlog(WEST), 0, "the lost frame is sent again");
 }
@@ -178,7 +178,7 @@ fn a_deletion_on_an_empty_topic_survives_a_restart() {
     regions.settle();
     regions.delete(WEST);
     regions.cut();
-    regions.beds[WEST].restart();
+    regions.brokers[WEST].restart();
     regions.converge();
     assert!(!regions.has_subscription(WEST));
 }

@@ -1,9 +1,9 @@
 //! Entries come from another region.
 
-use super::regions::{bed, from_west, to_west};
+use super::regions::{fixture, from_west, to_west};
 use crate::admin_command::TopicOp;
-use crate::bed::clients::earliest;
-use crate::bed::{Bed, TOPIC};
+use crate::fixture::clients::earliest;
+use crate::fixture::{TOPIC, TestBroker};
 use base::{EntryData, LedgerId, Position, TopicName};
 use bytes::Bytes;
 use tenancy::{ClusterData, keys};
@@ -25,120 +25,117 @@ fn open(topic: &str) -> RegionFrame {
 }
 
 /// Opens the link; answers up to where this region has everything.
-fn opened(bed: &mut Bed) -> Option<Position> {
-    from_west(bed, open(TOPIC));
-    let frames = to_west(bed);
+fn opened(broker: &mut TestBroker) -> Option<Position> {
+    from_west(broker, open(TOPIC));
+    let frames = to_west(broker);
     let [RegionFrame::Opened { link: LINK, watermark, .. }] = &frames[..] else { panic!("{frames:?}") };
     *watermark
 }
 
-fn entry(bed: &mut Bed, previous: i64, entry: i64) {
+fn entry(broker: &mut TestBroker, previous: i64, entry: i64) {
     let body = build_body(&MessageMetadata::default(), format!("w{entry}").as_bytes());
     let data = EntryData::new(Bytes::new(), body);
-    from_west(bed, RegionFrame::Entry { link: LINK, previous: at(previous), position: at(entry), data });
+    from_west(broker, RegionFrame::Entry { link: LINK, previous: at(previous), position: at(entry), data });
 }
 
 /// What the other region was told: up to where everything is stored, or from where on it shall send again.
-fn told(bed: &mut Bed) -> Vec<String> {
-    let words = |frame| match frame {
+fn responses(broker: &mut TestBroker) -> Vec<String> {
+    let text = |frame| match frame {
         RegionFrame::Ack { position, .. } => format!("stored {}", position.entry.0),
         RegionFrame::Rewind { watermark, .. } => format!("again after {}", watermark.map_or(-1, |at| at.entry.0)),
         RegionFrame::Refused { retry, reason, .. } => format!("refused, retry {retry}: {reason}"),
         other => format!("{other:?}"),
     };
-    to_west(bed).into_iter().map(words).collect()
+    to_west(broker).into_iter().map(text).collect()
 }
 
 /// Subscribes on connection 2 and takes what there is.
-fn read(bed: &mut Bed) -> Vec<String> {
-    bed.connect(2);
-    bed.subscribe(2, earliest(7, SubType::Shared));
-    bed.flow(2, 100);
-    let said = bed.said(2);
+fn read(broker: &mut TestBroker) -> Vec<String> {
+    broker.connect(2);
+    broker.subscribe(2, earliest(7, SubType::Shared));
+    broker.flow(2, 100);
+    let said = broker.lines(2);
     assert_eq!(said[0], "success 7");
     said[1..].to_vec()
 }
 
 #[test]
 fn each_entry_is_stored_once_and_says_where_it_came_from() {
-    let mut bed = bed();
-    to_west(&mut bed);
-    assert_eq!(opened(&mut bed), None);
-    entry(&mut bed, -1, 0);
-    entry(&mut bed, 0, 3);
-    assert_eq!(told(&mut bed), ["stored 0", "stored 3"]);
-    entry(&mut bed, -1, 0);
-    entry(&mut bed, 0, 3);
-    told(&mut bed);
-    bed.publish(1, 0, "own");
-    assert_eq!(read(&mut bed), ["message 1 at 0 w0 from west", "message 1 at 1 w3 from west", "message 1 at 2 own"]);
+    let mut broker = fixture();
+    to_west(&mut broker);
+    assert_eq!(opened(&mut broker), None);
+    entry(&mut broker, -1, 0);
+    entry(&mut broker, 0, 3);
+    assert_eq!(responses(&mut broker), ["stored 0", "stored 3"]);
+    entry(&mut broker, -1, 0);
+    entry(&mut broker, 0, 3);
+    responses(&mut broker);
+    broker.publish(1, 0, "own");
+    assert_eq!(read(&mut broker), ["message 1 at 0 w0 from west", "message 1 at 1 w3 from west", "message 1 at 2 own"]);
 }
 
 #[test]
-fn behind_a_gap_nothing_is_stored_until_it_is_filled() {
-    let mut bed = bed();
-    to_west(&mut bed);
-    opened(&mut bed);
-    entry(&mut bed, -1, 0);
-    told(&mut bed);
-    entry(&mut bed, 1, 2);
-    entry(&mut bed, 2, 3);
-    assert_eq!(told(&mut bed), ["again after 0"], "it asks once");
-    entry(&mut bed, 0, 1);
-    entry(&mut bed, 1, 2);
-    assert_eq!(told(&mut bed), ["stored 1", "stored 2"]);
-    assert_eq!(read(&mut bed).len(), 3);
+fn after_a_gap_nothing_is_stored_until_it_is_filled() {
+    let mut broker = fixture();
+    to_west(&mut broker);
+    opened(&mut broker);
+    entry(&mut broker, -1, 0);
+    responses(&mut broker);
+    entry(&mut broker, 1, 2);
+    entry(&mut broker, 2, 3);
+    assert_eq!(responses(&mut broker), ["again after 0"], "it asks once");
+    entry(&mut broker, 0, 1);
+    entry(&mut broker, 1, 2);
+    assert_eq!(responses(&mut broker), ["stored 1", "stored 2"]);
+    assert_eq!(read(&mut broker).len(), 3);
 }
 
 #[test]
-fn after_a_restart_the_other_region_hears_up_to_where_everything_is_here() {
-    let mut bed = bed();
-    to_west(&mut bed);
-    opened(&mut bed);
-    entry(&mut bed, -1, 0);
-    entry(&mut bed, 0, 1);
-    bed.restart();
-    bed.sent.clear();
-    assert_eq!(opened(&mut bed), Some(at(1)));
-    entry(&mut bed, 0, 1);
-    entry(&mut bed, 1, 2);
-    assert_eq!(told(&mut bed).last().unwrap(), "stored 2");
-    assert_eq!(read(&mut bed).len(), 3);
+fn the_watermark_is_reported_after_a_restart() {
+    let mut broker = fixture();
+    to_west(&mut broker);
+    opened(&mut broker);
+    entry(&mut broker, -1, 0);
+    entry(&mut broker, 0, 1);
+    broker.restart();
+    broker.sent.clear();
+    assert_eq!(opened(&mut broker), Some(at(1)));
+    entry(&mut broker, 0, 1);
+    entry(&mut broker, 1, 2);
+    assert_eq!(responses(&mut broker).last().unwrap(), "stored 2");
+    assert_eq!(read(&mut broker).len(), 3);
 }
 
 #[test]
 fn a_region_that_a_namespace_does_not_replicate_with_is_refused_for_now() {
-    let mut bed = bed();
-    to_west(&mut bed);
-    from_west(&mut bed, open("persistent://acme/other/t"));
-    let told_missing = told(&mut bed);
-    assert!(
-        told_missing[0].starts_with("refused, retry true: namespace acme/other does not exist"),
-        "{told_missing:?}"
-    );
+    let mut broker = fixture();
+    to_west(&mut broker);
+    from_west(&mut broker, open("persistent://acme/other/t"));
+    let missing = responses(&mut broker);
+    assert!(missing[0].starts_with("refused, retry true: namespace acme/other does not exist"), "{missing:?}");
     let (west, unknown) = (keys::cluster_key(&super::regions::west()), ClusterData::default());
-    bed.put(west, &unknown);
-    from_west(&mut bed, open(TOPIC));
-    let told_unknown = told(&mut bed);
-    assert!(told_unknown[0].contains("region west has no number here"), "{told_unknown:?}");
-    bed.set_policies(|_| ());
-    told(&mut bed);
-    from_west(&mut bed, open(TOPIC));
-    let told_apart = told(&mut bed);
-    assert!(told_apart[0].contains("does not replicate with west"), "{told_apart:?}");
+    broker.put(west, &unknown);
+    from_west(&mut broker, open(TOPIC));
+    let unregistered = responses(&mut broker);
+    assert!(unregistered[0].contains("region west has no number here"), "{unregistered:?}");
+    broker.set_policies(|_| ());
+    responses(&mut broker);
+    from_west(&mut broker, open(TOPIC));
+    let not_replicated = responses(&mut broker);
+    assert!(not_replicated[0].contains("does not replicate with west"), "{not_replicated:?}");
 }
 
 #[test]
 fn a_topic_that_closes_ends_the_link_and_a_terminated_one_still_takes_entries() {
-    let mut bed = bed();
-    to_west(&mut bed);
-    opened(&mut bed);
-    bed.ask(TopicOp::Terminate);
-    told(&mut bed);
-    entry(&mut bed, -1, 0);
-    assert_eq!(told(&mut bed), ["stored 0"]);
-    bed.ask(TopicOp::Unload);
-    let told = told(&mut bed);
-    assert!(told.iter().any(|words| words.starts_with("refused, retry true: the topic is unloaded")), "{told:?}");
-    assert_eq!(read(&mut bed), ["message 1 at 0 w0 from west"]);
+    let mut broker = fixture();
+    to_west(&mut broker);
+    opened(&mut broker);
+    broker.topic_op(TopicOp::Terminate);
+    responses(&mut broker);
+    entry(&mut broker, -1, 0);
+    assert_eq!(responses(&mut broker), ["stored 0"]);
+    broker.topic_op(TopicOp::Unload);
+    let replies = responses(&mut broker);
+    assert!(replies.iter().any(|text| text.starts_with("refused, retry true: the topic is unloaded")), "{replies:?}");
+    assert_eq!(read(&mut broker), ["message 1 at 0 w0 from west"]);
 }

@@ -1,10 +1,10 @@
 //! Message ids of consumers and readers that move between east (region 1) and west (region 2).
 
-use super::everywhere::{EAST, Regions, WEST, region};
+use super::replicated::{EAST, Regions, WEST, region};
 use crate::admin_command::{AdminReply, Force, TopicOp};
-use crate::bed::clients::named;
+use crate::fixture::clients::named;
 use base::{NamespaceName, Position, SubscriptionName};
-use tenancy::{HomeAsk, HomeRecord, HomeStamp, keys};
+use tenancy::{PrimaryAuthor, PrimaryRecord, PrimaryTransition, keys};
 use wire::commands::{message_id, position};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
@@ -46,20 +46,20 @@ impl Client {
     }
 
     fn connect(&mut self, regions: &mut Regions, at: usize) {
-        regions.beds[self.region].close(self.conn);
+        regions.brokers[self.region].close(self.conn);
         (self.region, self.conn) = (at, self.conn + 1);
-        regions.beds[at].connect(self.conn);
-        regions.beds[at].subscribe(self.conn, self.subscribe.clone());
-        regions.beds[at].flow(self.conn, 1_000);
+        regions.brokers[at].connect(self.conn);
+        regions.brokers[at].subscribe(self.conn, self.subscribe.clone());
+        regions.brokers[at].flow(self.conn, 1_000);
         regions.settle();
     }
 
     /// What the application gets. A consumer that the broker has closed connects again.
     fn receive(&mut self, regions: &mut Regions) -> Vec<String> {
         let mut texts = Vec::new();
-        for line in regions.beds[self.region].said(self.conn) {
+        for line in regions.brokers[self.region].lines(self.conn) {
             if let ["message", _, "at", entry, text, ..] = line.split(' ').collect::<Vec<_>>()[..] {
-                let id = position(&regions.beds[self.region].id(entry.parse().unwrap()));
+                let id = position(&regions.brokers[self.region].id(entry.parse().unwrap()));
                 assert!(id.ledger.0 < 1 << 53 && id.entry.0 < 1 << 53, "{id}");
                 if id > self.discards_up_to {
                     self.received.push(id);
@@ -79,7 +79,7 @@ impl Client {
         }
         let message_id = vec![message_id(id)];
         let ack = CommandAck { consumer_id: 1, ack_type: kind as i32, message_id, ..CommandAck::default() };
-        regions.beds[self.region].say(self.conn, ack);
+        regions.brokers[self.region].send_command(self.conn, ack);
         regions.settle();
     }
 
@@ -96,13 +96,13 @@ impl Client {
     fn seek(&mut self, regions: &mut Regions, id: Position) {
         let seek =
             CommandSeek { consumer_id: 1, request_id: 9, message_id: Some(message_id(id)), ..Default::default() };
-        regions.beds[self.region].say(self.conn, seek);
+        regions.brokers[self.region].send_command(self.conn, seek);
         self.discards_up_to = id;
     }
 
     fn last_message_id(&self, regions: &mut Regions) -> Position {
-        regions.beds[self.region].say(self.conn, CommandGetLastMessageId { consumer_id: 1, request_id: 8 });
-        let said = regions.beds[self.region].taken(self.conn);
+        regions.brokers[self.region].send_command(self.conn, CommandGetLastMessageId { consumer_id: 1, request_id: 8 });
+        let said = regions.brokers[self.region].take_commands(self.conn);
         let [Command::GetLastMessageIdResponse(response)] = &said[..] else { panic!("{said:?}") };
         position(&response.last_message_id)
     }
@@ -110,9 +110,9 @@ impl Client {
 
 /// Publishes, and returns the ids in the receipts.
 fn publish(regions: &mut Regions, at: usize, texts: &[&str]) -> Vec<Position> {
-    regions.beds[at].taken(1);
+    regions.brokers[at].take_commands(1);
     regions.publish(at, texts);
-    let receipts = regions.beds[at].taken(1).into_iter().filter_map(|command| match command {
+    let receipts = regions.brokers[at].take_commands(1).into_iter().filter_map(|command| match command {
         Command::SendReceipt(receipt) => receipt.message_id.as_ref().map(position),
         _ => None,
     });
@@ -149,7 +149,7 @@ fn a_cumulative_consumer_gets_the_backlog_and_new_messages_after_every_move() {
             assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
         }
         assert!(client.received.is_sorted_by(|a, b| a < b));
-        assert!(regions.beds.iter().all(|bed| bed.alarms.is_empty() && bed.sent.is_empty()));
+        assert!(regions.brokers.iter().all(|broker| broker.alarms.is_empty() && broker.sent.is_empty()));
     }
 }
 
@@ -159,10 +159,10 @@ fn ids_keep_growing_when_the_topic_is_deleted_everywhere_and_created_again() {
     let mut client = moved_to_east(&mut regions);
     client.ack(&mut regions, AckType::Cumulative, *client.received.last().unwrap());
     for at in [WEST, EAST] {
-        assert!(matches!(regions.beds[at].ask(TopicOp::Delete { force: Force::Yes })[..], [AdminReply::Done]));
+        assert!(matches!(regions.brokers[at].topic_op(TopicOp::Delete { force: Force::Yes })[..], [AdminReply::Done]));
     }
     client.connect(&mut regions, EAST);
-    regions.beds[EAST].produce(1, named(2, "p"));
+    regions.brokers[EAST].produce(1, named(2, "p"));
     regions.publish(EAST, &["new"]);
     assert_eq!(client.receive(&mut regions), ["new"]);
 }
@@ -189,13 +189,13 @@ fn the_generation_is_stored_before_it_is_used_and_survives_a_restart() {
     regions.publish(WEST, &["a", "b", "c"]);
     client.process(&mut regions, 2);
     regions.cut();
-    regions.beds[EAST].hold_meta = true;
+    regions.brokers[EAST].hold_meta = true;
     client.connect(&mut regions, EAST);
     assert!(client.receive(&mut regions).is_empty(), "id_claims I1");
-    regions.beds[EAST].release_meta();
+    regions.brokers[EAST].release_meta();
     assert_eq!(client.process(&mut regions, 1), ["b", "c"]);
     let before = client.received.last().copied();
-    regions.beds[EAST].restart();
+    regions.brokers[EAST].restart();
     client.connect(&mut regions, EAST);
     assert_eq!(client.receive(&mut regions), ["c"]);
     assert_eq!(client.received.last().copied(), before);
@@ -208,11 +208,12 @@ fn a_failover_passes_ids_that_were_never_announced_and_late_messages_follow() {
     regions.cut();
     client.connect(&mut regions, WEST);
     assert_eq!(client.process(&mut regions, 0), ["a"]);
-    regions.beds[WEST].close(client.conn);
+    regions.brokers[WEST].close(client.conn);
     regions.publish(WEST, &["late"]);
-    let stamp = HomeStamp { writer: region(EAST), by: None, now_ms: regions.beds[EAST].now.wall_ms };
-    let record = HomeRecord::default().after(HomeAsk::Take { home: region(EAST) }, None, stamp).unwrap();
-    regions.beds[EAST].put(keys::home_key(&NamespaceName::parse("acme/orders").unwrap()), &record);
+    let stamp = PrimaryAuthor { writer: region(EAST), by: None, now_ms: regions.brokers[EAST].now.wall_ms };
+    let record =
+        PrimaryRecord::default().apply(PrimaryTransition::Failover { home: region(EAST) }, None, stamp).unwrap();
+    regions.brokers[EAST].put(keys::primary_key(&NamespaceName::parse("acme/orders").unwrap()), &record);
     client.connect(&mut regions, EAST);
     regions.publish(EAST, &["b"]);
     assert_eq!(client.process(&mut regions, 0), ["a", "b"]);
@@ -245,7 +246,7 @@ fn consumers_in_both_regions_at_once_do_not_disconnect_each_other() {
     for at in [EAST, WEST, EAST, WEST] {
         clients[at].connect(&mut regions, at);
         converge(&mut regions);
-        let other = regions.beds[1 - at].said(clients[1 - at].conn);
+        let other = regions.brokers[1 - at].lines(clients[1 - at].conn);
         assert!(!other.contains(&"close consumer 1".to_owned()), "{other:?}");
     }
 }
@@ -255,7 +256,7 @@ fn a_subscription_that_is_replicated_while_its_consumer_runs_claims_its_ids() {
     let (mut regions, mut client) = (Regions::new(), Client::consumer(SubType::Exclusive, false));
     client.connect(&mut regions, WEST);
     let op = TopicOp::SetReplicated { name: SubscriptionName::parse("s").unwrap(), on: true };
-    assert!(matches!(regions.beds[WEST].ask(op)[..], [AdminReply::Done]));
+    assert!(matches!(regions.brokers[WEST].topic_op(op)[..], [AdminReply::Done]));
     regions.publish(WEST, &["a", "b"]);
     assert_eq!(client.process(&mut regions, 1), ["a", "b"]);
     client.connect(&mut regions, EAST);
@@ -270,12 +271,12 @@ fn an_id_of_a_higher_generation_names_its_message_in_both_regions() {
     assert_eq!(client.last_message_id(&mut regions), c);
     converge(&mut regions);
     for at in [EAST, WEST] {
-        let replies = regions.beds[at].ask(TopicOp::Entry { position: b });
+        let replies = regions.brokers[at].topic_op(TopicOp::Entry { position: b });
         assert!(matches!(&replies[..], [AdminReply::Entry(found)] if found.position.entry.0 == 1), "{replies:?}");
         let mut reader = Client::reader(b);
         reader.connect(&mut regions, at);
         assert_eq!(reader.receive(&mut regions), ["c"]);
-        regions.beds[at].close(reader.conn);
+        regions.brokers[at].close(reader.conn);
     }
     client.connect(&mut regions, WEST);
     client.ack(&mut regions, AckType::Cumulative, b);
@@ -303,7 +304,7 @@ fn readers_and_seeks_continue_exactly_after_an_id_of_the_other_region() {
         client.receive(&mut regions);
         client.seek(&mut regions, ids[1]);
         assert_eq!(client.process(&mut regions, 1), ["c", "d"], "elsewhere I3");
-        regions.beds[to].restart();
+        regions.brokers[to].restart();
         client.connect(&mut regions, to);
         assert_eq!(client.receive(&mut regions), ["d"]);
     }
@@ -320,7 +321,7 @@ fn a_reader_that_moves_back_and_forth_gets_each_message_once() {
         reader.connect(&mut regions, at);
         regions.publish(at, &["here"]);
         assert_eq!(reader.receive(&mut regions), ["there", "here"]);
-        regions.beds[at].close(reader.conn);
+        regions.brokers[at].close(reader.conn);
         last = reader.received[1];
     }
 }
@@ -337,8 +338,8 @@ fn a_seek_into_a_batch_skips_nothing_of_an_entry_that_comes_earlier_in_this_regi
     client.connect(&mut regions, WEST);
     client.receive(&mut regions);
     let message_id = Some(MessageIdData { ack_set: vec![0b10], ..message_id(id) });
-    regions.beds[WEST]
-        .say(client.conn, CommandSeek { consumer_id: 1, request_id: 9, message_id, ..Default::default() });
+    regions.brokers[WEST]
+        .send_command(client.conn, CommandSeek { consumer_id: 1, request_id: 9, message_id, ..Default::default() });
     assert_eq!(client.receive(&mut regions), ["w", "e"], "elsewhere I1");
 }
 
@@ -353,6 +354,6 @@ fn a_shared_consumer_gets_again_what_it_returns_by_an_id_of_a_higher_generation(
     assert_eq!(client.receive(&mut regions), ["b", "c"]);
     let message_ids = client.received.last().copied().map(message_id).into_iter().collect();
     let redeliver = CommandRedeliverUnacknowledgedMessages { consumer_id: 1, message_ids, ..Default::default() };
-    regions.beds[EAST].say(client.conn, redeliver);
+    regions.brokers[EAST].send_command(client.conn, redeliver);
     assert_eq!(client.receive(&mut regions), ["c"]);
 }

@@ -1,7 +1,7 @@
 //! A namespace that this region shares with another one, `west`, which a test plays.
 
-use crate::bed::clients::named;
-use crate::bed::{Bed, options};
+use crate::fixture::clients::named;
+use crate::fixture::{TestBroker, options};
 use crate::io::{BrokerInput, RegionEvent};
 use base::{RegionId, RegionName};
 use std::collections::BTreeSet;
@@ -13,30 +13,31 @@ pub(super) fn west() -> RegionName {
 }
 
 /// A producer on connection 1, and a connection to the other region.
-pub(super) fn bed() -> Bed {
+pub(super) fn fixture() -> TestBroker {
     let east = RegionName::parse("east").unwrap();
-    let mut bed = Bed::new(options(), |_| ());
+    let mut broker = TestBroker::new(options(), |_| ());
     for (name, number) in [(&east, 1), (&west(), 2)] {
         let data = ClusterData { number: Some(RegionId(number)), ..ClusterData::default() };
-        bed.put(keys::cluster_key(name), &data);
+        broker.put(keys::cluster_key(name), &data);
     }
-    bed.set_policies(|policies| policies.replication_clusters = BTreeSet::from([east, west()]));
-    bed.hear(BrokerInput::Region(RegionEvent::Up { region: west() }));
-    bed.connect(1);
-    bed.produce(1, named(1, "p"));
-    assert_eq!(bed.said(1), ["producer 1 p"]);
-    bed
+    broker.set_policies(|policies| policies.replication_clusters = BTreeSet::from([east, west()]));
+    broker.handle(BrokerInput::Region(RegionEvent::Up { region: west() }));
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    assert_eq!(broker.lines(1), ["producer 1 p"]);
+    broker
 }
 
-pub(super) fn from_west(bed: &mut Bed, frame: RegionFrame) {
-    bed.hear(BrokerInput::Region(RegionEvent::Frame { from: west(), frame }));
+pub(super) fn from_west(broker: &mut TestBroker, frame: RegionFrame) {
+    broker.handle(BrokerInput::Region(RegionEvent::Frame { from: west(), frame }));
 }
 
 /// What the other region was sent about topics since the last call, but for what the two tell each other of acknowledgements and
 /// places (`everywhere`).
-pub(super) fn to_west(bed: &mut Bed) -> Vec<RegionFrame> {
-    let sent = std::mem::take(&mut bed.sent).into_iter();
-    let topics = sent
-        .filter(|(to, frame)| *to == west() && !matches!(frame, RegionFrame::Policy { .. } | RegionFrame::Told { .. }));
+pub(super) fn to_west(broker: &mut TestBroker) -> Vec<RegionFrame> {
+    let sent = std::mem::take(&mut broker.sent).into_iter();
+    let topics = sent.filter(|(to, frame)| {
+        *to == west() && !matches!(frame, RegionFrame::Policy { .. } | RegionFrame::AckSync { .. })
+    });
     topics.map(|(_, frame)| frame).collect()
 }

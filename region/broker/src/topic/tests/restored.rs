@@ -1,9 +1,9 @@
 //! A region that is started from an old copy of its disk.
 
-use super::everywhere::{EAST, Regions, WEST};
-use super::regions::{bed, from_west, to_west};
+use super::regions::{fixture, from_west, to_west};
+use super::replicated::{EAST, Regions, WEST};
 use crate::admin_command::{AdminReply, Force, TopicOp};
-use crate::bed::clients::named;
+use crate::fixture::clients::named;
 use base::Position;
 use std::time::Duration;
 use tenancy::Retention;
@@ -15,10 +15,10 @@ type Disk = (meta_api::MetaState, managed::testing::Storage);
 /// The fixture's own clock is too early to raise ledger ids, so without `has_clock` a restored region reuses them.
 fn regions(has_clock: bool, retains: bool) -> Regions {
     let mut regions = Regions::new();
-    for bed in &mut regions.beds {
-        bed.now.wall_ms += if has_clock { 100_000_000_000 } else { 0 };
-        bed.set_policies(|policies| {
-            policies.replication_clusters = [EAST, WEST].map(super::everywhere::region).into();
+    for broker in &mut regions.brokers {
+        broker.now.wall_ms += if has_clock { 100_000_000_000 } else { 0 };
+        broker.set_policies(|policies| {
+            policies.replication_clusters = [EAST, WEST].map(super::replicated::region).into();
             policies.retention = retains.then_some(Retention { minutes: -1, megabytes: -1 });
         });
     }
@@ -26,13 +26,13 @@ fn regions(has_clock: bool, retains: bool) -> Regions {
 }
 
 fn copy_east(regions: &Regions) -> Disk {
-    (regions.beds[EAST].meta.clone(), regions.beds[EAST].storage.clone())
+    (regions.brokers[EAST].meta.clone(), regions.brokers[EAST].storage.clone())
 }
 
 /// Restarts east, on another disk if one is given. The regions are not connected afterwards.
 fn restart_east(regions: &mut Regions, disk: Option<Disk>) {
     regions.cut();
-    let east = &mut regions.beds[EAST];
+    let east = &mut regions.brokers[EAST];
     if let Some(disk) = disk {
         (east.meta, east.storage) = disk;
     }
@@ -62,7 +62,7 @@ fn restored(has_clock: bool) -> Regions {
 
 /// What is wrong with a region's link, and how many messages wait.
 fn link_of(regions: &mut Regions, at: usize) -> (Option<String>, u64) {
-    let replies = regions.beds[at].ask(TopicOp::Stats);
+    let replies = regions.brokers[at].topic_op(TopicOp::Stats);
     let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };
     let link = stats.replication.values().next().unwrap();
     let health = link.watch.as_ref().and_then(|watch| watch.replicator_health.clone());
@@ -83,7 +83,7 @@ fn new_messages_reach_the_other_region_once_whatever_the_clock_says() {
         let got = regions.consume(WEST, 2, SubType::Shared, false);
         assert_eq!(got, ["a", "lost0", "lost1", "new0", "new1", "new2"], "{has_clock} {connects_first}");
         assert_eq!(link_of(&mut regions, EAST), (None, 0));
-        assert!(regions.beds[EAST].alarms.iter().any(|alarm| alarm.contains("older copy of its disk")));
+        assert!(regions.brokers[EAST].alarms.iter().any(|alarm| alarm.contains("older copy of its disk")));
     }
 }
 
@@ -121,11 +121,11 @@ fn unsent_messages_of_the_right_disk_arrive_when_it_is_put_back() {
 fn old_acknowledgements_do_not_hide_new_messages_and_new_ones_are_replicated() {
     let mut regions = restored(true);
     assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["a", "lost0", "lost1"]);
-    regions.beds[WEST].ack(2, &[0, 1, 2], None);
+    regions.brokers[WEST].ack(2, &[0, 1, 2], None);
     regions.publish(EAST, &["new0", "new1"]);
     heal(&mut regions);
     assert_eq!(regions.texts(WEST, 2), ["new0", "new1"]);
-    regions.beds[WEST].ack(2, &[3], None);
+    regions.brokers[WEST].ack(2, &[3], None);
     regions.settle();
     assert_eq!(regions.consume(EAST, 2, SubType::Shared, true), ["new1"]);
 }
@@ -150,15 +150,15 @@ fn a_gap_that_is_trimmed_halts_the_link_across_restarts_until_the_topic_is_creat
     regions.publish(WEST, &["b1"]);
     let restart_west = |regions: &mut Regions| {
         regions.cut();
-        regions.beds[WEST].pass(Duration::from_secs(60)); // For a checkpoint, which trimming waits for.
-        regions.beds[WEST].restart();
-        regions.beds[WEST].connect(1);
-        regions.beds[WEST].produce(1, named(1, "p"));
-        regions.beds[WEST].pass(Duration::from_secs(120));
+        regions.brokers[WEST].advance(Duration::from_secs(60)); // For a checkpoint, which trimming waits for.
+        regions.brokers[WEST].restart();
+        regions.brokers[WEST].connect(1);
+        regions.brokers[WEST].produce(1, named(1, "p"));
+        regions.brokers[WEST].advance(Duration::from_secs(120));
     };
     restart_west(&mut regions);
     regions.publish(WEST, &["b2"]);
-    regions.beds[WEST].pass(Duration::from_secs(300));
+    regions.brokers[WEST].advance(Duration::from_secs(300));
     restart_east(&mut regions, Some(copy));
     for _ in 0..2 {
         heal(&mut regions);
@@ -166,7 +166,7 @@ fn a_gap_that_is_trimmed_halts_the_link_across_restarts_until_the_topic_is_creat
         assert!(trouble.as_ref().is_some_and(|text| text.contains("halted")) && waiting > 0, "{trouble:?}");
         restart_west(&mut regions);
     }
-    regions.beds[EAST].ask(TopicOp::Delete { force: Force::Yes });
+    regions.brokers[EAST].topic_op(TopicOp::Delete { force: Force::Yes });
     assert_eq!(regions.consume(EAST, 2, SubType::Shared, false), [""; 0]);
     heal(&mut regions);
     assert_eq!(regions.texts(EAST, 2), ["b2"]);
@@ -174,13 +174,13 @@ fn a_gap_that_is_trimmed_halts_the_link_across_restarts_until_the_topic_is_creat
 
 #[test]
 fn an_owner_that_was_replaced_does_not_take_its_successors_entries_for_a_restore() {
-    let mut bed = bed();
-    let frames = to_west(&mut bed);
+    let mut broker = fixture();
+    let frames = to_west(&mut broker);
     let [RegionFrame::Open { link, .. }] = frames[..] else { panic!("{frames:?}") };
-    bed.publish(1, 0, "a");
-    bed.fence();
-    let watermark = Some(Position::new(base::LedgerId(bed.id(0).ledger_id + 5), 0));
-    from_west(&mut bed, RegionFrame::Opened { link, incarnation: 42, watermark, credit_bytes: 1 << 20 });
-    bed.pass(Duration::from_secs(1));
-    assert!(!to_west(&mut bed).iter().any(RegionFrame::is_entry));
+    broker.publish(1, 0, "a");
+    broker.fence();
+    let watermark = Some(Position::new(base::LedgerId(broker.id(0).ledger_id + 5), 0));
+    from_west(&mut broker, RegionFrame::Opened { link, incarnation: 42, watermark, credit_bytes: 1 << 20 });
+    broker.advance(Duration::from_secs(1));
+    assert!(!to_west(&mut broker).iter().any(RegionFrame::is_entry));
 }

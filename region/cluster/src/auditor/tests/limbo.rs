@@ -2,13 +2,13 @@
 
 use super::*;
 use proptest::prelude::*;
-use wire::bookie::{EntryRange, InLimbo, LimboFound};
+use wire::bookie::{EntryRange, LimboLedger, LimboStatus};
 
 /// Ledgers in one answer of the model, so that there are pages.
 const PAGE: usize = 3;
 
 /// What bookies answer to questions about their losses; `Err` for another question.
-pub(super) fn answer(
+pub(super) fn respond(
     node: NodeId,
     held: Option<&mut BTreeMap<(LedgerId, EntryId), EntryData>>,
     marks: &mut BTreeMap<(NodeId, LedgerId), u32>,
@@ -29,8 +29,8 @@ pub(super) fn answer(
         BookieRequest::Limbo { id, after } => {
             let mut above = marks.range((node, LedgerId(after.0 + 1))..=(node, LedgerId(u64::MAX)));
             let page = above.by_ref().take(PAGE);
-            let ledgers = page.map(|((_, ledger), loss)| InLimbo { ledger: *ledger, loss: *loss }).collect();
-            BookieResponse::Limbo { id, found: LimboFound::Ledgers { ledgers, more: above.next().is_some() } }
+            let ledgers = page.map(|((_, ledger), loss)| LimboLedger { ledger: *ledger, loss: *loss }).collect();
+            BookieResponse::Limbo { id, status: LimboStatus::Ledgers { ledgers, more: above.next().is_some() } }
         }
         BookieRequest::Missing { id, ledger, range } => {
             let lacks = (range.first.0..range.end.0).map(EntryId).filter(|entry| !held.contains_key(&(ledger, *entry)));
@@ -74,7 +74,7 @@ fn a_bookie_gets_back_what_it_lost_and_only_that_and_its_limbo_is_lifted() {
 }
 
 #[test]
-fn a_ledger_that_lost_nothing_or_has_no_seat_here_or_is_deleted_needs_no_copies() {
+fn intact_unrelated_and_deleted_ledgers_leave_limbo_without_copying() {
     let mut world = World::new(3);
     world.ledger(100, &nodes([1, VACANT.0, 3]), 5);
     for ledger in [100, 101] {
@@ -87,7 +87,7 @@ fn a_ledger_that_lost_nothing_or_has_no_seat_here_or_is_deleted_needs_no_copies(
 }
 
 #[test]
-fn what_no_other_bookie_has_stays_in_limbo_and_is_said_once_until_a_copy_is_back() {
+fn unrecoverable_entries_stay_in_limbo_with_one_alarm_until_a_replica_returns() {
     let mut world = World::new(3);
     world.ledger(100, &nodes([1, 2, 3]), 20);
     [2, 3].into_iter().for_each(|node| world.stop(NodeId(node)));
@@ -109,7 +109,7 @@ fn what_no_other_bookie_has_stays_in_limbo_and_is_said_once_until_a_copy_is_back
 }
 
 #[test]
-fn i5_an_open_ledger_that_lost_something_is_closed_when_its_writer_had_its_time_and_then_refilled() {
+fn i5_an_open_ledger_in_limbo_is_closed_after_the_timeout_and_refilled() {
     let mut world = World::new(3);
     world.ledger_in(LedgerState::Open, 100, &nodes([1, 2, 3]), 20);
     world.lose(3, 100, 0..3);
@@ -121,10 +121,10 @@ fn i5_an_open_ledger_that_lost_something_is_closed_when_its_writer_had_its_time_
 }
 
 #[test]
-fn the_only_node_of_a_region_names_what_it_lost_and_lifts_what_it_did_not_lose() {
+fn a_single_node_reports_lost_ledgers_and_lifts_limbo_of_intact_ones() {
     let mut world = World::new(1);
     world.auditor = new_auditor();
-    world.auditor.set_alone(world.now, &world.view);
+    world.auditor.set_single_node(world.now, &world.view);
     let single = ReplicationConfig::SINGLE;
     for ledger in [100, 101] {
         for entry in (0..20).map(EntryId) {
@@ -132,7 +132,7 @@ fn the_only_node_of_a_region_names_what_it_lost_and_lifts_what_it_did_not_lose()
         }
         let state = LedgerState::Closed { last_entry: EntryId(19), length: 0 };
         let metadata = LedgerMetadata { state, ..LedgerMetadata::new(single, vec![NodeId(1)], 0).unwrap() };
-        world.write(Write::Put { key: LedgerId(ledger).key(), value: page::encode(&metadata) });
+        world.write(Write::Put { key: LedgerId(ledger).key(), value: scan::encode(&metadata) });
     }
     world.lose(1, 100, 3..5);
     world.lose(1, 101, []);

@@ -1,7 +1,7 @@
 //! Where a lost copy is made again, when operators have said where bookies stand.
 
 use super::*;
-use crate::Rule;
+use crate::PlacementRule;
 use base::NamespaceName;
 use serde_json::{Value, from_value, json};
 
@@ -12,7 +12,7 @@ fn after_a_loss(racks: Value, local: Value) -> BTreeSet<u64> {
         let record = NodeRecord { incarnation: 1, peer_address: format!("b{}", node.0), ..NodeRecord::default() };
         world.write(Write::Put { key: keys::node_key(node), value: record.encode() });
     }
-    world.view.set_rule(Rule::Racks(from_value(racks).unwrap()));
+    world.view.set_rule(PlacementRule::Racks(from_value(racks).unwrap()));
     world.view.set_namespace(&NamespaceName::parse("a/b").unwrap(), &from_value(local).unwrap());
     (1..=12).for_each(|ledger| world.ledger(ledger, &[1, 2, 3].map(NodeId), 1));
     world.stop(NodeId(3));
@@ -21,12 +21,12 @@ fn after_a_loss(racks: Value, local: Value) -> BTreeSet<u64> {
 }
 
 #[test]
-fn a_copy_is_made_in_a_rack_that_has_none() {
+fn a_new_replica_goes_to_a_rack_that_has_none() {
     assert_eq!(after_a_loss(json!({ "default": { "b5": { "rack": "/far" } } }), json!({})), [1, 2, 5].into());
 }
 
 #[test]
-fn a_copy_stays_within_the_groups_of_an_affinity_while_they_have_a_bookie_for_it() {
+fn a_new_replica_stays_within_the_affinity_groups_if_possible() {
     let racks = json!({ "fast": { "b1": {}, "b2": {}, "b3": {} }, "spare": { "b6": {} } });
     let affinity = |secondary: &str| json!({ "bookieAffinity": { "bookkeeperAffinityGroupPrimary": "fast", "bookkeeperAffinityGroupSecondary": secondary } });
     assert_eq!(after_a_loss(racks.clone(), affinity("other, spare")), [1, 2, 6].into());

@@ -24,7 +24,7 @@ pub(super) fn refuse(
 }
 
 impl World {
-    fn say(&mut self, node: u64, read_only: bool) {
+    fn report_load(&mut self, node: u64, read_only: bool) {
         self.view.set_load(NodeId(node), NodeLoad { read_only, ..NodeLoad::default() });
         self.auditor.handle_view(self.now, &self.view);
     }
@@ -35,32 +35,32 @@ fn i6_nothing_is_read_for_a_node_that_says_it_is_full_and_all_is_copied_as_soon_
     let mut world = World::new(3);
     world.ledger(100, &[NodeId(1), VACANT, NodeId(3)], 20);
     world.space.insert(NodeId(2), 0);
-    world.say(2, true);
+    world.report_load(2, true);
     world.run(600);
     let stats = world.auditor.stats();
     assert_eq!((stats.entries, stats.failed_repairs_total, stats.repaired_bytes_total), (20, 0, 0), "Auditor I6");
     world.space.clear();
-    world.say(2, false);
+    world.report_load(2, false);
     world.run(2);
     assert_eq!(world.metadata(100).fragments[0].bookies, nodes([1, 2, 3]));
 }
 
 #[test]
-fn what_is_copied_to_a_node_whose_disk_fills_up_again_and_again_is_what_lacked() {
+fn only_missing_entries_are_copied_to_a_disk_that_keeps_filling_up() {
     let mut world = World::new(3);
     for ledger in 100..105 {
         world.ledger(ledger, &[NodeId(1), VACANT, NodeId(3)], 40);
     }
     for space in [0, 13, 0, 55, 30] {
         world.space.insert(NodeId(2), space);
-        world.say(2, false);
+        world.report_load(2, false);
         world.run(60);
         assert_eq!(world.space[&NodeId(2)], 0, "it is full");
-        world.say(2, true);
+        world.report_load(2, true);
         world.run(600);
     }
     world.space.clear();
-    world.say(2, false);
+    world.report_load(2, false);
     world.run(60);
     let stats = world.auditor.stats();
     assert_eq!((stats.ledgers, stats.repaired_ledgers_total), (0, 5));
@@ -68,7 +68,7 @@ fn what_is_copied_to_a_node_whose_disk_fills_up_again_and_again_is_what_lacked()
 }
 
 #[test]
-fn i7_what_cannot_be_repaired_is_tried_less_and_less_often_and_said_once_while_the_others_are_repaired() {
+fn i7_an_unrepairable_ledger_backs_off_and_alarms_once_while_others_are_repaired() {
     let mut world = World::new(3);
     for ledger in 100..103 {
         world.ledger(ledger, &[NodeId(1), VACANT, NodeId(3)], 20);

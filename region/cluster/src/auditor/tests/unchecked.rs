@@ -7,7 +7,7 @@ impl World {
     fn recovered(&mut self, ledger: u64, bookies: &[NodeId], entries: i64, lacks: &[(u64, std::ops::Range<i64>)]) {
         self.ledger(ledger, bookies, entries);
         let unchecked = LedgerMetadata { unchecked: true, ..self.metadata(ledger) };
-        self.write(Write::Put { key: LedgerId(ledger).key(), value: page::encode(&unchecked) });
+        self.write(Write::Put { key: LedgerId(ledger).key(), value: scan::encode(&unchecked) });
         for (node, range) in lacks {
             for entry in range.clone() {
                 self.bookies.get_mut(&NodeId(*node)).unwrap().remove(&(LedgerId(ledger), EntryId(entry)));
@@ -59,7 +59,7 @@ fn a_bookie_that_is_down_is_asked_when_it_is_back() {
 }
 
 #[test]
-fn whoever_takes_the_place_of_a_lost_bookie_has_everything() {
+fn the_replacement_of_a_lost_bookie_gets_all_entries() {
     let mut world = World::new(4);
     world.recovered(100, &nodes([1, 2, 3]), 20, &[(2, 3..6)]);
     world.stop(NodeId(3));
@@ -70,7 +70,7 @@ fn whoever_takes_the_place_of_a_lost_bookie_has_everything() {
 }
 
 #[test]
-fn what_nobody_has_keeps_its_ledger_unchecked_and_is_said_once_of_each_bookie() {
+fn an_unrecoverable_entry_keeps_the_ledger_unchecked_and_alarms_once_per_bookie() {
     let mut world = World::new(3);
     world.recovered(100, &nodes([1, 2, 3]), 20, &[(1, 4..5), (2, 4..5), (3, 4..8)]);
     world.run(300);
@@ -80,13 +80,13 @@ fn what_nobody_has_keeps_its_ledger_unchecked_and_is_said_once_of_each_bookie() 
 }
 
 #[test]
-fn a_ledger_whose_last_bookie_to_be_asked_lost_its_place_is_checked_too() {
+fn a_ledger_whose_last_pending_bookie_was_replaced_is_checked_too() {
     let mut world = World::new(4);
     world.recovered(100, &nodes([1, 2, 3]), 20, &[]);
     let second = ledger::Fragment { first_entry: EntryId(10), bookies: nodes([1, 2, 4]).to_vec() };
     let mut metadata = world.metadata(100);
     metadata.fragments.push(second);
-    world.write(Write::Put { key: LedgerId(100).key(), value: page::encode(&metadata) });
+    world.write(Write::Put { key: LedgerId(100).key(), value: scan::encode(&metadata) });
     for entry in (10..20).map(EntryId) {
         let data = world.bookies[&NodeId(1)][&(LedgerId(100), entry)].clone();
         world.bookies.get_mut(&NodeId(4)).unwrap().insert((LedgerId(100), entry), data);

@@ -1,7 +1,7 @@
 //! Isolation, anti-affinity and resource quotas: at assignments, after a death, at hand-overs and in the balance.
 
 use super::*;
-use crate::{Controller, ControllerInput, Isolation, Rule};
+use crate::{Controller, ControllerInput, Isolation, PlacementRule};
 use proptest::collection::vec;
 use serde_json::{Value, from_value, json};
 use std::collections::BTreeSet;
@@ -19,7 +19,9 @@ impl World {
     fn isolate(&mut self, (primary, secondary): (&str, &str), min_limit: u32, scope: &str) {
         let policy = json!({ "namespaces": ["vip/.*"], "primary": [primary], "secondary": [secondary], "unload_scope": scope,
             "auto_failover_policy": { "parameters": { "min_limit": min_limit.to_string() } } });
-        self.view.set_rule(Rule::Isolation(Isolation::default().updated(from_value(json!({ "p": policy })).unwrap())));
+        self.view.set_rule(PlacementRule::Isolation(
+            Isolation::default().updated(from_value(json!({ "p": policy })).unwrap()),
+        ));
     }
 
     fn set_local(&mut self, namespace: &str, local: Value) {
@@ -74,15 +76,15 @@ fn an_isolated_namespace_goes_to_its_secondary_and_comes_back_and_others_stay_of
     world.isolate(("n3", "n2"), 1, "changed");
     world.look_up("vip/a", 4, 50_000);
     world.look_up("zoo/a", 20, 0);
-    world.beats(50);
+    world.rounds(50);
     assert_eq!((world.nodes_of("vip/a"), world.nodes_of("zoo/a")), (vec![3], vec![1, 2]), "View I6");
     assert_eq!(world.moves, [], "neither heat nor counts cross the border");
     world.kill(3);
     assert_eq!((world.nodes_of("vip/a"), world.view.orphans().count()), (vec![2], 0));
     world.set_alive(3, true);
-    world.beats(SAMPLES - 1);
+    world.rounds(SAMPLES - 1);
     assert_eq!(world.moves, [], "I6: it may go again at once");
-    world.beats(50);
+    world.rounds(50);
     assert_eq!((world.nodes_of("vip/a"), world.moves.len()), (vec![3], 4));
     world.kill(3);
     world.kill(2);
@@ -95,7 +97,7 @@ fn secondaries_join_while_fewer_primaries_have_room_than_the_policy_wants() {
     world.isolate(("n[34]", "n2:8080"), 2, "changed");
     assert_eq!(world.view.allowed(&vip), [3, 4].map(NodeId));
     world.read_only = Some(NodeId(4));
-    world.beat();
+    world.round();
     world.look_up("vip/a", 6, 0);
     assert_eq!(world.nodes_of("vip/a"), [2, 3]);
     world.isolate(("(?:n).*0", "n"), 1, "changed");
@@ -111,7 +113,7 @@ fn a_hot_primary_sheds_to_another_and_parts_of_a_bundle_stay_among_them() {
     let change = world.view.split(&(named("vip/a"), bundle(0).1), &parts, true).unwrap();
     assert_eq!(change.compare.len(), 1, "no other node gets a part");
     world.isolate(("n[13]", ""), 1, "changed");
-    world.beats(50);
+    world.rounds(50);
     assert_eq!((world.nodes_of("vip/a"), world.moves.len()), (vec![1, 3], 1));
 }
 
@@ -121,13 +123,13 @@ fn with_the_scope_none_bundles_stay_until_they_are_unloaded() {
     world.look_up("vip/a", 3, 0);
     world.look_up("zoo/a", 3, 0);
     world.isolate(("n3", ""), 1, "none");
-    world.beats(50);
-    assert_eq!((world.moves.len(), world.view.astray()), (0, BTreeSet::new()));
+    world.rounds(50);
+    assert_eq!((world.moves.len(), world.view.misplaced_namespaces()), (0, BTreeSet::new()));
     world.carry_out(world.view.unload(&named("vip/a")));
     assert_eq!(world.nodes_of("vip/a"), [3]);
     world.isolate(("n3", ""), 1, "changed");
-    assert_eq!(world.view.astray(), BTreeSet::from([named("zoo/a")]));
-    world.carry_out(world.view.bring_back(&named("zoo/a")));
+    assert_eq!(world.view.misplaced_namespaces(), BTreeSet::from([named("zoo/a")]));
+    world.carry_out(world.view.move_misplaced(&named("zoo/a")));
     assert_eq!((world.nodes_of("zoo/a"), world.moves.len()), (vec![1, 2], 4));
 }
 
@@ -135,7 +137,7 @@ fn with_the_scope_none_bundles_stay_until_they_are_unloaded() {
 fn namespaces_of_a_group_keep_apart_by_domains_then_by_nodes() {
     let mut world = World::of_nodes(4);
     let domains = json!({ "left": { "brokers": ["n1:8080", "http://N2:8080"] } });
-    world.view.set_rule(Rule::Domains(from_value(domains).unwrap()));
+    world.view.set_rule(PlacementRule::Domains(from_value(domains).unwrap()));
     world.group(&["t/a", "t/b", "stranger/a"]);
     world.look_up("t/a", 4, 0);
     world.look_up("t/b", 4, 0);
@@ -145,7 +147,7 @@ fn namespaces_of_a_group_keep_apart_by_domains_then_by_nodes() {
     assert_eq!(both(&world), (vec![1, 2], vec![3]));
     world.kill(3);
     assert_eq!(world.view.orphans().count(), 0, "being served comes before being apart");
-    world.beats(50);
+    world.rounds(50);
     assert_eq!(both(&world), (vec![2], vec![1]));
 }
 
@@ -158,10 +160,10 @@ fn a_bundle_counts_for_as_many_as_its_quota_says_until_its_traffic_is_measured()
         world.look_up("t/big", 1, 10);
         world.look_up("t/small", 6, 0);
         assert_eq!(world.counts(2), [1, 6]);
-        world.beats(100);
+        world.rounds(100);
         assert_eq!(world.counts(2), later);
-        world.view.set_rule(Rule::Quota(from_value(quota).unwrap()));
-        world.beats(100);
+        world.view.set_rule(PlacementRule::Quota(from_value(quota).unwrap()));
+        world.rounds(100);
         assert_eq!(world.counts(2), [3, 4], "all are expected to be as large");
     }
 }
@@ -180,12 +182,12 @@ proptest! {
         for (node, domain) in (1..).zip(&domains) {
             said.entry(domain.to_string()).or_default().brokers.insert(format!("n{node}:8080"));
         }
-        world.view.set_rule(Rule::Domains(said));
+        world.view.set_rule(PlacementRule::Domains(said));
         world.group(&names[..4]);
         world.isolate(("n1", ""), 1, "changed");
-        world.beats(200);
+        world.rounds(200);
         let moved = world.moves.len();
-        world.beats(40);
+        world.rounds(40);
         prop_assert_eq!(world.moves.len(), moved);
         for name in names {
             prop_assert!(world.nodes_of(name).iter().all(|node| (*node == 1) == name.starts_with("vip")));

@@ -136,7 +136,7 @@ impl RaftStateMachine<RaftTypes> for ReopeningMachine {
         self.reopen().await.applied_state().await
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<crate::raft_types::WriteAnswers>, StorageError>
+    async fn apply<I>(&mut self, entries: I) -> Result<Vec<crate::raft_types::WriteResponses>, StorageError>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,

@@ -1,21 +1,21 @@
 //! Which change follows from which members and nodes.
 
-use super::{Change, Downs, Known, Members};
+use super::{Change, DownSince, Members, NodeHealth};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-const UP: Known = Known { begun: true, alive: true, lost: false };
-const DOWN: Known = Known { alive: false, ..UP };
-const LOST: Known = Known { alive: false, lost: true, ..UP };
+const UP: NodeHealth = NodeHealth { started: true, alive: true, lost: false };
+const DOWN: NodeHealth = NodeHealth { alive: false, ..UP };
+const LOST: NodeHealth = NodeHealth { alive: false, lost: true, ..UP };
 
 fn set(ids: &[u64]) -> BTreeSet<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-fn next(nodes: &[(u64, Known)], voters: &[u64], learners: &[u64]) -> Option<Change> {
-    let nodes: BTreeMap<NodeId, Known> = nodes.iter().map(|(node, known)| (NodeId(*node), *known)).collect();
+fn next(nodes: &[(u64, NodeHealth)], voters: &[u64], learners: &[u64]) -> Option<Change> {
+    let nodes: BTreeMap<NodeId, NodeHealth> = nodes.iter().map(|(node, known)| (NodeId(*node), *known)).collect();
     Members { me: NodeId(1), nodes, voters: set(voters), learners: set(learners) }.next_change()
 }
 
@@ -30,8 +30,8 @@ fn nodes_become_learners_and_then_voters_two_at_a_time() {
 }
 
 #[test]
-fn i2_a_node_gets_a_vote_when_it_has_begun_and_lives() {
-    let joining = Known { begun: false, ..UP };
+fn i2_a_node_is_promoted_only_when_started_and_alive() {
+    let joining = NodeHealth { started: false, ..UP };
     let nodes = |third, fourth| [(1, UP), (2, UP), (3, third), (4, fourth)];
     assert_eq!(next(&nodes(joining, DOWN), &[1, 2], &[3, 4]), None);
     assert_eq!(next(&nodes(joining, UP), &[1, 2], &[3, 4]), Some(Change::Promote(NodeId(4))));
@@ -69,14 +69,14 @@ fn i3_a_voter_that_stays_down_gives_its_vote_to_a_live_node() {
 
 #[test]
 fn grace_runs_from_when_a_node_was_first_seen_down_and_anew_when_it_came_back() {
-    let (mut downs, start, grace) = (Downs::default(), Instant::now(), Duration::from_secs(10));
+    let (mut downs, start, grace) = (DownSince::default(), Instant::now(), Duration::from_secs(10));
     let known = set(&[1, 2]);
-    downs.note(start, &known, &set(&[1]));
-    downs.note(start + grace / 2, &known, &set(&[1]));
+    downs.update(start, &known, &set(&[1]));
+    downs.update(start + grace / 2, &known, &set(&[1]));
     assert!(!downs.is_lost(start + grace / 2, NodeId(2), grace));
     assert!(downs.is_lost(start + grace, NodeId(2), grace));
     assert!(!downs.is_lost(start + grace, NodeId(1), grace));
-    downs.note(start + grace, &known, &known);
-    downs.note(start + grace, &known, &set(&[1]));
+    downs.update(start + grace, &known, &known);
+    downs.update(start + grace, &known, &set(&[1]));
     assert!(!downs.is_lost(start + grace, NodeId(2), grace));
 }

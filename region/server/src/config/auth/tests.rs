@@ -1,6 +1,6 @@
 //! Which ways to log in follow from the settings, and what is said when one lacks something.
 
-use super::LoginWay;
+use super::AuthProvider;
 use crate::config::{ServerConfig, Settings, read_key};
 use base::RegionName;
 use std::path::PathBuf;
@@ -30,7 +30,7 @@ fn offered(lines: &str) -> String {
 }
 
 #[test]
-fn without_a_list_every_configured_way_is_offered() {
+fn without_a_list_every_configured_provider_is_enabled() {
     let keys = format!("tokenSecretKey={SECRET}");
     let users = format!("basicAuthConf=data:,{ALICE}");
     let issuers = "openIDAllowedTokenIssuers=https://a.example\nopenIDAllowedAudiences=meridian";
@@ -44,7 +44,7 @@ fn without_a_list_every_configured_way_is_offered() {
 }
 
 #[test]
-fn the_list_decides_which_configured_ways_are_offered() {
+fn the_list_selects_among_the_configured_providers() {
     let both = format!("tokenSecretKey={SECRET}\nbasicAuthConf=data:,{ALICE}\nauthenticationProviders=");
     for names in ["basic", "org.apache.pulsar.broker.authentication.AuthenticationProviderBasic"] {
         assert!(offered(&format!("{both}{names}")).ends_with("use one of basic"), "{names}");
@@ -56,13 +56,13 @@ fn the_list_decides_which_configured_ways_are_offered() {
     );
     let all = "AuthenticationProviderToken,org.apache.pulsar.broker.authentication.oidc.AuthenticationProviderOpenID,basic,tls";
     let config = read(&format!("authenticationProviders={all}")).unwrap();
-    let ways = [LoginWay::Token, LoginWay::OpenId, LoginWay::Basic, LoginWay::Tls];
-    assert_eq!(config.auth.providers.into_iter().collect::<Vec<_>>(), ways);
+    let providers = [AuthProvider::Token, AuthProvider::OpenId, AuthProvider::Basic, AuthProvider::Tls];
+    assert_eq!(config.auth.providers.into_iter().collect::<Vec<_>>(), providers);
 }
 
 #[test]
-fn a_listed_way_that_lacks_something_names_it() {
-    for (lines, words) in [
+fn an_incomplete_provider_names_the_missing_setting() {
+    for (lines, expected) in [
         ("authenticationProviders=token", "set tokenSecretKey or tokenPublicKey"),
         ("authenticationProviders=basic", "name an htpasswd file in basicAuthConf"),
         ("authenticationProviders=openid", "set openIDAllowedTokenIssuers and openIDAllowedAudiences"),
@@ -73,7 +73,7 @@ fn a_listed_way_that_lacks_something_names_it() {
         ("openIDFallbackDiscoveryMode=KUBERNETES_DISCOVER_TRUSTED_ISSUER", "write DISABLED"),
         ("openIDCacheExpirationSeconds=0", "write at least 1"),
     ] {
-        assert!(offered(lines).contains(words), "{lines}: {}", offered(lines));
+        assert!(offered(lines).contains(expected), "{lines}: {}", offered(lines));
     }
 }
 
@@ -86,7 +86,7 @@ fn the_path_of_a_missing_key_is_no_key() {
 }
 
 #[test]
-fn a_listed_way_without_its_key_or_users_keeps_nobody_out_who_logs_in_otherwise() {
+fn an_incomplete_token_or_basic_provider_does_not_block_other_providers() {
     let listed = format!("authenticationProviders=token,basic\ntokenSecretKey={SECRET}");
     assert!(offered(&listed).ends_with("use one of token"));
     assert!(read("authenticationProviders=token\nanonymousUserRole=guest").unwrap().authenticator().is_ok());
@@ -108,7 +108,7 @@ fn the_settings_of_openid_are_read_under_pulsars_names() {
     assert_eq!((rules.issuers.len(), rules.audiences.len(), rules.role_claim.as_str()), (2, 2, "role"));
     assert!(rules.issuers.contains("https://b.example"), "{:?}", rules.issuers);
     assert_eq!((rules.leeway_s, rules.require_https), (7, false));
-    assert_eq!((auth.issuers.refresh_s, rules.keys_good_s, rules.miss_refresh_s), (11, 12, 13));
+    assert_eq!((auth.issuers.refresh_s, rules.keys_ttl_s, rules.miss_refresh_s), (11, 12, 13));
     assert_eq!((auth.issuers.connect_ms, auth.issuers.read_ms, auth.token_clock_skew_s), (14, 15, 16));
     assert_eq!(auth.issuers.trust, Some(PathBuf::from("/etc/ca.pem")));
 }
@@ -118,12 +118,12 @@ fn the_allowed_clock_skew_lets_a_token_in_that_has_just_expired() {
     use ::auth::{SigningKey, TokenClaims, create_token};
     let key = SigningKey::Hmac(read_key("key", SECRET).unwrap());
     let token = create_token(&key, &TokenClaims { expires_at_s: Some(100), ..TokenClaims::of_role("a") }).unwrap();
-    let judge = |lines: &str| {
+    let authenticate = |lines: &str| {
         let config = read(&format!("tokenSecretKey={SECRET}\n{lines}")).unwrap();
         config.authenticator().unwrap().authenticate("token", token.as_bytes(), None, "127.0.0.1:9", 105_000)
     };
-    assert!(judge("").is_err());
-    assert!(judge("tokenAllowedClockSkewSeconds=10").is_ok());
+    assert!(authenticate("").is_err());
+    assert!(authenticate("tokenAllowedClockSkewSeconds=10").is_ok());
 }
 
 #[test]

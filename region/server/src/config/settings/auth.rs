@@ -2,8 +2,8 @@
 
 use super::value::{flag, list, number, text};
 use super::{Setting, settings};
-use crate::config::auth::LoginWay;
-use crate::config::broker_conf::Entry;
+use crate::config::auth::AuthProvider;
+use crate::config::broker_conf::Property;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -14,7 +14,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "auth" "authorization_provider" "authorizationProvider" |s, v| { s.config.auth.multi_roles = is_multi_roles(v)?; Ok(()) };
     "auth" "authenticate_metrics_endpoint" "authenticateMetricsEndpoint" |s, v| flag(&mut s.config.auth.authenticate_metrics, v);
     "auth" "metrics_roles" "metricsRoles" |s, v| { s.config.auth.metrics_roles = list(v).collect(); Ok(()) };
-    "auth" "authentication_providers" "authenticationProviders" |s, v| { s.config.auth.providers = list(v).map(|name| login_way(&name)).collect::<Result<_, _>>()?; Ok(()) };
+    "auth" "authentication_providers" "authenticationProviders" |s, v| { s.config.auth.providers = list(v).map(|name| parse_provider(&name)).collect::<Result<_, _>>()?; Ok(()) };
     "auth" "super_user_roles" "superUserRoles" |s, v| { s.config.auth.super_user_roles = list(v).collect(); Ok(()) };
     "auth" "proxy_roles" "proxyRoles" |s, v| { s.config.auth.proxies.roles = list(v).collect(); Ok(()) };
     "auth" "authenticate_original_auth_data" "authenticateOriginalAuthData" |s, v| flag(&mut s.config.auth.proxies.authenticate_original, v);
@@ -34,7 +34,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "auth" "openid_require_issuers_use_https" "openIDRequireIssuersUseHttps" |s, v| flag(&mut s.config.auth.issuers.rules.require_https, v);
     "auth" "openid_token_issuer_trust_certs_file" "openIDTokenIssuerTrustCertsFilePath" |s, v| { s.config.auth.issuers.trust = text(v).map(PathBuf::from); Ok(()) };
     "auth" "openid_cache_refresh_after_write_seconds" "openIDCacheRefreshAfterWriteSeconds" |s, v| positive(&mut s.config.auth.issuers.refresh_s, v);
-    "auth" "openid_cache_expiration_seconds" "openIDCacheExpirationSeconds" |s, v| positive(&mut s.config.auth.issuers.rules.keys_good_s, v);
+    "auth" "openid_cache_expiration_seconds" "openIDCacheExpirationSeconds" |s, v| positive(&mut s.config.auth.issuers.rules.keys_ttl_s, v);
     "auth" "openid_key_id_cache_miss_refresh_seconds" "openIDKeyIdCacheMissRefreshSeconds" |s, v| number(&mut s.config.auth.issuers.rules.miss_refresh_s, v);
     "auth" "openid_http_connection_timeout_millis" "openIDHttpConnectionTimeoutMillis" |s, v| positive(&mut s.config.auth.issuers.connect_ms, v);
     "auth" "openid_http_read_timeout_millis" "openIDHttpReadTimeoutMillis" |s, v| positive(&mut s.config.auth.issuers.read_ms, v);
@@ -43,13 +43,13 @@ pub(super) const ROWS: &[Setting] = settings! {
 };
 
 /// Pulsar's class names, with or without their package, and the short words.
-fn login_way(name: &str) -> Result<LoginWay, String> {
+fn parse_provider(name: &str) -> Result<AuthProvider, String> {
     let word = name.rsplit('.').next().unwrap_or(name).to_lowercase();
     match word.strip_prefix("authenticationprovider").unwrap_or(&word) {
-        "token" => Ok(LoginWay::Token),
-        "openid" | "oidc" => Ok(LoginWay::OpenId),
-        "basic" => Ok(LoginWay::Basic),
-        "tls" => Ok(LoginWay::Tls),
+        "token" => Ok(AuthProvider::Token),
+        "openid" | "oidc" => Ok(AuthProvider::OpenId),
+        "basic" => Ok(AuthProvider::Basic),
+        "tls" => Ok(AuthProvider::Tls),
         _ => Err(format!("'{name}' is unknown: use token, openid, basic or tls, or Pulsar's class names of these")),
     }
 }
@@ -64,21 +64,21 @@ fn is_multi_roles(provider: &str) -> Result<bool, String> {
 }
 
 /// Whether a line of `broker.conf` names a third-party authorization provider. Such a line is reported as ignored.
-pub(super) fn is_custom_provider(entry: &Entry) -> bool {
+pub(super) fn is_custom_provider(entry: &Property) -> bool {
     entry.key == "authorizationProvider" && is_multi_roles(&entry.value).is_err()
 }
 
 fn unquoted(value: &str) -> BTreeSet<String> {
-    list(::auth::bare(value)).map(|item| ::auth::bare(&item).to_owned()).collect()
+    list(::auth::trim_value(value)).map(|item| ::auth::trim_value(&item).to_owned()).collect()
 }
 
-fn positive(place: &mut u64, value: &str) -> Result<(), String> {
+fn positive(target: &mut u64, value: &str) -> Result<(), String> {
     let mut read = 0;
     number(&mut read, value)?;
     if read == 0 {
         return Err("0 would mean never: write at least 1".to_owned());
     }
-    *place = read;
+    *target = read;
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    "node" "founders" "" |s, v| { s.config.node.founders = list(v).map(node_address).collect(); Ok(()) };
+    "node" "founders" "" |s, v| { s.config.node.seed_nodes = list(v).map(node_address).collect(); Ok(()) };
     "node" "join" "" |s, v| { s.config.node.join = list(v).map(node_address).collect(); Ok(()) };
     "node" "peer_port" "" |s, v| number(&mut s.config.node.peer_port, v);
     "node" "zone" "" |s, v| { s.config.node.zone = text(v); Ok(()) };

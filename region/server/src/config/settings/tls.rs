@@ -7,7 +7,7 @@ use crate::config::tls::{HTTPS_PORT, PULSAR_TLS_PORT};
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
     // Pulsar's old switch stands behind the ports in its files, and counts when they say nothing.
-    "tls" "enabled" "tlsEnabled" usual_ports;
+    "tls" "enabled" "tlsEnabled" enable_default_ports;
     "tls" "pulsar_port" "brokerServicePortTls" |s, v| port(&mut s.config.tls.pulsar_port, v);
     "tls" "https_port" "webServicePortTls" |s, v| port(&mut s.config.tls.https_port, v);
     "tls" "automatic" "" |s, v| flag(&mut s.config.tls.automatic, v);
@@ -15,8 +15,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "key_file" "tlsKeyFilePath" |s, v| path(&mut s.config.tls.key, v);
     "tls" "trust_certs_file" "tlsTrustCertsFilePath" |s, v| path(&mut s.config.tls.client_trust, v);
     "tls" "server_trust_certs_file" "brokerClientTrustCertsFilePath" |s, v| path(&mut s.config.tls.server_trust, v);
-    "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" |s, v| flag(&mut s.config.tls.demand.certificate, v);
-    "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" |s, v| flag(&mut s.config.tls.demand.strangers, v);
+    "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" |s, v| flag(&mut s.config.tls.client_auth.required, v);
+    "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" |s, v| flag(&mut s.config.tls.client_auth.allow_untrusted, v);
     "tls" "protocols" "tlsProtocols" |s, v| s.config.tls.pulsar_rules.set_versions(&names(v), &mut s.config.tls.ignored);
     "tls" "ciphers" "tlsCiphers" |s, v| s.config.tls.pulsar_rules.set_suites(&names(v), &mut s.config.tls.ignored);
     "tls" "https_protocols" "webServiceTlsProtocols" |s, v| s.config.tls.web_rules.set_versions(&names(v), &mut s.config.tls.ignored);
@@ -30,11 +30,11 @@ fn names(value: &str) -> Vec<String> {
     list(value.trim_start_matches('[').trim_end_matches(']')).collect()
 }
 
-fn usual_ports(settings: &mut Settings, value: &str) -> Result<(), String> {
+fn enable_default_ports(settings: &mut Settings, value: &str) -> Result<(), String> {
     let mut wanted = false;
     flag(&mut wanted, value)?;
     let tls = &mut settings.config.tls;
-    if wanted && !tls.is_on() {
+    if wanted && !tls.is_enabled() {
         (tls.pulsar_port, tls.https_port) = (Some(PULSAR_TLS_PORT), Some(HTTPS_PORT));
     }
     Ok(())

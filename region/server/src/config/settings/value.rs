@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-pub(super) fn put<T, E: std::fmt::Display>(place: &mut T, value: Result<T, E>) -> Result<(), String> {
-    *place = value.map_err(|error| error.to_string())?;
+pub(super) fn put<T, E: std::fmt::Display>(target: &mut T, value: Result<T, E>) -> Result<(), String> {
+    *target = value.map_err(|error| error.to_string())?;
     Ok(())
 }
 
@@ -14,30 +14,30 @@ pub(super) fn ip_address(value: &str) -> Result<IpAddr, String> {
     value.parse().map_err(|_| format!("'{value}' is no IP address: write one, such as 127.0.0.1, 0.0.0.0 or ::1"))
 }
 
-pub(super) fn number<T: FromStr>(place: &mut T, value: &str) -> Result<(), String> {
+pub(super) fn number<T: FromStr>(target: &mut T, value: &str) -> Result<(), String> {
     let limit = std::mem::size_of::<T>() * 8;
-    *place = value.parse().map_err(|_| format!("'{value}' is not a whole number of at most {limit} bits"))?;
+    *target = value.parse().map_err(|_| format!("'{value}' is not a whole number of at most {limit} bits"))?;
     Ok(())
 }
 
 /// A port, or nothing for none: so Pulsar's files say that it is off.
-pub(super) fn port(place: &mut Option<u16>, value: &str) -> Result<(), String> {
+pub(super) fn port(target: &mut Option<u16>, value: &str) -> Result<(), String> {
     if value.is_empty() {
-        *place = None;
+        *target = None;
         return Ok(());
     }
     let port = value.parse().map_err(|_| format!("'{value}' is no port: use 0 to 65535, or nothing for none"))?;
-    *place = Some(port);
+    *target = Some(port);
     Ok(())
 }
 
-pub(super) fn path(place: &mut Option<PathBuf>, value: &str) -> Result<(), String> {
-    *place = text(value).map(|value| PathBuf::from(value.strip_prefix("file://").unwrap_or(&value)));
+pub(super) fn path(target: &mut Option<PathBuf>, value: &str) -> Result<(), String> {
+    *target = text(value).map(|value| PathBuf::from(value.strip_prefix("file://").unwrap_or(&value)));
     Ok(())
 }
 
-pub(super) fn flag(place: &mut bool, value: &str) -> Result<(), String> {
-    *place = match value.to_ascii_lowercase().as_str() {
+pub(super) fn flag(target: &mut bool, value: &str) -> Result<(), String> {
+    *target = match value.to_ascii_lowercase().as_str() {
         "true" => true,
         "false" => false,
         _ => return Err(format!("'{value}' is neither true nor false")),

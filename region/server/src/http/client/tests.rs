@@ -1,7 +1,7 @@
 //! Clients that leave.
 
 use super::*;
-use broker::fact::{Fact, Home};
+use broker::event::{ClientEvent, LookupResult};
 use bytes::BytesMut;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -29,46 +29,53 @@ fn request() -> Request {
     }
 }
 
-fn here() -> Home {
-    Home { is_here: true, stay: false, region: None, urls: Default::default(), http_url: None, https_url: None }
+fn local_owner() -> LookupResult {
+    LookupResult {
+        is_local: true,
+        keep_address: false,
+        region: None,
+        urls: Default::default(),
+        http_url: None,
+        https_url: None,
+    }
 }
 
 /// A client that consumes a topic of this home, and what the node hears of it.
-async fn consumer(home: Home) -> (Client, mpsc::Receiver<ShardInput>) {
-    let (node, heard) = NodeHandle::channel();
+async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
+    let (node, inputs) = NodeHandle::channel();
     let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false };
-    let wish = web::find(&request()).unwrap().unwrap();
+    let params = web::route(&request()).unwrap().unwrap();
     let who = (ConnId(1), info);
     let limits = FrameLimits::connected(1 << 20);
-    let mut client = Client::open(who, node, Clock::start(), limits, &request(), wish).await.unwrap();
-    for fact in [
-        Fact::Welcome,
-        Fact::Partitions { request_id: 0, outcome: Ok(0) },
-        Fact::Owner { request_id: 0, outcome: Ok(home.clone()) },
+    let mut client = Client::open(who, node, Clock::start(), limits, &request(), params).await.unwrap();
+    for event in [
+        ClientEvent::Connected,
+        ClientEvent::Partitions { request_id: 0, outcome: Ok(0) },
+        ClientEvent::Lookup { request_id: 0, outcome: Ok(owner.clone()) },
     ] {
-        client.inbox.push(Told::Fact(web::HERE, fact));
+        client.inbox.push(InboxItem::Event(web::LOCAL_NODE, event));
     }
-    if home.is_here {
-        client.inbox.push(Told::Fact(web::HERE, Fact::Done { request_id: 0 }));
+    if owner.is_local {
+        client.inbox.push(InboxItem::Event(web::LOCAL_NODE, ClientEvent::Success { request_id: 0 }));
     }
-    assert!(matches!(client.next_event().await, Ok(Event::Begin)));
-    (client, heard)
+    assert!(matches!(client.next_event().await, Ok(SessionEvent::Begin)));
+    (client, inputs)
 }
 
 #[tokio::test]
 async fn an_acknowledgement_counts_though_its_client_leaves_at_once() {
     // Which of both is seen first is left to chance.
     for _ in 0..20 {
-        let (mut client, mut heard) = consumer(here()).await;
+        let (mut client, mut inputs) = consumer(local_owner()).await;
         let (to, pieces) = mpsc::channel(1);
-        let (says, said) = mpsc::channel(1);
-        says.send(Said::Message(r#"{"messageId":"7:1"}"#.into())).await.unwrap();
-        drop((pieces, says));
-        client.serve(to, said).await.unwrap();
+        let (sender, incoming) = mpsc::channel(1);
+        sender.send(InMessage::Message(r#"{"messageId":"7:1"}"#.into())).await.unwrap();
+        drop((pieces, sender));
+        client.serve(to, incoming).await.unwrap();
         let mut acks = 0;
-        while let Ok(input) = heard.try_recv() {
-            if let ShardInput::Asks { asks, .. } = input {
-                acks += asks.iter().filter(|ask| matches!(ask, Ask::Ack(_))).count();
+        while let Ok(input) = inputs.try_recv() {
+            if let ShardInput::Requests { requests, .. } = input {
+                acks += requests.iter().filter(|request| matches!(request, ClientRequest::Ack(_))).count();
             }
         }
         assert_eq!(acks, 1);
@@ -84,9 +91,11 @@ async fn other_node(listener: TcpListener) -> usize {
         while let Some(frame) = splitter.next(&mut buffer).unwrap() {
             match decode_command(&frame.command).unwrap().command {
                 Some(Command::Connect(_)) => {
-                    say(&mut stream, &commands::connected("x", 21, 1 << 20, FeatureFlags::default())).await;
+                    send_command(&mut stream, &commands::connected("x", 21, 1 << 20, FeatureFlags::default())).await;
                 }
-                Some(Command::Subscribe(ask)) => say(&mut stream, &commands::success(ask.request_id)).await,
+                Some(Command::Subscribe(request)) => {
+                    send_command(&mut stream, &commands::success(request.request_id)).await
+                }
                 Some(Command::Ack(_)) => {
                     acks += 1;
                     send_message(&mut stream).await;
@@ -98,7 +107,7 @@ async fn other_node(listener: TcpListener) -> usize {
     acks
 }
 
-async fn say(stream: &mut TcpStream, command: &wire::pulsar::BaseCommand) {
+async fn send_command(stream: &mut TcpStream, command: &wire::pulsar::BaseCommand) {
     stream.write_all(&encode_command(command)).await.unwrap();
 }
 
@@ -111,31 +120,31 @@ async fn send_message(stream: &mut TcpStream) {
 }
 
 #[tokio::test]
-async fn another_node_hears_every_acknowledgement_of_a_client_that_leaves_at_once() {
+async fn a_remote_node_receives_every_ack_of_a_client_that_disconnects_at_once() {
     const ACKS: usize = 180;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("pulsar://{}", listener.local_addr().unwrap());
     let mut others = JoinSet::new();
     others.spawn(other_node(listener));
     let urls = commands::BrokerUrls { plain: Some(url), ..Default::default() };
-    let (mut client, _heard) = consumer(Home { is_here: false, urls, ..here() }).await;
+    let (mut client, _inputs) = consumer(LookupResult { is_local: false, urls, ..local_owner() }).await;
     let (to, _pieces) = mpsc::channel(1);
-    let (says, said) = mpsc::channel(ACKS);
+    let (sender, incoming) = mpsc::channel(ACKS);
     for _ in 0..ACKS {
-        says.send(Said::Message(r#"{"messageId":"7:1"}"#.into())).await.unwrap();
+        sender.send(InMessage::Message(r#"{"messageId":"7:1"}"#.into())).await.unwrap();
     }
-    drop(says);
-    client.serve(to, said).await.unwrap();
+    drop(sender);
+    client.serve(to, incoming).await.unwrap();
     client.close().await;
     assert_eq!(others.join_next().await.unwrap().unwrap(), ACKS);
 }
 
 #[tokio::test]
-async fn a_client_that_sends_garbage_is_told_so_at_once_though_it_stays() {
-    let (mut client, _heard) = consumer(here()).await;
+async fn an_invalid_message_closes_the_session_without_waiting_for_the_client() {
+    let (mut client, _inputs) = consumer(local_owner()).await;
     let (to, mut pieces) = mpsc::channel(1);
-    let (says, said) = mpsc::channel(1);
-    says.send(Said::Garbage("too large".to_owned())).await.unwrap();
-    timeout(LAST_PIECE_TIME_MAX, client.serve(to, said)).await.expect("it waits for nobody").unwrap();
-    assert!(matches!(pieces.recv().await, Some(Piece::Close { code: TOO_LARGE, .. })));
+    let (sender, incoming) = mpsc::channel(1);
+    sender.send(InMessage::Invalid("too large".to_owned())).await.unwrap();
+    timeout(CLOSE_TIMEOUT, client.serve(to, incoming)).await.expect("it waits for nobody").unwrap();
+    assert!(matches!(pieces.recv().await, Some(OutMessage::Close { code: TOO_LARGE, .. })));
 }

@@ -5,7 +5,7 @@ use crate::disk::FileId;
 use std::ops::Range;
 
 /// Where the content of the only entry of this ledger stands.
-fn place_of(world: &World, ledger: u64, entry: i64, len: usize) -> (FileId, Range<usize>) {
+fn locate(world: &TestBookie, ledger: u64, entry: i64, len: usize) -> (FileId, Range<usize>) {
     let wanted = data(ledger, entry, len).body;
     for (file, content) in &world.disk.files {
         if let Some(at) = content.windows(wanted.len()).position(|w| w == &wanted[..]) {
@@ -15,18 +15,18 @@ fn place_of(world: &World, ledger: u64, entry: i64, len: usize) -> (FileId, Rang
     panic!("{ledger}:{entry} is on the disk");
 }
 
-fn small() -> World {
+fn small() -> TestBookie {
     let layout = LayoutOptions { file_bytes: 64 << 10, group_bytes_max: 16 << 10 };
     let options = BookieOptions { entry_bytes_max: 30 << 10, ..options() };
-    World::with(options, layout, Files::new())
+    TestBookie::with(options, layout, Files::new())
 }
 
 #[test]
 fn a_record_with_a_wrong_checksum_is_unknown_and_counted() {
-    let mut world = World::new();
+    let mut world = TestBookie::new();
     world.add(1, 0, 500);
     world.add(1, 1, 500);
-    let (file, range) = place_of(&world, 1, 0, 500);
+    let (file, range) = locate(&world, 1, 0, 500);
     world.disk.files.get_mut(&file).unwrap()[range.start + 9] ^= 4;
     assert_eq!(world.read(1, 0, 1), ReadOutcome::Unknown);
     assert_eq!(world.read(1, 1, 1), ReadOutcome::Entries(vec![stored(1, 1, 500)]), "its neighbour is not");
@@ -38,11 +38,11 @@ fn a_record_with_a_wrong_checksum_is_unknown_and_counted() {
 }
 
 #[test]
-fn an_entry_that_stands_where_another_belongs_is_not_given_out() {
-    let mut world = World::new();
+fn a_misplaced_entry_is_not_returned() {
+    let mut world = TestBookie::new();
     world.add(1, 0, 500);
     world.add(1, 1, 500);
-    let ((file, to), (_, from)) = (place_of(&world, 1, 0, 500), place_of(&world, 1, 1, 500));
+    let ((file, to), (_, from)) = (locate(&world, 1, 0, 500), locate(&world, 1, 1, 500));
     let content = world.disk.files.get_mut(&file).unwrap();
     let record = content[from.start - 48..from.end].to_vec();
     content[to.start - 48..to.end].copy_from_slice(&record);
@@ -50,13 +50,13 @@ fn an_entry_that_stands_where_another_belongs_is_not_given_out() {
 }
 
 #[test]
-fn a_loss_that_nobody_can_name_puts_every_older_ledger_into_limbo() {
-    let mut world = World::new();
+fn an_unidentified_loss_puts_every_older_ledger_into_limbo() {
+    let mut world = TestBookie::new();
     for ledger in [3, 5] {
         world.add(ledger, 0, 500);
     }
     world.add(7, 0, 500);
-    let (file, range) = place_of(&world, 5, 0, 500);
+    let (file, range) = locate(&world, 5, 0, 500);
     world.disk.files.get_mut(&file).unwrap()[range.start - 40] ^= 1; // In the record's header.
     let mut world = world.crash();
     assert_eq!(world.read(3, 0, 1), ReadOutcome::Entries(vec![stored(3, 0, 500)]), "what is there is served");
@@ -100,7 +100,7 @@ fn a_deleted_or_shortened_file_is_a_loss_until_it_is_accounted_for() {
 }
 
 #[test]
-fn limbo_outlives_the_file_that_its_record_stood_in() {
+fn limbo_survives_compaction_of_its_record() {
     let mut world = small();
     for entry in 0..12 {
         world.add(1, entry, 9000);
@@ -121,13 +121,13 @@ fn limbo_outlives_the_file_that_its_record_stood_in() {
 }
 
 /// A world whose cleaner could not copy entry 0 of ledger 1 out of its file.
-fn half_cleaned() -> (World, FileId) {
+fn half_cleaned() -> (TestBookie, FileId) {
     let mut world = small();
     for entry in 0..6 {
         world.add(1, entry, 3000);
         world.add(2, entry, 6000);
     }
-    let (file, range) = place_of(&world, 1, 0, 3000);
+    let (file, range) = locate(&world, 1, 0, 3000);
     world.disk.files.get_mut(&file).unwrap()[range.start] ^= 1;
     for entry in 0..6 {
         world.add(3, entry, 9000);
@@ -149,13 +149,13 @@ fn the_cleaner_keeps_a_file_that_it_cannot_copy_out_of() {
 }
 
 #[test]
-fn i2_what_is_found_damaged_is_named_until_a_recovery_add_has_written_it_again() {
+fn i2_damaged_entries_are_reported_until_a_recovery_add_rewrites_them() {
     for restart in [false, true] {
-        let mut world = World::new();
+        let mut world = TestBookie::new();
         for entry in 0..4 {
             world.add(1, entry, 500);
         }
-        let (file, range) = place_of(&world, 1, 1, 500);
+        let (file, range) = locate(&world, 1, 1, 500);
         world.disk.files.get_mut(&file).unwrap()[range.start + 9] ^= 4;
         if restart {
             world = world.crash();
@@ -164,14 +164,14 @@ fn i2_what_is_found_damaged_is_named_until_a_recovery_add_has_written_it_again()
             assert_eq!(world.read(1, 1, 1), ReadOutcome::Unknown);
             assert_eq!(world.damage.len(), 1, "said once");
         }
-        assert_eq!(world.limbo(), [InLimbo { ledger: LedgerId(1), loss: 0 }]);
+        assert_eq!(world.limbo(), [LimboLedger { ledger: LedgerId(1), loss: 0 }]);
         // A scan names the place only, and with it those that are found from the same point of the index.
         let missing = if restart { (0, 4) } else { (1, 2) };
         assert_eq!(world.missing(1, 4), (vec![missing], 4), "Damaged I3");
         assert_eq!(world.bookie.stats().limbo_ledgers, 1);
         assert!(!world.repaired(1), "Damaged I2");
         for entry in missing.0..missing.1 {
-            let again = world.ask_recovery_add(1, entry, 500);
+            let again = world.send_recovery_add(1, entry, 500);
             world.settle();
             assert_eq!(world.added(again), Some(AddOutcome::Stored));
         }
@@ -185,21 +185,21 @@ fn i2_what_is_found_damaged_is_named_until_a_recovery_add_has_written_it_again()
 }
 
 #[test]
-fn i1_of_very_much_damage_a_bounded_part_is_remembered_and_goes_with_its_ledger() {
-    let mut damaged = damage::Damaged::default();
-    let noted = (0..200_000).filter(|entry| damaged.note(LedgerId(1), EntryId(*entry))).count();
+fn i1_damage_tracking_is_bounded_and_cleared_with_the_ledger() {
+    let mut damaged = damage::DamagedEntries::default();
+    let noted = (0..200_000).filter(|entry| damaged.insert(LedgerId(1), EntryId(*entry))).count();
     assert_eq!(noted, 100_000, "Damaged I1");
-    let mut world = World::new();
+    let mut world = TestBookie::new();
     world.add(1, 0, 500);
-    world.bookie.damaged.note(LedgerId(1), EntryId(0));
+    world.bookie.damaged.insert(LedgerId(1), EntryId(0));
     world.delete(1);
     assert_eq!(world.limbo(), []);
 }
 
 #[test]
-fn a_file_that_could_not_be_emptied_goes_once_its_damage_is_repaired() {
+fn a_stuck_file_is_freed_once_its_damage_is_repaired() {
     let (mut world, file) = half_cleaned();
-    world.ask_recovery_add(1, 0, 3000);
+    world.send_recovery_add(1, 0, 3000);
     world.settle();
     world.clean(40);
     assert!(!world.disk.files.contains_key(&file));

@@ -4,10 +4,10 @@ use super::*;
 
 const LARGE: LayoutOptions = LayoutOptions { file_bytes: 8 << 20, group_bytes_max: 256 << 10 };
 
-fn written(ledgers: u64, entries: i64, len: usize) -> World {
-    let mut world = World::with(BookieOptions { pending_bytes_max: 8 << 20, ..options() }, LARGE, Files::new());
+fn written(ledgers: u64, entries: i64, len: usize) -> TestBookie {
+    let mut world = TestBookie::with(BookieOptions { pending_bytes_max: 8 << 20, ..options() }, LARGE, Files::new());
     for entry in 0..entries {
-        (1..=ledgers).for_each(|ledger| _ = world.ask_add(ledger, entry, len));
+        (1..=ledgers).for_each(|ledger| _ = world.send_add(ledger, entry, len));
     }
     world.settle();
     world.crash()
@@ -42,10 +42,10 @@ fn catching_up_reads_at_most_three_times_the_backlog() {
 fn a_few_entries_do_not_keep_a_large_read_buffer_alive() {
     let mut world = written(1, 600, 1024);
     for (entries_max, is_slice) in [(1, false), (600, true)] {
-        let id = world.ask_read(1, 0, entries_max, false);
+        let id = world.send_read(1, 0, entries_max, false);
         let Some(DiskEvent::Read { id: read, outcome: Ok(buffer) }) = world.disk.read_one() else { panic!("no read") };
         world.event(Some(DiskEvent::Read { id: read, outcome: Ok(buffer.clone()) }));
-        let found = entries(world.found(id).unwrap());
+        let found = entries(world.read_outcome(id).unwrap());
         assert_eq!(found[0], stored(1, 0, 1024));
         assert_eq!(buffer.as_ptr_range().contains(&found[0].data.body.as_ptr()), is_slice, "{entries_max} entries");
     }

@@ -6,8 +6,8 @@ use proptest::prelude::*;
 use std::collections::BTreeSet;
 
 /// Ledgers 1 and 2 with two entries each; then the process comes back in doubt.
-fn doubtful() -> World {
-    let mut world = World::new();
+fn restarted_in_limbo() -> TestBookie {
+    let mut world = TestBookie::new();
     for (ledger, entry) in [(1, 0), (1, 1), (2, 0), (2, 1)] {
         world.add(ledger, entry, 50);
     }
@@ -20,7 +20,7 @@ fn denies(outcome: &ReadOutcome) -> bool {
 
 #[test]
 fn b8_a_bookie_that_may_have_lost_data_serves_what_it_has_and_denies_nothing() {
-    let mut world = doubtful();
+    let mut world = restarted_in_limbo();
     assert_eq!(world.read(1, 0, 1), ReadOutcome::Entries(vec![stored(1, 0, 50)]));
     assert_eq!(world.read(1, 2, 1), ReadOutcome::Unknown, "LimboState I1");
     assert_eq!(world.read(7, 0, 1), ReadOutcome::Unknown, "it may have known ledger 7");
@@ -37,7 +37,7 @@ fn b8_a_bookie_that_may_have_lost_data_serves_what_it_has_and_denies_nothing() {
 
 #[test]
 fn b8_limbo_survives_kills_at_every_point_until_a_repair_lifts_it() {
-    let mut world = doubtful().crash();
+    let mut world = restarted_in_limbo().crash();
     assert!(!world.bookie.stats().limbo, "nothing was written yet, so the start must be said again");
     world = world.crash_into(BookieStart::MayHaveLost);
     assert!(!world.bookie.start_is_recorded());
@@ -55,7 +55,7 @@ fn b8_limbo_survives_kills_at_every_point_until_a_repair_lifts_it() {
         assert_eq!(world.add(2, 2, 10), AddOutcome::Fenced);
         assert_eq!(world.read(7, 0, 1), ReadOutcome::NoSuchLedger);
     }
-    let recovery = world.ask_recovery_add(2, 2, 10);
+    let recovery = world.send_recovery_add(2, 2, 10);
     world.settle();
     assert_eq!(world.added(recovery), Some(AddOutcome::Stored));
     assert!(world.repaired(2) && world.repaired(2) && world.repaired(99));
@@ -69,7 +69,7 @@ fn b8_limbo_survives_kills_at_every_point_until_a_repair_lifts_it() {
 
 #[test]
 fn b8_a_repair_does_not_lift_a_later_loss() {
-    let mut world = doubtful();
+    let mut world = restarted_in_limbo();
     world.retain(&[1, 2]);
     assert!(world.repaired(1));
     let mut world = world.crash_into(BookieStart::MayHaveLost);
@@ -84,7 +84,7 @@ fn b8_a_repair_does_not_lift_a_later_loss() {
 
 #[test]
 fn a_loss_that_is_half_measured_at_a_kill_is_measured_again() {
-    let mut world = doubtful();
+    let mut world = restarted_in_limbo();
     let listing = LedgerListing { known: (1..4000).map(LedgerId).collect(), below: LedgerId(4000) };
     let mut fx = Fx::new();
     world.bookie.retain_ledgers(world.now, &listing, &mut fx);
@@ -100,7 +100,7 @@ fn a_loss_that_is_half_measured_at_a_kill_is_measured_again() {
 
 #[test]
 fn deleting_a_ledger_in_limbo_forgets_its_mark() {
-    let mut world = doubtful();
+    let mut world = restarted_in_limbo();
     world.retain(&[1, 2]);
     world.delete(1);
     assert_eq!(world.read(1, 0, 1), ReadOutcome::NoSuchLedger);
@@ -109,8 +109,8 @@ fn deleting_a_ledger_in_limbo_forgets_its_mark() {
 }
 
 #[test]
-fn what_may_lack_something_is_listed_in_pages_and_what_lacks_is_named() {
-    let mut world = doubtful();
+fn limbo_ledgers_are_paged_and_missing_entries_are_reported() {
+    let mut world = restarted_in_limbo();
     assert_eq!((world.limbo(), world.missing(1, 5)), (vec![], (vec![], 0)), "not measured: nothing is said");
     let listed: Vec<u64> = (1..=2_500).collect();
     world.retain(&listed);
@@ -122,7 +122,7 @@ fn what_may_lack_something_is_listed_in_pages_and_what_lacks_is_named() {
     assert_eq!(world.missing(1, 5), (vec![(2, 5)], 5));
     assert_eq!(world.missing(2_000, 5), (vec![(0, 5)], 5));
     for entry in [2, 4] {
-        world.ask_recovery_add(1, entry, 50);
+        world.send_recovery_add(1, entry, 50);
         world.settle();
     }
     assert_eq!(world.missing(1, 5), (vec![(3, 4)], 5));
@@ -158,15 +158,15 @@ proptest! {
 
     /// Against a model of who is in limbo: files are written, emptied and given back under the marks.
     #[test]
-    fn b8_whoever_may_have_lost_something_never_denies_it(ops in vec(op(), 1..60)) {
+    fn b8_a_ledger_in_limbo_never_gets_a_negative_response(ops in vec(op(), 1..60)) {
         let layout = LayoutOptions { file_bytes: 64 << 10, group_bytes_max: 16 << 10 };
-        let mut world = World::with(BookieOptions { entry_bytes_max: 30 << 10, ..options() }, layout, Files::new());
+        let mut world = TestBookie::with(BookieOptions { entry_bytes_max: 30 << 10, ..options() }, layout, Files::new());
         let (mut limbo, mut gone, mut whole) = (BTreeSet::new(), BTreeSet::new(), false);
         let mut next = 0;
         for op in ops {
             match op {
                 Op::Add { ledger, len } if !gone.contains(&ledger) => {
-                    let id = world.ask_recovery_add(ledger, next, len);
+                    let id = world.send_recovery_add(ledger, next, len);
                     next += 1;
                     world.settle();
                     prop_assert_eq!(world.added(id), Some(AddOutcome::Stored));
@@ -200,9 +200,9 @@ proptest! {
                 }
             }
             for ledger in (1..5).filter(|ledger| !gone.contains(ledger)) {
-                let doubtful = whole || limbo.contains(&ledger);
+                let in_limbo = whole || limbo.contains(&ledger);
                 let outcome = world.read(ledger, 1_000_000, 1);
-                prop_assert_eq!(denies(&outcome), !doubtful, "Bookie I3: ledger {}: {:?}", ledger, outcome);
+                prop_assert_eq!(denies(&outcome), !in_limbo, "Bookie I3: ledger {}: {:?}", ledger, outcome);
             }
         }
     }

@@ -16,7 +16,7 @@ use crate::options::{BookieStart, LedgerListing};
 use base::OwnerId;
 use bytes::Bytes;
 use std::time::Duration;
-use wire::bookie::{EntryRange, InLimbo, LimboFound, ReadOutcome, StoredEntry};
+use wire::bookie::{EntryRange, LimboLedger, LimboStatus, ReadOutcome, StoredEntry};
 
 const LAYOUT: LayoutOptions = LayoutOptions { file_bytes: 128 << 10, group_bytes_max: 32 << 10 };
 const CLIENT: NodeId = NodeId(9);
@@ -47,20 +47,20 @@ fn stored(ledger: u64, entry: i64, len: usize) -> StoredEntry {
     StoredEntry { entry: EntryId(entry), lac: EntryId(entry - 1), data: data(ledger, entry, len) }
 }
 
-struct World {
+struct TestBookie {
     bookie: Bookie,
     disk: MemoryDisk,
     now: Now,
-    answers: Vec<BookieResponse>,
+    responses: Vec<BookieResponse>,
     damage: Vec<crate::options::Damage>,
     /// Of which ledgers the metadata was asked, and not answered yet.
-    asked: Vec<LedgerId>,
+    lookups: Vec<LedgerId>,
     /// Whether it is answered at once, as for ledgers that are newer than the listing.
-    proves: bool,
+    auto_lookup: bool,
     seq: u64,
 }
 
-impl World {
+impl TestBookie {
     fn new() -> Self {
         Self::with(options(), LAYOUT, Files::new())
     }
@@ -72,10 +72,10 @@ impl World {
             bookie,
             disk,
             now: Now::default(),
-            answers: Vec::new(),
+            responses: Vec::new(),
             damage: Vec::new(),
-            asked: Vec::new(),
-            proves: true,
+            lookups: Vec::new(),
+            auto_lookup: true,
             seq: 0,
         }
     }
@@ -90,16 +90,16 @@ impl World {
             match effect {
                 BookieEffect::Respond { to, response } => {
                     assert_eq!(to, CLIENT);
-                    self.answers.push(response);
+                    self.responses.push(response);
                 }
                 BookieEffect::Disk(op) => self.disk.submit(op),
                 BookieEffect::Damaged(damage) => self.damage.push(damage),
-                BookieEffect::Prove { ledger } => self.asked.push(ledger),
+                BookieEffect::CheckLedger { ledger } => self.lookups.push(ledger),
             }
         }
     }
 
-    fn ask(&mut self, request: BookieRequest) -> RequestId {
+    fn send(&mut self, request: BookieRequest) -> RequestId {
         let (id, mut fx) = (request.id(), Fx::new());
         self.bookie.handle_request(self.now, CLIENT, request, &mut fx);
         self.perform(&mut fx);
@@ -125,7 +125,10 @@ impl World {
     }
 
     fn settle(&mut self) {
-        while self.write_one() || self.read_one() || (self.proves && self.prove(LedgerProof::Exists)) {}
+        while self.write_one()
+            || self.read_one()
+            || (self.auto_lookup && self.complete_lookups(LedgerExistence::Exists))
+        {}
     }
 
     /// Lets time pass as the cleaner asks for it.
@@ -158,10 +161,10 @@ impl World {
             bookie,
             disk,
             now: self.now,
-            answers: Vec::new(),
+            responses: Vec::new(),
             damage: Vec::new(),
-            asked: Vec::new(),
-            proves: true,
+            lookups: Vec::new(),
+            auto_lookup: true,
             seq: self.seq,
         }
     }
@@ -175,68 +178,68 @@ impl World {
     }
 
     /// Answers what was asked of the metadata; whether there was something.
-    fn prove(&mut self, proof: LedgerProof) -> bool {
-        let asked = std::mem::take(&mut self.asked);
-        for ledger in &asked {
+    fn complete_lookups(&mut self, existence: LedgerExistence) -> bool {
+        let lookups = std::mem::take(&mut self.lookups);
+        for ledger in &lookups {
             let mut fx = Fx::new();
-            self.bookie.handle_proof(*ledger, proof, &mut fx);
+            self.bookie.handle_existence(*ledger, existence, &mut fx);
             self.perform(&mut fx);
         }
-        !asked.is_empty()
+        !lookups.is_empty()
     }
 
-    fn answer(&self, id: RequestId) -> Option<&BookieResponse> {
-        self.answers.iter().find(|answer| answer.id() == id)
+    fn response(&self, id: RequestId) -> Option<&BookieResponse> {
+        self.responses.iter().find(|answer| answer.id() == id)
     }
 
-    fn ask_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
+    fn send_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
         let (id, data) = (self.id(), data(ledger, entry, len));
         let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
-        self.ask(BookieRequest::Add { id, ledger, entry, lac, recovery: false, data })
+        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: false, data })
     }
 
-    fn ask_recovery_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
+    fn send_recovery_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
         let (id, data) = (self.id(), data(ledger, entry, len));
         let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
-        self.ask(BookieRequest::Add { id, ledger, entry, lac, recovery: true, data })
+        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: true, data })
     }
 
-    fn ask_read(&mut self, ledger: u64, from: i64, entries_max: u32, fence: bool) -> RequestId {
+    fn send_read(&mut self, ledger: u64, from: i64, entries_max: u32, fence: bool) -> RequestId {
         let (id, ledger, from) = (self.id(), LedgerId(ledger), EntryId(from));
-        self.ask(BookieRequest::Read { id, ledger, from, entries_max, bytes_max: 1 << 20, fence })
+        self.send(BookieRequest::Read { id, ledger, from, entries_max, bytes_max: 1 << 20, fence })
     }
 
     fn added(&self, id: RequestId) -> Option<AddOutcome> {
-        self.answer(id).map(|answer| match answer {
+        self.response(id).map(|response| match response {
             BookieResponse::Added { outcome, .. } => *outcome,
             other => panic!("an add was answered by {other:?}"),
         })
     }
 
-    fn found(&self, id: RequestId) -> Option<ReadOutcome> {
-        self.answer(id).map(|answer| match answer {
+    fn read_outcome(&self, id: RequestId) -> Option<ReadOutcome> {
+        self.response(id).map(|response| match response {
             BookieResponse::Read { outcome, .. } => outcome.clone(),
             other => panic!("a read was answered by {other:?}"),
         })
     }
 
     fn add(&mut self, ledger: u64, entry: i64, len: usize) -> AddOutcome {
-        let id = self.ask_add(ledger, entry, len);
+        let id = self.send_add(ledger, entry, len);
         self.settle();
         self.added(id).unwrap()
     }
 
     fn read(&mut self, ledger: u64, from: i64, entries_max: u32) -> ReadOutcome {
-        let id = self.ask_read(ledger, from, entries_max, false);
+        let id = self.send_read(ledger, from, entries_max, false);
         self.settle();
-        self.found(id).unwrap()
+        self.read_outcome(id).unwrap()
     }
 
     fn lac(&mut self, ledger: u64, fence: bool) -> LacOutcome {
         let id = self.id();
-        self.ask(BookieRequest::ReadLac { id, ledger: LedgerId(ledger), fence });
+        self.send(BookieRequest::ReadLac { id, ledger: LedgerId(ledger), fence });
         self.settle();
-        match self.answer(id) {
+        match self.response(id) {
             Some(BookieResponse::Lac { outcome, .. }) => *outcome,
             other => panic!("a LAC read was answered by {other:?}"),
         }
@@ -250,29 +253,29 @@ impl World {
 
     fn repaired_of(&mut self, ledger: u64, loss: u32) -> bool {
         let id = self.id();
-        self.ask(BookieRequest::Repaired { id, ledger: LedgerId(ledger), loss });
+        self.send(BookieRequest::Repaired { id, ledger: LedgerId(ledger), loss });
         self.settle();
-        match self.answer(id) {
+        match self.response(id) {
             Some(BookieResponse::Repaired { lifted, .. }) => *lifted,
             other => panic!("a repair was answered by {other:?}"),
         }
     }
 
     /// What the bookie says it may lack; nothing while it cannot say.
-    fn limbo(&mut self) -> Vec<InLimbo> {
+    fn limbo(&mut self) -> Vec<LimboLedger> {
         let (mut all, mut after) = (Vec::new(), LedgerId(0));
         loop {
             let id = self.id();
-            self.ask(BookieRequest::Limbo { id, after });
-            match self.answer(id) {
-                Some(BookieResponse::Limbo { found: LimboFound::Ledgers { ledgers, more }, .. }) => {
+            self.send(BookieRequest::Limbo { id, after });
+            match self.response(id) {
+                Some(BookieResponse::Limbo { status: LimboStatus::Ledgers { ledgers, more }, .. }) => {
                     all.extend(ledgers.clone());
                     match ledgers.last().filter(|_| *more) {
                         Some(last) => after = last.ledger,
                         None => return all,
                     }
                 }
-                Some(BookieResponse::Limbo { found: LimboFound::Unmeasured, .. }) => return Vec::new(),
+                Some(BookieResponse::Limbo { status: LimboStatus::Unmeasured, .. }) => return Vec::new(),
                 other => panic!("the question for ledgers in limbo was answered by {other:?}"),
             }
         }
@@ -281,8 +284,8 @@ impl World {
     /// What is missing of entries `0..end`, and up to where that is said.
     fn missing(&mut self, ledger: u64, end: i64) -> (Vec<(i64, i64)>, i64) {
         let (id, range) = (self.id(), EntryRange { first: EntryId(0), end: EntryId(end) });
-        self.ask(BookieRequest::Missing { id, ledger: LedgerId(ledger), range });
-        match self.answer(id) {
+        self.send(BookieRequest::Missing { id, ledger: LedgerId(ledger), range });
+        match self.response(id) {
             Some(BookieResponse::Missing { until, ranges, .. }) => {
                 (ranges.iter().map(|range| (range.first.0, range.end.0)).collect(), until.0)
             }
@@ -292,8 +295,8 @@ impl World {
 
     fn delete(&mut self, ledger: u64) {
         let id = self.id();
-        self.ask(BookieRequest::Delete { id, ledger: LedgerId(ledger) });
+        self.send(BookieRequest::Delete { id, ledger: LedgerId(ledger) });
         self.settle();
-        assert!(self.answer(id).is_some());
+        assert!(self.response(id).is_some());
     }
 }

@@ -38,7 +38,7 @@ fn op() -> impl Strategy<Value = Op> {
 
 /// What one ledger's clients know. `generation` makes a new ledger id after each deletion.
 #[derive(Default)]
-struct Known {
+struct LedgerModel {
     generation: u64,
     next: i64,
     lens: BTreeMap<i64, usize>,
@@ -46,7 +46,7 @@ struct Known {
     fenced: bool,
 }
 
-enum Asked {
+enum SentRequest {
     Add {
         ledger: u64,
         entry: i64,
@@ -58,7 +58,7 @@ enum Asked {
         ledger: u64,
         from: i64,
         fence: bool,
-        there: bool,
+        was_stored: bool,
     },
     Lac {
         ledger: u64,
@@ -71,11 +71,11 @@ enum Asked {
 }
 
 struct Model {
-    world: World,
+    world: TestBookie,
     /// Deletions that were answered.
     gone: BTreeSet<u64>,
-    ledgers: BTreeMap<u64, Known>,
-    asked: BTreeMap<RequestId, Asked>,
+    ledgers: BTreeMap<u64, LedgerModel>,
+    sent: BTreeMap<RequestId, SentRequest>,
     seen: usize,
 }
 
@@ -84,84 +84,84 @@ impl Model {
         ledger + 10 * self.ledgers.get(&ledger).map_or(0, |k| k.generation)
     }
 
-    fn known(&mut self, ledger: u64) -> &mut Known {
+    fn ledger_model(&mut self, ledger: u64) -> &mut LedgerModel {
         self.ledgers.entry(ledger).or_default()
     }
 
     fn apply(&mut self, op: &Op) {
         match *op {
             Op::Add { ledger, len } => {
-                let known = self.known(ledger);
+                let known = self.ledger_model(ledger);
                 let entry = known.next;
                 known.next += 1;
                 known.lens.insert(entry, len);
                 self.add(ledger, entry, len, false);
             }
             Op::AddAgain { ledger, back } => {
-                let known = self.known(ledger);
+                let known = self.ledger_model(ledger);
                 let entry = known.next - back;
                 if let Some(&len) = known.lens.get(&entry) {
                     self.add(ledger, entry, len, false);
                 }
             }
             Op::RecoveryAdd { ledger, len } => {
-                let known = self.known(ledger);
+                let known = self.ledger_model(ledger);
                 let entry = known.next;
                 known.next += 1;
                 known.lens.insert(entry, len);
                 self.add(ledger, entry, len, true);
             }
             Op::Read { ledger, from, fence } => {
-                let there = self.known(ledger).stored.contains_key(&from);
+                let was_stored = self.ledger_model(ledger).stored.contains_key(&from);
                 let real = self.id_of(ledger);
-                let id = self.world.ask_read(real, from, 5, fence);
-                self.asked.insert(id, Asked::Read { ledger: real, from, fence, there });
+                let id = self.world.send_read(real, from, 5, fence);
+                self.sent.insert(id, SentRequest::Read { ledger: real, from, fence, was_stored });
             }
             Op::Lac { ledger, fence } => {
-                let last = self.known(ledger).stored.keys().next_back().copied().unwrap_or(-1);
+                let last = self.ledger_model(ledger).stored.keys().next_back().copied().unwrap_or(-1);
                 let (real, id) = (self.id_of(ledger), self.world.id());
-                self.asked.insert(id, Asked::Lac { ledger: real, fence, last });
-                self.world.ask(BookieRequest::ReadLac { id, ledger: LedgerId(real), fence });
+                self.sent.insert(id, SentRequest::Lac { ledger: real, fence, last });
+                self.world.send(BookieRequest::ReadLac { id, ledger: LedgerId(real), fence });
             }
             Op::Delete { ledger } => {
                 let (real, id) = (self.id_of(ledger), self.world.id());
-                self.asked.insert(id, Asked::Delete { ledger: real });
-                self.world.ask(BookieRequest::Delete { id, ledger: LedgerId(real) });
-                let generation = self.known(ledger).generation + 1;
-                self.ledgers.insert(ledger, Known { generation, ..Known::default() });
+                self.sent.insert(id, SentRequest::Delete { ledger: real });
+                self.world.send(BookieRequest::Delete { id, ledger: LedgerId(real) });
+                let generation = self.ledger_model(ledger).generation + 1;
+                self.ledgers.insert(ledger, LedgerModel { generation, ..LedgerModel::default() });
             }
             Op::Write => drop(self.world.write_one()),
             Op::ReadDisk => drop(self.world.read_one()),
             Op::Tick => self.world.tick(),
             Op::Crash => unreachable!("a crash takes the world by value"),
         }
-        self.check_answers();
+        self.check_responses();
     }
 
     fn add(&mut self, ledger: u64, entry: i64, len: usize, recovery: bool) {
-        let fenced_before = self.known(ledger).fenced;
+        let fenced_before = self.ledger_model(ledger).fenced;
         let real = self.id_of(ledger);
-        let ask = if recovery { World::ask_recovery_add } else { World::ask_add };
-        let id = ask(&mut self.world, real, entry, len);
-        self.asked.insert(id, Asked::Add { ledger: real, entry, recovery, fenced_before });
+        let send = if recovery { TestBookie::send_recovery_add } else { TestBookie::send_add };
+        let id = send(&mut self.world, real, entry, len);
+        self.sent.insert(id, SentRequest::Add { ledger: real, entry, recovery, fenced_before });
     }
 
     /// The ledger of the model behind a real id, if it is still the present generation.
-    fn present(&mut self, real: u64) -> Option<&mut Known> {
+    fn present(&mut self, real: u64) -> Option<&mut LedgerModel> {
         self.ledgers.get_mut(&(real % 10)).filter(|known| known.generation == real / 10)
     }
 
-    fn check_answers(&mut self) {
-        while let Some(answer) = self.world.answers.get(self.seen).cloned() {
+    fn check_responses(&mut self) {
+        while let Some(response) = self.world.responses.get(self.seen).cloned() {
             self.seen += 1;
-            let asked = self.asked.remove(&answer.id()).expect("every question is answered once");
-            self.check(asked, answer);
+            let sent = self.sent.remove(&response.id()).expect("every question is answered once");
+            self.check(sent, response);
         }
     }
 
-    fn check(&mut self, asked: Asked, answer: BookieResponse) {
-        match (asked, answer) {
-            (Asked::Add { ledger, entry, recovery, fenced_before }, BookieResponse::Added { outcome, .. }) => {
+    fn check(&mut self, sent: SentRequest, response: BookieResponse) {
+        match (sent, response) {
+            (SentRequest::Add { ledger, entry, recovery, fenced_before }, BookieResponse::Added { outcome, .. }) => {
                 assert!(!fenced_before || recovery || outcome == AddOutcome::Fenced, "added {entry} behind a fence");
                 if outcome == AddOutcome::Stored
                     && let Some(known) = self.present(ledger)
@@ -170,7 +170,7 @@ impl Model {
                     known.stored.insert(entry, len);
                 }
             }
-            (Asked::Read { ledger, from, fence, there }, BookieResponse::Read { outcome, .. }) => {
+            (SentRequest::Read { ledger, from, fence, was_stored }, BookieResponse::Read { outcome, .. }) => {
                 let Some(known) = self.present(ledger) else { return };
                 known.fenced |= fence;
                 match outcome {
@@ -181,12 +181,12 @@ impl Model {
                         }
                     }
                     ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => {
-                        assert!(!there, "{ledger}:{from} was answered Stored and is denied");
+                        assert!(!was_stored, "{ledger}:{from} was answered Stored and is denied");
                     }
                     ReadOutcome::Unknown => panic!("nothing is damaged or overloaded"),
                 }
             }
-            (Asked::Lac { ledger, fence, last }, BookieResponse::Lac { outcome, .. }) => {
+            (SentRequest::Lac { ledger, fence, last }, BookieResponse::Lac { outcome, .. }) => {
                 let Some(known) = self.present(ledger) else { return };
                 known.fenced |= fence;
                 match outcome {
@@ -195,8 +195,8 @@ impl Model {
                     LacOutcome::Unknown => panic!("nothing is damaged or overloaded"),
                 }
             }
-            (Asked::Delete { ledger }, BookieResponse::Deleted { .. }) => drop(self.gone.insert(ledger)),
-            (_, answer) => panic!("{answer:?} answers another question"),
+            (SentRequest::Delete { ledger }, BookieResponse::Deleted { .. }) => drop(self.gone.insert(ledger)),
+            (_, response) => panic!("{response:?} answers another question"),
         }
     }
 
@@ -205,7 +205,7 @@ impl Model {
             let len = usize::try_from(plan.len()).unwrap();
             self.world.disk.write_part(&plan, torn % len / 512 * 512);
         }
-        self.asked.clear();
+        self.sent.clear();
         self.seen = 0;
         Self { world: self.world.crash(), ..self }
     }
@@ -213,8 +213,8 @@ impl Model {
     /// In the end everything acknowledged is there, fences hold, and what was deleted leaves no trace.
     fn finish(mut self) {
         self.world.settle();
-        self.check_answers();
-        assert!(self.asked.is_empty(), "everything is answered in the end");
+        self.check_responses();
+        assert!(self.sent.is_empty(), "everything is answered in the end");
         self.world.clean(300);
         self.check_files();
         let mut world = self.world.crash();
@@ -248,7 +248,7 @@ impl Model {
             let known = bookie.index.files.get(file).map_or(0, |f| f.pins);
             assert_eq!(known, counted + tombstones, "FileTable I1: file {file}");
         }
-        assert_eq!(bookie.index.files.worth_cleaning(bookie.options.clean_below_percent), None);
+        assert_eq!(bookie.index.files.cleaning_candidate(bookie.options.clean_below_percent), None);
     }
 }
 
@@ -256,9 +256,9 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_answer_is_ever_contradicted(ops in proptest::collection::vec((op(), any::<usize>()), 50..400)) {
-        let world = World::new();
-        let mut model = Model { world, ledgers: BTreeMap::new(), asked: BTreeMap::new(), gone: BTreeSet::new(), seen: 0 };
+    fn no_response_is_ever_contradicted(ops in proptest::collection::vec((op(), any::<usize>()), 50..400)) {
+        let world = TestBookie::new();
+        let mut model = Model { world, ledgers: BTreeMap::new(), sent: BTreeMap::new(), gone: BTreeSet::new(), seen: 0 };
         for (op, torn) in &ops {
             if matches!(op, Op::Crash) {
                 model = model.crash(*torn);

@@ -6,7 +6,7 @@ fn listing(known: &[u64], below: u64) -> LedgerListing {
     LedgerListing { known: known.iter().map(|id| LedgerId(*id)).collect(), below: LedgerId(below) }
 }
 
-fn retain(world: &mut World, listing: &LedgerListing) {
+fn retain(world: &mut TestBookie, listing: &LedgerListing) {
     let mut fx = Fx::new();
     world.bookie.retain_ledgers(world.now, listing, &mut fx);
     world.perform(&mut fx);
@@ -14,21 +14,21 @@ fn retain(world: &mut World, listing: &LedgerListing) {
 }
 
 /// Ledgers 1 to 4, found at boot by a bookie that lets orphans live for an hour.
-fn found_at_boot() -> World {
+fn found_at_boot() -> TestBookie {
     let options = BookieOptions { orphan_grace: Duration::from_secs(3600), ..options() };
-    let mut world = World::with(options, LAYOUT, Files::new());
+    let mut world = TestBookie::with(options, LAYOUT, Files::new());
     for ledger in 1..=4 {
         world.add(ledger, 0, 10);
     }
     world.crash()
 }
 
-fn present(world: &mut World) -> Vec<u64> {
+fn present(world: &mut TestBookie) -> Vec<u64> {
     (1..=4).filter(|ledger| matches!(world.read(*ledger, 0, 1), ReadOutcome::Entries(_))).collect()
 }
 
 #[test]
-fn an_orphan_goes_only_below_the_bound_of_the_listing() {
+fn an_orphan_is_deleted_only_below_the_bound_of_the_listing() {
     let mut world = found_at_boot();
     retain(&mut world, &listing(&[1], 3));
     world.now.mono = world.now.mono + Duration::from_secs(3600);
@@ -46,7 +46,7 @@ fn a_listing_proves_nothing_of_another_regions_ledgers() {
 }
 
 #[test]
-fn an_orphan_lives_through_its_grace_and_any_use_of_it_saves_it() {
+fn an_orphan_is_kept_during_the_grace_period_and_if_it_is_used() {
     let mut world = found_at_boot();
     let start = world.now.mono;
     retain(&mut world, &listing(&[1], 100));
@@ -59,7 +59,7 @@ fn an_orphan_lives_through_its_grace_and_any_use_of_it_saves_it() {
     assert_eq!(present(&mut world), [1, 2, 3, 4], "Orphans I2");
     world.add(3, 1, 10);
     world.now.mono = start + Duration::from_secs(3600);
-    world.ask_add(4, 1, 10);
+    world.send_add(4, 1, 10);
     let mut fx = Fx::new();
     world.bookie.on_deadline(world.now, &mut fx);
     world.perform(&mut fx);

@@ -6,10 +6,10 @@ use crate::options::Damage;
 const PASS: Duration = Duration::from_secs(14 * 24 * 3600);
 
 /// A log of several small files, 12 entries of 9000 bytes of ledger 1.
-fn filled() -> World {
+fn filled() -> TestBookie {
     let layout = LayoutOptions { file_bytes: 64 << 10, group_bytes_max: 16 << 10 };
     let options = BookieOptions { entry_bytes_max: 30 << 10, scrub_pass: Some(PASS), ..options() };
-    let mut world = World::with(options, layout, Files::new());
+    let mut world = TestBookie::with(options, layout, Files::new());
     for entry in 0..12 {
         world.add(1, entry, 9000);
     }
@@ -17,7 +17,7 @@ fn filled() -> World {
 }
 
 /// Plays until a pass has ended; the damage reported.
-fn pass(world: &mut World) -> Vec<Damage> {
+fn pass(world: &mut TestBookie) -> Vec<Damage> {
     let passes = world.bookie.stats().scrub_passes_total;
     for _ in 0..1_000 {
         world.clean(1);
@@ -29,7 +29,7 @@ fn pass(world: &mut World) -> Vec<Damage> {
 }
 
 /// Flips a bit so many bytes before the body of an odd entry (the next even one has the same content).
-fn flip(world: &mut World, entry: i64, before: usize) {
+fn flip(world: &mut TestBookie, entry: i64, before: usize) {
     let wanted = data(1, entry, 9000).body;
     for content in world.disk.files.values_mut() {
         if let Some(at) = content.windows(wanted.len()).position(|w| w == &wanted[..]) {
@@ -52,7 +52,7 @@ fn a_whole_log_is_read_in_the_time_of_a_pass_and_nothing_is_reported() {
 }
 
 #[test]
-fn rot_is_reported_by_name_once_in_a_pass_and_the_entry_is_unknown() {
+fn a_corrupt_entry_is_reported_once_per_pass_and_reads_as_unknown() {
     let mut world = filled();
     flip(&mut world, 3, 0);
     let found = pass(&mut world);
@@ -63,7 +63,7 @@ fn rot_is_reported_by_name_once_in_a_pass_and_the_entry_is_unknown() {
     assert_eq!(pass(&mut world).len(), 1, "again in the next pass, until it is repaired");
     assert_eq!(world.bookie.stats().scrub_damage_total, 2);
     assert_eq!(world.missing(1, 12), (vec![(3, 4)], 12), "Scrubber I2");
-    world.ask_recovery_add(1, 3, 9000);
+    world.send_recovery_add(1, 3, 9000);
     world.settle();
     assert_eq!(pass(&mut world), [], "nobody wants the damaged copy any more");
     assert_eq!(world.missing(1, 12), (vec![], 12));
@@ -83,11 +83,11 @@ fn a_group_that_cannot_be_read_is_reported_once_and_the_rest_is_checked() {
 }
 
 #[test]
-fn damage_to_what_nobody_wants_is_no_alarm_and_a_lost_file_is() {
+fn damage_to_dead_records_is_ignored_but_a_lost_file_is_reported() {
     let mut world = filled();
     flip(&mut world, 3, 0);
     world.delete(1);
-    assert_eq!(pass_or_nothing(&mut world), 0);
+    assert_eq!(damage_after_waiting(&mut world), 0);
     let mut world = filled();
     let oldest = *world.disk.files.keys().next().unwrap();
     world.disk.files.remove(&oldest);
@@ -96,7 +96,7 @@ fn damage_to_what_nobody_wants_is_no_alarm_and_a_lost_file_is() {
 }
 
 /// Damage after some days; a log without sealed files has no pass.
-fn pass_or_nothing(world: &mut World) -> usize {
+fn damage_after_waiting(world: &mut TestBookie) -> usize {
     world.clean(200);
     world.damage.len()
 }

@@ -3,8 +3,8 @@
 use super::*;
 
 #[test]
-fn files_without_wanted_records_are_given_back_and_used_again() {
-    let mut world = World::new();
+fn files_without_live_records_are_freed_and_recycled() {
+    let mut world = TestBookie::new();
     for round in 0..10 {
         for entry in 0..20 {
             world.add(round, entry, 10_000);
@@ -21,7 +21,7 @@ fn files_without_wanted_records_are_given_back_and_used_again() {
 
 #[test]
 fn one_slow_ledger_does_not_pin_the_space_of_others() {
-    let mut world = World::new();
+    let mut world = TestBookie::new();
     for round in 0..12 {
         world.add(1000, round, 300);
         world.lac(2000 + u64::try_from(round).unwrap(), true);
@@ -46,7 +46,7 @@ fn one_slow_ledger_does_not_pin_the_space_of_others() {
 
 #[test]
 fn the_cleaner_keeps_to_its_rate() {
-    let mut world = World::new();
+    let mut world = TestBookie::new();
     for entry in 0..60 {
         world.add(1, entry, 4000);
         world.add(2, entry, 8000);
@@ -62,24 +62,24 @@ fn the_cleaner_keeps_to_its_rate() {
 
 #[test]
 fn a_read_follows_an_entry_that_the_cleaner_moves() {
-    let mut world = World::new();
+    let mut world = TestBookie::new();
     for entry in 0..30 {
         world.add(1, entry, 1000);
         world.add(2, entry, 8000);
     }
     world.delete(2);
-    let id = world.ask_read(1, 0, 1, false);
+    let id = world.send_read(1, 0, 1, false);
     // The read stays on its way while the file is emptied and given back.
     let waiting = std::mem::take(&mut world.disk.reads);
     world.clean(100);
     world.disk.reads = waiting;
     world.settle();
-    assert_eq!(world.found(id), Some(ReadOutcome::Entries(vec![stored(1, 0, 1000)])));
+    assert_eq!(world.read_outcome(id), Some(ReadOutcome::Entries(vec![stored(1, 0, 1000)])));
 }
 
 #[test]
-fn when_space_is_short_adds_are_refused_and_the_rest_goes_on() {
-    let mut world = World::with(BookieOptions { reserve_bytes: 1000, ..options() }, LAYOUT, Files::new());
+fn low_space_rejects_only_adds() {
+    let mut world = TestBookie::with(BookieOptions { reserve_bytes: 1000, ..options() }, LAYOUT, Files::new());
     world.add(1, 0, 100);
     world.event(Some(DiskEvent::Space { free_bytes: 999, total_bytes: 5000 }));
     assert!(world.bookie.stats().read_only);
@@ -95,16 +95,16 @@ fn when_space_is_short_adds_are_refused_and_the_rest_goes_on() {
 }
 
 #[test]
-fn a_full_disk_holds_appends_until_a_file_comes_back() {
-    let mut world = World::new();
+fn a_full_disk_blocks_appends_until_a_file_is_available() {
+    let mut world = TestBookie::new();
     world.disk.files_max = 3;
     for entry in 0..80 {
-        world.ask_add(1, entry, 2000);
+        world.send_add(1, entry, 2000);
     }
     world.settle();
     world.add(2, 0, 10);
     world.disk.files_max = world.disk.files.len();
-    let stuck: Vec<RequestId> = (0..100).map(|entry| world.ask_add(3, entry, 2000)).collect();
+    let stuck: Vec<RequestId> = (0..100).map(|entry| world.send_add(3, entry, 2000)).collect();
     world.settle();
     assert!(stuck.iter().any(|id| world.added(*id).is_none()), "no room, so no answer");
     world.disk.files_max += 1;
@@ -114,7 +114,7 @@ fn a_full_disk_holds_appends_until_a_file_comes_back() {
 
 #[test]
 fn tombstones_do_not_pile_up() {
-    let mut world = World::new();
+    let mut world = TestBookie::new();
     world.add(1_000_000, 0, 100);
     for ledger in 0..600 {
         world.add(ledger, 0, 3000);
@@ -133,9 +133,9 @@ fn tombstones_do_not_pile_up() {
 
 #[test]
 fn the_index_is_sparse() {
-    let mut world = World::new();
+    let mut world = TestBookie::new();
     for entry in 0..2000 {
-        world.ask_add(1, entry, 100);
+        world.send_add(1, entry, 100);
     }
     world.settle();
     let stats = world.bookie.stats();

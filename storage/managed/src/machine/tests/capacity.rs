@@ -1,6 +1,6 @@
 //! When ledgers roll over, and what a log does while the metadata store is full.
 
-use super::rig::{Rig, data, options};
+use super::fixture::{TestLog, data, options};
 use crate::{ManagedEffect, ManagedEvent, ManagedOptions, Retention};
 use base::Position;
 use ledger::LedgerMetadata;
@@ -10,8 +10,8 @@ use std::time::Duration;
 const HOUR: Duration = Duration::from_secs(3600);
 
 /// Three full ledgers behind a cursor, in a store that takes no more.
-fn full_store() -> (Rig, Vec<Position>) {
-    let mut rig = Rig::new(options());
+fn full_store() -> (TestLog, Vec<Position>) {
+    let mut rig = TestLog::new(options());
     rig.cursor("s", Position::EARLIEST);
     let positions = rig.add(0..12);
     rig.storage.admission.growth_bytes_max = rig.storage.meta().bytes();
@@ -22,12 +22,12 @@ fn full_store() -> (Rig, Vec<Position>) {
 fn a_full_store_delays_the_next_ledger_until_trimming_has_made_space() {
     let (mut rig, positions) = full_store();
     assert_eq!(rig.add(12..13), []);
-    rig.pass(HOUR);
-    assert!(rig.log.rollover_refusal().is_some_and(|reason| reason.contains("is full")));
+    rig.advance_time(HOUR);
+    assert!(rig.log.rollover_error().is_some_and(|reason| reason.contains("is full")));
     assert_eq!(rig.ack_up_to(rig.by_name("s"), positions[11]), Ok(()));
     assert_eq!(rig.log.trimmed_up_to(), positions[11], "RecordStore I5");
-    rig.pass(Duration::from_secs(30));
-    assert_eq!(rig.log.rollover_refusal(), None);
+    rig.advance_time(Duration::from_secs(30));
+    assert_eq!(rig.log.rollover_error(), None);
     assert_eq!(rig.numbers(Position::EARLIEST), [12]);
 }
 
@@ -48,7 +48,7 @@ fn a_log_in_a_full_store_is_taken_over_acknowledged_and_deleted() {
 }
 
 #[test]
-fn a_refused_transaction_whose_earlier_sending_commits_is_not_taken_for_the_next() {
+fn a_late_commit_of_a_rejected_transaction_is_not_mistaken_for_the_next() {
     let (mut rig, positions) = full_store();
     rig.log.add(rig.now, 12, data(12), &mut rig.fx).unwrap();
     let Some(ManagedEffect::NeedLedgerId { id }) = rig.fx.take().into_iter().next() else { panic!("no id is drawn") };
@@ -63,7 +63,7 @@ fn a_refused_transaction_whose_earlier_sending_commits_is_not_taken_for_the_next
 
 #[test]
 fn a_closed_ledger_is_stored_without_field_names_and_reads_back_the_same() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let ledger = rig.add(0..4)[0].ledger;
     let stored = rig.storage.meta().get(&ledger.key()).unwrap().value.clone();
     let metadata: LedgerMetadata = serde_json::from_slice(&stored).unwrap();
@@ -74,11 +74,11 @@ fn a_closed_ledger_is_stored_without_field_names_and_reads_back_the_same() {
 
 /// Ledgers after one entry every hour for so many days, none of them consumed.
 fn ledgers_after(days: u64, options: ManagedOptions) -> usize {
-    let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 50_000, ..options });
+    let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 50_000, ..options });
     rig.cursor("s", Position::EARLIEST);
     for hour in 0..days * 24 {
         rig.add(hour..hour + 1);
-        rig.pass(HOUR);
+        rig.advance_time(HOUR);
     }
     assert!(rig.log.ledgers().iter().rev().skip(1).all(|ledger| ledger.closed_ms.is_some()));
     rig.log.ledgers().len()
@@ -99,11 +99,11 @@ fn the_age_of_a_ledger_follows_what_the_log_keeps_unless_it_is_fixed() {
 
 #[test]
 fn no_limit_ends_a_ledger_before_its_minimum_age() {
-    let mut rig = Rig::new(ManagedOptions { ledger_age_min: 5 * HOUR, retention: Retention::FOREVER, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { ledger_age_min: 5 * HOUR, retention: Retention::FOREVER, ..options() });
     rig.add(0..10);
-    rig.pass(4 * HOUR);
+    rig.advance_time(4 * HOUR);
     rig.add(10..11);
-    rig.pass(HOUR);
+    rig.advance_time(HOUR);
     rig.add(11..12);
     assert_eq!(Vec::from_iter(rig.log.ledgers().iter().map(|ledger| ledger.entries)), [11, 1]);
 }

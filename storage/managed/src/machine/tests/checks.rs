@@ -7,7 +7,7 @@ use base::{EntryData, Position};
 use std::collections::BTreeSet;
 
 impl World {
-    pub(super) fn see(&mut self, position: Position, number: u64) -> Check {
+    pub(super) fn observe(&mut self, position: Position, number: u64) -> Check {
         if let Some(before) = self.content.insert(position, number).filter(|before| *before != number) {
             return Err(format!("{position} held {before} and now {number}"));
         }
@@ -15,11 +15,11 @@ impl World {
         twice.map_or(Ok(()), |(other, _)| Err(format!("{number} is at {other} and at {position}")))
     }
 
-    pub(super) fn see_all(&mut self, entries: &[Entry]) -> Check {
+    pub(super) fn observe_all(&mut self, entries: &[Entry]) -> Check {
         if let Some(pair) = entries.windows(2).find(|pair| pair[0].position >= pair[1].position) {
             return Err(format!("{} read before {}", pair[0].position, pair[1].position));
         }
-        entries.iter().try_for_each(|entry| self.see(entry.position, number_of(&entry.data)))
+        entries.iter().try_for_each(|entry| self.observe(entry.position, number_of(&entry.data)))
     }
 
     pub(super) fn check_gone(&mut self, id: u64) -> Check {

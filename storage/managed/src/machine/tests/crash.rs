@@ -16,7 +16,7 @@ impl World {
     // ---- what fate does ----
 
     /// The newest owner dies, is replaced while alive, closes, or a bookie goes or comes.
-    fn strike(&mut self) -> Check {
+    fn inject_fault(&mut self) -> Check {
         let Some(newest) = self.newest() else { return Ok(()) };
         match self.rng.below(8) {
             0..3 => {
@@ -48,10 +48,10 @@ impl World {
             self.collect(newest)?;
         }
         match self.rng.below(200) {
-            0..130 => self.travel(),
+            0..130 => self.deliver_one(),
             130..190 => self.act(),
             190..198 => self.tick(),
-            _ => self.strike(),
+            _ => self.inject_fault(),
         }
     }
 
@@ -60,7 +60,7 @@ impl World {
         (self.healing, self.down) = (true, None);
         for _ in 0..400 {
             while !self.net.is_empty() {
-                self.travel()?;
+                self.deliver_one()?;
             }
             let newest = self.newest().unwrap();
             let owner = &self.owners[&newest];
@@ -69,7 +69,7 @@ impl World {
                 let newest = self.next_owner - 1;
                 self.collect(newest)?;
             } else if owner.log.is_open() && self.is_quiet(newest) {
-                return self.check_rest(newest);
+                return self.check_final_state(newest);
             } else {
                 self.tick()?;
             }
@@ -84,7 +84,7 @@ impl World {
     }
 
     /// Reads everything back, from the bookies.
-    fn check_rest(&mut self, id: u64) -> Check {
+    fn check_final_state(&mut self, id: u64) -> Check {
         self.check_cursors()?;
         let mut next = Position::EARLIEST;
         let mut seen = BTreeSet::new();
@@ -97,7 +97,7 @@ impl World {
                 Read::Pending(read) => self.finish_read(id, read)?,
                 Read::Busy => return Err("busy at rest".to_owned()),
             };
-            self.see_all(&entries)?;
+            self.observe_all(&entries)?;
             seen.extend(entries.iter().map(|entry| entry.position));
             next = entries[entries.len() - 1].position.next();
         }
@@ -123,7 +123,7 @@ impl World {
                     }
                     ManagedEffect::Event(_) => (),
                     other => {
-                        if let Executed::Answer(answer) = self.storage.execute(other) {
+                        if let Executed::Response(answer) = self.storage.execute(other) {
                             answer.deliver(self.now, &mut owner.log, &mut owner.fx);
                         }
                     }
@@ -152,12 +152,12 @@ fn number_from(variable: &str, otherwise: u64) -> u64 {
 }
 
 #[test]
-fn nothing_answered_is_ever_lost_whatever_crashes_and_whoever_takes_over() {
+fn acknowledged_state_survives_any_crash_and_takeover() {
     let (first, count) = (number_from("MANAGED_SEED", 0), number_from("MANAGED_SEEDS", 150));
     let mut events: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in first..first + count {
         match run(seed, None) {
-            Err(complaint) => panic!("MANAGED_SEED={seed} MANAGED_SEEDS=1: {complaint}"),
+            Err(violation) => panic!("MANAGED_SEED={seed} MANAGED_SEEDS=1: {violation}"),
             Ok(world) => world.events.iter().for_each(|(kind, n)| *events.entry(kind).or_default() += n),
         }
     }

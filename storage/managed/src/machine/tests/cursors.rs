@@ -1,8 +1,8 @@
 //! Cursor operations: one behaviour each.
 
-use super::rig::{KEY, Rig, options};
+use super::fixture::{KEY, TestLog, options};
 use crate::summary::SUMMARY_BYTES_MAX;
-use crate::testing::{Answer, Executed};
+use crate::testing::{Executed, StorageResponse};
 use crate::{
     AckSet, Checkpoint, CursorError, CursorId, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, OpenMode,
 };
@@ -13,7 +13,7 @@ use wire::bookie::{BookieRequest, BookieResponse, ReadOutcome};
 
 #[test]
 fn single_cumulative_and_partial_acks_survive_a_crash() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let positions = rig.add(0..10);
     let cursor = rig.cursor("s", Position::EARLIEST);
     rig.ack_up_to(cursor, positions[1]).unwrap();
@@ -35,7 +35,7 @@ fn single_cumulative_and_partial_acks_survive_a_crash() {
 
 #[test]
 fn acks_of_entries_that_do_not_exist_are_refused_with_the_object() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let positions = rig.add(0..2);
     let id = rig.cursor("s", Position::EARLIEST);
     let beyond = positions[1].next();
@@ -56,7 +56,7 @@ fn acks_of_entries_that_do_not_exist_are_refused_with_the_object() {
 
 #[test]
 fn the_cursor_ledger_is_replaced_when_it_has_grown_and_the_old_one_goes() {
-    let mut rig = Rig::new(ManagedOptions { cursor_log_bytes_max: 300, ledger_entries_max: 1000, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { cursor_log_bytes_max: 300, ledger_entries_max: 1000, ..options() });
     assert_eq!(rig.log.cursor_ledger(), None);
     let id = rig.cursor("s", Position::EARLIEST);
     let first = rig.log.cursor_ledger().unwrap();
@@ -78,7 +78,7 @@ fn the_cursor_ledger_is_replaced_when_it_has_grown_and_the_old_one_goes() {
 /// it has read. Each has its own `summary_every`.
 fn read_at_takeover(writer: u32, reader: u32, checkpoint_bytes: usize) -> usize {
     let with = |summary_every| ManagedOptions { summary_every, ledger_entries_max: 1000, ..options() };
-    let mut rig = Rig::new(with(writer));
+    let mut rig = TestLog::new(with(writer));
     let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..200));
     let checkpoint = Checkpoint { position: positions[0], bytes: vec![7; checkpoint_bytes].into() };
     rig.log.checkpoint(rig.now, checkpoint.clone(), 0, &mut rig.fx);
@@ -92,13 +92,13 @@ fn read_at_takeover(writer: u32, reader: u32, checkpoint_bytes: usize) -> usize 
     while !rig.fx.is_empty() {
         for effect in rig.fx.take() {
             let answer = match rig.storage.execute(effect) {
-                Executed::Answer(answer) => answer,
+                Executed::Response(answer) => answer,
                 Executed::Event(event) => {
                     assert_eq!(event, ManagedEvent::Opened { checkpoint: Some(checkpoint.clone()) });
                     continue;
                 }
             };
-            if let Answer::Bookie { response: BookieResponse::Read { ledger: of, outcome, .. }, .. } = &answer
+            if let StorageResponse::Bookie { response: BookieResponse::Read { ledger: of, outcome, .. }, .. } = &answer
                 && let ReadOutcome::Entries(entries) = outcome
                 && Some(*of) == ledger
             {
@@ -126,7 +126,7 @@ fn all_records_are_read_where_either_owner_knows_no_summaries_or_the_state_is_to
 
 #[test]
 fn volatile_cursors_are_answered_at_once_and_hold_nothing() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let positions = rig.add(0..3);
     let id = rig.log.create_volatile_cursor("reader", Position::EARLIEST, BTreeMap::new());
     rig.log.ack_each(rig.now, id, &[(positions[0], None)], 7, &mut rig.fx);
@@ -135,7 +135,7 @@ fn volatile_cursors_are_answered_at_once_and_hold_nothing() {
     assert_eq!(rig.log.cursor_ledger(), None);
     rig.add(3..20);
     assert_eq!(rig.log.total_entries(), 20, "a first subscription may still come");
-    rig.pass(Duration::from_secs(601));
+    rig.advance_time(Duration::from_secs(601));
     assert_eq!(rig.log.total_entries(), 0);
     assert_eq!(rig.log.cursor(id).unwrap().backlog_entries(&rig.log), 0);
     rig.reopen();
@@ -144,7 +144,7 @@ fn volatile_cursors_are_answered_at_once_and_hold_nothing() {
 
 #[test]
 fn a_reset_moves_in_both_directions_and_forgets_acks() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let positions = rig.add(0..4);
     let keep = rig.cursor("keep", Position::EARLIEST);
     let id = rig.cursor("s", Position::LATEST);
@@ -171,7 +171,7 @@ fn a_reset_moves_in_both_directions_and_forgets_acks() {
 
 #[test]
 fn names_are_unique_and_properties_are_kept() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let id = rig.cursor("s", Position::EARLIEST);
     rig.log.create_cursor(rig.now, "s", Position::EARLIEST, BTreeMap::new(), 50, &mut rig.fx);
     assert_eq!(rig.result(50), Err(CursorError::NameTaken { name: "s".into() }));
@@ -190,7 +190,7 @@ fn names_are_unique_and_properties_are_kept() {
 
 #[test]
 fn operations_that_come_while_a_record_is_written_share_the_next_one() {
-    let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 1000, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..options() });
     let positions = rig.add(0..100);
     let id = rig.cursor("s", Position::EARLIEST);
     for (n, position) in positions.iter().enumerate() {
@@ -202,7 +202,7 @@ fn operations_that_come_while_a_record_is_written_share_the_next_one() {
         for effect in rig.fx.take() {
             adds += usize::from(matches!(effect, ManagedEffect::Bookie { request: BookieRequest::Add { .. }, .. }));
             match rig.storage.execute(effect) {
-                Executed::Answer(answer) => answer.deliver(rig.now, &mut rig.log, &mut rig.fx),
+                Executed::Response(answer) => answer.deliver(rig.now, &mut rig.log, &mut rig.fx),
                 Executed::Event(event) => rig.events.push(event),
             }
         }
@@ -221,7 +221,7 @@ fn done_ctx(event: &ManagedEvent) -> Option<u64> {
 
 #[test]
 fn an_ack_that_changes_nothing_is_answered_no_earlier_than_the_one_it_repeats() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let positions = rig.add(0..2);
     let id = rig.cursor("s", Position::EARLIEST);
     for ctx in 50..53 {
@@ -235,8 +235,8 @@ fn an_ack_that_changes_nothing_is_answered_no_earlier_than_the_one_it_repeats() 
 }
 
 #[test]
-fn a_cursor_goes_while_the_log_is_busy_and_leaves_its_name_free() {
-    let mut rig = Rig::new(ManagedOptions { pending_requests_max: 1, ..options() });
+fn a_cursor_can_be_deleted_while_the_log_is_busy() {
+    let mut rig = TestLog::new(ManagedOptions { pending_requests_max: 1, ..options() });
     let positions = rig.add(0..3);
     let id = rig.cursor("s", Position::EARLIEST);
     for (ctx, position) in [(101, positions[0]), (102, positions[1])] {

@@ -1,6 +1,6 @@
 //! Cursors with many holes: what is stored, in which form, and how it is listed in pages.
 
-use super::rig::{Rig, options};
+use super::fixture::{TestLog, options};
 use crate::cursor_record::{CursorOp, RecordWriter, decode, pack};
 use crate::testing::Executed;
 use crate::{AckSet, Cursor, CursorId, ManagedEffect, ManagedOptions};
@@ -16,7 +16,7 @@ fn with_holes(positions: &[Position]) -> Acks {
 }
 
 /// Acknowledges, and returns the bytes written to each cursor ledger meanwhile.
-fn ack_and_measure(rig: &mut Rig, id: CursorId, acks: &[(Position, Option<AckSet>)]) -> BTreeMap<LedgerId, usize> {
+fn ack_and_measure(rig: &mut TestLog, id: CursorId, acks: &[(Position, Option<AckSet>)]) -> BTreeMap<LedgerId, usize> {
     let mut records = BTreeMap::new();
     rig.log.ack_each(rig.now, id, acks, 0, &mut rig.fx);
     while !rig.fx.is_empty() {
@@ -24,7 +24,7 @@ fn ack_and_measure(rig: &mut Rig, id: CursorId, acks: &[(Position, Option<AckSet
             if let ManagedEffect::Bookie { request: BookieRequest::Add { ledger, entry, data, .. }, .. } = &effect {
                 records.insert((*ledger, *entry), data.len());
             }
-            if let Executed::Answer(answer) = rig.storage.execute(effect) {
+            if let Executed::Response(answer) = rig.storage.execute(effect) {
                 answer.deliver(rig.now, &mut rig.log, &mut rig.fx);
             }
         }
@@ -40,7 +40,7 @@ fn listed(cursor: &Cursor) -> Vec<CursorOp> {
 
 #[test]
 fn a_large_cursor_is_stored_packed_and_returns_to_the_plain_form_when_it_shrinks() {
-    let mut rig = Rig::new(ManagedOptions { cursor_plain_max: 1000, ledger_entries_max: 1500, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { cursor_plain_max: 1000, ledger_entries_max: 1500, ..options() });
     let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..4000));
     let acks = with_holes(&positions);
     rig.ack(id, &acks[1..]).unwrap();
@@ -65,7 +65,7 @@ fn a_large_cursor_is_stored_packed_and_returns_to_the_plain_form_when_it_shrinks
 
 #[test]
 fn the_packed_bytes_do_not_change() {
-    let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 100, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 100, ..options() });
     let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..9));
     rig.ack(id, &with_holes(&positions)).unwrap();
     rig.ack(id, &[(positions[6], None)]).unwrap();
@@ -81,7 +81,7 @@ fn the_packed_bytes_do_not_change() {
 
 #[test]
 fn pages_list_every_acknowledgement_once() {
-    let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 30, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 30, ..options() });
     let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..100));
     rig.ack(id, &with_holes(&positions)).unwrap();
     let cursor = rig.log.cursor(id).unwrap();

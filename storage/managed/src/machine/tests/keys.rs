@@ -1,6 +1,6 @@
 //! Encrypted logs: what bookies get, what readers get, and what happens without the key.
 
-use super::rig::{KEY, Rig, options};
+use super::fixture::{KEY, TestLog, options};
 use crate::{ManagedEffect, ManagedEvent, ManagedOptions, ManagedRecord, Read, ReadError};
 use base::{EntryData, Position};
 use bytes::Bytes;
@@ -16,20 +16,20 @@ fn keys(seed: u8, versions: u32) -> Arc<LogKeys> {
     Arc::new((0..versions).fold(KeyRecord::default(), rotate).unwrapped("t", &masters, 1).unwrap())
 }
 
-fn rig() -> Rig {
-    Rig::new(ManagedOptions { ledger_entries_max: 100, ..options() })
+fn rig() -> TestLog {
+    TestLog::new(ManagedOptions { ledger_entries_max: 100, ..options() })
 }
 
-fn set(rig: &mut Rig, keys: Arc<LogKeys>) {
+fn set(rig: &mut TestLog, keys: Arc<LogKeys>) {
     rig.log.set_keys(rig.now, Some(keys), &mut rig.fx);
 }
 
-fn stored(rig: &mut Rig) -> Bytes {
+fn stored(rig: &mut TestLog) -> Bytes {
     let found = rig.storage.meta().iter_prefix(KEY).next().map(|(_, found)| found.value.clone());
     found.unwrap()
 }
 
-fn versions(rig: &mut Rig) -> Vec<(Option<u32>, u64)> {
+fn versions(rig: &mut TestLog) -> Vec<(Option<u32>, u64)> {
     let record = ManagedRecord::decode(&stored(rig)).unwrap();
     record.ledgers.iter().map(|ledger| (ledger.key.map(|mark| mark.version.0), ledger.entries)).collect()
 }
@@ -37,7 +37,7 @@ fn versions(rig: &mut Rig) -> Vec<(Option<u32>, u64)> {
 #[test]
 fn a_long_list_keeps_the_keys_of_its_ledgers_in_rows_and_in_pages() {
     for inline_growth_max in [100, 2] {
-        let mut rig = Rig::new(ManagedOptions { inline_growth_max, page_ledgers: 3, ..options() });
+        let mut rig = TestLog::new(ManagedOptions { inline_growth_max, page_ledgers: 3, ..options() });
         set(&mut rig, keys(1, 1));
         rig.add(0..50);
         rig.reopen();
@@ -100,7 +100,7 @@ fn without_its_key_or_with_another_a_read_fails_and_the_log_can_be_deleted() {
     let mut rig = rig();
     set(&mut rig, keys(1, 1));
     rig.add(0..3);
-    for (keys, words) in [(None, "key version 1, which is not there"), (Some(keys(2, 1)), "does not decrypt")] {
+    for (keys, expected) in [(None, "key version 1, which is not there"), (Some(keys(2, 1)), "does not decrypt")] {
         rig.reopen();
         rig.log.set_keys(rig.now, keys, &mut rig.fx);
         assert!(matches!(rig.log.read(rig.now, Position::EARLIEST, 9, 1 << 20, &mut rig.fx), Read::Pending(_)));
@@ -108,7 +108,7 @@ fn without_its_key_or_with_another_a_read_fails_and_the_log_can_be_deleted() {
         let [ManagedEvent::ReadDone { result: Err(ReadError::Unavailable { reason, .. }), .. }] = &events[..] else {
             panic!("{events:?}")
         };
-        assert!(reason.contains(words), "{reason}");
+        assert!(reason.contains(expected), "{reason}");
     }
     rig.log.delete(rig.now, &mut rig.fx);
     assert_eq!(rig.take(), [ManagedEvent::Deleted { result: Ok(()) }]);
@@ -116,7 +116,7 @@ fn without_its_key_or_with_another_a_read_fails_and_the_log_can_be_deleted() {
 }
 
 #[test]
-fn an_older_program_reads_the_record_of_a_plain_log_and_refuses_that_of_an_encrypted_one() {
+fn an_older_version_reads_a_plain_record_and_rejects_an_encrypted_one() {
     let mut rig = rig();
     rig.add(0..1);
     let plain = stored(&mut rig);

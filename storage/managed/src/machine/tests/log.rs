@@ -1,8 +1,8 @@
 //! Appending, reading, trimming, opening, closing: one behaviour each.
 
-use super::rig::{KEY, Rig, data, options};
+use super::fixture::{KEY, TestLog, data, options};
 use crate::{
-    AddRefused, Checkpoint, CheckpointRule, CursorError, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions,
+    AddRejected, Checkpoint, CheckpointRule, CursorError, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions,
     ManagedRecord, OpenError, OpenMode, Read, Retention,
 };
 use base::{Effects, ErrorClass, LedgerId, NodeId, OwnerId, Position, RegionId};
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 #[test]
 fn entries_are_persisted_in_order_across_rollovers_and_read_back_from_memory_and_from_bookies() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let positions = rig.add(0..10);
     assert_eq!(positions.len(), 10);
     assert!(positions.is_sorted());
@@ -30,8 +30,8 @@ fn entries_are_persisted_in_order_across_rollovers_and_read_back_from_memory_and
 }
 
 #[test]
-fn a_crashed_log_opens_with_all_that_was_persisted_and_goes_on() {
-    let mut rig = Rig::new(options());
+fn a_crashed_log_reopens_with_all_persisted_entries() {
+    let mut rig = TestLog::new(options());
     rig.add(0..6);
     assert_eq!(rig.reopen(), None);
     assert_eq!(rig.log.total_entries(), 6);
@@ -42,7 +42,7 @@ fn a_crashed_log_opens_with_all_that_was_persisted_and_goes_on() {
 
 #[test]
 fn a_closed_log_opens_without_recovery_and_a_missing_one_is_not_found() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let positions = rig.add(0..2);
     let cursor = rig.cursor("s", Position::EARLIEST);
     rig.ack_up_to(cursor, positions[0]).unwrap();
@@ -50,7 +50,7 @@ fn a_closed_log_opens_without_recovery_and_a_missing_one_is_not_found() {
     assert_eq!(rig.take(), [ManagedEvent::Closed]);
     assert_eq!(rig.log.next_deadline(), None);
     let refused = rig.log.add(rig.now, 9, data(9), &mut rig.fx);
-    assert_eq!(refused, Err(AddRefused::NotOpen { state: "closed" }));
+    assert_eq!(refused, Err(AddRejected::NotOpen { state: "closed" }));
     rig.reopen();
     let cursor = rig.by_name("s");
     assert_eq!(rig.log.cursor(cursor).unwrap().mark_delete(), positions[0]);
@@ -65,10 +65,10 @@ fn a_closed_log_opens_without_recovery_and_a_missing_one_is_not_found() {
 
 #[test]
 fn a_new_owner_fences_the_old_one_whose_adds_end_unknown() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     rig.add(0..2);
     let cursor = rig.cursor("s", Position::EARLIEST);
-    let mut old = std::mem::replace(&mut rig.log, Rig::new(options()).log);
+    let mut old = std::mem::replace(&mut rig.log, TestLog::new(options()).log);
     rig.log = ManagedLedger::open(
         OwnerId(50),
         KEY.into(),
@@ -96,7 +96,7 @@ fn a_new_owner_fences_the_old_one_whose_adds_end_unknown() {
 }
 
 /// Options whose guard is the version of a record elsewhere in the metadata.
-fn guarded(rig: &mut Rig) -> (crate::ManagedOptions, meta_api::MetaRequest) {
+fn guarded(rig: &mut TestLog) -> (crate::ManagedOptions, meta_api::MetaRequest) {
     let key = "/owners/x".to_owned();
     let put = || meta_api::Write::Put { key: key.clone(), value: "owner".into() };
     let change = meta_api::MetaRequest::Txn { compare: Vec::new(), writes: vec![put()] };
@@ -108,9 +108,9 @@ fn guarded(rig: &mut Rig) -> (crate::ManagedOptions, meta_api::MetaRequest) {
 
 #[test]
 fn i4_an_owner_whose_guard_fails_changes_nothing_and_is_fenced() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let (guarded, change) = guarded(&mut rig);
-    let open = |rig: &mut Rig| {
+    let open = |rig: &mut TestLog| {
         let (mut fx, nodes) = (Effects::new(), rig.storage.nodes());
         let mode = OpenMode::CreateIfAbsent;
         let mut log =
@@ -132,8 +132,8 @@ fn i4_an_owner_whose_guard_fails_changes_nothing_and_is_fenced() {
 }
 
 #[test]
-fn consumed_ledgers_are_trimmed_and_their_copies_deleted() {
-    let mut rig = Rig::new(options());
+fn consumed_ledgers_are_trimmed_and_their_replicas_deleted() {
+    let mut rig = TestLog::new(options());
     let a = rig.cursor("a", Position::EARLIEST);
     let b = rig.cursor("b", Position::EARLIEST);
     let positions = rig.add(0..10);
@@ -148,7 +148,7 @@ fn consumed_ledgers_are_trimmed_and_their_copies_deleted() {
     rig.result(ctx).unwrap();
     assert_eq!(rig.log.first_position(), positions[8]);
     // What is left is the open ledger; all of it is consumed, so it goes when it is old enough.
-    rig.pass(Duration::from_secs(601));
+    rig.advance_time(Duration::from_secs(601));
     assert_eq!(rig.log.total_entries(), 0);
     assert_eq!(rig.log.last_confirmed(), positions[9]);
     rig.reopen();
@@ -161,14 +161,14 @@ fn consumed_ledgers_are_trimmed_and_their_copies_deleted() {
 fn retention_keeps_consumed_ledgers_by_size_and_time() {
     let hour = Duration::from_secs(3600);
     let retention = Retention { bytes: None, time: Some(hour) };
-    let mut rig = Rig::new(ManagedOptions { retention, unsubscribed: Retention::NONE, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { retention, unsubscribed: Retention::NONE, ..options() });
     rig.add(0..9);
     assert_eq!(rig.log.total_entries(), 9);
-    rig.pass(hour);
+    rig.advance_time(hour);
     assert_eq!(rig.log.total_entries(), 1);
     rig.log.set_retention(rig.now, Retention::FOREVER, &mut rig.fx);
     rig.add(10..20);
-    rig.pass(hour * 1000);
+    rig.advance_time(hour * 1000);
     assert_eq!(rig.log.total_entries(), 11);
     let bytes = Some(rig.log.total_bytes() - 1);
     rig.log.set_retention(rig.now, Retention { bytes, time: None }, &mut rig.fx);
@@ -182,7 +182,7 @@ fn retention_keeps_consumed_ledgers_by_size_and_time() {
 #[test]
 fn a_required_checkpoint_holds_trimming_back_and_survives() {
     let (checkpoint, unsubscribed) = (CheckpointRule::Required, Retention::NONE);
-    let mut rig = Rig::new(ManagedOptions { checkpoint, unsubscribed, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { checkpoint, unsubscribed, ..options() });
     let positions = rig.add(0..9);
     assert_eq!(rig.log.total_entries(), 9, "no checkpoint yet");
     let checkpoint = Checkpoint { position: positions[4], bytes: Bytes::from_static(b"dedup") };
@@ -196,8 +196,8 @@ fn a_required_checkpoint_holds_trimming_back_and_survives() {
 }
 
 #[test]
-fn deleting_removes_the_metadata_and_every_copy() {
-    let mut rig = Rig::new(options());
+fn deleting_removes_the_metadata_and_every_replica() {
+    let mut rig = TestLog::new(options());
     rig.add(0..10);
     rig.cursor("s", Position::EARLIEST);
     rig.log.add(rig.now, 99, data(99), &mut rig.fx).unwrap();
@@ -212,11 +212,11 @@ fn deleting_removes_the_metadata_and_every_copy() {
 
 #[test]
 fn adds_are_bounded_while_no_ledger_is_open() {
-    let mut rig = Rig::new(ManagedOptions { pending_adds_max: 3, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { pending_adds_max: 3, ..options() });
     for n in 0..3 {
         rig.log.add(rig.now, n, data(n), &mut rig.fx).unwrap();
     }
-    assert!(matches!(rig.log.add(rig.now, 3, data(3), &mut rig.fx), Err(AddRefused::Busy { pending: 3, .. })));
+    assert!(matches!(rig.log.add(rig.now, 3, data(3), &mut rig.fx), Err(AddRejected::Busy { pending: 3, .. })));
     rig.drive();
     rig.log.add(rig.now, 3, data(3), &mut rig.fx).unwrap();
     assert_eq!(rig.log.pending_adds(), 1);
@@ -224,7 +224,7 @@ fn adds_are_bounded_while_no_ledger_is_open() {
 
 #[test]
 fn positions_can_be_counted_and_searched_across_ledgers() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     assert_eq!(rig.log.last_confirmed(), Position::EARLIEST);
     assert_eq!(rig.log.previous_position(Position::LATEST), Position::EARLIEST);
     let positions = rig.add(0..10);
@@ -247,7 +247,7 @@ fn positions_can_be_counted_and_searched_across_ledgers() {
 
 #[test]
 fn unavailable_metadata_delays_but_does_not_lose() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     rig.log.add(rig.now, 1, data(1), &mut rig.fx).unwrap();
     let mut refused = 0;
     for _ in 0..6 {
@@ -271,14 +271,14 @@ fn unavailable_metadata_delays_but_does_not_lose() {
             break;
         }
         for effect in rig.fx.take() {
-            if let crate::testing::Executed::Answer(answer) = rig.storage.execute(effect) {
+            if let crate::testing::Executed::Response(answer) = rig.storage.execute(effect) {
                 answer.deliver(rig.now, &mut rig.log, &mut rig.fx);
             }
         }
         rig.now.mono = rig.now.mono + Duration::from_millis(300);
         rig.log.on_deadline(rig.now, &mut rig.fx);
     }
-    rig.pass(Duration::from_millis(300));
+    rig.advance_time(Duration::from_millis(300));
     rig.drive();
     assert_eq!(rig.numbers(Position::EARLIEST), [1]);
     assert!(refused >= 2);
@@ -286,13 +286,13 @@ fn unavailable_metadata_delays_but_does_not_lose() {
 
 #[test]
 fn an_idle_log_is_small() {
-    let rig = Rig::new(ManagedOptions::new(RegionId(1), ReplicationConfig::SINGLE));
+    let rig = TestLog::new(ManagedOptions::new(RegionId(1), ReplicationConfig::SINGLE));
     assert!(std::mem::size_of_val(&rig.log) <= 1400, "{}", std::mem::size_of_val(&rig.log));
 }
 
 #[test]
 fn a_ledger_id_that_is_not_above_the_log_is_asked_for_again() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     rig.add(0..4);
     rig.log.add(rig.now, 4, data(4), &mut rig.fx).unwrap();
     for low in [1, 2] {
@@ -307,7 +307,7 @@ fn a_ledger_id_that_is_not_above_the_log_is_asked_for_again() {
 
 #[test]
 fn adds_wait_until_there_are_bookies_for_a_ledger() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let nodes = rig.storage.nodes();
     // Two would do for 3/3/2, with one seat vacant.
     rig.log.set_bookies(rig.now, nodes[..1].to_vec(), &mut rig.fx);
@@ -319,8 +319,8 @@ fn adds_wait_until_there_are_bookies_for_a_ledger() {
 }
 
 #[test]
-fn copies_stand_in_different_zones_while_there_are_such_and_in_one_otherwise() {
-    let mut rig = Rig::new(options());
+fn replicas_are_spread_over_zones_when_possible() {
+    let mut rig = TestLog::new(options());
     let nodes = rig.storage.nodes();
     let zone = |node: &NodeId| (*node, if node.0 == 3 { "b" } else { "a" }.to_owned());
     rig.log.set_replication(ReplicationConfig::new(2, 2, 2).unwrap());
@@ -348,7 +348,7 @@ fn copies_stand_in_different_zones_while_there_are_such_and_in_one_otherwise() {
 
 #[test]
 fn a_damaged_record_is_fatal_and_named() {
-    let mut rig = Rig::new(options());
+    let mut rig = TestLog::new(options());
     let put = Write::Put { key: KEY.into(), value: Bytes::from_static(b"{}") };
     rig.storage.meta().apply(&MetaRequest::Txn { compare: Vec::new(), writes: vec![put] });
     let (nodes, mut fx) = (rig.storage.nodes(), Effects::new());
@@ -364,10 +364,10 @@ fn a_damaged_record_is_fatal_and_named() {
 #[test]
 fn a_catching_up_reader_gets_its_next_block_before_it_asks() {
     let blocks = ManagedOptions { read_block_bytes: 1600, cache_bytes_max: 20_000, ..options() };
-    let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 1000, ..blocks });
+    let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..blocks });
     let positions = rig.add(0..100);
     rig.log.evict_to(0);
-    let read = |rig: &mut Rig, n: usize| rig.log.read(rig.now, positions[n], 4, 1 << 20, &mut rig.fx);
+    let read = |rig: &mut TestLog, n: usize| rig.log.read(rig.now, positions[n], 4, 1 << 20, &mut rig.fx);
     assert!(matches!(read(&mut rig, 0), Read::Pending(_)));
     rig.drive();
     assert!(matches!(read(&mut rig, 4), Read::Ready(entries) if entries.len() == 4));
@@ -387,7 +387,7 @@ fn a_catching_up_reader_gets_its_next_block_before_it_asks() {
 #[test]
 fn a_block_that_memory_does_not_keep_is_only_as_long_as_asked_for() {
     let small = ManagedOptions { read_block_bytes: 1 << 20, cache_bytes_max: 4000, ..options() };
-    let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 1000, ..small });
+    let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..small });
     let positions = rig.add(0..100);
     rig.log.evict_to(0);
     rig.log.take_read_counts();
@@ -401,7 +401,7 @@ fn a_block_that_memory_does_not_keep_is_only_as_long_as_asked_for() {
 
 #[test]
 fn readers_of_the_same_block_share_one_fetch() {
-    let mut rig = Rig::new(ManagedOptions { ledger_entries_max: 1000, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..options() });
     let positions = rig.add(0..50);
     rig.log.evict_to(0);
     for position in &positions[..10] {
@@ -415,7 +415,7 @@ fn readers_of_the_same_block_share_one_fetch() {
 
 #[test]
 fn closing_while_the_clock_is_due_does_not_spin() {
-    let mut rig = Rig::new(ManagedOptions { consumed_age_min: Duration::from_secs(1), ..options() });
+    let mut rig = TestLog::new(ManagedOptions { consumed_age_min: Duration::from_secs(1), ..options() });
     rig.add(0..1);
     rig.log.add(rig.now, 1, data(1), &mut rig.fx).unwrap();
     rig.log.close(rig.now, &mut rig.fx);
@@ -425,20 +425,20 @@ fn closing_while_the_clock_is_due_does_not_spin() {
 }
 
 #[test]
-fn a_log_that_was_created_with_its_topic_opens_without_a_question_and_its_next_owner_takes_it_over() {
-    let mut rig = Rig::new(options());
+fn a_log_created_with_its_topic_opens_without_requests_and_can_be_taken_over() {
+    let mut rig = TestLog::new(options());
     let (nodes, key) = (rig.storage.nodes(), "/ml/born".to_owned());
     let open = |owner, mode, now, fx: &mut Effects<ManagedEffect>| {
         ManagedLedger::open(OwnerId(owner), key.clone(), mode, options(), nodes.clone(), now, fx)
     };
     let mut log = open(7, OpenMode::CreateIfAbsent, rig.now, &mut Effects::new());
-    let birth = log.birth();
-    let request = MetaRequest::Txn { compare: birth.compare, writes: vec![birth.write] };
+    let txn = log.create_txn();
+    let request = MetaRequest::Txn { compare: txn.compare, writes: vec![txn.write] };
     let (MetaResponse::Committed { revision }, _) = rig.storage.meta().apply(&request) else { panic!("{request:?}") };
     let (refused, _) = rig.storage.meta().apply(&request);
     assert!(matches!(refused, MetaResponse::Conflict { index: 0, .. }), "it is there: {refused:?}");
     let mut fx = Effects::new();
-    log.begin_as_born(rig.now, revision, &mut fx);
+    log.open_created(rig.now, revision, &mut fx);
     assert_eq!(fx.take(), [ManagedEffect::Event(ManagedEvent::Opened { checkpoint: None })]);
     log.add(rig.now, 1, data(1), &mut fx).unwrap();
     let events = rig.storage.drive(rig.now, &mut log, &mut fx);

@@ -1,11 +1,11 @@
 //! What a log keeps in memory for its readers.
 
-use super::rig::{Rig, options};
+use super::fixture::{TestLog, options};
 use crate::{ManagedEffect, ManagedOptions, Read};
 use base::Position;
 
-fn rig(cache_bytes_max: u64) -> Rig {
-    Rig::new(ManagedOptions { read_block_bytes: 1600, cache_bytes_max, ledger_entries_max: 1000, ..options() })
+fn rig(cache_bytes_max: u64) -> TestLog {
+    TestLog::new(ManagedOptions { read_block_bytes: 1600, cache_bytes_max, ledger_entries_max: 1000, ..options() })
 }
 
 #[test]
@@ -40,15 +40,15 @@ fn more_is_read_ahead_for_a_reader_that_takes_more_within_the_budget() {
 }
 
 #[test]
-fn several_fetches_are_under_way_ahead_of_a_reader_and_nothing_is_fetched_twice() {
+fn prefetches_run_concurrently_and_fetch_nothing_twice() {
     let mut rig = rig(1 << 20);
     let positions = rig.add(0..300);
     rig.log.evict_to(0);
-    let (mut next, mut under_way_max) = (0, 0);
+    let (mut next, mut in_flight_max) = (0, 0);
     while next < positions.len() {
         let read = rig.log.read(rig.now, positions[next], 10, 1 << 20, &mut rig.fx);
-        let asks = rig.fx.iter().filter(|effect| matches!(effect, ManagedEffect::Bookie { .. }));
-        under_way_max = under_way_max.max(asks.count());
+        let requests = rig.fx.iter().filter(|effect| matches!(effect, ManagedEffect::Bookie { .. }));
+        in_flight_max = in_flight_max.max(requests.count());
         if let Read::Ready(entries) = read {
             assert_eq!(entries[0].position, positions[next]);
             // Several reads in a row, as a reader makes them that is faster than the disk.
@@ -59,13 +59,13 @@ fn several_fetches_are_under_way_ahead_of_a_reader_and_nothing_is_fetched_twice(
         }
         rig.drive();
     }
-    assert!(under_way_max >= 2, "{under_way_max}");
+    assert!(in_flight_max >= 2, "{in_flight_max}");
     assert_eq!(rig.log.take_read_counts().miss_entries, 300);
 }
 
 #[test]
 fn a_log_that_keeps_losing_its_blocks_fetches_little_more_than_is_read() {
-    let mut rig = Rig::new(ManagedOptions { read_block_bytes: 32_000, ledger_entries_max: 5000, ..options() });
+    let mut rig = TestLog::new(ManagedOptions { read_block_bytes: 32_000, ledger_entries_max: 5000, ..options() });
     let positions = rig.add(0..3200);
     for from in positions.iter().step_by(32) {
         rig.log.evict_to(0);

@@ -122,7 +122,7 @@ impl History {
     }
 
     /// Records an answer; a complaint when it must not have come.
-    pub(super) fn answered(&mut self, ctx: u64) -> Result<(), String> {
+    pub(super) fn record_completion(&mut self, ctx: u64) -> Result<(), String> {
         let index = self.by_ctx[&ctx];
         self.done = self.done.max(index);
         match self.frozen {

@@ -1,6 +1,6 @@
 //! Long ledger lists: pages, and the stored forms that older versions must or must not read.
 
-use super::rig::{KEY, Rig, data, options};
+use super::fixture::{KEY, TestLog, data, options};
 use crate::record::{LedgerRecord, ManagedRecord};
 use crate::testing::Executed;
 use crate::{ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, OpenError, OpenMode, PAGES_PREFIX, Retention};
@@ -12,15 +12,15 @@ fn one_entry_per_ledger() -> ManagedOptions {
     ManagedOptions { ledger_entries_max: 1, retention: Retention::FOREVER, ..options() }
 }
 
-fn small_pages() -> Rig {
-    Rig::new(ManagedOptions { inline_growth_max: 10, page_ledgers: 4, ..one_entry_per_ledger() })
+fn small_pages() -> TestLog {
+    TestLog::new(ManagedOptions { inline_growth_max: 10, page_ledgers: 4, ..one_entry_per_ledger() })
 }
 
-fn pages(rig: &mut Rig) -> usize {
+fn pages(rig: &mut TestLog) -> usize {
     rig.storage.meta().iter_prefix(PAGES_PREFIX).count()
 }
 
-fn write(rig: &mut Rig, writes: Vec<Write>) {
+fn write(rig: &mut TestLog, writes: Vec<Write>) {
     let (response, _) = rig.storage.meta().apply(&MetaRequest::Txn { compare: Vec::new(), writes });
     assert!(matches!(response, MetaResponse::Committed { .. }), "{response:?}");
 }
@@ -42,7 +42,7 @@ struct OldLedger {
     bookies: Vec<NodeId>,
 }
 
-fn read_as_old_version(rig: &mut Rig) -> serde_json::Result<OldRecord> {
+fn read_as_old_version(rig: &mut TestLog) -> serde_json::Result<OldRecord> {
     serde_json::from_slice(&rig.storage.meta().get(KEY).unwrap().value)
 }
 
@@ -61,7 +61,7 @@ fn closed_ledgers(count: u64) -> Vec<LedgerRecord> {
 }
 
 /// Bytes of the metadata requests that adding one entry causes.
-fn written_by_add(rig: &mut Rig, number: u64) -> usize {
+fn written_by_add(rig: &mut TestLog, number: u64) -> usize {
     rig.log.add(rig.now, number, data(number), &mut rig.fx).unwrap();
     let mut bytes = 0;
     while !rig.fx.is_empty() {
@@ -69,7 +69,7 @@ fn written_by_add(rig: &mut Rig, number: u64) -> usize {
             if let ManagedEffect::Meta { request, .. } = &effect {
                 bytes += request.encoded_len();
             }
-            if let Executed::Answer(answer) = rig.storage.execute(effect) {
+            if let Executed::Response(answer) = rig.storage.execute(effect) {
                 answer.deliver(rig.now, &mut rig.log, &mut rig.fx);
             }
         }
@@ -136,8 +136,8 @@ fn a_log_that_lacks_a_page_does_not_open() {
 #[test]
 fn an_inherited_list_is_paged_only_near_the_limit_of_one_value() {
     for (count, is_paged) in [(5_000, false), (40_000, true)] {
-        let mut rig = Rig::new(one_entry_per_ledger());
-        let mut record = serde_json::to_value(ManagedRecord::born()).unwrap();
+        let mut rig = TestLog::new(one_entry_per_ledger());
+        let mut record = serde_json::to_value(ManagedRecord::created()).unwrap();
         record["ledgers"] = serde_json::to_value(closed_ledgers(count)).unwrap();
         write(&mut rig, vec![Write::Put { key: KEY.into(), value: record.to_string().into() }]);
         rig.reopen();
@@ -151,8 +151,8 @@ fn an_inherited_list_is_paged_only_near_the_limit_of_one_value() {
 #[test]
 fn a_million_ledgers_fit_and_a_rollover_writes_only_the_newest() {
     const LEDGERS: u64 = 1_000_000;
-    let mut rig = Rig::new(one_entry_per_ledger());
-    let (mut ledgers, mut record) = (closed_ledgers(LEDGERS), ManagedRecord::born());
+    let mut rig = TestLog::new(one_entry_per_ledger());
+    let (mut ledgers, mut record) = (closed_ledgers(LEDGERS), ManagedRecord::created());
     record.ledgers = ledgers.split_off(ledgers.len() - 64);
     for page in ledgers.chunks(rig.log.options().page_ledgers) {
         let mut writes = Vec::new();
@@ -168,7 +168,8 @@ fn a_million_ledgers_fit_and_a_rollover_writes_only_the_newest() {
     assert_eq!(rig.log.total_entries(), LEDGERS * 50_000 + 300);
     // The seeded ledgers have no records of their own: count them as large as a real one with longer numbers.
     let meta = rig.storage.meta();
-    let own_record = meta.iter_prefix(LedgerId::KEYS).map(|(key, item)| key.len() + item.value.len()).max().unwrap();
+    let own_record =
+        meta.iter_prefix(LedgerId::KEY_PREFIX).map(|(key, item)| key.len() + item.value.len()).max().unwrap();
     let bytes = meta.bytes() + LEDGERS * (own_record as u64 + 16);
     println!("a million ledgers: {bytes} bytes, {most} written by one rollover");
     assert!(bytes < GROWTH_BYTES_MAX / 6, "{bytes}");

@@ -45,7 +45,7 @@ impl World {
         let (entries_max, bytes_max) = (self.rng.range(1, 9) as u32, self.rng.range(1, 200));
         match owner.log.read(self.now, from, entries_max, bytes_max, &mut owner.fx) {
             Read::Ready(entries) if entries.is_empty() => Err("an empty answer".to_owned()),
-            Read::Ready(entries) => self.see_all(&entries),
+            Read::Ready(entries) => self.observe_all(&entries),
             Read::Pending(read) => {
                 owner.reads.insert(read);
                 Ok(())

@@ -1,7 +1,7 @@
 //! A region in one thread: owners of one log, its storage, the network between, and what was promised so far.
 
 use super::model::{History, State, positions};
-use crate::testing::{Answer, Executed, Storage};
+use crate::testing::{Executed, Storage, StorageResponse};
 use crate::{
     Checkpoint, CheckpointRule, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, OpenMode, ReadId,
     Retention, Seeded, SeededBug,
@@ -30,9 +30,9 @@ pub(super) struct Owner {
 }
 
 #[derive(Debug)]
-pub(super) enum Travelling {
+pub(super) enum InFlight {
     Request(ManagedEffect),
-    Answer(Answer),
+    Response(StorageResponse),
 }
 
 #[derive(Debug)]
@@ -45,7 +45,7 @@ pub(super) struct World {
     pub(super) next_owner: u64,
     /// The last owner that opened.
     pub(super) latest: Option<u64>,
-    pub(super) net: Vec<(u64, Travelling)>,
+    pub(super) net: Vec<(u64, InFlight)>,
     pub(super) down: Option<NodeId>,
     pub(super) healing: bool,
     pub(super) next_number: u64,
@@ -139,7 +139,7 @@ impl World {
         for effect in owner.fx.take() {
             match effect {
                 ManagedEffect::Event(event) => self.handle_event(id, event)?,
-                other => self.net.push((id, Travelling::Request(other))),
+                other => self.net.push((id, InFlight::Request(other))),
             }
         }
         Ok(())
@@ -163,7 +163,7 @@ impl World {
                 if self.durable.insert(position) && replaced {
                     return Err(format!("{position} persisted, but the next owner did not find it"));
                 }
-                return self.see(position, ctx);
+                return self.observe(position, ctx);
             }
             ManagedEvent::AddsUnknown { ctxs } => {
                 if std::mem::take(&mut owner.adds) != ctxs {
@@ -180,13 +180,13 @@ impl World {
                 if !owner.reads.remove(&read) {
                     return Err("a read was answered twice".to_owned());
                 }
-                return self.see_all(&result.unwrap_or_default());
+                return self.observe_all(&result.unwrap_or_default());
             }
             ManagedEvent::Checkpointed { .. } if owner.overtaken => {
                 return Err("saved by an overtaken owner".to_owned());
             }
             ManagedEvent::CursorDone { ctx, result: Ok(()) } | ManagedEvent::Checkpointed { ctx } => {
-                return owner.history.as_mut().map_or(Ok(()), |history| history.answered(ctx));
+                return owner.history.as_mut().map_or(Ok(()), |history| history.record_completion(ctx));
             }
             ManagedEvent::CursorDone { .. } => (),
             ManagedEvent::Trimmed { .. } => return self.check_gone(id),
@@ -239,20 +239,20 @@ impl World {
 
     // ---- the network ----
 
-    pub(super) fn travel(&mut self) -> Check {
+    pub(super) fn deliver_one(&mut self) -> Check {
         if self.net.is_empty() {
             return Ok(());
         }
         let index = usize::try_from(self.rng.below(self.net.len() as u64)).unwrap();
         let (id, what) = self.net.swap_remove(index);
         match what {
-            Travelling::Request(effect) => self.execute(id, effect),
-            Travelling::Answer(answer) => {
+            InFlight::Request(effect) => self.execute(id, effect),
+            InFlight::Response(response) => {
                 if !self.healing && self.rng.one_in(40) {
-                    self.net.push((id, Travelling::Answer(answer.clone())));
+                    self.net.push((id, InFlight::Response(response.clone())));
                 }
                 if let Some(owner) = self.owners.get_mut(&id).filter(|owner| !owner.dead) {
-                    answer.deliver(self.now, &mut owner.log, &mut owner.fx);
+                    response.deliver(self.now, &mut owner.log, &mut owner.fx);
                 }
                 return self.collect(id);
             }
@@ -271,15 +271,15 @@ impl World {
                 }
                 if self.rng.one_in(2) {
                     let response = MetaResponse::Unavailable { reason };
-                    self.net.push((id, Travelling::Answer(Answer::Meta { id: request, response })));
+                    self.net.push((id, InFlight::Response(StorageResponse::Meta { id: request, response })));
                 }
                 return;
             }
             ManagedEffect::Bookie { .. } | ManagedEffect::Meta { .. } => (),
             ManagedEffect::NeedLedgerId { .. } | ManagedEffect::Event(_) => (),
         }
-        if let Executed::Answer(answer) = self.storage.execute(effect) {
-            self.net.push((id, Travelling::Answer(answer)));
+        if let Executed::Response(answer) = self.storage.execute(effect) {
+            self.net.push((id, InFlight::Response(answer)));
         }
     }
 

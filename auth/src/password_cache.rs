@@ -1,0 +1,94 @@
+//! Passwords that were right, so that they are hashed slowly only once.
+//!
+//! **What**  A fast digest of each user's last right password, salted by the user's line of the password file. Digests in memory
+//! give nothing away that the passwords, which pass through the same memory, do not.
+//!
+//! **Invariants**
+//! - P1  a password itself is never kept.
+//! - P2  at most [`CACHED_MAX`] are remembered.
+//! - P3  what is remembered holds for one line only: with another hash or salt the same password has another digest.
+//!
+//! **Not here**  Whether a password is right (`basic`), what finding out may cost (`work`).
+
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+use subtle::ConstantTimeEq;
+
+/// Users whose password is remembered at once; beyond that, some pay for their next login again.
+const CACHED_MAX: usize = 4096;
+
+/// A password as it is remembered.
+#[derive(Clone, Copy)]
+pub(crate) struct PasswordDigest([u8; 32]);
+
+impl PasswordDigest {
+    /// Of a password for the line with this salt and hash.
+    pub(crate) fn new(salt: &str, hash: &str, password: &[u8]) -> Self {
+        let line = Sha256::new().chain_update(salt).chain_update("$").chain_update(hash).chain_update("$");
+        Self(line.chain_update(password).finalize().into()) // P1
+    }
+}
+
+/// The right passwords of the users of one password file.
+#[derive(Clone, Default)]
+pub(crate) struct PasswordCache {
+    by_user: BTreeMap<String, PasswordDigest>,
+}
+
+impl PasswordCache {
+    pub(crate) fn contains(&self, user: &str, digest: &PasswordDigest) -> bool {
+        self.by_user.get(user).is_some_and(|cache| cache.0.ct_eq(&digest.0).into())
+    }
+
+    pub(crate) fn insert(&mut self, user: &str, digest: PasswordDigest) {
+        if self.by_user.len() >= CACHED_MAX && !self.by_user.contains_key(user) {
+            // Whose place is taken is left to the digest, which is as good as chance: users who come in turns, more of them
+            // than there are places, would each find the oldest place just taken.
+            let victim = usize::from(u16::from_le_bytes([digest.0[0], digest.0[1]])) % CACHED_MAX;
+            if let Some(other) = self.by_user.keys().nth(victim).cloned() {
+                self.by_user.remove(&other);
+            }
+        }
+        self.by_user.insert(user.to_owned(), digest);
+        assert!(self.by_user.len() <= CACHED_MAX, "RightPasswords P2");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cached_password_is_valid_for_its_user_and_line_only() {
+        let mut cache = PasswordCache::default();
+        let digest = PasswordDigest::new("salt", "hash", b"secret");
+        cache.insert("alice", digest);
+        assert!(cache.contains("alice", &digest));
+        assert!(!cache.contains("bob", &digest));
+        for (salt, hash, password) in
+            [("salt", "hash", "Secret"), ("salt", "other", "secret"), ("pepper", "hash", "secret")]
+        {
+            let other = PasswordDigest::new(salt, hash, password.as_bytes());
+            assert!(!cache.contains("alice", &other), "{salt} {hash} {password}"); // P3
+        }
+    }
+
+    #[test]
+    fn the_cache_is_bounded_and_mostly_hits_when_slightly_over_capacity() {
+        let mut cache = PasswordCache::default();
+        let users: Vec<(String, PasswordDigest)> = (0..CACHED_MAX + 400)
+            .map(|number| (format!("user-{number:05}"), PasswordDigest::new(&number.to_string(), "hash", b"secret")))
+            .collect();
+        let mut hits = 0;
+        for _ in 0..2 {
+            hits = 0;
+            for (user, digest) in &users {
+                hits += usize::from(cache.contains(user, digest));
+                cache.insert(user, *digest);
+                assert!(cache.contains(user, digest), "whoever came last is remembered");
+            }
+        }
+        assert_eq!(cache.by_user.len(), CACHED_MAX); // P2
+        assert!(hits > CACHED_MAX * 3 / 4, "{hits}");
+    }
+}

@@ -1,0 +1,61 @@
+//! How much a connection brings, for whoever chooses the thread that serves it.
+
+/// Remembers how large the last reads of a connection were: large ones soon say "much", only a run of small ones takes it back.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TrafficMeter(u32);
+
+impl TrafficMeter {
+    /// In bytes.
+    const LARGE_READ: usize = 32 * 1024;
+    const SMALL_READ: usize = 8 * 1024;
+    const HEAVY_SCORE: u32 = 16;
+    const SCORE_MAX: u32 = 64;
+
+    /// One read of so many bytes.
+    pub fn record_read(&mut self, read: usize) {
+        if read >= Self::LARGE_READ {
+            self.0 = (self.0 + 4).min(Self::SCORE_MAX);
+        } else if read < Self::SMALL_READ {
+            self.0 = self.0.saturating_sub(1);
+        }
+    }
+
+    /// Not little for the next few reads, whatever they bring.
+    pub fn mark_moderate(&mut self) {
+        self.0 = self.0.max(4);
+    }
+
+    /// Much, until a run of small reads.
+    pub fn mark_heavy(&mut self) {
+        self.0 = Self::SCORE_MAX;
+    }
+
+    /// It has brought nothing large for a while.
+    pub fn is_light(&self) -> bool {
+        self.0 == 0
+    }
+
+    /// It has brought several large pieces lately. What is neither stays where it is served.
+    pub fn is_heavy(&self) -> bool {
+        self.0 >= Self::HEAVY_SCORE
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::TrafficMeter;
+
+    #[test]
+    fn a_connection_goes_to_the_pool_for_large_reads_and_comes_back_after_a_run_of_small_ones() {
+        let mut meter = TrafficMeter::default();
+        (0..10_000).for_each(|_| meter.record_read(1_100));
+        assert!(meter.is_light() && !meter.is_heavy(), "single messages");
+        for _ in 0..8 {
+            meter.record_read(128 << 10);
+            meter.record_read(4 << 10); // The beginning of the next batch.
+        }
+        assert!(meter.is_heavy() && !meter.is_light());
+        (0..64).for_each(|_| meter.record_read(1_100));
+        assert!(meter.is_light());
+    }
+}

@@ -1,0 +1,132 @@
+//! What goes wrong with whole regions and between more than two.
+//!
+//! **What**  Regions that are down for a while, or lost for ever; ways that are cut in one direction; operators who take a region out of
+//! the namespace's replication and put it back.
+//!
+//! **Invariants**
+//! - I1  the namespace is replicated to all regions in the end, whatever became of the operators' requests.
+
+use super::nemesis::one_of;
+use super::{Event, Fault, World};
+use crate::history::Lost;
+use crate::queue::{MS, SECOND, Time};
+use crate::region::{NAMESPACE, name_of};
+use admin::Method;
+use base::Rng;
+use bytes::Bytes;
+
+/// A region that is lost while nothing else goes wrong was in peace for so long.
+const QUIET_PERIOD: Time = 4 * SECOND;
+/// How soon subscriptions of a lost region go on in another one.
+const RESUME_WITHIN: Time = 3 * SECOND;
+/// How late an acknowledgement may be known elsewhere, besides the way there: what is told is collected for a tenth of a second.
+const ACK_SYNC_WITHIN: Time = 100 * MS;
+/// A topic that went to another node speaks with other regions again after so long.
+const OPEN_WITHIN: Time = 2 * SECOND;
+/// Pause between two tries to have the namespace replicated to all.
+const RETRY_INTERVAL: Time = 2 * SECOND;
+
+/// One thing that goes wrong with a region, or is over.
+#[derive(Clone, Copy, Debug)]
+pub enum GeoFault {
+    /// All nodes end, and come back with their disks.
+    Outage { region: usize, down_for: Time },
+    /// All nodes end, and nobody ever sees their disks again.
+    Loss { region: usize },
+    /// What one side sends does not get through, and nobody connects meanwhile.
+    OneWayCut { link: usize, side: usize, for_time: Time },
+    /// An operator in region `asked` takes `region` out of the namespace's replication.
+    Departure { via: usize, region: usize, for_time: Time },
+    /// It is put back.
+    Return { via: usize },
+}
+
+impl World {
+    pub(super) fn plan_geo_faults(&mut self, from: Time, until: Time) {
+        let (regions, ways, geo) = (self.regions.len(), self.links.len(), self.options.geo.clone());
+        let mut rng = self.rng.nemesis.fork("wide");
+        let mut faults = Vec::new();
+        for _ in 0..geo.outages {
+            faults.push(GeoFault::Outage {
+                region: one_of(regions, &mut rng),
+                down_for: rng.range(100 * MS, 12 * SECOND),
+            });
+        }
+        for _ in 0..geo.one_way_cuts {
+            let (link, side) = (one_of(ways, &mut rng), one_of(2, &mut rng));
+            faults.push(GeoFault::OneWayCut { link, side, for_time: rng.range(100 * MS, 20 * SECOND) });
+        }
+        for _ in 0..geo.departures {
+            let (via, region) = (one_of(regions, &mut rng), one_of(regions, &mut rng));
+            faults.push(GeoFault::Departure { via, region, for_time: rng.range(100 * MS, 10 * SECOND) });
+        }
+        for fault in faults {
+            self.queue.schedule(from + rng.below(until - from), Event::Fault(Fault::Geo(fault)));
+        }
+        let able: Vec<usize> = (0..regions).filter(|region| geo.shape.stays_connected(*region, regions)).collect();
+        if let Some(region) = rng.pick(&able).copied().filter(|_| geo.loses_region) {
+            let peace = if geo.fault_free { QUIET_PERIOD } else { 0 };
+            let at = from + peace + rng.below(until - from - peace);
+            self.queue.schedule(at, Event::Fault(Fault::Geo(GeoFault::Loss { region })));
+        }
+    }
+
+    pub(super) fn on_geo_fault(&mut self, fault: GeoFault) {
+        match fault {
+            GeoFault::Outage { region, down_for } => {
+                for host in self.hosts_of(region) {
+                    self.on_fault(Fault::Crash { host, down_for });
+                }
+            }
+            GeoFault::Loss { region } => self.lose(region),
+            GeoFault::OneWayCut { link, side, for_time } => {
+                self.links[link].cut_one_way(side, self.now + for_time);
+                self.notice_stall(link, for_time);
+            }
+            GeoFault::Departure { via, region, for_time } => {
+                self.replicate_to(via, |other| other != region);
+                let back = Fault::Geo(GeoFault::Return { via });
+                self.queue.schedule(self.now + for_time, Event::Fault(back));
+            }
+            GeoFault::Return { via } => self.replicate_to(via, |_| true),
+        }
+    }
+
+    /// A region and all its clients are gone; its replicated subscriptions go on elsewhere.
+    fn lose(&mut self, region: usize) {
+        let is_open = self.owners_changed_at == 0 || self.now > self.owners_changed_at + OPEN_WITHIN;
+        let synced_until = (self.options.geo.fault_free && is_open).then(|| {
+            let late = ACK_SYNC_WITHIN + self.options.link_delay;
+            self.now.saturating_sub(late)
+        });
+        self.history.lost.push(Lost { region, synced_until });
+        for host in self.hosts_of(region) {
+            self.crash(host);
+        }
+        self.lost.insert(region);
+        self.plan_successor(region);
+        let mut rng = Rng::new(self.rng.nemesis.next_u64());
+        for client in self.take_failover_consumers(region) {
+            self.wake_at(client, self.now + rng.below(RESUME_WITHIN));
+        }
+    }
+
+    fn replicate_to(&mut self, asked: usize, wanted: impl Fn(usize) -> bool) {
+        let names: Vec<&str> = (0..self.regions.len()).filter(|region| wanted(*region)).map(name_of).collect();
+        let body = serde_json::to_vec(&names).map_or_else(|_| Bytes::new(), Bytes::from);
+        let path = format!("/admin/v2/namespaces/{}/{}/replication", NAMESPACE.0, NAMESPACE.1);
+        self.admin_request(asked, Method::Post, path, String::new(), body);
+    }
+
+    /// Whether the namespace is replicated to all regions, in all of them; asks for it when it is not (I1).
+    pub(super) fn is_fully_replicated(&mut self) -> bool {
+        let all = self.regions.len();
+        let lacking = (0..all).find(|region| !self.lost.contains(region) && !self.regions[*region].replicates_to(all));
+        let Some(region) = lacking.filter(|_| self.options.geo.departures > 0) else { return true };
+        if self.now >= self.retry_replication_at {
+            self.retry_replication_at = self.now + RETRY_INTERVAL;
+            self.replicate_to(region, |_| true);
+        }
+        false
+    }
+}

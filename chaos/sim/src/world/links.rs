@@ -1,0 +1,155 @@
+//! The ways between regions: who holds their ends, and what travels on them.
+//!
+//! **What**  Which regions have a way to each other is the run's [`Shape`](crate::options::Shape). In each region one node holds the
+//! ends of all its connections, as `server` has it; for a moment two may believe that they do.
+
+use super::nemesis::IDLE_TIMEOUT;
+use super::{Event, Phase, World};
+use crate::queue::{MS, SECOND};
+use base::RegionName;
+use broker::io::RegionEvent;
+use node::Input;
+use wire::region::RegionFrame;
+
+/// One side of a way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct LinkEnd {
+    link: usize,
+    side: usize,
+}
+
+impl World {
+    /// The ends that a node holds, or would hold.
+    fn ends_of(&self, host: usize) -> Vec<LinkEnd> {
+        let region = self.hosts[host].region;
+        let ends =
+            self.links.iter().enumerate().filter_map(|(link, net)| Some(LinkEnd { link, side: net.side_of(region)? }));
+        ends.filter(|end| self.links[end.link].ends[end.side] == host).collect()
+    }
+
+    /// What lies at the other end.
+    fn remote_region(&self, link: usize, side: usize) -> RegionName {
+        self.regions[self.links[link].between[1 - side]].name.clone()
+    }
+
+    pub(super) fn set_active(&mut self, index: usize, active: bool) {
+        if let Some(process) = self.hosts[index].process.as_mut() {
+            process.active = active;
+        }
+        if !active {
+            self.break_ends(index);
+        }
+    }
+
+    /// Whatever this node holds towards other regions ends.
+    pub(super) fn break_ends(&mut self, host: usize) {
+        for end in self.ends_of(host) {
+            self.break_link(end.link);
+        }
+    }
+
+    /// The node that held these ends is gone.
+    pub(super) fn lose_ends(&mut self, host: usize) {
+        for end in self.ends_of(host) {
+            self.links[end.link].up[end.side] = false;
+            self.break_link(end.link);
+        }
+    }
+
+    /// Nothing gets through any more; the sides notice by themselves.
+    pub(super) fn break_link(&mut self, link: usize) {
+        if std::mem::take(&mut self.links[link].alive) {
+            let conn = self.links[link].conn;
+            for side in 0..2 {
+                let at = self.now + self.rng.link.range(MS, IDLE_TIMEOUT);
+                self.queue.schedule(at, Event::SideDown { link, side, conn });
+            }
+        }
+    }
+
+    /// Tries to connect two regions.
+    pub(super) fn on_connect(&mut self, link: usize) {
+        let ends = self.links[link].between.map(|region| self.gateway_of(region));
+        if let ([Some(a), Some(b)], true, true) =
+            (ends, self.links[link].can_connect(self.now), self.phase != Phase::Over)
+        {
+            let delay = self.options.link_delay;
+            let up_at = [0, 1].map(|_| self.now + 1 + self.rng.link.below(delay));
+            let conn = self.links[link].connect([a, b], up_at);
+            for (side, at) in up_at.into_iter().enumerate() {
+                self.queue.schedule(at, Event::SideUp { link, side, conn });
+            }
+        }
+        let pause = self.rng.link.range(50 * MS, SECOND);
+        self.queue.schedule(self.now + pause, Event::Connect { link });
+    }
+
+    /// A node that is to hold the connections to other regions. Two may believe that they are.
+    fn gateway_of(&mut self, region: usize) -> Option<usize> {
+        let active = |index: &usize| {
+            self.hosts[*index].process.as_ref().is_some_and(|process| process.active && !process.frozen)
+        };
+        let able: Vec<usize> = self.hosts_of(region).into_iter().filter(active).collect();
+        if able.len() < 2 { able.first().copied() } else { self.rng.link.pick(&able).copied() }
+    }
+
+    pub(super) fn send_frame(&mut self, index: usize, to: &RegionName, group: u64, frame: RegionFrame) {
+        let leads_there = |end: &LinkEnd| self.remote_region(end.link, end.side) == *to;
+        let Some(end) = self.ends_of(index).into_iter().find(leads_there) else { return };
+        let there = self.links[end.link].between[1 - end.side];
+        for frame in self.injector.outgoing(there, frame) {
+            let scrambled = self.options.scrambled;
+            // What regions tell each other of themselves keeps its order.
+            let of_link = frame.link().is_some();
+            if of_link && self.rng.link.percent(scrambled) {
+                self.transmit(end, None, frame.clone());
+            }
+            let group = (!of_link || !self.rng.link.percent(scrambled)).then_some(group);
+            self.transmit(end, group, frame);
+        }
+    }
+
+    /// Sends a frame in the order of its group, or in none.
+    fn transmit(&mut self, LinkEnd { link, side }: LinkEnd, group: Option<u64>, frame: RegionFrame) {
+        let delay = 1 + self.rng.link.below(self.options.link_delay) + self.injector.delay(&frame);
+        let net = &mut self.links[link];
+        let at = match group {
+            Some(group) => net.send(side, group, self.now, delay),
+            None => net.send_unordered(side, self.now, delay),
+        };
+        if let Some(at) = at {
+            self.queue.schedule(at, Event::Frame { link, to: 1 - side, conn: net.conn, frame });
+        }
+    }
+
+    pub(super) fn on_frame(&mut self, link: usize, to: usize, conn: u64, frame: RegionFrame) {
+        if !self.links[link].arrives(conn, to) {
+            return;
+        }
+        let (end, from) = (self.links[link].ends[to], self.remote_region(link, to));
+        if let Some(ack) = self.injector.early_ack(&frame) {
+            self.send_frame(end, &from, 0, ack);
+        }
+        self.feed(end, self.hosts[end].boot, Input::Region(RegionEvent::Frame { from, frame }));
+    }
+
+    pub(super) fn on_side_up(&mut self, link: usize, side: usize, conn: u64) {
+        let net = &mut self.links[link];
+        let end = net.ends[side];
+        if conn != net.conn || !net.alive || self.hosts[end].process.is_none() {
+            return;
+        }
+        net.up[side] = true;
+        let region = self.remote_region(link, side);
+        self.feed(end, self.hosts[end].boot, Input::Region(RegionEvent::Up { region }));
+    }
+
+    pub(super) fn on_side_down(&mut self, link: usize, side: usize, conn: u64) {
+        let net = &mut self.links[link];
+        if conn != net.conn || !std::mem::take(&mut net.up[side]) {
+            return;
+        }
+        let (end, region) = (net.ends[side], self.remote_region(link, side));
+        self.feed(end, self.hosts[end].boot, Input::Region(RegionEvent::Down { region, reason: "silence".to_owned() }));
+    }
+}

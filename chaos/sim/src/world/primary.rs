@@ -1,0 +1,240 @@
+//! Operators who move the home of the namespace, and clients that follow it.
+//!
+//! **What**  Each move is driven by the same machine as in the program ([`parity::PrimaryMove`]), over the regions' own REST API. Several may be
+//! under way at once, and know nothing of each other. A client that is sent to another region goes there and asks again.
+//!
+//! **Invariants**
+//! - I1  a home that is lost for ever gets a successor: in the end somebody takes over.
+
+use super::nemesis::one_of;
+use super::{Event, Fault, Phase, World};
+use crate::bugs::Bug;
+use crate::history::PrimaryUpdate;
+use crate::host::WALL_START_MS;
+use crate::queue::{MS, SECOND, Time};
+use crate::region::NAMESPACE;
+use admin::{HttpId, HttpResponse, Method};
+use base::{Mono, Now, RegionId, RegionName};
+use bytes::Bytes;
+use meta_api::MetaEvent;
+use parity::{DrainStatus, MoveKind, MovePlan, MoveQuery, MoveRegion, MoveRequest, MoveResponse, PrimaryMove};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::PrimaryRecord;
+use tenancy::keys::Key;
+
+/// An answer that takes longer is none.
+const REQUEST_TIMEOUT: Time = 3 * SECOND;
+/// How long nobody may be served in a planned move.
+const PAUSE_MAX: Duration = Duration::from_secs(8);
+/// How soon somebody takes over from a lost home.
+const TAKE_OVER_WITHIN: Time = 5 * SECOND;
+
+/// Everybody who moves something.
+#[derive(Default)]
+pub(super) struct Operators {
+    moves: Vec<PrimaryMove>,
+    /// Requests under way.
+    pending: BTreeMap<HttpId, (usize, MoveQuery)>,
+}
+
+impl World {
+    fn operator_now(&self) -> Now {
+        Now { mono: Mono(self.now), wall_ms: WALL_START_MS + self.now / MS }
+    }
+
+    /// The moves that a seed decides.
+    pub(super) fn plan_moves(&mut self, from: Time, until: Time) {
+        let (regions, primary) = (self.regions.len(), self.options.geo.primary);
+        if !primary.has_primary() {
+            return;
+        }
+        let mut rng = self.rng.nemesis.fork("moves");
+        for number in 0..primary.switchovers + primary.failovers {
+            let (to, planned) = (one_of(regions, &mut rng), number < primary.switchovers);
+            let at = from + SECOND + rng.below(until - from);
+            self.queue.schedule(at, Event::Fault(Fault::MovePrimary { to, planned }));
+            if rng.percent(20) {
+                // Somebody else has the same idea, or another one.
+                let (to, soon) = (one_of(regions, &mut rng), rng.below(SECOND));
+                self.queue.schedule(at + soon, Event::Fault(Fault::MovePrimary { to, planned }));
+            }
+        }
+    }
+
+    /// An operator begins.
+    pub(super) fn move_primary(&mut self, to: usize, planned: bool) {
+        let plan = MovePlan {
+            kind: if planned { MoveKind::Switchover } else { MoveKind::Failover },
+            to: self.regions[to].name.clone(),
+            is_dry_run: false,
+            accepts_loss: !planned,
+            redelivers: false,
+            pause_max: PAUSE_MAX,
+        };
+        let places = (0..self.regions.len()).map(|region| self.move_region(region)).collect();
+        self.operators.moves.push(PrimaryMove::new(self.operator_now(), plan, places));
+        self.drive(self.operators.moves.len() - 1);
+    }
+
+    fn move_region(&self, region: usize) -> MoveRegion {
+        let answers = self.hosts_of(region).into_iter().any(|host| self.hosts[host].is_awake());
+        let record = if answers { Ok(self.regions[region].primary_record()) } else { Err("nobody answers".to_owned()) };
+        let number = RegionId(u8::try_from(region + 1).unwrap_or(0));
+        MoveRegion { name: self.regions[region].name.clone(), number, record }
+    }
+
+    /// Asks what is to be asked next.
+    pub(super) fn drive(&mut self, index: usize) {
+        let now = self.operator_now();
+        let rest = self.operators.moves[index].delay(now.mono);
+        if !rest.is_zero() {
+            let at = self.now + u64::try_from(rest.as_nanos()).unwrap_or(SECOND);
+            return self.queue.schedule(at, Event::Drive { index });
+        }
+        let is_asked =
+            |query: &MoveQuery| self.operators.pending.values().any(|(other, asked)| (*other, asked) == (index, query));
+        let queries: Vec<MoveQuery> =
+            self.operators.moves[index].requests().into_iter().filter(|query| !is_asked(query)).collect();
+        for query in queries {
+            self.http_ids += 1;
+            let id = HttpId(self.http_ids);
+            self.queue.schedule(self.now + REQUEST_TIMEOUT, Event::RequestTimeout { id });
+            let region = self.regions.iter().position(|region| region.name == query.region);
+            let host =
+                region.and_then(|region| self.hosts_of(region).into_iter().find(|host| self.hosts[*host].is_awake()));
+            let (method, path, body) = request(&query.request);
+            self.operators.pending.insert(id, (index, query));
+            if let Some(host) = host {
+                self.send_http(host, id, method, path, String::new(), body);
+            }
+        }
+        if let Some(outcome) = self.operators.moves[index].outcome() {
+            self.trace.record(self.now, format_args!("move {index} ends: {outcome:?}"));
+        }
+    }
+
+    /// A node answered a request.
+    pub(super) fn on_http_response(&mut self, id: HttpId, response: &HttpResponse) {
+        let Some((_, query)) = self.operators.pending.get(&id) else { return };
+        let mut answer = decode_response(&query.request, response);
+        if let MoveResponse::Drain(drain) = &mut answer
+            && self.injector.is(Bug::DrainedTooSoon)
+        {
+            *drain = DrainStatus { topics: drain.topics, drained: true, ..DrainStatus::default() };
+        }
+        self.trace.record(self.now, format_args!("{query:?}: {answer:?}"));
+        self.finish_request(id, answer);
+    }
+
+    /// Nobody did, in time.
+    pub(super) fn on_request_timeout(&mut self, id: HttpId) {
+        self.finish_request(id, MoveResponse::Unreachable("no answer".to_owned()));
+    }
+
+    fn finish_request(&mut self, id: HttpId, answer: MoveResponse) {
+        let Some((index, query)) = self.operators.pending.remove(&id) else { return };
+        let now = self.operator_now();
+        self.operators.moves[index].handle_response(now, &query.region, answer);
+        self.queue.schedule(self.now, Event::Drive { index });
+    }
+
+    /// Whether nobody moves anything, and the home is one of the regions that are left (I1).
+    pub(super) fn is_settled(&mut self) -> bool {
+        if !self.options.geo.primary.has_primary() {
+            return true;
+        }
+        let over = self.operators.moves.iter().all(|one| one.outcome().is_some());
+        let living = (0..self.regions.len()).find(|region| !self.lost.contains(region));
+        let Some(living) = living.filter(|_| over) else { return false };
+        let primary = self.regions[living].primary_record().home;
+        let is_lost = |name: &RegionName| self.lost.iter().any(|region| self.regions[*region].name == *name);
+        match primary {
+            Some(primary) if !is_lost(&primary) => true,
+            Some(_) => {
+                self.move_primary(living, false);
+                false
+            }
+            None => {
+                self.move_primary(living, true);
+                false
+            }
+        }
+    }
+
+    /// The region that is lost may be the home: an operator sees to it.
+    pub(super) fn plan_successor(&mut self, lost: usize) {
+        let others: Vec<usize> = (0..self.regions.len()).filter(|region| *region != lost).collect();
+        if self.options.geo.primary.has_primary() && self.phase != Phase::Over {
+            let to = others[one_of(others.len(), &mut self.rng.nemesis)];
+            let at = self.now + self.rng.nemesis.below(TAKE_OVER_WITHIN);
+            self.queue.schedule(at, Event::Fault(Fault::MovePrimary { to, planned: false }));
+        }
+    }
+
+    // ---- what nodes are told
+
+    /// A node is told of changes: from now on it knows whose home the namespace is.
+    pub(super) fn record_primary_updates(&mut self, host: usize, events: &[MetaEvent]) {
+        if !self.options.geo.primary.has_primary() {
+            return;
+        }
+        let (region, boot) = (self.hosts[host].region, super::incarnation_id(host, self.hosts[host].boot));
+        for event in events.iter().filter(|event| matches!(Key::parse(&event.key), Some(Key::Primary(_)))) {
+            let record: PrimaryRecord =
+                event.value.as_ref().and_then(|value| serde_json::from_slice(value).ok()).unwrap_or_default();
+            let serves = record.consumers(&self.regions[region].name) == tenancy::ServedBy::Local;
+            self.history.primary_updates.push(PrimaryUpdate { region, boot, step: self.step, serves });
+        }
+    }
+
+    // ---- clients that follow
+
+    /// Where a URL of brokers leads first.
+    pub(super) fn host_of_service_url(&self, urls: &str) -> Option<usize> {
+        let (scheme, hosts) = urls.split_once("://")?;
+        let alive = |host: &usize| !self.lost.contains(&self.hosts[*host].region);
+        hosts.split(',').filter_map(|host| self.host_at(&format!("{scheme}://{host}"))).find(alive)
+    }
+}
+
+/// How the program asks it.
+fn request(ask: &MoveRequest) -> (Method, String, Bytes) {
+    let write = |mut write: Value, (term, step): (u64, u64)| {
+        (write["term"], write["step"]) = (json!(term), json!(step));
+        ("homes", Some(write))
+    };
+    let (what, body) = match ask {
+        MoveRequest::GetRecord | MoveRequest::Verify => ("homes", None),
+        MoveRequest::GetDrain => ("drain", None),
+        MoveRequest::GetReceived => ("heard", None),
+        MoveRequest::Leave { to, seconds, seen } => {
+            write(json!({ "do": "leave", "to": to, "seconds": seconds }), *seen)
+        }
+        MoveRequest::SetPrimary { primary, seen } => write(json!({ "do": "settle", "home": primary }), *seen),
+        MoveRequest::TakeOver { primary, seen } => write(json!({ "do": "take", "home": primary }), *seen),
+        MoveRequest::PutRecord(record) => ("homes", Some(json!({ "do": "learn", "record": record }))),
+    };
+    let path = format!("/admin/v2/meridian/geo/{what}/{}/{}", NAMESPACE.0, NAMESPACE.1);
+    let method = if body.is_some() { Method::Post } else { Method::Get };
+    (method, path, body.map_or_else(Bytes::new, |body| Bytes::from(body.to_string())))
+}
+
+fn decode_response(ask: &MoveRequest, response: &HttpResponse) -> MoveResponse {
+    fn read<T: serde::de::DeserializeOwned>(response: &HttpResponse, make: fn(T) -> MoveResponse) -> MoveResponse {
+        serde_json::from_slice(response.body.whole())
+            .map_or_else(|error| MoveResponse::Rejected(error.to_string()), make)
+    }
+    let reason = || String::from_utf8_lossy(response.body.whole()).into_owned();
+    match response.status {
+        200..300 => match ask {
+            MoveRequest::GetDrain => read(response, MoveResponse::Drain),
+            MoveRequest::GetReceived => read(response, MoveResponse::Received),
+            _ => read(response, MoveResponse::Record),
+        },
+        409 => read(response, MoveResponse::Conflict),
+        503 => MoveResponse::Unreachable(reason()),
+        _ => MoveResponse::Rejected(reason()),
+    }
+}

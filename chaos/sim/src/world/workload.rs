@@ -1,0 +1,274 @@
+//! Which clients a world has.
+//!
+//! **What**  Producers and consumers of every topic in both regions. The clients of the late topic wait: its consumers for
+//! the faults, its producers for all its consumers, so that retention keeps everything for them. One subscription of each topic
+//! is replicated: its consumer in another region waits until everything is at rest.
+
+use super::World;
+use super::nemesis::one_of;
+use crate::bugs::Bug;
+use crate::client::{AckMode, Client, Consumer, ConsumerPlan, Producer, ProducerPace, Recreation};
+use crate::history::{AUDIT, MOVER, Moved, ProducerPlan, RECREATED, SEEKER, SubKey, incarnation};
+use crate::queue::{MS, SECOND, Time};
+use crate::region::NAMESPACE;
+use base::Rng;
+use wire::pulsar::command_subscribe::SubType;
+
+/// How long a region may take to hear of the last acknowledgements: the last faults between the regions go on for a while, and it
+/// takes some more until links notice that they stood still.
+const MOVE_AFTER: Time = 45 * SECOND;
+/// How long a subscription goes on in the other region.
+const MOVE_FOR: Time = 5 * SECOND;
+
+/// Clients that do not begin with the others.
+#[derive(Debug, Default)]
+pub(super) struct LateClients {
+    consumers: Vec<usize>,
+    producers: Vec<usize>,
+    movers: Vec<usize>,
+}
+
+impl LateClients {
+    pub(super) fn has_movers(&self) -> bool {
+        !self.movers.is_empty()
+    }
+
+    pub(super) fn waits(&self, client: usize) -> bool {
+        [&self.consumers, &self.producers, &self.movers].iter().any(|late| late.contains(&client))
+    }
+}
+
+/// One kind of subscription.
+struct SubscriptionKind {
+    name: &'static str,
+    sub_type: SubType,
+    acking: AckMode,
+    consumers: u64,
+}
+
+const KINDS: [SubscriptionKind; 6] = [
+    SubscriptionKind { name: AUDIT, sub_type: SubType::Exclusive, acking: AckMode::Individual, consumers: 1 },
+    SubscriptionKind { name: "exclusive", sub_type: SubType::Exclusive, acking: AckMode::Cumulative, consumers: 1 },
+    SubscriptionKind { name: SEEKER, sub_type: SubType::Exclusive, acking: AckMode::Individual, consumers: 1 },
+    SubscriptionKind { name: "failover", sub_type: SubType::Failover, acking: AckMode::Cumulative, consumers: 2 },
+    SubscriptionKind { name: "shared", sub_type: SubType::Shared, acking: AckMode::Partial, consumers: 2 },
+    SubscriptionKind { name: "key-shared", sub_type: SubType::KeyShared, acking: AckMode::Individual, consumers: 3 },
+];
+
+impl World {
+    pub(super) fn add_clients(&mut self) {
+        self.prepare_recovery();
+        let mut rng = self.seed.fork("plan");
+        for topic in 0..self.options.topics + u64::from(self.options.late_topic) {
+            let late = topic == self.options.topics;
+            let topic = format!("persistent://{}/{}/topic-{topic}", self.options.tenant_of(topic), NAMESPACE.1);
+            let regions = self.regions.len();
+            for region in 0..regions {
+                self.add_producers(region, &topic, late);
+            }
+            // What kinds of subscriptions do is a matter of the others.
+            let kinds = if regions > 2 || self.history.is_recovery { &KINDS[..1] } else { &KINDS };
+            for region in 0..regions {
+                for kind in kinds {
+                    self.add_consumers(region, &topic, kind, late, &mut rng);
+                }
+            }
+            if self.history.has_primary {
+                self.add_followers(&topic, &mut rng);
+            } else if !late && !self.history.is_recovery && self.options.cluster.takeovers.is_none() {
+                self.add_movers(&topic, &mut rng);
+                self.add_recreated(&topic);
+            }
+        }
+    }
+
+    fn add_producers(&mut self, region: usize, topic: &str, late: bool) {
+        let options = self.options.clone();
+        for number in 0..options.producers_per_topic {
+            let messages = if late { options.messages.min(30) } else { options.messages };
+            let local = options.local_messages && number == 0;
+            let plan = ProducerPlan { region, topic: topic.to_owned(), messages, local };
+            let pace = ProducerPace {
+                window: options.window,
+                batch_max: options.batch_max,
+                payload_max: options.payload_max,
+                pause_max: options.pause_max,
+            };
+            let index = self.history.producers.len();
+            self.history.producers.push(plan.clone());
+            if late {
+                self.late.producers.push(self.clients.len());
+            }
+            let mut producer = Producer::new(index, plan, pace);
+            producer.hides_reconnects = self.injector.is(Bug::ReconnectUnnoticed);
+            self.clients.push(Client::Producer(producer));
+        }
+    }
+
+    fn add_consumers(&mut self, region: usize, topic: &str, kind: &SubscriptionKind, late: bool, rng: &mut Rng) {
+        let options = self.options.clone();
+        let sub = SubKey { region, topic: topic.to_owned(), name: kind.name.to_owned() };
+        self.history.subs.push(sub.clone());
+        for number in 0..kind.consumers {
+            let index = self.clients.len();
+            let keeps = options.cluster.takeovers.is_some() && kind.name == AUDIT;
+            let acking = match kind.acking {
+                _ if keeps => AckMode::Never,
+                AckMode::Partial if !options.partial_acks => AckMode::Individual,
+                acking => acking,
+            };
+            let gives_back = matches!(kind.sub_type, SubType::Shared | SubType::KeyShared);
+            let plan = ConsumerPlan {
+                region,
+                sub: sub.clone(),
+                name: format!("consumer-{index}-{number}"),
+                sub_type: kind.sub_type,
+                acking,
+                permits: u32::try_from(rng.range(5, 100)).unwrap_or(5),
+                pause_max: rng.range(1, 800) * MS,
+                nacks: if gives_back { options.nacks } else { 0 },
+                seeks: if kind.name == SEEKER { options.seeks } else { 0 },
+                replicated: false,
+            };
+            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
+            if late {
+                self.late.consumers.push(index);
+            } else {
+                self.wake_at(index, rng.range(1, 50) * MS);
+            }
+        }
+    }
+
+    /// A consumer in one region, and one that goes on in another.
+    fn add_movers(&mut self, topic: &str, rng: &mut Rng) {
+        let regions = self.regions.len();
+        let first = one_of(regions, rng);
+        let next = if regions > 2 { first + 1 + one_of(regions - 1, rng) } else { first + 1 } % regions;
+        let key = |region| SubKey { region, topic: topic.to_owned(), name: MOVER.to_owned() };
+        self.history.subs.push(key(first));
+        self.history.moved.push(Moved { from: key(first), to: key(next) });
+        for region in [first, next] {
+            let index = self.clients.len();
+            let plan = self.mover(index, key(region), rng);
+            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
+            if region == first {
+                self.wake_at(index, rng.range(1, 50) * MS);
+            } else {
+                self.late.movers.push(index);
+            }
+        }
+    }
+
+    /// A consumer that deletes its replicated subscription and creates it again, and one that goes on with the last incarnation in
+    /// the other region.
+    fn add_recreated(&mut self, topic: &str) {
+        let last = self.options.recreations;
+        if last == 0 {
+            return;
+        }
+        let mut rng = self.seed.fork(&format!("recreations of {topic}"));
+        let own = one_of(2, &mut rng);
+        let key = |region, name| SubKey { region, topic: topic.to_owned(), name };
+        let (from, to) = (key(own, incarnation(last)), key(1 - own, RECREATED.to_owned()));
+        self.history.subs.push(from.clone());
+        self.history.moved.push(Moved { from, to: to.clone() });
+        for sub in [key(own, incarnation(0)), to] {
+            let (index, is_first) = (self.clients.len(), sub.region == own);
+            let (sub_type, acking) = (SubType::Exclusive, AckMode::Individual);
+            let plan = ConsumerPlan { sub_type, acking, nacks: 0, ..self.mover(index, sub, &mut rng) };
+            let mut consumer = Consumer::new(index, plan);
+            if is_first {
+                consumer.recreation = Some(Recreation::new((own, 1 - own), last, rng.fork("script")));
+                self.wake_at(index, rng.range(1, 50) * MS);
+            } else {
+                self.late.movers.push(index);
+            }
+            self.clients.push(Client::Consumer(Box::new(consumer)));
+        }
+    }
+
+    /// Consumers of one subscription in two regions, who are sent where the namespace has its home.
+    fn add_followers(&mut self, topic: &str, rng: &mut Rng) {
+        self.history.followed.push(topic.to_owned());
+        let cumulative = self.options.geo.primary.cumulative;
+        let regions = if cumulative { vec![one_of(self.regions.len(), rng)] } else { vec![0, 1] };
+        for region in regions {
+            let index = self.clients.len();
+            let sub = SubKey { region, topic: topic.to_owned(), name: MOVER.to_owned() };
+            let mut plan = self.mover(index, sub, rng);
+            if cumulative {
+                (plan.sub_type, plan.acking, plan.nacks) = (SubType::Exclusive, AckMode::Cumulative, 0);
+            }
+            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
+            self.wake_at(index, rng.range(1, 50) * MS);
+        }
+    }
+
+    /// A consumer whose acknowledgements count in other regions.
+    fn mover(&self, index: usize, sub: SubKey, rng: &mut Rng) -> ConsumerPlan {
+        ConsumerPlan {
+            region: sub.region,
+            sub,
+            name: format!("consumer-{index}"),
+            sub_type: SubType::Shared,
+            acking: if self.options.partial_acks { AckMode::Partial } else { AckMode::Individual },
+            permits: u32::try_from(rng.range(5, 100)).unwrap_or(5),
+            pause_max: rng.range(1, 800) * MS,
+            nacks: self.options.nacks,
+            seeks: 0,
+            replicated: true,
+        }
+    }
+
+    /// Everything is at rest: replicated subscriptions go on in another region, once it has had time to hear of everything.
+    pub(super) fn begin_moving(&mut self) {
+        for client in self.late.movers.clone() {
+            self.wake_at(client, self.now + MOVE_AFTER);
+        }
+    }
+
+    /// The clients that go on where subscriptions of a lost region do.
+    pub(super) fn take_failover_consumers(&mut self, lost: usize) -> Vec<usize> {
+        let clients = &self.clients;
+        let moved = &self.history.moved;
+        let is_successor = |client: &usize| match &clients[*client] {
+            Client::Consumer(consumer) => {
+                moved.iter().any(|moved| moved.from.region == lost && moved.to == consumer.plan.sub)
+            }
+            Client::Producer(_) => false,
+        };
+        let (successors, others) = self.late.movers.iter().copied().partition(is_successor);
+        self.late.movers = others;
+        successors
+    }
+
+    /// Whether those that went on had time to get what was left.
+    pub(super) fn has_moved(&self, since: Time) -> bool {
+        let at_rest = |client: &usize| match &self.clients[*client] {
+            Client::Consumer(consumer) => self.is_gone(*client) || consumer.was_ready && consumer.is_quiet(),
+            Client::Producer(_) => true,
+        };
+        self.now > since + MOVE_AFTER + MOVE_FOR && self.late.movers.iter().all(at_rest)
+    }
+
+    /// The faults begin: late consumers come at some time.
+    pub(super) fn plan_late(&mut self, until: Time) {
+        for client in self.late.consumers.clone() {
+            let at = self.now + self.rng.clients.below((until - self.now) / 2);
+            self.wake_at(client, at);
+        }
+    }
+
+    /// Late producers come when all late consumers were there.
+    pub(super) fn start_late_producers(&mut self) {
+        let was_ready = |client: &usize| match &self.clients[*client] {
+            Client::Consumer(consumer) => consumer.was_ready,
+            Client::Producer(_) => true,
+        };
+        if !self.late.producers.is_empty() && self.late.consumers.iter().all(was_ready) {
+            for client in std::mem::take(&mut self.late.producers) {
+                self.wake_at(client, self.now);
+            }
+        }
+    }
+}

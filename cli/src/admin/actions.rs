@@ -1,0 +1,200 @@
+//! Sends the request of a command, and does what some need before, beside or after it.
+
+use super::api::{Api, strings};
+use super::request::{Request, argument, merge};
+use super::show::{self, OutputFormat, scalar};
+use super::verbs::Action;
+use super::{manifest, messages, nodes, tenants, yaml};
+use crate::client::full_topic;
+use crate::exit::Failure;
+use crate::http::encode;
+use crate::term;
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// Between two questions about work that goes on.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+pub(super) async fn perform(
+    api: &Api,
+    action: Action,
+    mut request: Request,
+    form: OutputFormat,
+) -> Result<(), Failure> {
+    let form = if request.is("indent") && form == OutputFormat::Table { OutputFormat::Json } else { form };
+    if let Some(file) = &request.file {
+        request.body = Some(overlay(read_body(file)?, request.body.take()));
+    }
+    let response = match action {
+        Action::Unsupported(reason) => return Err(Failure::with_code(64, reason)),
+        Action::Export => return manifest::export(api, &request, form).await,
+        Action::Apply => return manifest::apply(api, &request, form).await,
+        Action::Peek => return messages::peek(api, &request, form).await,
+        Action::Entry => return messages::entry(api, &request, form).await,
+        Action::Usage => return super::usage::print(api, &request, form).await,
+        Action::Nodes if form == OutputFormat::Table => return show::lines(&nodes::table(&api.send(&request).await?)),
+        Action::Send | Action::Nodes => api.send(&request).await?,
+        Action::Pick(key) => api.send(&request).await?[key].clone(),
+        Action::Switch(on) => api.send(&Request { body: Some(json!(on)), ..request }).await?,
+        Action::WriteTenant => tenants::write(api, request).await?,
+        Action::Suspend(on) => {
+            tenants::write(api, Request { body: Some(json!({ "suspended": on })), ..request }).await?
+        }
+        Action::ListClusters => list_clusters(api, &request).await?,
+        Action::DeleteCluster => delete_cluster(api, &request).await?,
+        Action::ClearBacklog => clear_backlog(api, &request).await?,
+        Action::OffloadThresholds => offload_thresholds(api, &request).await?,
+        Action::ListTopics => list_topics(api, &request.path, request.text("domain")).await?,
+        Action::CreatePartitions => create_partitions(api, request).await?,
+        Action::DeleteTopics => delete_topics(api, &request).await?,
+        Action::LookUpPartitions => look_up_partitions(api, &request).await?,
+        Action::Progress => progress(api, &request).await?,
+        Action::Schemas => schemas(api, &request).await?,
+    };
+    show::print(&response, form)
+}
+
+/// `record` with the keys of `given` in place of its own.
+fn overlay(mut record: Value, given: Option<Value>) -> Value {
+    merge(&mut record, given.unwrap_or_else(|| json!({})));
+    record
+}
+
+fn read_body(file: &str) -> Result<Value, Failure> {
+    let invalid = |reason: String| Failure::config(format!("{file}: {reason}"));
+    let mut body: Value = yaml::read(&yaml::read_text(file)?, std::marker::PhantomData).map_err(invalid)?;
+    if !body.is_object() {
+        return Err(invalid("it holds no object with keys".to_owned()));
+    }
+    // The API takes a definition as a text; people write it as what it is.
+    if let Some(definition) = body.get_mut("schema").filter(|definition| definition.is_object()) {
+        *definition = json!(definition.to_string());
+    }
+    Ok(body)
+}
+
+async fn list_clusters(api: &Api, request: &Request) -> Result<Value, Failure> {
+    let names = api.send(request).await?;
+    if !request.is("current") {
+        return Ok(names);
+    }
+    let own = &api.get("/admin/v2/brokers/configuration/runtime").await?["clusterName"];
+    Ok(strings(&names).map(|name| if own == name { format!("{name}(*)") } else { name.to_owned() }).collect())
+}
+
+async fn delete_cluster(api: &Api, request: &Request) -> Result<Value, Failure> {
+    let tenants = if request.is("all") { api.get("/admin/v2/tenants").await? } else { Value::Null };
+    let path = |tenant: &str| format!("/admin/v2/tenants/{}", encode(tenant));
+    let mut to_delete = Vec::new();
+    for tenant in strings(&tenants) {
+        if api.get(&path(tenant)).await?["allowedClusters"] == json!([request.text("cluster")]) {
+            to_delete.push(tenant);
+        }
+    }
+    if !to_delete.is_empty() && !request.is("yes") {
+        term::confirm(
+            &show::escape_controls(&format!("Delete the tenants {} with all their data?", to_delete.join(", "))),
+            "--yes",
+        )?;
+    }
+    for tenant in to_delete {
+        api.send(&Request::new("DELETE", format!("{}?force=true", path(tenant)), None)).await?;
+        term::error_line(&show::escape_controls(&format!("deleted tenant {tenant}")));
+    }
+    api.send(request).await
+}
+
+async fn clear_backlog(api: &Api, request: &Request) -> Result<Value, Failure> {
+    if !request.is("yes") {
+        term::confirm(&format!("Skip unconsumed messages in {}?", request.text("ns")), "--force")?;
+    }
+    api.send(request).await
+}
+
+async fn offload_thresholds(api: &Api, request: &Request) -> Result<Value, Failure> {
+    let by_age = Request::new(request.method, format!("{}InSeconds", request.path), request.local.get("time").cloned());
+    let (bytes, seconds) = (api.send(request).await?, api.send(&by_age).await?);
+    let both = json!({ "offloadThresholdInBytes": bytes, "offloadThresholdInSeconds": seconds });
+    Ok(if request.method == "GET" { both } else { Value::Null })
+}
+
+/// `path` is that for persistent topics; an empty `only` is both kinds.
+async fn list_topics(api: &Api, path: &str, only: &str) -> Result<Value, Failure> {
+    let mut names = Vec::new();
+    for domain in ["persistent", "non-persistent"].into_iter().filter(|domain| only.is_empty() || only == *domain) {
+        names.extend(strings(&api.get(&path.replacen("persistent", domain, 1)).await?).map(Value::from));
+    }
+    Ok(Value::Array(names))
+}
+
+async fn create_partitions(api: &Api, mut request: Request) -> Result<Value, Failure> {
+    if let Some(properties) = request.local.get("properties") {
+        request.body = Some(json!({ "partitions": request.body, "properties": properties }));
+    }
+    api.send(&request).await
+}
+
+async fn delete_topics(api: &Api, request: &Request) -> Result<Value, Failure> {
+    let given = request.text("topic");
+    let names: Vec<String> = match (request.is("regex"), request.is("list")) {
+        (false, false) => return api.send(request).await,
+        (true, true) => return Err(Failure::usage("give --regex or --from-file, not both")),
+        (true, false) => matching(api, &full_topic(given)).await?,
+        (false, true) => {
+            yaml::read_text(given)?.lines().map(str::trim).filter(|line| !line.is_empty()).map(full_topic).collect()
+        }
+    };
+    let paths: Result<Vec<String>, _> = names.iter().map(|name| argument("topic", name)).collect();
+    for (done, path) in paths.map_err(Failure::usage)?.iter().enumerate() {
+        let delete = Request::new("DELETE", format!("/admin/v2/{path}?force={}", request.is("force")), None);
+        let (gone, left) = names.split_at(done);
+        let with_progress =
+            |failure: Failure| failure.hint(&format!("deleted: {}\nleft: {}", gone.join(" "), left.join(" ")));
+        api.send(&delete).await.map_err(with_progress)?;
+    }
+    Ok(json!(names))
+}
+
+/// The topics of one namespace whose last part matches that of `pattern`.
+async fn matching(api: &Api, pattern: &str) -> Result<Vec<String>, Failure> {
+    let (front, last) = pattern.rsplit_once('/').unwrap_or_default();
+    let (domain, namespace) = front.split_once("://").unwrap_or_default();
+    let whole = regex::Regex::new(&format!("^{}/(?:{last})$", regex::escape(front))).map_err(Failure::usage)?;
+    let names = api.get(&format!("/admin/v2/{domain}/{}", argument("ns", namespace).map_err(Failure::usage)?)).await?;
+    Ok(strings(&names).filter(|name| whole.is_match(name)).map(str::to_owned).collect())
+}
+
+async fn look_up_partitions(api: &Api, request: &Request) -> Result<Value, Failure> {
+    let topic = full_topic(request.text("topic"));
+    let count = api.send(request).await?["partitions"].as_u64().filter(|count| *count > 0);
+    let count = count.ok_or_else(|| Failure::refused(format!("{topic} has no partitions: use `topics lookup`")))?;
+    let mut owners = json!({});
+    for name in (0..count).map(|index| format!("{topic}-partition-{index}")) {
+        let found = api.get(&format!("/lookup/v2/topic/{}", argument("topic", &name).map_err(Failure::usage)?)).await?;
+        let owner = scalar(if found["brokerUrl"].is_null() { &found["brokerUrlTls"] } else { &found["brokerUrl"] });
+        match request.is("sort") {
+            true => merge(&mut owners[owner], json!([name])),
+            false => owners[name] = json!(owner),
+        }
+    }
+    Ok(owners)
+}
+
+async fn progress(api: &Api, request: &Request) -> Result<Value, Failure> {
+    loop {
+        let state = api.send(request).await?;
+        match state["status"].as_str().filter(|_| request.is("wait")) {
+            Some("RUNNING") => tokio::time::sleep(POLL_INTERVAL).await,
+            Some("ERROR") => return Err(Failure::refused(format!("it has failed: {}", scalar(&state["lastError"])))),
+            _ => return Ok(state),
+        }
+    }
+}
+
+async fn schemas(api: &Api, request: &Request) -> Result<Value, Failure> {
+    match (request.is("all"), request.local.get("version")) {
+        (false, _) => api.send(request).await,
+        (true, None) => Ok(api.get(&format!("{}s", request.path)).await?["getSchemaResponses"].clone()),
+        (true, Some(_)) => Err(Failure::usage("give --version or --all-version, not both")),
+    }
+}

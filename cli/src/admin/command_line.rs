@@ -1,0 +1,139 @@
+//! The command line: which words are about the connection, which name the verb, which are the verb's.
+
+use super::help::{self, suggestion};
+use super::show::OutputFormat;
+use super::verbs::{NOUNS, Noun, UNSUPPORTED_NOUNS, Verb, files, first, is_among};
+use crate::access::ConnectionArgs;
+use crate::exit::Failure;
+use clap::{Args, FromArgMatches};
+use std::time::Duration;
+
+#[derive(Debug, Default, clap::Args)]
+#[command(after_help = help::of_nouns())]
+pub(crate) struct AdminArgs {
+    #[command(flatten)]
+    pub(super) common: CommonArgs,
+    /// A noun, a verb and what it takes
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+    pub(super) words: Vec<String>,
+}
+
+/// Flags that may also stand behind the verb.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(super) struct CommonArgs {
+    /// Address of the admin API, http://host:port or https://host:port [default: http://127.0.0.1:8080]
+    #[arg(long, value_name = "URL")]
+    pub(super) admin_url: Option<String>,
+    #[command(flatten)]
+    pub(super) connection: ConnectionArgs,
+    /// table, json or yaml
+    #[arg(short, long, value_name = "FORM")]
+    output: Option<String>,
+    /// Longest wait for an answer [default: 35s]
+    #[arg(long, value_name = "TIME", value_parser = crate::token::duration)]
+    pub(super) request_timeout: Option<Duration>,
+    /// Chooses a library of Java's; makes no difference here
+    #[arg(long = "tls-provider", value_name = "NAME", hide_short_help = true)]
+    _tls_provider: Option<String>,
+}
+
+/// What the command line says, wherever its flags stand.
+#[derive(Debug)]
+pub(super) struct CommandLine {
+    pub(super) common: CommonArgs,
+    pub(super) format: OutputFormat,
+    pub(super) invocation: Invocation,
+}
+
+#[derive(Debug)]
+pub(super) enum Invocation {
+    Help(String),
+    Run { noun: &'static str, verb: Box<Verb>, words: Vec<String> },
+}
+
+/// Flags that both the connection and a cluster's record have: they are the record's beside the second one.
+const SHARED: [(&str, &str); 2] = [("--auth-plugin", "--auth-parameters"), ("--tls-allow-insecure", "--tls-enable")];
+
+fn flag_of(word: &str) -> &str {
+    word.split('=').next().unwrap_or_default()
+}
+
+impl CommandLine {
+    pub(super) fn of(AdminArgs { mut common, words }: AdminArgs) -> Result<Self, Failure> {
+        let known = CommonArgs::augment_args_for_update(clap::Command::new("meridian admin").no_binary_name(true));
+        let (flags, invocation) = split_args(&known, &words)?;
+        let given = known.try_get_matches_from(flags).and_then(|given| common.update_from_arg_matches(&given));
+        given.map_err(|error| Failure::usage(error.to_string().trim_start_matches("error: ").trim_end()))?;
+        let format = match common.output.as_deref().map(str::to_ascii_lowercase).as_deref() {
+            None | Some("table") => OutputFormat::Table,
+            Some("json") => OutputFormat::Json,
+            Some("yaml") => OutputFormat::Yaml,
+            Some(other) => return Err(Failure::usage(format!("-o {other}: use table, json or yaml"))),
+        };
+        Ok(Self { common, format, invocation })
+    }
+}
+
+/// The flags of every command with their values, and what the rest asks for.
+fn split_args(known: &clap::Command, all: &[String]) -> Result<(Vec<String>, Invocation), Failure> {
+    let (mut flags, mut words, mut wants_help) = (Vec::new(), Vec::new(), false);
+    let (mut noun, mut verb) = (None::<&Noun>, None::<Verb>);
+    let mut rest = all.iter().cloned();
+    while let Some(word) = rest.next() {
+        let name = flag_of(&word);
+        let is_alone =
+            |&(flag, companion): &(&str, &str)| flag == name && !all.iter().any(|word| flag_of(word) == companion);
+        let own = verb.as_ref().and_then(|verb| verb.field(name)).filter(|_| !SHARED.iter().any(is_alone));
+        let (list, values) = if let Some(field) = own {
+            (&mut words, usize::from(field.takes_value() && name == word))
+        } else if let Some(flag) = known.get_arguments().find(|flag| matches_flag(flag, name)) {
+            (&mut flags, usize::from(!flag.is_require_equals_set() && name == word))
+        } else if word == "--help" || word == "-h" || (word == "help" && verb.is_none()) {
+            wants_help = true;
+            continue;
+        } else if verb.is_some() {
+            (&mut words, if word == "--" { all.len() } else { 0 })
+        } else {
+            match NOUNS.iter().find(|own| noun.is_none() && is_among(own.names, &word)) {
+                Some(found) => noun = Some(found),
+                None => verb = Some(find(noun, &word)?),
+            }
+            continue;
+        };
+        list.push(word);
+        list.extend(rest.by_ref().take(values));
+    }
+    let name = noun.map_or("", |noun| first(noun.names));
+    let invocation = match (noun, verb) {
+        (_, Some(verb)) if wants_help => Invocation::Help(help::of_verb(name, &verb)),
+        (_, Some(verb)) => Invocation::Run { noun: name, verb: Box::new(verb), words },
+        (Some(noun), None) => Invocation::Help(help::of_noun(noun)),
+        (None, None) => Invocation::Help(help::of_nouns()),
+    };
+    Ok((flags, invocation))
+}
+
+fn matches_flag(flag: &clap::Arg, word: &str) -> bool {
+    let mut long = flag.get_long().into_iter().chain(flag.get_all_aliases().into_iter().flatten());
+    long.any(|own| word.strip_prefix("--") == Some(own))
+        || flag.get_short().is_some_and(|short| word == format!("-{short}"))
+}
+
+fn find(noun: Option<&Noun>, word: &str) -> Result<Verb, Failure> {
+    let mut verbs = noun.map_or_else(files, |noun| (noun.verbs)());
+    if let Some(at) = verbs.iter().position(|verb| is_among(&verb.names, word)) {
+        return Ok(verbs.swap_remove(at));
+    }
+    let names = verbs.iter().flat_map(|verb| verb.names.split('|'));
+    Err(match noun.map(|noun| first(noun.names)) {
+        Some(noun) => {
+            let meant = suggestion(word, names);
+            Failure::usage(format!("`{noun} {word}` is unknown{meant}; `meridian admin {noun}` lists what there is"))
+        }
+        None if is_among(UNSUPPORTED_NOUNS, word) => Failure::unsupported(&format!("meridian admin {word}")),
+        None => {
+            let meant = suggestion(word, names.chain(NOUNS.iter().map(|noun| first(noun.names))));
+            Failure::usage(format!("'{word}' is unknown{meant}; `meridian admin` lists what there is"))
+        }
+    })
+}

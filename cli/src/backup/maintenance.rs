@@ -1,0 +1,231 @@
+//! `meridian backup list`, `verify` and `prune`: what needs no region.
+
+use super::args::{ListArgs, PruneArgs, SourceArgs, VerifyArgs};
+use super::catalog::{Catalog, writer_of};
+use super::manifest::{Manifest, Segment, Size};
+use super::names::BackupId;
+use super::store::ObjectStore;
+use super::{first_lines, note, time};
+use crate::admin::escape_controls;
+use crate::exit::Failure;
+use crate::{clock, term};
+use base::{TenantName, TopicName};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Pieces that are read at once.
+const READS_MAX: usize = 8;
+
+/// What pruning goes by.
+#[derive(Debug)]
+struct BackupAge {
+    id: BackupId,
+    tenant: Option<TenantName>,
+    begun_ms: u64,
+}
+
+pub(super) fn catalog(source: &SourceArgs) -> Result<Catalog, Failure> {
+    Ok(Catalog { store: ObjectStore::of(&source.from, &source.s3)? })
+}
+
+pub(super) async fn list(args: &ListArgs) -> Result<(), Failure> {
+    let catalog = catalog(&args.source)?;
+    let (ids, mut rows) = (catalog.ids().await?, Vec::new());
+    for id in &ids {
+        rows.push(match catalog.manifest(id).await? {
+            Ok(manifest) => row(&manifest),
+            Err(problem) => {
+                (json!({ "id": id, "state": "damaged", "reason": problem }), format!("{id}  damaged: {problem}"))
+            }
+        });
+    }
+    let unfinished = catalog.unfinished().await?;
+    let has_stopped = |id: &&BackupId| !ids.contains(id) && unfinished.iter().all(|(other, _)| other != *id);
+    for id in catalog.checkpoints().await?.iter().filter(has_stopped) {
+        let line = format!("{id}  interrupted: the next backup resumes it");
+        rows.push((json!({ "id": id, "state": "interrupted" }), line));
+    }
+    for (id, alive_ms) in unfinished.iter().filter(|(id, _)| !ids.contains(id)) {
+        let alive = time::format_ms(*alive_ms);
+        let line = format!("{id}  unfinished: under way or killed, last sign of life at {alive}");
+        rows.push((json!({ "id": id, "state": "unfinished", "alive": alive }), line));
+    }
+    let (value, lines): (Vec<Value>, Vec<String>) = rows.into_iter().unzip();
+    term::output(&escape_controls(&match args.json {
+        true => Value::from(value).to_string(),
+        false if lines.is_empty() => format!("no backups in {}", catalog.store),
+        false => lines.join("\n"),
+    }))
+}
+
+fn row(manifest: &Manifest) -> (Value, String) {
+    let Manifest { id, region, tenant, notes, contents, .. } = manifest;
+    let (moment, topics) = (time::format_ms(manifest.begun_ms), contents.settings.topics.len());
+    let (size, added) = (contents.size(), manifest.added());
+    let value = json!({
+        "id": id, "state": "finished", "region": region, "tenant": tenant, "moment": moment, "topics": topics, "size": size,
+        "added": added, "notes": notes,
+    });
+    let line =
+        format!("{id}  {moment}  {}  {topics} topics, {size}; added {added}\n{}", manifest.scope(), first_lines(notes));
+    (value, line.trim_end().to_owned())
+}
+
+pub(super) async fn verify(args: &VerifyArgs) -> Result<(), Failure> {
+    let catalog = catalog(&args.source)?;
+    let ids = match &args.backup {
+        Some(id) => vec![id.clone()],
+        None => catalog.nonempty_ids().await?,
+    };
+    // A piece that several backups share is read once.
+    let (mut results, mut broken) = (BTreeMap::<(String, u32), Option<String>>::new(), 0);
+    let mark = |segment: &Segment| (segment.key(), segment.crc32c);
+    for id in &ids {
+        let (problems, size): (Vec<String>, _) = match catalog.manifest(id).await? {
+            Ok(manifest) => {
+                let new = manifest.contents.pieces().filter(|(_, segment)| !results.contains_key(&mark(segment)));
+                let read = stream::iter(new).map(async |(topic, segment)| {
+                    Ok::<_, Failure>((mark(segment), verify_segment(&catalog, topic, segment).await?))
+                });
+                let read: Vec<_> = read.buffer_unordered(READS_MAX).try_collect().await?;
+                results.extend(read);
+                let problems =
+                    manifest.contents.pieces().filter_map(|(_, segment)| results.get(&mark(segment))?.clone());
+                (problems.collect(), manifest.contents.size())
+            }
+            Err(problem) => (vec![problem], Size::default()),
+        };
+        broken += usize::from(!problems.is_empty());
+        let result =
+            if problems.is_empty() { format!("whole: {size}") } else { format!("DAMAGED\n{}", first_lines(&problems)) };
+        term::output(escape_controls(&format!("{id}  {result}")).trim_end())?;
+    }
+    if broken == 0 {
+        return Ok(());
+    }
+    let remedy = "make a new one with `meridian backup --full`; what is whole in them can be restored with --only";
+    Err(Failure::refused(format!("{broken} of {} backups are damaged: {remedy}", ids.len())))
+}
+
+/// The messages' own checksums are their producers': they cover the way from there to the piece.
+async fn verify_segment(catalog: &Catalog, topic: &TopicName, segment: &Segment) -> Result<Option<String>, Failure> {
+    Ok(match catalog.entries(topic, segment).await? {
+        Ok(bodies) => {
+            let error = bodies.iter().find_map(|body| wire::payload::verify_checksum(body).err());
+            error.map(|error| catalog.describe_problem(topic, segment, &format!("holds a damaged message: {error}")))
+        }
+        Err(problem) => Some(problem),
+    })
+}
+
+/// Takes no lock. Only what was listed before the look for running backups can go, and a backup that begins after that look
+/// builds on the newest one, which stays. It could also resume from a checkpoint, so those are deleted first, and the look is
+/// repeated.
+pub(super) async fn prune(args: &PruneArgs) -> Result<(), Failure> {
+    let (catalog, now_ms) = (catalog(&args.source)?, clock::wall_ms());
+    let mut files = catalog.store.list("pieces").await?;
+    files.extend(catalog.store.list("backups").await?);
+    files.extend(catalog.store.list("running").await?);
+    files.extend(catalog.store.list("progress").await?);
+    refuse_while_running(&catalog, now_ms, args).await?;
+    let read = async |id: &BackupId| {
+        let remedy = "which pieces it needs is not known: delete that file, or repair it. Nothing was deleted";
+        catalog.manifest(id).await?.map_err(|problem| Failure::refused(problem).hint(remedy))
+    };
+    let mut ages = Vec::new();
+    for id in catalog.ids().await?.iter().filter(|id| files.contains_key(&format!("backups/{id}"))) {
+        let Manifest { id, tenant, begun_ms, .. } = read(id).await?;
+        ages.push(BackupAge { id, tenant, begun_ms });
+    }
+    if !args.dry_run {
+        delete_checkpoints(&catalog, now_ms, args).await?;
+    }
+    let ids = catalog.ids().await?;
+    let since_ms = now_ms.saturating_sub(u64::try_from(args.keep_within.as_millis()).unwrap_or(u64::MAX));
+    let old = outdated(&ages, args.keep, since_ms);
+    for id in ids.iter().filter(|id| !old.contains(id)) {
+        files.remove(&format!("backups/{id}"));
+        for (_, segment) in read(id).await?.contents.pieces() {
+            files.remove(&segment.key());
+        }
+    }
+    files.retain(|key, _| writer_of(key).is_some());
+    if !args.dry_run {
+        catalog.delete_all(files.keys().filter(|key| key.starts_with("backups/"))).await?;
+        catalog.delete_all(files.keys().filter(|key| !key.starts_with("backups/"))).await?;
+    }
+    if catalog.store.is_versioned() && !files.is_empty() {
+        note(
+            "the bucket is versioned: deleted files stay, and are billed, until a lifecycle rule expires noncurrent versions",
+        );
+    }
+    let verb = if args.dry_run { "would delete" } else { "deleted" };
+    let lines: String = old.iter().map(|id| format!("{verb} {id}\n")).collect();
+    let megabytes = files.values().map(|stored| stored.bytes).sum::<u64>() as f64 / 1e6;
+    term::output(&format!(
+        "{lines}{verb} {} files with {megabytes:.1} MB; {} backups stay",
+        files.len(),
+        ids.iter().filter(|id| !old.contains(id)).count()
+    ))
+}
+
+async fn refuse_while_running(catalog: &Catalog, now_ms: u64, args: &PruneArgs) -> Result<(), Failure> {
+    let is_alive =
+        |(_, alive_ms): &(BackupId, u64)| u128::from(now_ms.saturating_sub(*alive_ms)) < args.dead_after.as_millis();
+    let Some((id, alive_ms)) = catalog.unfinished().await?.into_iter().find(is_alive) else { return Ok(()) };
+    let message = format!(
+        "backup {id} was under way at {}: prune when it has ended. If it was killed, wait, or say --dead-after 0s",
+        time::format_ms(alive_ms)
+    );
+    Err(Failure::with_code(75, message))
+}
+
+/// A backup that read a checkpoint before its deletion is still running, has left a checkpoint of its own, or has a manifest.
+async fn delete_checkpoints(catalog: &Catalog, now_ms: u64, args: &PruneArgs) -> Result<(), Failure> {
+    catalog.delete_progress(&catalog.checkpoints().await?).await?;
+    refuse_while_running(catalog, now_ms, args).await?;
+    match catalog.checkpoints().await?.first() {
+        Some(id) => Err(Failure::with_code(75, format!("backup {id} ran during the prune: prune again"))),
+        None => Ok(()),
+    }
+}
+
+/// Of backups that stand oldest first: those that are neither among the `keep` newest of their kind nor younger than `since_ms`.
+fn outdated(ages: &[BackupAge], keep: u32, since_ms: u64) -> BTreeSet<&BackupId> {
+    let mut newer = BTreeMap::<_, u32>::new();
+    let old = ages.iter().rev().filter(|age| {
+        let count = newer.entry(&age.tenant).or_default();
+        *count += 1;
+        *count > keep && age.begun_ms < since_ms
+    });
+    old.map(|age| &age.id).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prune_keeps_recent_backups_and_the_newest_of_each_scope() {
+        let ages = [(1, "acme"), (2, ""), (3, ""), (4, ""), (5, "")].map(|(begun_ms, name)| BackupAge {
+            id: BackupId::new(begun_ms, 0),
+            tenant: TenantName::parse(name).ok(),
+            begun_ms,
+        });
+        assert_eq!(outdated(&ages, 2, 9), [&ages[1].id, &ages[2].id].into());
+        assert_eq!(outdated(&ages, 1, 3), [&ages[1].id].into());
+    }
+
+    #[test]
+    fn files_of_others_have_no_writer() {
+        let id = BackupId::new(0, 0);
+        for key in [format!("pieces/{id}/7"), format!("pieces/{id}/7.part"), format!("backups/{id}.part")] {
+            assert_eq!(writer_of(&key), Some(id.clone()), "{key}");
+        }
+        for key in ["backups/photos.tar", "pieces/mine/7", &format!("pieces/{id}/notes"), &format!("backups/{id}.copy")]
+        {
+            assert_eq!(writer_of(key), None, "{key}");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! The entries of one log of a backup, in order and as they are to be in the region.
+
+use super::ordinals::PositionMap;
+use super::schemas::Versions;
+use crate::backup::catalog::Catalog;
+use crate::backup::manifest::{Log, Segment};
+use crate::backup::segment::EntrySummary;
+use crate::exit::Failure;
+use base::{Position, TopicName};
+use bytes::Bytes;
+use wire::payload::{PayloadView, build_body};
+
+pub(super) struct EntryStream<'a> {
+    /// Where the entries that it has given stood in the log that was backed up.
+    pub(super) positions: PositionMap,
+    /// In the last of them.
+    pub(super) messages: u32,
+    catalog: &'a Catalog,
+    topic: &'a TopicName,
+    versions: Option<&'a Versions>,
+    segments: std::slice::Iter<'a, Segment>,
+    /// What is left of the piece at hand, and where that begins.
+    bodies: std::vec::IntoIter<Bytes>,
+    next: Position,
+    until_ms: Option<u64>,
+}
+
+impl<'a> EntryStream<'a> {
+    pub(super) fn new(
+        catalog: &'a Catalog,
+        topic: &'a TopicName,
+        log: &'a Log,
+        versions: Option<&'a Versions>,
+    ) -> Self {
+        let (positions, segments, bodies) = (PositionMap::default(), log.pieces.iter(), Vec::new().into_iter());
+        Self {
+            positions,
+            messages: 0,
+            catalog,
+            topic,
+            versions,
+            segments,
+            bodies,
+            next: Position::EARLIEST,
+            until_ms: None,
+        }
+    }
+
+    /// # Errors
+    /// A damaged piece, before any of its entries is given.
+    pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
+        loop {
+            let Some(body) = self.bodies.next() else {
+                let Some(segment) = self.segments.next() else { return Ok(None) };
+                let bodies = Box::pin(self.catalog.entries(self.topic, segment)).await?;
+                let bodies = bodies.map_err(|problem| {
+                    Failure::refused(problem).hint("`meridian backup verify` tells which backups are whole")
+                })?;
+                (self.bodies, self.next, self.until_ms) = (bodies.into_iter(), segment.start(), segment.until_ms);
+                continue;
+            };
+            let (position, summary) = (self.next, EntrySummary::of(&body));
+            self.next = position.next();
+            // Pieces of two backups may overlap.
+            if self.positions.is_before(position) && self.until_ms.is_none_or(|until_ms| summary.publish_ms <= until_ms)
+            {
+                self.positions.push(position);
+                self.messages = summary.messages();
+                return self.renumbered(body, &summary).map(Some);
+            }
+        }
+    }
+
+    fn renumbered(&self, body: Bytes, summary: &EntrySummary) -> Result<Bytes, Failure> {
+        let other = |old| self.versions?.get(&old).filter(|new| **new != old);
+        let Some(version) = summary.schema_version().and_then(other) else { return Ok(body) };
+        let mut view =
+            PayloadView::parse(&body).map_err(|error| Failure::refused(format!("a message of the backup: {error}")))?;
+        view.metadata.schema_version = Some(Bytes::copy_from_slice(&version.to_be_bytes()));
+        Ok(build_body(&view.metadata, &view.payload))
+    }
+}

@@ -1,0 +1,162 @@
+//! The files that hold messages: [`MAGIC`], then each entry as its length and the bytes that a consumer gets.
+
+use super::manifest::Segment;
+use super::names::BackupId;
+use base::Position;
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use prost::Message;
+
+const MAGIC: &[u8; 8] = b"MRDNPC1\n";
+/// A piece ends with the entry that makes it so large.
+const SEGMENT_BYTES: usize = 8 << 20;
+/// A file that begins at such an address can go to the disk without a copy.
+pub(super) const ALIGNMENT: usize = 4096;
+
+/// What a backup looks at of an entry's metadata; the rest is skipped, and the payload not touched.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct EntrySummary {
+    #[prost(uint64, tag = "3")]
+    pub(super) publish_ms: u64,
+    #[prost(int32, tag = "11")]
+    in_batch: i32,
+    #[prost(bytes = "bytes", tag = "16")]
+    schema_version: Bytes,
+}
+
+/// A piece that is being filled.
+#[derive(Debug)]
+pub(super) struct SegmentBuilder {
+    segment: Segment,
+    file: BytesMut,
+    /// Where the last entry begins.
+    last: usize,
+}
+
+impl EntrySummary {
+    /// What cannot be read counts as one message without a time: it is copied all the same.
+    pub(super) fn of(body: &[u8]) -> Self {
+        let mut rest = body.strip_prefix(&[0x0e, 0x01]).and_then(|rest| rest.get(4..)).unwrap_or(body);
+        let metadata = rest.try_get_u32().ok().and_then(|size| rest.get(..size as usize));
+        metadata.and_then(|metadata| Self::decode(metadata).ok()).unwrap_or_default()
+    }
+
+    pub(super) fn messages(&self) -> u32 {
+        u32::try_from(self.in_batch).unwrap_or(1).clamp(1, wire::payload::BATCH_MESSAGES_MAX)
+    }
+
+    pub(super) fn schema_version(&self) -> Option<u64> {
+        // The largest is what clients name for bytes without a schema.
+        Some(u64::from_be_bytes(self.schema_version.as_ref().try_into().ok()?)).filter(|version| *version != u64::MAX)
+    }
+}
+
+impl SegmentBuilder {
+    /// `spare`: the file of a piece that is stored, whose memory is used again.
+    pub(super) fn new(backup: BackupId, number: u64, start: Position, spare: Option<Bytes>) -> Self {
+        let mut file = spare.and_then(|spare| spare.try_into_mut().ok()).unwrap_or_default();
+        file.clear();
+        file.reserve(2 * SEGMENT_BYTES);
+        let gap = file.as_ptr().addr().wrapping_neg() % ALIGNMENT;
+        file.put_bytes(0, gap);
+        file.advance(gap);
+        file.put_slice(MAGIC);
+        let segment = Segment {
+            backup,
+            number,
+            ledger: start.ledger,
+            first: start.entry.0,
+            entries: 0,
+            messages: 0,
+            bytes: 0,
+            crc32c: 0,
+            last_crc32c: 0,
+            earliest_ms: u64::MAX,
+            schema_versions: [].into(),
+            until_ms: None,
+        };
+        Self { segment, file, last: 0 }
+    }
+
+    /// Whether this entry is the next one, and there is room.
+    pub(super) fn accepts(&self, position: Position) -> bool {
+        self.file.len() < SEGMENT_BYTES && position == self.segment.end().next()
+    }
+
+    pub(super) fn push(&mut self, body: &[u8], glance: &EntrySummary) {
+        self.file.put_u32(u32::try_from(body.len()).expect("a frame is below 4 GiB"));
+        self.last = self.file.len();
+        self.file.put_slice(body);
+        self.segment.entries += 1;
+        self.segment.messages = self.segment.messages.saturating_add(glance.messages());
+        self.segment.earliest_ms = self.segment.earliest_ms.min(glance.publish_ms);
+        self.segment.schema_versions.extend(glance.schema_version());
+    }
+
+    pub(super) fn finish(self) -> (Segment, Bytes) {
+        let bytes = u32::try_from(self.file.len()).expect("a piece and a frame are below 4 GiB");
+        let (crc32c, last_crc32c) = (crc32c::crc32c(&self.file), crc32c::crc32c(&self.file[self.last..]));
+        (Segment { bytes, crc32c, last_crc32c, ..self.segment }, self.file.freeze())
+    }
+}
+
+/// The entries of a file.
+///
+/// # Errors
+/// How it differs from what the manifest says, as the end of a sentence about it.
+pub(super) fn entries(segment: &Segment, mut file: Bytes) -> Result<Vec<Bytes>, String> {
+    if file.len() != segment.bytes as usize {
+        return Err(format!("has {} bytes instead of {}", file.len(), segment.bytes));
+    }
+    if crc32c::crc32c(&file) != segment.crc32c {
+        return Err("is damaged: its checksum is wrong".to_owned());
+    }
+    if !file.starts_with(MAGIC) {
+        return Err("does not begin as a piece does".to_owned());
+    }
+    file.advance(MAGIC.len());
+    let mut entries = Vec::new();
+    while file.has_remaining() {
+        let size = file.try_get_u32().ok().map(|size| size as usize).filter(|size| *size <= file.len());
+        entries.push(file.split_to(size.ok_or("ends inside an entry")?));
+    }
+    if entries.len() != segment.entries as usize {
+        return Err(format!("has {} entries instead of {}", entries.len(), segment.entries));
+    }
+    Ok(entries)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::LedgerId;
+    use wire::payload::build_body;
+    use wire::pulsar::MessageMetadata;
+
+    fn at(ledger: u64, entry: i64) -> Position {
+        Position::new(LedgerId(ledger), entry)
+    }
+
+    #[test]
+    fn entries_round_trip_and_corruption_is_detected() {
+        let batch = MessageMetadata {
+            publish_time: 20,
+            num_messages_in_batch: Some(5),
+            schema_version: Some(Bytes::copy_from_slice(&3u64.to_be_bytes())),
+            ..MessageMetadata::default()
+        };
+        let bodies =
+            [build_body(&batch, b"a"), build_body(&MessageMetadata { publish_time: 9, ..Default::default() }, b"")];
+        let mut filling = SegmentBuilder::new(BackupId::new(0, 0), 0, at(7, 4), None);
+        bodies.iter().for_each(|body| filling.push(body, &EntrySummary::of(body)));
+        assert!(filling.accepts(at(7, 6)) && !filling.accepts(at(7, 7)) && !filling.accepts(at(8, 0)));
+        let (segment, file) = filling.finish();
+        assert_eq!((segment.end(), segment.messages, segment.earliest_ms), (at(7, 5), 6, 9));
+        assert_eq!((&segment.schema_versions, file.as_ptr().addr() % ALIGNMENT), (&[3].into(), 0));
+        assert_eq!(entries(&segment, file.clone()).unwrap(), bodies);
+        for at in 0..file.len() {
+            let mut changed = file.to_vec();
+            changed[at] ^= 1;
+            assert!(entries(&segment, changed.into()).is_err() && entries(&segment, file.slice(..at)).is_err(), "{at}");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Where a round takes place: a server, its two tenants, and what limits the aggressor there.
+
+use super::aggressor::{self, Aggressor};
+use super::victim;
+use crate::bench::local_region::{LocalRegion, REGION, REMOTE_REGION};
+use crate::bench::sides::Target;
+use crate::exit::Failure;
+use crate::http::HttpClient;
+use serde_json::{Value, json};
+
+const TENANTS: [&str; 2] = [victim::TENANT, aggressor::TENANT];
+
+/// What a server has against an aggressor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Limits {
+    /// Meridian's quotas and shares.
+    OfTenant,
+    /// Pulsar's `publishRate`.
+    OfTopics,
+}
+
+pub(super) struct Fixture {
+    pub(super) target: Target,
+    /// Where the victim consumes, if not there.
+    pub(super) remote: Option<Target>,
+    admin: HttpClient,
+    limits: Limits,
+    regions: Value,
+}
+
+/// What exists already counts as made.
+async fn call(admin: &HttpClient, method: &str, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
+    let response = Box::pin(admin.send(method, &format!("/admin/v2/{path}"), body)).await?;
+    if response.is_success() || (method, response.status) == ("PUT", 409) {
+        return Ok(response.json());
+    }
+    Err(Failure::refused(format!("{method} {path}: {}", response.reason())))
+}
+
+async fn make_tenants(admin: &HttpClient, regions: &Value) -> Result<(), Failure> {
+    for tenant in TENANTS {
+        call(admin, "PUT", &format!("tenants/{tenant}"), Some(&json!({ "allowedClusters": regions }))).await?;
+    }
+    Ok(())
+}
+
+impl Fixture {
+    pub(super) async fn set_up(target: Target, admin: HttpClient, limits: Limits) -> Result<Self, Failure> {
+        let regions = json!([call(&admin, "GET", "clusters", None).await?[0]]);
+        make_tenants(&admin, &regions).await?;
+        for tenant in TENANTS {
+            call(&admin, "PUT", &format!("namespaces/{tenant}/default"), Some(&json!({}))).await?;
+        }
+        Ok(Self { target, remote: None, admin, limits, regions })
+    }
+
+    /// Joins a second region, to which the victim's namespace is replicated.
+    pub(super) async fn join(&mut self, remote: &LocalRegion) -> Result<(), Failure> {
+        let there = remote.admin()?;
+        for (name, from, to) in [(REGION, &self.admin, &there), (REMOTE_REGION, &there, &self.admin)] {
+            let record = call(from, "GET", &format!("clusters/{name}"), None).await?;
+            call(to, "PUT", &format!("clusters/{name}"), Some(&record)).await?;
+        }
+        (self.regions, self.remote) = (json!([REGION, REMOTE_REGION]), Some(remote.target()?));
+        make_tenants(&there, &self.regions).await?;
+        let replicated = json!({ "replication_clusters": self.regions });
+        call(&there, "PUT", &format!("namespaces/{}/default", victim::TENANT), Some(&replicated)).await?;
+        for tenant in TENANTS {
+            self.set_quota(tenant, json!({})).await?;
+        }
+        self.replicate(victim::TENANT).await
+    }
+
+    /// From now on the aggressor has its quota, and its backlog goes to the other region.
+    pub(super) async fn limit(&self, aggressor: Aggressor) -> Result<(), Failure> {
+        match self.limits {
+            Limits::OfTenant => self.set_quota(aggressor::TENANT, aggressor.quota()).await?,
+            Limits::OfTopics => self.post(&rate_path(), &aggressor.rate_of_each_topic()).await?,
+        }
+        if self.remote.is_some() { self.replicate(aggressor::TENANT).await } else { Ok(()) }
+    }
+
+    /// From now on nothing protects the victim.
+    pub(super) async fn lift_limits(&self) -> Result<(), Failure> {
+        if self.limits == Limits::OfTopics {
+            return call(&self.admin, "DELETE", &rate_path(), None).await.map(drop);
+        }
+        self.post("brokers/configuration/tenantSharedWindowInBytes/0", &Value::Null).await?;
+        self.set_quota(aggressor::TENANT, json!({})).await
+    }
+
+    /// Entries of the aggressor that the other region still lacks: with none, it was not at work all the time.
+    pub(super) async fn backlog_left(&self) -> Result<Value, Failure> {
+        if self.remote.is_none() {
+            return Ok(Value::Null);
+        }
+        let path = format!("persistent/{}/default/{}/stats", aggressor::TENANT, aggressor::STORED);
+        Ok(call(&self.admin, "GET", &path, None).await?["replication"][REMOTE_REGION]["replicationBacklog"].take())
+    }
+
+    async fn replicate(&self, tenant: &str) -> Result<(), Failure> {
+        self.post(&format!("namespaces/{tenant}/default/replication"), &self.regions).await
+    }
+
+    async fn set_quota(&self, tenant: &str, mut record: Value) -> Result<(), Failure> {
+        record["allowedClusters"] = self.regions.clone();
+        self.post(&format!("tenants/{tenant}"), &record).await
+    }
+
+    async fn post(&self, path: &str, body: &Value) -> Result<(), Failure> {
+        call(&self.admin, "POST", path, Some(body)).await.map(drop)
+    }
+}
+
+fn rate_path() -> String {
+    format!("namespaces/{}/default/publishRate", aggressor::TENANT)
+}

@@ -1,0 +1,104 @@
+//! Carries the questions of a move to regions, and their answers back.
+
+use super::scope::namespace_path;
+use super::topology::Topology;
+use super::verify;
+use crate::http::HttpResponse;
+use base::NamespaceName;
+use parity::{MoveQuery, MoveRequest, MoveResponse};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// A region that takes longer is asked again, or given up.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Asks one question.
+pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: &MoveQuery) -> MoveResponse {
+    if query.request == MoveRequest::Verify {
+        return verify_namespace(topology, namespace).await;
+    }
+    let http = match topology.http(&query.region) {
+        Ok(http) => http,
+        Err(reason) => return MoveResponse::Unreachable(reason),
+    };
+    let (what, body) = request(&query.request);
+    let path = format!("/admin/v2/meridian/geo/{what}/{}", namespace_path(namespace));
+    let method = if body.is_some() { "POST" } else { "GET" };
+    match tokio::time::timeout(REQUEST_TIMEOUT, http.send(method, &path, body.as_ref())).await {
+        Ok(Ok(response)) => parse_response(&query.request, &response),
+        Ok(Err(failure)) => MoveResponse::Unreachable(failure.reason().to_owned()),
+        Err(_) => MoveResponse::Unreachable(format!("no answer within {} s", REQUEST_TIMEOUT.as_secs())),
+    }
+}
+
+/// The path, and what is posted there.
+fn request(operation: &MoveRequest) -> (&'static str, Option<Value>) {
+    let update = |mut update: Value, (term, step): (u64, u64)| {
+        (update["term"], update["step"]) = (json!(term), json!(step));
+        ("homes", Some(update))
+    };
+    match operation {
+        MoveRequest::GetRecord | MoveRequest::Verify => ("homes", None),
+        MoveRequest::GetDrain => ("drain", None),
+        MoveRequest::GetReceived => ("heard", None),
+        MoveRequest::Leave { to, seconds, seen } => {
+            update(json!({ "do": "leave", "to": to, "seconds": seconds }), *seen)
+        }
+        MoveRequest::SetPrimary { primary, seen } => update(json!({ "do": "settle", "home": primary }), *seen),
+        MoveRequest::TakeOver { primary, seen } => update(json!({ "do": "take", "home": primary }), *seen),
+        MoveRequest::PutRecord(record) => ("homes", Some(json!({ "do": "learn", "record": record }))),
+    }
+}
+
+fn parse_response(operation: &MoveRequest, response: &HttpResponse) -> MoveResponse {
+    match response.status {
+        200..300 => match operation {
+            MoveRequest::GetDrain => read(response, MoveResponse::Drain),
+            MoveRequest::GetReceived => read(response, MoveResponse::Received),
+            _ => read(response, MoveResponse::Record),
+        },
+        409 => read(response, MoveResponse::Conflict),
+        // It says itself that it may be asked again.
+        503 => MoveResponse::Unreachable(response.reason()),
+        _ => MoveResponse::Rejected(response.reason()),
+    }
+}
+
+fn read<T: DeserializeOwned>(response: &HttpResponse, make: fn(T) -> MoveResponse) -> MoveResponse {
+    match serde_json::from_slice(&response.body) {
+        Ok(value) => make(value),
+        Err(error) => MoveResponse::Rejected(format!("its answer is none of this version: {error}")),
+    }
+}
+
+/// Compares all topics of the namespace in all regions that answer.
+async fn verify_namespace(topology: &Topology, namespace: &NamespaceName) -> MoveResponse {
+    let regions = match topology.namespace_regions(namespace).await {
+        Ok(regions) => regions,
+        Err(failure) => return MoveResponse::Unreachable(failure.reason().to_owned()),
+    };
+    let http = |name: &base::RegionName| topology.http(name).ok().cloned();
+    let regions = regions.iter().filter_map(|place| Some((place.name.clone(), http(&place.name)?))).collect();
+    match verify::verify_namespace(&regions, namespace).await {
+        Ok(proof) => MoveResponse::Verified(proof),
+        Err(failure) if failure.is_unreachable() => MoveResponse::Unreachable(failure.reason().to_owned()),
+        Err(failure) => MoveResponse::Rejected(failure.reason().to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::RegionName;
+
+    #[test]
+    fn updates_carry_the_version_that_was_seen() {
+        let west = RegionName::parse("west").unwrap();
+        let (path, body) = request(&MoveRequest::Leave { to: west.clone(), seconds: 5, seen: (3, 1) });
+        assert_eq!((path, body), ("homes", Some(json!({"do":"leave","to":"west","seconds":5,"term":3,"step":1}))));
+        let (_, body) = request(&MoveRequest::TakeOver { primary: west, seen: (3, 1) });
+        assert_eq!(body, Some(json!({"do":"take","home":"west","term":3,"step":1})));
+        assert_eq!(request(&MoveRequest::GetDrain), ("drain", None));
+    }
+}

@@ -1,0 +1,208 @@
+//! `meridian bundle`: one archive with what whoever helps needs to see.
+//!
+//! **Invariants**
+//! - I1  every text passes `secrets` on its way into the archive; no message, key or file of the data folder is read.
+//! - I2  what cannot be had is listed, and the rest is still written: a region that is down is when a bundle is wanted.
+//!
+//! **Not here**  What a secret is (`secrets`), the format (`archive`).
+
+mod archive;
+mod files;
+mod secrets;
+
+use crate::doctor::region::{self, METRICS, STATUS};
+use crate::exit::Failure;
+use crate::finding::{one_line, print_json};
+use crate::http::encode;
+use crate::node_client::{NodeClient, RegionArgs, parse_topic, topic_path};
+use crate::runtime::block_on;
+use crate::template::rfc3339;
+use crate::{clock, doctor, term};
+use base::TopicName;
+use futures_util::{StreamExt, stream};
+use secrets::Redactor;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+/// Requests that are under way at once.
+const REQUESTS_MAX: usize = 16;
+
+/// File and path of what the region is asked, and what each node is.
+const OF_REGION: [(&str, &str); 5] = [
+    ("nodes.json", STATUS),
+    ("settings-changed.json", "/admin/v2/brokers/configuration/values"),
+    ("regions.json", "/admin/v2/clusters"),
+    ("homes.json", "/admin/v2/meridian/geo/homes"),
+    ("tenants.json", "/admin/v2/tenants"),
+];
+const OF_NODE: [(&str, &str); 8] = [
+    ("version.txt", "/admin/v2/brokers/version"),
+    ("metrics.txt", METRICS),
+    ("nodes.json", STATUS),
+    ("settings.json", "/admin/v2/brokers/configuration/runtime"),
+    ("load.json", "/admin/v2/broker-stats/load-report"),
+    ("geo.json", "/admin/v2/meridian/geo/status"),
+    ("top-traffic.json", "/admin/v2/meridian/top?limit=100"),
+    ("top-backlog.json", "/admin/v2/meridian/top?limit=100&by=backlog"),
+];
+
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "For super users. It holds names of tenants, topics, roles and hosts; no messages, and no keys, tokens or \
+passwords.\nExit code 0: written; 1: written, and something is missing in it.\n\nExamples:\n  meridian bundle\n  \
+journalctl -u meridian > node.log; meridian bundle --config node.toml --log node.log --topic acme/orders/paid"
+)]
+pub(crate) struct BundleArgs {
+    /// The archive, which must not exist [default: meridian-bundle-TIME.tar.gz]
+    #[arg(long, short, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Add the stats, ledgers and policies of this topic; may be repeated
+    #[arg(long, value_name = "TOPIC")]
+    topic: Vec<String>,
+    /// Add a server's TOML file; may be repeated
+    #[arg(long, value_name = "FILE")]
+    config: Vec<PathBuf>,
+    /// Add a Pulsar broker.conf; may be repeated
+    #[arg(long, value_name = "FILE")]
+    broker_conf: Vec<PathBuf>,
+    /// Add the last 4 MiB of a log; may be repeated
+    #[arg(long, value_name = "FILE")]
+    log: Vec<PathBuf>,
+    #[command(flatten)]
+    region: RegionArgs,
+    /// Print JSON for programs
+    #[arg(long)]
+    json: bool,
+}
+
+/// What was found for one file of the archive.
+#[derive(Debug)]
+enum Content {
+    Json(Value),
+    Text(String),
+}
+
+type Collected = Vec<(String, Result<Content, String>)>;
+
+/// Runs the command.
+pub(crate) fn run(args: &BundleArgs) -> Result<(), Failure> {
+    let topics = args.topic.iter().map(|topic| parse_topic(topic)).collect::<Result<Vec<_>, _>>()?;
+    let (node, now_ms) = (args.region.node()?, clock::wall_ms());
+    let mut found = files::gather(args)?;
+    found.extend(block_on(async { Ok(collect_remote(&node, &topics).await) })?);
+
+    let mut secrets = Redactor::new().map_err(|error| Failure::io("cannot look for secrets", error))?;
+    [node.caller.auth.data().ok(), node.caller.auth.header().ok().flatten()]
+        .iter()
+        .flatten()
+        .for_each(|own| secrets.learn(own));
+    let (entries, missing) = redact(found, &mut secrets, now_ms); // I1
+    let stamp = rfc3339(now_ms).replace(['-', ':'], "");
+    let dir = format!("meridian-bundle-{}Z", stamp.split('.').next().unwrap_or_default());
+    let path = args.out.clone().unwrap_or_else(|| format!("{dir}.tar.gz").into());
+    let packed = archive::pack(&dir, &entries, now_ms / 1000);
+    write(&path, &packed)?;
+
+    if args.json {
+        print_json(
+            &json!({ "file": path.display().to_string(), "bytes": packed.len(), "files": entries.keys().collect::<Vec<_>>(), "missing": missing }),
+        )?;
+    } else {
+        let (path, files, size) = (path.display(), entries.len(), parity::format_bytes(packed.len() as u64));
+        let lines = missing.iter().map(|(name, reason)| format!("missing: {name}: {reason}"));
+        let last = format!(
+            "{path}: {files} files, {size}. Secrets are removed, names are not: look into it before you send it"
+        );
+        term::output(&lines.chain([last]).map(|line| one_line(&line)).collect::<Vec<_>>().join("\n"))?;
+    }
+    if missing.is_empty() { Ok(()) } else { Err(Failure::refused("the bundle is written, and not whole")) }
+}
+
+/// The files of the archive, and why others are missing.
+fn redact(
+    mut found: Collected,
+    secrets: &mut Redactor,
+    now_ms: u64,
+) -> (BTreeMap<String, String>, BTreeMap<String, String>) {
+    // First all that has a name: its values may stand in any log.
+    for (_, content) in &mut found {
+        if let Ok(Content::Json(value)) = content {
+            secrets.remove_named(value);
+        }
+    }
+    let (mut entries, mut missing) = (BTreeMap::new(), BTreeMap::new());
+    for (name, content) in found {
+        match content {
+            Ok(Content::Json(value)) => entries.insert(name, format!("{:#}\n", secrets.scrub_json(value))),
+            Ok(Content::Text(text)) => entries.insert(name, secrets.scrub(&text)),
+            Err(reason) => missing.insert(name, secrets.scrub(&reason)), // I2
+        };
+    }
+    let manifest = json!({ "program": env!("CARGO_PKG_VERSION"), "takenAt": rfc3339(now_ms), "missing": missing });
+    entries.insert("manifest.json".to_owned(), format!("{manifest:#}\n"));
+    (entries, missing)
+}
+
+async fn collect_remote(first: &NodeClient, topics: &[TopicName]) -> Collected {
+    let facts = match region::gather(first).await {
+        Ok(facts) => facts,
+        Err(failure) => return vec![("region".to_owned(), Err(failure.to_string()))],
+    };
+    let report = doctor::report(&format!("region {}", facts.status.region), &doctor::judge_region(&facts));
+    let mut found = vec![("doctor.json".to_owned(), Ok(Content::Json(report)))];
+    let mut wanted: Vec<_> =
+        OF_REGION.map(|(name, path)| (first.clone(), format!("region/{name}"), path.to_owned())).into();
+    for member in &facts.status.nodes {
+        let dir = format!("node-{}", member.id);
+        match facts
+            .unreachable_reason(member)
+            .map_or_else(|| facts.status.client_for(member, first).map_err(|reason| reason.to_string()), Err)
+        {
+            Ok(node) => {
+                wanted.extend(OF_NODE.map(|(name, path)| (node.clone(), format!("{dir}/{name}"), path.to_owned())))
+            }
+            Err(reason) => found.push((dir, Err(reason))),
+        }
+    }
+    for (number, topic) in (1..).zip(topics) {
+        found.push((format!("topic-{number}/name.txt"), Ok(Content::Text(format!("{topic}\n")))));
+        let requests = of_topic(first, topic).await;
+        wanted.extend(requests.map(|(name, path)| (first.clone(), format!("topic-{number}/{name}"), path)));
+    }
+    let fetch = async |(node, name, path): (NodeClient, String, String)| {
+        let content = match name.ends_with(".json") {
+            true => node.get(&path).await.map(Content::Json),
+            false => node.text(&path).await.map(Content::Text),
+        };
+        (name, content.map_err(|failure| failure.to_string()))
+    };
+    found.extend(stream::iter(wanted).map(fetch).buffer_unordered(REQUESTS_MAX).collect::<Collected>().await);
+    found
+}
+
+async fn of_topic(node: &NodeClient, topic: &TopicName) -> [(&'static str, String); 4] {
+    let (path, tenant) = (format!("/admin/v2/{}", topic_path(topic)), encode(topic.tenant().as_str()));
+    let has_partitions =
+        node.get::<Value>(&format!("{path}/partitions")).await.is_ok_and(|metadata| metadata["partitions"] != 0);
+    let kind = if has_partitions { "partitioned-" } else { "" };
+    [
+        ("stats.json", format!("{path}/{kind}stats")),
+        ("internal-stats.json", format!("{path}/{kind}internalStats?metadata=true")),
+        ("namespace.json", format!("/admin/v2/namespaces/{tenant}/{}", encode(topic.namespace().local()))),
+        ("tenant.json", format!("/admin/v2/tenants/{tenant}")),
+    ]
+}
+
+/// For its owner alone, over no other file, and whole or not at all.
+fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+    let failed = |error| Failure::io(format!("cannot write {} (--out names another file)", path.display()), error);
+    let mut file = std::fs::File::options().write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;
+    file.write_all(bytes).map_err(|error| {
+        // What is said is why it could not be written.
+        let _ = std::fs::remove_file(path);
+        failed(error)
+    })
+}

@@ -1,0 +1,112 @@
+//! What the audit log is told of a request.
+//!
+//! **What**  Whoever was not let in, and whoever asked for too much, is told at once; a change when it has been answered, with
+//! the status of the answer.
+//!
+//! **Invariants**
+//! - D1  nothing of a request's body, query or headers is told, and of its path no value that it sets.
+//!
+//! **Not here**  Who may do what (`access`); the lines themselves (`auth::AuditEvent`).
+
+use crate::access::Identity;
+use crate::call::Params;
+use crate::response::ApiError;
+use crate::routes::Route;
+use crate::{HttpRequest, HttpResponse, Method};
+use auth::{AuditCaller, AuditEvent, AuditKind, AuditResult};
+use serde_json::Value;
+use tenancy::Operation;
+
+/// The part of a path that is what somebody sets, not the name of an object.
+const VALUE: &str = "value";
+/// Answers whose reason is made of names in the path and of the server's state. Others may repeat what was sent.
+const SAFE_REASONS: [u16; 7] = [401, 403, 404, 405, 409, 501, 503];
+/// The answer that sends a client to another node, which does the work and tells of it.
+const REDIRECT: u16 = 307;
+
+/// Method and route, with the names that the path gave.
+pub(crate) fn request_line(method: Method, found: Option<(&Route, &Params)>) -> String {
+    let word = match method {
+        Method::Get => "GET",
+        Method::Put => "PUT",
+        Method::Post => "POST",
+        Method::Delete => "DELETE",
+    };
+    let Some((route, params)) = found else { return format!("{word} (no such path)") };
+    let parts = route.pattern.split('/').map(|part| match part.strip_prefix(':') {
+        Some(VALUE) | None => part, // D1
+        Some(name) => params.get(name).map_or(part, String::as_str),
+    });
+    format!("{word} /{}", parts.collect::<Vec<_>>().join("/"))
+}
+
+/// Whether a request changes something: some that only ask use POST, for the sake of their bodies.
+pub(crate) fn is_change(method: Method, operation: Operation) -> bool {
+    let is_read =
+        matches!(operation, Operation::GetSchema | Operation::ReadStats | Operation::ReadMessages | Operation::Peek);
+    method != Method::Get && !is_read
+}
+
+/// Credentials were refused.
+pub(crate) fn authn_failure(request: &HttpRequest, line: String, error: &ApiError) -> Box<AuditEvent> {
+    let certificate = request.tls_common_name.as_deref();
+    Box::new(AuditEvent {
+        kind: AuditKind::Login,
+        result: AuditResult::Refused,
+        caller: AuditCaller::claiming_http(request.authorization.as_deref(), certificate),
+        peer: request.peer.clone(),
+        operation: String::new(),
+        object: String::new(),
+        request: line,
+        code: error.status.to_string(),
+        reason: error.reason.clone(),
+    })
+}
+
+/// Something that a known role asks for, before it is known what becomes of it.
+pub(crate) fn change(
+    peer: String,
+    identity: &Identity,
+    line: String,
+    (what, on): (Operation, String),
+) -> Box<AuditEvent> {
+    let original = identity.original.as_ref().map(|original| original.role.as_str());
+    Box::new(AuditEvent {
+        kind: AuditKind::Change,
+        result: AuditResult::Failed,
+        caller: AuditCaller::of(Some(&identity.principal)).on_behalf_of(original),
+        peer,
+        operation: format!("{what:?}"),
+        object: on,
+        request: line,
+        code: String::new(),
+        reason: String::new(),
+    })
+}
+
+/// The role may not do that.
+pub(crate) fn denied(event: Box<AuditEvent>, error: &ApiError) -> Box<AuditEvent> {
+    let (code, reason) = (error.status.to_string(), error.reason.clone());
+    Box::new(AuditEvent { kind: AuditKind::Right, result: AuditResult::Refused, code, reason, ..*event })
+}
+
+/// The change with its outcome; nothing when another node does it.
+pub(crate) fn with_outcome(event: Box<AuditEvent>, response: &HttpResponse) -> Option<Box<AuditEvent>> {
+    let result = match response.status {
+        REDIRECT => return None,
+        200..=299 => AuditResult::Allowed,
+        401 | 403 => AuditResult::Refused,
+        _ => AuditResult::Failed,
+    };
+    let reason = match result {
+        AuditResult::Allowed => String::new(),
+        _ if SAFE_REASONS.contains(&response.status) => reason_of(response),
+        _ => "the answer says why; it may repeat what was sent, which is not kept here".to_owned(),
+    };
+    Some(Box::new(AuditEvent { result, code: response.status.to_string(), reason, ..*event }))
+}
+
+fn reason_of(response: &HttpResponse) -> String {
+    let body: Option<Value> = serde_json::from_slice(response.body.whole()).ok();
+    body.as_ref().and_then(|body| body.get("reason")).and_then(Value::as_str).unwrap_or_default().to_owned()
+}

@@ -1,0 +1,106 @@
+//! Topics that are created because a request needs them, as their namespace says.
+
+use crate::HttpResponse;
+use crate::record::{Edit, decode, edit_record_then, meta_error, no_namespace, put_json, require_namespace};
+use crate::response::{ApiError, json};
+use crate::step::{Context, Next, Step};
+use crate::subscriptions::check_all;
+use crate::topics::{check_limits, command, exists, metadata};
+use base::TopicName;
+use broker::admin_command::{FailureKind, TopicOp};
+use meta_api::{Compare, MetaRequest, MetaResponse};
+use std::collections::BTreeMap;
+use tenancy::{PartitionedRecord, keys};
+
+/// What a missing topic becomes.
+pub(crate) enum Kind {
+    Plain,
+    Partitioned(u32),
+}
+
+/// `None`: it stays missing.
+pub(crate) fn rule(context: &Context<'_>, topic: &TopicName) -> Option<Kind> {
+    let directory = context.directory();
+    let creation = directory.effective_of_namespace(topic.namespace())?.auto_topic_creation;
+    // What was deleted here comes back as it is in other regions.
+    let before = directory.tombstones().topic(topic).and_then(|deleted| deleted.partitions);
+    let is_partitioned = creation.topic_type.as_deref() == Some("partitioned");
+    let fresh =
+        is_partitioned.then(|| creation.partitions().unwrap_or(1).clamp(1, directory.defaults().partitions_max()));
+    let kind = before.or(fresh).filter(|_| topic.partition().is_none()).map_or(Kind::Plain, Kind::Partitioned);
+    creation.allow_auto_topic_creation.then_some(kind)
+}
+
+/// Goes on when the topic exists.
+pub(crate) fn create(
+    context: &Context<'_>,
+    topic: TopicName,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    require_namespace(context, topic.namespace())?;
+    catch_up(context, topic.clone(), move |context| match rule(context, &topic) {
+        _ if exists(context, &topic) => then(context),
+        Some(Kind::Partitioned(count)) => create_partitioned(topic.clone(), count, move |_, _| {
+            Step::wait(move |broker| broker.core().directory.partitions(&topic).is_some(), then)
+        }),
+        Some(Kind::Plain) => {
+            check_limits(context, &topic, 1)?;
+            let creation = command(topic.clone(), TopicOp::Create { properties: BTreeMap::new() });
+            Step::commands(vec![creation], move |_, replies| {
+                check_all(replies, Some(FailureKind::AlreadyExists))?;
+                Step::wait(move |broker| broker.core().directory.has_topic(&topic), then)
+            })
+        }
+        None => {
+            Err(ApiError::bad_value(format!("Topic does not exist and cannot be auto-created: create {topic} first")))
+        }
+    })
+}
+
+/// Goes on when this node knows whether the topic exists: another may have created it a moment ago.
+pub(crate) fn catch_up(
+    context: &Context<'_>,
+    topic: TopicName,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    if exists(context, &topic) {
+        return then(context);
+    }
+    when_visible(keys::partitioned_key(&topic.partitioned()), move |_| when_visible(keys::topic_key(&topic), then))
+}
+
+fn when_visible(key: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
+    Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
+        MetaResponse::Value(Some(found)) => Step::wait(move |broker| broker.metadata_revision() >= found.version, then),
+        MetaResponse::Value(None) => then(context),
+        other => Err(meta_error(&key, other)),
+    })
+}
+
+/// Writes the record unless somebody else has; `then` gets the answer that shows it.
+pub(crate) fn create_partitioned(
+    topic: TopicName,
+    partitions: u32,
+    then: impl FnOnce(&Context<'_>, HttpResponse) -> Next + Send + 'static,
+) -> Next {
+    let key = keys::partitioned_key(&topic);
+    let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
+        let key = keys::partitioned_key(&topic);
+        if let Some(bytes) = found {
+            let response = json(&metadata(&decode(bytes, &key)?));
+            return Ok(Edit { compare: Vec::new(), writes: Vec::new(), response });
+        }
+        check_limits(context, &topic, partitions as usize)?;
+        let taken = ApiError::new(409, format!("This topic already exists: {topic}"));
+        let compare = vec![
+            (Compare::Exists { key: keys::namespace_key(topic.namespace()) }, no_namespace(context, topic.namespace())),
+            (Compare::Absent { key: keys::topic_key(&topic) }, taken),
+        ];
+        let record =
+            PartitionedRecord { partitions, created_ms: Some(context.now.wall_ms), properties: BTreeMap::new() };
+        let mut writes = vec![put_json(key, &record)?];
+        writes.extend(context.broker.core().clear_topic_tombstone(&topic));
+        Ok(Edit { compare, writes, response: json(&metadata(&record)) })
+    };
+    edit_record_then(key, edit, then)
+}

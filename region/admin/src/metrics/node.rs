@@ -1,0 +1,130 @@
+//! The families of a node as a whole.
+
+use super::columns::{Column, sum};
+use super::snapshot::{Members, MetricsSnapshot};
+use super::text::{Families, Labels};
+use super::{latency, number};
+use crate::ProcessUsage;
+use broker::admin_command::BrokerStats;
+use broker::stats::{BalanceCounts, TopicMetrics};
+
+#[rustfmt::skip]
+const BROKER: &[Column<BrokerStats>] = &[
+    sum("pulsar_active_connections", "Connections of clients.", |own| number(own.connections)),
+    sum("pulsar_broker_topics_count", "Loaded topics.", |own| number(own.topics)),
+    sum("pulsar_ml_cache_used_size", "Bytes of cached entries.", |own| number(own.cache_bytes)),
+    sum("pulsar_ml_cache_hits_rate", "Entries per second that are read from memory.", |own| own.cache.hits_rate),
+    sum("pulsar_ml_cache_hits_throughput", "Bytes per second that are read from memory.", |own| own.cache.hits_throughput),
+    sum("pulsar_ml_cache_misses_rate", "Entries per second that are fetched from the log.", |own| own.cache.misses_rate),
+    sum("pulsar_ml_cache_misses_throughput", "Bytes per second that are fetched from the log.", |own| own.cache.misses_throughput),
+    sum("pulsar_ml_cache_evictions", "Entries that left the cache in the last minute.", |own| own.cache.evictions),
+    sum("meridian_pending_publish_bytes", "Bytes that are published and not durable yet.", |own| number(own.pending_publish_bytes)),
+    sum("meridian_lookups_waiting_for_home", "Lookups that wait for the end of a move.", |own| number(own.primaries.waiting_lookups)),
+    sum("meridian_lookups_sent_home_total", "Lookups answered with another region.", |own| number(own.primaries.redirected_total)),
+    sum("meridian_consumers_sent_home_total", "Consumers sent to another region.", |own| number(own.primaries.redirected_consumers_total)),
+];
+
+/// BookKeeper's names where it has the number. What lacks copies is told by the node that leads the metadata; it is 0 elsewhere.
+#[rustfmt::skip]
+const AUDIT: &[Column<cluster::AuditStats>] = &[
+    sum("auditor_NUM_UNDER_REPLICATED_LEDGERS", "Ledgers that lack copies.", |own| number(own.ledgers)),
+    sum("meridian_under_replicated_entries", "Entries that lack copies.", |own| number(own.entries)),
+    sum("meridian_entries_below_ack_quorum", "Entries with fewer copies than a receipt needs.",
+        |own| number(own.entries_below_ack_quorum)),
+    sum("meridian_ledgers_in_limbo", "Ledgers of which a bookie may have lost entries.", |own| number(own.ledgers_in_limbo)),
+    sum("meridian_ledgers_unchecked", "Recovered ledgers whose bookies were not all asked yet.", |own| number(own.ledgers_unchecked)),
+    sum("meridian_ledgers_without_copies", "Ledgers with entries of which no copy is reached.",
+        |own| number(own.ledgers_without_copies)),
+    sum("replication_worker_NUM_FULL_OR_PARTIAL_LEDGERS_REPLICATED", "Ledgers repaired.", |own| number(own.repaired_ledgers_total)),
+    sum("replication_worker_NUM_ENTRIES_WRITTEN", "Entries copied by repairs.", |own| number(own.repaired_entries_total)),
+    sum("replication_worker_NUM_BYTES_WRITTEN", "Bytes copied by repairs.", |own| number(own.repaired_bytes_total)),
+    sum("meridian_failed_repairs_total", "Repairs that failed.", |own| number(own.failed_repairs_total)),
+];
+
+#[rustfmt::skip]
+const MEMBERS: &[Column<Members>] = &[
+    sum("meridian_members", "Nodes that are members of the region.", |own| own.registered as f64),
+    sum("meridian_members_up", "Members that are up; 1 on a node that has lost the majority.", |own| own.up as f64),
+];
+
+#[rustfmt::skip]
+const ALL_TOPICS: &[Column<TopicMetrics>] = &[
+    sum("pulsar_broker_producers_count", "Connected producers.", |own| number(own.producers)),
+    sum("pulsar_broker_consumers_count", "Connected consumers.", |own| number(own.consumers())),
+    sum("pulsar_broker_subscriptions_count", "Subscriptions of loaded topics.", |own| own.subscriptions.len() as f64),
+    sum("pulsar_broker_rate_in", "Messages per second from producers and other regions.", |own| own.traffic.msg_rate_in),
+    sum("pulsar_broker_rate_out", "Messages per second to consumers.", |own| own.traffic.msg_rate_out),
+    sum("pulsar_broker_throughput_in", "Bytes per second from producers and other regions.", |own| own.traffic.msg_throughput_in),
+    sum("pulsar_broker_throughput_out", "Bytes per second to consumers.", |own| own.traffic.msg_throughput_out),
+    sum("pulsar_broker_storage_size", "Bytes of one copy of the logs of loaded topics.", |own| number(own.storage.storage_size)),
+    sum("pulsar_broker_msg_backlog", "Unacknowledged entries, once for each subscription.", |own| number(own.backlog())),
+];
+
+/// Dashboards disagree about the endings.
+#[rustfmt::skip]
+const BALANCE: &[Column<BalanceCounts>] = &[
+    sum("pulsar_lb_unload_bundle_total", "Bundles that the balancer of this node moved.", |own| number(own.moved.done)),
+    sum("pulsar_lb_unload_bundle_count", "Bundles that the balancer of this node moved.", |own| number(own.moved.done)),
+    sum("pulsar_lb_unload_broker_total", "Times that it relieved a node, by one bundle each.", |own| number(own.moved.done)),
+    sum("pulsar_lb_unload_broker_count", "Times that it relieved a node, by one bundle each.", |own| number(own.moved.done)),
+    sum("pulsar_lb_bundles_split_total", "Bundles that this node divided.", |own| number(own.split.done)),
+    sum("pulsar_lb_bundles_split_count", "Bundles that this node divided.", |own| number(own.split.done)),
+];
+
+pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot, usage: &ProcessUsage) {
+    let (broker, version) = (&snapshot.broker, cluster.and("version", &snapshot.options.server_version));
+    families.add("pulsar_version_info", "The version, in a label.", &version, 1.0);
+    let help = "There is no JVM: dashboards make their list of brokers from this name.";
+    families.add("jvm_info", help, &cluster.and("runtime", "none"), 1.0);
+    families.add_row(BROKER, cluster, broker);
+    families.add_row(MEMBERS, cluster, &snapshot.members);
+    families.add_row(AUDIT, cluster, &broker.audit);
+    for column in ALL_TOPICS {
+        families.add(column.name, column.help, cluster, snapshot.topics().map(column.value).sum());
+    }
+    let primaries = &broker.primaries;
+    for (state, count) in
+        [("here", primaries.here), ("elsewhere", primaries.elsewhere), ("moving", primaries.switching)]
+    {
+        let labels = cluster.and("state", state);
+        families.add("meridian_namespace_homes", "Namespaces with a home region.", &labels, number(count));
+    }
+    latency::add(families, cluster, snapshot);
+    let node = cluster.and("broker", snapshot.host());
+    add_balance(families, &node, &broker.balance);
+    add_usage(families, &node.and("metric", "loadBalancing"), snapshot, usage);
+}
+
+fn add_balance(families: &mut Families, node: &Labels, counts: &BalanceCounts) {
+    families.add_row(BALANCE, node, counts);
+    for (name, help, outcomes) in [
+        ("pulsar_lb_assign_broker_breakdown_total", "Tries to give a bundle an owner.", counts.assigned),
+        ("pulsar_lb_unload_broker_breakdown_total", "Tries of the balancer to move a bundle.", counts.moved),
+        ("pulsar_lb_bundles_split_breakdown_total", "Tries to divide a bundle.", counts.split),
+    ] {
+        for (result, count) in [("Success", outcomes.done), ("Skip", outcomes.skipped), ("Failure", outcomes.failed)] {
+            families.add(name, help, &node.and("result", result), number(count));
+        }
+    }
+}
+
+/// What has no known limit has no line.
+fn add_usage(families: &mut Families, labels: &Labels, snapshot: &MetricsSnapshot, usage: &ProcessUsage) {
+    for (name, help, used) in [
+        ("pulsar_lb_cpu_usage", "Percent of the cores that the process may use.", usage.cpu),
+        ("pulsar_lb_memory_usage", "Percent of the memory that the process may use.", usage.memory),
+        ("pulsar_lb_directMemory_usage", "Percent of the memory for messages.", snapshot.message_memory()),
+        ("pulsar_lb_bandwidth_in_usage", "Percent of the network's speed, inbound.", usage.network_in),
+        ("pulsar_lb_bandwidth_out_usage", "Percent of the network's speed, outbound.", usage.network_out),
+    ] {
+        if let Some(share) = used.share() {
+            families.add(name, help, labels, share * 100.0);
+        }
+    }
+    if usage.cpu.share().is_some() {
+        for (feature, share) in [("max", usage.largest_share()), ("max_ema", usage.smoothed_share)] {
+            let help = "The largest share of cores, memory and network, from 0 to 1.";
+            families.add("pulsar_lb_resource_usage", help, &labels.and("feature", feature), share);
+        }
+    }
+}

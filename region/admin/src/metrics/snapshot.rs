@@ -1,0 +1,99 @@
+//! The numbers of a node and of all its loaded topics, taken portion by portion with room for others in between.
+
+use super::usage::TenantsUsage;
+use crate::ResourceUsage;
+use crate::step::{Context, Next, Step};
+use crate::topics::unexpected;
+use base::{NamespaceName, OwnerId};
+use broker::BrokerOptions;
+use broker::admin_command::{AdminCommand, AdminReply, BrokerStats};
+use broker::stats::TopicMetrics;
+use std::collections::BTreeMap;
+
+#[derive(Clone, Debug)]
+pub(crate) struct MetricsSnapshot {
+    pub options: BrokerOptions,
+    pub broker: BrokerStats,
+    pub tenants: TenantsUsage,
+    pub members: Members,
+    /// As they came: one list would be copied whenever it grows.
+    pub batches: Vec<Vec<TopicMetrics>>,
+}
+
+/// The nodes of the region, as this node sees them.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Members {
+    pub registered: usize,
+    pub up: usize,
+}
+
+impl Members {
+    fn of(view: Option<&cluster::View>) -> Self {
+        let Some(view) = view else { return Self { registered: 1, up: 1 } };
+        // Without a majority no node can be marked as down, so the liveness records are stale.
+        let up = if view.is_isolated() { 1 } else { view.live_nodes().count() };
+        Self { registered: view.nodes().count(), up }
+    }
+}
+
+impl MetricsSnapshot {
+    /// Without topics.
+    pub(crate) fn of_node(context: &Context<'_>) -> Self {
+        let options = context.broker.core().options.clone();
+        Self {
+            options,
+            broker: context.broker.stats(context.now),
+            tenants: TenantsUsage::of(context.broker.core()),
+            members: Members::of(context.broker.core().cluster.view()),
+            batches: Vec::new(),
+        }
+    }
+
+    pub(crate) fn topics(&self) -> impl Iterator<Item = &TopicMetrics> + Clone {
+        self.batches.iter().flatten()
+    }
+
+    /// The topics of each namespace, in the order in which they were looked at.
+    pub(crate) fn by_namespace(&self) -> BTreeMap<&NamespaceName, Vec<&TopicMetrics>> {
+        let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        self.topics().for_each(|topic| found.entry(topic.name.namespace()).or_default().push(topic));
+        found
+    }
+
+    /// The name of the node's host, without a port.
+    pub(crate) fn host(&self) -> &str {
+        let url = self.options.http_url.as_str();
+        let address = url.split_once("://").map_or(url, |(_, address)| address);
+        address.rsplit_once(':').map_or(address, |(host, _)| host)
+    }
+
+    /// Bytes of messages in memory, for which Pulsar has its direct memory.
+    pub(crate) fn message_memory(&self) -> ResourceUsage {
+        let limit = self.options.cache_bytes_max as f64 + self.options.pending_bytes_max as f64;
+        ResourceUsage { usage: (self.broker.cache_bytes + self.broker.pending_publish_bytes) as f64, limit }
+    }
+}
+
+pub(crate) fn take(
+    context: &Context<'_>,
+    then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next + Send + 'static,
+) -> Next {
+    gather(MetricsSnapshot::of_node(context), None, |_, snapshot, list| snapshot.batches.push(list), then)
+}
+
+/// Shows each portion that follows `after` to `add`, then goes on with what that has made of them.
+pub(crate) fn gather<T: Send + 'static>(
+    mut gathered: T,
+    after: Option<OwnerId>,
+    add: fn(&Context<'_>, &mut T, Vec<TopicMetrics>),
+    then: impl FnOnce(&Context<'_>, T) -> Next + Send + 'static,
+) -> Next {
+    Step::command(AdminCommand::TopicMetrics { after }, move |context, reply| {
+        let AdminReply::TopicMetrics { list, last } = reply else { return Err(unexpected()) };
+        add(context, &mut gathered, list);
+        match last {
+            Some(_) => Ok(Step::Yield { then: Box::new(move |_, ()| gather(gathered, last, add, then)) }),
+            None => then(context, gathered),
+        }
+    })
+}

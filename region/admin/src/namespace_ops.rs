@@ -1,0 +1,103 @@
+//! What is done on all topics of a namespace or of one bundle, and the namespace's settings for this region alone.
+
+use crate::call::Call;
+use crate::namespaces::check_deleted;
+use crate::record::edit_namespace;
+use crate::response::{ApiError, no_content};
+use crate::step::{Context, Next, Step, Then};
+use crate::sweep::{Sweep, Work};
+use crate::topics::command;
+use base::{Domain, SubscriptionName};
+use broker::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
+use std::sync::Arc;
+use tenancy::BundleRange;
+
+/// Commands between two pauses. The broker may answer each of them in the same step.
+pub(crate) const COMMANDS_PER_STEP: usize = 1024;
+
+/// The topics with a log in the namespace, or in the bundle that the path names.
+fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, ApiError> {
+    let range = match call.param("bundle") {
+        "" => BundleRange::FULL,
+        text => crate::bundles::range(text)?,
+    };
+    let namespace = call.namespace()?;
+    crate::bundles::require(context, &namespace, range)?;
+    Ok(Sweep::of(namespace, &[Domain::Persistent], range))
+}
+
+pub(crate) fn done(_context: &Context<'_>) -> Next {
+    Ok(Step::Reply(no_content()))
+}
+
+/// Runs commands; what is not there counts as done.
+pub(crate) fn run(commands: Vec<AdminCommand>) -> Next {
+    Step::commands(commands, |_, replies| {
+        check_deleted(replies)?;
+        Ok(Step::Reply(no_content()))
+    })
+}
+
+pub(crate) fn clear_backlog(context: &Context<'_>, call: Call) -> Next {
+    let sweep = sweep(context, &call)?;
+    if !call.param("subscription").is_empty() {
+        return sweep.each(context, TopicOp::SkipAll { name: call.subscription()? }, done);
+    }
+    let work: Work = Arc::new(|topics, then| {
+        let queries = topics.iter().map(|topic| command(topic.clone(), TopicOp::Subscriptions)).collect();
+        Step::commands(queries, move |_, replies| {
+            let mut commands = Vec::new();
+            for (topic, reply) in topics.iter().zip(&replies) {
+                let AdminReply::Names(names) = reply else { continue };
+                let names = names.iter().filter_map(|name| SubscriptionName::parse(name).ok());
+                commands.extend(names.map(|name| command(topic.clone(), TopicOp::SkipAll { name })));
+            }
+            run_in_steps(commands.into_iter(), replies, then)
+        })
+    });
+    sweep.run(context, work, Box::new(|context, ()| done(context)))
+}
+
+/// Runs commands and appends their replies to `replies`.
+fn run_in_steps(
+    mut commands: std::vec::IntoIter<AdminCommand>,
+    mut replies: Vec<AdminReply>,
+    then: Then<Vec<AdminReply>>,
+) -> Next {
+    Step::commands(commands.by_ref().take(COMMANDS_PER_STEP).collect(), move |context, more| {
+        replies.extend(more);
+        if commands.as_slice().is_empty() {
+            return then(context, replies);
+        }
+        Ok(Step::Queue { then: Box::new(move |_, ()| run_in_steps(commands, replies, then)) })
+    })
+}
+
+pub(crate) fn unsubscribe(context: &Context<'_>, call: Call) -> Next {
+    let op = TopicOp::DeleteSubscription { name: call.subscription()?, force: Force::No };
+    sweep(context, &call)?.each(context, op, done)
+}
+
+/// Pulsar fails as well where no offloader is configured.
+pub(crate) fn scan_offloaded(context: &Context<'_>, call: Call) -> Next {
+    crate::record::require_namespace(context, &call.namespace()?)?;
+    Err(ApiError::bad_value("there is no tiered storage to scan: internalStats lists all ledgers"))
+}
+
+// ── Settings of this region
+
+pub(crate) fn set_resource_group(_context: &Context<'_>, call: Call) -> Next {
+    let name = call.param("name").to_owned();
+    edit_namespace(call.namespace()?, no_content(), move |context, record| {
+        crate::resource_groups::require(context, &name)?;
+        record.policies.resource_group_name = Some(name.clone());
+        Ok(())
+    })
+}
+
+pub(crate) fn remove_offload_policies(_context: &Context<'_>, call: Call) -> Next {
+    edit_namespace(call.namespace()?, no_content(), |_, record| {
+        record.policies.offload_policies = None;
+        Ok(())
+    })
+}

@@ -1,0 +1,53 @@
+//! Rows of what Pulsar has and Meridian does not.
+
+use crate::routes::Route;
+use crate::unsupported;
+
+/// Any proven role is told what is not here.
+pub(super) const UNSUPPORTED: &[Route] = rows! { "";
+    Get "admin/v2/worker/*" any unsupported::functions;
+    Put "admin/v2/worker/*" any unsupported::functions;
+    Get "admin/v2/worker-stats/*" any unsupported::functions;
+    Get "admin/v2/functions/*" any unsupported::functions;
+    Put "admin/v2/functions/*" any unsupported::functions;
+    Post "admin/v2/functions/*" any unsupported::functions;
+    Delete "admin/v2/functions/*" any unsupported::functions;
+    Get "admin/v3/functions/*" any unsupported::functions;
+    Put "admin/v3/functions/*" any unsupported::functions;
+    Post "admin/v3/functions/*" any unsupported::functions;
+    Delete "admin/v3/functions/*" any unsupported::functions;
+    Get "admin/v3/sink/*" any unsupported::connectors;
+    Put "admin/v3/sink/*" any unsupported::connectors;
+    Post "admin/v3/sink/*" any unsupported::connectors;
+    Delete "admin/v3/sink/*" any unsupported::connectors;
+    Get "admin/v3/sinks/*" any unsupported::connectors;
+    Put "admin/v3/sinks/*" any unsupported::connectors;
+    Post "admin/v3/sinks/*" any unsupported::connectors;
+    Delete "admin/v3/sinks/*" any unsupported::connectors;
+    Get "admin/v3/source/*" any unsupported::connectors;
+    Put "admin/v3/source/*" any unsupported::connectors;
+    Post "admin/v3/source/*" any unsupported::connectors;
+    Delete "admin/v3/source/*" any unsupported::connectors;
+    Get "admin/v3/sources/*" any unsupported::connectors;
+    Put "admin/v3/sources/*" any unsupported::connectors;
+    Post "admin/v3/sources/*" any unsupported::connectors;
+    Delete "admin/v3/sources/*" any unsupported::connectors;
+    Get "admin/v3/packages/*" any unsupported::packages;
+    Put "admin/v3/packages/*" any unsupported::packages;
+    Post "admin/v3/packages/*" any unsupported::packages;
+    Delete "admin/v3/packages/*" any unsupported::packages;
+    Get "admin/v3/transactions/*" any unsupported::transactions;
+    Post "admin/v3/transactions/*" any unsupported::transactions;
+    Get "admin/v2/scalable/*" any unsupported::scalable_topics;
+    Put "admin/v2/scalable/*" any unsupported::scalable_topics;
+    Post "admin/v2/scalable/*" any unsupported::scalable_topics;
+    Delete "admin/v2/scalable/*" any unsupported::scalable_topics;
+    Get "admin/v2/segments/*" any unsupported::scalable_topics;
+    Put "admin/v2/segments/*" any unsupported::scalable_topics;
+    Post "admin/v2/segments/*" any unsupported::scalable_topics;
+    Delete "admin/v2/segments/*" any unsupported::scalable_topics;
+    Get "admin/v2/metadata/migration/status" any unsupported::metadata_migration_status;
+    Post "admin/v2/metadata/migration/start" any unsupported::metadata_migration;
+    Get "proxy-stats/*" any unsupported::proxy;
+    Post "proxy-stats/*" any unsupported::proxy;
+};

@@ -1,0 +1,484 @@
+//! A broker and an admin API on in-memory metadata and storage.
+
+use crate::{
+    AdminApi, AdminEffect, AdminOptions, HttpBody, HttpId, HttpRequest, HttpResponse, Method, Requester, Scheme,
+};
+use auth::{AuditEvent, Authenticator, BasicUsers, OpenIdConfig, OpenIdVerifier, Providers, TlsAuth};
+use base::{Effects, Mono, NodeId, Now, OwnerId, RegionId, RegionName, Rng};
+use broker::io::{BrokerEffect, BrokerInput};
+use broker::{Broker, BrokerContext, BrokerOptions};
+use bytes::Bytes;
+use cluster::{AliveRecord, NodeRecord};
+use managed::ManagedEffect;
+use managed::testing::{Executed, Storage, StorageResponse};
+use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
+use serde_json::Value;
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+use tenancy::{Authorization, BrokerDefaults, keys};
+use wire::commands::BrokerUrls;
+
+const OWNER: OwnerId = OwnerId(8);
+
+/// In which order a commit's answer and its events reach the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Order {
+    ResponseFirst,
+    EventsFirst,
+    /// Events stay away until [`Fixture::release_events`].
+    EventsHeld,
+}
+
+pub(crate) struct Fixture {
+    pub broker: Broker,
+    pub api: AdminApi,
+    pub meta: MetaState,
+    pub now: Now,
+    pub order: Order,
+    pub responses: Vec<(HttpId, HttpResponse)>,
+    /// Answers the next transactions get instead of being applied.
+    pub meta_faults: VecDeque<MetaResponse>,
+    /// What was committed here, for other nodes.
+    pub committed: Vec<MetaEvent>,
+    /// What is for other nodes.
+    pub out: Vec<AdminEffect>,
+    pub storage: Storage,
+    /// What the audit log was told.
+    pub audited: Vec<AuditEvent>,
+    /// Lines for the server log.
+    pub logged: Vec<String>,
+    held: Vec<MetaEvent>,
+    /// How the next requests come.
+    pub scheme: Scheme,
+    http_ids: u64,
+    role: Option<String>,
+    /// Issuers whose keys the broker wants.
+    pub fetches: Vec<String>,
+    /// For whom a proxy asks.
+    pub original: Option<String>,
+    /// Whom the next requests ask.
+    pub host: Option<String>,
+}
+
+/// What was answered.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct TestResponse {
+    pub status: u16,
+    pub body: String,
+    pub headers: Vec<(String, String)>,
+}
+
+impl TestResponse {
+    pub(crate) fn json(&self) -> Value {
+        serde_json::from_str(&self.body).unwrap()
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<&str> {
+        self.headers.iter().filter(|(name, _)| name == "Warning").map(|(_, value)| value.as_str()).collect()
+    }
+
+    pub(crate) fn reason(&self) -> String {
+        self.json()["reason"].as_str().unwrap().to_owned()
+    }
+}
+
+fn options() -> BrokerOptions {
+    BrokerOptions {
+        urls: BrokerUrls { plain: Some("pulsar://127.0.0.1:6650".to_owned()), tls: None },
+        http_url: "http://127.0.0.1:8080".to_owned(),
+        ..BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1))
+    }
+}
+
+impl Fixture {
+    /// An empty region `east` with authentication by certificate; requests are made as `super` until told otherwise.
+    pub(crate) fn empty() -> Self {
+        Self::with(options())
+    }
+
+    /// The same as node 1 of so many, all of them up and voting; node 1 leads.
+    pub(crate) fn of_nodes(count: u64) -> Self {
+        let mut fixture = Self::node(1, count);
+        for write in Self::records(count) {
+            fixture.write(write);
+        }
+        fixture
+    }
+
+    /// One node of so many that has not heard of any; node 1 leads.
+    pub(crate) fn node(node: u64, count: u64) -> Self {
+        let mut fixture = Self::with(BrokerOptions { node: NodeId(node), incarnation: 1, shared: true, ..options() });
+        fixture.broker.set_members((1..=count).map(NodeId).collect(), Vec::new());
+        fixture.broker.set_leader(Some(NodeId(1)));
+        fixture
+    }
+
+    /// What the metadata says of so many nodes that are up.
+    pub(crate) fn records(count: u64) -> Vec<Write> {
+        let mut writes = Vec::new();
+        for node in (1..=count).map(NodeId) {
+            let record = NodeRecord {
+                incarnation: 1,
+                http_url: format!("http://10.0.0.{}:8080", node.0),
+                zone: Some(format!("z{}", node.0)),
+                ..NodeRecord::default()
+            };
+            writes.push(Write::Put { key: keys::node_key(node), value: record.encode() });
+            let value = AliveRecord { incarnation: 1 }.encode();
+            writes.push(Write::Put { key: keys::alive_key(node), value });
+        }
+        writes
+    }
+
+    /// Somebody else writes a record.
+    pub(crate) fn put(&mut self, key: String, value: Bytes) {
+        self.write(Write::Put { key, value });
+    }
+
+    /// Somebody else deletes a record.
+    pub(crate) fn delete(&mut self, key: String) {
+        self.write(Write::Delete { key });
+    }
+
+    pub(crate) fn write(&mut self, write: Write) {
+        let (_, events) = self.meta.apply(&MetaRequest::Txn { compare: Vec::new(), writes: vec![write] });
+        self.committed.extend(events.iter().cloned());
+        self.apply_events(events);
+    }
+
+    /// The metadata changed.
+    pub(crate) fn apply_events(&mut self, events: Vec<MetaEvent>) {
+        let mut fx = Effects::new();
+        self.feed_events(events, &mut fx);
+        self.settle(fx);
+    }
+
+    // ── Other nodes
+
+    pub(crate) fn peer_request(&mut self, requester: Requester, content: &Bytes) {
+        let mut fx = Effects::new();
+        self.api.handle_peer_request(self.now, requester, content, &self.broker, &mut fx);
+        self.settle(fx);
+    }
+
+    pub(crate) fn peer_response(&mut self, from: NodeId, id: u64, content: &Bytes) {
+        let mut fx = Effects::new();
+        self.api.handle_peer_response(self.now, from, id, content, &self.broker, &mut fx);
+        self.settle(fx);
+    }
+
+    pub(crate) fn fail_send(&mut self, to: NodeId, id: u64) {
+        let mut fx = Effects::new();
+        self.api.handle_unsent(self.now, to, id, &self.broker, &mut fx);
+        self.settle(fx);
+    }
+
+    pub(crate) fn node_down(&mut self, node: NodeId) {
+        let mut fx = Effects::new();
+        self.broker.set_peer(self.now, node, false);
+        self.api.handle_node_down(self.now, node, &self.broker, &mut fx);
+        self.settle(fx);
+    }
+
+    fn with(options: BrokerOptions) -> Self {
+        Self::with_core(options, |_| ())
+    }
+
+    fn with_core(options: BrokerOptions, set: impl FnOnce(&mut BrokerContext)) -> Self {
+        let (tls, anonymous_role) = (TlsAuth::Enabled, None);
+        let (issuer, audience) = ("https://id.example.com".to_owned(), "meridian".to_owned());
+        let issuers = OpenIdConfig::new(BTreeSet::from([issuer]), BTreeSet::from([audience]));
+        let open_id = Some(OpenIdVerifier::new(issuers).unwrap());
+        // The password is "a".
+        let basic = Some(BasicUsers::parse("super:$apr1$saltsalt$OEnK0QmmvoDzFw9W2yFYT/").unwrap());
+        let providers = Providers { token: None, open_id, basic, tls, anonymous_role };
+        let rules = Authorization::Enforced { super_users: BTreeSet::from(["super".to_owned()]) };
+        let mut core = BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::On(providers), rules);
+        core.proxies.roles.insert("proxy".to_owned());
+        set(&mut core);
+        Self {
+            broker: Broker::new(core, Rng::new(7)),
+            api: AdminApi::new(AdminOptions { owner: OWNER, metrics_roles: None }),
+            meta: MetaState::new(),
+            now: Now { mono: Mono(1_000_000_000), wall_ms: 1_700_000_000_000 },
+            order: Order::ResponseFirst,
+            responses: Vec::new(),
+            meta_faults: VecDeque::new(),
+            committed: Vec::new(),
+            out: Vec::new(),
+            storage: Storage::new(1),
+            audited: Vec::new(),
+            logged: Vec::new(),
+            held: Vec::new(),
+            scheme: Scheme::Http,
+            http_ids: 0,
+            role: Some("super".to_owned()),
+            fetches: Vec::new(),
+            original: None,
+            host: None,
+        }
+    }
+
+    /// Cluster `east`, tenants `acme` (admin `boss`) and `globex` (admin `other-boss`), namespaces `acme/orders` (open to
+    /// `producer` and `consumer`) and `globex/events`.
+    pub(crate) fn seeded() -> Self {
+        Self::empty().seed()
+    }
+
+    /// The same, where the server found its own name.
+    pub(crate) fn self_named() -> Self {
+        Self::with_core(options(), |core| core.keep_client_address = true).seed()
+    }
+
+    /// The same, with other settings.
+    pub(crate) fn with_defaults(defaults: BrokerDefaults) -> Self {
+        let directory = tenancy::Directory::new(RegionName::parse("east").unwrap(), defaults);
+        Self::with_core(options(), |core| core.directory = directory).seed()
+    }
+
+    /// Posts that all arrive before the metadata has answered any of them.
+    pub(crate) fn post_together(&mut self, posts: impl Iterator<Item = (String, String)>) -> Vec<u16> {
+        let mut fx = Effects::new();
+        for (path, body) in posts {
+            self.http_ids += 1;
+            let request = self.request(Method::Post, &path, &body);
+            self.api.handle_http(self.now, HttpId(self.http_ids), request, &self.broker, &mut fx);
+        }
+        self.settle(fx);
+        self.responses.drain(..).map(|(_, response)| response.status).collect()
+    }
+
+    pub(crate) fn seed(self) -> Self {
+        let mut fixture = self;
+        fixture.ok(
+            Method::Put,
+            "/admin/v2/clusters/east",
+            r#"{"serviceUrl":"http://127.0.0.1:8080","regionNumber":1}"#,
+        );
+        for (tenant, admin) in [("acme", "boss"), ("globex", "other-boss")] {
+            let info = format!(r#"{{"adminRoles":["{admin}"],"allowedClusters":["east"]}}"#);
+            fixture.ok(Method::Put, &format!("/admin/v2/tenants/{tenant}"), &info);
+        }
+        fixture.ok(Method::Put, "/admin/v2/namespaces/acme/orders", "");
+        fixture.ok(Method::Put, "/admin/v2/namespaces/globex/events", "null");
+        fixture.ok(Method::Post, "/admin/v2/namespaces/acme/orders/permissions/producer", r#"["produce"]"#);
+        fixture.ok(Method::Post, "/admin/v2/namespaces/acme/orders/permissions/consumer", r#"["consume"]"#);
+        fixture
+    }
+
+    /// From now on `/metrics` asks who is reading.
+    pub(crate) fn authenticate_metrics(&mut self) {
+        self.api = AdminApi::new(AdminOptions {
+            owner: OWNER,
+            metrics_roles: Some(BTreeSet::from(["prometheus".to_owned()])),
+        });
+    }
+
+    /// From now on requests come from this role; `None`: without credentials.
+    pub(crate) fn set_role(&mut self, role: Option<&str>) {
+        self.role = role.map(str::to_owned);
+    }
+
+    /// Makes a request and answers it when the machine does without being waited for.
+    pub(crate) fn call(&mut self, method: Method, path: &str, body: &str) -> Option<TestResponse> {
+        let id = self.start(method, path, body);
+        self.response_to(id)
+    }
+
+    pub(crate) fn start(&mut self, method: Method, path: &str, body: &str) -> HttpId {
+        self.send(self.request(method, path, body))
+    }
+
+    pub(crate) fn request(&self, method: Method, path: &str, body: &str) -> HttpRequest {
+        let (path, query) = path.split_once('?').unwrap_or((path, ""));
+        HttpRequest {
+            scheme: self.scheme,
+            method,
+            path: path.to_owned(),
+            query: query.to_owned(),
+            peer: "10.0.0.7:51234".to_owned(),
+            host: self.host.clone(),
+            authorization: None,
+            original_principal: self.original.clone(),
+            tls_common_name: self.role.clone(),
+            body: Bytes::from(body.to_owned()),
+        }
+    }
+
+    pub(crate) fn send(&mut self, request: HttpRequest) -> HttpId {
+        self.http_ids += 1;
+        let id = HttpId(self.http_ids);
+        let mut fx = Effects::new();
+        self.api.handle_http(self.now, id, request, &self.broker, &mut fx);
+        self.settle(fx);
+        id
+    }
+
+    /// Something happens to the broker.
+    pub(crate) fn feed_broker(&mut self, input: BrokerInput) {
+        self.broker.handle(self.now, input);
+        self.settle(Effects::new());
+    }
+
+    pub(crate) fn response_to(&mut self, id: HttpId) -> Option<TestResponse> {
+        let index = self.responses.iter().position(|(own, _)| *own == id)?;
+        let (_, response) = self.responses.remove(index);
+        assert!(!self.responses.iter().any(|(own, _)| *own == id), "AdminApi I1: one answer each");
+        let body = match response.body {
+            HttpBody::Compressed(packed) => panic!("nobody publishes here: {packed:?}"),
+            HttpBody::Whole(bytes) => String::from_utf8(bytes.to_vec()).unwrap(),
+            HttpBody::Metrics(page) => page.into_chunks().collect(),
+            HttpBody::Report(report) => String::from_utf8(report.write(&crate::ProcessUsage::default)).unwrap(),
+        };
+        Some(TestResponse { status: response.status, body, headers: response.headers })
+    }
+
+    /// A request that must be answered at once.
+    pub(crate) fn exec(&mut self, method: Method, path: &str, body: &str) -> TestResponse {
+        self.call(method, path, body).unwrap_or_else(|| panic!("{method:?} {path} was not answered"))
+    }
+
+    /// A request that must succeed.
+    pub(crate) fn ok(&mut self, method: Method, path: &str, body: &str) -> TestResponse {
+        let response = self.exec(method, path, body);
+        assert!(
+            (200..300).contains(&response.status),
+            "{method:?} {path} {body}: {} {}",
+            response.status,
+            response.body
+        );
+        response
+    }
+
+    pub(crate) fn get(&mut self, path: &str) -> Value {
+        let response = self.ok(Method::Get, path, "");
+        assert_eq!(response.status, 200, "{path}");
+        response.json()
+    }
+
+    /// The status of a request, and its reason.
+    pub(crate) fn rejected(&mut self, method: Method, path: &str, body: &str) -> (u16, String) {
+        let response = self.exec(method, path, body);
+        assert!(response.status >= 400, "{method:?} {path} {body}: {} {}", response.status, response.body);
+        let reason = response.reason();
+        (response.status, reason)
+    }
+
+    pub(crate) fn release_events(&mut self) {
+        let events = std::mem::take(&mut self.held);
+        let mut fx = Effects::new();
+        self.feed_events(events, &mut fx);
+        self.settle(fx);
+    }
+
+    pub(crate) fn advance(&mut self, time: Duration) {
+        self.now.mono = self.now.mono + time;
+        let mut fx = Effects::new();
+        self.api.poll(self.now, &self.broker, &mut fx);
+        if self.api.next_deadline().is_some_and(|at| at <= self.now.mono) {
+            self.api.on_deadline(self.now, &self.broker, &mut fx);
+        }
+        self.settle(fx);
+    }
+
+    fn feed_events(&mut self, events: Vec<MetaEvent>, fx: &mut Effects<AdminEffect>) {
+        let watched = Broker::watched_prefixes();
+        let events: Vec<MetaEvent> =
+            events.into_iter().filter(|event| watched.iter().any(|prefix| event.key.starts_with(prefix))).collect();
+        if events.is_empty() {
+            return;
+        }
+        self.broker.handle(self.now, BrokerInput::MetaEvents(events));
+        self.api.poll(self.now, &self.broker, fx);
+    }
+
+    /// Applies a request; answers what the asker hears now.
+    fn apply(&mut self, request: &MetaRequest, fx: &mut Effects<AdminEffect>) -> (MetaResponse, Vec<MetaEvent>) {
+        let (response, events) = self.meta.apply(request);
+        self.committed.extend(events.iter().cloned());
+        match self.order {
+            Order::ResponseFirst => (response, events),
+            Order::EventsFirst => {
+                self.feed_events(events, fx);
+                (response, Vec::new())
+            }
+            Order::EventsHeld => {
+                self.held.extend(events);
+                (response, Vec::new())
+            }
+        }
+    }
+
+    /// Executes effects of both machines until nothing is left to do.
+    fn settle(&mut self, mut fx: Effects<AdminEffect>) {
+        loop {
+            for effect in fx.take() {
+                self.execute(effect, &mut fx);
+            }
+            for effect in self.broker.take_effects() {
+                self.execute_broker(effect, &mut fx);
+            }
+            self.run_deadlines();
+            if fx.is_empty() && self.broker.next_deadline().is_none_or(|at| at > self.now.mono) {
+                let rest = self.broker.take_effects();
+                if rest.is_empty() {
+                    return;
+                }
+                for effect in rest {
+                    self.execute_broker(effect, &mut fx);
+                }
+            }
+        }
+    }
+
+    fn run_deadlines(&mut self) {
+        if self.broker.next_deadline().is_some_and(|at| at <= self.now.mono) {
+            self.broker.on_deadline(self.now);
+        }
+    }
+
+    fn execute(&mut self, effect: AdminEffect, fx: &mut Effects<AdminEffect>) {
+        match effect {
+            AdminEffect::Reply { id, response } => self.responses.push((id, response)),
+            AdminEffect::Broker { id, command } => self.broker.handle(self.now, BrokerInput::Admin { id, command }),
+            AdminEffect::PeerRequest { .. } | AdminEffect::PeerResponse { .. } => self.out.push(effect),
+            AdminEffect::Audit(event) => self.audited.push(*event),
+            AdminEffect::Warn { text } => self.logged.push(text),
+            AdminEffect::Meta { id, request } => {
+                assert_eq!(id.owner, OWNER);
+                let fault = if request.is_write() { self.meta_faults.pop_front() } else { None };
+                let (response, events) = match fault {
+                    Some(response) => (response, Vec::new()),
+                    None => self.apply(&request, fx),
+                };
+                self.api.handle_meta(self.now, id, response, &self.broker, fx);
+                self.feed_events(events, fx);
+            }
+        }
+    }
+
+    fn execute_broker(&mut self, effect: BrokerEffect, fx: &mut Effects<AdminEffect>) {
+        match effect {
+            BrokerEffect::Admin { id, reply } => self.api.handle_broker(self.now, id, reply, &self.broker, fx),
+            BrokerEffect::Meta { id, request } => {
+                let (response, events) = self.apply(&request, fx);
+                self.broker.handle(self.now, BrokerInput::Meta { id, response });
+                self.feed_events(events, fx);
+            }
+            BrokerEffect::Bookie { to, request } => {
+                if let Executed::Response(StorageResponse::Bookie { from, response }) =
+                    self.storage.execute(ManagedEffect::Bookie { to, request })
+                {
+                    self.broker.handle(self.now, BrokerInput::Bookie { from, response });
+                }
+            }
+            BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
+            // The response repeats this warning in a header.
+            BrokerEffect::Alarm { text } if text.contains("accepted a schema that Apache Pulsar refuses") => (),
+            BrokerEffect::Alarm { text } => panic!("alarm: {text}"),
+            BrokerEffect::Spans(spans) => panic!("nothing is traced here: {spans:?}"),
+            BrokerEffect::Audit(event) => panic!("the broker has no clients here: {event:?}"),
+            _ => (),
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! The busiest of a node's loaded topics, and the sums over all of them, for `meridian top`. Meridian's own.
+//!
+//! **Invariants**
+//! - I1  however many topics there are, no more rows are kept than were asked for and one portion.
+
+use crate::Scheme;
+use crate::call::Call;
+use crate::metrics::snapshot;
+use crate::response::{ApiError, json};
+use crate::step::{Context, Next, Step};
+use base::TenantName;
+use broker::stats::TopicMetrics;
+use serde::{Deserialize, Serialize};
+
+const ROWS_DEFAULT: usize = 20;
+const ROWS_MAX: usize = 1000;
+
+/// One topic, or the sum of several. Rates are per second, over about the last minute.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Activity {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub topic: String,
+    pub topics: u64,
+    pub msg_rate_in: f64,
+    pub msg_rate_out: f64,
+    pub msg_throughput_in: f64,
+    pub msg_throughput_out: f64,
+    /// Entries, once for each subscription.
+    pub backlog: u64,
+    pub storage_size: u64,
+    pub producers: u64,
+    pub consumers: u64,
+    /// Messages that other regions lack, once for each.
+    pub replication_backlog: u64,
+}
+
+/// What makes a topic busy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RankBy {
+    Traffic,
+    In,
+    Out,
+    Backlog,
+    Storage,
+    Lag,
+}
+
+/// What one node answers.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct TopTopics {
+    pub region: String,
+    pub node: u64,
+    pub total: Activity,
+    pub topics: Vec<Activity>,
+    /// Where the other nodes that are up are reached, in the way in which this one was.
+    pub other_nodes: Vec<String>,
+}
+
+impl Activity {
+    fn of(topic: &TopicMetrics) -> Self {
+        Self {
+            topic: topic.name.to_string(),
+            topics: 1,
+            msg_rate_in: topic.traffic.msg_rate_in,
+            msg_rate_out: topic.traffic.msg_rate_out,
+            msg_throughput_in: topic.traffic.msg_throughput_in,
+            msg_throughput_out: topic.traffic.msg_throughput_out,
+            backlog: topic.backlog(),
+            storage_size: topic.storage.storage_size,
+            producers: topic.producers,
+            consumers: topic.consumers(),
+            replication_backlog: topic.replication.iter().map(|(_, link)| link.replication_backlog).sum(),
+        }
+    }
+
+    pub fn add(&mut self, other: &Self) {
+        self.topics += other.topics;
+        self.msg_rate_in += other.msg_rate_in;
+        self.msg_rate_out += other.msg_rate_out;
+        self.msg_throughput_in += other.msg_throughput_in;
+        self.msg_throughput_out += other.msg_throughput_out;
+        self.backlog += other.backlog;
+        self.storage_size += other.storage_size;
+        self.producers += other.producers;
+        self.consumers += other.consumers;
+        self.replication_backlog += other.replication_backlog;
+    }
+}
+
+impl RankBy {
+    /// As the query has them.
+    pub const NAMES: [(&str, Self); 6] = [
+        ("traffic", Self::Traffic),
+        ("in", Self::In),
+        ("out", Self::Out),
+        ("backlog", Self::Backlog),
+        ("storage", Self::Storage),
+        ("lag", Self::Lag),
+    ];
+
+    pub fn parse(text: &str) -> Option<Self> {
+        Self::NAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, by)| *by)
+    }
+
+    /// Keeps the busiest, in order.
+    pub fn keep_top(self, rows: &mut Vec<Activity>, count: usize) {
+        rows.sort_by(|a, b| self.weight(b).total_cmp(&self.weight(a)).then_with(|| a.topic.cmp(&b.topic)));
+        rows.truncate(count);
+    }
+
+    fn weight(self, row: &Activity) -> f64 {
+        match self {
+            Self::Traffic => row.msg_rate_in + row.msg_rate_out,
+            Self::In => row.msg_rate_in,
+            Self::Out => row.msg_rate_out,
+            Self::Backlog => row.backlog as f64,
+            Self::Storage => row.storage_size as f64,
+            Self::Lag => row.replication_backlog as f64,
+        }
+    }
+}
+
+struct Ranking {
+    tenant: Option<TenantName>,
+    by: RankBy,
+    rows: usize,
+    found: TopTopics,
+}
+
+pub(crate) fn of_node(_context: &Context<'_>, call: Call) -> Next {
+    rank(&call, None)
+}
+
+pub(crate) fn of_tenant(context: &Context<'_>, call: Call) -> Next {
+    let tenant = call.tenant()?;
+    if context.directory().tenant(&tenant).is_none() {
+        return Err(ApiError::new(404, format!("Tenant {tenant} does not exist")));
+    }
+    rank(&call, Some(tenant))
+}
+
+fn rank(call: &Call, tenant: Option<TenantName>) -> Next {
+    let by = call.query_param("by").map_or(Some(RankBy::Traffic), RankBy::parse);
+    let by = by.ok_or_else(|| ApiError::bad_value("by is traffic, in, out, backlog, storage or lag"))?;
+    let rows =
+        call.query_param("limit").map_or(Some(ROWS_DEFAULT), |text| text.parse().ok().filter(|rows| *rows <= ROWS_MAX));
+    let rows = rows.ok_or_else(|| ApiError::bad_value(format!("limit must be a number up to {ROWS_MAX}")))?;
+    let scheme = call.scheme;
+    snapshot::gather(Ranking { tenant, by, rows, found: TopTopics::default() }, None, add, move |context, ranking| {
+        let core = context.broker.core();
+        let others = core.cluster.view().into_iter().flat_map(|view| {
+            view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
+        });
+        let urls = others.filter_map(|node| match scheme {
+            Scheme::Http => Some(node.http_url.clone()),
+            Scheme::Https => node.https_url.clone(),
+        });
+        let (region, node) = (core.options.region_name.to_string(), core.options.node.0);
+        Ok(Step::Reply(json(&TopTopics { region, node, other_nodes: urls.collect(), ..ranking.found })))
+    })
+}
+
+fn add(_context: &Context<'_>, ranking: &mut Ranking, topics: Vec<TopicMetrics>) {
+    let Ranking { tenant, by, rows, found } = ranking;
+    let is_shown =
+        |name: &base::TopicName| tenant.as_ref().is_none_or(|tenant| name.tenant() == tenant && !name.is_system());
+    for topic in topics.iter().filter(|topic| is_shown(&topic.name)) {
+        let row = Activity::of(topic);
+        found.total.add(&row);
+        found.topics.push(row);
+    }
+    by.keep_top(&mut found.topics, *rows);
+    assert!(found.topics.len() <= *rows, "busiest I1");
+}

@@ -1,0 +1,47 @@
+//! What is said of the parts of Pulsar that Meridian does not have: which it is, and what to do instead.
+
+use crate::call::Call;
+use crate::response::{ApiError, json};
+use crate::step::{Context, Next, Step};
+
+fn unsupported(what: &str, instead: &str) -> Next {
+    Err(ApiError::new(501, format!("Meridian has no {what}: {instead}")))
+}
+
+pub(crate) fn functions(_context: &Context<'_>, _call: Call) -> Next {
+    unsupported("functions and no workers for them", "run the code as a client that consumes and produces")
+}
+
+pub(crate) fn connectors(_context: &Context<'_>, _call: Call) -> Next {
+    unsupported("sinks and sources", "run the connector as a client in a process of its own")
+}
+
+pub(crate) fn packages(_context: &Context<'_>, _call: Call) -> Next {
+    unsupported("store of packages", "keep them in a repository of your own")
+}
+
+pub(crate) fn transactions(_context: &Context<'_>, _call: Call) -> Next {
+    unsupported("transactions", "turn deduplication on, so that what is sent again is stored once")
+}
+
+pub(crate) fn scalable_topics(_context: &Context<'_>, _call: Call) -> Next {
+    unsupported(
+        "scalable topics and no segments of them",
+        "use a partitioned topic, which can be given more partitions",
+    )
+}
+
+pub(crate) fn proxy(_context: &Context<'_>, _call: Call) -> Next {
+    unsupported("proxy", "ask the proxy itself if one stands before it; the stats of a topic list its connections")
+}
+
+pub(crate) fn metadata_migration(_context: &Context<'_>, _call: Call) -> Next {
+    unsupported(
+        "other metadata store to migrate to",
+        "the nodes keep the metadata; to move it, add nodes and remove the old ones",
+    )
+}
+
+pub(crate) fn metadata_migration_status(_context: &Context<'_>, _call: Call) -> Next {
+    Ok(Step::Reply(json(&serde_json::json!({ "phase": "NOT_STARTED" }))))
+}

@@ -1,0 +1,129 @@
+//! Requests of operators on their way to topics, to bundles and to the broker itself.
+//!
+//! **What**  A request for one topic loads it where it exists and is ours; what concerns the whole broker is answered here.
+//!
+//! **Not here**  HTTP and rights (`admin`), what a topic does (`topic::admin`).
+
+use crate::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
+use crate::broker::Broker;
+use crate::io::AdminId;
+use crate::registrar::{SchemaSubmission, SchemaWait};
+use crate::topic::admin;
+use crate::topic::call::TopicCall;
+use crate::topic::open::CreateTopic;
+use crate::topics::DUE_AT_ONCE_MAX;
+use base::{NamespaceName, Now, OwnerId, TopicName};
+use std::collections::BTreeMap;
+
+impl Broker {
+    pub(crate) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
+        match command {
+            AdminCommand::Topic { topic, op } => self.admin_topic(now, id, &topic, op),
+            AdminCommand::UnloadNamespace { namespace } => {
+                self.close_namespace(now, &namespace);
+                admin::reply(&mut self.out, id, AdminReply::Done);
+            }
+            AdminCommand::BeginNamespaceDeletion { namespace } => {
+                self.deleting_namespaces.begin(now.mono, namespace);
+                admin::reply(&mut self.out, id, AdminReply::Done);
+            }
+            AdminCommand::FindOwner { topic } => {
+                self.with_bundles(now, |bundles, env| bundles.find_owner(id, &topic, env));
+            }
+            AdminCommand::UnloadBundle { namespace, bundle } => {
+                self.with_bundles(now, |bundles, env| bundles.unload((namespace, bundle), env));
+                admin::reply(&mut self.out, id, AdminReply::Done);
+            }
+            AdminCommand::SplitBundle { namespace, bundle, strategy, unload } => {
+                let bundle = (namespace, bundle);
+                self.with_bundles(now, |bundles, env| bundles.split(Some(id), &bundle, strategy, unload, env));
+            }
+            AdminCommand::CheckHealth => self.check_health(now, id),
+            AdminCommand::CheckBacklogs { after } => self.check_backlogs(now, id, after),
+            AdminCommand::Stop { bundles_per_s } => {
+                self.with_bundles(now, |bundles, env| bundles.stop(bundles_per_s, env));
+                admin::reply(&mut self.out, id, AdminReply::Done);
+            }
+            AdminCommand::FetchKeys { issuer } => self.fetch_keys_for_admin(id, issuer),
+            AdminCommand::RegisterSchema { topic, schema, is_dry_run } => {
+                let then = SchemaWait::Admin { id, is_dry_run };
+                self.register_schema(now, SchemaSubmission { topic, schema: *schema, permission: Ok(()), then });
+            }
+            AdminCommand::LoadedTopics { after } => {
+                let (topics, env) = self.topics_at(now);
+                let reply = topics.stats_page(after, &env);
+                admin::reply(&mut self.out, id, reply);
+            }
+            AdminCommand::TopicMetrics { after } => {
+                let (topics, env) = self.topics_at(now);
+                let reply = topics.metrics_page(after, &env);
+                admin::reply(&mut self.out, id, reply);
+            }
+            AdminCommand::Lags { after } => {
+                let reply = self.topics.lags(after, now, &self.core);
+                admin::reply(&mut self.out, id, reply);
+            }
+            AdminCommand::Survey { from, scope } => {
+                let reply = crate::replication_lag::page(from, &scope, now, &self.topics, &self.core, &mut self.rounds);
+                admin::reply(&mut self.out, id, reply);
+            }
+        }
+    }
+
+    fn admin_topic(&mut self, now: Now, id: AdminId, topic: &TopicName, op: TopicOp) {
+        if let (TopicOp::Create { .. }, Some(_), Err(_)) =
+            (&op, topic.partition(), self.bundles.require_owned(&self.core, topic))
+        {
+            // A partition exists with its topic's record; its own node makes the rest when it is used first.
+            return admin::reply(&mut self.out, id, AdminReply::Done);
+        }
+        let exists = self.core.directory.has_topic(topic) || self.topics.has(topic);
+        let create = match (&op, exists) {
+            (TopicOp::Create { .. }, true) => {
+                let reason = format!("This topic already exists: {topic}");
+                return admin::fail(&mut self.out, id, FailureKind::AlreadyExists, reason);
+            }
+            (TopicOp::Create { properties }, false) => CreateTopic::IfAbsent { properties: properties.clone() },
+            (_, true) => CreateTopic::Never,
+            (_, false) if self.core.is_existing_partition(topic) && self.core.deletion_reason(topic).is_none() => {
+                CreateTopic::IfAbsent { properties: BTreeMap::new() }
+            }
+            (TopicOp::Unload, false) => {
+                return admin::reply(&mut self.out, id, AdminReply::Done);
+            }
+            (_, false) => {
+                let reason = format!("Topic {topic} not found");
+                return admin::fail(&mut self.out, id, FailureKind::NotFound, reason);
+            }
+        };
+        if let Err((_, text)) = self.bundles.require_owned(&self.core, topic) {
+            let kind = FailureKind::Moved { revision: self.core.known_revision() };
+            return admin::fail(&mut self.out, id, kind, text);
+        }
+        let op = match op {
+            // Answered once the topic is open.
+            TopicOp::Create { .. } if topic.is_persistent() => TopicOp::LastMessageId,
+            TopicOp::Create { .. } => TopicOp::Subscriptions,
+            op => op,
+        };
+        self.call(now, topic, create, TopicCall::Admin { id, op });
+    }
+
+    fn check_backlogs(&mut self, now: Now, id: AdminId, after: Option<OwnerId>) {
+        let from = OwnerId(after.map_or(0, |slot| slot.0 + 1));
+        let slots: Vec<OwnerId> =
+            self.topics.by_slot.range(from..).map(|(slot, _)| *slot).take(DUE_AT_ONCE_MAX).collect();
+        for slot in &slots {
+            self.with_topic(*slot, now, |topic, env| topic.check_backlog_now(env));
+        }
+        let last = slots.last().copied().filter(|_| slots.len() == DUE_AT_ONCE_MAX);
+        admin::reply(&mut self.out, id, AdminReply::Checked { last });
+    }
+
+    /// Closes the topics of a namespace, which ends or is unloaded.
+    pub(crate) fn close_namespace(&mut self, now: Now, namespace: &NamespaceName) {
+        self.topics.namespace_counters.forget_if_deleted(namespace, &self.core);
+        self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.begin_close(env));
+        self.with_non_persistent_topics(now, |name| name.namespace() == namespace, |topic, env| topic.unload(env));
+    }
+}

@@ -1,0 +1,108 @@
+//! Whether a client may do what it asks for, whatever its protocol.
+
+use crate::broker::Broker;
+use crate::event::{BrokerError, ErrorCode};
+use crate::io::{BrokerEffect, ConnId};
+use ::auth::{AuditCaller, AuditEvent};
+use base::{SubscriptionName, TopicName};
+use tenancy::{Denied, Object, Operation};
+
+/// What the audit log calls a missing right: Pulsar's name for it.
+const DENIED: &str = "AuthorizationError";
+
+impl Broker {
+    /// Whether a connection may do something, which nobody has to hear of.
+    ///
+    /// # Errors
+    /// Who, what and which grant is missing.
+    pub(crate) fn check_permission(
+        &self,
+        conn: ConnId,
+        operation: Operation,
+        object: Object<'_>,
+    ) -> Result<(), Denied> {
+        self.sessions.check_permission(conn, &self.core, operation, object)
+    }
+
+    /// False where authorization is off.
+    pub(crate) fn is_super_user(&self, conn: ConnId) -> bool {
+        self.core.authorization.is_super_user(self.sessions.get(&conn).and_then(|session| session.caller()))
+    }
+
+    /// # Errors
+    /// `Unauthorized` with who, what and which grant is missing; the audit log has it, too.
+    pub(crate) fn authorize(
+        &mut self,
+        conn: ConnId,
+        operation: Operation,
+        object: Object<'_>,
+    ) -> Result<(), BrokerError> {
+        self.check_permission(conn, operation, object).map_err(|denied| {
+            self.audit_denied(conn, operation, &denied);
+            (ErrorCode::Unauthorized, denied.to_string())
+        })
+    }
+
+    /// Has the audit log remember that somebody lacked a right.
+    pub(crate) fn audit_denied(&mut self, conn: ConnId, operation: Operation, denied: &Denied) {
+        if let Some(session) = self.sessions.get(&conn) {
+            let (caller, target) = (session.audit_caller(), (format!("{operation:?}"), denied.object()));
+            let event = AuditEvent::denied(&session.info.peer, caller, target, DENIED, &denied.to_string());
+            self.out.effect(BrokerEffect::Audit(Box::new(event)));
+        }
+    }
+
+    /// Has the audit log remember that somebody was not let in, or must leave.
+    pub(crate) fn audit_auth_failure(&mut self, conn: ConnId, caller: AuditCaller, reason: &str) {
+        if let Some(session) = self.sessions.get(&conn) {
+            let event = AuditEvent::login_failed(&session.info.peer, caller, reason);
+            self.out.effect(BrokerEffect::Audit(Box::new(event)));
+        }
+    }
+
+    /// Parses a topic name and asks permission.
+    ///
+    /// # Errors
+    /// `InvalidName`, `Unauthorized`.
+    pub(crate) fn authorize_topic(
+        &mut self,
+        conn: ConnId,
+        text: &str,
+        operation: Operation,
+    ) -> Result<TopicName, BrokerError> {
+        let name = parse_topic(text)?;
+        // Also where the tenant is missing: nobody learns which there are.
+        self.authorize(conn, operation, Object::Topic(&name))?;
+        self.set_class(conn, name.tenant());
+        Ok(name)
+    }
+
+    /// As [`Broker::authorize_topic`], for a subscription. A bad subscription name has code 16, as in Pulsar.
+    ///
+    /// # Errors
+    /// The same, and `ProducerBusy` (sic) for a bad subscription name.
+    pub(crate) fn authorize_subscription(
+        &mut self,
+        conn: ConnId,
+        topic: &str,
+        subscription: &str,
+        operation: Operation,
+    ) -> Result<(TopicName, SubscriptionName), BrokerError> {
+        let name = parse_topic(topic)?;
+        let subscription =
+            SubscriptionName::parse(subscription).map_err(|error| (ErrorCode::ProducerBusy, error.to_string()))?;
+        self.authorize(conn, operation, Object::Subscription(&name, &subscription))?;
+        self.set_class(conn, name.tenant());
+        Ok((name, subscription))
+    }
+}
+
+pub(crate) fn parse_topic(text: &str) -> Result<TopicName, BrokerError> {
+    if let Some(Ok(name)) = text.strip_prefix("topic://").map(TopicName::parse) {
+        return Err((
+            ErrorCode::InvalidName,
+            format!("{text} is a scalable topic, which Meridian does not support; use {name}"),
+        ));
+    }
+    TopicName::parse(text).map_err(|error| (ErrorCode::InvalidName, error.to_string()))
+}

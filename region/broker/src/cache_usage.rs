@@ -1,0 +1,126 @@
+//! How much memory the caches of all topics hold together, and which topic gives its own up next.
+//!
+//! **Invariants**
+//! - I1  `total` is the sum of what is recorded; a topic or a tenant with nothing cached is not listed.
+//! - I2  a tenant within its share of the total loses nothing to another. Of a tenant's topics, the one that was touched the longest
+//!   ago goes first.
+
+use crate::scheduling::{SchedulingClass, Share};
+use base::OwnerId;
+use std::collections::BTreeMap;
+
+#[derive(Debug, Default)]
+struct Account {
+    weight: u64,
+    bytes: u64,
+    by_age: BTreeMap<u64, OwnerId>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct CachedTopic {
+    class: SchedulingClass,
+    age: u64,
+    bytes: u64,
+}
+
+/// Cached bytes by tenant and topic, in the order of their last use.
+#[derive(Debug, Default)]
+pub(crate) struct CacheUsage {
+    by_topic: BTreeMap<OwnerId, CachedTopic>,
+    accounts: BTreeMap<SchedulingClass, Account>,
+    total: u64,
+    weights: u64,
+    clock: u64,
+    /// Who gave last, and goes on while it is over its share: that saves a look at all.
+    victim: SchedulingClass,
+}
+
+impl CacheUsage {
+    /// A topic was touched and holds this much now.
+    pub(crate) fn record(&mut self, topic: OwnerId, Share { class, weight }: Share, bytes: u64) {
+        if bytes == 0 {
+            return self.forget(topic);
+        }
+        self.clock += 1;
+        let account = self.accounts.entry(class).or_default();
+        self.weights = self.weights + u64::from(weight) - std::mem::replace(&mut account.weight, weight.into());
+        account.by_age.insert(self.clock, topic);
+        account.bytes += bytes;
+        self.total += bytes;
+        if let Some(before) = self.by_topic.insert(topic, CachedTopic { class, age: self.clock, bytes }) {
+            self.subtract(before);
+        }
+    }
+
+    /// A topic holds nothing.
+    pub(crate) fn forget(&mut self, topic: OwnerId) {
+        if let Some(before) = self.by_topic.remove(&topic) {
+            self.subtract(before);
+        }
+    }
+
+    pub(crate) fn total(&self) -> u64 {
+        self.total
+    }
+
+    pub(crate) fn bytes_of(&self, class: SchedulingClass) -> u64 {
+        self.accounts.get(&class).map_or(0, |account| account.bytes)
+    }
+
+    /// The topic that gives its cache up next (I2).
+    pub(crate) fn next_victim(&mut self) -> Option<OwnerId> {
+        let even = self.total / self.weights.max(1);
+        let held = |account: &Account| account.bytes / account.weight.max(1);
+        if self.accounts.get(&self.victim).is_none_or(|account| held(account) <= even) {
+            self.victim = *self.accounts.iter().max_by_key(|(_, account)| held(account))?.0;
+        }
+        self.accounts.get(&self.victim)?.by_age.first_key_value().map(|(_, topic)| *topic)
+    }
+
+    fn subtract(&mut self, CachedTopic { class, age, bytes }: CachedTopic) {
+        let Some(account) = self.accounts.get_mut(&class) else { panic!("CacheUse I1: a topic is in its account") };
+        account.by_age.remove(&age);
+        account.bytes -= bytes;
+        self.total -= bytes;
+        if account.by_age.is_empty() {
+            self.weights -= account.weight;
+            self.accounts.remove(&class);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn share(class: u64, weight: u32) -> Share {
+        Share { class: SchedulingClass(class), weight }
+    }
+
+    #[test]
+    fn the_total_follows_every_record_and_the_oldest_is_the_longest_untouched() {
+        let mut cache = CacheUsage::default();
+        for (topic, bytes) in [(1, 10), (2, 20), (1, 5)] {
+            cache.record(OwnerId(topic), share(1, 1), bytes);
+        }
+        assert_eq!((cache.total(), cache.next_victim()), (25, Some(OwnerId(2))), "I1");
+        cache.record(OwnerId(2), share(1, 1), 0);
+        assert_eq!((cache.total(), cache.next_victim()), (5, Some(OwnerId(1))), "I1");
+    }
+
+    #[test]
+    fn a_heavy_reader_evicts_only_its_own_topics_and_shares_follow_weights() {
+        let mut cache = CacheUsage::default();
+        cache.record(OwnerId(1), share(1, 3), 70);
+        for topic in 2..100 {
+            cache.record(OwnerId(topic), share(2, 1), 10);
+            while cache.total() > 100 {
+                let victim = cache.next_victim().unwrap();
+                cache.forget(victim);
+            }
+        }
+        assert_eq!([1, 2].map(|class| cache.bytes_of(SchedulingClass(class))), [70, 30], "CacheUse I2");
+        cache.record(OwnerId(1), share(1, 3), 100);
+        assert_eq!(cache.next_victim(), Some(OwnerId(1)));
+    }
+}

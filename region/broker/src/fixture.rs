@@ -1,0 +1,425 @@
+//! The test bed of this crate: a whole broker over metadata and storage in memory, with clients by their connections.
+//!
+//! **What**  Frames, questions of operators and time go in; what clients and operators hear comes out. [`TestBroker::said`] has a line for
+//! each command that a client got, so that a test compares a whole conversation. Metadata and bookies answer at once unless the
+//! test holds them.
+//!
+//! **Not here**  What clients can say (`clients`), who they are where that matters (`logins`), the lines (`words`).
+
+pub(crate) mod authn;
+pub(crate) mod clients;
+mod transcript;
+
+use crate::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
+use crate::event::ClientEvent;
+use crate::io::{AdminId, BrokerEffect, BrokerInput, ClientEffect, ClientInput, ConnId, Outgoing};
+use crate::{Broker, BrokerContext, BrokerOptions, SimOverrides};
+use auth::{AuditEvent, Authenticator};
+use base::{Mono, NamespaceName, NodeId, Now, OwnerId, RegionId, RegionName, RequestId, Rng, TopicName};
+use bytes::Bytes;
+use clients::frame_of;
+use managed::ManagedEffect;
+use managed::testing::{Executed, Storage, StorageResponse};
+use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+use tenancy::keys::{namespace_key, tenant_key};
+use tenancy::{Authorization, BrokerDefaults, Policies, PolicyRecord, TenantInfo};
+use transcript::Received;
+use wire::bookie::{AddOutcome, BookieRequest, BookieResponse};
+use wire::commands::{BrokerUrls, pong};
+use wire::frame::decode_command;
+use wire::pulsar::MessageIdData;
+use wire::pulsar::base_command::Command;
+use wire::region::RegionFrame;
+
+pub(crate) const TOPIC: &str = "persistent://acme/orders/t";
+/// When every test begins, Unix milliseconds.
+const START_MS: u64 = 1_700_000_000_000;
+
+pub(crate) struct TestBroker {
+    /// What clients of other protocols than Pulsar's heard.
+    pub(crate) events: BTreeMap<u64, Vec<ClientEvent>>,
+    pub broker: Broker,
+    /// What a new process knows.
+    core: Box<dyn Fn() -> BrokerContext>,
+    pub now: Now,
+    /// What the world answers, on its way to the broker.
+    inbox: VecDeque<BrokerInput>,
+    pub meta: MetaState,
+    pub admission: meta_api::Admission,
+    pub storage: Storage,
+    /// The broker wants the process to end.
+    pub stopped: bool,
+    /// What each connection was sent since it was last looked at, pings aside.
+    received: BTreeMap<u64, Vec<Received>>,
+    /// Ids of messages by their entries, as clients heard of them last.
+    ids: BTreeMap<u64, MessageIdData>,
+    /// Bodies of messages, as their consumers got them.
+    pub delivered: Vec<Bytes>,
+    /// Connections that do not answer pings.
+    pub dead: BTreeSet<u64>,
+    /// Connections that the broker wants closed, and why.
+    pub closed: BTreeMap<u64, String>,
+    /// Connections whose sockets are not read.
+    pub paused: BTreeSet<u64>,
+    /// Connections whose sockets take nothing more.
+    pub stuck: BTreeSet<u64>,
+    /// Bookies do not answer until [`TestBroker::release_storage`].
+    pub hold_storage: bool,
+    pub held_storage: VecDeque<(NodeId, BookieRequest)>,
+    /// The bookie takes no entry. The broker hears of it by [`TestBroker::set_disk_full`].
+    pub is_bookie_full: bool,
+    /// The metadata does not answer until [`TestBroker::release_meta`].
+    pub hold_meta: bool,
+    pub held_meta: Vec<(RequestId, MetaRequest)>,
+    /// The metadata answers that it cannot be reached.
+    pub meta_unavailable: bool,
+    replies: Vec<AdminReply>,
+    /// Issuers that the broker wants keys of.
+    pub fetches: Vec<String>,
+    pub alarms: Vec<String>,
+    /// What the audit log was told.
+    pub audited: Vec<AuditEvent>,
+    /// Frames for other regions.
+    pub sent: Vec<(RegionName, RegionFrame)>,
+    requests: u64,
+    connections: u64,
+}
+
+/// Ledgers of three entries, for those who look at more than one.
+pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
+    ledger_entries_max: 3,
+    cursor_log_bytes_max: 1 << 20,
+    checkpoint_entries: 1_000,
+    managed: managed::Seeded::NONE,
+    #[cfg(feature = "seeded-bugs")]
+    link: None,
+};
+
+/// Nobody is silent for too long, or looked at, unless a test says so.
+pub(crate) fn options() -> BrokerOptions {
+    const NEVER: Duration = Duration::from_secs(3600);
+    let standard = BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1));
+    let (plain, tls) = (Some("pulsar://broker-1:6650".to_owned()), Some("pulsar+ssl://[::1]:6651".to_owned()));
+    BrokerOptions { urls: BrokerUrls { plain, tls }, keep_alive: NEVER, auth_check: NEVER, ..standard }
+}
+
+impl TestBroker {
+    /// A broker with the namespace of [`TOPIC`], where everybody may do everything.
+    pub(crate) fn new(options: BrokerOptions, set: impl FnOnce(&mut Policies)) -> Self {
+        let defaults = BrokerDefaults { max_message_bytes: options.message_bytes_max, ..BrokerDefaults::standalone() };
+        Self::with_defaults(options, defaults, set)
+    }
+
+    /// The same in a region with these settings.
+    pub(crate) fn with_defaults(
+        options: BrokerOptions,
+        defaults: BrokerDefaults,
+        set: impl FnOnce(&mut Policies),
+    ) -> Self {
+        let core =
+            move || BrokerContext::new(options.clone(), defaults.clone(), Authenticator::Off, Authorization::Off);
+        let mut fixture = Self::without_metadata(core);
+        fixture.set_tenant(&TenantInfo::default());
+        fixture.set_policies(set);
+        fixture
+    }
+
+    /// A broker without any metadata.
+    pub(crate) fn without_metadata(core: impl Fn() -> BrokerContext + 'static) -> Self {
+        Self {
+            broker: Broker::new(core(), Rng::new(7)),
+            core: Box::new(core),
+            now: Now { mono: Mono(1_000_000_000), wall_ms: START_MS },
+            inbox: VecDeque::new(),
+            meta: MetaState::new(),
+            admission: meta_api::Admission::default(),
+            storage: Storage::new(1),
+            stopped: false,
+            received: BTreeMap::new(),
+            ids: BTreeMap::new(),
+            delivered: Vec::new(),
+            events: BTreeMap::new(),
+            dead: BTreeSet::new(),
+            closed: BTreeMap::new(),
+            paused: BTreeSet::new(),
+            stuck: BTreeSet::new(),
+            hold_storage: false,
+            held_storage: VecDeque::new(),
+            is_bookie_full: false,
+            hold_meta: false,
+            held_meta: Vec::new(),
+            meta_unavailable: false,
+            replies: Vec::new(),
+            fetches: Vec::new(),
+            alarms: Vec::new(),
+            audited: Vec::new(),
+            sent: Vec::new(),
+            requests: 0,
+            connections: 0,
+        }
+    }
+
+    /// The process dies and another one begins over the same metadata and storage. Clients have to connect again.
+    pub(crate) fn restart(&mut self) {
+        self.broker = Broker::new((self.core)(), Rng::new(8));
+        self.held_storage.clear();
+        self.held_meta.clear();
+        (self.hold_storage, self.hold_meta) = (false, false);
+        (self.dead, self.paused, self.stuck) = Default::default();
+        self.received.clear();
+        let records = self.meta.iter_prefix("").filter(|(key, _)| {
+            let mut watched = Broker::watched_prefixes().into_iter();
+            watched.any(|prefix| key.starts_with(prefix))
+        });
+        let mut events: Vec<MetaEvent> = records
+            .map(|(key, found)| MetaEvent {
+                revision: found.version,
+                key: key.to_owned(),
+                value: Some(found.value.clone()),
+            })
+            .collect();
+        events.sort_by_key(|event| event.revision);
+        self.handle(BrokerInput::MetaEvents(events));
+    }
+
+    // ---- metadata ----
+
+    /// From now on this is the record of the tenant.
+    pub(crate) fn set_tenant(&mut self, info: &TenantInfo) {
+        let namespace = NamespaceName::parse("acme/orders").unwrap();
+        self.put(tenant_key(namespace.tenant()), info);
+    }
+
+    /// From now on the namespace of [`TOPIC`] has these policies, and otherwise none.
+    pub(crate) fn set_policies(&mut self, set: impl FnOnce(&mut Policies)) {
+        let mut record = PolicyRecord::default();
+        set(&mut record.policies);
+        self.put(namespace_key(&NamespaceName::parse("acme/orders").unwrap()), &record);
+    }
+
+    pub(crate) fn put(&mut self, key: String, record: &impl serde::Serialize) {
+        self.write(Write::Put { key, value: serde_json::to_vec(record).unwrap().into() });
+    }
+
+    /// Somebody else changes the metadata, and the broker hears of it.
+    pub(crate) fn write(&mut self, write: Write) {
+        let events = self.write_unnotified(write);
+        self.handle(BrokerInput::MetaEvents(events));
+    }
+
+    /// The same, but the broker does not know it yet: it is to hear these.
+    pub(crate) fn write_unnotified(&mut self, write: Write) -> Vec<MetaEvent> {
+        self.meta.apply(&MetaRequest::Txn { compare: Vec::new(), writes: vec![write] }).1
+    }
+
+    // ---- operators ----
+
+    /// What an operator is answered about [`TOPIC`].
+    pub(crate) fn topic_op(&mut self, op: TopicOp) -> Vec<AdminReply> {
+        self.command(AdminCommand::Topic { topic: TopicName::parse(TOPIC).unwrap(), op })
+    }
+
+    /// What an operator is refused with, whose words name all of this.
+    #[track_caller]
+    pub(crate) fn failure(&mut self, op: TopicOp, names: &[&str]) -> FailureKind {
+        let replies = self.topic_op(op);
+        let [AdminReply::Failed(failure)] = &replies[..] else { panic!("{replies:?}") };
+        for name in names {
+            assert!(failure.reason.contains(name), "it does not name '{name}': {}", failure.reason);
+        }
+        failure.kind
+    }
+
+    pub(crate) fn command(&mut self, command: AdminCommand) -> Vec<AdminReply> {
+        self.requests += 1;
+        self.handle(BrokerInput::Admin { id: AdminId(self.requests), command });
+        self.replies()
+    }
+
+    /// What operators were answered since the last call.
+    pub(crate) fn replies(&mut self) -> Vec<AdminReply> {
+        std::mem::take(&mut self.replies)
+    }
+
+    // ---- the world ----
+
+    /// Lets time pass, with every deadline at its instant.
+    pub(crate) fn advance(&mut self, time: Duration) {
+        let end = self.now.mono + time;
+        while let Some(due) = self.broker.next_deadline().filter(|due| *due <= end) {
+            self.advance_to(due.max(self.now.mono));
+            self.broker.on_deadline(self.now);
+            self.run_effects();
+        }
+        self.advance_to(end);
+    }
+
+    fn advance_to(&mut self, mono: Mono) {
+        self.now.wall_ms += u64::try_from(mono.since(self.now.mono).as_millis()).unwrap();
+        self.now.mono = mono;
+    }
+
+    pub(crate) fn handle(&mut self, input: BrokerInput) {
+        self.broker.handle(self.now, input);
+        self.run_effects();
+    }
+
+    /// Executes what the broker wants, in order, and hands in what comes of it afterwards.
+    fn run_effects(&mut self) {
+        loop {
+            for effect in self.broker.take_effects() {
+                self.execute(effect);
+            }
+            let Some(input) = self.inbox.pop_front() else { return };
+            self.broker.handle(self.now, input);
+        }
+    }
+
+    fn execute(&mut self, effect: BrokerEffect) {
+        match effect {
+            BrokerEffect::Client(effect) => self.execute_client(effect),
+            BrokerEffect::Meta { id, request } if self.hold_meta => self.held_meta.push((id, request)),
+            BrokerEffect::Meta { id, request } => self.execute_meta(id, &request),
+            BrokerEffect::Bookie { to, request } if self.hold_storage => self.held_storage.push_back((to, request)),
+            BrokerEffect::Bookie { to, request } => self.execute_storage(to, request),
+            BrokerEffect::Admin { reply, .. } => self.replies.push(reply),
+            BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
+            BrokerEffect::Alarm { text } => self.alarms.push(text),
+            BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
+            BrokerEffect::Spans(spans) => panic!("spans I1: nobody asked for {spans:?}"),
+            BrokerEffect::Audit(event) => self.audited.push(*event),
+            BrokerEffect::Stop => self.stopped = true,
+        }
+    }
+
+    fn execute_client(&mut self, effect: ClientEffect) {
+        match effect {
+            ClientEffect::Send { conn: ConnId(conn), bytes } => self.deliver(conn, bytes),
+            ClientEffect::Emit { conn: ConnId(conn), event } => self.events.entry(conn).or_default().push(event),
+            ClientEffect::Close { conn, reason } => {
+                self.closed.insert(conn.0, reason);
+            }
+            ClientEffect::PauseReads { conn } => {
+                self.paused.insert(conn.0);
+            }
+            ClientEffect::ResumeReads { conn } => {
+                self.paused.remove(&conn.0);
+            }
+            ClientEffect::Authenticated { .. } => (),
+        }
+    }
+
+    fn execute_meta(&mut self, id: RequestId, request: &MetaRequest) {
+        if self.meta_unavailable {
+            let response = MetaResponse::Unavailable { reason: "nobody leads".to_owned() };
+            return self.inbox.push_back(BrokerInput::Meta { id, response });
+        }
+        let (response, events) =
+            match self.admission.plan(&self.meta, std::slice::from_ref(request)).rejections.pop_first() {
+                Some((_, reason)) => (MetaResponse::Refused { reason }, Vec::new()),
+                None => self.meta.apply(request),
+            };
+        self.inbox.extend([BrokerInput::Meta { id, response }, BrokerInput::MetaEvents(events)]);
+    }
+
+    /// The metadata answers again, first what it was asked meanwhile.
+    pub(crate) fn release_meta(&mut self) {
+        self.hold_meta = false;
+        for (id, request) in std::mem::take(&mut self.held_meta) {
+            self.execute_meta(id, &request);
+            self.run_effects();
+        }
+    }
+
+    fn execute_storage(&mut self, to: NodeId, request: BookieRequest) {
+        if let BookieRequest::Add { id, ledger, entry, .. } = &request
+            && self.is_bookie_full
+        {
+            let (id, ledger, entry, outcome) = (*id, *ledger, *entry, AddOutcome::ReadOnly);
+            let response = BookieResponse::Added { id, ledger, entry, outcome };
+            return self.inbox.push_back(BrokerInput::Bookie { from: to, response });
+        }
+        let executed = self.storage.execute(ManagedEffect::Bookie { to, request });
+        let Executed::Response(StorageResponse::Bookie { from, response }) = executed else {
+            panic!("a bookie answers");
+        };
+        self.inbox.push_back(BrokerInput::Bookie { from, response });
+    }
+
+    /// Bookies answer again, and all that they were asked meanwhile in one input.
+    pub(crate) fn release_storage_at_once(&mut self) {
+        self.hold_storage = false;
+        self.flush_held_storage();
+    }
+
+    /// Bookies answer in one input all that they were asked so far, and nothing of what comes of that.
+    pub(crate) fn flush_held_storage(&mut self) {
+        while let Some((to, request)) = self.held_storage.pop_front() {
+            self.execute_storage(to, request);
+        }
+        let responses = self.inbox.drain(..).map(|input| match input {
+            BrokerInput::Bookie { from, response } => (from, response),
+            other => panic!("{other:?} is no answer of a bookie"),
+        });
+        let responses = responses.collect();
+        self.handle(BrokerInput::Bookies(responses));
+    }
+
+    /// Bookies answer again, first what they were asked meanwhile.
+    pub(crate) fn release_storage(&mut self) {
+        self.hold_storage = false;
+        while let Some((to, request)) = self.held_storage.pop_front() {
+            self.execute_storage(to, request);
+            self.run_effects();
+        }
+    }
+
+    /// Somebody else opens the logs, after which bookies take nothing more from this broker.
+    pub(crate) fn fence(&mut self) {
+        for ledger in self.storage.stored_ledgers() {
+            let request = BookieRequest::ReadLac { id: RequestId::new(OwnerId(0), 0), ledger, fence: true };
+            self.storage.execute(ManagedEffect::Bookie { to: NodeId(1), request });
+        }
+    }
+
+    /// The bookie has no space, or has some again, and the broker knows.
+    pub(crate) fn set_disk_full(&mut self, full: bool) {
+        self.is_bookie_full = full;
+        self.broker.set_log_full(full);
+        self.run_effects();
+    }
+
+    fn deliver(&mut self, conn: u64, bytes: Outgoing) {
+        let sent = bytes.len() as u64;
+        let (frame, body) = match bytes {
+            Outgoing::One(frame) => (frame, None),
+            Outgoing::Two(start, body) => (start, Some(body)),
+        };
+        let command_end = 8 + usize::try_from(u32::from_be_bytes(frame[4..8].try_into().unwrap())).unwrap();
+        if body.is_none() && command_end < frame.len() {
+            let mut rest = frame;
+            while let Some(length) = rest.first_chunk().map(|length| u32::from_be_bytes(*length)) {
+                self.deliver(conn, Outgoing::One(rest.split_to(4 + length as usize)));
+            }
+            return;
+        }
+        // A message from another region begins in the first piece.
+        let start = frame.slice(command_end..);
+        let body = body.map(|body| if start.is_empty() { body } else { [start, body].concat().into() });
+        self.delivered.extend(body.clone());
+        match decode_command(&frame.slice(8..command_end)).unwrap().command {
+            Some(Command::Ping(_))
+                if [&self.dead, &self.paused, &self.stuck].iter().all(|silent| !silent.contains(&conn)) =>
+            {
+                self.inbox.push_back(frame_of(conn, pong(), None));
+            }
+            Some(Command::Ping(_)) | None => (),
+            Some(command) => self.record_received(conn, Received { command, body }),
+        }
+        if !self.stuck.contains(&conn) {
+            self.inbox.push_back(BrokerInput::Client(ClientInput::Written { conn: ConnId(conn), bytes: sent }));
+        }
+    }
+}

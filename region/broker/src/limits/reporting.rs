@@ -1,0 +1,117 @@
+//! What nodes tell each other of quotas that they share: within a region, and for tenants that want it between regions.
+//!
+//! **What**  Each use has a name, `group|tenant/WHAT/NAME`. Between regions uses travel as a record under [`USAGE_KEY`], which is stored
+//! nowhere; a program that does not know that key ignores it.
+//!
+//! **Invariants**
+//! - I1  another region hears of a tenant, and counts for it, only where the tenant's record here shares its quotas with that region.
+//!
+//! **Tests**  `session/tests/quotas.rs`, `session/tests/far_quotas.rs`.
+
+use super::pools::PoolName;
+use crate::broker::Broker;
+use crate::io::BrokerEffect;
+use crate::remote_counts::COUNTED;
+use base::{Mono, NodeId, Now, RegionName, TenantName, earliest};
+use std::collections::BTreeMap;
+use tenancy::{PeerId, Thousandths};
+use wire::cluster::{QUOTAS_MAX, RateUsage};
+use wire::region::RegionFrame;
+
+/// The record's version is the number of the node that tells.
+pub const USAGE_KEY: &str = "quota-use";
+const RATES: [&str; 2] = ["publish", "dispatch"];
+
+fn format_name(name: &PoolName, resource: &str) -> String {
+    match name {
+        PoolName::Group(name) => format!("group/{resource}/{name}"),
+        PoolName::Tenant(name) => format!("tenant/{resource}/{name}"),
+    }
+}
+
+fn parse_name(text: &str) -> Option<(PoolName, &str)> {
+    let (kind, rest) = text.split_once('/')?;
+    let (resource, name) = rest.split_once('/')?;
+    match kind {
+        "group" => Some((PoolName::Group(name.to_owned()), resource)),
+        "tenant" => Some((PoolName::Tenant(TenantName::parse(name).ok()?), resource)),
+        _ => None,
+    }
+}
+
+impl Broker {
+    /// When this node next tells what it uses of quotas that all share.
+    pub fn usage_report_due(&self) -> Option<Mono> {
+        earliest(self.limits.pools.next_heartbeat(), self.sessions.usage.remote.next_deadline())
+    }
+
+    /// What to tell the other nodes; other regions are told by effects.
+    pub fn take_usage_report(&mut self, now: Now) -> Vec<RateUsage> {
+        let mut uses = Vec::new();
+        for (name, both) in self.limits.pools.take_usage(now.mono) {
+            uses.extend(RATES.into_iter().zip(both).map(|(resource, used)| (name.clone(), resource, used)));
+        }
+        for tenant in self.sessions.usage.take_due(now.mono) {
+            let count = |resource| [self.sessions.usage.used(&tenant, resource).into(), 0];
+            uses.extend(COUNTED.map(|resource| (PoolName::Tenant(tenant.clone()), resource.as_str(), count(resource))));
+        }
+        self.report_to_regions(&uses);
+        uses.into_iter().map(|(name, resource, used)| RateUsage { name: format_name(&name, resource), used }).collect()
+    }
+
+    /// Another node of this region told.
+    pub fn handle_usage_report(&mut self, now: Now, from: NodeId, quotas: &[RateUsage]) {
+        for RateUsage { name, used } in quotas {
+            self.apply_usage(now, (None, from), name, *used);
+        }
+    }
+
+    /// A node of another region told.
+    pub(crate) fn handle_remote_usage(&mut self, now: Now, region: &RegionName, node: NodeId, record: &[u8]) {
+        for (name, used) in serde_json::from_slice::<Vec<(String, Thousandths)>>(record).unwrap_or_default() {
+            self.apply_usage(now, (Some(region.clone()), node), &name, used);
+        }
+    }
+
+    fn apply_usage(&mut self, now: Now, from: PeerId, name: &str, used: Thousandths) {
+        let Some((name, resource)) = parse_name(name) else { return };
+        if from.0.as_ref().is_some_and(|region| !self.regions_sharing(&name).any(|own| own == region)) {
+            return; // I1
+        }
+        if let Some(index) = RATES.iter().position(|rate| *rate == resource) {
+            if let Some(rates) = self.limits.pools.rates(&name) {
+                rates[index].handle_report(now.mono, from, used);
+            }
+        } else if let (PoolName::Tenant(tenant), Some(resource)) =
+            (name, COUNTED.into_iter().find(|one| one.as_str() == resource))
+        {
+            let count = u32::try_from(used[0]).unwrap_or(u32::MAX);
+            self.sessions.usage.remote.handle_count(now.mono, from, tenant, resource, count);
+        }
+    }
+
+    fn report_to_regions(&mut self, uses: &[(PoolName, &str, Thousandths)]) {
+        let mut by_region: BTreeMap<RegionName, Vec<(String, Thousandths)>> = BTreeMap::new();
+        for (name, resource, used) in uses {
+            for region in self.regions_sharing(name).filter(|region| self.core.is_region_up(region)) {
+                by_region.entry(region.clone()).or_default().push((format_name(name, resource), *used));
+            }
+        }
+        let (NodeId(version), writer) = (self.core.options.node, self.core.options.region);
+        for (to, uses) in by_region {
+            for some in uses.chunks(QUOTAS_MAX) {
+                let value = serde_json::to_vec(some).ok().map(Into::into);
+                let frame = RegionFrame::Policy { key: USAGE_KEY.to_owned(), version, writer, value };
+                self.out.effect(BrokerEffect::Region { to: to.clone(), group: 0, frame });
+            }
+        }
+    }
+
+    fn regions_sharing(&self, name: &PoolName) -> impl Iterator<Item = &RegionName> {
+        let regions = match name {
+            PoolName::Tenant(tenant) => self.core.directory.tenant(tenant).and_then(|info| info.quota_regions()),
+            PoolName::Group(_) => None,
+        };
+        regions.into_iter().flatten().filter(|region| **region != self.core.options.region_name)
+    }
+}

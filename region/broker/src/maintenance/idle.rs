@@ -1,0 +1,242 @@
+//! Since when nobody uses a subscription or a topic, and when their policies end them.
+//!
+//! **What**  Kept only for loaded topics that have such a policy, and looked at whenever they settle.
+//!
+//! **States**  A replicated topic: used → unused → its links rest (other regions have all of it) → alone (theirs rest too) → deleted.
+//! Any use leads back to the first.
+//!
+//! **Invariants**
+//! - I1  nothing ends early: only time that this process has seen pass counts, by the monotonic clock.
+//! - I2  what ends is judged again in the input that ends it, by the policies of that instant.
+//! - I3  a topic stays while another region lacks some of it, has a link to it, or cannot be reached; a region that has
+//!   refused the topic does not count.
+//!
+//! **Not here**  Deleting a topic (`inactive`), topics without a log (`fleeting`).
+
+use crate::admin_command::TopicOp;
+use crate::broker::Broker;
+use crate::context::BrokerContext;
+use crate::env::SubId;
+use crate::io::BrokerEffect;
+use crate::subscription::{Durability, MoveReply, Subscription};
+use crate::timers::Timers;
+use crate::topic::call::TopicCall;
+use crate::topic::{Topic, TopicEnv};
+use base::{FixedMap, Mono, Now, OwnerId, Position, SubscriptionName, earliest};
+use std::time::Duration;
+use tenancy::InactiveTopicDeleteMode;
+
+/// How long a topic is unused before it is deleted, where its policy names no time.
+const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
+/// How long other regions have no link to a topic before that counts as their not using it: theirs may be moving or loading.
+const UNLINKED_MIN: Duration = Duration::from_secs(120);
+/// Subscriptions and topics that end in one portion, and the time from one portion to the next.
+const DELETIONS_PER_STEP: usize = 16;
+const STEP_INTERVAL: Duration = Duration::from_millis(20);
+
+/// What is unused of one topic.
+#[derive(Debug, Default)]
+struct Inactivity {
+    /// Since when each subscription that may expire has had no consumer; `None` until the topic is seen with that policy.
+    subscriptions: Option<Timers<SubId>>,
+    /// Subscriptions that were used since the topic last settled.
+    used: Vec<SubscriptionName>,
+    /// Since when the topic is, and its last entry then.
+    topic: Option<(Mono, Position)>,
+    unlinked_since: Option<Mono>,
+}
+
+/// The next thing that happens to a topic unless somebody comes.
+#[derive(Clone, Copy, Debug)]
+enum IdleAction {
+    SuspendLinks,
+    Delete,
+}
+
+/// Those of all topics.
+#[derive(Debug, Default)]
+pub(crate) struct IdleTracker {
+    by_slot: FixedMap<OwnerId, Inactivity>,
+    timers: Timers,
+    paused_until: Mono,
+}
+
+impl IdleTracker {
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.timers.next().map(|due| due.max(self.paused_until))
+    }
+
+    /// A topic has settled; true when its links were woken, and it must settle again.
+    pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
+        let changed = topic.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
+        if !topic.has_inactivity_policy() {
+            return self.forget(topic.slot) && topic.resume_links(env);
+        }
+        let unused = self.by_slot.entry(topic.slot).or_default();
+        unused.observe(topic, &changed, env.now.mono, env.core);
+        let first = unused.subscriptions.as_ref().and_then(Timers::next);
+        let expires = first.zip(topic.expiry()).map(|(since, after)| since + after);
+        self.timers.set(topic.slot, earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
+        unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.resume_links(env)
+    }
+
+    /// Counts a use that may be over before the topic settles.
+    pub(crate) fn record_call(&mut self, slot: OwnerId, call: &TopicCall) {
+        let Some(unused) = self.by_slot.get_mut(&slot) else { return };
+        let subscription = match call {
+            TopicCall::Subscribe(spec) => Some(&spec.name),
+            TopicCall::AckFor { subscription: name, .. }
+            | TopicCall::Admin {
+                op: TopicOp::Reset { name, .. } | TopicOp::Skip { name, .. } | TopicOp::SkipAll { name },
+                ..
+            } => Some(name),
+            TopicCall::Produce(_) | TopicCall::Admin { op: TopicOp::Drain | TopicOp::Heard, .. } => None,
+            // Who only looks, as a dashboard does, keeps nothing alive.
+            _ => return,
+        };
+        unused.topic = None;
+        unused.used.extend(subscription.cloned());
+    }
+
+    fn forget(&mut self, slot: OwnerId) -> bool {
+        let is_known = self.by_slot.contains_key(&slot);
+        if is_known {
+            self.by_slot.remove(&slot);
+            self.timers.set(slot, None);
+        }
+        is_known
+    }
+}
+
+impl Inactivity {
+    fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &BrokerContext) {
+        self.observe_subscriptions(topic, changed, now);
+        let last = topic.ledger.last_confirmed();
+        let before = self.topic.filter(|(_, then)| *then == last);
+        self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
+        let is_unlinked = self.topic.is_some() && topic.has_no_active_links(core);
+        self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
+    }
+
+    fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
+        let (subs, used) = (&topic.subs, std::mem::take(&mut self.used));
+        if topic.expiry().is_none() {
+            self.subscriptions = None;
+            return;
+        }
+        let unseen = subs.by_id.keys().take(if self.subscriptions.is_none() { usize::MAX } else { 0 });
+        let since = self.subscriptions.get_or_insert_default();
+        let used = used.iter().filter_map(|name| subs.by_name.get(name));
+        used.clone().for_each(|id| since.set(*id, None));
+        for id in unseen.chain(used).chain(changed) {
+            let may_expire = subs
+                .by_id
+                .get(id)
+                .is_some_and(|sub| sub.durability() == Durability::Durable && !sub.is_replicated() && !sub.is_active());
+            since.set(*id, may_expire.then(|| since.get(*id).unwrap_or(now))); // I1
+        }
+    }
+
+    /// When the topic has been unused for as long as its policy and its retention say.
+    fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
+        let (since, _) = self.topic?;
+        let policies = &topic.settings.policies;
+        let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
+        let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
+        let retained = if topic.ledger.total_entries() > 0 { topic.settings.retention().time? } else { Duration::ZERO };
+        Some(since + unused.max(retained))
+    }
+
+    fn next_action(&self, topic: &Topic) -> Option<(Mono, IdleAction)> {
+        let at = self.inactive_at(topic)?;
+        if topic.settings.remote_regions.is_empty() {
+            Some((at, IdleAction::Delete))
+        } else if topic.may_suspend_links() {
+            Some((at, IdleAction::SuspendLinks))
+        } else {
+            Some((at.max(self.unlinked_since? + UNLINKED_MIN), IdleAction::Delete)) // I3
+        }
+    }
+}
+
+impl Topic {
+    fn has_inactivity_policy(&self) -> bool {
+        (self.expiry().is_some() || self.settings.policies.inactive_topics.delete_while_inactive)
+            && self.is_ready()
+            && !self.publishing.is_closing()
+    }
+
+    fn expiry(&self) -> Option<Duration> {
+        let minutes = self.settings.policies.storage.subscription_expiration_minutes?;
+        Some(Duration::from_secs(u64::from(minutes) * 60))
+    }
+
+    fn is_unused(&self) -> bool {
+        let policy = self.settings.policies.inactive_topics;
+        let are_caught_up = || {
+            policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
+                && self.subs.index.consumers() == 0
+                && !self.subs.index.has_volatile()
+                && self.subs.slowest(&self.ledger).take(1).all(|(mark, _)| self.ledger.entries_after(mark) == 0)
+        };
+        policy.delete_while_inactive
+            && self.producers.is_empty()
+            && self.producers.waiting() == 0
+            && self.awaiting_epoch.is_empty()
+            && self.ledger.pending_adds() == 0
+            && self.subs.creating.is_empty()
+            && self.waiters.is_empty()
+            && self.searches.is_empty()
+            && !self.keeps_latest_values()
+            && (self.subs.by_id.is_empty() || are_caught_up())
+    }
+
+    fn expire_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+        let Some(name) = self.subs.by_id.get(&id).map(Subscription::name) else { return };
+        let text = format!(
+            "subscription {:?} of topic {} is deleted: it had no consumer for its subscriptionExpirationTime",
+            name.as_str(),
+            self.name
+        );
+        env.out.effect(BrokerEffect::Alarm { text });
+        self.delete_subscription(id, MoveReply::Ignore, None, env);
+    }
+}
+
+impl Broker {
+    pub(super) fn on_idle_deadline(&mut self, now: Now) {
+        if self.topics.idle.next_deadline().is_none_or(|due| due > now.mono) {
+            return;
+        }
+        self.topics.idle.paused_until = now.mono + STEP_INTERVAL;
+        for _ in 0..DELETIONS_PER_STEP {
+            let Some(slot) = self.topics.idle.timers.pop_due(now.mono) else { return };
+            self.expire_one(now, slot);
+            self.settle(now); // Sets the topic's next deadline.
+        }
+    }
+
+    /// Ends one thing of a topic whose time has come.
+    fn expire_one(&mut self, now: Now, slot: OwnerId) -> Option<()> {
+        let name = self.with_topic(slot, now, |topic, _| topic.name.clone())?;
+        self.refresh_early(now, &name); // I2
+        let topic = self.topics.by_slot.get(&slot).filter(|topic| topic.has_inactivity_policy())?;
+        let unused = self.topics.idle.by_slot.get_mut(&slot)?;
+        if self.core.directory.namespace(name.namespace()).is_none() {
+            *unused = Inactivity::default(); // Its record cannot be read: nobody knows what it says.
+        }
+        unused.observe(topic, &topic.subs.index.changed, now.mono, &self.core);
+        let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now.mono);
+        let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
+        if let Some(expired) = oldest.and_then(|since| since.due(now.mono).next()) {
+            return self.with_topic(slot, now, |topic, env| topic.expire_subscription(expired, env));
+        }
+        match unused.next_action(topic).filter(|(at, _)| *at <= now.mono)?.1 {
+            IdleAction::SuspendLinks => self.with_topic(slot, now, Topic::suspend_links),
+            IdleAction::Delete => {
+                let extra_writes = self.owned_key_deletions(&name);
+                self.with_topic(slot, now, |topic, env| topic.delete_as_inactive(extra_writes, env))
+            }
+        }
+    }
+}

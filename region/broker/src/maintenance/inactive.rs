@@ -1,0 +1,73 @@
+//! Deleting a topic that nobody uses.
+//!
+//! **What**  Its log goes, then its record, policies and schemas in one transaction. Unlike an operator's deletion it leaves no mark:
+//! a region that uses the topic again brings it back.
+//!
+//! **Invariants**
+//! - I1  a client that comes meanwhile is told to try again, until this node's directory shows the topic gone and it can be created anew.
+//! - I2  a partitioned topic goes only in a transaction that finds none of its partitions.
+//!
+//! **Not here**  When (`idle`).
+
+use crate::broker::{Broker, NO_REPLY};
+use crate::io::BrokerEffect;
+use crate::topic::{Topic, TopicEnv};
+use base::{Now, RequestId, TopicName};
+use meta_api::{Compare, MetaRequest, Write};
+use tenancy::keys;
+
+/// Versions of a schema, and partitions, that one transaction has room for; where there are more, they stay.
+const TXN_KEYS_MAX: u32 = 1_000;
+
+impl Topic {
+    pub(super) fn delete_as_inactive(&mut self, extra_writes: Vec<Write>, env: &mut TopicEnv<'_>) {
+        let text =
+            format!("topic {} is deleted: nobody used it for as long as its inactiveTopicPolicies say", self.name);
+        env.out.effect(BrokerEffect::Alarm { text });
+        self.links.stop("the topic is deleted", env.out);
+        self.admin.inactive = Some(extra_writes);
+        self.delete_when_counted(env);
+    }
+}
+
+impl Broker {
+    /// Deletes what only this topic has. Partitions and regions share policies and schemas, and both domains of a name its schemas.
+    pub(super) fn owned_key_deletions(&self, name: &TopicName) -> Vec<Write> {
+        if name.partition().is_some() || self.core.is_replicated(name) {
+            return Vec::new();
+        }
+        let is_shared = self.core.directory.exists_in_other_domain(name);
+        let versions =
+            self.schemas.registry.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
+        let schemas = versions.into_iter().flatten().map(|(version, _)| keys::schema_version_key(name, *version));
+        schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()
+    }
+
+    /// The directory shows that a topic is gone.
+    pub(crate) fn handle_topic_gone(&mut self, now: Now, name: &TopicName) {
+        let is_inactive = |slot: &_| self.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.inactive.is_some());
+        let Some(slot) = self.topics.slot_of(name).filter(is_inactive) else { return };
+        self.with_topic(slot, now, Topic::handle_record_deleted); // I1
+        if let Some(request) = self.partitioned_deletion(&name.partitioned()) {
+            self.out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
+        }
+    }
+
+    fn partitioned_deletion(&self, name: &TopicName) -> Option<MetaRequest> {
+        let directory = &self.core.directory;
+        let count = directory.partitions(name).filter(|count| *count <= TXN_KEYS_MAX)?;
+        let partitions = || (0..count).map(|index| name.with_partition(index));
+        if !directory.defaults().delete_inactive_partitioned
+            || self.core.is_replicated(name)
+            || partitions().any(|partition| directory.has_topic(&partition))
+        {
+            return None;
+        }
+        let key = keys::partitioned_key(name);
+        let mut compare = vec![Compare::Version { version: self.core.version_of(&key)?, key: key.clone() }];
+        compare.extend(partitions().map(|partition| Compare::Absent { key: keys::topic_key(&partition) })); // I2
+        let mut writes = self.owned_key_deletions(name);
+        writes.push(Write::Delete { key });
+        Some(MetaRequest::Txn { compare, writes })
+    }
+}

@@ -1,0 +1,151 @@
+//! Loads the topics that have work to do without a client: after a restart, an unload, or a new policy.
+//!
+//! **What**  A round goes through the region's topics and loads those of this node whose messages, subscriptions or they themselves
+//! end with time, or that other regions wait for. The leader finds owners for such topics where they have none.
+//!
+//! **Invariants**
+//! - I1  at most [`OPENING_MAX`] topics are loaded at a time, so that those of clients find storage free.
+//! - I2  rounds end when no namespace asks for them and no topic has policies of its own.
+
+use crate::broker::Broker;
+use crate::context::BrokerContext;
+use crate::maintenance::refresh::Scope;
+use crate::topic::Phase;
+use crate::topic::open::CreateTopic;
+use base::{Domain, Mono, NamespaceName, Now, OwnerId, TopicName, earliest};
+use cluster::Owner;
+use std::time::Duration;
+use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
+
+/// From a change to its round.
+const START_DELAY: Duration = Duration::from_secs(2);
+/// From one round to the next.
+const ROUND_INTERVAL: Duration = Duration::from_secs(60);
+/// From one portion to the next.
+const STEP_INTERVAL: Duration = Duration::from_millis(20);
+/// How long the next portion waits for topics that are still opening.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const OPENING_MAX: usize = 16;
+/// Namespaces and topics that one portion looks at.
+const SCANNED_MAX: usize = 512;
+
+/// The round that is under way, and the next.
+#[derive(Debug, Default)]
+pub(crate) struct BackgroundLoader {
+    next: Option<Mono>,
+    round: Option<LoadRound>,
+}
+
+#[derive(Debug, Default)]
+struct LoadRound {
+    due: Mono,
+    /// The last namespace that is done.
+    done: Option<NamespaceName>,
+    /// The last topic that was looked at.
+    seen: Option<TopicName>,
+    /// Topics that are opening, and until when they are waited for.
+    opening: Vec<(OwnerId, Mono)>,
+}
+
+/// Whether a topic with these policies has work to do without a client.
+pub(crate) fn has_work(policies: &EffectivePolicies, core: &BrokerContext) -> bool {
+    let storage = &policies.storage;
+    let evicts = |quota: BacklogQuota| {
+        quota.policy == BacklogPolicy::ConsumerBacklogEviction && quota.limit_bytes.or(quota.limit_s).is_some()
+    };
+    storage.message_ttl_s.is_some()
+        || storage.subscription_expiration_minutes.is_some()
+        || storage.retention.minutes > 0
+        || storage.retention.megabytes > 0
+        || policies.inactive_topics.delete_while_inactive
+        || evicts(policies.backlog_by_age)
+        || evicts(policies.backlog_by_bytes)
+        || policies.replication_clusters.iter().any(|region| region != core.directory.cluster_name())
+}
+
+fn may_have_work(namespace: &NamespaceName, core: &BrokerContext) -> bool {
+    core.directory.has_topic_policies(namespace)
+        || core.directory.effective_of_namespace(namespace).is_some_and(|policies| has_work(&policies, core))
+}
+
+impl BackgroundLoader {
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.round.as_ref().map(|round| round.due).or(self.next)
+    }
+
+    pub(super) fn handle_policy_change(&mut self, now: Mono, scope: &Scope, core: &BrokerContext) {
+        let is_needed = match scope {
+            Scope::Region => has_work(&core.default_policies(), core),
+            Scope::Tenant(_) => false,
+            Scope::Namespace(namespace) => may_have_work(namespace, core),
+            Scope::Topic(topic) => may_have_work(topic.namespace(), core),
+        };
+        if is_needed {
+            self.begin_by(now + START_DELAY);
+        }
+    }
+
+    /// Nodes or owners changed: this node may have other topics now.
+    pub(crate) fn handle_owners_changed(&mut self, now: Mono) {
+        if self.next.is_some() {
+            self.begin_by(now + START_DELAY);
+        }
+    }
+
+    /// Starts the next round no later than `at`.
+    pub(crate) fn begin_by(&mut self, at: Mono) {
+        self.next = earliest(self.next, Some(at));
+    }
+}
+
+impl Broker {
+    pub(super) fn on_loader_deadline(&mut self, now: Now) {
+        if self.rounds.next_deadline().is_none_or(|due| due > now.mono) {
+            return;
+        }
+        self.start_primary_tracking(now);
+        let mut round = self.rounds.round.take().unwrap_or_else(|| {
+            self.rounds.next = None;
+            LoadRound::default()
+        });
+        let is_opening = |slot: &OwnerId| {
+            self.topics.by_slot.get(slot).is_some_and(|topic| matches!(topic.phase, Phase::Opening(_)))
+        };
+        round.opening.retain(|(slot, until)| now.mono < *until && is_opening(slot));
+        for _ in 0..SCANNED_MAX {
+            if round.opening.len() >= OPENING_MAX || self.bundles.is_assigning_many() {
+                break; // I1
+            }
+            let Some(namespace) = self.core.directory.namespace_after(round.done.as_ref()).cloned() else { return };
+            let after = round.seen.take().filter(|topic| *topic.namespace() == namespace);
+            if after.is_some() || may_have_work(&namespace, &self.core) {
+                self.rounds.begin_by(now.mono + ROUND_INTERVAL); // I2
+                let after = after.as_ref().map(TopicName::local);
+                round.seen = self.core.directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
+            }
+            match &round.seen {
+                Some(name) => {
+                    round.opening.extend(self.load_if_needed(now, name).map(|slot| (slot, now.mono + OPEN_TIMEOUT)))
+                }
+                None => round.done = Some(namespace),
+            }
+        }
+        self.rounds.round = Some(LoadRound { due: now.mono + STEP_INTERVAL, ..round });
+    }
+
+    /// The slot of the topic when it is loaded by this.
+    fn load_if_needed(&mut self, now: Now, name: &TopicName) -> Option<OwnerId> {
+        if self.topics.has(name) || !has_work(&self.core.directory.effective(name)?, &self.core) {
+            return None;
+        }
+        if self.core.owner_of(name) == Owner::Unowned {
+            self.rounds.begin_by(now.mono + START_DELAY);
+            let bundle = self.core.bundle_of(name).filter(|_| self.core.leader == Some(self.core.options.node))?;
+            self.with_bundles(now, |bundles, env| bundles.assign(&bundle, env));
+            return None;
+        }
+        self.bundles.require_owned(&self.core, name).and_then(|()| self.core.require_bookies(name)).ok()?;
+        let (topics, mut env) = self.topics_at(now);
+        Some(topics.open(name, CreateTopic::Never, &mut env))
+    }
+}

@@ -1,0 +1,106 @@
+//! What subscriptions of non-persistent topics miss, and why.
+//!
+//! **What**  A message counts once for each subscription that missed it: for the subscription, for its publisher and for the topic.
+//! A message to a topic without subscriptions counts once.
+
+use crate::stats::RateMeter;
+use base::Mono;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Why a message was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DropReason {
+    /// Nobody subscribes to the topic.
+    NoSubscription,
+    /// No consumer of the subscription serves the message's key.
+    NoConsumer,
+    /// The consumers that could have it want no more for now.
+    NoPermits,
+    /// The connection of the consumer that could have it is full: it reads too slowly.
+    ConnectionFull,
+    /// Another region cannot be reached, or the way there has no room.
+    Region,
+}
+
+impl DropReason {
+    pub const ALL: [Self; 5] =
+        [Self::NoSubscription, Self::NoConsumer, Self::NoPermits, Self::ConnectionFull, Self::Region];
+
+    /// As stats and metrics call it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::NoSubscription => "noSubscription",
+            Self::NoConsumer => "noConsumer",
+            Self::NoPermits => "noPermits",
+            Self::ConnectionFull => "connectionFull",
+            Self::Region => "region",
+        }
+    }
+}
+
+/// Counts of dropped messages, as tools read them: a part of the stats of a topic, a subscription or a publisher.
+///
+/// `msgDropRate` has no default, so that the stats of a topic with a log, which lack it, are read as having none of this.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DropStats {
+    /// Messages per second; Pulsar's key.
+    pub msg_drop_rate: f64,
+    /// Messages since the topic was loaded; ours, like the next.
+    #[serde(default)]
+    pub msg_drop_counter: u64,
+    /// The same by [`DropReason::name`]; reasons that never occurred are left out.
+    #[serde(default)]
+    pub msg_drop_reasons: BTreeMap<String, u64>,
+}
+
+impl DropStats {
+    /// Adds those of another partition.
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.msg_drop_rate += other.msg_drop_rate;
+        self.msg_drop_counter += other.msg_drop_counter;
+        for (reason, count) in &other.msg_drop_reasons {
+            *self.msg_drop_reasons.entry(reason.clone()).or_default() += count;
+        }
+    }
+
+    /// The same where either may have none.
+    pub(crate) fn add_optional(sum: &mut Option<Self>, other: Option<&Self>) {
+        if let Some(other) = other {
+            sum.get_or_insert_default().add(other);
+        }
+    }
+}
+
+/// Counts what is dropped.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DropCounters {
+    rate: RateMeter,
+    by_reason: [u64; DropReason::ALL.len()],
+}
+
+impl DropCounters {
+    pub(crate) fn record(&mut self, now: Mono, reason: DropReason, messages: u32) {
+        self.rate.record(now, u64::from(messages));
+        self.by_reason[reason as usize] += u64::from(messages);
+    }
+
+    pub(crate) fn rate(&self, now: Mono) -> f64 {
+        self.rate.rate(now)
+    }
+
+    /// In the order of [`DropReason::ALL`].
+    pub(crate) fn by_reason(&self) -> [u64; DropReason::ALL.len()] {
+        self.by_reason
+    }
+
+    pub(crate) fn stats(&self, now: Mono) -> DropStats {
+        let counts = DropReason::ALL.into_iter().zip(self.by_reason).filter(|(_, count)| *count > 0);
+        DropStats {
+            msg_drop_rate: self.rate.rate(now),
+            msg_drop_counter: self.by_reason.iter().sum(),
+            msg_drop_reasons: counts.map(|(reason, count)| (reason.name().to_owned(), count)).collect(),
+        }
+    }
+}

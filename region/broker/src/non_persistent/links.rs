@@ -1,0 +1,116 @@
+//! Messages of a non-persistent topic between regions.
+//!
+//! **What**  [`Fleeting::forward`] is called once for each message that was published here. It goes once to each region of the topic
+//! that is reached now; what finds no way, or no room on it, is missed there, and counted here.
+//!
+//! **Invariants**
+//! - L1  what came from another region is not forwarded: loops cannot form.
+//! - L2  messages of one topic keep their order on the way: they share a group.
+
+use crate::accounting::{Amount, Meter};
+use crate::broker::Broker;
+use crate::env::DispatchLimit;
+use crate::io::BrokerEffect;
+use crate::non_persistent::drops::{DropCounters, DropReason};
+use crate::non_persistent::{DropStats, NonPersistentTopic};
+use crate::stats::ReplicatorStats;
+use crate::topic::TopicEnv;
+use base::{Mono, Now, RegionName, TopicName};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use tenancy::topic_hash;
+use wire::payload::PayloadHints;
+use wire::region::RegionFrame;
+
+/// Groups of all these topics together: connections remember each that they have seen.
+const GROUPS: u64 = 256;
+/// Far above the numbers of links, which are groups too.
+const FIRST_GROUP: u64 = u64::MAX - GROUPS + 1;
+
+/// What a topic knows of other regions.
+#[derive(Debug, Default)]
+pub(crate) struct RemoteDrops {
+    /// What did not go there.
+    by_region: BTreeMap<RegionName, DropCounters>,
+}
+
+impl RemoteDrops {
+    fn record_drop(&mut self, region: &RegionName, now: Mono, messages: u32) {
+        self.by_region.entry(region.clone()).or_default().record(now, DropReason::Region, messages);
+    }
+}
+
+/// L2
+fn group_of(topic: &TopicName) -> u64 {
+    FIRST_GROUP + u64::from(topic_hash(topic)) % GROUPS
+}
+
+impl NonPersistentTopic {
+    /// A message was published here and offered to the subscriptions of this region.
+    pub(super) fn forward(&mut self, body: &Bytes, hints: &PayloadHints, env: &mut TopicEnv<'_>) {
+        if self.settings.remote_regions.is_empty() {
+            return;
+        }
+        let (now, messages, bytes) = (env.now.mono, hints.num_messages, body.len() as u64);
+        let is_target = |region: &&RegionName| {
+            hints.replicate_to.is_empty() || hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes())
+        };
+        let rates = self.settings.policies.rates.replication_path();
+        for region in self.settings.remote_regions.iter().filter(is_target) {
+            let mut limit = env.limits.replication(self.slot, &self.name, region, rates);
+            let is_throttled = limit.as_ref().is_some_and(|limit| limit.blocked_until(now).is_some());
+            if is_throttled || !env.core.is_region_up(region) {
+                self.links.record_drop(region, now, messages);
+                self.drops.record(now, DropReason::Region, messages);
+                continue;
+            }
+            if let Some(limit) = &mut limit {
+                limit.charge(now, messages, bytes);
+            }
+            self.meters.link(region).sent.record(now, messages, bytes);
+            for meter in [Meter::ReplicatedOut, Meter::Egress] {
+                self.usage[meter] += Amount::of(messages, body.len());
+            }
+            let frame = RegionFrame::NonPersistent { topic: self.name.clone(), messages, body: body.clone() };
+            env.out.effect(BrokerEffect::Region { to: region.clone(), group: group_of(&self.name), frame });
+        }
+    }
+
+    /// What [`Fleeting::forward`] sent found no room on its way.
+    fn handle_missed(&mut self, region: &RegionName, messages: u32, env: &TopicEnv<'_>) {
+        self.links.record_drop(region, env.now.mono, messages);
+        self.drops.record(env.now.mono, DropReason::Region, messages);
+    }
+
+    /// By region.
+    pub(super) fn replication(&self, env: &TopicEnv<'_>) -> BTreeMap<String, ReplicatorStats> {
+        let now = env.now.mono;
+        let of = |region: &RegionName| {
+            let dropped: DropStats = self.links.by_region.get(region).map(|drops| drops.stats(now)).unwrap_or_default();
+            let connected = env.core.is_region_up(region);
+            let stats = ReplicatorStats { connected, dropped: Some(dropped), ..ReplicatorStats::default() };
+            self.meters.with_traffic(now, region, stats)
+        };
+        self.settings.remote_regions.iter().map(|region| (region.to_string(), of(region))).collect()
+    }
+}
+
+impl Broker {
+    /// A region sends what was published there, or could not be sent what was published here. Where nobody uses the topic there is
+    /// nothing to be done.
+    pub(crate) fn handle_non_persistent_frame(&mut self, now: Now, from: &RegionName, frame: RegionFrame) {
+        let (RegionFrame::NonPersistent { topic, .. } | RegionFrame::Dropped { topic, .. }) = &frame else { return };
+        let Some(slot) = self.topics.slot_of(topic) else { return };
+        self.with_non_persistent(slot, now, |topic, env| match frame {
+            RegionFrame::NonPersistent { body, .. } if topic.settings.replicates_with(from) => {
+                topic.receive_from_region(from, &body, env); // L1
+            }
+            RegionFrame::Dropped { messages, .. } => topic.handle_missed(from, messages, env),
+            _ => (),
+        });
+    }
+}
+
+#[cfg(test)]
+#[path = "links_tests.rs"]
+mod tests;

@@ -1,0 +1,170 @@
+//! Letting producers of a non-persistent topic in and out: as for a topic with a log, but epochs are not stored.
+
+use crate::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady, Redirected};
+use crate::io::ConnId;
+use crate::non_persistent::NonPersistentTopic;
+use crate::outbox::TopicEvent;
+use crate::primary::Routing;
+use crate::primary::topics::{LastSequenceId, redirect_if_remote, redirect_urls};
+use crate::topic::TopicEnv;
+use crate::topic::call::{ClientHandle, TopicCall};
+use crate::topic::producers::{Admission, ProducerKey, ProducerSpec};
+use crate::topic::takeover::ConnSet;
+use base::TopicName;
+
+/// Ends a producer from the broker's side; its client looks the topic up again.
+pub(super) fn close(key: ProducerKey, env: &mut TopicEnv<'_>) {
+    env.out.emit(key.conn, ClientEvent::ProducerClosed { producer_id: key.producer_id });
+    env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
+}
+
+fn reject(spec: &ProducerSpec, error: BrokerError, env: &mut TopicEnv<'_>) {
+    env.out.reject(spec.key.conn, spec.request_id, error);
+    env.out.notify(TopicEvent::ProducerGone { conn: spec.key.conn, producer_id: spec.key.producer_id });
+}
+
+/// Clients log an error that answers nothing; that their producer or consumer is closed has no room for a reason.
+pub(super) fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
+    if let Some(reason) = reason {
+        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
+    }
+}
+
+impl NonPersistentTopic {
+    /// A client wants to produce.
+    pub(super) fn handle_produce(&mut self, spec: ProducerSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
+        if !env.out.is_open(spec.key.conn) || redirect_if_remote(&self.name, LastSequenceId::Known(None), &spec, env) {
+            return;
+        }
+        if let Err(error) = self.check_producer(&spec) {
+            return reject(&spec, error, env);
+        }
+        self.producers.raise_epoch_floor(env.core.epoch_floor(self.name.namespace()));
+        match self.producers.check(&spec) {
+            Err(busy) => self.takeovers.add(self.slot, TopicCall::Produce(Box::new(spec)), busy, probed, env.out),
+            Ok(Admission::Queued) => {
+                // It is the next when those before it are dead.
+                self.takeovers.probe_holders(self.slot, &self.producers.holders_to_probe(), env.out);
+                let queued = ClientEvent::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
+                env.out.emit(spec.key.conn, queued);
+                self.producers.enqueue(spec);
+            }
+            Ok(Admission::Now { epoch, fenced }) => {
+                if epoch.is_some() {
+                    self.fence(&fenced, env);
+                }
+                self.admit(spec, epoch, env);
+            }
+        }
+    }
+
+    fn check_producer(&self, spec: &ProducerSpec) -> Result<(), BrokerError> {
+        let limit = self.settings.policies.limits.producers_per_topic;
+        if limit.is_some_and(|max| self.producers.len() >= max as usize) {
+            let text = format!("topic {} has reached its limit of {} producers", self.name, limit.unwrap_or(0));
+            return Err((ErrorCode::ProducerBusy, text));
+        }
+        if self.settings.policies.encryption_required && !spec.encrypted {
+            let text = format!("namespace {} requires encryption; use an encrypting producer", self.name.namespace());
+            return Err((ErrorCode::Invalid, text));
+        }
+        Ok(())
+    }
+
+    fn fence(&mut self, fenced: &[ProducerKey], env: &mut TopicEnv<'_>) {
+        for waiter in self.producers.take_waiting() {
+            let text = "another producer took over with fencing".to_owned();
+            reject(&waiter, (ErrorCode::ProducerFenced, text), env);
+        }
+        for key in fenced {
+            self.producers.remove(*key);
+            self.producer_drops.remove(key);
+            close(*key, env);
+        }
+        self.takeovers.record_departure();
+    }
+
+    fn admit(&mut self, spec: ProducerSpec, epoch: Option<u64>, env: &mut TopicEnv<'_>) {
+        self.producers.add(spec.clone(), epoch);
+        self.send_ready(&spec, env);
+    }
+
+    fn send_ready(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) {
+        let ready = ProducerReady {
+            request_id: spec.request_id,
+            name: spec.name.clone(),
+            last_sequence_id: None,
+            schema_version: spec.schema_version,
+            topic_epoch: self.producers.epoch(),
+        };
+        env.out.emit(spec.key.conn, ClientEvent::ProducerReady(Box::new(ready)));
+    }
+
+    /// Welcomes a producer of this topic again; false when it is another topic's, or not admitted yet.
+    pub(crate) fn repeat_producer(
+        &mut self,
+        key: ProducerKey,
+        name: &TopicName,
+        request_id: u64,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(producer) = self.producers.get(key).filter(|_| self.name == *name) else { return false };
+        let spec = ProducerSpec { request_id, ..producer.spec.clone() };
+        self.send_ready(&spec, env);
+        true
+    }
+
+    /// A producer closed or its connection is gone; the next waiter may come in.
+    pub(crate) fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
+        self.producers.remove(key);
+        self.producer_drops.remove(&key);
+        self.forget_waiting(ClientHandle::Producer(key));
+        self.takeovers.record_departure();
+        if !self.is_ready() {
+            return;
+        }
+        if let Some(next) = self.producers.next_waiting() {
+            let epoch = self.producers.next_epoch();
+            self.admit(next, Some(epoch), env);
+        }
+    }
+
+    /// Closes a producer whose role has lost its right; false while the topic is not ready to.
+    pub(crate) fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
+        if !self.is_ready() {
+            return false;
+        }
+        let waiting = self.takeovers.producers().chain(self.producers.queued()).find(|spec| spec.key == key).cloned();
+        self.remove_producer(key, env);
+        match waiting {
+            // Its client waits for the answer to that request.
+            Some(spec) => {
+                let reason = reason.unwrap_or("the right to produce was taken back");
+                reject(&spec, (ErrorCode::Unauthorized, reason.to_owned()), env);
+            }
+            None => {
+                send_revoke_reason(key.conn, reason, env);
+                close(key, env);
+            }
+        }
+        true
+    }
+
+    /// Producers of a namespace that is served in another region are sent there. Consumers stay: what is published there comes here.
+    pub(crate) fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
+        let core = env.core;
+        let to = match core.producer_routing(self.name.namespace()) {
+            Routing::Local => return,
+            Routing::Remote(to) => Some(to),
+            Routing::Switchover(_, to) => to,
+            Routing::Unconfirmed => None,
+        };
+        let redirect = redirect_urls(&self.name, to, env);
+        let waiting = self.producers.take_waiting().into_iter().map(|spec| spec.key);
+        for key in waiting.chain(self.producers.take_all()) {
+            let handle = Redirected::Producer(key.producer_id);
+            env.out.emit(key.conn, ClientEvent::Redirect { handle, urls: redirect.clone() });
+            close(key, env);
+        }
+    }
+}

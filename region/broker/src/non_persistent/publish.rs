@@ -1,0 +1,136 @@
+//! From a message that a client sent to whoever can take it now, and to its receipt.
+//!
+//! **Invariants**
+//! - I2  nothing of a message is kept once it was offered to all subscriptions: memory is that of the connections' windows.
+//! - I3  messages of one producer reach a consumer in their order: each is offered before the next is looked at.
+//! - I4  a message has its receipt when it was offered to every subscription, whoever got it. The receipt names ledger 0 and entry 0,
+//!   as Pulsar's does: clients take −1 for a message that the broker did not look at.
+
+use crate::accounting::{Amount, Meter};
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
+use crate::limits::{Charge, PublishCharge, Throttle};
+use crate::non_persistent::{DropReason, NonPersistentTopic};
+use crate::request::PublishRequest;
+use crate::subscription::NonPersistentMessage;
+use crate::topic::TopicEnv;
+use crate::topic::producers::ProducerKey;
+use crate::topic::publish::{check, reject};
+use base::{EntryData, EntryId, LedgerId, Mono, Position, RegionName};
+use bytes::Bytes;
+use managed::Entry;
+use wire::payload::PayloadHints;
+
+/// Where every message of these topics stands.
+const NO_POSITION: Position = Position { ledger: LedgerId(0), entry: EntryId(0) };
+
+impl NonPersistentTopic {
+    /// A client sent a message. The session knows that the producer id belongs to this topic.
+    ///
+    /// # Errors
+    /// What it has to wait for.
+    pub(crate) fn handle_publish(
+        &mut self,
+        key: ProducerKey,
+        request: &PublishRequest,
+        charge: Charge,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), Throttle> {
+        if !self.is_ready() || self.producers.get(key).is_none() {
+            return Ok(());
+        }
+        let hints = match self.check_publish(request) {
+            Ok(hints) => hints,
+            Err(error) => {
+                reject(env, key, request, error);
+                return Ok(());
+            }
+        };
+        let (messages, bytes) = (hints.num_messages, request.body.len() as u64);
+        let Some(producer) = self.producers.get(key) else { return Ok(()) };
+        let (rate, own) = (self.settings.policies.rates.producer_publish, &mut producer.limiter);
+        let publish = PublishCharge { slot: self.slot, topic: &self.name, rate, own, messages, bytes };
+        if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
+            self.meters.publish_rate_limited += u64::from(charge == Charge::Due);
+            return Err(wait);
+        }
+        if let Some(until) = self.backpressure_until(&hints, env) {
+            return Err(Throttle::Capacity(until));
+        }
+        self.meters.record_in(env.now.mono, messages, bytes);
+        self.usage[Meter::In] += Amount::of(messages, request.body.len());
+        self.meters.last_publish_ms = env.now.wall_ms;
+        if let Some(producer) = self.producers.get(key) {
+            producer.messages.record(env.now.mono, u64::from(messages));
+            producer.bytes.record(env.now.mono, bytes);
+        }
+        self.offer(Some(key), &request.body, &hints, None, env); // I2, I3
+        self.forward(&request.body, &hints, env);
+        let (producer_id, sequence_id, highest_sequence_id) =
+            (key.producer_id, request.sequence_id, request.highest_sequence_id);
+        let stored =
+            ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position: Some(NO_POSITION) };
+        env.out.emit(key.conn, stored); // I4
+        Ok(())
+    }
+
+    /// Until when a message waits: for the next step, or because a consumer that could have it has a full connection.
+    fn backpressure_until(&mut self, hints: &PayloadHints, env: &TopicEnv<'_>) -> Option<Mono> {
+        if env.out.work.is_spent() {
+            return Some(env.now.mono);
+        }
+        let is_full = self.subs.values_mut().any(|sub| sub.is_backpressured(hints, env.out));
+        if is_full { self.backpressure.take(env.now.mono) } else { None }
+    }
+
+    fn check_publish(&self, request: &PublishRequest) -> Result<PayloadHints, BrokerError> {
+        let hints = check(request, self.settings.policies.limits.message_bytes)?;
+        if self.settings.policies.encryption_required && !hints.has_encryption_keys {
+            let text = format!("namespace {} requires encrypted messages", self.name.namespace());
+            return Err((ErrorCode::Invalid, text));
+        }
+        Ok(hints)
+    }
+
+    /// A message that was published in another region: for the subscriptions of this one alone.
+    pub(crate) fn receive_from_region(&mut self, from: &RegionName, body: &Bytes, env: &mut TopicEnv<'_>) {
+        let Ok(hints) = PayloadHints::scan(body) else { return };
+        if self.is_ready() {
+            self.meters.link(from).received.record(env.now.mono, hints.num_messages, body.len() as u64);
+            self.usage[Meter::ReplicatedIn] += Amount::of(hints.num_messages, body.len());
+            self.offer(None, body, &hints, Some(from), env);
+        }
+    }
+
+    /// Offers a message to every subscription, and counts those that miss it.
+    fn offer(
+        &mut self,
+        publisher: Option<ProducerKey>,
+        body: &Bytes,
+        hints: &PayloadHints,
+        origin: Option<&RegionName>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        // Nobody asks for the checksum of what is not stored.
+        let data = EntryData::with_checksum(Bytes::new(), body.clone(), 0);
+        let entry = Entry { position: NO_POSITION, data };
+        let message = NonPersistentMessage { entry: &entry, hints, origin, partition: self.partition() };
+        env.out.work.add(self.subs.len() as u64);
+        let mut missed = [0; DropReason::ALL.len()];
+        let mut limit = env.limits.dispatch(self.slot);
+        for sub in self.subs.values_mut() {
+            match sub.offer(&message, env.now, &mut limit, env.out) {
+                Ok(sent) => [Meter::Out, Meter::Egress].into_iter().for_each(|meter| self.usage[meter] += sent),
+                Err(reason) => missed[reason as usize] += hints.num_messages,
+            }
+        }
+        if self.subs.is_empty() {
+            missed[DropReason::NoSubscription as usize] = hints.num_messages;
+        }
+        for (reason, messages) in DropReason::ALL.into_iter().zip(missed).filter(|(_, messages)| *messages > 0) {
+            self.drops.record(env.now.mono, reason, messages);
+            if let Some(key) = publisher {
+                self.producer_drops.entry(key).or_default().record(env.now.mono, reason, messages);
+            }
+        }
+    }
+}

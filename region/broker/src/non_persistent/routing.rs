@@ -1,0 +1,172 @@
+//! The way to non-persistent topics: from sessions, other regions and the parts of the broker.
+
+use crate::broker::Broker;
+use crate::event::{ClientEvent, ErrorCode};
+use crate::io::ConnId;
+use crate::non_persistent::NonPersistentTopic;
+use crate::request::{AckRequest, ClientRequest};
+use crate::subscription::{ConsumerKey, ConsumerReport};
+use crate::topic::TopicEnv;
+use crate::topics::Topics;
+use base::{Domain, Now, OwnerId, SubscriptionName, TopicName};
+use cluster::Ownership;
+use tenancy::Operation;
+
+impl Topics {
+    /// Runs `act` on a non-persistent topic and marks it for settling.
+    pub(crate) fn with_non_persistent<'e, R>(
+        &mut self,
+        slot: OwnerId,
+        env: &mut TopicEnv<'e>,
+        act: impl FnOnce(&mut NonPersistentTopic, &mut TopicEnv<'e>) -> R,
+    ) -> Option<R> {
+        let topic = self.non_persistent.get_mut(&slot)?;
+        self.touched.insert(slot);
+        Some(act(topic, env))
+    }
+}
+
+impl Broker {
+    /// Runs `act` on a non-persistent topic and marks it for settling; `None` when the slot is none of such a one.
+    pub(crate) fn with_non_persistent<R>(
+        &mut self,
+        slot: OwnerId,
+        now: Now,
+        act: impl FnOnce(&mut NonPersistentTopic, &mut TopicEnv<'_>) -> R,
+    ) -> Option<R> {
+        let (topics, mut env) = self.topics_at(now);
+        topics.with_non_persistent(slot, &mut env, act)
+    }
+
+    /// Runs `act` on the loaded non-persistent topics whose names it concerns.
+    pub(crate) fn with_non_persistent_topics(
+        &mut self,
+        now: Now,
+        concerns: impl Fn(&TopicName) -> bool,
+        mut act: impl FnMut(&mut NonPersistentTopic, &mut TopicEnv<'_>),
+    ) {
+        let concerned = self.topics.non_persistent.iter().filter(|(_, topic)| concerns(&topic.name));
+        for slot in concerned.map(|(slot, _)| *slot).collect::<Vec<_>>() {
+            self.with_non_persistent(slot, now, &mut act);
+        }
+    }
+
+    /// A node that serves its region alone loads the topics whose names an earlier life left, so that they end when nobody uses
+    /// them. Among several nodes whoever has the bundle does.
+    pub(crate) fn load_non_persistent(&mut self, now: Now) {
+        if !matches!(self.core.cluster, Ownership::Sole) {
+            return;
+        }
+        let directory = &self.core.directory;
+        let all = directory.namespaces().map(|(namespace, _)| namespace);
+        let names = all.flat_map(|namespace| directory.topics_of(namespace, Domain::NonPersistent, None, usize::MAX));
+        for name in names.collect::<Vec<_>>() {
+            let (topics, mut env) = self.topics_at(now);
+            if !topics.has(&name) {
+                topics.open(&name, crate::topic::open::CreateTopic::Never, &mut env);
+            }
+        }
+    }
+
+    // ---- what consumers say ----
+
+    fn is_non_persistent(&self, conn: ConnId, consumer_id: u64) -> bool {
+        let session = self.sessions.get(&conn);
+        session.and_then(|session| session.consumers.get(&consumer_id)).is_some_and(|own| !own.topic.is_persistent())
+    }
+
+    fn with_non_persistent_consumer<R>(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        consumer_id: u64,
+        act: impl FnOnce(&mut NonPersistentTopic, &SubscriptionName, ConsumerKey, &mut TopicEnv<'_>) -> R,
+    ) -> Option<R> {
+        let handle = self.sessions.get(&conn)?.consumers.get(&consumer_id)?;
+        let (slot, name) = (handle.slot, handle.subscription.clone());
+        self.with_non_persistent(slot, now, |topic, env| act(topic, &name, ConsumerKey { conn, consumer_id }, env))
+    }
+
+    /// Handles what is asked of a consumer of a non-persistent topic; gives everything else back.
+    pub(crate) fn route_non_persistent(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        request: ClientRequest,
+    ) -> Option<ClientRequest> {
+        if self.topics.non_persistent.is_empty() {
+            return Some(request); // Most nodes have none, and this is asked for every command.
+        }
+        let consumer_id = match &request {
+            ClientRequest::Flow { consumer_id, .. } | ClientRequest::CloseConsumer { consumer_id, .. } => *consumer_id,
+            ClientRequest::Unsubscribe { consumer_id, .. } => *consumer_id,
+            ClientRequest::Ack(request) => request.consumer_id,
+            ClientRequest::Redeliver(request) => request.consumer_id,
+            ClientRequest::Seek(request) => request.consumer_id,
+            _ => return Some(request),
+        };
+        if !self.is_non_persistent(conn, consumer_id) {
+            return Some(request);
+        }
+        match request {
+            ClientRequest::Flow { messages, .. } => {
+                let outcome = self.with_non_persistent_consumer(now, conn, consumer_id, |topic, name, key, env| {
+                    topic.handle_flow(name, key, messages, env)
+                });
+                if let Some(Err(error)) = outcome {
+                    self.reject_connection(conn, ErrorCode::NotAllowed, &error.to_string());
+                }
+            }
+            // Whoever got a message has it, and nothing comes again.
+            ClientRequest::Ack(AckRequest { request_id: Some(request_id), .. }) => {
+                self.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome: Ok(()) });
+            }
+            ClientRequest::Ack(_) | ClientRequest::Redeliver(_) => (),
+            ClientRequest::Seek(request) => match self.authorize_consumer(conn, consumer_id, Operation::Seek) {
+                // There is one place only: as in Pulsar the consumer goes on with what comes next.
+                Ok(()) => self.out.emit(conn, ClientEvent::Success { request_id: request.request_id }),
+                Err(rejection) => self.out.reject(conn, request.request_id, rejection),
+            },
+            ClientRequest::CloseConsumer { request_id, .. } => {
+                self.with_non_persistent_consumer(now, conn, consumer_id, |topic, name, key, env| {
+                    topic.close_consumer(name, key, env);
+                });
+                self.end_consumer(conn, request_id, consumer_id);
+            }
+            ClientRequest::Unsubscribe { request_id, force, .. } => {
+                if let Err(rejection) = self.authorize_consumer(conn, consumer_id, Operation::Unsubscribe) {
+                    self.out.reject(conn, request_id, rejection);
+                    return None;
+                }
+                self.with_non_persistent_consumer(now, conn, consumer_id, |topic, name, key, env| {
+                    topic.unsubscribe(name, key, request_id, force, env);
+                });
+            }
+            other => return Some(other),
+        }
+        None
+    }
+
+    /// Whether a consumer of a non-persistent topic has joined; `None` when it is none of such a topic.
+    pub(crate) fn has_non_persistent_consumer(&mut self, now: Now, conn: ConnId, consumer_id: u64) -> Option<bool> {
+        self.with_non_persistent_consumer(now, conn, consumer_id, |topic, name, key, _| topic.has_consumer(name, key))
+    }
+
+    pub(crate) fn non_persistent_consumer_stats(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        consumer_id: u64,
+    ) -> Option<ConsumerReport> {
+        self.with_non_persistent_consumer(now, conn, consumer_id, |topic, name, key, _| {
+            topic.subs.get(name).and_then(|sub| sub.consumer_stats(key, now))
+        })?
+    }
+
+    /// Why a consumer is not told which message is the last; `None` when its topic has a log.
+    pub(crate) fn last_message_error(&self, conn: ConnId, consumer_id: u64) -> Option<String> {
+        let topic = &self.sessions.get(&conn)?.consumers.get(&consumer_id)?.topic;
+        let text = format!("topic {topic} is non-persistent: it keeps no messages, and none is the last");
+        (!topic.is_persistent()).then_some(text)
+    }
+}

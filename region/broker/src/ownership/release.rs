@@ -1,0 +1,125 @@
+//! Giving bundles away: to the node that is to have them, or to whoever is asked next.
+//!
+//! **What**  The bundle's topics close first. Then its owner record says who has it, or that nobody has.
+//!
+//! **Invariants**
+//! - I3  a bundle is given up only when none of its topics is loaded.
+//!
+//! **Not here**  Why a bundle leaves (`cluster::Balancer`, operators); a bundle that is divided when its topics are closed
+//! (`split`).
+
+use crate::io::BrokerEffect;
+use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
+use cluster::{BundleId, Owner, Ownership};
+use meta_api::{MetaRequest, MetaResponse};
+
+impl Bundles {
+    /// An operator unloads a bundle. The sole node closes its topics and opens them again on use.
+    pub(crate) fn unload(&mut self, bundle: BundleId, env: &mut BundleEnv<'_>) {
+        match env.core.cluster {
+            Ownership::Sole => env.push(OwnershipAction::Close(bundle)),
+            Ownership::Shared(_) if self.owned.contains_key(&bundle) => self.begin_release(&bundle, env),
+            Ownership::Shared(_) => (),
+        }
+    }
+
+    /// Closes a bundle's topics, and then gives it up.
+    pub(super) fn begin_release(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
+        env.push(OwnershipAction::Close(bundle.clone()));
+        self.releasing.entry(bundle.clone()).or_insert(false);
+    }
+
+    /// Whether a bundle still leaves.
+    pub(crate) fn is_releasing(&self) -> bool {
+        !self.releasing.is_empty()
+    }
+
+    /// Gives up the bundles whose last topic has closed.
+    pub(crate) fn release(&mut self, env: &mut BundleEnv<'_>) {
+        let unrequested = self.releasing.iter().filter(|(_, requested)| !**requested);
+        let ready: Vec<BundleId> =
+            unrequested.filter(|(bundle, _)| !env.is_loaded(bundle)).map(|(bundle, _)| bundle.clone()).collect(); // I3
+        for bundle in ready {
+            let to = match env.core.cluster.owner(&bundle) {
+                Owner::Local { moving_to, .. } => moving_to,
+                Owner::Remote(_) | Owner::Unowned => None,
+            };
+            if self.splitting.contains_key(&bundle) && to.is_none() && !self.draining {
+                let requested = self.read_for_split(&bundle, env);
+                self.releasing.insert(bundle, requested);
+                continue;
+            }
+            self.abort_split(&bundle, env);
+            let Ownership::Shared(view) = &env.core.cluster else { return };
+            let handed = to.and_then(|to| view.assign_to(&bundle, to)).map(|assignment| assignment.request);
+            match handed.or_else(|| view.release(&bundle)) {
+                Some(request) => self.request_release(bundle, request, env),
+                None => {
+                    self.releasing.remove(&bundle);
+                }
+            }
+        }
+    }
+
+    fn request_release(&mut self, bundle: BundleId, request: MetaRequest, env: &mut BundleEnv<'_>) {
+        assert!(!env.is_loaded(&bundle), "Bundles I3: topics of a bundle that is given up are closed");
+        let requested =
+            self.request_meta(request.clone(), BundleRequest::Release { bundle: bundle.clone(), request }, env);
+        self.releasing.insert(bundle, requested);
+    }
+
+    /// The owner record of a bundle that we give up was answered.
+    pub(super) fn handle_released(
+        &mut self,
+        bundle: BundleId,
+        request: &MetaRequest,
+        response: MetaResponse,
+        env: &mut BundleEnv<'_>,
+    ) {
+        let error = self.apply_written(request, response, env);
+        if let Some(error) = error {
+            // Still ours; whoever asks for it finds that nothing changed.
+            let text = format!("bundle {}/{} could not be given up: {error}", bundle.0, bundle.1);
+            env.out.effect(BrokerEffect::Alarm { text });
+        }
+        self.releasing.remove(&bundle);
+        match env.core.cluster.owner(&bundle) {
+            // Unloaded and kept: no other node takes bundles.
+            Owner::Local { moving_to: None, .. } => load_replicated(&bundle, env),
+            // The node that was to have it does not count as alive any more: whoever is asked next assigns it.
+            Owner::Local { moving_to: Some(_), .. } => {
+                let Some(request) = env.core.cluster.view().and_then(|view| view.release(&bundle)) else { return };
+                self.request_release(bundle, request, env);
+            }
+            Owner::Remote(_) | Owner::Unowned => (),
+        }
+    }
+
+    /// The node ends: nobody assigns to it any more, and its bundles leave.
+    pub(crate) fn drain(&mut self, env: &mut BundleEnv<'_>) {
+        self.draining = true;
+        self.announce_draining(env);
+        for bundle in self.owned.keys().cloned().collect::<Vec<_>>() {
+            self.begin_release(&bundle, env);
+        }
+    }
+
+    pub(super) fn announce_draining(&mut self, env: &mut BundleEnv<'_>) {
+        if let Some(request) = env.core.cluster.view().and_then(cluster::View::drain)
+            && !self.request_meta(request.clone(), BundleRequest::Drain { request }, env)
+        {
+            alarm_not_drained("too many requests wait", env);
+        }
+    }
+
+    pub(super) fn handle_drained(&mut self, request: &MetaRequest, response: MetaResponse, env: &mut BundleEnv<'_>) {
+        if let Some(error) = self.apply_written(request, response, env) {
+            alarm_not_drained(&error, env);
+        }
+    }
+}
+
+fn alarm_not_drained(error: &str, env: &mut BundleEnv<'_>) {
+    let text = format!("other nodes do not know that this one ends: {error}");
+    env.out.effect(BrokerEffect::Alarm { text });
+}

@@ -1,0 +1,37 @@
+//! What a client is told that looks a topic up.
+
+use super::*;
+
+#[test]
+fn a_lookup_names_the_plain_and_the_encrypted_port_of_whichever_node_serves_the_topic() {
+    let mut fixture = TwoNodeBroker::new(true);
+    let mut record = fixture.broker.core().cluster.view().unwrap().node(NodeId(2)).unwrap().clone();
+    record.set_broker_urls(BrokerUrls {
+        plain: Some("pulsar://two:6650".to_owned()),
+        tls: Some("pulsar+ssl://two:6651".to_owned()),
+    });
+    fixture.put(keys::node_key(NodeId(2)), record.encode());
+    fixture.assign_to(2);
+    fixture.connect();
+    fixture.frame(CommandLookupTopic { topic: topic().to_string(), request_id: 5, ..CommandLookupTopic::default() });
+    let [Command::LookupTopicResponse(found)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
+    let urls = (found.broker_service_url.as_deref(), found.broker_service_url_tls.as_deref());
+    assert_eq!(urls, (Some("pulsar://two:6650"), Some("pulsar+ssl://two:6651")));
+}
+
+#[test]
+fn a_lookup_that_fails_for_one_topic_leaves_the_connection_alone() {
+    let mut fixture = TwoNodeBroker::new(false);
+    fixture.change(vec![Write::Delete { key: keys::alive_key(NodeId(2)) }]);
+    fixture.connect();
+    let lookup = || CommandLookupTopic { topic: topic().to_string(), request_id: 5, ..CommandLookupTopic::default() };
+    fixture.frame(lookup());
+    let code = |fixture: &mut TwoNodeBroker| match &std::mem::take(&mut fixture.responses)[..] {
+        [Command::LookupTopicResponse(failed)] => ServerError::try_from(failed.error.unwrap()).unwrap(),
+        other => panic!("{other:?}"),
+    };
+    assert_eq!(code(&mut fixture), ServerError::MetadataError, "no node takes the topic now");
+    fixture.broker.set_isolated(NOW, true);
+    fixture.frame(lookup());
+    assert_eq!(code(&mut fixture), ServerError::ServiceNotReady, "this node serves nothing: clients are to leave it");
+}

@@ -1,0 +1,143 @@
+//! What a part of the broker goes on with once the metadata has answered.
+//!
+//! **What**  Each part asks under an owner of its own and keeps what waits for the answer; the broker hands the answer to the part
+//! whose owner it names.
+//!
+//! **Invariants**
+//! - I1  a request has a number of its own, and what waits for it is taken once.
+//! - I2  no more than `max` requests wait; who would be one too many gets back what was to wait, and nothing is asked.
+//! - I3  the requests made for one tenant leave room for those of others.
+//!
+//! **Not here**  When the metadata answers and how often it is tried (`node`): each request is answered once, if only with
+//! `Unavailable`.
+
+use crate::budget::TenantBudget;
+use crate::io::BrokerEffect;
+use crate::outbox::Outbox;
+use base::{OwnerId, RequestId, TenantName};
+use meta_api::MetaRequest;
+use std::collections::BTreeMap;
+
+/// Requests of one part of the broker, and what goes on when they are answered.
+#[derive(Debug)]
+pub(crate) struct PendingMeta<T> {
+    owner: OwnerId,
+    max: usize,
+    last: u64,
+    by_seq: BTreeMap<u64, (Option<TenantName>, T)>,
+    shares: TenantBudget<TenantName>,
+}
+
+impl<T> PendingMeta<T> {
+    pub(crate) fn new(owner: OwnerId, max: usize) -> Self {
+        Self { owner, max, last: 0, by_seq: BTreeMap::new(), shares: TenantBudget::new(max as u64 * 2 / 3) }
+    }
+
+    /// Asks the metadata; `then` waits for the answer.
+    ///
+    /// # Errors
+    /// `then` itself when too many wait already (I2).
+    pub(crate) fn send(&mut self, request: MetaRequest, then: T, out: &mut Outbox) -> Result<(), T> {
+        self.send_for(None, request, then, out)
+    }
+
+    /// The same, counted towards a tenant's share.
+    ///
+    /// # Errors
+    /// `then` itself when too many wait already, in all (I2) or of this tenant (I3).
+    pub(crate) fn send_for(
+        &mut self,
+        tenant: Option<TenantName>,
+        request: MetaRequest,
+        then: T,
+        out: &mut Outbox,
+    ) -> Result<(), T> {
+        if self.is_full() || tenant.as_ref().is_some_and(|tenant| !self.shares.try_take(tenant, 1)) {
+            return Err(then);
+        }
+        self.last += 1;
+        let before = self.by_seq.insert(self.last, (tenant, then));
+        assert!(before.is_none(), "Waits I1: request {} is new", self.last);
+        out.effect(BrokerEffect::Meta { id: RequestId::new(self.owner, self.last), request });
+        Ok(())
+    }
+
+    /// What waited for this answer; `None` when it does not any more.
+    pub(crate) fn take(&mut self, id: RequestId) -> Option<T> {
+        debug_assert_eq!(id.owner, self.owner, "the broker hands answers to whoever asked");
+        let (tenant, then) = self.by_seq.remove(&id.seq)?;
+        if let Some(tenant) = tenant {
+            self.shares.release(&tenant, 1);
+        }
+        Some(then)
+    }
+
+    /// Whether no other request may wait.
+    pub(crate) fn is_full(&self) -> bool {
+        self.by_seq.len() >= self.max
+    }
+
+    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        self.by_seq.values_mut().map(|(_, then)| then)
+    }
+
+    /// Forgets what waits and is not to go on; its answers are ignored.
+    pub(crate) fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
+        let ended = self.by_seq.extract_if(.., |_, (_, then)| !keep(then));
+        for tenant in ended.filter_map(|(_, (tenant, _))| tenant) {
+            self.shares.release(&tenant, 1);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OWNER: OwnerId = OwnerId(4);
+
+    fn send(pending: &mut PendingMeta<char>, then: char) -> Result<Option<RequestId>, char> {
+        let mut out = Outbox::new();
+        pending.send(MetaRequest::Get { key: "/k".to_owned() }, then, &mut out)?;
+        Ok(out.take_effects().into_iter().find_map(|effect| match effect {
+            BrokerEffect::Meta { id, .. } => Some(id),
+            _ => None,
+        }))
+    }
+
+    #[test]
+    fn i1_a_response_finds_its_continuation_once() {
+        let mut pending = PendingMeta::new(OWNER, 10);
+        let (first, second) = (send(&mut pending, 'a').unwrap().unwrap(), send(&mut pending, 'b').unwrap().unwrap());
+        assert_eq!((first.owner, second.owner), (OWNER, OWNER));
+        assert_eq!(
+            (pending.take(second), pending.take(second), pending.take(first)),
+            (Some('b'), None, Some('a')),
+            "I1"
+        );
+    }
+
+    #[test]
+    fn i3_one_tenant_cannot_fill_the_queue() {
+        let (mut pending, mut out) = (PendingMeta::new(OWNER, 30), Outbox::new());
+        let mut fill = |pending: &mut PendingMeta<char>, tenant: &str| {
+            let (tenant, get) = (TenantName::parse(tenant).ok(), MetaRequest::Get { key: "/k".to_owned() });
+            (0..).take_while(|_| pending.send_for(tenant.clone(), get.clone(), 'a', &mut out).is_ok()).count()
+        };
+        assert_eq!((fill(&mut pending, "acme"), fill(&mut pending, "globex")), (20, 6), "I3");
+        pending.take(RequestId::new(OWNER, 1));
+        pending.retain(|_| false);
+        assert_eq!(fill(&mut pending, "acme"), 20);
+    }
+
+    #[test]
+    fn i2_a_request_over_the_limit_is_not_sent() {
+        let mut pending = PendingMeta::new(OWNER, 2);
+        let first = send(&mut pending, 'a').unwrap().unwrap();
+        send(&mut pending, 'b').unwrap();
+        assert_eq!((send(&mut pending, 'c'), pending.is_full()), (Err('c'), true), "I2");
+        pending.retain(|then| *then != 'a');
+        assert_eq!((pending.take(first), pending.is_full()), (None, false));
+        assert!(send(&mut pending, 'c').is_ok());
+    }
+}

@@ -1,0 +1,242 @@
+//! Where the clients of a namespace are served, as this region sees it, and the ways of clients there.
+//!
+//! **What**  [`BrokerContext`] answers who serves producers and who serves consumers of replicated subscriptions. Whoever is served elsewhere
+//! is sent there: by the answer to a lookup (`lookups`), by a word to a producer or consumer that is here (`topics`), or both.
+//!
+//! **States**  of a region that was away: doubtful → sure, when another region has told or [`CONFIRM_TIMEOUT`] has passed.
+//!
+//! **Invariants**
+//! - I1  a region that starts as a home serves nobody before another region has told it whose home it is now, or none answers.
+//! - I2  a client is sent to a list of all regions of the namespace, the home first: it finds back when that one is lost.
+//!
+//! **Not here**  The record and its rules (`tenancy::PrimaryRecord`), how it travels (`policy_sync`).
+//!
+//! **Tests**  `topic/tests/homes.rs`: two regions, each a whole broker.
+
+pub(crate) mod lookups;
+mod survey;
+pub(crate) mod switchover;
+pub(crate) mod topics;
+
+use crate::context::BrokerContext;
+use crate::io::ConnId;
+use base::{NamespaceName, RegionId, RegionName, TopicName};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tenancy::{ClusterData, PrimaryRecord, ServedBy};
+use wire::commands::BrokerUrls;
+
+/// How long a region that starts as a home waits for another one to tell it whose home it is.
+pub(crate) const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// What a client says of a subscription whose consumers are served in every region: as a property of the subscription, or of the
+/// consumer.
+pub(crate) const SERVED_PROPERTY: &str = "meridian.served";
+const EVERYWHERE: &str = "everywhere";
+
+/// Whether properties say that every region serves.
+pub(crate) fn is_served_everywhere(properties: &std::collections::BTreeMap<String, String>) -> bool {
+    properties.get(SERVED_PROPERTY).is_some_and(|value| value == EVERYWHERE)
+}
+
+/// Where clients are served, seen from this region.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Routing<'a> {
+    Local,
+    /// In this other region.
+    Remote(&'a RegionName),
+    /// Nowhere, while it moves from the first to the second.
+    Switchover(&'a RegionName, Option<&'a RegionName>),
+    /// Perhaps here: another region may know better.
+    Unconfirmed,
+}
+
+impl Routing<'_> {
+    /// Why somebody is not served here; the client tries again.
+    pub(crate) fn reason(self, namespace: &NamespaceName, has_url: bool) -> String {
+        match self {
+            Self::Local => format!("namespace {namespace} is served here"),
+            Self::Remote(primary) if has_url => {
+                format!("namespace {namespace} has its home in region {primary}: go there")
+            }
+            Self::Remote(primary) => format!(
+                "namespace {namespace} has its home in region {primary}, and no broker URL of it is registered here for this kind \
+                 of connection: register one with `clusters update {primary} --broker-url …`, or connect to region {primary}"
+            ),
+            Self::Switchover(from, to) => {
+                let to = to.map_or_else(|| "another region".to_owned(), |to| format!("region {to}"));
+                format!("namespace {namespace} is moving from region {from} to {to}: try again in a moment")
+            }
+            Self::Unconfirmed => format!(
+                "this region has just started and asks the others whether namespace {namespace} still has its home here: try \
+                 again in a moment"
+            ),
+        }
+    }
+}
+
+/// Namespaces whose home this region was before it started.
+#[derive(Debug, Default)]
+pub(crate) struct UnconfirmedPrimaries(BTreeSet<NamespaceName>);
+
+impl UnconfirmedPrimaries {
+    pub(crate) fn add(&mut self, namespace: NamespaceName) {
+        self.0.insert(namespace);
+    }
+
+    /// Another region has told, or none answers; false when there was no doubt.
+    pub(crate) fn confirm(&mut self, namespace: &NamespaceName) -> bool {
+        self.0.remove(namespace)
+    }
+
+    pub(crate) fn take(&mut self) -> BTreeSet<NamespaceName> {
+        std::mem::take(&mut self.0)
+    }
+
+    fn contains(&self, namespace: &NamespaceName) -> bool {
+        self.0.contains(namespace)
+    }
+}
+
+impl BrokerContext {
+    /// The number of a region, this one's own too.
+    pub fn number_of(&self, region: &RegionName) -> Option<RegionId> {
+        if *region == self.options.region_name { Some(self.options.region) } else { self.region_number(region) }
+    }
+
+    /// The record that counts: a home where the namespace does not live any more is none.
+    pub(crate) fn primary_record(&self, namespace: &NamespaceName) -> Option<&PrimaryRecord> {
+        let record = self.directory.primary(namespace)?;
+        let regions = &self.directory.namespace(namespace)?.replication_clusters;
+        record.home.as_ref().is_some_and(|primary| regions.contains(primary)).then_some(record)
+    }
+
+    fn routing<'a>(
+        &'a self,
+        namespace: &NamespaceName,
+        served: impl Fn(&'a PrimaryRecord) -> ServedBy<'a>,
+    ) -> Routing<'a> {
+        match self.primary_record(namespace).map(served) {
+            Some(ServedBy::Local) if self.unconfirmed_primaries.contains(namespace) => Routing::Unconfirmed, // I1
+            None | Some(ServedBy::Local) => Routing::Local,
+            Some(ServedBy::Remote(region)) => Routing::Remote(region),
+            Some(ServedBy::Moving(from, to)) => Routing::Switchover(from, to),
+        }
+    }
+
+    /// Who serves consumers of replicated subscriptions.
+    pub(crate) fn consumer_routing(&self, namespace: &NamespaceName) -> Routing<'_> {
+        self.routing(namespace, |record| record.consumers(&self.options.region_name))
+    }
+
+    /// Who serves producers.
+    pub(crate) fn producer_routing(&self, namespace: &NamespaceName) -> Routing<'_> {
+        self.routing(namespace, |record| record.producers(&self.options.region_name))
+    }
+
+    /// Where the epochs of exclusive producers begin: each move of the home leaves room for a million more.
+    pub(crate) fn epoch_floor(&self, namespace: &NamespaceName) -> u64 {
+        const COUNT_BITS: u32 = 20;
+        const STEP_BITS: u32 = 24;
+        const TERM_BITS: u32 = 63 - COUNT_BITS - STEP_BITS;
+        let moves = |record: &PrimaryRecord| {
+            let (term, step) = (record.term.min((1 << TERM_BITS) - 1), record.step.min((1 << STEP_BITS) - 1));
+            (term << STEP_BITS | step) << COUNT_BITS
+        };
+        self.primary_record(namespace).map_or(0, moves)
+    }
+
+    /// Whether every durable subscription of a topic is replicated, unless a client says otherwise: nobody who asks for the topic
+    /// has anything here that is not at home as well. Those of a topic without a log never are.
+    pub(crate) fn replicates_all(&self, topic: &TopicName) -> bool {
+        let policies = self.directory.effective(topic).filter(|_| topic.is_persistent());
+        policies.is_some_and(|policies| policies.replicate_subscription_state == Some(true))
+    }
+
+    /// Where clients reach brokers of another region, one address each: as it is registered here. Of several addresses the
+    /// connection's number chooses one, so that a dead one does not stand in everybody's way.
+    pub(crate) fn broker_urls(&self, region: &RegionName, conn: ConnId) -> BrokerUrls {
+        let data = self.directory.cluster(region);
+        BrokerUrls {
+            plain: pick_address(data.and_then(|data| data.broker_service_url.as_ref()), conn),
+            tls: pick_address(data.and_then(|data| data.broker_service_url_tls.as_ref()), conn),
+        }
+    }
+
+    /// The addresses that a client of a namespace is given for its next lookups, in one URL (I2). Without one of the home there is
+    /// no way.
+    pub(crate) fn redirect_urls(&self, primary: &RegionName, namespace: &NamespaceName) -> BrokerUrls {
+        let regions = self.directory.namespace(namespace).map(|policies| &policies.replication_clusters);
+        let others = regions.into_iter().flatten().filter(|region| *region != primary);
+        let all: Vec<&ClusterData> =
+            std::iter::once(primary).chain(others).filter_map(|region| self.directory.cluster(region)).collect();
+        let has_primary =
+            |url: fn(&ClusterData) -> Option<&String>| self.directory.cluster(primary).and_then(url).is_some();
+        let join = |url: fn(&ClusterData) -> Option<&String>| {
+            let mut urls = all.iter().filter_map(|data| url(data)).filter(|_| has_primary(url));
+            let first = urls.next()?.trim_end_matches('/').to_owned();
+            Some(
+                urls.filter_map(|url| url.split_once("://"))
+                    .fold(first, |all, (_, hosts)| format!("{all},{}", hosts.trim_end_matches('/'))),
+            )
+        };
+        BrokerUrls {
+            plain: join(|data| data.broker_service_url.as_ref()),
+            tls: join(|data| data.broker_service_url_tls.as_ref()),
+        }
+    }
+}
+
+/// One address of a URL that may name several.
+fn pick_address(url: Option<&String>, conn: ConnId) -> Option<String> {
+    let (scheme, hosts) = url?.split_once("://")?;
+    let hosts: Vec<&str> = hosts.trim_end_matches('/').split(',').collect();
+    let chosen = usize::try_from(conn.0).unwrap_or(0) % hosts.len();
+    hosts.get(chosen).map(|host| format!("{scheme}://{host}"))
+}
+
+/// Where a client that looks a topic up over HTTP is to ask.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HttpLookup {
+    Local,
+    /// Another region, at these URLs.
+    Region {
+        name: RegionName,
+        http_url: Option<String>,
+        https_url: Option<String>,
+    },
+    /// Nobody for now, for this reason.
+    Unavailable(String),
+}
+
+impl BrokerContext {
+    /// As for a lookup in Pulsar's protocol (`lookups`).
+    pub fn http_lookup(&self, topic: &TopicName) -> HttpLookup {
+        let namespace = topic.namespace();
+        match self.consumer_routing(namespace) {
+            Routing::Remote(primary) if self.replicates_all(topic) => {
+                let data = self.directory.cluster(primary);
+                let http_url = pick_address(data.and_then(|data| data.service_url.as_ref()), ConnId(0));
+                let https_url = pick_address(data.and_then(|data| data.service_url_tls.as_ref()), ConnId(0));
+                HttpLookup::Region { name: primary.clone(), http_url, https_url }
+            }
+            Routing::Local | Routing::Remote(_) => HttpLookup::Local,
+            routing @ (Routing::Switchover(..) | Routing::Unconfirmed) => {
+                HttpLookup::Unavailable(routing.reason(namespace, true))
+            }
+        }
+    }
+}
+
+/// Which of two regions' records holds: `None`, when it is ours.
+pub(crate) fn merge(
+    ours: Option<&PrimaryRecord>,
+    theirs: &[u8],
+    core: &BrokerContext,
+) -> Result<Option<Vec<u8>>, String> {
+    let record: PrimaryRecord = serde_json::from_slice(theirs).map_err(|error| error.to_string())?;
+    record.check().map_err(|error| error.to_string())?;
+    let none = PrimaryRecord::default();
+    let newer = record.is_newer_than(ours.unwrap_or(&none), |region| core.number_of(region));
+    Ok(newer.then(|| theirs.to_vec()))
+}

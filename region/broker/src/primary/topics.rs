@@ -1,0 +1,277 @@
+//! Producers and consumers of a topic whose namespace is served in another region.
+//!
+//! **What**  They are sent there: a client of Pulsar's protocol is told where to look, then its producer or consumer is closed, after
+//! which it looks the topic up again. Whoever is sent away by a home that is being left goes in order: producers behind their last
+//! receipts, consumers when they have acknowledged all that they got, or when the time is nearly over.
+//!
+//! **Invariants**
+//! - I5  while a home is being left nothing is delivered of its replicated subscriptions, and acknowledgements are taken.
+//! - I6  what was stored is answered before its producer is sent away: nobody sends it a second time.
+//! - I7  a newcomer is let in before it is sent away. A consumer of the official C++ client stands still for ever, and its connection
+//!   with it, when it is told to move while its command is not answered (`ClientConnection::handleTopicMigrated` of 4.2.0); the Go
+//!   client gives up when its first command is refused.
+
+use crate::client_library::ClientLibrary;
+use crate::env::SubId;
+use crate::event::{ClientEvent, ErrorCode, ProducerReady, Redirected};
+use crate::io::ConnId;
+use crate::outbox::TopicEvent;
+use crate::primary::{Routing, SERVED_PROPERTY, is_served_everywhere};
+use crate::subscription::{ConsumerSpec, Durability, MoveReply, Subscription};
+use crate::topic::producers::ProducerSpec;
+use crate::topic::subscribe::SubscribeSpec;
+use crate::topic::{Topic, TopicEnv};
+use base::{Mono, RegionName, TopicName};
+use managed::Cursor;
+use std::time::Duration;
+use wire::commands::BrokerUrls;
+
+/// So long before the end of a move the last consumers are sent away.
+const DRAIN_MARGIN: Duration = Duration::from_millis(500);
+
+/// The last sequence id of a producer's name in the primary region.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum LastSequenceId {
+    /// `None`: the name is new, or deduplication is off.
+    Known(Option<u64>),
+    Unknown,
+}
+
+/// What a producer is told that goes on at once: what it brought stays as it is.
+fn ready_for_redirect(spec: &ProducerSpec, last_sequence_id: Option<u64>) -> ProducerReady {
+    let ProducerSpec { request_id, schema_version, topic_epoch, .. } = *spec;
+    ProducerReady { request_id, name: spec.name.clone(), last_sequence_id, schema_version, topic_epoch }
+}
+
+/// Where clients of a topic are told to look; nowhere, while that is not known.
+pub(crate) fn redirect_urls(topic: &TopicName, region: Option<&RegionName>, env: &TopicEnv<'_>) -> BrokerUrls {
+    region.map(|region| env.core.redirect_urls(region, topic.namespace())).unwrap_or_default()
+}
+
+fn redirect_for(topic: &TopicName, routing: Routing<'_>, env: &TopicEnv<'_>) -> Option<(BrokerUrls, String)> {
+    let redirect = match routing {
+        Routing::Local => return None,
+        Routing::Remote(primary) => redirect_urls(topic, Some(primary), env),
+        Routing::Switchover(..) | Routing::Unconfirmed => BrokerUrls::default(),
+    };
+    let has_url = redirect.plain.is_some() || redirect.tls.is_some();
+    Some((redirect, routing.reason(topic.namespace(), has_url)))
+}
+
+/// Sends a producer that is served elsewhere there; false when it is served here. It gets a success response only if its last
+/// sequence id is known: it would reuse ids otherwise, and its messages would be dropped as duplicates.
+pub(crate) fn redirect_if_remote(
+    topic: &TopicName,
+    last: LastSequenceId,
+    spec: &ProducerSpec,
+    env: &mut TopicEnv<'_>,
+) -> bool {
+    let core = env.core;
+    let Some((redirect, text)) = redirect_for(topic, core.producer_routing(topic.namespace()), env) else {
+        return false;
+    };
+    let (conn, producer_id) = (spec.key.conn, spec.key.producer_id);
+    let is_accepted = match last {
+        LastSequenceId::Known(last) if env.out.can_redirect(conn, &redirect) => {
+            env.out.emit(conn, ClientEvent::ProducerReady(Box::new(ready_for_redirect(spec, last)))); // I7
+            true
+        }
+        _ => false,
+    };
+    env.out.emit(conn, ClientEvent::Redirect { handle: Redirected::Producer(producer_id), urls: redirect });
+    if is_accepted {
+        env.out.emit(conn, ClientEvent::ProducerClosed { producer_id });
+    } else {
+        env.out.reject(conn, spec.request_id, (ErrorCode::NotReady, text));
+    }
+    env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
+    true
+}
+
+impl Topic {
+    fn urls_of(&self, region: Option<&RegionName>, env: &TopicEnv<'_>) -> BrokerUrls {
+        redirect_urls(&self.name, region, env)
+    }
+
+    // ---- newcomers ----
+
+    /// Sends a producer that is served elsewhere there; false when it is served here.
+    pub(crate) fn redirect_new_producer(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) -> bool {
+        // The Go client retries only after its first success, which raises its epoch and fixes its sequence ids. Each further
+        // success resets its backoff, which errors would raise to a minute.
+        let is_go = env.out.library(spec.key.conn) == ClientLibrary::Go;
+        if !self.settings.policies.deduplication_enabled || (is_go && spec.epoch > 0) {
+            return redirect_if_remote(&self.name, LastSequenceId::Known(None), spec, env);
+        }
+        if let Routing::Remote(primary) = env.core.producer_routing(self.name.namespace())
+            && is_go
+            && self.settings.remote_regions.contains(primary)
+            && self.replicated.sequence_queries.add(env.now.mono, spec)
+        {
+            return true;
+        }
+        redirect_if_remote(&self.name, LastSequenceId::Unknown, spec, env)
+    }
+
+    /// The same of a consumer.
+    pub(crate) fn redirect_new_consumer(&mut self, spec: &SubscribeSpec, env: &mut TopicEnv<'_>) -> bool {
+        let core = env.core;
+        let routing = core.consumer_routing(self.name.namespace());
+        if routing == Routing::Local || !self.needs_primary(spec) {
+            return false;
+        }
+        let Some((redirect, text)) = redirect_for(&self.name, routing, env) else { return false };
+        let (conn, consumer_id) = (spec.consumer.key.conn, spec.consumer.key.consumer_id);
+        match routing {
+            Routing::Remote(primary) if env.out.can_redirect(conn, &redirect) => {
+                self.forward_subscribe(spec, primary, env)
+            }
+            _ => {
+                env.out.emit(conn, spec.consumer.rejection(ErrorCode::NotReady, &text));
+                env.out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
+            }
+        }
+        true
+    }
+
+    /// Confirms a subscribe request and redirects the consumer to the primary region.
+    pub(crate) fn redirect_consumer(&self, consumer: &ConsumerSpec, primary: &RegionName, env: &mut TopicEnv<'_>) {
+        let (conn, consumer_id, urls) = (consumer.key.conn, consumer.key.consumer_id, self.urls_of(Some(primary), env));
+        env.out.emit(conn, ClientEvent::Success { request_id: consumer.request_id }); // I7
+        env.out.redirect_new_consumer(conn, consumer_id, urls);
+        env.out.notify(TopicEvent::ConsumerRedirected { conn, consumer_id });
+    }
+
+    /// Whether what a client subscribes to is replicated, and served at home alone.
+    fn needs_primary(&self, spec: &SubscribeSpec) -> bool {
+        if spec.durability == Durability::NonDurable || !self.name.is_persistent() {
+            return false;
+        }
+        if is_served_everywhere(&spec.properties) || is_served_everywhere(&spec.consumer.metadata) {
+            return false;
+        }
+        match self.subs.by_name.get(&spec.name) {
+            Some(id) => (spec.replicated || self.is_replicated(*id)) && !self.serves_everywhere(*id),
+            None => spec.replicated || self.settings.policies.replicate_subscription_state == Some(true),
+        }
+    }
+
+    fn is_replicated(&self, id: SubId) -> bool {
+        self.subs.by_id.get(&id).is_some_and(Subscription::is_replicated)
+    }
+
+    fn serves_everywhere(&self, id: SubId) -> bool {
+        let cursor = self.subs.by_id.get(&id).and_then(|sub| self.ledger.cursor(sub.cursor()));
+        cursor.is_some_and(|cursor| is_served_everywhere(cursor.properties()))
+    }
+
+    /// A client that was let in says that every region serves its subscription: that is kept with it.
+    pub(crate) fn store_served_property(&mut self, id: SubId, spec: &SubscribeSpec, env: &mut TopicEnv<'_>) {
+        let is_requested = is_served_everywhere(&spec.properties) || is_served_everywhere(&spec.consumer.metadata);
+        if !is_requested || spec.durability == Durability::NonDurable || self.serves_everywhere(id) {
+            return;
+        }
+        let Some(cursor) = self.subs.by_id.get(&id).map(Subscription::cursor) else { return };
+        let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+        properties.insert(SERVED_PROPERTY.to_owned(), super::EVERYWHERE.to_owned());
+        let ctx = self.requests.context(SubId(0));
+        self.admin.expect_cursor(ctx, MoveReply::Ignore);
+        self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
+        self.with_sub(id, env, |sub, sub_env| sub.set_paused(false, sub_env));
+    }
+
+    // ---- those who are here ----
+
+    /// Where the namespace is served changed, or what is replicated.
+    pub(crate) fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
+        if !self.is_ready() {
+            return; // Nobody was let in, and whoever waits is looked at then.
+        }
+        let (core, namespace) = (env.core, self.name.namespace().clone());
+        match core.producer_routing(&namespace) {
+            Routing::Local => (),
+            Routing::Remote(to) => self.redirect_producers(Some(to), env),
+            Routing::Switchover(_, to) => self.redirect_producers(to, env),
+            Routing::Unconfirmed => self.redirect_producers(None, env),
+        }
+        let routing = core.consumer_routing(&namespace);
+        let is_draining = matches!(routing, Routing::Switchover(from, _) if *from == core.options.region_name);
+        self.drain_until = if is_draining { Some(self.drain_end(env)) } else { None };
+        let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
+        for id in subs {
+            let is_affected = self.is_replicated(id) && !self.serves_everywhere(id);
+            let paused = is_affected && routing != Routing::Local;
+            self.with_sub(id, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // I5
+            match routing {
+                _ if !paused => (),
+                Routing::Local => (),
+                Routing::Remote(to) => self.redirect_consumers(id, Some(to), env),
+                Routing::Switchover(..) if is_draining => (),
+                Routing::Switchover(_, to) => self.redirect_consumers(id, to, env),
+                Routing::Unconfirmed => self.redirect_consumers(id, None, env),
+            }
+        }
+        self.settle_drain(env);
+    }
+
+    /// When those who have not acknowledged everything are sent away.
+    fn drain_end(&self, env: &TopicEnv<'_>) -> Mono {
+        let until_ms = env.core.primary_record(self.name.namespace()).and_then(|record| record.until_ms).unwrap_or(0);
+        let left = Duration::from_millis(until_ms.saturating_sub(env.now.wall_ms));
+        env.now.mono + left.saturating_sub(DRAIN_MARGIN)
+    }
+
+    /// Producers go behind their last receipts (I6).
+    fn redirect_producers(&mut self, to: Option<&RegionName>, env: &mut TopicEnv<'_>) {
+        let redirect = self.urls_of(to, env);
+        self.reject_unconfirmed("the namespace is served in another region: look the topic up again", env);
+        for key in self.producers.take_all() {
+            let crate::topic::producers::ProducerKey { conn, producer_id } = key;
+            env.out.emit(
+                conn,
+                ClientEvent::Redirect { handle: Redirected::Producer(producer_id), urls: redirect.clone() },
+            );
+            env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
+            if let Err(closed) = self.publishing.close_after(key, ClientEvent::ProducerClosed { producer_id }) {
+                env.out.emit(conn, closed);
+            }
+        }
+    }
+
+    fn redirect_consumers(&mut self, id: SubId, to: Option<&RegionName>, env: &mut TopicEnv<'_>) {
+        let redirect = self.urls_of(to, env);
+        self.with_sub(id, env, |sub, sub_env| sub.redirect_all(&redirect, sub_env));
+    }
+
+    /// Sends away the consumers that have acknowledged all that they got; everybody once the time is nearly over.
+    pub(crate) fn settle_drain(&mut self, env: &mut TopicEnv<'_>) {
+        let Some(until) = self.drain_until else { return };
+        let all = until <= env.now.mono;
+        let (core, ledger) = (env.core, &self.ledger);
+        let is_done = |sub: &Subscription| sub.is_paused() && sub.is_active() && (all || sub.is_settled(ledger));
+        let done: Vec<SubId> = self.subs.connected().filter(|sub| is_done(sub)).map(Subscription::id).collect();
+        let to = core.primary_record(self.name.namespace()).and_then(|record| record.to.as_ref());
+        for id in done {
+            self.redirect_consumers(id, to, env);
+        }
+    }
+
+    /// When [`Topic::settle_drain`] has something to do because of the time.
+    pub(crate) fn drain_deadline(&self) -> Option<Mono> {
+        self.drain_until.filter(|_| self.subs.connected().any(Subscription::is_paused))
+    }
+
+    /// A connection whose consumer was sent away acknowledges what it got before.
+    pub(crate) fn handle_late_ack(
+        &mut self,
+        name: &base::SubscriptionName,
+        conn: ConnId,
+        ack: crate::request::AckRequest,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((id, cursor)) = self.subs.named(name).map(|sub| (sub.id(), sub.cursor())) {
+            let ack = crate::request::AckRequest { acked: self.local_ack(ack.acked, cursor), ..ack };
+            self.with_sub(id, env, |sub, sub_env| sub.handle_late_ack(conn, ack, sub_env));
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! How much each tenant holds open on this broker.
+
+use crate::event::{BrokerError, ErrorCode};
+use crate::remote_counts::RemoteCounts;
+use crate::session::ConsumerHandle;
+use base::TenantName;
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::{Directory, LimitReached, Resource, TenantUsage};
+
+/// Counters of every tenant that has something open.
+#[derive(Debug, Default)]
+pub(crate) struct ResourceUsage {
+    tenants: BTreeMap<TenantName, TenantUsage>,
+    pub(crate) remote: RemoteCounts,
+    /// Until when the operator is not told again that a tenant is near a limit, by its name and unit.
+    pub(crate) warned: BTreeMap<(TenantName, &'static str, &'static str), base::Mono>,
+}
+
+impl ResourceUsage {
+    /// # Errors
+    /// [`LimitReached`] with the limit and how to raise it; nothing is taken then.
+    fn take(&mut self, directory: &Directory, tenant: &TenantName, resource: Resource) -> Result<(), LimitReached> {
+        let limits = directory.tenant(tenant).map(tenancy::TenantInfo::limits).unwrap_or_default();
+        let usage = self.tenants.entry(tenant.clone()).or_insert_with(|| TenantUsage::new(tenant.clone()));
+        usage.try_take(resource, &limits, self.remote.elsewhere(tenant, resource))?;
+        self.remote.track(tenant, directory);
+        Ok(())
+    }
+
+    /// Counts a producer or consumer of a connection, and the connection itself the first time it touches the tenant; `touched`:
+    /// the tenants that count it already.
+    ///
+    /// # Errors
+    /// The limit that stands in the way.
+    pub(crate) fn admit(
+        &mut self,
+        directory: &Directory,
+        touched: &mut BTreeSet<TenantName>,
+        tenant: &TenantName,
+        resource: Resource,
+    ) -> Result<(), BrokerError> {
+        if !touched.contains(tenant) {
+            let taken = self.take(directory, tenant, Resource::Connections);
+            taken.map_err(|limit| (ErrorCode::NotAllowed, limit.to_string()))?;
+            touched.insert(tenant.clone());
+        }
+        let code = if resource == Resource::Producers { ErrorCode::ProducerBusy } else { ErrorCode::ConsumerBusy };
+        self.take(directory, tenant, resource).map_err(|limit| (code, limit.to_string()))
+    }
+
+    /// The tenants that have something open.
+    pub(crate) fn tenants(&self) -> impl Iterator<Item = &TenantName> {
+        self.tenants.keys()
+    }
+
+    pub(crate) fn used(&self, tenant: &TenantName, resource: Resource) -> u32 {
+        self.tenants.get(tenant).map_or(0, |usage| usage.used(resource))
+    }
+
+    /// Here and at the nodes with which the limit is shared.
+    pub(crate) fn used_by_all(&self, tenant: &TenantName, resource: Resource) -> u32 {
+        self.used(tenant, resource).saturating_add(self.remote.elsewhere(tenant, resource))
+    }
+
+    /// The tenants of whose clients the other nodes are to hear now.
+    pub(crate) fn take_due(&mut self, now: base::Mono) -> BTreeSet<TenantName> {
+        self.remote.take_due(now, |tenant| self.tenants.contains_key(tenant))
+    }
+
+    fn release(&mut self, tenant: &TenantName, resource: Resource) {
+        self.remote.record_released(tenant);
+        if let Some(usage) = self.tenants.get_mut(tenant) {
+            usage.release(resource);
+            if usage.is_idle() {
+                self.tenants.remove(tenant);
+            }
+        }
+    }
+
+    pub(crate) fn release_producer(&mut self, tenant: &TenantName) {
+        self.release(tenant, Resource::Producers);
+    }
+
+    pub(crate) fn release_consumer(&mut self, consumer: &ConsumerHandle) {
+        if !consumer.is_backup {
+            self.release(consumer.topic.tenant(), Resource::Consumers);
+        }
+    }
+
+    pub(crate) fn release_connection(&mut self, tenant: &TenantName) {
+        self.release(tenant, Resource::Connections);
+    }
+}

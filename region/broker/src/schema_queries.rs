@@ -1,0 +1,90 @@
+//! Clients that ask for a schema which is on its way from another region.
+//!
+//! **What**  A message may be here before its schema. Who asks for a version that is not known waits until it is, for a moment.
+//!
+//! **Invariants**
+//! - I1  each question is answered once, after [`WAIT_MAX`] at the latest.
+//! - I2  a question is looked at only when its version arrives or its time is up.
+
+use crate::broker::Broker;
+use crate::io::ConnId;
+use base::{Mono, Now, TenantName, TopicName};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tenancy::keys;
+use wire::pulsar::CommandGetSchema;
+
+const WAIT_MAX: Duration = Duration::from_secs(5);
+/// Questions of one tenant that wait; others are answered at once.
+const WAITING_MAX: usize = 10_000;
+
+#[derive(Debug)]
+struct Query {
+    until: Mono,
+    tenant: TenantName,
+    /// The metadata key of the version.
+    key: String,
+    conn: ConnId,
+    command: CommandGetSchema,
+}
+
+/// Questions, numbered in the order in which they came.
+#[derive(Debug, Default)]
+pub(crate) struct SchemaQueries {
+    waiting: BTreeMap<u64, Query>,
+    by_key: BTreeSet<(String, u64)>,
+    by_tenant: BTreeMap<TenantName, usize>,
+    last: u64,
+}
+
+impl SchemaQueries {
+    /// Keeps a question for a version of a topic; false when too many wait.
+    pub(crate) fn hold(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        (topic, version): (TopicName, u64),
+        command: CommandGetSchema,
+    ) -> bool {
+        let (tenant, key) = (topic.tenant().clone(), keys::schema_version_key(&topic, version));
+        let count = self.by_tenant.entry(tenant.clone()).or_default();
+        if *count >= WAITING_MAX {
+            return false;
+        }
+        *count += 1;
+        self.last += 1;
+        self.by_key.insert((key.clone(), self.last));
+        self.waiting.insert(self.last, Query { until: now.mono + WAIT_MAX, tenant, key, conn, command });
+        true
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.waiting.values().next().map(|query| query.until)
+    }
+
+    /// Takes the next question that is overdue, or that waits for the key that has `arrived` (I2).
+    fn take_ready(&mut self, now: Now, arrived: Option<&str>) -> Option<Query> {
+        let number = match arrived {
+            Some(key) => self.by_key.range((key.to_owned(), 0)..).next().filter(|(found, _)| found == key)?.1,
+            None => *self.waiting.first_key_value().filter(|(_, query)| query.until <= now.mono)?.0,
+        };
+        let query = self.waiting.remove(&number)?; // I1
+        self.by_key.remove(&(query.key.clone(), number));
+        let count = self.by_tenant.get_mut(&query.tenant)?;
+        *count -= 1;
+        if *count == 0 {
+            self.by_tenant.remove(&query.tenant);
+        }
+        Some(query)
+    }
+}
+
+impl Broker {
+    /// The version under a key has `arrived`, or time has passed: answers those who need not wait any more.
+    pub(crate) fn finish_schema_queries(&mut self, now: Now, arrived: Option<&str>) {
+        while let Some(Query { conn, command, .. }) = self.schema_queries.take_ready(now, arrived) {
+            let outcome = self.find_schema(conn, &command);
+            self.send_schema(conn, command.request_id, outcome);
+        }
+    }
+}

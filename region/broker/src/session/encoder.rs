@@ -1,0 +1,182 @@
+//! Facts in Pulsar's words: where they become commands and frames.
+//!
+//! **Invariants**
+//! - I1  an entry that was published here goes out as the producer's bytes; one from another region names it in
+//!   `replicated_from`, and differs in nothing else.
+//! - I2  a client is told only what its version of the protocol knows.
+//!
+//! **Not here**  What clients say (`asks`).
+
+use crate::admin_command::MessageIdView;
+use crate::event::{ClientEvent, Delivery, ErrorCode, ProducerReady, Redirected};
+use crate::io::Outgoing;
+use crate::primary::lookups::MIGRATION_VERSION;
+use base::Position;
+use bytes::BytesMut;
+use wire::commands::{self, BrokerUrls};
+use wire::frame::encode_message_start;
+use wire::payload::ReplicatedBody;
+use wire::pulsar::{BaseCommand, ServerError};
+
+/// The first version that knows ActiveConsumerChange.
+const ACTIVE_CHANGE_VERSION: i32 = 12;
+/// The first version that knows ReachedEndOfTopic.
+const END_OF_TOPIC_VERSION: i32 = 9;
+/// Room for the beginnings of this many MESSAGE frames is reserved at once, in bytes.
+const FRAME_STARTS_BYTES: usize = 4096;
+/// The longest beginning of a MESSAGE frame without an ack set.
+const FRAME_START_BYTES_MAX: usize = 96;
+
+/// The protocol's code for a refusal.
+pub(crate) fn server_error(code: ErrorCode) -> ServerError {
+    match code {
+        ErrorCode::NotReady | ErrorCode::NodeUnavailable => ServerError::ServiceNotReady,
+        ErrorCode::Storage => ServerError::PersistenceError,
+        ErrorCode::NotAllowed => ServerError::NotAllowedError,
+        ErrorCode::Invalid => ServerError::MetadataError,
+        ErrorCode::InvalidName => ServerError::InvalidTopicName,
+        ErrorCode::Checksum => ServerError::ChecksumError,
+        ErrorCode::Unauthenticated => ServerError::AuthenticationError,
+        ErrorCode::Unauthorized => ServerError::AuthorizationError,
+        ErrorCode::TopicNotFound => ServerError::TopicNotFound,
+        ErrorCode::SubscriptionNotFound => ServerError::SubscriptionNotFound,
+        ErrorCode::ConsumerNotFound => ServerError::ConsumerNotFound,
+        ErrorCode::ProducerBusy => ServerError::ProducerBusy,
+        ErrorCode::ProducerFenced => ServerError::ProducerFenced,
+        ErrorCode::BacklogQuotaHold => ServerError::ProducerBlockedQuotaExceededError,
+        ErrorCode::BacklogQuotaExceeded => ServerError::ProducerBlockedQuotaExceededException,
+        ErrorCode::ConsumerBusy => ServerError::ConsumerBusy,
+        ErrorCode::HashRangeConflict => ServerError::ConsumerAssignError,
+        ErrorCode::Terminated => ServerError::TopicTerminatedError,
+        ErrorCode::TooMany => ServerError::TooManyRequests,
+        ErrorCode::IncompatibleSchema => ServerError::IncompatibleSchema,
+        ErrorCode::Failed => ServerError::UnknownError,
+    }
+}
+
+/// Whether a client of this version can be sent to these brokers. It takes the URL of its kind of connection, and some clients do not
+/// survive that it is missing.
+pub(crate) fn can_redirect(version: i32, tls: bool, urls: &BrokerUrls) -> bool {
+    version >= MIGRATION_VERSION && (if tls { &urls.tls } else { &urls.plain }).is_some()
+}
+
+fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) -> BaseCommand {
+    let partition = u32::try_from(last.partition).ok();
+    let mut id = commands::message_id_in(last.position, partition);
+    id.partition = Some(last.partition);
+    id.batch_index = Some(last.batch_index);
+    commands::last_message_id(request_id, id, commands::message_id_in(acknowledged, partition))
+}
+
+/// Gives `send` the commands that tell a client of this version a fact; `tls`: its connection is encrypted.
+pub(crate) fn encode(event: ClientEvent, version: i32, tls: bool, mut send: impl FnMut(&BaseCommand)) {
+    match event {
+        ClientEvent::SendError { producer_id, sequence_id, code, text } => {
+            send(&commands::send_error(producer_id, sequence_id, server_error(code), &text));
+        }
+        ClientEvent::Success { request_id } => send(&commands::success(request_id)),
+        ClientEvent::Rejected { request_id, code, text }
+        | ClientEvent::ConsumerRejected { request_id, code, text, .. } => {
+            send(&commands::error(request_id, server_error(code), &text));
+        }
+        ClientEvent::Ping => send(&commands::ping()),
+        ClientEvent::ConnectionError { code, text } => send(&commands::unsolicited_error(server_error(code), &text)),
+        ClientEvent::ProducerReady(ready) => send(&producer_ready(&ready)),
+        ClientEvent::ProducerQueued { request_id, name } => send(&commands::producer_queued(request_id, &name)),
+        ClientEvent::ProducerClosed { producer_id } => send(&commands::close_producer(producer_id)),
+        ClientEvent::Acked { consumer_id, request_id, outcome: Ok(()) } => {
+            send(&commands::ack_response(consumer_id, request_id));
+        }
+        ClientEvent::Acked { consumer_id, request_id, outcome: Err((code, text)) } => {
+            send(&commands::ack_failed(consumer_id, request_id, server_error(code), &text));
+        }
+        ClientEvent::ActiveChanged { consumer_id, is_active } if version >= ACTIVE_CHANGE_VERSION => match is_active {
+            true => send(&commands::consumer_active(consumer_id)),
+            false => send(&commands::consumer_inactive(consumer_id)),
+        },
+        ClientEvent::EndOfTopic { consumer_id } if version >= END_OF_TOPIC_VERSION => {
+            send(&commands::reached_end_of_topic(consumer_id));
+        }
+        ClientEvent::LastMessage { request_id, last, acknowledged } => {
+            send(&last_message(request_id, last, acknowledged))
+        }
+        ClientEvent::ConsumerClosed { consumer_id } => send(&commands::close_consumer(consumer_id)),
+        ClientEvent::Redirect { handle, urls } if can_redirect(version, tls, &urls) => {
+            send(&match handle {
+                Redirected::Producer(id) => commands::producer_migrated(id, urls),
+                Redirected::Consumer(id) => commands::consumer_migrated(id, urls),
+            });
+        }
+        ClientEvent::ActiveChanged { .. } | ClientEvent::EndOfTopic { .. } | ClientEvent::Redirect { .. } => (), // I2
+        ClientEvent::Partitions { request_id, outcome: Ok(partitions) } => {
+            send(&commands::partition_metadata(request_id, partitions));
+        }
+        ClientEvent::Partitions { request_id, outcome: Err((code, text)) } => {
+            send(&commands::partition_metadata_failed(request_id, lookup_error(code), &text));
+        }
+        ClientEvent::Lookup { request_id, outcome: Ok(owner) } if owner.region.is_some() => {
+            send(&commands::lookup_redirect(request_id, owner.urls));
+        }
+        ClientEvent::Lookup { request_id, outcome: Ok(owner) } if owner.keep_address => {
+            send(&commands::lookup_via_service_url(request_id, owner.urls));
+        }
+        ClientEvent::Lookup { request_id, outcome: Ok(owner) } => {
+            send(&commands::lookup_connect(request_id, owner.urls))
+        }
+        ClientEvent::Lookup { request_id, outcome: Err((code, text)) } => {
+            send(&commands::lookup_failed(request_id, lookup_error(code), &text));
+        }
+        // Pulsar's clients list topics with commands of their own (`listing`).
+        ClientEvent::Topics(_) => (),
+        // Entries go out by `message`, receipts in runs (`outbox`), and CONNECTED says more than a fact does.
+        ClientEvent::Entry(_) | ClientEvent::SendReceipt { .. } | ClientEvent::Connected => (),
+    }
+}
+
+/// The code for the answer to a lookup or a question for partitions. The official clients read the same code differently, by what
+/// they had asked:
+///
+/// | code | in the answer to a lookup or a question for partitions | in the answer to PRODUCER or SUBSCRIBE |
+/// |---|---|---|
+/// | `ServiceNotReady` | Java, C++ and Go close the connection, with all its producers and consumers; Rust asks again | all look the topic up again after a pause |
+/// | `MetadataError` | all ask again after a pause | Java, C++ and Go try again, Rust gives up |
+/// | `TooManyRequests` | C++ closes the connection, Java after many of them | the application is told |
+/// | `ConsumerBusy`, `ProducerBusy` | – | the application is told; Rust tries again |
+/// | `ProducerFenced` | – | the application is told: this producer is over |
+///
+/// So one topic's trouble is `MetadataError` in a lookup, as in Pulsar, and `ServiceNotReady` elsewhere.
+fn lookup_error(code: ErrorCode) -> ServerError {
+    match code {
+        ErrorCode::NotReady => ServerError::MetadataError,
+        other => server_error(other),
+    }
+}
+
+fn producer_ready(ready: &ProducerReady) -> BaseCommand {
+    let last = ready.last_sequence_id.and_then(|last| i64::try_from(last).ok()).unwrap_or(-1);
+    commands::producer_success(ready.request_id, &ready.name, last, ready.schema_version, ready.topic_epoch)
+}
+
+/// A MESSAGE frame: its beginning, written to `frames`, and the payload, which is not copied.
+pub(crate) fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing {
+    let id = commands::message_id_in(delivery.id, u32::try_from(delivery.partition).ok());
+    let Delivery { consumer_id, entry, redeliveries, permits, ack_set, epoch, origin, .. } = delivery;
+    let command = commands::message(consumer_id, id, redeliveries, ack_set, epoch, permits);
+    if frames.capacity() < FRAME_START_BYTES_MAX {
+        frames.reserve(FRAME_STARTS_BYTES);
+    }
+    let body = &entry.data.body;
+    // I1. A body that cannot be taken apart goes out as it is: the client checks it itself.
+    let payload = match origin.and_then(|from| ReplicatedBody::new(body, from.as_str()).ok()) {
+        Some(replicated) => {
+            encode_message_start(&command, replicated.body_bytes(), frames);
+            replicated.put_start(frames);
+            replicated.payload()
+        }
+        None => {
+            encode_message_start(&command, body.len(), frames);
+            body.clone()
+        }
+    };
+    Outgoing::Two(frames.split().freeze(), payload)
+}

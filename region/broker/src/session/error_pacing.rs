@@ -1,0 +1,84 @@
+//! Refusals that come late for a tenant that keeps asking.
+//!
+//! **What**  A refusal costs the node as much as an answer, and a client in a loop asks again as soon as it has one. So beside other
+//! tenants, a tenant hears of its limits at most once in [`INTERVAL`], a second's worth at once.
+//!
+//! **Invariants**
+//! - I1  no refusal waits longer than [`WAIT_MAX`], and at most [`WAITING_MAX`] wait.
+//!
+//! **Tests**  `tests/storms.rs`.
+
+use crate::broker::Broker;
+use crate::event::{BrokerError, ClientEvent, ErrorCode};
+use crate::io::ConnId;
+use crate::scheduling::SchedulingClass;
+use base::{Mono, Now, TopicName};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const INTERVAL: Duration = Duration::from_millis(10);
+const WAIT_MAX: Duration = Duration::from_secs(1);
+const WAITING_MAX: usize = 10_000;
+
+#[derive(Debug, Default)]
+pub(crate) struct DelayedErrors {
+    /// When each would have heard all of its refusals, one in [`INTERVAL`].
+    drained_at: BTreeMap<SchedulingClass, Mono>,
+    waiting: BTreeMap<(Mono, u64), (ConnId, ClientEvent)>,
+    count: u64,
+}
+
+impl DelayedErrors {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.waiting.first_key_value().map(|((at, _), _)| *at)
+    }
+
+    /// How long the next one of this payer waits.
+    fn take_wait(&mut self, now: Mono, class: SchedulingClass) -> Duration {
+        if !self.drained_at.contains_key(&class) {
+            self.drained_at.retain(|_, at| *at > now);
+        }
+        let drained_at = self.drained_at.entry(class).or_insert(now);
+        *drained_at = ((*drained_at).max(now) + INTERVAL).min(now + 2 * WAIT_MAX); // I1
+        drained_at.since(now + WAIT_MAX)
+    }
+}
+
+/// Whether asking again at once cannot help.
+pub(crate) fn is_final(code: ErrorCode) -> bool {
+    matches!(code, ErrorCode::NotAllowed | ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy)
+}
+
+impl Broker {
+    /// Tells a client that it met a limit.
+    pub(crate) fn reject_paced(&mut self, now: Now, conn: ConnId, event: ClientEvent) {
+        let (class, is_shared) = (self.share_of_connection(conn).class, self.is_shared(now.mono));
+        let errors = &mut self.sessions.delayed_errors;
+        let wait = if is_shared { errors.take_wait(now.mono, class) } else { Duration::ZERO };
+        if wait.is_zero() || errors.waiting.len() >= WAITING_MAX {
+            return self.out.emit(conn, event);
+        }
+        errors.count += 1;
+        errors.waiting.insert((now.mono + wait, errors.count), (conn, event));
+    }
+
+    pub(crate) fn send_delayed_errors(&mut self, now: Now) {
+        while let Some(first) =
+            self.sessions.delayed_errors.waiting.first_entry().filter(|first| first.key().0 <= now.mono)
+        {
+            let (conn, event) = first.remove();
+            self.out.emit(conn, event);
+        }
+    }
+
+    /// Counts a connection that begins to produce or consume for a tenant.
+    ///
+    /// # Errors
+    /// The tenant's rate of new connections is used up.
+    pub(crate) fn take_connection(&mut self, now: Now, conn: ConnId, name: &TopicName) -> Result<(), BrokerError> {
+        if self.sessions.get(&conn).is_none_or(|session| session.tenants.contains(name.tenant())) {
+            return Ok(());
+        }
+        self.limits.take_connection(now, name, &self.core.directory)
+    }
+}

@@ -1,0 +1,239 @@
+//! Rights and tokens that are taken back while connections use them.
+//!
+//! **What**  A change of the metadata that can touch a connection makes it a suspect. Each suspect is looked at anew: a revoked
+//! token ends it, and producers and consumers whose role may no longer do what they do are closed. Their clients are told why;
+//! when they come back, the command itself is refused. Besides, every connection becomes a suspect when its credentials are looked at.
+//!
+//! **Invariants**
+//! - I1  a suspect is looked at within [`STEPS`] × [`STEP`] of the change, however many there are.
+//! - I2  at most [`BATCH`] connections, or as many as I1 needs, are looked at at once.
+//!
+//! **Not here**  What a role may do and which tokens are revoked (`tenancy`), closing (`topic::expel`).
+
+use crate::broker::{Broker, NO_REPLY};
+use crate::event::ErrorCode;
+use crate::io::ConnId;
+use crate::session::Phase;
+use crate::session::identity::audit_caller;
+use crate::subscription::ConsumerKey;
+use crate::topic::producers::ProducerKey;
+use ::auth::Grants;
+use base::{Mono, Now, OwnerId, SubscriptionName, TenantName};
+use std::collections::BTreeSet;
+use std::ops::Bound;
+use std::time::Duration;
+use tenancy::keys::{self, Key};
+use tenancy::{Authorization, Denied, Interface, Object, Operation, SubscriptionAuthMode};
+
+/// Connections looked at at once.
+const BATCH: usize = 256;
+/// The time between two batches.
+const STEP: Duration = Duration::from_millis(50);
+/// Batches that all suspects together may take: 2 s.
+const STEPS: usize = 40;
+/// Closed producers and consumers of one connection that are each explained; the others are closed like them.
+const REASONS_MAX: usize = 16;
+
+/// Connections that a change may have touched.
+#[derive(Debug, Default)]
+pub(crate) struct RecheckQueue {
+    waiting: BTreeSet<ConnId>,
+    batch: usize,
+    /// The one looked at last: those behind it come next, so that none waits for ever.
+    last: Option<ConnId>,
+    due: Option<Mono>,
+}
+
+impl RecheckQueue {
+    fn add(&mut self, now: Now, conns: impl IntoIterator<Item = ConnId>) {
+        self.waiting.extend(conns);
+        if self.waiting.is_empty() {
+            return;
+        }
+        self.batch = self.batch.max(BATCH).max(self.waiting.len().div_ceil(STEPS)); // I1
+        self.due.get_or_insert(now.mono);
+    }
+
+    fn take_next(&mut self) -> Option<ConnId> {
+        let behind = self.last.map_or(Bound::Unbounded, Bound::Excluded);
+        let next = self.waiting.range((behind, Bound::Unbounded)).next().or_else(|| self.waiting.first()).copied()?;
+        self.waiting.remove(&next);
+        self.last = Some(next);
+        self.last
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.due
+    }
+}
+
+/// What a batch of metadata changes may have taken back.
+#[derive(Debug, Default)]
+pub(crate) struct RevocationScope {
+    pub tokens: bool,
+    pub tenants: BTreeSet<TenantName>,
+}
+
+/// Everything in one record that gives rights.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Permissions {
+    /// With whether their tenant is suspended.
+    admins: Option<(BTreeSet<String>, bool)>,
+    grants: Option<(Grants, SubscriptionAuthMode)>,
+}
+
+/// A producer or consumer whose role may not have it any more.
+struct DeniedHandle {
+    slot: OwnerId,
+    handle: HandleKey,
+    operation: Operation,
+    denied: Denied,
+}
+
+enum HandleKey {
+    Producer(ProducerKey),
+    Consumer(ConsumerKey, SubscriptionName),
+}
+
+/// Whether a connection must be looked at again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Recheck {
+    Done,
+    /// Something of it is still being opened.
+    Again,
+}
+
+impl Broker {
+    /// What the record of this key gives now; nothing where nobody can lose it.
+    pub(crate) fn permissions_at(&self, key: &str) -> Permissions {
+        let has_grants = key.starts_with(keys::NAMESPACES) && self.core.authorization != Authorization::Off;
+        if !(has_grants || key.starts_with(keys::TENANTS)) || self.sessions.is_empty() {
+            return Permissions::default();
+        }
+        let directory = &self.core.directory;
+        let (admins, grants) = match Key::parse(key) {
+            Some(Key::Tenant(tenant)) => {
+                (directory.tenant(&tenant).map(|info| (info.admin_roles.clone(), info.is_suspended())), None)
+            }
+            Some(Key::Namespace(namespace)) => {
+                let policies = directory.namespace(&namespace);
+                (None, policies.map(|policies| (policies.grants.clone(), policies.subscription_auth_mode)))
+            }
+            _ => (None, None),
+        };
+        Permissions { admins, grants }
+    }
+
+    /// Notes what a change took back, given the rights before it.
+    pub(crate) fn record_revocation(&self, key: &str, before: &Permissions, scope: &mut RevocationScope) {
+        scope.tokens |= key.starts_with(keys::REVOKED_TOKENS);
+        if *before == Permissions::default() || *before == self.permissions_at(key) {
+            return;
+        }
+        match Key::parse(key) {
+            Some(Key::Tenant(tenant)) => scope.tenants.extend([tenant]),
+            Some(Key::Namespace(namespace)) => scope.tenants.extend([namespace.tenant().clone()]),
+            _ => (),
+        }
+    }
+
+    /// Finds those whom the changes can touch.
+    pub(crate) fn recheck_affected(&mut self, now: Now, scope: &RevocationScope) {
+        if !scope.tokens && scope.tenants.is_empty() {
+            return;
+        }
+        let revocations = self.core.directory.revocations();
+        let touched = self.sessions.iter().filter(|(_, session)| {
+            let Phase::Active(identity) = &session.phase else { return false };
+            let caller = identity.caller();
+            let mut principals = std::iter::once(caller.principal).chain(caller.original);
+            scope.tokens && principals.any(|principal| revocations.check(principal, now.wall_ms).is_err())
+                || scope.tenants.iter().any(|tenant| session.tenants.contains(tenant))
+        });
+        let touched: Vec<ConnId> = touched.map(|(conn, _)| *conn).collect();
+        self.sessions.rechecks.add(now, touched);
+        self.run_rechecks(now);
+    }
+
+    /// One connection is to be looked at with the next batch.
+    pub(crate) fn schedule_recheck(&mut self, now: Now, conn: ConnId) {
+        self.sessions.rechecks.add(now, [conn]);
+    }
+
+    /// The next batch, when it is due.
+    pub(crate) fn run_rechecks(&mut self, now: Now) {
+        if self.sessions.rechecks.due.is_none_or(|due| due > now.mono) {
+            return;
+        }
+        let mut again = Vec::new();
+        for _ in 0..self.sessions.rechecks.batch {
+            let Some(conn) = self.sessions.rechecks.take_next() else { break };
+            if self.recheck(now, conn) == Recheck::Again {
+                again.push(conn);
+            }
+        }
+        self.sessions.rechecks.waiting.extend(again);
+        if self.sessions.rechecks.waiting.is_empty() {
+            self.sessions.rechecks = RecheckQueue::default();
+        } else {
+            self.sessions.rechecks.due = Some(now.mono + STEP); // I2
+        }
+    }
+
+    fn recheck(&mut self, now: Now, conn: ConnId) -> Recheck {
+        let Some(session) = self.sessions.get(&conn) else { return Recheck::Done };
+        let Phase::Active(identity) = &session.phase else { return Recheck::Done };
+        if let Err(error) = self.core.admit(identity.caller(), Interface::Binary, now.wall_ms) {
+            let (caller, text) = (audit_caller(Some(identity.caller())), error.to_string());
+            self.audit_auth_failure(conn, caller, &text);
+            self.reject_connection(conn, ErrorCode::Unauthenticated, &text);
+            return Recheck::Done;
+        }
+        let mut result = Recheck::Done;
+        for (count, lost) in self.denied_handles(conn).into_iter().enumerate() {
+            let reason = (count < REASONS_MAX).then(|| lost.denied.to_string());
+            if !self.expel(now, &lost, reason.as_deref()) {
+                result = Recheck::Again;
+            } else if reason.is_some() {
+                self.audit_denied(conn, lost.operation, &lost.denied);
+            }
+        }
+        result
+    }
+
+    fn denied_handles(&self, conn: ConnId) -> Vec<DeniedHandle> {
+        let Some(session) = self.sessions.get(&conn) else { return Vec::new() };
+        let producers = session.producers.iter().filter_map(|(producer_id, own)| {
+            let operation = Operation::Produce;
+            let denied = self.check_permission(conn, operation, Object::Topic(&own.topic)).err()?;
+            let handle = HandleKey::Producer(ProducerKey { conn, producer_id: *producer_id });
+            Some(DeniedHandle { slot: own.slot, handle, operation, denied })
+        });
+        let consumers = session.consumers.iter().filter(|(_, own)| !own.is_backup).filter_map(|(consumer_id, own)| {
+            let operation = Operation::Consume;
+            let denied =
+                self.check_permission(conn, operation, Object::Subscription(&own.topic, &own.subscription)).err()?;
+            let handle = HandleKey::Consumer(ConsumerKey { conn, consumer_id: *consumer_id }, own.subscription.clone());
+            Some(DeniedHandle { slot: own.slot, handle, operation, denied })
+        });
+        producers.chain(consumers).collect()
+    }
+
+    /// Whether the producer or consumer could be closed already.
+    fn expel(&mut self, now: Now, lost: &DeniedHandle, reason: Option<&str>) -> bool {
+        if lost.slot == NO_REPLY {
+            return false; // Its schema is being registered.
+        }
+        let expelled = self.with_topic(lost.slot, now, |topic, env| match &lost.handle {
+            HandleKey::Producer(key) => topic.revoke_producer(*key, reason, env),
+            HandleKey::Consumer(key, name) => topic.revoke_consumer(name, *key, reason, env),
+        });
+        let expelled = expelled.or_else(|| {
+            self.with_non_persistent(lost.slot, now, |topic, env| match &lost.handle {
+                HandleKey::Producer(key) => topic.revoke_producer(*key, reason, env),
+                HandleKey::Consumer(key, name) => topic.revoke_consumer(name, *key, reason, env),
+            })
+        });
+        expelled.unwrap_or(true)
+    }
+}

@@ -1,0 +1,227 @@
+//! Clients of other protocols than Pulsar's: they bring asks and hear facts.
+
+use crate::BrokerOptions;
+use crate::event::{ClientEvent, ErrorCode, OwnedDelivery};
+use crate::fixture::{TOPIC, TestBroker, options};
+use crate::io::{BrokerInput, ClientInput, ConnId, ConnInfo};
+use crate::request::{
+    AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, ListTopicsRequest,
+    ONLY_EXISTING, PublishRequest, SubscribeRequest,
+};
+use crate::subscription::{Durability, SubType};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use wire::payload::build_body;
+use wire::pulsar::MessageMetadata;
+
+fn opened(conn: u64) -> TestBroker {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    open(&mut fixture, conn);
+    fixture
+}
+
+fn open(fixture: &mut TestBroker, conn: u64) {
+    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false };
+    fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
+    assert_eq!(request(fixture, conn, ClientRequest::Authenticate(Box::default())), [ClientEvent::Connected]);
+}
+
+fn request(fixture: &mut TestBroker, conn: u64, req: ClientRequest) -> Vec<ClientEvent> {
+    fixture.handle(BrokerInput::Client(ClientInput::Request { conn: ConnId(conn), request: req }));
+    fixture.events.remove(&conn).unwrap_or_default()
+}
+
+fn produce(fixture: &mut TestBroker, conn: u64) -> Vec<ClientEvent> {
+    let wanted = CreateProducer { request_id: 1, producer_id: 7, topic: TOPIC.to_owned(), ..CreateProducer::default() };
+    request(fixture, conn, ClientRequest::CreateProducer(Box::new(wanted)))
+}
+
+fn body(text: &str) -> Bytes {
+    build_body(&MessageMetadata { producer_name: "p".into(), ..MessageMetadata::default() }, text.as_bytes())
+}
+
+fn publish(fixture: &mut TestBroker, conn: u64, sequence_id: u64, text: &str) -> Vec<ClientEvent> {
+    let publish = PublishRequest { producer_id: 7, sequence_id, highest_sequence_id: None, body: body(text) };
+    request(fixture, conn, ClientRequest::Publish(publish))
+}
+
+fn subscribe(topic: &str) -> ClientRequest {
+    ClientRequest::Subscribe(Box::new(SubscribeRequest {
+        request_id: 2,
+        consumer_id: 9,
+        topic: topic.to_owned(),
+        subscription: "s".to_owned(),
+        sub_type: SubType::Shared,
+        durability: Durability::Durable,
+        consumer_name: String::new(),
+        priority_level: 0,
+        key_shared: None,
+        epoch: None,
+        metadata: BTreeMap::new(),
+        start: crate::admin_command::StartAt::Earliest,
+        properties: BTreeMap::new(),
+        schema: None,
+        read_compacted: false,
+        replicated: false,
+        create_topic: true,
+    }))
+}
+
+fn entries(events: Vec<ClientEvent>) -> Vec<OwnedDelivery> {
+    let entry = |event| match event {
+        ClientEvent::Entry(entry) => *entry,
+        other => panic!("an entry, not {other:?}"),
+    };
+    events.into_iter().map(entry).collect()
+}
+
+#[test]
+fn a_message_is_stored_delivered_and_acknowledged_without_a_pulsar_frame() {
+    let mut fixture = opened(1);
+    assert!(matches!(&produce(&mut fixture, 1)[..], [ClientEvent::ProducerReady(ready)] if ready.request_id == 1));
+    let stored = publish(&mut fixture, 1, 0, "hello");
+    let [ClientEvent::SendReceipt { producer_id: 7, sequence_id: 0, position: Some(position), .. }] = stored[..] else {
+        panic!("{stored:?}");
+    };
+    open(&mut fixture, 2);
+    assert_eq!(request(&mut fixture, 2, subscribe(TOPIC)), [ClientEvent::Success { request_id: 2 }]);
+    let sent = entries(request(&mut fixture, 2, ClientRequest::Flow { consumer_id: 9, messages: 10 }));
+    assert_eq!((sent.len(), sent[0].position, &sent[0].body), (1, position, &body("hello")));
+    let acked = AckedIds::Individual(vec![AckedId { position, ack_set: Vec::new() }]);
+    let events =
+        request(&mut fixture, 2, ClientRequest::Ack(AckRequest { consumer_id: 9, request_id: Some(5), acked }));
+    assert_eq!(events, [ClientEvent::Acked { consumer_id: 9, request_id: 5, outcome: Ok(()) }]);
+}
+
+#[test]
+fn a_client_must_authenticate_first_and_only_once() {
+    let mut fixture = TestBroker::new(options(), |_| ());
+    for conn in [1, 2] {
+        let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
+        fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
+    }
+    let first = request(&mut fixture, 1, subscribe(TOPIC));
+    assert!(matches!(first[..], [ClientEvent::ConnectionError { code: ErrorCode::NotAllowed, .. }]), "{first:?}");
+    request(&mut fixture, 2, ClientRequest::Authenticate(Box::default()));
+    let second = request(&mut fixture, 2, ClientRequest::Authenticate(Box::default()));
+    assert!(matches!(second[..], [ClientEvent::ConnectionError { code: ErrorCode::NotAllowed, .. }]), "{second:?}");
+}
+
+#[test]
+fn events_fill_the_window_until_they_are_reported_written() {
+    let mut fixture = opened(1);
+    produce(&mut fixture, 1);
+    let text = "x".repeat(1 << 20);
+    for sequence in 0..6 {
+        publish(&mut fixture, 1, sequence, &text);
+    }
+    open(&mut fixture, 2);
+    request(&mut fixture, 2, subscribe(TOPIC));
+    let first = request(&mut fixture, 2, ClientRequest::Flow { consumer_id: 9, messages: 10 });
+    assert!((4..6).contains(&first.len()), "a window of 4 MiB holds {} messages of 1 MiB", first.len());
+    let bytes = first.iter().map(ClientEvent::bytes).sum();
+    fixture.handle(BrokerInput::Client(ClientInput::Written { conn: ConnId(2), bytes }));
+    let rest = fixture.events.remove(&2).unwrap_or_default();
+    assert_eq!(first.len() + rest.len(), 6);
+}
+
+#[test]
+fn the_error_for_an_unknown_namespace_names_it() {
+    let mut fixture = opened(1);
+    let events = request(&mut fixture, 1, subscribe("persistent://acme/nowhere/t"));
+    let [ClientEvent::ConsumerRejected { code: ErrorCode::TopicNotFound, text, .. }] = &events[..] else {
+        panic!("{events:?}")
+    };
+    assert!(text.contains("acme/nowhere"), "{text}");
+}
+
+#[test]
+fn an_idle_client_is_pinged_and_closed_without_a_pong() {
+    let mut fixture = TestBroker::new(BrokerOptions { keep_alive: Duration::from_secs(10), ..options() }, |_| ());
+    open(&mut fixture, 1);
+    open(&mut fixture, 2);
+    fixture.advance(Duration::from_secs(11));
+    assert_eq!(
+        (fixture.events.remove(&1), fixture.events.remove(&2)),
+        (Some(vec![ClientEvent::Ping]), Some(vec![ClientEvent::Ping]))
+    );
+    assert_eq!(request(&mut fixture, 1, ClientRequest::Pong), []);
+    fixture.advance(Duration::from_secs(11));
+    assert_eq!((fixture.closed.contains_key(&1), fixture.closed.contains_key(&2)), (false, true));
+}
+
+#[test]
+fn a_returning_client_acknowledges_without_a_consumer() {
+    let mut fixture = opened(1);
+    produce(&mut fixture, 1);
+    for sequence in 0..2 {
+        publish(&mut fixture, 1, sequence, "hello");
+    }
+    open(&mut fixture, 2);
+    request(&mut fixture, 2, subscribe(TOPIC));
+    let sent = entries(request(&mut fixture, 2, ClientRequest::Flow { consumer_id: 9, messages: 10 }));
+    fixture.handle(BrokerInput::Client(ClientInput::Closed { conn: ConnId(2) }));
+    open(&mut fixture, 3);
+    let mut ack = |conn, subscription: &str| {
+        let ids = vec![AckedId { position: sent[0].position, ack_set: Vec::new() }];
+        let (topic, subscription) = (TOPIC.to_owned(), subscription.to_owned());
+        request(
+            &mut fixture,
+            conn,
+            ClientRequest::AckSubscription(Box::new(AckSubscriptionRequest {
+                request_id: 4,
+                topic,
+                subscription,
+                ids,
+            })),
+        )
+    };
+    assert!(matches!(
+        ack(3, "other")[..],
+        [ClientEvent::Rejected { request_id: 4, code: ErrorCode::SubscriptionNotFound, .. }]
+    ));
+    assert_eq!(ack(3, "s"), [ClientEvent::Success { request_id: 4 }]);
+    open(&mut fixture, 4);
+    request(&mut fixture, 4, subscribe(TOPIC));
+    let rest = entries(request(&mut fixture, 4, ClientRequest::Flow { consumer_id: 9, messages: 10 }));
+    assert_eq!(rest.iter().map(|entry| entry.position).collect::<Vec<_>>(), [sent[1].position]);
+}
+
+#[test]
+fn only_existing_never_creates_a_subscription() {
+    let mut fixture = opened(1);
+    produce(&mut fixture, 1);
+    let ClientRequest::Subscribe(mut wanted) = subscribe(TOPIC) else { panic!("a consumer") };
+    wanted.metadata.insert(ONLY_EXISTING.to_owned(), "true".to_owned());
+    open(&mut fixture, 2);
+    let events = request(&mut fixture, 2, ClientRequest::Subscribe(wanted.clone()));
+    assert!(
+        matches!(events[..], [ClientEvent::ConsumerRejected { code: ErrorCode::SubscriptionNotFound, .. }]),
+        "{events:?}"
+    );
+    open(&mut fixture, 3);
+    assert_eq!(request(&mut fixture, 3, subscribe(TOPIC)), [ClientEvent::Success { request_id: 2 }]);
+    assert_eq!(request(&mut fixture, 2, ClientRequest::Subscribe(wanted)), [ClientEvent::Success { request_id: 2 }]);
+}
+
+#[test]
+fn topics_are_listed_by_a_pattern_that_the_broker_can_evaluate() {
+    let mut fixture = opened(1);
+    let parts = base::TopicName::parse("persistent://acme/orders/parts").unwrap();
+    let record = tenancy::PartitionedRecord { partitions: 2, properties: BTreeMap::new(), created_ms: None };
+    fixture.put(tenancy::keys::partitioned_key(&parts), &record);
+    let mut list = |namespace: &str, pattern: &str| {
+        let (namespace, domain) = (base::NamespaceName::parse(namespace).unwrap(), base::Domain::Persistent);
+        let topics = ListTopicsRequest { pattern: format!("{namespace}/{pattern}"), namespace, domain };
+        match request(&mut fixture, 1, ClientRequest::ListTopics(Box::new(topics))).remove(0) {
+            ClientEvent::Topics(outcome) => outcome.map_err(|(code, _)| code),
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(list("acme/orders", "pa.*s"), Ok([0, 1].map(|index| parts.with_partition(index).to_string()).to_vec()));
+    assert_eq!(list("acme/orders", "x.*"), Ok(Vec::new()));
+    assert_eq!(list("acme/orders", "("), Err(ErrorCode::InvalidName));
+    assert_eq!(list("acme/orders", "(?!x).*"), Err(ErrorCode::NotAllowed));
+    assert_eq!(list("acme/missing", ".*"), Err(ErrorCode::TopicNotFound));
+}

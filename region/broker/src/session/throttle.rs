@@ -1,0 +1,91 @@
+//! Producers that have to wait: for a quota, for their tenant's turn, or for room.
+//!
+//! **What**  The socket is read on, so that other producers and consumers of the connection do not wait with them, as long as what is
+//! held back stays within its bounds (`lanes`). A message is charged once, when it first comes to its turn.
+//!
+//! **Invariants**
+//! - I1  what names one producer is handled in the order in which it came: its messages, its end, and a new one under its number.
+//!
+//! **Tests**  `tests/throttled.rs`, `tests/shares.rs`.
+
+use crate::broker::Broker;
+use crate::io::ConnId;
+use crate::limits::Charge;
+use crate::request::{ClientRequest, PublishRequest};
+use crate::session::Phase;
+use crate::session::throttle_queue::ThrottledPublishQueue;
+use crate::topic::producers::ProducerKey;
+use base::Now;
+
+impl Broker {
+    /// Keeps an ask when others of its producer wait already (I1).
+    pub(crate) fn queue_if_throttled(&mut self, conn: ConnId, request: ClientRequest) -> Option<ClientRequest> {
+        let producer_id = match &request {
+            _ if self.sessions.throttled.is_empty() => return Some(request),
+            ClientRequest::Publish(request) => request.producer_id,
+            ClientRequest::CreateProducer(request) => request.producer_id,
+            ClientRequest::CloseProducer { producer_id, .. } => *producer_id,
+            _ => return Some(request),
+        };
+        let passing = self.sessions.throttled.push(ProducerKey { conn, producer_id }, request);
+        if passing.is_none() {
+            self.update_read_pause(conn);
+        }
+        passing
+    }
+
+    /// A message of a producer of which nothing waits.
+    pub(crate) fn publish_or_queue(&mut self, now: Now, conn: ConnId, request: PublishRequest) {
+        let Err(wait) = self.publish(now, conn, &request, Charge::Due) else { return };
+        let key = ProducerKey { conn, producer_id: request.producer_id };
+        let handle = self.sessions.get(&conn).and_then(|session| session.producers.get(&key.producer_id));
+        let Some(queue) = handle.map(|handle| ThrottledPublishQueue::new(handle.topic.tenant().clone())) else {
+            return;
+        };
+        self.sessions.throttled.park(now.mono, key, queue, ClientRequest::Publish(request), wait);
+        self.update_read_pause(conn);
+    }
+
+    /// Lets the lanes go on whose time has come.
+    pub(crate) fn on_throttle_deadline(&mut self, now: Now) {
+        for key in self.sessions.throttled.due(now.mono) {
+            self.drain_queue(now, key);
+        }
+        self.limits.shares.on_deadline(now.mono);
+    }
+
+    /// Lets the lanes go on whose tenants have room again; all topics are settled before and after.
+    pub(crate) fn resume_waiting_producers(&mut self, now: Now) {
+        while let Some((tenant, key)) = self.limits.shares.begin_turn(now.mono) {
+            self.drain_queue(now, key);
+            self.limits.shares.end_turn(&tenant);
+            self.settle(now);
+        }
+    }
+
+    /// The asks of a lane go on until one must wait again (I1).
+    fn drain_queue(&mut self, now: Now, key: ProducerKey) {
+        let Some(mut queue) = self.sessions.throttled.take(key) else { return };
+        while self.sessions.get(&key.conn).is_some_and(|session| matches!(session.phase, Phase::Active(_))) {
+            match queue.pop() {
+                Some((ClientRequest::Publish(request), charge)) => {
+                    if let Err(wait) = self.publish(now, key.conn, &request, charge) {
+                        self.sessions.throttled.park(now.mono, key, queue, ClientRequest::Publish(request), wait);
+                        break;
+                    }
+                }
+                Some((request, _)) => {
+                    self.settle(now); // `runs` I1
+                    self.handle_request(now, key.conn, request);
+                    self.settle(now);
+                }
+                None => break,
+            }
+        }
+        self.update_read_pause(key.conn);
+    }
+
+    fn update_read_pause(&mut self, conn: ConnId) {
+        self.ingress.set_full(conn, self.sessions.throttled.pauses(conn), &mut self.out);
+    }
+}

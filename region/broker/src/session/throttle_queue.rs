@@ -1,0 +1,184 @@
+//! What producers have sent and may not publish yet, a lane for each, and the memory that this takes.
+//!
+//! **Invariants**
+//! - I1  a lane is never empty, and its first ask is a message that waits.
+//! - I2  the sums by connection, by tenant and of all are those of the lanes.
+//! - I3  a lane that finds one of the sums over its bound pauses its own connection, and no other, until it is looked at again.
+//!
+//! **Not here**  Who waits for what (`limits`), going on (`held`).
+
+use crate::io::ConnId;
+use crate::limits::{Charge, Throttle};
+use crate::request::ClientRequest;
+use crate::topic::producers::ProducerKey;
+use base::{FixedMap, Mono, TenantName};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+/// Bytes held back of one connection, of one tenant and of all, from which on sockets are no longer read.
+pub(crate) const CONN_BYTES_MAX: u64 = 16 << 20;
+pub(crate) const TENANT_BYTES_MAX: u64 = 32 << 20;
+const TOTAL_BYTES_MAX: u64 = 256 << 20;
+/// What an ask takes beside its message or schema; that for a producer may have this much metadata.
+const REQUEST_BYTES: usize = 256;
+const PRODUCER_BYTES: usize = 16 << 10;
+/// So soon who waits for a quota notices that it was raised.
+const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The asks of one producer, in their order.
+#[derive(Debug)]
+pub(crate) struct ThrottledPublishQueue {
+    tenant: TenantName,
+    requests: VecDeque<ClientRequest>,
+    bytes: u64,
+    /// Of the first ask.
+    charge: Charge,
+}
+
+impl ThrottledPublishQueue {
+    pub(crate) fn new(tenant: TenantName) -> Self {
+        Self { tenant, requests: VecDeque::new(), bytes: 0, charge: Charge::Due }
+    }
+
+    pub(crate) fn pop(&mut self) -> Option<(ClientRequest, Charge)> {
+        let request = self.requests.pop_front()?;
+        self.bytes -= cost(&request);
+        Some((request, std::mem::replace(&mut self.charge, Charge::Due)))
+    }
+}
+
+fn cost(request: &ClientRequest) -> u64 {
+    let bytes = match request {
+        ClientRequest::Publish(request) => request.body.len(),
+        ClientRequest::CreateProducer(request) => {
+            PRODUCER_BYTES + request.schema.as_ref().map_or(0, |schema| schema.schema_data.len())
+        }
+        _ => 0,
+    };
+    (REQUEST_BYTES + bytes) as u64
+}
+
+#[derive(Debug)]
+struct Parked {
+    queue: ThrottledPublishQueue,
+    due: Option<Mono>,
+    /// What the socket holds is to wait where it is: reading on would only fill memory.
+    lacks_capacity: bool,
+    pauses: bool,
+}
+
+#[derive(Debug, Default)]
+struct ConnTotals {
+    bytes: u64,
+    pausing: usize,
+}
+
+/// All lanes.
+#[derive(Debug, Default)]
+pub(crate) struct ThrottleQueues {
+    by_key: BTreeMap<ProducerKey, Parked>,
+    due: BTreeSet<(Mono, ProducerKey)>,
+    by_conn: FixedMap<ConnId, ConnTotals>,
+    by_tenant: BTreeMap<TenantName, u64>,
+    total: u64,
+}
+
+impl ThrottleQueues {
+    /// `first` has to wait, and the rest of the lane behind it (I1).
+    pub(crate) fn park(
+        &mut self,
+        now: Mono,
+        key: ProducerKey,
+        mut queue: ThrottledPublishQueue,
+        first: ClientRequest,
+        wait: Throttle,
+    ) {
+        let (pass_at, due) = match wait {
+            Throttle::Quota(until) => (until, Some(until.min(now + RECHECK_INTERVAL))),
+            Throttle::Capacity(until) => (now, Some(until)),
+            Throttle::Share => (now, None),
+        };
+        queue.bytes += cost(&first);
+        queue.requests.push_front(first);
+        queue.charge = Charge::Taken { pass_at };
+        self.insert(key, Parked { queue, due, lacks_capacity: matches!(wait, Throttle::Capacity(_)), pauses: false });
+    }
+
+    /// Puts an ask behind those of its producer; gives it back when none waits.
+    pub(crate) fn push(&mut self, key: ProducerKey, request: ClientRequest) -> Option<ClientRequest> {
+        let Some(mut parked) = self.remove(key) else { return Some(request) };
+        parked.queue.bytes += cost(&request);
+        parked.queue.requests.push_back(request);
+        self.insert(key, parked);
+        None
+    }
+
+    pub(crate) fn take(&mut self, key: ProducerKey) -> Option<ThrottledPublishQueue> {
+        self.remove(key).map(|parked| parked.queue)
+    }
+
+    /// What a connection that ended had not published has no receipt: whoever sent it sends it again.
+    pub(crate) fn close(&mut self, conn: ConnId) {
+        let all = ProducerKey { conn, producer_id: 0 }..=ProducerKey { conn, producer_id: u64::MAX };
+        for key in self.by_key.range(all).map(|(key, _)| *key).collect::<Vec<_>>() {
+            self.remove(key);
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_key.is_empty()
+    }
+
+    pub(crate) fn pauses(&self, conn: ConnId) -> bool {
+        self.by_conn.get(&conn).is_some_and(|sums| sums.pausing > 0)
+    }
+
+    pub(crate) fn bytes_of(&self, tenant: &TenantName) -> u64 {
+        self.by_tenant.get(tenant).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.due.first().map(|(at, _)| *at)
+    }
+
+    /// The lanes whose time has come, in that order.
+    pub(crate) fn due(&self, now: Mono) -> Vec<ProducerKey> {
+        self.due.iter().take_while(|(at, _)| *at <= now).map(|(_, key)| *key).collect()
+    }
+
+    fn insert(&mut self, key: ProducerKey, mut parked: Parked) {
+        assert!(matches!(parked.queue.requests.front(), Some(ClientRequest::Publish(_))), "Lanes I1: a message waits");
+        let sums = self.by_conn.entry(key.conn).or_default();
+        let of_tenant = self.by_tenant.entry(parked.queue.tenant.clone()).or_default();
+        for sum in [&mut sums.bytes, &mut *of_tenant, &mut self.total] {
+            *sum += parked.queue.bytes;
+        }
+        let is_over = sums.bytes >= CONN_BYTES_MAX || *of_tenant >= TENANT_BYTES_MAX || self.total >= TOTAL_BYTES_MAX;
+        parked.pauses = parked.lacks_capacity || is_over; // I3
+        sums.pausing += usize::from(parked.pauses);
+        self.due.extend(parked.due.map(|at| (at, key)));
+        self.by_key.insert(key, parked);
+    }
+
+    fn remove(&mut self, key: ProducerKey) -> Option<Parked> {
+        let parked = self.by_key.remove(&key)?;
+        let ThrottledPublishQueue { tenant, bytes, .. } = &parked.queue;
+        let (Some(sums), Some(of_tenant)) = (self.by_conn.get_mut(&key.conn), self.by_tenant.get_mut(tenant)) else {
+            panic!("Lanes I2: a lane is in the sums");
+        };
+        for sum in [&mut sums.bytes, &mut *of_tenant, &mut self.total] {
+            *sum -= bytes;
+        }
+        sums.pausing -= usize::from(parked.pauses);
+        if *of_tenant == 0 {
+            self.by_tenant.remove(tenant);
+        }
+        if sums.bytes == 0 {
+            self.by_conn.remove(&key.conn);
+        }
+        if let Some(at) = parked.due {
+            self.due.remove(&(at, key));
+        }
+        Some(parked)
+    }
+}

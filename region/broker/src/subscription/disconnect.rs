@@ -1,0 +1,68 @@
+//! Consumers that the broker ends: they come back, or their subscription is served in another region from now on.
+//!
+//! **Not here**  When that is (`home::topics`).
+
+use super::consumer::{ConsumerKey, Consumers};
+use super::{Dispatcher, Subscription};
+use crate::env::Env;
+use crate::event::{BrokerUrls, ClientEvent, Redirected};
+use crate::outbox::TopicEvent;
+use managed::ManagedLedger;
+
+impl Subscription {
+    /// Stops delivering, or goes on.
+    pub(crate) fn set_paused(&mut self, paused: bool, env: &mut Env<'_>) {
+        if std::mem::replace(&mut self.paused, paused) && !paused {
+            self.dispatch(env);
+        }
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        self.paused
+    }
+
+    /// Entries that lie with consumers.
+    pub(crate) fn unacked(&self, ledger: &ManagedLedger) -> u64 {
+        let Some(cursor) = ledger.cursor(self.cursor) else { return 0 };
+        match &self.dispatcher {
+            Dispatcher::Idle => 0,
+            Dispatcher::Shared(shared) => shared.pending.len() as u64,
+            Dispatcher::Single(single) => {
+                let read_up_to = ledger.previous_position(single.read_from());
+                let passed =
+                    ledger.entries_after(cursor.mark_delete()).saturating_sub(ledger.entries_after(read_up_to));
+                passed.saturating_sub(cursor.acked_up_to(read_up_to))
+            }
+        }
+    }
+
+    /// Whether consumers have acknowledged all that they got, durably.
+    pub(crate) fn is_settled(&self, ledger: &ManagedLedger) -> bool {
+        self.ops.is_idle() && self.unacked(ledger) == 0
+    }
+
+    /// Ends every consumer from the broker's side; their clients come back.
+    pub fn disconnect_all(&mut self, env: &mut Env<'_>) {
+        for ConsumerKey { conn, consumer_id } in self.consumers.keys() {
+            env.out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
+            env.out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
+        }
+        self.consumers = Consumers::default();
+        self.release_if_idle();
+    }
+
+    /// Ends every consumer: its client looks the topic up again, by this way if there is one.
+    pub(crate) fn redirect_all(&mut self, urls: &BrokerUrls, env: &mut Env<'_>) {
+        for key in self.consumers.keys() {
+            let consumer_id = key.consumer_id;
+            env.out.emit(
+                key.conn,
+                ClientEvent::Redirect { handle: Redirected::Consumer(consumer_id), urls: urls.clone() },
+            );
+            env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id });
+            env.out.notify(TopicEvent::ConsumerRedirected { conn: key.conn, consumer_id });
+        }
+        self.consumers = Consumers::default();
+        self.release_if_idle();
+    }
+}

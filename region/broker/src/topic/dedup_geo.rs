@@ -1,0 +1,50 @@
+//! Producers that move between regions.
+//!
+//! **What**  What a producer published in another region counts here when it comes and sends again what had no receipt: the numbers
+//! are in the entries that came over the link (`dedup`). So no region asks another one, which may be gone.
+//!
+//! **Not here**  Which entry of another region is the next: links have a rule of their own, and no producer's number drops one.
+
+use crate::io::BrokerEffect;
+use crate::topic::dedup::Arrival;
+use crate::topic::links::Links;
+use crate::topic::log_state::stored_sequence;
+use crate::topic::producers::ProducerKey;
+use crate::topic::publish::OwnedSequence;
+use crate::topic::{Topic, TopicEnv};
+use wire::payload::PayloadHints;
+
+/// Whether a producer may have started in a region that lacked this entry.
+pub(super) fn was_delayed(links: &Links, arrival: Arrival) -> bool {
+    match arrival {
+        Arrival::Local(position) => {
+            links.out.values().any(|link| link.sender.as_ref().is_none_or(|sender| sender.was_delayed(position)))
+        }
+        // Its origin had it. When a third region got it is unknown here.
+        Arrival::Replicated => links.out.len() > 1,
+    }
+}
+
+impl Topic {
+    /// What deduplication remembers of an entry of another region.
+    pub(super) fn track_replicated(&mut self, hints: &PayloadHints, body: &[u8]) -> Option<OwnedSequence> {
+        if !self.settings.policies.deduplication_enabled {
+            return None;
+        }
+        let sequence = stored_sequence(hints, body);
+        let is_connected = self.producers.has_name(sequence.producer);
+        self.log.dedup.push_replicated(sequence, is_connected).then(|| OwnedSequence::new(sequence))
+    }
+
+    /// A producer turned out to have a namesake in another region: that is kept at once, because a restart could not tell.
+    pub(super) fn record_name_conflict(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
+        let name = self.producers.get(key).map(|producer| producer.spec.name.clone()).unwrap_or_default();
+        let text = format!(
+            "topic {}: producers named '{name}' publish in two regions at once; each region now finds duplicates of its own \
+             only: give every producer of the topic a name that no other region uses",
+            self.name
+        );
+        env.out.effect(BrokerEffect::Alarm { text });
+        self.checkpoint_change(env);
+    }
+}

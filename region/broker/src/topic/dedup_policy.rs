@@ -1,0 +1,90 @@
+//! Deduplication as a policy: when it begins and ends for a topic, and which producers are forgotten.
+//!
+//! **What**  It is switched on and off while producers are connected, and looks at what is published from then on. What was stored
+//! while nobody looked says nothing: producers that begin anew use the same numbers for other messages.
+//!
+//! **Not here**  What is a duplicate (`dedup`), when what is known is saved (`checkpoint`).
+//!
+//! **Tests**  `topic/tests/deduplication.rs`.
+
+use crate::topic::producers::ProducerKey;
+use crate::topic::{Topic, TopicEnv};
+use base::Mono;
+use managed::CheckpointRule;
+use std::time::Duration;
+
+/// At least this long nobody looks again which names are to be forgotten.
+const EXPIRY_INTERVAL_MIN: Duration = Duration::from_secs(60);
+
+impl Topic {
+    fn is_dedup_enabled(&self) -> bool {
+        self.settings.policies.deduplication_enabled
+    }
+
+    /// The policies were read again.
+    pub(crate) fn apply_dedup_policy(&mut self, was_enabled: bool, env: &mut TopicEnv<'_>) {
+        if !self.is_ready() {
+            return;
+        }
+        if was_enabled == self.is_dedup_enabled() {
+            return self.reschedule_checkpoint(env); // Perhaps what is known is to be saved sooner.
+        }
+        let rule = if self.settings.derives_state() { CheckpointRule::Required } else { CheckpointRule::Unused };
+        self.ledger.set_checkpoint_rule(env.now, rule, &mut self.ledger_fx);
+        self.log.dedup.clear();
+        self.checkpoint_change(env); // A restart neither finds what is cleared nor reads the whole log.
+    }
+
+    /// The topic is open: what is known may be of a time when deduplication was on.
+    pub(crate) fn init_dedup(&mut self, env: &mut TopicEnv<'_>) {
+        if !self.is_dedup_enabled() && !self.log.dedup.is_empty() {
+            self.log.dedup.clear();
+            self.checkpoint_change(env);
+        }
+        self.log.dedup.record_all_disconnected(env.now.wall_ms);
+        self.schedule_dedup_expiry(env);
+    }
+
+    /// A producer leaves: from now on its name is idle.
+    pub(crate) fn drop_producer(&mut self, key: ProducerKey, env: &TopicEnv<'_>) {
+        if let Some(producer) = self.producers.get(key) {
+            self.log.dedup.record_disconnect(&producer.spec.name, env.now.wall_ms);
+            self.schedule_dedup_expiry(env);
+        }
+        self.producers.remove(key);
+    }
+
+    /// Somebody is known: one day that may be in vain.
+    pub(crate) fn schedule_dedup_expiry(&mut self, env: &TopicEnv<'_>) {
+        if self.dedup_expiry.is_none() && !self.log.dedup.is_empty() {
+            self.dedup_expiry = Some(env.now.mono + idle_max(env));
+        }
+    }
+
+    pub(crate) fn on_dedup_deadline(&mut self, env: &TopicEnv<'_>) {
+        if self.dedup_expiry.is_some_and(|at| at <= env.now.mono) {
+            self.forget_idle_producers(env);
+        }
+    }
+
+    fn forget_idle_producers(&mut self, env: &TopicEnv<'_>) {
+        let (now, idle_max) = (env.now, idle_max(env));
+        let idle_ms = u64::try_from(idle_max.as_millis()).unwrap_or(u64::MAX);
+        let producers = &self.producers;
+        let until_ms = now.wall_ms.saturating_sub(idle_ms);
+        let next = self.log.dedup.forget_idle(until_ms, |name| producers.has_name(name));
+        let wait = |since_ms: u64| Duration::from_millis(since_ms.saturating_add(idle_ms).saturating_sub(now.wall_ms));
+        self.dedup_expiry = next
+            .map(|since_ms| now.mono + wait(since_ms).clamp(EXPIRY_INTERVAL_MIN, idle_max.max(EXPIRY_INTERVAL_MIN)));
+    }
+
+    /// When a name is to be forgotten.
+    pub(crate) fn dedup_deadline(&self) -> Option<Mono> {
+        self.dedup_expiry
+    }
+}
+
+/// How long a name is remembered that nobody uses.
+fn idle_max(env: &TopicEnv<'_>) -> Duration {
+    Duration::from_secs(60 * u64::from(env.core.directory.defaults().deduplication_inactivity_minutes))
+}

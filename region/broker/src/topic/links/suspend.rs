@@ -1,0 +1,48 @@
+//! Links of a topic that nobody uses rest: they are closed and keep their cursors. So other regions learn that this one can do without
+//! the topic, and it does not bring back what they delete.
+//!
+//! **Not here**  When they rest, and what follows (`upkeep::idle`).
+
+use super::OutLink;
+use crate::context::BrokerContext;
+use crate::topic::{Topic, TopicEnv};
+
+impl Topic {
+    /// Whether a link is awake although every region has everything.
+    pub(crate) fn may_suspend_links(&self) -> bool {
+        let is_done = |link: &OutLink| {
+            let cursor = self.ledger.cursor(link.cursor).filter(|_| link.creating.is_none());
+            cursor.is_some_and(|cursor| self.ledger.entries_after(cursor.mark_delete()) == 0)
+        };
+        self.links.out.values().any(|link| !link.is_suspended) && self.links.out.values().all(is_done)
+    }
+
+    pub(crate) fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
+        for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
+            self.with_sender(&region, env, |sender, _, fx| sender.close("nobody uses the topic here", fx));
+            if let Some(link) = self.links.out.get_mut(&region) {
+                (link.sender, link.reading, link.is_suspended) = (None, None, true);
+            }
+        }
+    }
+
+    /// Wakes the links; false when none rested.
+    pub(crate) fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
+        let was_suspended = self.links.out.values().any(|link| link.is_suspended);
+        if was_suspended {
+            self.links.out.values_mut().for_each(|link| link.is_suspended = false);
+            self.reconcile_links(env);
+        }
+        was_suspended
+    }
+
+    /// Whether all other regions can be reached, and no link leads to them or from them.
+    pub(crate) fn has_no_active_links(&self, core: &BrokerContext) -> bool {
+        let links = &self.links;
+        links.incoming.is_empty()
+            && self.settings.remote_regions.iter().all(|region| {
+                let is_idle = links.out.get(region).is_some_and(|link| link.is_suspended);
+                core.is_region_up(region) && (is_idle || links.declined.contains(region))
+            })
+    }
+}

@@ -1,0 +1,66 @@
+//! Producers and consumers that must leave because their role has lost its right.
+//!
+//! **Invariants**
+//! - I1  whatever a producer sent before is still answered before it is closed: those messages may be in the log.
+//! - I2  one that still waits for its place is refused: its client waits for the answer to that request.
+//!
+//! **Not here**  Who has lost a right (`session::revoked`).
+
+use crate::event::{ClientEvent, ErrorCode};
+use crate::io::ConnId;
+use crate::outbox::TopicEvent;
+use crate::subscription::ConsumerKey;
+use crate::topic::producers::ProducerKey;
+use crate::topic::{Topic, TopicEnv};
+use base::SubscriptionName;
+
+/// Clients log an error that answers nothing; that their producer or consumer is closed has no room for a reason.
+fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
+    if let Some(reason) = reason {
+        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
+    }
+}
+
+impl Topic {
+    /// Closes a producer from the broker's side; false while the topic is not ready to.
+    pub(crate) fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
+        if !self.is_ready() {
+            return false;
+        }
+        let event = TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id };
+        if let Some(request_id) = self.pending_request_id(key) {
+            let reason = reason.unwrap_or("the right to produce was taken back");
+            env.out.reject(key.conn, request_id, (ErrorCode::Unauthorized, reason.to_owned()));
+            self.remove_producer(key, env);
+            env.out.notify(event);
+            return true; // I2
+        }
+        send_revoke_reason(key.conn, reason, env);
+        self.remove_producer(key, env);
+        let closed = ClientEvent::ProducerClosed { producer_id: key.producer_id };
+        // I1
+        if let Err(closed) = self.publishing.close_after(key, closed) {
+            env.out.emit(key.conn, closed);
+        }
+        env.out.notify(event);
+        true
+    }
+
+    /// Closes a consumer from the broker's side; false while it has not joined its subscription.
+    pub(crate) fn revoke_consumer(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        reason: Option<&str>,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if !self.is_ready() || !self.has_consumer(name, key) {
+            return false;
+        }
+        send_revoke_reason(key.conn, reason, env);
+        self.close_consumer(name, key, env);
+        env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
+        env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+        true
+    }
+}

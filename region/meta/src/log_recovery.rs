@@ -1,0 +1,123 @@
+//! The log as a start finds it, and whether it goes with the snapshot beside it.
+//!
+//! **What**  A process may die at any moment while it installs the snapshot of another voter:
+//!
+//! ```text
+//! the log ends before the snapshot's last entry,    died before the purge: what is left of the log is of no use,
+//! or has another one in its place                   the log goes on behind the snapshot
+//! the log begins behind the snapshot                an older version purged first: see `debt`
+//! ```
+//!
+//! **Not here**  Replaying records (`mem_log`), openraft's traits (`log_store`).
+//!
+//! **Tests**  `found_log/tests.rs`.
+
+use crate::error::{IoFailure, OpenError};
+use crate::mem_log::MemLog;
+use crate::raft_types::LogId;
+use crate::wal::{FileOptions, LogFile, LogRecord, OpenedLog, StoredRecord};
+use bytes::BytesMut;
+use std::path::Path;
+
+/// Where a node may get what it does not hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Peers {
+    /// Nowhere.
+    None,
+    Reachable,
+}
+
+/// A log that was read and is not yet in use.
+#[derive(Debug)]
+pub(crate) struct RecoveredLog {
+    pub(crate) file: LogFile,
+    pub(crate) memory: MemLog,
+    pub(crate) options: FileOptions,
+}
+
+/// Why a log cannot go on.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AlignError {
+    #[error(transparent)]
+    Io(#[from] IoFailure),
+    #[error("{0}")]
+    Gap(String),
+}
+
+impl RecoveredLog {
+    /// Replays the log file.
+    ///
+    /// # Errors
+    /// [`OpenError`] when the file is damaged or cannot be read.
+    pub(crate) fn read(path: &Path, options: FileOptions) -> Result<Self, OpenError> {
+        let OpenedLog { file, records, torn_bytes } = LogFile::open(path, options)?;
+        if torn_bytes > 0 {
+            tracing::info!(torn_bytes, path = %path.display(), "cut an unfinished write from the metadata log");
+        }
+        let mut memory = MemLog::default();
+        for StoredRecord { record, offset, bytes } in records {
+            let damaged = |what: String| OpenError::Damaged { path: path.to_owned(), offset, what };
+            memory.apply(record, bytes).map_err(|error| damaged(error.to_string()))?;
+        }
+        Ok(Self { file, memory, options })
+    }
+
+    /// Makes the log go on where the snapshot ends.
+    ///
+    /// # Errors
+    /// [`AlignError`] when nothing holds the entries between the two.
+    pub(crate) fn align_with_snapshot(&mut self, snapshot: Option<LogId>, peers: Peers) -> Result<(), AlignError> {
+        let index = |log_id: Option<LogId>| log_id.map(|log_id| log_id.index);
+        if index(self.memory.purged()) > index(snapshot) {
+            return self.reset_with_vote_floor(snapshot, peers);
+        }
+        match snapshot {
+            Some(last) if self.memory.at(last.index) != Some(last) => {
+                let first = self.memory.first().map(LogRecord::Truncate);
+                Ok(self.append_records(first.into_iter().chain([LogRecord::Purged(last)]))?)
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Writes records that the next start would find again if they were lost.
+    fn append_records(&mut self, records: impl Iterator<Item = LogRecord>) -> Result<(), IoFailure> {
+        let mut body = BytesMut::new();
+        for record in records {
+            record.encode(&mut body);
+            self.memory.apply(record, 0).expect("FoundLog: truncations and purges are always in place");
+        }
+        self.file.append(&[body.freeze()])
+    }
+
+    /// Keeps the vote, and the end of what was promised, and nothing else (`debt`).
+    fn reset_with_vote_floor(&mut self, snapshot: Option<LogId>, peers: Peers) -> Result<(), AlignError> {
+        let (vote, floor) = (self.memory.vote(), self.memory.last());
+        let from = floor.map_or(0, |last| last.index);
+        let gap = format!("the log starts behind entry {from}, and no snapshot holds what came before");
+        // Who has led holds what nobody else may have.
+        let me = self.file.node();
+        let Some(vote) = vote.filter(|vote| vote.leader_id().node_id != me && peers == Peers::Reachable) else {
+            return Err(AlignError::Gap(gap));
+        };
+        if self.memory.purged() != floor {
+            return Err(AlignError::Gap(gap));
+        }
+        let purged = snapshot.map(LogRecord::Purged);
+        let records = [Some(LogRecord::Vote(vote)), purged, Some(LogRecord::Committed(floor))];
+        let (mut body, mut memory) = (BytesMut::new(), MemLog::default());
+        for record in records.into_iter().flatten() {
+            record.encode(&mut body);
+            memory.apply(record, 0).expect("FoundLog: marks are always in place");
+        }
+        self.file.replace(&[body.freeze()])?;
+        self.memory = memory;
+        tracing::warn!(
+            "{gap}: this node takes the metadata from the other voters again, and decides nothing until then"
+        );
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

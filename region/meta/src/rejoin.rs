@@ -1,0 +1,73 @@
+//! Keeps a process that has just started out of elections until it hears a leader, or finds that there is none.
+//!
+//! **What**  A node that comes back at another address reaches the others at once, and they reach it only when its name resolves
+//! anew. It would stand for election all that time, and its term would depose the leader when they meet. So it asks first.
+//!
+//! **Invariants**
+//! - I1  but for its first rounds it is held back only while it could not win: a leader proves its office, or no majority answers.
+//! - I2  once it has arrived nothing here holds it back again.
+//!
+//! **Tests**  `tests/voters.rs`.
+
+use crate::handle::HandleParts;
+use crate::leader_tracker::LeaderTracker;
+use crate::peer_messages::{PeerRequest, PeerResponse};
+use crate::quorum_monitor::is_majority;
+use base::NodeId;
+use futures_util::future::join_all;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
+
+/// Between two rounds of questions.
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+/// Rounds in a row that find no leader: in one, its connection may not be made yet, or its proof be late.
+const LEADERLESS_ROUNDS: u32 = 5;
+/// Longer than raft waits for a vote.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
+/// Longer than a leader takes to connect again.
+const WARN_AFTER: Duration = Duration::from_secs(3);
+
+/// Ends when the node has arrived (I2).
+pub(crate) async fn run(parts: Arc<HandleParts>) {
+    let mut warn_at = Some(Instant::now() + WARN_AFTER);
+    let mut leaderless = 0;
+    while !*parts.has_rejoined.borrow() {
+        let membership = Arc::clone(&parts.raft.server_metrics().borrow().membership_config);
+        let voters: BTreeSet<NodeId> = membership.membership().voter_ids().map(NodeId).collect();
+        let others = voters.iter().filter(|voter| **voter != parts.node);
+        let replies: Vec<_> =
+            join_all(others.map(|voter| probe(&parts.leader_tracker, *voter))).await.into_iter().flatten().collect();
+        let responded = replies.iter().map(|(voter, _)| *voter).collect();
+        let leader = replies.iter().find(|(_, leads)| *leads).map(|(leader, _)| leader);
+        leaderless = if leader.is_none() && is_majority(parts.node, &responded, &voters) { leaderless + 1 } else { 0 };
+        if leaderless == LEADERLESS_ROUNDS {
+            return mark_rejoined(&parts); // I1
+        }
+        if let Some(leader) = leader
+            && warn_at.take_if(|at| *at <= Instant::now()).is_some()
+        {
+            tracing::warn!(
+                "node {leader} leads the metadata and does not reach this node: the others must be able to connect to its \
+                 advertised address. If that is a name and the node has moved, this ends when the name resolves anew"
+            );
+        }
+        sleep(PROBE_INTERVAL).await;
+    }
+}
+
+/// From now on the node stands for election like any other.
+pub(crate) fn mark_rejoined(parts: &HandleParts) {
+    parts.has_rejoined.send_if_modified(|has| !std::mem::replace(has, true));
+}
+
+/// The voter if it is there, and whether it leads.
+async fn probe(leader_tracker: &LeaderTracker, voter: NodeId) -> Option<(NodeId, bool)> {
+    let send = |request| async move { timeout(PROBE_TIMEOUT, leader_tracker.call(voter, request)).await.ok()?.ok() };
+    match send(PeerRequest::ReadIndex).await {
+        Some(replies) => Some((voter, matches!(replies, PeerResponse::ReadIndex(_)))),
+        // A leader without a majority gives no proof, but would give its vote.
+        None => send(PeerRequest::Membership).await.map(|_| (voter, false)),
+    }
+}

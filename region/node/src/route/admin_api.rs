@@ -1,0 +1,66 @@
+//! The way between the admin API, the broker, and the admin APIs of the region's other nodes.
+
+use super::balance::parse_load;
+use super::{ADMIN_OWNER, Node, Output, Step};
+use admin::{AdminApi, AdminEffect, Requester};
+use base::{Effects, NodeId, Now, RequestId};
+use broker::Broker;
+use broker::io::BrokerInput;
+use wire::cluster::ClusterFrame;
+
+impl Node {
+    pub(super) fn with_admin(&mut self, act: impl FnOnce(&mut AdminApi, &Broker, &mut Effects<AdminEffect>)) {
+        let mut fx = Effects::new();
+        act(&mut self.admin, &self.broker, &mut fx);
+        self.steps.extend(fx.take().into_iter().map(Step::Admin));
+    }
+
+    pub(super) fn route_admin(&mut self, now: Now, effect: AdminEffect, out: &mut Vec<Output>) {
+        match effect {
+            AdminEffect::Reply { id, response } => out.push(Output::Http { id, response }),
+            AdminEffect::Audit(event) => out.push(Output::Audit(event)),
+            AdminEffect::Warn { text } => out.push(Output::Alarm { text }),
+            AdminEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
+            AdminEffect::Broker { id, command } => self.send_to_broker(now, BrokerInput::Admin { id, command }),
+            AdminEffect::PeerRequest { to, id, content } => {
+                let incarnation = self.broker.core().options.incarnation;
+                out.push(Output::ClusterFrame { to, frame: ClusterFrame::AdminRequest { incarnation, id, content } });
+            }
+            AdminEffect::PeerResponse { to: Requester { node: to, incarnation, id }, content } => {
+                out.push(Output::ClusterFrame { to, frame: ClusterFrame::AdminResponse { incarnation, id, content } });
+            }
+        }
+    }
+
+    /// A frame of another node: what it serves, what an operator wants, or something about other regions.
+    pub(super) fn handle_cluster_frame(&mut self, now: Now, from: NodeId, frame: ClusterFrame) {
+        match frame {
+            ClusterFrame::Load { units, read_only, bundles } => {
+                self.broker.set_load(from, parse_load(units, read_only, bundles));
+                self.audit(|auditor, view, _| auditor.handle_view(now, view));
+            }
+            ClusterFrame::QuotaUsage { quotas } => self.broker.handle_usage_report(now, from, &quotas),
+            ClusterFrame::AdminRequest { incarnation, id, content } => {
+                let requester = Requester { node: from, incarnation, id };
+                self.with_admin(|admin, broker, fx| admin.handle_peer_request(now, requester, &content, broker, fx));
+            }
+            ClusterFrame::AdminResponse { incarnation, id, content } => {
+                // Nobody waits for what an earlier process under this number has asked.
+                if incarnation == self.broker.core().options.incarnation {
+                    self.with_admin(|admin, broker, fx| {
+                        admin.handle_peer_response(now, from, id, &content, broker, fx)
+                    });
+                }
+            }
+            frame => self.with_gateway(|gateway, effects| gateway.handle_node_frame(from, frame, effects)),
+        }
+    }
+
+    /// Whether what could not be sent was a question of the admin API, which is answered then.
+    pub(super) fn handle_unsent_admin(&mut self, now: Now, to: NodeId, id: RequestId) -> bool {
+        if id.owner == ADMIN_OWNER {
+            self.with_admin(|admin, broker, fx| admin.handle_unsent(now, to, id.seq, broker, fx));
+        }
+        id.owner == ADMIN_OWNER
+    }
+}

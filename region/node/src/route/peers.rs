@@ -1,0 +1,79 @@
+//! What comes from the other nodes of this region, and from other regions through whichever node is their gateway.
+
+use super::{Input, Node, Output, Step};
+use crate::gateway::GatewayEffect;
+use base::{Now, TopicName};
+use broker::io::{BrokerInput, RegionEvent};
+use cluster::{ControllerInput, Owner};
+
+impl Node {
+    /// What comes from other regions: to the broker of a node that is alone, else to the gateway's machine.
+    pub(super) fn handle_region(&mut self, now: Now, event: RegionEvent) {
+        if self.view().is_none() {
+            self.send_to_broker(now, BrokerInput::Region(event));
+            return;
+        }
+        let (mut effects, me, core) = (Vec::new(), self.id, self.broker.core());
+        let owner = |topic: &TopicName| match core.owner_of(topic) {
+            Owner::Local { .. } => Some(me),
+            Owner::Remote(node) => Some(node),
+            Owner::Unowned => None,
+        };
+        self.gateway.handle_region(event, owner, &mut effects);
+        self.steps.extend(effects.into_iter().map(Step::Gateway));
+    }
+
+    /// What other nodes of this region do.
+    pub(super) fn handle_peer(&mut self, now: Now, input: Input) {
+        match input {
+            Input::PeerUnsent { to, id } => {
+                if !self.handle_unsent_admin(now, to, id)
+                    && let Some(response) = self.untag_id(id).and_then(|id| self.requests.fail_unsent(to, id))
+                {
+                    self.route_bookie_response(now, to, response);
+                }
+            }
+            Input::Leadership { leader, term, isolated } if self.view().is_some() => {
+                // Whoever led before this node was cut off may lead no more, this node itself among them.
+                let leader = leader.filter(|_| !isolated);
+                self.broker.set_leader(leader);
+                self.broker.set_isolated(now, isolated);
+                self.collect();
+                self.with_gateway(|gateway, effects| gateway.set_gateway(leader, effects));
+                self.control(now, ControllerInput::Leadership { leader, term });
+                let leads = leader == Some(self.id);
+                self.balancer.set_leading(now, leads);
+                self.audit(|auditor, view, _| auditor.set_leading(now, leads, view));
+            }
+            Input::Members { voters, learners } => self.broker.set_members(voters, learners),
+            Input::PeerUp { node, incarnation } => {
+                self.with_gateway(|gateway, effects| gateway.handle_node_up(node, effects));
+                self.control(now, ControllerInput::PeerUp { node, incarnation });
+                self.broker.set_peer(now, node, true);
+                self.collect();
+            }
+            Input::PeerDown { node, refused } => {
+                for response in self.requests.fail_all(node) {
+                    self.route_bookie_response(now, node, response);
+                }
+                self.with_gateway(|gateway, effects| gateway.handle_node_down(node, effects));
+                self.control(now, ControllerInput::PeerDown { node, refused });
+                self.broker.set_peer(now, node, false);
+                self.collect();
+                self.with_admin(|admin, broker, fx| admin.handle_node_down(now, node, broker, fx));
+            }
+            Input::PeerActivity { node } => self.control(now, ControllerInput::PeerActivity { node }),
+            Input::ClusterFrame { from, frame } => self.handle_cluster_frame(now, from, frame),
+            _ => (),
+        }
+    }
+
+    pub(super) fn route_gateway(&mut self, now: Now, effect: GatewayEffect, out: &mut Vec<Output>) {
+        match effect {
+            GatewayEffect::Broker(event) => self.send_to_broker(now, BrokerInput::Region(event)),
+            GatewayEffect::Region { to, group, frame } => self.send_region(now, (to, group), frame, out),
+            GatewayEffect::Node { to, frame } => out.push(Output::ClusterFrame { to, frame }),
+            GatewayEffect::Connect { active } => out.push(Output::ConnectRegions { active }),
+        }
+    }
+}

@@ -1,0 +1,277 @@
+//! One connection that another node dialled.
+//!
+//! **States**  stranger (TLS and opening, bounded in number and time), then by its lane: control, bulk, ask.
+//!
+//! **What**  Pings are answered, calls are handed to the answerer, frames to the owner with a permit. A newer session of the
+//! same node ends the older one before its first frame is handed out.
+
+use crate::bulk::BulkReader;
+use crate::config::Hello;
+use crate::dial::explain;
+use crate::event::CallError;
+use crate::frame::Header;
+use crate::handshake::{self, ConnectionKind, HandshakeRequest, HandshakeResponse, encode, rejection_reason};
+use crate::peer_state::PeerState;
+use crate::reader::{FrameReader, ReadError};
+use crate::send_queue::SendQueue;
+use crate::shared::Shared;
+use base::NodeId;
+use bytes::Bytes;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::task::JoinSet;
+use transport::{BufferLimits, Socket, TlsSide};
+
+/// What a listener asks the system for at once; answers are few and small.
+const BUFFER_LIMITS: BufferLimits =
+    BufferLimits { handshake_bytes_max: 256 * 1024, read_bytes_max: 256 * 1024, ciphertext_bytes_max: 256 * 1024 };
+/// A control connection without pings for this many times `silence_max` is forgotten.
+const IDLE_TIMEOUT_FACTOR: u32 = 3;
+/// How long one call of a node without a number may take.
+const SINGLE_CALL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A connection whose opening was accepted.
+struct Admitted {
+    reader: FrameReader,
+    request: HandshakeRequest,
+    from: SocketAddr,
+}
+
+/// Serves a connection to its end. `stranger` is its place among those that are not known yet.
+pub(crate) async fn serve(
+    shared: Arc<Shared>,
+    tcp: TcpStream,
+    from: SocketAddr,
+    handshake_permit: OwnedSemaphorePermit,
+) {
+    let limit = shared.limits.handshake_timeout;
+    let admitted = match tokio::time::timeout(limit, admit(&shared, tcp, from)).await {
+        Ok(Ok(admitted)) => admitted,
+        Ok(Err((reason, reader))) => {
+            shared.log_rejection(from, &reason);
+            if let Some(reader) = reader {
+                // It stays a stranger, and has as much time again to read why.
+                let _ = tokio::time::timeout(limit, handshake::send_rejection(reader, &reason)).await;
+            }
+            return;
+        }
+        Err(_) => return shared.log_rejection(from, "it did not say who it is in time"),
+    };
+    drop(handshake_permit);
+    match (admitted.request.lane, admitted.request.hello.node) {
+        (ConnectionKind::Ask, _) => serve_single_call(&shared, admitted).await,
+        (ConnectionKind::Control, Some(node)) => control(&shared, node, admitted).await,
+        (ConnectionKind::Bulk, Some(node)) => bulk(&shared, node, admitted).await,
+        (ConnectionKind::Control | ConnectionKind::Bulk, None) => {
+            let reason = "a node that has not joined may only ask: it needs a number first";
+            reject(&shared, admitted.reader, from, reason).await;
+        }
+    }
+}
+
+/// TLS and opening. A refusal comes with the way to say it, if there is one.
+async fn admit(shared: &Shared, tcp: TcpStream, from: SocketAddr) -> Result<Admitted, (String, Option<FrameReader>)> {
+    let end =
+        TlsSide::server(Arc::clone(&shared.server)).map_err(|error| (format!("TLS cannot begin: {error}"), None))?;
+    let socket = Socket::open(tcp, end, BUFFER_LIMITS).await;
+    let socket = socket.map_err(|error| (explain(&error, shared), None))?;
+    let mut reader = FrameReader::new(socket, shared.limits.frame_bytes_max);
+    let request = match handshake::read_request(&mut reader).await {
+        Ok(request) => request,
+        Err(ReadError::Protocol(reason)) => return Err((reason, Some(reader))),
+        Err(ReadError::Socket(error)) => return Err((explain(&error, shared), None)),
+        Err(ReadError::Closed) => return Err(("it left before it said who it is".to_owned(), None)),
+    };
+    let checked = shared.validate_hello(&request.hello);
+    match checked.and_then(|()| handshake::check_target(&shared.hello(), request.to)) {
+        Ok(()) => Ok(Admitted { reader, request, from }),
+        Err(reason) => Err((reason, Some(reader))),
+    }
+}
+
+/// Refuses a connection with a sentence, in this node's log too.
+async fn reject(shared: &Shared, reader: FrameReader, from: SocketAddr, reason: &str) {
+    shared.log_rejection(from, reason);
+    let refusing = handshake::send_rejection(reader, reason);
+    let _ = tokio::time::timeout(shared.limits.handshake_timeout, refusing).await;
+}
+
+async fn send_accept(shared: &Shared, reader: &FrameReader, plaintext: bool) -> bool {
+    let welcome = HandshakeResponse { clear: plaintext, hello: Hello::clone(&shared.hello()) };
+    handshake::write_frame(reader.socket(), Header::Accepted, encode(&welcome)).await.is_ok()
+}
+
+/// A control connection of a node with a number.
+struct InboundControl<'a> {
+    shared: &'a Arc<Shared>,
+    node: NodeId,
+    peer: Arc<PeerState>,
+}
+
+async fn control(shared: &Arc<Shared>, node: NodeId, admitted: Admitted) {
+    let Admitted { mut reader, request, from } = admitted;
+    let Some(peer) = shared.peer(node) else {
+        return reject(shared, reader, from, "this node knows too many others: nodes_max is reached").await;
+    };
+    let order = (request.hello.incarnation, request.session);
+    let Some(mut stop) = peer.open_session(order, request.hello.cookie, &request.hello.address) else {
+        let reason = format!("node {} has a newer connection here: this one, or its process, is an old one", node.0);
+        return reject(shared, reader, from, &reason).await;
+    };
+    let new_conn = InboundControl { shared, node, peer };
+    let reason = tokio::select! {
+        reason = new_conn.serve_control(&mut reader) => reason,
+        _ = stop.changed() => Some(format!("node {} opened a newer connection, or may no longer be here", node.0)),
+    };
+    new_conn.peer.close_session(order);
+    if let Some(reason) = reason {
+        reject(shared, reader, from, &reason).await;
+    }
+}
+
+async fn bulk(shared: &Arc<Shared>, node: NodeId, admitted: Admitted) {
+    let Admitted { reader, request, from } = admitted;
+    let order = (request.hello.incarnation, request.session);
+    let found = shared.peer(node).and_then(|peer| peer.join_session(order).map(|stop| (peer, stop)));
+    let Some((peer, mut stop)) = found else {
+        return reject(shared, reader, from, "its control connection is gone: open a new session").await;
+    };
+    let plaintext = request.clear && !shared.encrypt_bulk;
+    let refused = tokio::select! {
+        refused = serve_bulk(shared, node, &peer, reader, plaintext) => refused,
+        // The dialler sees the end of control, which says why.
+        _ = stop.changed() => None,
+    };
+    // Both or none: the dialler opens a new session.
+    peer.close_session(order);
+    if let Some((reader, reason)) = refused {
+        reject(shared, reader, from, &reason).await;
+    }
+}
+
+/// Reads until the connection ends; a sentence when this side ends it, and the way to say it. `clear`: it goes on so.
+async fn serve_bulk(
+    shared: &Arc<Shared>,
+    node: NodeId,
+    peer: &Arc<PeerState>,
+    mut reader: FrameReader,
+    plaintext: bool,
+) -> Option<(FrameReader, String)> {
+    let read_guard = peer.bulk.read_lock().await; // Face I2
+    if plaintext && !reader.switch_to_plaintext() {
+        return Some((reader, "it sent more before it was welcomed".to_owned()));
+    }
+    if !send_accept(shared, &reader, plaintext).await {
+        return None;
+    }
+    BulkReader::new(Arc::clone(shared), node, Arc::clone(peer), reader, read_guard).serve().await
+}
+
+impl InboundControl<'_> {
+    /// Reads and answers until the connection ends; a sentence when this side ends it.
+    async fn serve_control(&self, reader: &mut FrameReader) -> Option<String> {
+        let _read_guard = self.peer.control.read_lock().await; // I2
+        if !send_accept(self.shared, reader, false).await {
+            return None;
+        }
+        let outbox = Arc::new(SendQueue::new(self.shared.limits.queue_bytes_max, Arc::clone(&self.peer.sent_bytes)));
+        let socket = Arc::clone(reader.socket());
+        tokio::select! {
+            reason = self.read_control(reader, &outbox) => reason,
+            _ = outbox.write_to(&socket) => None,
+        }
+    }
+
+    async fn read_control(&self, reader: &mut FrameReader, outbox: &Arc<SendQueue>) -> Option<String> {
+        let limits = &self.shared.limits;
+        let mut handlers = JoinSet::new();
+        loop {
+            let next = tokio::time::timeout(limits.silence_max * IDLE_TIMEOUT_FACTOR, reader.next());
+            let (head, body) = match next.await {
+                Ok(Ok(frame)) => frame,
+                Ok(Err(ReadError::Protocol(reason))) => return Some(reason),
+                Ok(Err(ReadError::Closed | ReadError::Socket(_))) => return None,
+                Err(_) => return Some(format!("node {} sends no pings", self.node.0)),
+            };
+            self.peer.received_bytes.fetch_add(body.len() as u64, Ordering::Relaxed);
+            self.shared.record_activity(self.node, &self.peer);
+            match head {
+                // When there is no room for it, answers are on their way, and they say as much.
+                Header::Ping(number) => drop(outbox.push(Header::Pong(number), Bytes::new().into())),
+                Header::Call(id) => {
+                    while handlers.try_join_next().is_some() {}
+                    let has_capacity = handlers.len() < limits.inbound_calls_max;
+                    match has_capacity.then(|| self.peer.control.try_acquire(body.len())).flatten() {
+                        Some(permit) => {
+                            let (shared, outbox) = (Arc::clone(self.shared), Arc::clone(outbox));
+                            let from = Some(self.node);
+                            handlers.spawn(async move {
+                                let (head, answer) = run_handler(&shared, from, id, body).await;
+                                drop(permit);
+                                outbox.push_waiting(head, answer.into()).await;
+                            });
+                        }
+                        None => {
+                            let busy = Bytes::from_static(b"too many calls are being answered: come again");
+                            let _ = outbox.push(Header::Failed(id), busy.into());
+                        }
+                    }
+                }
+                Header::Rejected => return self.log_peer_left(&body),
+                Header::Data(_)
+                | Header::Handshake
+                | Header::Accepted
+                | Header::Pong(_)
+                | Header::Response(_)
+                | Header::Failed(_) => {
+                    return Some("this frame does not belong on a connection that its sender dialled".to_owned());
+                }
+            }
+        }
+    }
+
+    /// The dialler left with a sentence: this node's log has it too.
+    fn log_peer_left(&self, body: &[u8]) -> Option<String> {
+        tracing::warn!(node = self.node.0, reason = rejection_reason(body), "peer: node left");
+        None
+    }
+}
+
+/// Answers the one call of a node that may have no number.
+async fn serve_single_call(shared: &Shared, admitted: Admitted) {
+    let Admitted { mut reader, request, from } = admitted;
+    let Ok(_permit) = Arc::clone(&shared.inbound_single_calls).try_acquire_owned() else {
+        return reject(shared, reader, from, "too many nodes are asking: come again").await;
+    };
+    let exchange = async {
+        if !send_accept(shared, &reader, false).await {
+            return;
+        }
+        if let Ok((Header::Call(id), body)) = reader.next().await {
+            let (head, answer) = run_handler(shared, request.hello.node, id, body).await;
+            if handshake::write_frame(reader.socket(), head, answer).await.is_ok() {
+                reader.socket().send_close_notify();
+                reader.drain().await;
+            }
+        }
+    };
+    // Whoever asked has its own deadline and tells it to its owner.
+    let _ = tokio::time::timeout(SINGLE_CALL_TIMEOUT, exchange).await;
+}
+
+/// What the answerer says, within the bound of frames.
+async fn run_handler(shared: &Shared, from: Option<NodeId>, id: u64, bytes: Bytes) -> (Header, Bytes) {
+    let max = shared.limits.frame_bytes_max;
+    match shared.handler.handle_call(from, bytes).await {
+        Ok(answer) if answer.len() <= max as usize => (Header::Response(id), answer),
+        Ok(answer) => (Header::Failed(id), CallError::TooLarge { size: answer.len(), max }.to_string().into()),
+        Err(mut reason) => {
+            reason.truncate(reason.floor_char_boundary(max as usize));
+            (Header::Failed(id), reason.into())
+        }
+    }
+}

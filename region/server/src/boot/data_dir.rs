@@ -1,0 +1,257 @@
+//! Whether the folders of a data folder still belong together, looked at before anything is opened or made.
+//!
+//! **What**  A voter that forgot its votes may vote twice, and a bookie that forgot its entries may say that there never were
+//! any: both break what the region has promised. So a folder that was in use and is empty now ends the start.
+//!
+//! **Invariants**
+//! - I1  a node that has taken an incarnation starts only with something in `meta/` and `log/`: it cannot have voted or
+//!   kept an entry before it took one.
+//! - I2  a node that is alone starts only when its metadata and its log agree on whether there are ledgers.
+//! - I3  a start that is refused leaves nothing behind that the next one would take for the missing folder.
+//!
+//! **Not here**  Damage inside the files (`meta`, `disk`), a disk that is old as a whole (`cluster::passport`).
+
+use super::{BootError, io_error};
+use crate::cluster::node_identity::NodeIdentity;
+use crate::config::{ConfigError, ServerConfig};
+use base::NodeId;
+use bookie::RecoveredLog;
+use std::io;
+use std::path::Path;
+
+/// What stood in the data folder before this start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DataDirState {
+    /// Something of a metadata store.
+    pub(crate) meta: bool,
+    /// Files of a log.
+    pub(crate) log: bool,
+}
+
+/// Why folders do not belong together. Each says what to do.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum Inconsistency {
+    #[error(
+        "it is empty, and node.json says that node {0} has run on this data folder: a voter that forgot its votes may \
+         break what it has promised. Empty the whole data folder to join as a new node, and remove the old one with \
+         `meridian admin cluster remove-node {0}`"
+    )]
+    VotesLost(NodeId),
+    #[error(
+        "it is empty, and node.json says that node {0} has run on this data folder: a bookie that forgot its entries may \
+         break what it has promised. Empty the whole data folder to join as a new node, and remove the old one with \
+         `meridian admin cluster remove-node {0}`"
+    )]
+    EntriesLost(NodeId),
+    #[error(
+        "it is missing, and meta/ or log/ beside it are not empty: nothing says whose they are. Put it back, or empty \
+         the whole data folder to join as a new node"
+    )]
+    NodeFileMissing,
+    #[error(
+        "this data folder is that of node {0} of a region of several: name [node] founders or [node] join in the \
+         configuration"
+    )]
+    NotStandalone(NodeId),
+    #[error(
+        "it is empty, and the metadata beside it knows {0} ledgers: what they held is gone from here. Put log/ back, or \
+         empty the whole data folder to begin a new region"
+    )]
+    LogMissing(usize),
+    #[error(
+        "it is empty, and the log beside it holds {0} ledgers that only the metadata can name: a start would delete them. \
+         Put meta/ back, or empty the whole data folder to begin a new region"
+    )]
+    MetaMissing(usize),
+}
+
+impl DataDirState {
+    /// Looks.
+    ///
+    /// # Errors
+    /// When a folder cannot be read.
+    pub(crate) fn inspect(data: &Path) -> Result<Self, BootError> {
+        let any = |name: &str, counts: fn(&str) -> bool| {
+            let dir = data.join(name);
+            contains_file(&dir, counts).map_err(io_error(format!("read the folder {}", dir.display())))
+        };
+        // I3: what a refused start may have made, a draft or an empty folder, is nothing.
+        Ok(Self {
+            meta: any("meta", |name| !name.ends_with(".new"))?,
+            log: any("log", |name| name.starts_with("log-"))?,
+        })
+    }
+
+    /// Checks what can be told before anything is opened (I1).
+    ///
+    /// # Errors
+    /// [`BootError::Config`], which names the folder, the rule and the remedy.
+    pub(crate) fn check(self, config: &ServerConfig) -> Result<(), BootError> {
+        let identity = NodeIdentity::load(&config.data).map_err(io_error("read node.json"))?;
+        let multi_node = config.node.is_multi_node();
+        let is_first_seed = config.node.seed_nodes.first() == Some(&config.peer_address());
+        let Some((name, problem)) = self.find_inconsistency(identity.as_ref(), multi_node, is_first_seed) else {
+            return Ok(());
+        };
+        Err(config_error(config, name, &problem))
+    }
+
+    fn find_inconsistency(
+        self,
+        identity: Option<&NodeIdentity>,
+        multi_node: bool,
+        is_first_seed: bool,
+    ) -> Option<(&'static str, Inconsistency)> {
+        let Some(identity) = identity else {
+            // The first founder may have been alone before.
+            let foreign = multi_node && !is_first_seed && (self.meta || self.log);
+            return foreign.then_some(("node.json", Inconsistency::NodeFileMissing));
+        };
+        let node = identity.node?;
+        if !multi_node {
+            return Some(("node.json", Inconsistency::NotStandalone(node)));
+        }
+        match self {
+            _ if !identity.has_started() => None,
+            Self { meta: false, .. } => Some(("meta", Inconsistency::VotesLost(node))),
+            Self { log: false, .. } => Some(("log", Inconsistency::EntriesLost(node))),
+            Self { .. } => None,
+        }
+    }
+
+    /// Checks what a node that is alone finds in its log, before metadata is made beside it (I2).
+    ///
+    /// # Errors
+    /// [`BootError::Config`], which names the folder, the rule and the remedy.
+    pub(super) fn check_meta_present(self, config: &ServerConfig, kept: usize) -> Result<(), BootError> {
+        if self.meta || kept == 0 {
+            Ok(())
+        } else {
+            Err(config_error(config, "meta", &Inconsistency::MetaMissing(kept)))
+        }
+    }
+
+    /// Checks what a node that is alone finds in its metadata, before anything is written to the log beside it (I2). A file of
+    /// the log exists from the first entry on.
+    ///
+    /// # Errors
+    /// [`BootError::Config`], which names the folder, the rule and the remedy.
+    pub(super) fn check_log_present(self, config: &ServerConfig, known: usize) -> Result<(), BootError> {
+        if self.log || known == 0 {
+            Ok(())
+        } else {
+            Err(config_error(config, "log", &Inconsistency::LogMissing(known)))
+        }
+    }
+
+    /// The metadata of another node stands here, and this one is to get a new number.
+    pub(crate) fn check_no_metadata(self, config: &ServerConfig) -> Result<(), BootError> {
+        if self.meta { Err(config_error(config, "node.json", &Inconsistency::NodeFileMissing)) } else { Ok(()) }
+    }
+}
+
+/// Ledgers of which the log holds something, deleted or not.
+pub(super) fn count_ledgers(log: &RecoveredLog) -> usize {
+    let deleted = |ledger| log.files.iter().any(|file| file.index.deleted.contains(ledger));
+    let mut kept: Vec<_> = log.files.iter().flat_map(|file| file.index.ledgers.keys()).collect();
+    kept.sort_unstable();
+    kept.dedup();
+    kept.into_iter().filter(|ledger| !deleted(ledger)).count()
+}
+
+fn config_error(config: &ServerConfig, name: &str, problem: &Inconsistency) -> BootError {
+    ConfigError::new(&config.data.join(name).display().to_string(), problem.to_string()).into()
+}
+
+fn contains_file(dir: &Path, counts: fn(&str) -> bool) -> io::Result<bool> {
+    let items = match std::fs::read_dir(dir) {
+        Ok(items) => items,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+        Err(error) => return Err(error),
+    };
+    for item in items {
+        if counts(&item?.file_name().to_string_lossy()) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::RegionName;
+
+    const NODE: NodeId = NodeId(2);
+    const BOTH: DataDirState = DataDirState { meta: true, log: true };
+    const NEITHER: DataDirState = DataDirState { meta: false, log: false };
+
+    fn identity(incarnation: u64, taking: Option<u64>) -> NodeIdentity {
+        let region = RegionName::parse("east").unwrap();
+        NodeIdentity { node: Some(NODE), incarnation, taking, ..NodeIdentity::fresh(region, 7) }
+    }
+
+    fn multi_node(folders: DataDirState, identity: Option<&NodeIdentity>) -> Option<(&'static str, Inconsistency)> {
+        folders.find_inconsistency(identity, true, false)
+    }
+
+    #[test]
+    fn i1_a_node_that_has_run_and_lacks_a_directory_is_rejected_with_the_remedy() {
+        for begun in [identity(1, None), identity(0, Some(1))] {
+            assert_eq!(multi_node(BOTH, Some(&begun)), None);
+            let votes = multi_node(DataDirState { meta: false, log: true }, Some(&begun)).unwrap();
+            assert_eq!(votes, ("meta", Inconsistency::VotesLost(NODE)));
+            let entries = multi_node(DataDirState { meta: true, log: false }, Some(&begun)).unwrap();
+            assert_eq!(entries, ("log", Inconsistency::EntriesLost(NODE)));
+            for text in [votes.1.to_string(), entries.1.to_string()] {
+                assert!(text.contains("Empty the whole data folder") && text.contains("remove-node 2"), "{text}");
+            }
+        }
+        assert_eq!(multi_node(NEITHER, Some(&identity(0, None))), None, "it was stopped while it joined");
+        assert_eq!(multi_node(NEITHER, None), None, "a new node");
+    }
+
+    #[test]
+    fn data_needs_a_node_file_and_a_cluster_node_cannot_start_standalone() {
+        assert_eq!(multi_node(BOTH, None), Some(("node.json", Inconsistency::NodeFileMissing)));
+        assert_eq!(BOTH.find_inconsistency(None, true, true), None, "a region of one node grows");
+        assert_eq!(BOTH.find_inconsistency(None, false, false), None, "a region of one node");
+        assert_eq!(
+            BOTH.find_inconsistency(Some(&identity(3, None)), false, false),
+            Some(("node.json", Inconsistency::NotStandalone(NODE)))
+        );
+    }
+
+    #[test]
+    fn i2_metadata_and_log_of_a_standalone_node_agree() {
+        let dir = tempfile::tempdir().unwrap();
+        let config = ServerConfig::standalone(dir.path().to_owned(), RegionName::parse("east").unwrap());
+        let error_for = |folders: DataDirState, known, kept| {
+            let checked =
+                folders.check_meta_present(&config, kept).and_then(|()| folders.check_log_present(&config, known));
+            let error = checked.err()?;
+            assert_eq!(error.exit_code(), 78);
+            Some(error.to_string())
+        };
+        assert_eq!(error_for(NEITHER, 0, 0), None);
+        assert_eq!(error_for(BOTH, 3, 3), None);
+        assert_eq!(error_for(DataDirState { meta: true, log: false }, 0, 0), None, "nothing was ever published");
+        assert!(error_for(DataDirState { meta: true, log: false }, 3, 0).unwrap().contains("log: it is empty"));
+        assert!(error_for(DataDirState { meta: false, log: true }, 0, 3).unwrap().contains("meta: it is empty"));
+    }
+
+    #[test]
+    fn only_files_of_the_log_and_whole_files_of_the_metadata_count() {
+        let dir = tempfile::tempdir().unwrap();
+        assert_eq!(DataDirState::inspect(dir.path()).unwrap(), NEITHER);
+        for name in ["meta", "log"] {
+            std::fs::create_dir(dir.path().join(name)).unwrap();
+        }
+        std::fs::write(dir.path().join("meta/log.new"), b"").unwrap();
+        std::fs::write(dir.path().join("log/free-0000000001"), b"").unwrap();
+        assert_eq!(DataDirState::inspect(dir.path()).unwrap(), NEITHER);
+        std::fs::write(dir.path().join("meta/log"), b"").unwrap();
+        std::fs::write(dir.path().join("log/log-0000000001"), b"").unwrap();
+        assert_eq!(DataDirState::inspect(dir.path()).unwrap(), BOTH);
+    }
+}

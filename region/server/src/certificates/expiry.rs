@@ -1,0 +1,65 @@
+//! When to warn that a certificate ends, and with which words.
+
+/// A day in seconds.
+const DAY_S: u64 = 24 * 3600;
+/// An operator is warned so long before the end.
+const WARN_BEFORE_S: u64 = 30 * DAY_S;
+
+/// One set of certificate files.
+#[derive(Debug)]
+pub(super) struct ExpiryWarning {
+    /// Its label in the metrics.
+    pub(super) certificate: &'static str,
+    description: &'static str,
+    remedy: String,
+    /// The end that was warned of, and when.
+    last_warning: Option<(u64, u64)>,
+}
+
+impl ExpiryWarning {
+    pub(super) fn new(certificate: &'static str, description: &'static str, remedy: String) -> Self {
+        Self { certificate, description, remedy, last_warning: None }
+    }
+
+    /// The warning that is due: once a day in the last thirty, and at once for a new end.
+    pub(super) fn due(&mut self, ends_s: u64, now_s: u64) -> Option<String> {
+        let left_s = ends_s.saturating_sub(now_s);
+        let is_recent = self.last_warning.is_some_and(|(end_s, at_s)| end_s == ends_s && now_s < at_s + DAY_S);
+        if left_s > WARN_BEFORE_S || is_recent {
+            return None;
+        }
+        self.last_warning = Some((ends_s, now_s));
+        let (what, date, remedy) = (self.description, tls::date(ends_s), &self.remedy);
+        Some(match left_s / DAY_S {
+            0 if left_s == 0 => format!("{what} ended on {date}: {remedy}"),
+            days => format!("{what} ends on {date}, in {days} days: {remedy}"),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_thirty_days_are_warned_of_once_a_day() {
+        let mut warning = ExpiryWarning::new("client-port", "the certificate", "put a new one there".to_owned());
+        let end = 1000 * DAY_S;
+        assert_eq!(warning.due(end, end - 31 * DAY_S), None);
+        let expected = "the certificate ends on 1972-09-27, in 30 days: put a new one there";
+        assert_eq!(warning.due(end, end - 30 * DAY_S).as_deref(), Some(expected));
+        assert_eq!(warning.due(end, end - 30 * DAY_S + 4), None);
+        assert!(warning.due(end, end - 29 * DAY_S).is_some());
+        let expected = "the certificate ended on 1972-09-27: put a new one there";
+        assert_eq!(warning.due(end, end + 5).as_deref(), Some(expected));
+    }
+
+    #[test]
+    fn a_new_certificate_that_ends_soon_is_warned_of_at_once_and_a_good_one_is_not() {
+        let mut warning = ExpiryWarning::new("region", "the certificate", String::new());
+        let end = 1000 * DAY_S;
+        assert!(warning.due(end, end - DAY_S).is_some());
+        assert!(warning.due(end + DAY_S, end - DAY_S).is_some());
+        assert_eq!(warning.due(end + 400 * DAY_S, end - DAY_S), None);
+    }
+}

@@ -1,0 +1,130 @@
+//! What a node without a number does: found the region, join it, or wait.
+//!
+//! **What**  Pure decisions on what the other addresses answered (ADR 0009 §2).
+//!
+//! **Invariants**
+//! - I1  a region is founded only by the first of the founders, and only when every other founder has answered that it is
+//!   empty: a founder whose disk was wiped meets the members and joins them as a new node.
+
+use base::RegionName;
+use serde::{Deserialize, Serialize};
+
+/// What a node says when it is asked how it stands.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum JoinStatus {
+    /// It has no number yet.
+    Empty,
+    /// It belongs to the region.
+    Member,
+}
+
+/// Why an address did not answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ProbeError {
+    pub(crate) reason: String,
+    /// Its certificates and this node's are not of one region: waiting changes nothing.
+    pub(crate) untrusted: bool,
+}
+
+impl From<String> for ProbeError {
+    fn from(reason: String) -> Self {
+        Self { reason, untrusted: false }
+    }
+}
+
+/// What one address answered, or why it did not.
+pub(crate) type ProbeResult = (String, Result<(RegionName, JoinStatus), ProbeError>);
+
+/// What to do now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum BootstrapAction {
+    Create,
+    /// Ask this member for a number.
+    Join(String),
+    /// Ask again; the text says whom the region waits for.
+    Wait(String),
+    /// This can never work; the text says what to change.
+    Fail(String),
+}
+
+/// Decides. `first` says whether this node is the first of the configured founders; `others` are all other configured
+/// addresses.
+pub(crate) fn decide(region: &RegionName, first: bool, others: &[ProbeResult]) -> BootstrapAction {
+    for (address, response) in others {
+        match response {
+            Ok((found, _)) if found != region => {
+                return BootstrapAction::Fail(format!(
+                    "{address} is a node of region {found}, and this one is of region {region}: correct [node] founders"
+                ));
+            }
+            Ok((_, JoinStatus::Member)) => return BootstrapAction::Join(address.clone()),
+            Ok((_, JoinStatus::Empty)) | Err(_) => (),
+        }
+    }
+    let failed = || others.iter().filter_map(|(address, response)| Some((address, response.as_ref().err()?)));
+    if let Some((address, failed)) = failed().find(|(_, failed)| failed.untrusted) {
+        return BootstrapAction::Fail(format!("{address} and this node cannot be of one region: {}", failed.reason));
+    }
+    let missing: Vec<String> = failed().map(|(address, failed)| format!("{address} ({})", failed.reason)).collect();
+    if first && missing.is_empty() {
+        return BootstrapAction::Create; // I1
+    }
+    if missing.is_empty() {
+        return BootstrapAction::Wait("the first of the founders has not founded the region yet".to_owned());
+    }
+    BootstrapAction::Wait(format!("these nodes do not answer: {}", missing.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn east() -> RegionName {
+        RegionName::parse("east").unwrap()
+    }
+
+    fn probes(answers: &[(&str, Option<JoinStatus>)]) -> Vec<ProbeResult> {
+        let response = |status: &Option<JoinStatus>| match status {
+            Some(status) => Ok((east(), status.clone())),
+            None => Err("connection refused".to_owned().into()),
+        };
+        answers.iter().map(|(address, status)| ((*address).to_owned(), response(status))).collect()
+    }
+
+    #[test]
+    fn i1_only_the_first_seed_node_bootstraps_and_only_when_all_others_are_empty() {
+        let all_empty = probes(&[("b:1", Some(JoinStatus::Empty)), ("c:1", Some(JoinStatus::Empty))]);
+        assert_eq!(decide(&east(), true, &all_empty), BootstrapAction::Create);
+        assert!(matches!(decide(&east(), false, &all_empty), BootstrapAction::Wait(_)));
+        let one_silent = probes(&[("b:1", Some(JoinStatus::Empty)), ("c:1", None)]);
+        assert_eq!(
+            decide(&east(), true, &one_silent),
+            BootstrapAction::Wait("these nodes do not answer: c:1 (connection refused)".to_owned())
+        );
+    }
+
+    #[test]
+    fn i1_a_wiped_first_seed_node_joins_the_existing_region() {
+        let others = probes(&[("b:1", None), ("c:1", Some(JoinStatus::Member))]);
+        assert_eq!(decide(&east(), true, &others), BootstrapAction::Join("c:1".to_owned()));
+    }
+
+    #[test]
+    fn wrong_certificates_are_refused_unless_another_address_is_a_member() {
+        let foreign = ProbeError { reason: "another authority".to_owned(), untrusted: true };
+        let mut others = vec![("b:1".to_owned(), Err(foreign))];
+        let BootstrapAction::Fail(text) = decide(&east(), true, &others) else { panic!("it waits") };
+        assert_eq!(text, "b:1 and this node cannot be of one region: another authority");
+        others.extend(probes(&[("c:1", Some(JoinStatus::Member))]));
+        assert_eq!(decide(&east(), true, &others), BootstrapAction::Join("c:1".to_owned()));
+    }
+
+    #[test]
+    fn a_node_of_another_region_is_refused_by_name() {
+        let west = RegionName::parse("west").unwrap();
+        let others = vec![("b:1".to_owned(), Ok((west, JoinStatus::Member)))];
+        let BootstrapAction::Fail(text) = decide(&east(), true, &others) else { panic!("it was taken") };
+        assert!(text.contains("b:1 is a node of region west"), "{text}");
+    }
+}

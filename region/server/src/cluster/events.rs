@@ -1,0 +1,113 @@
+//! What comes from other nodes, decoded and passed to the node thread.
+
+use crate::shard::{NodeHandle, ShardInput};
+use base::NodeId;
+use bytes::{Buf, Bytes};
+use meta::{Connectivity, MetaHandle};
+use node::Input;
+use peer::{FrameKind, FramePermit, PeerEvent};
+use tokio::sync::mpsc;
+use wire::PeerFrameError;
+
+/// Bytes of a frame's own length.
+const LENGTH_BYTES: usize = 4;
+
+/// Events that wait to be passed on. Frames hold permits of at least 1 KiB each, and the other events are paced by the
+/// endpoint: more than these come only from a node thread that hangs.
+const EVENTS_MAX: usize = 1 << 18;
+
+/// An event on its way.
+pub(crate) enum DecodedEvent {
+    Up { node: NodeId, incarnation: u64 },
+    Down { node: NodeId, reason: String, refused: bool },
+    Input(Box<ShardInput>),
+}
+
+/// Events on their way.
+pub(crate) fn channel() -> (mpsc::Sender<DecodedEvent>, mpsc::Receiver<DecodedEvent>) {
+    mpsc::channel(EVENTS_MAX)
+}
+
+/// Takes an event of the endpoint, which never waits, and decodes it on the thread that read it.
+pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent) {
+    let decoded = match event {
+        PeerEvent::Up { node, hello } => DecodedEvent::Up { node, incarnation: hello.incarnation },
+        PeerEvent::Down { node, reason, refused } => DecodedEvent::Down { node, reason, refused },
+        PeerEvent::Activity { node } => DecodedEvent::Input(Box::new(ShardInput::Node(Input::PeerActivity { node }))),
+        PeerEvent::Frame { from, kind, bytes, permit } => match decode_frame(from, kind, bytes, permit) {
+            Ok(input) => DecodedEvent::Input(Box::new(input)),
+            Err(error) => return tracing::warn!("a frame of node {} is dropped: {error}", from.0),
+        },
+    };
+    // A closed channel means that the process is ending.
+    if matches!(events.try_send(decoded), Err(mpsc::error::TrySendError::Full(_))) {
+        tracing::warn!("an event of another node is lost: the node thread does not keep up");
+    }
+}
+
+/// Works as long as the endpoint does; on the node's thread, so that what is read there wakes no other.
+pub(crate) async fn forward(mut events: mpsc::Receiver<DecodedEvent>, node: NodeHandle, meta: MetaHandle) {
+    let mut reached = Connectivity::default();
+    while let Some(event) = events.recv().await {
+        let input = match event {
+            DecodedEvent::Up { node, incarnation } => {
+                tracing::info!("node {} is connected", node.0);
+                reached.connected.insert(node);
+                reached.exited.remove(&node);
+                meta.set_connectivity(reached.clone());
+                ShardInput::Node(Input::PeerUp { node, incarnation })
+            }
+            DecodedEvent::Down { node, reason, refused } => {
+                tracing::info!("node {} is disconnected: {reason}", node.0);
+                reached.connected.remove(&node);
+                if refused {
+                    reached.exited.insert(node);
+                }
+                meta.set_connectivity(reached.clone());
+                ShardInput::Node(Input::PeerDown { node, refused })
+            }
+            DecodedEvent::Input(input) => *input,
+        };
+        if node.send(input).await.is_err() {
+            return;
+        }
+    }
+}
+
+fn decode_frame(
+    from: NodeId,
+    kind: FrameKind,
+    mut bytes: Bytes,
+    permit: FramePermit,
+) -> Result<ShardInput, PeerFrameError> {
+    let inner = |bytes: &mut Bytes| bytes.advance(bytes.len().min(LENGTH_BYTES));
+    let input = match kind {
+        FrameKind::BookieRequest => {
+            inner(&mut bytes);
+            Input::PeerRequest { from, request: wire::bookie::decode_request(&bytes)? }
+        }
+        FrameKind::BookieResponse => {
+            inner(&mut bytes);
+            Input::PeerResponse { from, response: wire::bookie::decode_response(&bytes)? }
+        }
+        FrameKind::Cluster => Input::ClusterFrame { from, frame: wire::cluster::decode(&bytes)? },
+    };
+    Ok(ShardInput::Peer(input, permit))
+}
+
+/// Tells the node thread who leads the metadata, as long as the store runs.
+pub(crate) async fn forward_leadership(meta: MetaHandle, node: NodeHandle) {
+    let mut leadership = meta.leadership();
+    loop {
+        let meta::Leadership { leader, term, isolated } = *leadership.borrow_and_update();
+        if isolated {
+            tracing::warn!("no majority of the region's voters is within reach: topics are left to the other nodes");
+        } else if let Some(leader) = leader {
+            tracing::info!("node {} leads the metadata in term {term}", leader.0);
+        }
+        let input = Input::Leadership { leader, term, isolated };
+        if node.send(ShardInput::Node(input)).await.is_err() || leadership.changed().await.is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! Entering the region at the start of a process: the endpoint, the place, the metadata, the way to the others.
+
+use super::calls::{ClusterCall, encode};
+use super::events;
+use super::handler::{ClusterHandler, list_nodes};
+use super::joining::{self, Membership};
+use super::node_identity::IdentityMismatch;
+use super::transport::MetaTransport;
+use crate::boot::BootError;
+use crate::boot::data_dir::DataDirState;
+use crate::boot::urls::Urls;
+use crate::config::ServerConfig;
+use base::NodeId;
+use meta::{MetaHandle, MetaOptions, MetaRole, Start};
+use meta_api::{MetaRequest, MetaResponse};
+use peer::{Hello, PeerConfig, PeerEndpoint, PeerLimits};
+use quic::Identity;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tenancy::keys;
+use tokio::sync::mpsc;
+
+/// Pause between looks for members and for the metadata.
+const RETRY_DELAY: Duration = Duration::from_millis(200);
+const CALL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Whom the endpoint dials: what the metadata says, and until then what was found.
+#[derive(Clone)]
+pub(crate) struct AddressBook {
+    endpoint: Arc<PeerEndpoint>,
+    own: NodeId,
+    known: Arc<Mutex<BTreeMap<NodeId, String>>>,
+}
+
+impl AddressBook {
+    fn new(endpoint: Arc<PeerEndpoint>, own: NodeId, known: BTreeMap<NodeId, String>) -> Self {
+        let book = Self { endpoint, own, known: Arc::new(Mutex::new(BTreeMap::new())) };
+        known.into_iter().for_each(|(node, address)| book.set(node, Some(address)));
+        book
+    }
+
+    /// The address of a node, or that it is gone.
+    pub(crate) fn set(&self, node: NodeId, address: Option<String>) {
+        if node == self.own {
+            return;
+        }
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let changed = match address {
+            Some(address) => known.insert(node, address.clone()) != Some(address),
+            None => known.remove(&node).is_some(),
+        };
+        if changed {
+            self.endpoint.set_nodes(known.clone());
+        }
+    }
+
+    pub(crate) fn own(&self) -> NodeId {
+        self.own
+    }
+
+    /// A node with another cookie is another disk that claims the number.
+    pub(crate) fn expect_cookie(&self, node: NodeId, cookie: u64) {
+        self.endpoint.expect_cookie(node, cookie);
+    }
+
+    pub(crate) fn addresses(&self) -> BTreeMap<NodeId, String> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+/// Who this process is in its region.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LocalNode {
+    pub(crate) node: NodeId,
+    pub(crate) incarnation: u64,
+    /// Whether there may be others.
+    pub(crate) shared: bool,
+}
+
+/// What a process holds of its region before its machines start.
+pub(crate) struct ClusterStartup {
+    pub(crate) endpoint: Arc<PeerEndpoint>,
+    pub(crate) events: mpsc::Receiver<events::DecodedEvent>,
+    pub(crate) address_book: AddressBook,
+    pub(crate) membership: Membership,
+    handler: Arc<ClusterHandler>,
+    hello: Hello,
+}
+
+impl ClusterStartup {
+    /// Opens the endpoint and finds a place, however long it takes.
+    ///
+    /// # Errors
+    /// [`BootError`] when the port is taken, the disk is not this region's, or the configuration can never work.
+    pub(crate) async fn start(
+        config: &ServerConfig,
+        identity: &Identity,
+        cookie: u64,
+        folders: DataDirState,
+    ) -> Result<Self, BootError> {
+        let handler = Arc::new(ClusterHandler::new(config.region.clone()));
+        let (sender, events) = events::channel();
+        let hello =
+            Hello { region: config.region.clone(), node: None, incarnation: 0, cookie, address: config.peer_address() };
+        let peers = PeerConfig {
+            bind: SocketAddr::new(config.bind, config.node.peer_port),
+            region: config.region.clone(),
+            identity: identity.clone(),
+            encrypt_bulk: config.node.encrypt_entries,
+            limits: PeerLimits::standard(),
+            hello: hello.clone(),
+        };
+        let call_handler: Arc<dyn peer::CallHandler> = handler.clone();
+        let endpoint = PeerEndpoint::open(peers, call_handler, move |event| events::enqueue(&sender, event));
+        let endpoint = Arc::new(endpoint.map_err(|error| BootError::Storage(error.to_string()))?);
+        let membership = joining::load_or_join(config, &endpoint, &handler, cookie, folders).await?;
+        // The incarnation that will be taken, as far as this disk can know.
+        let before = membership.identity.taking.unwrap_or(0).max(membership.identity.incarnation);
+        let hello =
+            Hello { node: Some(membership.node), incarnation: before + 1, cookie: membership.identity.cookie, ..hello };
+        endpoint.set_hello(hello.clone());
+        let mut known = membership.identity.members.clone();
+        known.extend(membership.members.clone());
+        let address_book = AddressBook::new(Arc::clone(&endpoint), membership.node, known);
+        Ok(Self { endpoint, events, address_book, membership, handler, hello })
+    }
+
+    /// How the metadata store is to be opened.
+    pub(crate) fn meta_options(&self) -> MetaOptions {
+        MetaOptions {
+            start: if self.membership.identity.founding { Start::Bootstrap } else { Start::Join },
+            transport: Some(Arc::new(MetaTransport(Arc::clone(&self.endpoint)))),
+            ..MetaOptions::single(self.membership.node)
+        }
+    }
+
+    /// Makes the metadata answer: founds it, or waits until this node is a member and a leader is found.
+    ///
+    /// # Errors
+    /// [`BootError`] when it cannot be founded, or this node was removed.
+    pub(crate) async fn wait_for_metadata(
+        &mut self,
+        config: &ServerConfig,
+        meta: &MetaHandle,
+    ) -> Result<(), BootError> {
+        if self.membership.identity.founding {
+            joining::register_first_node(meta, config, &mut self.membership).await?;
+        }
+        self.handler.set_meta(meta.clone());
+        let mut logged = String::new();
+        let known = loop {
+            let reason = match self.read_own_record(config, meta).await {
+                MetaResponse::Unavailable { reason } => reason,
+                _ => match list_nodes(meta).await {
+                    Ok(known) => break known,
+                    Err(reason) => reason,
+                },
+            };
+            if logged != reason {
+                tracing::info!("waiting for the region's metadata: {reason}");
+                crate::notify::waiting(&format!("waiting for the region's metadata: {reason}"));
+                logged = reason;
+            }
+            if meta.status().role == MetaRole::Removed {
+                return Err(joining::identity_error(IdentityMismatch::Removed(self.membership.node)));
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+        };
+        let gone = self.address_book.addresses().into_keys().filter(|node| !known.contains_key(node));
+        gone.for_each(|node| self.address_book.set(node, None));
+        for (node, record) in known {
+            self.address_book.set(node, Some(record.peer_address));
+            self.address_book.expect_cookie(node, record.cookie);
+        }
+        self.membership.identity.members = self.address_book.addresses();
+        Ok(())
+    }
+
+    /// Takes the next incarnation and says where this process is reached.
+    ///
+    /// # Errors
+    /// [`BootError`] when this disk may not take part.
+    pub(crate) async fn register(
+        &mut self,
+        meta: &MetaHandle,
+        config: &ServerConfig,
+        urls: &Urls,
+    ) -> Result<LocalNode, BootError> {
+        let record = joining::take_incarnation(meta, &config.data, &mut self.membership, |record| {
+            record.set_broker_urls(urls.broker());
+            (record.http_url, record.https_url) = (urls.web_url(), urls.https_url());
+            record.quic_url = urls.quic_url();
+            record.peer_address = config.peer_address();
+            record.zone.clone_from(&config.node.zone);
+            record.version = Some(cluster::VERSION.to_owned());
+        });
+        let record = record.await?;
+        let me = LocalNode { node: self.membership.node, incarnation: record.incarnation, shared: true };
+        if self.hello.incarnation != me.incarnation {
+            self.hello.incarnation = me.incarnation;
+            self.endpoint.set_hello(self.hello.clone());
+        }
+        Ok(me)
+    }
+
+    /// Asks the metadata for this node's record, and looks for members meanwhile: they may be what the answer waits for.
+    async fn read_own_record(&self, config: &ServerConfig, meta: &MetaHandle) -> MetaResponse {
+        let mut request = Box::pin(meta.request(MetaRequest::Get { key: keys::node_key(self.membership.node) }));
+        loop {
+            tokio::select! {
+                response = &mut request => return response,
+                () = tokio::time::sleep(RETRY_DELAY) => self.discover_members(config).await,
+            }
+        }
+    }
+
+    /// Takes note of the nodes that dial this one, which may have joined since it was here last, and asks the configured
+    /// addresses who they are: after a start of all nodes nobody else can say it.
+    async fn discover_members(&self, config: &ServerConfig) {
+        let inbound = self.endpoint.inbound_peers();
+        inbound.iter().for_each(|(node, address)| self.address_book.set(*node, Some(address.clone())));
+        let (own, known) = (config.peer_address(), self.address_book.addresses());
+        let configured = config.node.seed_nodes.iter().chain(&config.node.join);
+        for address in configured.filter(|address| **address != own && !known.values().any(|k| k == *address)) {
+            let request = self.endpoint.call_address(address, encode(&ClusterCall::Standing), CALL_TIMEOUT).await;
+            match request {
+                // It says itself where it listens.
+                Ok((Hello { node: Some(node), .. }, _)) if inbound.contains_key(&node) => (),
+                Ok((Hello { node: Some(node), .. }, _)) => self.address_book.set(node, Some(address.clone())),
+                Ok((Hello { node: None, .. }, _)) | Err(_) => (),
+            }
+        }
+    }
+}

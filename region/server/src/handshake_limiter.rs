@@ -1,0 +1,173 @@
+//! Connections of peers that nobody knows yet: how many there may be, and which one goes when there are too many.
+//!
+//! **What**  A connection enters as a [`UnauthenticatedConn`] and stops being one when it has said who it is (or what it wants, for HTTP).
+//! Beyond a bound the oldest guest is shown out: an honest peer needs milliseconds, so the oldest is the one that most
+//! probably never meant to go on, and a newcomer is served in the middle of a flood.
+//!
+//! **Invariants**
+//! - I1  there are at most `total_max` guests.
+//! - I2  one address has at most `per_address_max` of them, so a flood from one address pushes out only its own.
+//!
+//! **Not here**  The deadline of a handshake (the broker's session, the HTTP listener), the bound on all connections.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::Notify;
+
+/// After the first one, so many guests are shown out before the log says it again.
+const LOG_EVERY: u64 = 1000;
+
+/// The bounds on guests.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct HandshakeLimits {
+    pub total_max: usize,
+    pub per_address_max: usize,
+}
+
+#[derive(Debug, Default)]
+struct PendingConns {
+    /// In the order of arrival.
+    by_number: BTreeMap<u64, (IpAddr, Arc<Notify>)>,
+    by_address: HashMap<IpAddr, BTreeSet<u64>>,
+    last_number: u64,
+    evictions: u64,
+}
+
+impl PendingConns {
+    fn remove(&mut self, number: u64) -> Option<Arc<Notify>> {
+        let (address, evicted) = self.by_number.remove(&number)?;
+        if let Some(same) = self.by_address.get_mut(&address) {
+            same.remove(&number);
+            if same.is_empty() {
+                self.by_address.remove(&address);
+            }
+        }
+        Some(evicted)
+    }
+}
+
+/// The guests of one listener.
+#[derive(Debug)]
+pub(crate) struct HandshakeLimiter {
+    listener: &'static str,
+    limits: HandshakeLimits,
+    pending: Mutex<PendingConns>,
+}
+
+/// One connection whose peer is not known yet; no longer one when this is dropped.
+#[derive(Debug)]
+pub(crate) struct UnauthenticatedConn {
+    limiter: Arc<HandshakeLimiter>,
+    number: u64,
+    evicted: Arc<Notify>,
+}
+
+impl HandshakeLimiter {
+    pub(crate) fn new(listener: &'static str, limits: HandshakeLimits) -> Arc<Self> {
+        Arc::new(Self { listener, limits, pending: Mutex::default() })
+    }
+
+    /// Takes a connection in, at the price of the oldest guest when a bound is reached.
+    pub(crate) fn admit(self: &Arc<Self>, address: IpAddr) -> UnauthenticatedConn {
+        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let same = pending.by_address.get(&address).filter(|same| same.len() >= self.limits.per_address_max);
+        let oldest = match same {
+            Some(same) => same.first().copied(),
+            None if pending.by_number.len() >= self.limits.total_max => pending.by_number.keys().next().copied(),
+            None => None,
+        };
+        if let Some(evicted) = oldest.and_then(|number| pending.remove(number)) {
+            evicted.notify_one();
+            pending.evictions += 1;
+            if pending.evictions % LOG_EVERY == 1 {
+                self.warn(address, pending.evictions);
+            }
+        }
+        pending.last_number += 1;
+        let (number, evicted) = (pending.last_number, Arc::new(Notify::new()));
+        pending.by_number.insert(number, (address, Arc::clone(&evicted)));
+        pending.by_address.entry(address).or_default().insert(number);
+        assert!(pending.by_number.len() <= self.limits.total_max, "Entrance I1: {} guests", pending.by_number.len());
+        let same = pending.by_address.get(&address).map_or(0, BTreeSet::len);
+        assert!(same <= self.limits.per_address_max, "Entrance I2: {same} guests from {address}");
+        drop(pending);
+        UnauthenticatedConn { limiter: Arc::clone(self), number, evicted }
+    }
+
+    fn warn(&self, address: IpAddr, evictions: u64) {
+        tracing::warn!(
+            listener = self.listener,
+            newest = %address,
+            evictions,
+            "too many connections that have not said who they are ({} allowed, {} from one address): closing the oldest",
+            self.limits.total_max,
+            self.limits.per_address_max
+        );
+    }
+}
+
+impl UnauthenticatedConn {
+    /// Resolves when the guest has to go, for one waiter; never after the guest was dropped.
+    pub(crate) fn evicted(&self) -> Arc<Notify> {
+        Arc::clone(&self.evicted)
+    }
+}
+
+impl Drop for UnauthenticatedConn {
+    fn drop(&mut self) {
+        self.limiter.pending.lock().unwrap_or_else(PoisonError::into_inner).remove(self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::task::{Context, Poll, Waker};
+
+    fn is_evicted(conn: &UnauthenticatedConn) -> bool {
+        let evicted = conn.evicted();
+        let mut notified = std::pin::pin!(evicted.notified());
+        notified.as_mut().poll(&mut Context::from_waker(Waker::noop())) == Poll::Ready(())
+    }
+
+    fn limiter(total_max: usize, per_address_max: usize) -> Arc<HandshakeLimiter> {
+        HandshakeLimiter::new("test", HandshakeLimits { total_max, per_address_max })
+    }
+
+    fn address(last: u8) -> IpAddr {
+        IpAddr::from([10, 0, 0, last])
+    }
+
+    #[test]
+    fn a_flood_from_one_address_evicts_only_its_own_oldest() {
+        let entrance = limiter(8, 3);
+        let other = entrance.admit(address(1));
+        let flood: Vec<UnauthenticatedConn> = (0..10_000).map(|_| entrance.admit(address(2))).collect();
+        let left = flood.iter().filter(|conn| is_evicted(conn)).count();
+        assert_eq!(left, 10_000 - 3, "Entrance I2");
+        assert!(!is_evicted(&other) && !is_evicted(flood.last().unwrap()));
+    }
+
+    #[test]
+    fn a_flood_from_many_addresses_evicts_the_oldest() {
+        let entrance = limiter(4, 3);
+        let flood: Vec<UnauthenticatedConn> = (0..6).map(|n| entrance.admit(address(n))).collect();
+        let gone: Vec<bool> = flood.iter().map(is_evicted).collect();
+        assert_eq!(gone, [true, true, false, false, false, false], "Entrance I1");
+    }
+
+    #[test]
+    fn an_authenticated_connection_frees_its_slot_and_is_never_evicted() {
+        let entrance = limiter(2, 2);
+        let known = entrance.admit(address(1));
+        let evicted = known.evicted();
+        drop(known);
+        let rest: Vec<UnauthenticatedConn> = (0..5).map(|_| entrance.admit(address(1))).collect();
+        let mut notified = std::pin::pin!(evicted.notified());
+        assert_eq!(notified.as_mut().poll(&mut Context::from_waker(Waker::noop())), Poll::Pending);
+        drop(rest);
+        let pending = entrance.pending.lock().unwrap();
+        assert!(pending.by_number.is_empty() && pending.by_address.is_empty(), "nothing is kept of who has gone");
+    }
+}

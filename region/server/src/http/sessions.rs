@@ -1,0 +1,300 @@
+//! Who publishes and reads over HTTP: requests are given to sessions, each with a number of its own for the broker.
+//!
+//! **Invariants**
+//! - I1  a tenant has at most [`TENANT_CLIENTS_MAX`] clients that read or publish, so that there are connections left for others.
+//! - I2  the bodies that a tenant has under way take at most [`TENANT_BODY_BYTES_MAX`].
+//!
+//! **Not here**  What clients want and are told (`web`).
+
+use super::client::{Client, SessionEvent};
+use super::dead_peers::{AddressPair, DeadPeerDetector};
+use super::shares::{Permit, Shares};
+use super::{BODY_TIME_MAX, ConnState, ORIGINAL_PRINCIPAL, error_response, ndjson, text_of, websocket};
+use crate::clock::Clock;
+use crate::conn::ConnContext;
+use crate::shard::{NodeGone, NodeHandle};
+use crate::task;
+use admin::Scheme;
+use axum::body::{Body, to_bytes};
+use axum::extract::ws::WebSocketUpgrade;
+use axum::extract::{FromRequestParts, Request};
+use axum::http::{StatusCode, header, request::Parts};
+use axum::response::{IntoResponse, Response};
+use base::TenantName;
+use broker::io::{ConnId, ConnInfo};
+use bytes::Bytes;
+use rustix::net::sockopt;
+use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+use web::{JsonResponse, RequestParams, SessionEnd, Verb};
+use wire::frame::FrameLimits;
+
+/// Readers, WebSockets and requests with a body of one tenant. All tenants together may have 1.5 times as many.
+const TENANT_CLIENTS_MAX: u64 = 4096;
+/// Bytes of one tenant's bodies that are being read or published. All tenants together may have 1.5 times as many.
+const TENANT_BODY_BYTES_MAX: u64 = 64 << 20;
+/// What a message has around it: properties, and other fields.
+const METADATA_BYTES_MAX: usize = 64 * 1024;
+/// A peer that is silent for so long is asked by the system whether it is there, again and again; the last word is
+/// [`USER_TIMEOUT`], which Linux puts above the number of these questions.
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
+const KEEPALIVE_PROBES: u32 = 3;
+/// A peer that takes nothing of what waits for it is given up after so long; one that is not there any more, sooner (`vanished`).
+const USER_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// What all such clients share.
+#[derive(Clone, Debug)]
+pub(super) struct SessionRegistry {
+    node: NodeHandle,
+    pool: Handle,
+    clock: Clock,
+    /// Clients are numbered, with the connections of Pulsar's protocol.
+    conns: Arc<AtomicU64>,
+    message_bytes_max: usize,
+    clients: Arc<Shares>,
+    bodies: Arc<Shares>,
+    dead_peers: Arc<DeadPeerDetector>,
+}
+
+/// A request that a session answers.
+struct SessionRequest {
+    conn: ConnId,
+    info: ConnInfo,
+    ends: AddressPair,
+    request: web::Request,
+    params: RequestParams,
+    body: Body,
+    upgrade: Option<WebSocketUpgrade>,
+    reply: oneshot::Sender<Response>,
+}
+
+/// Has the system notice when a client that says nothing, and is told nothing, has died.
+pub(super) fn enable_keepalive(stream: &TcpStream) -> io::Result<()> {
+    sockopt::set_socket_keepalive(stream, true)?;
+    sockopt::set_tcp_keepidle(stream, KEEPALIVE_IDLE)?;
+    sockopt::set_tcp_keepintvl(stream, KEEPALIVE_INTERVAL)?;
+    sockopt::set_tcp_keepcnt(stream, KEEPALIVE_PROBES)?;
+    sockopt::set_tcp_user_timeout(stream, u32::try_from(USER_TIMEOUT.as_millis()).unwrap_or(u32::MAX))?;
+    Ok(())
+}
+
+impl SessionRegistry {
+    pub(super) fn new(context: &ConnContext, conns: Arc<AtomicU64>, pool: Handle) -> Self {
+        Self {
+            node: context.node.clone(),
+            pool,
+            clock: Clock::start(),
+            conns,
+            message_bytes_max: context.message_bytes_max as usize,
+            clients: Shares::new(TENANT_CLIENTS_MAX),
+            bodies: Shares::new(TENANT_BODY_BYTES_MAX),
+            dead_peers: Arc::default(),
+        }
+    }
+
+    /// Answers a request that publishes or reads; gives others back.
+    pub(super) async fn try_handle(&self, peer: &ConnState, request: Request) -> Result<Response, Request> {
+        let conn = ConnId(self.conns.fetch_add(1, Ordering::Relaxed) + 1);
+        let head = read_head(peer, conn, &request);
+        let params = match web::route(&head) {
+            None => return Err(request),
+            Some(Err(result)) => return Ok(render(result)),
+            Some(Ok(params)) => params,
+        };
+        if request.headers().get_all(ORIGINAL_PRINCIPAL).iter().nth(1).is_some() {
+            let reason = "X-Original-Principal is there twice: only the proxy may send it";
+            return Ok(error_response(StatusCode::BAD_REQUEST, reason));
+        }
+        let (mut parts, body) = request.into_parts();
+        let upgrade = match self.upgrade(&params, &mut parts).await {
+            Ok(upgrade) => upgrade,
+            Err(response) => return Ok(response),
+        };
+        let tls = peer.scheme == Scheme::Https;
+        let info = ConnInfo { peer: peer.address.to_string(), tls_common_name: peer.tls_common_name.clone(), tls };
+        let (reply, result) = oneshot::channel();
+        let session_request = SessionRequest {
+            conn,
+            info,
+            ends: (peer.local, peer.address),
+            request: head,
+            params,
+            body,
+            upgrade,
+            reply,
+        };
+        // A task of its own: it has to tidy up when this connection ends.
+        let (registry, pending) = (self.clone(), Arc::clone(&peer.pending));
+        task::spawn(&self.pool, "http-client", async move {
+            let on_ready = || drop(pending.lock().unwrap_or_else(PoisonError::into_inner).take());
+            // The node is gone only when the process ends.
+            let _ = registry.serve(session_request, on_ready).await;
+        });
+        Ok(result.await.unwrap_or_else(|_| error_response(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping")))
+    }
+
+    /// The way from HTTP to a WebSocket, if the client wants one.
+    async fn upgrade(&self, params: &RequestParams, parts: &mut Parts) -> Result<Option<WebSocketUpgrade>, Response> {
+        if !params.is_socket() {
+            return Ok(None);
+        }
+        let upgrade = WebSocketUpgrade::from_request_parts(parts, &()).await;
+        let upgrade = upgrade.map_err(|rejection| {
+            error_response(rejection.into_response().status(), "this is no handshake of a WebSocket, version 13")
+        })?;
+        // Whoever sends somewhat too much is told so; beyond that the connection breaks.
+        let bytes_max = 2 * self.body_bytes_max();
+        Ok(Some(upgrade.max_message_size(bytes_max).max_frame_size(bytes_max)))
+    }
+
+    /// Of frames from other nodes.
+    fn limits(&self) -> FrameLimits {
+        FrameLimits::connected(u32::try_from(self.message_bytes_max).unwrap_or(u32::MAX))
+    }
+
+    /// A message of the greatest size, in Base64.
+    fn body_bytes_max(&self) -> usize {
+        self.message_bytes_max.div_ceil(3) * 4 + METADATA_BYTES_MAX
+    }
+
+    async fn serve(&self, session_request: SessionRequest, on_ready: impl FnOnce()) -> Result<(), NodeGone> {
+        let SessionRequest { conn, info, ends, request, params, body, upgrade, mut reply } = session_request;
+        let (has_body, tenant) = (params.has_body(), params.tenant().clone());
+        let mut client =
+            Client::open((conn, info), self.node.clone(), self.clock, self.limits(), &request, params).await?;
+        let event = tokio::select! {
+            event = client.next_event() => event?,
+            () = reply.closed(), if !has_body => {
+                client.close().await;
+                return Ok(());
+            }
+        };
+        on_ready();
+        // The session has authorized the client for a topic of this tenant, unless it ends here.
+        match (event, self.clients.try_take(&tenant, 1)) {
+            (SessionEvent::End(end), _) => {
+                client.disconnect_before_close().await;
+                let _ = reply.send(end_response(end)); // The client may have gone.
+            }
+            (_, None) => {
+                let reason =
+                    format!("tenant {tenant} has used up its share of this node's HTTP clients: try again later");
+                let _ = reply.send(error_response(StatusCode::SERVICE_UNAVAILABLE, &reason)); // I1
+            }
+            (SessionEvent::Fetch, Some(_permit)) => self.serve_post(&mut client, &tenant, body, reply).await?,
+            (SessionEvent::Begin, Some(_permit)) => {
+                let served = async {
+                    match upgrade {
+                        Some(upgrade) => websocket::serve(&mut client, upgrade, self.body_bytes_max(), reply).await,
+                        None => ndjson::serve(&mut client, reply).await,
+                    }
+                };
+                tokio::select! {
+                    served = served => served?,
+                    () = self.dead_peers.wait(self.clock, ends) => tracing::debug!("{} has vanished", ends.1),
+                }
+            }
+        }
+        client.close().await;
+        Ok(())
+    }
+
+    /// Serves a client that wants one answer to what it brings. That counts once it is here as a whole, though its client may
+    /// have gone without waiting for the answer.
+    async fn serve_post(
+        &self,
+        client: &mut Client,
+        tenant: &TenantName,
+        body: Body,
+        reply: oneshot::Sender<Response>,
+    ) -> Result<(), NodeGone> {
+        let (body, _permit) = match self.read_body(tenant, body).await {
+            Ok(read) => read,
+            Err(response) => {
+                let _ = reply.send(response);
+                return Ok(());
+            }
+        };
+        client.handle_body(body);
+        loop {
+            if let SessionEvent::End(end) = client.next_event().await? {
+                client.disconnect_before_close().await;
+                let _ = reply.send(end_response(end));
+                return Ok(());
+            }
+        }
+    }
+
+    /// A whole body, with the room that it takes (I2).
+    async fn read_body(&self, tenant: &TenantName, body: Body) -> Result<(Bytes, Permit), Response> {
+        let bytes_max = self.body_bytes_max();
+        let announced = hyper::body::Body::size_hint(&body).upper().and_then(|bytes| usize::try_from(bytes).ok());
+        let too_large = || {
+            let reason = format!("a request body has at most {bytes_max} bytes: send fewer messages at a time");
+            error_response(StatusCode::PAYLOAD_TOO_LARGE, &reason)
+        };
+        if announced.is_some_and(|bytes| bytes > bytes_max) {
+            return Err(too_large());
+        }
+        let bytes = announced.unwrap_or(bytes_max) as u64;
+        let Ok(permit) = timeout(BODY_TIME_MAX, self.bodies.take(tenant, bytes)).await else {
+            let reason = format!(
+                "tenant {tenant} has used up its share of this node's memory for request bodies: try again in a moment"
+            );
+            return Err(error_response(StatusCode::SERVICE_UNAVAILABLE, &reason));
+        };
+        match timeout(BODY_TIME_MAX, to_bytes(body, bytes_max)).await {
+            Ok(Ok(body)) => Ok((body, permit)),
+            Ok(Err(_)) => Err(too_large()),
+            Err(_) => Err(error_response(StatusCode::REQUEST_TIMEOUT, "the request body did not arrive within 10 s")),
+        }
+    }
+}
+
+fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> web::Request {
+    let text = |name: &str| text_of(request.headers(), name).map(str::to_owned);
+    let verb = match request.method().as_str() {
+        "GET" => Verb::Get,
+        "POST" => Verb::Post,
+        _ => Verb::Other,
+    };
+    web::Request {
+        client: format!("{}-{}", conn.0, peer.address),
+        verb,
+        path: request.uri().path().to_owned(),
+        query: request.uri().query().unwrap_or_default().to_owned(),
+        tls: peer.scheme == Scheme::Https,
+        has_certificate: peer.tls_common_name.is_some(),
+        is_upgrade: text(header::UPGRADE.as_str()).is_some_and(|word| word.eq_ignore_ascii_case("websocket")),
+        origin: text(header::ORIGIN.as_str()),
+        host: request.uri().authority().map(|host| host.to_string()).or_else(|| text(header::HOST.as_str())),
+        fetch_site: text("sec-fetch-site"),
+        authorization: text(header::AUTHORIZATION.as_str()),
+        original_principal: text(ORIGINAL_PRINCIPAL),
+        content_type: text(header::CONTENT_TYPE.as_str()),
+    }
+}
+
+fn end_response(end: SessionEnd) -> Response {
+    match end {
+        SessionEnd::Response(result) => render(result),
+        SessionEnd::Close { reason, .. } => error_response(StatusCode::SERVICE_UNAVAILABLE, &reason),
+    }
+}
+
+fn render(result: JsonResponse) -> Response {
+    let mut response = Response::builder().status(result.status).header(header::CONTENT_TYPE, "application/json");
+    for (name, value) in result.headers {
+        response = response.header(name, value);
+    }
+    response.body(Body::from(result.body)).unwrap_or_else(|_| {
+        error_response(StatusCode::INTERNAL_SERVER_ERROR, "the answer holds a header that HTTP cannot carry")
+    })
+}

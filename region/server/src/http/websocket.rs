@@ -1,0 +1,119 @@
+//! A client with a WebSocket: what it says goes to its session, what the session says goes out, at the same time.
+
+use super::client::{Client, InMessage, OutMessage};
+use crate::shard::NodeGone;
+use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade};
+use axum::response::Response;
+use bytes::Bytes;
+use futures_util::stream::{SplitSink, SplitStream};
+use futures_util::{SinkExt, StreamExt};
+use std::time::Duration;
+use tokio::sync::{mpsc, oneshot};
+
+/// One message waits while another is written, or looked at.
+const MESSAGES_AHEAD: usize = 1;
+/// Longest that a client may take for its last word, once it was told that this is the end.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longest reason of an end, in bytes: a frame that says so has room for no more.
+const REASON_BYTES_MAX: usize = 123;
+pub(super) async fn serve(
+    client: &mut Client,
+    upgrade: WebSocketUpgrade,
+    bytes_max: usize,
+    reply: oneshot::Sender<Response>,
+) -> Result<(), NodeGone> {
+    let (socket_tx, socket) = oneshot::channel();
+    let response = upgrade.on_upgrade(|socket| async {
+        let _ = socket_tx.send(socket); // Whoever waits for it is here until it comes.
+    });
+    if reply.send(response).is_err() {
+        return Ok(());
+    }
+    let Ok(socket) = socket.await else { return Ok(()) };
+    let (sink, stream) = socket.split();
+    let (to, outgoing) = mpsc::channel(MESSAGES_AHEAD);
+    let (incoming_tx, incoming) = mpsc::channel(MESSAGES_AHEAD);
+    let (over, is_over) = oneshot::channel();
+    let serve = async {
+        let served = client.serve(to, incoming).await;
+        drop(over);
+        served
+    };
+    let io = async { tokio::join!(write(sink, outgoing), read(stream, bytes_max, incoming_tx)) };
+    let io = async {
+        tokio::select! {
+            _ = io => (),
+            () = close_timeout(is_over) => (),
+        }
+    };
+    let (served, ()) = tokio::join!(serve, io);
+    served
+}
+
+/// Nobody waits longer for a client that was told that this is the end.
+async fn close_timeout(is_over: oneshot::Receiver<()>) {
+    let _ = is_over.await;
+    tokio::time::sleep(CLOSE_TIMEOUT).await;
+}
+
+async fn write(mut sink: SplitSink<WebSocket, Message>, mut outgoing: mpsc::Receiver<OutMessage>) {
+    while let Some(out) = outgoing.recv().await {
+        let message = match out {
+            OutMessage::Text(text) => Message::text(text),
+            OutMessage::Close { code, reason } => {
+                Message::Close(Some(CloseFrame { code, reason: truncate(&reason).into() }))
+            }
+        };
+        if sink.send(message).await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Passes on what the client says until it leaves.
+async fn read(mut stream: SplitStream<WebSocket>, bytes_max: usize, to: mpsc::Sender<InMessage>) {
+    while let Some(message) = stream.next().await {
+        let incoming = match message {
+            Ok(Message::Text(text)) => message_of(text.into(), bytes_max),
+            Ok(Message::Binary(bytes)) => message_of(bytes, bytes_max),
+            Ok(Message::Ping(_) | Message::Pong(_)) => continue,
+            Ok(Message::Close(_)) => break,
+            Err(error) => {
+                // Nothing more can be read, and it may still hear why.
+                let _ = to.send(InMessage::Invalid(error.to_string())).await;
+                return;
+            }
+        };
+        // After the end nobody listens: what it said meanwhile is passed over.
+        let _ = to.send(incoming).await;
+    }
+    drop(to);
+    let _ = stream.next().await; // This says goodbye.
+}
+
+fn message_of(bytes: Bytes, bytes_max: usize) -> InMessage {
+    if bytes.len() <= bytes_max {
+        return InMessage::Message(bytes);
+    }
+    InMessage::Invalid(format!(
+        "a message over WebSocket has at most {bytes_max} bytes, and this one has {}",
+        bytes.len()
+    ))
+}
+
+/// As much of a reason as fits, in whole characters.
+fn truncate(reason: &str) -> String {
+    reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{REASON_BYTES_MAX, truncate};
+
+    #[test]
+    fn a_reason_is_cut_between_characters() {
+        assert_eq!(truncate("short"), "short");
+        let long = truncate(&"ü".repeat(100));
+        assert!(long.len() < REASON_BYTES_MAX && long.chars().all(|c| c == 'ü'));
+    }
+}

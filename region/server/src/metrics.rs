@@ -1,0 +1,166 @@
+//! Numbers of the shell for `/metrics`: what no machine of the node can know, such as when a certificate ends.
+//!
+//! **What**  Whoever has a number keeps a [`ServerMetrics`] and sets it; the HTTP listener puts them behind the numbers of the
+//! node, in the same text format.
+//!
+//! **Invariants**
+//! - I1  a name has at most [`LABELS_MAX`] sets of labels.
+//!
+//! **Not here**  The numbers of the node (`admin::metrics`). No name may be in both: Prometheus refuses a family that comes twice.
+
+mod encoding;
+pub(crate) mod metadata;
+mod process;
+mod scrape;
+pub(crate) mod volume;
+
+use crate::clock::Clock;
+use crate::task;
+use admin::HttpBody;
+use axum::body::Body;
+use base::RegionName;
+pub(crate) use encoding::Encoding;
+use process::Process;
+use scrape::ScrapeLimiter;
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::Semaphore;
+
+/// Sets of labels that one name may have; more would be a label without a bound.
+const LABELS_MAX: usize = 1000;
+/// Reports that are written at once, each by a thread; further ones wait.
+const WRITERS_MAX: usize = 4;
+
+/// `key`, `value` pairs beside `cluster`.
+pub(crate) type Labels<'a> = &'a [(&'static str, &'a str)];
+
+#[derive(Debug)]
+struct Family {
+    kind: &'static str,
+    help: &'static str,
+    /// The labels as they are written → the value.
+    samples: BTreeMap<String, f64>,
+}
+
+/// A cheap handle on all of them.
+#[derive(Clone, Debug)]
+pub(crate) struct ServerMetrics {
+    cluster: Arc<str>,
+    families: Arc<Mutex<BTreeMap<&'static str, Family>>>,
+    scrapes: ScrapeLimiter,
+    writers: Arc<Semaphore>,
+    process: Process,
+}
+
+impl ServerMetrics {
+    pub(crate) fn new(cluster: &RegionName) -> Self {
+        Self {
+            cluster: Arc::from(cluster.as_str()),
+            families: Arc::default(),
+            scrapes: ScrapeLimiter::default(),
+            writers: Arc::new(Semaphore::new(WRITERS_MAX)),
+            process: Process::default(),
+        }
+    }
+
+    /// The same, and what the process uses from now on. `network_gbps`: the speed of its network, where somebody said it.
+    pub(crate) fn with_process(self, clock: Clock, network_gbps: Option<f64>) -> Self {
+        Self { process: Process::new(clock, network_gbps), ..self }
+    }
+
+    /// Sets a number that may go up and down.
+    pub(crate) fn gauge(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
+        self.set(name, help, "gauge", labels, value);
+    }
+
+    /// Sets a number that only grows; its name ends in `_total`.
+    pub(crate) fn counter(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
+        self.set(name, help, "counter", labels, value);
+    }
+
+    fn set(&self, name: &'static str, help: &'static str, kind: &'static str, labels: Labels<'_>, value: f64) {
+        let mut written = String::from("cluster=\"");
+        escape(&self.cluster, &mut written);
+        for (key, text) in labels {
+            // Writing to a String cannot fail.
+            let _ = write!(written, "\",{key}=\"");
+            escape(text, &mut written);
+        }
+        written.push('"');
+        let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
+        let samples =
+            &mut families.entry(name).or_insert_with(|| Family { kind, help, samples: BTreeMap::new() }).samples;
+        if samples.len() < LABELS_MAX || samples.contains_key(&written) {
+            samples.insert(written, value); // I1
+        }
+    }
+
+    /// All of them, as `/metrics` has them.
+    pub(crate) fn text(&self) -> String {
+        let mut text = String::new();
+        for (name, family) in &*self.families.lock().unwrap_or_else(PoisonError::into_inner) {
+            let _ = writeln!(text, "# HELP {name} {}\n# TYPE {name} {}", family.help, family.kind);
+            for (labels, value) in &family.samples {
+                let _ = writeln!(text, "{name}{{{labels}}} {value}");
+            }
+        }
+        text
+    }
+
+    /// The body of an answer; the page of metrics gets the numbers of the shell, and `encoding`. `None`: too many are reading that.
+    pub(crate) async fn body(&self, answer: HttpBody, encoding: Encoding) -> Option<Body> {
+        match answer {
+            HttpBody::Compressed(_) => unreachable!("an answer is unpacked before it is rendered"),
+            HttpBody::Whole(bytes) => Some(Body::from(bytes)),
+            HttpBody::Metrics(page) => self.scrapes.body(page, self.process.clone(), self.text(), encoding),
+            HttpBody::Report(report) => {
+                let (permit, process) = (Arc::clone(&self.writers).acquire_owned().await.ok()?, self.process.clone());
+                let write = move || {
+                    let _permit = permit;
+                    report.write(&|| process.usage())
+                };
+                task::run_blocking(write).await.map(Body::from)
+            }
+        }
+    }
+}
+
+fn escape(text: &str, out: &mut String) {
+    for c in text.chars() {
+        match c {
+            '\\' => out.push_str("\\\\"),
+            '"' => out.push_str("\\\""),
+            '\n' => out.push_str("\\n"),
+            c => out.push(c),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn samples_are_grouped_by_family_and_the_last_value_wins() {
+        let metrics = ServerMetrics::new(&RegionName::parse("east").unwrap());
+        metrics.gauge("meridian_b_seconds", "Help.", &[("file", "a\"b\\c\nd")], 1.0);
+        metrics.gauge("meridian_b_seconds", "Help.", &[("file", "a\"b\\c\nd")], 1_900_000_000.0);
+        metrics.gauge("meridian_b_seconds", "Help.", &[("file", "z")], 0.5);
+        metrics.clone().counter("meridian_a_total", "Help.", &[], 3.0);
+        let expected = "# HELP meridian_a_total Help.\n# TYPE meridian_a_total counter\nmeridian_a_total{cluster=\"east\"} 3\n\
+                        # HELP meridian_b_seconds Help.\n# TYPE meridian_b_seconds gauge\n\
+                        meridian_b_seconds{cluster=\"east\",file=\"a\\\"b\\\\c\\nd\"} 1900000000\n\
+                        meridian_b_seconds{cluster=\"east\",file=\"z\"} 0.5\n";
+        assert_eq!(metrics.text(), expected);
+    }
+
+    #[test]
+    fn label_cardinality_is_limited() {
+        let metrics = ServerMetrics::new(&RegionName::parse("east").unwrap());
+        for index in 0..2 * LABELS_MAX {
+            metrics.gauge("meridian_a", "Help.", &[("n", &index.to_string())], 1.0);
+        }
+        assert_eq!(metrics.text().lines().count(), 2 + LABELS_MAX, "ShellNumbers I1");
+    }
+}

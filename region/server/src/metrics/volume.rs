@@ -1,0 +1,22 @@
+//! How much room the volume of the data folder has.
+
+use super::ServerMetrics;
+use crate::task;
+use std::path::PathBuf;
+use std::time::Duration;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Keeps the numbers up to date. A disk that hangs holds up no page of metrics.
+pub(crate) async fn watch(data: PathBuf, metrics: ServerMetrics) {
+    loop {
+        let dir = data.clone();
+        if let Some(Ok(volume)) = task::run_blocking(move || rustix::fs::statvfs(&dir)).await {
+            let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize) as f64;
+            let help = "What the server may still write to the volume of its data folder.";
+            metrics.gauge("meridian_volume_free_bytes", help, &[], bytes(volume.f_bavail));
+            metrics.gauge("meridian_volume_size_bytes", "The size of that volume.", &[], bytes(volume.f_blocks));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,158 @@
+//! Inputs of clients that wait for their tenant's turn on the node's thread.
+//!
+//! **What**  While several tenants are at work, each pays with the time that its inputs take: commands, acknowledgements, and the
+//! dispatch that permits and free sockets set off. Answers of disks, metadata and other nodes never wait here.
+//!
+//! **Invariants**
+//! - I1  the inputs of one connection keep their order: it changes its payer only while none of them waits.
+
+use super::ShardInput;
+use base::FixedMap;
+use broker::io::{ClientInput, ConnId};
+use broker::scheduling::{SchedulingClass, Share};
+use node::Input;
+use std::time::Duration;
+use tenancy::DeficitRoundRobin;
+
+/// What a tenant of weight 1 has in a round, in nanoseconds.
+const QUANTUM_NS: u32 = 50_000;
+/// What takes longer was probably interrupted by another thread, which is not its tenant's fault.
+const COST_MAX: Duration = Duration::from_millis(1);
+/// Frames that are handled without a look at other tenants.
+const CHUNK_FRAMES: usize = 32;
+/// From so many on, however they are cut, further inputs stay in the channel.
+const QUEUED_MAX: usize = 8192;
+
+pub(super) struct FairQueue {
+    round_robin: DeficitRoundRobin<SchedulingClass, ShardInput>,
+    /// Who pays for the inputs of a connection that wait, and how many they are.
+    by_conn: FixedMap<ConnId, (Share, usize)>,
+    /// What waits and is not the end of its input.
+    extra_chunks: usize,
+}
+
+fn conn_of(input: &ShardInput) -> Option<ConnId> {
+    match input {
+        ShardInput::Frames { conn, .. }
+        | ShardInput::Requests { conn, .. }
+        | ShardInput::ConnClosed { conn }
+        | ShardInput::Node(Input::Client(
+            ClientInput::Frames { conn, .. } | ClientInput::Malformed { conn, .. } | ClientInput::Written { conn, .. },
+        )) => Some(*conn),
+        _ => None,
+    }
+}
+
+impl FairQueue {
+    pub(super) fn new() -> Self {
+        Self { round_robin: DeficitRoundRobin::new(QUANTUM_NS), by_conn: FixedMap::default(), extra_chunks: 0 }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.round_robin.is_empty()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.round_robin.len() - self.extra_chunks >= QUEUED_MAX
+    }
+
+    /// Gives back what has no payer.
+    pub(super) fn offer(&mut self, input: ShardInput, share_of: impl FnOnce(ConnId) -> Share) -> Option<ShardInput> {
+        if matches!(input, ShardInput::Http { .. }) {
+            self.round_robin.push(SchedulingClass::ADMIN, 1, input);
+            return None;
+        }
+        let Some(conn) = conn_of(&input) else { return Some(input) };
+        let (share, count) = self.by_conn.entry(conn).or_insert_with(|| (share_of(conn), 0)); // I1
+        let mut push = |input| {
+            *count += 1;
+            self.round_robin.push(share.class, share.weight, input);
+        };
+        match input {
+            ShardInput::Frames { conn, frames, permit } if frames.len() > CHUNK_FRAMES => {
+                let mut rest = frames.into_iter();
+                while rest.len() > CHUNK_FRAMES {
+                    self.extra_chunks += 1;
+                    let frames = rest.by_ref().take(CHUNK_FRAMES).collect();
+                    push(ShardInput::Node(Input::Client(ClientInput::Frames { conn, frames })));
+                }
+                push(ShardInput::Frames { conn, frames: rest.collect(), permit });
+            }
+            whole => push(whole),
+        }
+        None
+    }
+
+    /// The next input; its payer is to be charged.
+    pub(super) fn pop(&mut self) -> Option<(SchedulingClass, ShardInput)> {
+        let (class, input) = self.round_robin.pop()?;
+        self.extra_chunks -= usize::from(matches!(input, ShardInput::Node(Input::Client(ClientInput::Frames { .. }))));
+        if let Some(conn) = conn_of(&input) {
+            let Some((_, count)) = self.by_conn.get_mut(&conn) else { panic!("Waiting I1: what waits is counted") };
+            *count -= 1;
+            if *count == 0 {
+                self.by_conn.remove(&conn);
+            }
+        }
+        Some((class, input))
+    }
+
+    pub(super) fn charge(&mut self, class: SchedulingClass, took: Duration) {
+        self.round_robin.charge(class, u64::try_from(took.min(COST_MAX).as_nanos()).unwrap_or(u64::MAX));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::Bytes;
+    use std::sync::Arc;
+    use tokio::sync::Semaphore;
+    use wire::frame::RawFrame;
+
+    const NOISY: Share = Share { class: SchedulingClass::UNASSIGNED, weight: 1 };
+    const QUIET: Share = Share { class: SchedulingClass::ADMIN, weight: 1 };
+
+    fn frames(conn: u64, count: u8, permits: &Arc<Semaphore>) -> ShardInput {
+        let frames = (0..count).map(|number| RawFrame { command: Bytes::from(vec![number]), payload: None }).collect();
+        ShardInput::Frames { conn: ConnId(conn), frames, permit: Arc::clone(permits).try_acquire_owned().unwrap() }
+    }
+
+    /// Connection and number of its first frame; `None` for its end.
+    fn serve(queue: &mut FairQueue) -> Option<(u64, Option<u8>)> {
+        let (class, input) = queue.pop()?;
+        queue.charge(class, COST_MAX);
+        let first = match &input {
+            ShardInput::Frames { frames, .. } | ShardInput::Node(Input::Client(ClientInput::Frames { frames, .. })) => {
+                Some(frames[0].command[0])
+            }
+            _ => None,
+        };
+        Some((conn_of(&input)?.0, first))
+    }
+
+    #[test]
+    fn another_tenant_runs_between_the_chunks_of_a_flood_whose_close_stays_last() {
+        let (mut queue, permits) = (FairQueue::new(), Arc::new(Semaphore::new(2)));
+        assert!(queue.offer(frames(1, 70, &permits), |_| NOISY).is_none());
+        assert_eq!(serve(&mut queue), Some((1, Some(0))));
+        queue.offer(ShardInput::ConnClosed { conn: ConnId(1) }, |_| QUIET);
+        queue.offer(frames(2, 1, &permits), |_| QUIET);
+        assert!(queue.offer(ShardInput::Shutdown, |_| QUIET).is_some());
+        assert_eq!(
+            (serve(&mut queue), permits.available_permits()),
+            (Some((2, Some(0))), 1),
+            "the flood's reader waits"
+        );
+        let rest: Vec<_> = std::iter::from_fn(|| serve(&mut queue)).collect();
+        assert_eq!(rest, [(1, Some(32)), (1, Some(64)), (1, None)], "Waiting I1");
+        assert!(queue.by_conn.is_empty() && queue.extra_chunks == 0);
+    }
+
+    #[test]
+    fn a_hundred_saturated_connections_do_not_fill_the_queue() {
+        let (mut queue, permits) = (FairQueue::new(), Arc::new(Semaphore::new(3_200)));
+        (0..3_200).for_each(|lot| drop(queue.offer(frames(lot % 100, 100, &permits), |_| NOISY)));
+        assert!(!queue.is_full());
+    }
+}

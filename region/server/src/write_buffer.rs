@@ -1,0 +1,231 @@
+//! The outbound bytes of one connection: filled by the node thread, emptied by the connection's writer.
+//!
+//! **What**  A connection lends its socket to the outlet while nothing waits for it. Then the node's thread writes
+//! small answers itself: waking a writer for a receipt would take longer than writing it. Whatever is large, or finds the
+//! socket full, waits for the writer.
+//!
+//! **States**  own (the writer writes) ─lend, when nothing waits─▶ lent (the node writes) ─take back─▶ own.
+//!
+//! **Invariants**
+//! - I1  what waits is bounded by [`QUEUED_BYTES_MAX`]: a peer that lets more pile up is cut.
+//! - I2  bytes leave in the order in which they were pushed: the socket is lent only while the writer holds none, and the node
+//!   writes nothing more while the socket's session holds something.
+
+use crate::handshake_limiter::UnauthenticatedConn;
+use broker::io::Outgoing;
+use bytes::{Buf, Bytes, BytesMut};
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::sync::Notify;
+use transport::{DIRECT_BYTES_MAX, InlineWrite, Socket};
+
+/// Four times the window of dispatch, for answers on top of messages.
+pub(crate) const QUEUED_BYTES_MAX: u64 = 16 * 1024 * 1024;
+
+#[derive(Debug, Default)]
+struct BufferState {
+    queue: VecDeque<Outgoing>,
+    bytes: u64,
+    /// The writer has taken bytes and not come back since.
+    writing: bool,
+    /// Lent.
+    socket: Option<Arc<Socket>>,
+    /// The node's thread wrote something that the socket's session still holds: the writer has to see to it.
+    tls_pending: bool,
+    /// The peer reads slowly: payloads are copied as they are queued.
+    is_slow: bool,
+}
+
+/// Shared by the node thread and the connection's tasks.
+#[derive(Debug, Default)]
+pub(crate) struct WriteBuffer {
+    state: Mutex<BufferState>,
+    filled: Notify,
+    /// Nothing more comes: write what waits, then close.
+    closing: AtomicBool,
+    /// Close at once.
+    aborted: AtomicBool,
+    /// Closing or cut, whatever the connection's tasks are doing at the time.
+    ended: Notify,
+    paused: AtomicBool,
+    resumed: Notify,
+    authenticated: AtomicBool,
+    /// Until the peer is known.
+    unauthenticated: Mutex<Option<UnauthenticatedConn>>,
+}
+
+impl WriteBuffer {
+    pub(crate) fn new(pending: UnauthenticatedConn) -> Arc<Self> {
+        Arc::new(Self { unauthenticated: Mutex::new(Some(pending)), ..Self::default() })
+    }
+
+    fn state(&self) -> MutexGuard<'_, BufferState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Appends bytes; writes them at once if it may, else tells whoever waits; cuts the peer beyond I1. Answers how many
+    /// bytes have left.
+    pub(crate) fn push_all(&self, items: impl Iterator<Item = Outgoing>) -> u64 {
+        let mut state = self.state();
+        let was_idle = state.is_idle();
+        for mut item in items {
+            if state.is_slow {
+                detach(&mut item);
+            }
+            state.bytes += item.len() as u64;
+            state.queue.push_back(item);
+        }
+        let written = if was_idle { state.write_now() } else { 0 };
+        if state.bytes > QUEUED_BYTES_MAX {
+            self.aborted.store(true, Ordering::Release);
+            self.ended.notify_one();
+            self.resumed.notify_one();
+        }
+        let needs_writer = state.tls_pending || !state.queue.is_empty();
+        drop(state);
+        if needs_writer {
+            self.filled.notify_one();
+        }
+        written
+    }
+
+    /// Everything that waits, for the writer, which has written what it took before.
+    pub(crate) fn take(&self) -> VecDeque<Outgoing> {
+        let mut state = self.state();
+        assert!(state.socket.is_none(), "Outlet I2: the node writes to this socket");
+        (state.bytes, state.tls_pending, state.is_slow) = (0, false, false);
+        let taken = std::mem::take(&mut state.queue);
+        state.writing = !taken.is_empty();
+        taken
+    }
+
+    /// The peer reads slowly. Until the next [`Self::take`], queued payloads are copies: as slices they would keep whole read
+    /// buffers alive, which no budget counts.
+    pub(crate) fn mark_slow(&self) {
+        let mut state = self.state();
+        state.is_slow = true;
+        state.queue.iter_mut().for_each(detach);
+    }
+
+    /// Whether nothing is on its way out.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.state().is_idle()
+    }
+
+    /// Lets the node's thread write to a socket; refused while bytes wait (I2).
+    pub(crate) fn lend(&self, socket: &Arc<Socket>) -> bool {
+        let mut state = self.state();
+        let may = state.is_idle();
+        state.socket = may.then(|| Arc::clone(socket));
+        may
+    }
+
+    /// The node's thread writes no more.
+    pub(crate) fn reclaim(&self) {
+        self.state().socket = None;
+    }
+
+    pub(crate) async fn wait_filled(&self) {
+        self.filled.notified().await;
+    }
+
+    pub(crate) fn close(&self) {
+        self.closing.store(true, Ordering::Release);
+        self.ended.notify_one();
+        self.filled.notify_one();
+        self.resumed.notify_one();
+    }
+
+    /// Waits until the connection is closed or cut from this side; for one waiter.
+    pub(crate) async fn wait_ended(&self) {
+        self.ended.notified().await;
+    }
+
+    pub(crate) fn is_closing(&self) -> bool {
+        self.closing.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn is_aborted(&self) -> bool {
+        self.aborted.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn pause(&self) {
+        self.paused.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn resume(&self) {
+        self.paused.store(false, Ordering::Release);
+        self.resumed.notify_one();
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        self.paused.load(Ordering::Acquire)
+    }
+
+    pub(crate) async fn wait_resumed(&self) {
+        self.resumed.notified().await;
+    }
+
+    pub(crate) fn set_authenticated(&self) {
+        self.authenticated.store(true, Ordering::Release);
+        drop(self.unauthenticated.lock().unwrap_or_else(PoisonError::into_inner).take());
+    }
+
+    pub(crate) fn is_authenticated(&self) -> bool {
+        self.authenticated.load(Ordering::Acquire)
+    }
+}
+
+impl BufferState {
+    fn is_idle(&self) -> bool {
+        self.queue.is_empty() && !self.writing && !self.tls_pending
+    }
+
+    /// Writes what waits as far as a lent socket takes it. Errors are left to the writer, who meets them too.
+    fn write_now(&mut self) -> u64 {
+        if self.bytes == 0 || self.bytes > DIRECT_BYTES_MAX {
+            return 0;
+        }
+        let Some(socket) = &self.socket else { return 0 };
+        let mut rest = concat(std::mem::take(&mut self.queue));
+        let InlineWrite { bytes, needs_flush } = socket.write_inline(&rest);
+        self.tls_pending = needs_flush;
+        rest.advance(bytes);
+        self.bytes = rest.len() as u64;
+        if !rest.is_empty() {
+            self.queue.push_back(Outgoing::One(rest));
+        }
+        bytes as u64
+    }
+}
+
+fn detach(item: &mut Outgoing) {
+    if let Outgoing::Two(_, payload) = item {
+        *payload = Bytes::copy_from_slice(payload);
+    }
+}
+
+/// A few small pieces as one; a single one as it is.
+fn concat(mut pieces: VecDeque<Outgoing>) -> Bytes {
+    let mut all = BytesMut::new();
+    match pieces.pop_front() {
+        Some(Outgoing::One(only)) if pieces.is_empty() => return only,
+        first => {
+            for item in first.into_iter().chain(pieces) {
+                match item {
+                    Outgoing::One(piece) => all.extend_from_slice(&piece),
+                    Outgoing::Two(head, body) => {
+                        all.extend_from_slice(&head);
+                        all.extend_from_slice(&body);
+                    }
+                }
+            }
+        }
+    }
+    all.freeze()
+}
+
+#[cfg(test)]
+#[path = "write_buffer_tests.rs"]
+mod tests;

@@ -1,0 +1,285 @@
+//! Who asks, which topics and partitions it means, and which node serves them.
+
+use crate::response::WebError;
+use crate::route::{Request, RequestParams};
+use crate::session::{HandlerAction, LOCAL_NODE};
+use crate::target::{Target, check_count};
+use base::{Effects, Mono, TopicName};
+use broker::event::{ClientEvent, ErrorCode, LookupResult};
+use broker::request::{ClientRequest, Credentials};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// Most partitions that one client is served.
+pub(crate) const PARTITIONS_MAX: u32 = 1000;
+/// A client of several topics may need more lookups than its tenant's rate allows at once. Refused ones are repeated this often …
+const RETRY_EVERY: Duration = Duration::from_secs(1);
+/// … and this many times, which ends before the session gives up.
+const RETRIES_MAX: u32 = 20;
+
+/// What has come of it.
+#[derive(Debug)]
+pub(crate) enum LookupProgress {
+    Pending,
+    Resolved(Placement),
+    /// Another one does, at this URL.
+    Redirect(String),
+}
+
+/// The topic, or its partitions, and who serves them.
+#[derive(Debug, Default)]
+pub(crate) struct Placement {
+    /// By the number of their producer or consumer.
+    pub topics: BTreeMap<u64, TopicName>,
+    /// The node of each: this one is [`LOCAL_NODE`], and the others follow. One that is missing is here.
+    pub owners: BTreeMap<u64, usize>,
+    /// URLs of the others.
+    pub remote_urls: Vec<String>,
+    /// Whether others may be asked in the client's name, over connections in clear.
+    pub may_relay: bool,
+}
+
+/// A client whose topic is being looked up.
+#[derive(Debug)]
+pub(crate) struct TopicLookup {
+    wanted: Target,
+    create: bool,
+    /// Path and query, for whoever is to be asked instead.
+    target: String,
+    tls: bool,
+    /// Whether there is something to prove who asks.
+    has_credentials: bool,
+    is_socket: bool,
+    /// Whether other nodes may be asked in its name, over connections in clear.
+    may_relay: bool,
+    /// The partitions of each named topic whose response has come.
+    counts: BTreeMap<u64, u32>,
+    topics: Vec<TopicName>,
+    /// By partition: they may be answered in another order.
+    owners: BTreeMap<u64, LookupResult>,
+    /// Lookups to repeat at `retry_at`.
+    throttled: Vec<u64>,
+    retry_at: Option<Mono>,
+    retries_left: u32,
+}
+
+impl TopicLookup {
+    pub(crate) fn new(request: &Request, credentials: &Credentials, params: &RequestParams) -> Self {
+        let has_secret = !credentials.data.is_empty();
+        Self {
+            wanted: params.target().clone(),
+            create: params.may_create_topic(),
+            target: request.target(),
+            tls: request.tls,
+            has_credentials: !credentials.method.is_empty(),
+            is_socket: params.is_socket(),
+            may_relay: credentials.method != "tls" && !(request.tls && has_secret),
+            topics: Vec::new(),
+            owners: BTreeMap::new(),
+            counts: BTreeMap::new(),
+            throttled: Vec::new(),
+            retry_at: None,
+            retries_left: if matches!(params.target(), Target::Topic(..)) { 0 } else { RETRIES_MAX },
+        }
+    }
+
+    /// # Errors
+    /// Why the client is not let in.
+    pub(crate) fn handle_event(
+        &mut self,
+        now: Mono,
+        event: ClientEvent,
+        fx: &mut Effects<HandlerAction>,
+    ) -> Result<LookupProgress, WebError> {
+        match event {
+            ClientEvent::Connected => match &self.wanted {
+                Target::Pattern(pattern) => fx.push(pattern.request()),
+                wanted => (0..wanted.named().len() as u64).for_each(|request_id| self.look_up(request_id, fx)),
+            },
+            ClientEvent::Topics(outcome) => {
+                if let Target::Pattern(pattern) = &self.wanted {
+                    return self.find_owners(pattern.topics(&outcome?)?, fx);
+                }
+            }
+            ClientEvent::Partitions { request_id, outcome: Err((ErrorCode::NotReady, _)) }
+            | ClientEvent::Lookup { request_id, outcome: Err((ErrorCode::NotReady, _)) }
+                if self.retries_left > 0 =>
+            {
+                self.throttled.push(request_id);
+                self.retry_at.get_or_insert(now + RETRY_EVERY);
+            }
+            ClientEvent::Partitions { request_id, outcome } => {
+                let partitions = outcome.map_err(|(code, text)| (code, self.explain(request_id, text)))?;
+                self.counts.insert(request_id, partitions);
+                if self.counts.len() == self.wanted.named().len() {
+                    return self.find_owners(self.partitions()?, fx);
+                }
+            }
+            ClientEvent::Lookup { request_id, outcome } => {
+                self.owners.insert(request_id, outcome?);
+                if self.owners.len() == self.topics.len() {
+                    return self.decide();
+                }
+            }
+            ClientEvent::Rejected { code, text, .. } | ClientEvent::ConnectionError { code, text } => {
+                return Err((code, text).into());
+            }
+            _ => (),
+        }
+        Ok(LookupProgress::Pending)
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.retry_at
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Mono, fx: &mut Effects<HandlerAction>) {
+        if self.retry_at.take_if(|at| *at <= now).is_some() {
+            self.retries_left = self.retries_left.saturating_sub(1);
+            std::mem::take(&mut self.throttled).into_iter().for_each(|request_id| self.look_up(request_id, fx));
+        }
+    }
+
+    /// Requests the partitions of a named topic or, once all of those are known, the owner of a partition.
+    fn look_up(&self, request_id: u64, fx: &mut Effects<HandlerAction>) {
+        let index = request_id as usize;
+        if let Some(topic) = self.topics.get(index) {
+            fx.push(HandlerAction::Request(ClientRequest::Lookup { request_id, topic: topic.to_string() }));
+        } else if let Some(topic) = self.wanted.named().get(index) {
+            fx.push(HandlerAction::Request(ClientRequest::GetPartitions {
+                request_id,
+                topic: topic.to_string(),
+                create: self.create,
+            }));
+        }
+    }
+
+    /// The partitions of all named topics, each once.
+    fn partitions(&self) -> Result<Vec<TopicName>, WebError> {
+        let (mut topics, mut seen) = (Vec::new(), BTreeSet::new());
+        for (topic, &partitions) in self.wanted.named().iter().zip(self.counts.values()) {
+            if let Target::Topic(_, Some(index)) = self.wanted {
+                let text =
+                    format!("topic {topic} has {partitions} partitions, counted from 0, and none with number {index}");
+                return if index < partitions {
+                    Ok(vec![topic.with_partition(index)])
+                } else {
+                    Err(WebError::new(404, text))
+                };
+            }
+            if partitions > PARTITIONS_MAX {
+                let text = format!(
+                    "topic {topic} has {partitions} partitions, and a client over HTTP is served at most {PARTITIONS_MAX}: \
+                     name one of them, or use a Pulsar client"
+                );
+                return Err(WebError::new(412, text));
+            }
+            let own = (0..partitions).map(|index| topic.with_partition(index));
+            topics.extend(own.chain((partitions == 0).then(|| topic.clone())).filter(|one| seen.insert(one.clone())));
+            check_count(topics.len())?;
+        }
+        Ok(topics)
+    }
+
+    fn find_owners(
+        &mut self,
+        topics: Vec<TopicName>,
+        fx: &mut Effects<HandlerAction>,
+    ) -> Result<LookupProgress, WebError> {
+        self.topics = topics;
+        (0..self.topics.len() as u64).for_each(|request_id| self.look_up(request_id, fx));
+        if self.topics.is_empty() { self.decide() } else { Ok(LookupProgress::Pending) }
+    }
+
+    /// Pulsar's protocol has no words for a topic that is missing.
+    fn explain(&self, request_id: u64, text: String) -> String {
+        match self.wanted.named().get(request_id as usize).filter(|_| text.is_empty()) {
+            Some(topic) => {
+                format!("topic {topic} does not exist, and its namespace is missing or lets no client create it")
+            }
+            None => text,
+        }
+    }
+
+    /// What the client named, for errors.
+    fn subject(&self) -> String {
+        match &self.wanted {
+            Target::Topic(topic, _) => format!("topic {topic}"),
+            Target::List(_) | Target::Pattern(_) => "these topics".to_owned(),
+        }
+    }
+
+    fn decide(&mut self) -> Result<LookupProgress, WebError> {
+        let topics = (0..).zip(std::mem::take(&mut self.topics)).collect();
+        let Some(other) = self.owners.values().find(|owner| !owner.is_local) else {
+            return Ok(LookupProgress::Resolved(Placement {
+                topics,
+                may_relay: self.may_relay,
+                ..Placement::default()
+            }));
+        };
+        // What another region serves is not passed on: the way there is long, and credentials would go it in clear.
+        let region = self.owners.values().find_map(|owner| owner.region.as_ref());
+        let placement = self.placement(topics).filter(|_| self.may_relay && region.is_none());
+        let is_one = self.owners.values().all(|owner| !owner.is_local && owner.urls == other.urls);
+        // Browsers follow no redirect of a WebSocket.
+        match (placement, is_one) {
+            (Some(placement), true) if self.is_socket => Ok(LookupProgress::Resolved(placement)),
+            (_, true) => self.redirect(other),
+            (Some(placement), false) => Ok(LookupProgress::Resolved(placement)),
+            (None, false) => {
+                let text = match region.filter(|_| matches!(self.wanted, Target::List(_))) {
+                    Some(region) => {
+                        format!("region {region} serves some of these topics: read those with another WebSocket")
+                    }
+                    None => format!(
+                        "several nodes serve the partitions of {}, and these credentials are not passed on between them: \
+                         name one partition, or use a Pulsar client",
+                        self.subject()
+                    ),
+                };
+                Err(WebError::new(501, text))
+            }
+        }
+    }
+
+    /// Which node has which partition; `None` when one of them cannot be reached in clear.
+    fn placement(&self, topics: BTreeMap<u64, TopicName>) -> Option<Placement> {
+        let mut remote_urls: Vec<String> = Vec::new();
+        let mut owners = BTreeMap::new();
+        for (id, owner) in self.owners.iter().filter(|(_, owner)| !owner.is_local) {
+            let url = owner.urls.plain.as_ref()?;
+            let index = remote_urls.iter().position(|other| other == url).unwrap_or_else(|| {
+                remote_urls.push(url.clone());
+                remote_urls.len() - 1
+            });
+            owners.insert(*id, LOCAL_NODE + 1 + index);
+        }
+        Some(Placement { topics, owners, remote_urls, may_relay: self.may_relay })
+    }
+
+    fn redirect(&self, other: &LookupResult) -> Result<LookupProgress, WebError> {
+        // The client would send its secret again, in clear then.
+        let plaintext_url = other.http_url.as_ref().filter(|_| !(self.tls && self.has_credentials));
+        let url = other.https_url.as_ref().filter(|_| self.tls).or(plaintext_url).ok_or_else(|| {
+            let port = if self.tls { "HTTPS" } else { "HTTP" };
+            let text = match &other.region {
+                Some(region) => format!(
+                    "region {region} serves {}, and no {port} URL of it is registered here: ask region {region} itself, or \
+                     register one with `clusters update {region}`",
+                    self.subject()
+                ),
+                None => {
+                    format!("another node serves {}, and its {port} port is off: use a Pulsar client", self.subject())
+                }
+            };
+            WebError::new(503, text)
+        })?;
+        let url = url.trim_end_matches('/');
+        Ok(LookupProgress::Redirect(match url.strip_prefix("http") {
+            // `ws` or `wss`, which is what a WebSocket client takes.
+            Some(rest) if self.is_socket => format!("ws{rest}{}", self.target),
+            _ => format!("{url}{}", self.target),
+        }))
+    }
+}

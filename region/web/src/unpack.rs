@@ -1,0 +1,221 @@
+//! An entry as the messages that it holds.
+//!
+//! **What**  A batch is taken apart, what is compressed is decompressed. What is encrypted, a piece of a larger message, or cannot be
+//! opened, goes out as it was stored, with all that its reader needs to open it.
+//!
+//! **Not here**  Which of them the client gets, and when ([`crate::consume`]).
+
+use crate::id::{BatchIndex, MessageId};
+use base::Position;
+use broker::compression::decompress;
+use broker::event::OwnedDelivery;
+use broker::request::AckedId;
+use bytes::Bytes;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView};
+use wire::pulsar::{EncryptionKeys, KeyValue, MessageMetadata};
+
+/// One message for a client.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Message {
+    pub id: MessageId,
+    pub payload: Bytes,
+    pub key: Option<String>,
+    pub properties: BTreeMap<String, String>,
+    pub publish_ms: u64,
+    /// 0 when its producer gave none.
+    pub event_ms: u64,
+    pub redeliveries: u32,
+    /// The payload is as it was stored.
+    pub raw: Option<Box<RawPayloadInfo>>,
+}
+
+/// What opens a payload, and why that was not done here.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct RawPayloadInfo {
+    pub keys: Vec<EncryptionKeys>,
+    pub param: Bytes,
+    pub algorithm: String,
+    pub compression: &'static str,
+    pub uncompressed_size: u32,
+    /// `None` for a single message.
+    pub batch_size: Option<i32>,
+    pub chunk: Option<Chunk>,
+    /// `None` when it is encrypted, or a piece.
+    pub error: Option<String>,
+}
+
+/// Which piece it is of a message that was cut into several entries.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Chunk {
+    /// The same for all pieces.
+    pub uuid: String,
+    /// From 0.
+    pub index: i32,
+    pub count: i32,
+    /// Of all pieces together.
+    pub total_bytes: i32,
+}
+
+/// The messages of one entry that are still to be delivered.
+#[derive(Debug)]
+pub(crate) struct UnpackedEntry {
+    position: Position,
+    partition: i32,
+    redeliveries: u32,
+    left: Vec<i64>,
+    metadata: MessageMetadata,
+    rest: Rest,
+}
+
+#[derive(Debug)]
+enum Rest {
+    One(Box<Message>),
+    Batch { view: BatchView, whole: Bytes, size: u32, next: u32 },
+    Nothing,
+}
+
+/// How many messages of an entry are still to be delivered: as many permits as it has cost.
+pub(crate) fn message_count(delivered: &OwnedDelivery) -> u32 {
+    if !delivered.ack_set.is_empty() {
+        return delivered.ack_set.iter().map(|word| word.count_ones()).sum::<u32>().max(1);
+    }
+    let hints = wire::payload::PayloadHints::scan(&delivered.body);
+    hints.map_or(1, |hints| hints.num_messages.max(1))
+}
+
+impl UnpackedEntry {
+    pub(crate) fn new(delivered: OwnedDelivery) -> Self {
+        let OwnedDelivery { position, partition, redeliveries, ack_set, body, .. } = delivered;
+        let (metadata, payload) = match PayloadView::parse(&body) {
+            Ok(view) => (view.metadata, Ok(view.payload)),
+            Err(error) => (MessageMetadata::default(), Err(error.to_string())),
+        };
+        let mut entry = Self { position, partition, redeliveries, left: ack_set, metadata, rest: Rest::Nothing };
+        entry.rest = match payload {
+            Ok(payload) => entry.unpack(payload),
+            Err(error) => entry.as_raw(body, Some(error)),
+        };
+        entry
+    }
+
+    fn unpack(&self, payload: Bytes) -> Rest {
+        let metadata = &self.metadata;
+        if !metadata.encryption_keys.is_empty() || metadata.num_chunks_from_msg() > 1 {
+            return self.as_raw(payload, None);
+        }
+        let plain = match decompress(metadata.compression(), &payload, metadata.uncompressed_size()) {
+            Ok(plain) => plain,
+            Err(error) => return self.as_raw(payload, Some(error)),
+        };
+        match metadata.num_messages_in_batch.map(u32::try_from) {
+            None => Rest::One(Box::new(self.message(plain))),
+            Some(Ok(size)) if (1..=BATCH_MESSAGES_MAX).contains(&size) => {
+                Rest::Batch { view: BatchView::new(plain.clone(), size), whole: plain, size, next: 0 }
+            }
+            Some(_) => self.as_raw(payload, Some("it declares a batch of no such size".to_owned())),
+        }
+    }
+
+    /// The entry as one message.
+    fn message(&self, payload: Bytes) -> Message {
+        let metadata = &self.metadata;
+        Message {
+            id: MessageId::new(self.position, self.partition),
+            payload,
+            key: metadata.partition_key.clone(),
+            properties: map_of(&metadata.properties),
+            publish_ms: metadata.publish_time,
+            event_ms: metadata.event_time(),
+            redeliveries: self.redeliveries,
+            raw: None,
+        }
+    }
+
+    fn as_raw(&self, payload: Bytes, error: Option<String>) -> Rest {
+        let metadata = &self.metadata;
+        let raw = RawPayloadInfo {
+            keys: metadata.encryption_keys.clone(),
+            param: metadata.encryption_param.clone().unwrap_or_default(),
+            algorithm: metadata.encryption_algo.clone().unwrap_or_default(),
+            compression: metadata.compression().as_str_name(),
+            uncompressed_size: metadata.uncompressed_size(),
+            batch_size: metadata.num_messages_in_batch,
+            chunk: (metadata.num_chunks_from_msg() > 1).then(|| Chunk {
+                uuid: metadata.uuid().to_owned(),
+                index: metadata.chunk_id(),
+                count: metadata.num_chunks_from_msg(),
+                total_bytes: metadata.total_chunk_msg_size(),
+            }),
+            error,
+        };
+        Rest::One(Box::new(Message { raw: Some(Box::new(raw)), ..self.message(payload) }))
+    }
+
+    fn is_unacked(&self, index: u32) -> bool {
+        let word = self.left.get(index as usize / 64).copied();
+        self.left.is_empty() || word.is_some_and(|word| word >> (index % 64) & 1 == 1)
+    }
+
+    /// Whether nothing is left.
+    pub(crate) fn is_done(&self) -> bool {
+        match &self.rest {
+            Rest::Nothing => true,
+            Rest::One(_) => false,
+            Rest::Batch { size, next, .. } => next >= size,
+        }
+    }
+
+    /// What remains of the entry when all that was taken is acknowledged.
+    pub(crate) fn remaining(&self) -> AckedId {
+        let ack_set = match &self.rest {
+            Rest::Batch { size, next, .. } => {
+                let bits = (*next..*size).filter(|index| self.is_unacked(*index));
+                bits.fold(vec![0_u64; size.div_ceil(64) as usize], |mut words, index| {
+                    words[index as usize / 64] |= 1 << (index % 64);
+                    words
+                })
+            }
+            Rest::One(_) | Rest::Nothing => Vec::new(),
+        };
+        let is_whole = ack_set.iter().all(|word| *word == 0);
+        let ack_set = if is_whole { Vec::new() } else { ack_set.into_iter().map(u64::cast_signed).collect() };
+        AckedId { position: self.position, ack_set }
+    }
+
+    /// The next one; a batch that turns out to be none ends with itself, as it was stored.
+    pub(crate) fn next(&mut self) -> Option<Message> {
+        loop {
+            match std::mem::replace(&mut self.rest, Rest::Nothing) {
+                Rest::Nothing => return None,
+                Rest::One(message) => return Some(*message),
+                Rest::Batch { mut view, whole, size, next } => {
+                    let single = match view.next()? {
+                        Ok(single) => single,
+                        Err(error) => {
+                            self.rest = self.as_raw(whole, Some(error.to_string()));
+                            continue;
+                        }
+                    };
+                    self.rest = Rest::Batch { view, whole, size, next: next + 1 };
+                    let metadata = &single.metadata;
+                    if !self.is_unacked(next) || metadata.compacted_out() {
+                        continue;
+                    }
+                    let mut message = self.message(single.payload);
+                    message.id.batch = Some(BatchIndex { index: next, size });
+                    message.key = metadata.partition_key.clone();
+                    message.properties = map_of(&metadata.properties);
+                    message.event_ms = metadata.event_time();
+                    return Some(message);
+                }
+            }
+        }
+    }
+}
+
+fn map_of(pairs: &[KeyValue]) -> BTreeMap<String, String> {
+    pairs.iter().map(|pair| (pair.key.clone(), pair.value.clone())).collect()
+}

@@ -1,0 +1,508 @@
+//! Where a copy of a topic has the entries that other regions published.
+//!
+//! **What**  The name of an entry is its position at its origin. Entries of one origin stand in the same order in every copy, so
+//! a run of neighbours in both logs is one record: a copy that only follows has hardly any. When there are too many, the oldest
+//! thin out: of several runs the beginning of the first stays, and what stood between two marks must be looked up in the log.
+//! An entry that was published here has its place as its name and takes no room.
+//!
+//! **Invariants**
+//! - I1  runs of an origin ascend by name and by place, and do not overlap.
+//! - I2  what was thinned out or never noted is not guessed: it has neither name nor place here.
+//!
+//! **Not here**  When entries are observed and the index is saved (`broker`).
+
+use crate::position_sync::MappedRange;
+use crate::varint::{put, take, take_count};
+use crate::{AckedSet, FrameError};
+use base::{LedgerId, Position, RegionId};
+use std::collections::BTreeMap;
+
+/// Runs of all origins together; beyond, the oldest thin out. About 2.5 MiB.
+const EXTENTS_MAX: usize = 65_536;
+/// Of so many runs one mark stays.
+const THIN_FACTOR: usize = 16;
+/// Of the saved form.
+const FORMAT: u64 = 1;
+
+/// Entries that stand one behind the other both at their origin and here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Extent {
+    origin: Position,
+    local: Position,
+    /// 0: a mark. From here to the next run the log must be asked.
+    entries: u32,
+}
+
+impl Extent {
+    /// The last entry by name and by place; of a mark, the one it stands at.
+    fn last(&self) -> (Position, Position) {
+        let more = i64::from(self.entries.max(1)) - 1;
+        let behind = |first: Position| Position::new(first.ledger, first.entry.0 + more);
+        (behind(self.origin), behind(self.local))
+    }
+}
+
+/// What is known of a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OriginLookup {
+    At(Position),
+    /// It is not here: never forwarded to this region, trimmed, or not here yet. Entries that its origin stored later stand from
+    /// this place on; `None`: there are none yet.
+    Before(Option<Position>),
+    /// The log must be read from the first place on, and the entry stands before the second, when there is one.
+    Within(Position, Option<Position>),
+}
+
+/// The index of one copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OriginIndex {
+    own: RegionId,
+    origins: BTreeMap<RegionId, Vec<Extent>>,
+    extents: usize,
+}
+
+/// Entries `from..=to` of one ledger.
+type Range = (LedgerId, i64, i64);
+
+/// Where two ranges of one ledger meet.
+fn intersect((ledger, start, end): Range, (other, from, to): Range) -> Option<(i64, i64)> {
+    let (start, end) = (start.max(from), end.min(to));
+    (ledger == other && start <= end).then_some((start, end))
+}
+
+impl OriginIndex {
+    /// Of a copy in this region that holds nothing.
+    pub fn new(own: RegionId) -> Self {
+        Self { own, origins: BTreeMap::new(), extents: 0 }
+    }
+
+    /// Of a copy that holds entries of these regions, and nobody noted which: the log must be asked for all of them.
+    pub fn unknown(own: RegionId, regions: impl Iterator<Item = RegionId>) -> Self {
+        let before = |region| Position::new(LedgerId::compose(region, 0), 0);
+        let mark = |region| (region, vec![Extent { origin: before(region), local: before(own), entries: 0 }]);
+        let origins: BTreeMap<RegionId, Vec<Extent>> = regions.map(mark).collect();
+        Self { own, extents: origins.len(), origins }
+    }
+
+    /// The region of the copy.
+    pub fn own(&self) -> RegionId {
+        self.own
+    }
+
+    /// An entry of another region was stored here.
+    pub fn observe(&mut self, origin: Position, local: Position) {
+        self.observe_range((origin, local, 1));
+    }
+
+    /// Neighbours at their origin were stored here as neighbours; what of them is known already is left out.
+    pub fn observe_range(&mut self, (mut origin, mut local, mut entries): MappedRange) {
+        let extents = self.origins.entry(origin.ledger.region()).or_default();
+        if let Some(last) = extents.last_mut() {
+            let (last_origin, last_local) = last.last();
+            let known = u32::try_from(last_origin.entry.0 + 1 - origin.entry.0).unwrap_or(0);
+            if origin.ledger == last_origin.ledger && local.ledger == last_local.ledger && known < entries {
+                (origin.entry.0, local.entry.0) = (origin.entry.0 + i64::from(known), local.entry.0 + i64::from(known));
+                entries -= known;
+            }
+            if origin <= last_origin || local <= last_local {
+                return; // I1: it is known already.
+            }
+            let all = last.entries.checked_add(entries).filter(|_| last.entries > 0);
+            if let Some(all) = all.filter(|_| (last_origin.next(), last_local.next()) == (origin, local)) {
+                last.entries = all;
+                return;
+            }
+        }
+        extents.push(Extent { origin, local, entries });
+        self.extents += 1;
+        if self.extents > EXTENTS_MAX {
+            self.thin();
+        }
+    }
+
+    /// The last place where an entry of another region stands.
+    pub fn last_local(&self) -> Position {
+        let last = self.origins.values().filter_map(|extents| extents.last()).map(|extent| extent.last().1);
+        last.max().unwrap_or(Position::EARLIEST)
+    }
+
+    /// The last entry of a region that stands in this copy.
+    pub fn last_origin(&self, region: RegionId) -> Option<Position> {
+        self.origins.get(&region)?.last().map(|extent| extent.last().0)
+    }
+
+    /// Where the first entry stands, or may stand, that has this name or a later one of the same region.
+    pub fn first_from(&self, origin: Position) -> Option<Position> {
+        match self.find(origin) {
+            OriginLookup::At(local) | OriginLookup::Within(local, _) => Some(local),
+            OriginLookup::Before(local) => local,
+        }
+    }
+
+    /// All entries of a region behind this one are still there, when the log has lost everything up to `trimmed`.
+    pub fn trimmed_up_to(&self, region: RegionId, trimmed: Position) -> Position {
+        let extents = self.origins.get(&region).map(Vec::as_slice).unwrap_or_default();
+        let next = extents.partition_point(|extent| extent.local <= trimmed);
+        let Some(extent) = next.checked_sub(1).and_then(|at| extents.get(at)) else { return Position::EARLIEST };
+        let (last_origin, last_local) = extent.last();
+        match (extent.entries, extents.get(next)) {
+            // Of what stood behind a mark nobody knows where it ends.
+            (0, Some(next)) => Position::new(next.origin.ledger, next.origin.entry.0 - 1),
+            (0, None) => Position::LATEST,
+            _ if last_local <= trimmed => last_origin,
+            _ => Position::new(extent.origin.ledger, extent.origin.entry.0 + trimmed.entry.0 - extent.local.entry.0),
+        }
+    }
+
+    /// What stands behind a place, in order, so much of it at the most (I2).
+    pub(crate) fn ranges_after(&self, local: Position, ranges_max: usize) -> Vec<MappedRange> {
+        let mut all: Vec<MappedRange> = Vec::new();
+        for extents in self.origins.values() {
+            let first = extents.partition_point(|extent| extent.last().1 <= local);
+            for extent in extents[first..].iter().take(ranges_max) {
+                let known =
+                    if extent.local.ledger == local.ledger { local.entry.0 + 1 - extent.local.entry.0 } else { 0 };
+                let known = known.max(0);
+                let behind = |first: Position| Position::new(first.ledger, first.entry.0 + known);
+                let entries = extent.entries.max(1) - u32::try_from(known).unwrap_or(0);
+                all.push((behind(extent.origin), behind(extent.local), entries));
+            }
+        }
+        all.sort_unstable_by_key(|(_, local, _)| *local);
+        all.truncate(ranges_max);
+        all
+    }
+
+    /// Halves the number of runs of the origin that has most, at its old end.
+    fn thin(&mut self) {
+        let Some(extents) = self.origins.values_mut().max_by_key(|extents| extents.len()) else { return };
+        let before = extents.len();
+        let old = before / 2;
+        let mut at = 0;
+        extents.retain_mut(|extent| {
+            at += 1;
+            if at <= old {
+                extent.entries = 0;
+            }
+            at > old || at % THIN_FACTOR == 1
+        });
+        self.extents -= before - extents.len();
+    }
+
+    /// The log lost everything before `first`. Of each origin the last run of what is lost stays: it says what that was.
+    pub fn trim(&mut self, first: Position) {
+        for extents in self.origins.values_mut() {
+            let gone = extents.partition_point(|extent| extent.last().1 < first);
+            // If it is a mark, it may stand for entries behind it.
+            let gone = gone.min(extents.len() - 1).saturating_sub(1);
+            extents.drain(..gone);
+            self.extents -= gone;
+        }
+    }
+
+    /// Where an entry stands in this copy.
+    pub fn find(&self, origin: Position) -> OriginLookup {
+        if origin.ledger.region() == self.own {
+            return OriginLookup::At(origin);
+        }
+        let Some(extents) = self.origins.get(&origin.ledger.region()) else { return OriginLookup::Before(None) };
+        let next = extents.partition_point(|extent| extent.origin <= origin);
+        let behind = extents.get(next).map(|extent| extent.local);
+        let Some(extent) = next.checked_sub(1).and_then(|at| extents.get(at)) else {
+            return OriginLookup::Before(behind);
+        };
+        let ahead = origin.entry.0 - extent.origin.entry.0;
+        match (extent.origin == origin || extent.entries > 0, origin <= extent.last().0) {
+            (false, _) => OriginLookup::Within(extent.local, behind),
+            (true, true) => OriginLookup::At(Position::new(extent.local.ledger, extent.local.entry.0 + ahead)),
+            (true, false) => OriginLookup::Before(behind),
+        }
+    }
+
+    /// The places of named entries, as far as they are here (I2). An entry of this region is taken at its word: nobody else
+    /// names what it does not hold.
+    pub fn to_local(&self, origins: &AckedSet) -> AckedSet {
+        let mut locals = AckedSet::default();
+        for (ledger, start, end) in origins.ranges() {
+            if ledger.region() == self.own {
+                locals.insert(ledger, start, end);
+                continue;
+            }
+            let extents = self.origins.get(&ledger.region()).map(Vec::as_slice).unwrap_or_default();
+            let first = extents.partition_point(|extent| extent.last().0 < Position::new(ledger, start));
+            for extent in extents[first..].iter().take_while(|extent| extent.origin <= Position::new(ledger, end)) {
+                let range_of_extent = (extent.origin.ledger, extent.origin.entry.0, extent.last().0.entry.0);
+                if let Some((from, to)) = intersect((ledger, start, end), range_of_extent) {
+                    let shift = extent.local.entry.0 - extent.origin.entry.0;
+                    locals.insert(extent.local.ledger, from + shift, to + shift);
+                }
+            }
+        }
+        for (origin, left) in origins.partial() {
+            if let OriginLookup::At(local) = self.find(origin) {
+                locals.insert_partial(local, left.clone());
+            }
+        }
+        locals
+    }
+
+    /// The names of entries by their places (I2). Between those that were published here others may stand: a range of own names
+    /// passes over them, which nobody takes for entries of this region, as they are none.
+    pub fn to_origin(&self, locals: &AckedSet) -> AckedSet {
+        let mut origins = AckedSet::default();
+        for range in locals.ranges() {
+            if range.0.region() == self.own {
+                origins.insert(range.0, range.1, range.2);
+            }
+            self.each_within(range, |extent, from, to| {
+                let shift = extent.origin.entry.0 - extent.local.entry.0;
+                origins.insert(extent.origin.ledger, from + shift, to + shift);
+            });
+        }
+        for (local, left) in locals.partial() {
+            if let Some(origin) = self.origin_of(local) {
+                origins.insert_partial(origin, left.clone());
+            }
+        }
+        origins
+    }
+
+    /// Calls `act` with each run that has entries in a range of places, and which.
+    fn each_within(&self, range: Range, mut act: impl FnMut(&Extent, i64, i64)) {
+        let (ledger, start, end) = range;
+        for extents in self.origins.values() {
+            let first = extents.partition_point(|extent| extent.last().1 < Position::new(ledger, start));
+            for extent in extents[first..].iter().take_while(|extent| extent.local <= Position::new(ledger, end)) {
+                let range_of_extent = (extent.local.ledger, extent.local.entry.0, extent.last().1.entry.0);
+                if let Some((from, to)) = intersect(range, range_of_extent) {
+                    act(extent, from, to);
+                }
+            }
+        }
+    }
+
+    /// Where in a range of places entries of other regions stand, or may stand (I2); in order, perhaps overlapping.
+    fn remote_within(&self, (ledger, start, end): Range) -> Vec<(i64, i64)> {
+        let (first, last) = (Position::new(ledger, start), Position::new(ledger, end));
+        let mut others = Vec::new();
+        for extents in self.origins.values() {
+            let at = extents.partition_point(|extent| extent.last().1 < first);
+            let at = if at > 0 && extents[at - 1].entries == 0 { at - 1 } else { at };
+            for (at, extent) in extents.iter().enumerate().skip(at).take_while(|(_, extent)| extent.local <= last) {
+                let until = match (extent.entries, extents.get(at + 1)) {
+                    (0, next) => next.map_or(Position::LATEST, |next| next.local),
+                    _ => extent.last().1,
+                };
+                let from = if extent.local.ledger < ledger { start } else { extent.local.entry.0.max(start) };
+                let to = if until.ledger > ledger { end } else { until.entry.0.min(end) };
+                if until >= first && from <= to {
+                    others.push((from, to));
+                }
+            }
+        }
+        others.sort_unstable();
+        others
+    }
+
+    /// The names of what other regions published, above the floors and at or before a place. Also of entries that the log has lost
+    /// since, as long as the index was not trimmed.
+    pub fn origins_up_to(&self, local: Position, floors: &[Position]) -> AckedSet {
+        let mut origins = AckedSet::default();
+        for (region, extents) in &self.origins {
+            let floor = floors.iter().find(|floor| floor.ledger.region() == *region);
+            let first = floor.map_or(0, |floor| extents.partition_point(|extent| extent.last().0 <= *floor));
+            for extent in extents[first..].iter().take_while(|extent| extent.local <= local) {
+                let from =
+                    floor.filter(|floor| floor.ledger == extent.origin.ledger).map_or(0, |floor| floor.entry.0 + 1);
+                let behind = extent.last().1.entry.0 - local.entry.0;
+                let over = if extent.local.ledger == local.ledger { behind.max(0) } else { 0 };
+                origins.insert(extent.origin.ledger, extent.origin.entry.0.max(from), extent.last().0.entry.0 - over);
+            }
+        }
+        origins
+    }
+
+    /// The name of the entry at a place; `None` when only the log knows.
+    pub fn origin_of(&self, local: Position) -> Option<Position> {
+        let mut origin = None;
+        self.each_within((local.ledger, local.entry.0, local.entry.0), |extent, at, _| {
+            origin = Some(Position::new(extent.origin.ledger, extent.origin.entry.0 + at - extent.local.entry.0));
+        });
+        origin.or_else(|| (!self.is_sparse(local)).then_some(local))
+    }
+
+    /// Whether an entry of another region may stand at a place without being noted.
+    fn is_sparse(&self, local: Position) -> bool {
+        self.origins.values().any(|extents| {
+            let next = extents.partition_point(|extent| extent.local <= local);
+            next > 0 && extents[next - 1].entries == 0
+        })
+    }
+
+    /// Of each region the last entry at or before a place: with a mark-delete there, everything of it up to that is acknowledged.
+    pub fn floors(&self, local: Position) -> Vec<Position> {
+        let mut floors = Vec::new();
+        if local.ledger.region() == self.own {
+            floors.push(local);
+        }
+        for extents in self.origins.values() {
+            let next = extents.partition_point(|extent| extent.local <= local);
+            let Some(extent) = next.checked_sub(1).and_then(|at| extents.get(at)) else { continue };
+            let (last_origin, last_local) = extent.last();
+            floors.push(match last_local <= local {
+                true => last_origin,
+                false => {
+                    Position::new(extent.origin.ledger, extent.origin.entry.0 + local.entry.0 - extent.local.entry.0)
+                }
+            });
+        }
+        floors.sort_unstable();
+        floors
+    }
+
+    /// The first place at which an entry above the floors may stand; `None`: there is no such entry. Of a region that has no floor,
+    /// every entry is above. `own_end` is the last place of this copy.
+    pub fn first_above(&self, floors: &[Position], own_end: Position) -> Option<Position> {
+        let floor = |region: RegionId| floors.iter().find(|floor| floor.ledger.region() == region).copied();
+        let own = floor(self.own).map_or_else(|| Position::new(LedgerId::compose(self.own, 0), 0), Position::next);
+        let mut first = (own <= own_end).then_some(own);
+        for (region, extents) in &self.origins {
+            let next = match floor(*region) {
+                None => extents.first().map(|extent| extent.local),
+                Some(floor) => match self.find(floor) {
+                    OriginLookup::At(local) => {
+                        let next = extents.partition_point(|extent| extent.last().0 <= floor);
+                        let thin = next > 0 && extents[next - 1].entries == 0;
+                        let within =
+                            |extent: &Extent| if thin || extent.local <= local { local.next() } else { extent.local };
+                        extents.get(next).map(within).or_else(|| thin.then(|| local.next()))
+                    }
+                    OriginLookup::Before(next) => next,
+                    OriginLookup::Within(from, _) => Some(from),
+                },
+            };
+            first = [first, next].into_iter().flatten().min();
+        }
+        first
+    }
+
+    /// The first entry after `after` that this region may have published (I2). `ledgers` are those of this copy with their last entries.
+    pub fn first_own_after(&self, after: Position, ledgers: impl Iterator<Item = (LedgerId, i64)>) -> Option<Position> {
+        ledgers.filter(|(ledger, _)| *ledger >= after.ledger).find_map(|(ledger, last)| {
+            let mut first = if ledger == after.ledger { after.entry.0.saturating_add(1) } else { 0 };
+            let mut others = Vec::new();
+            self.each_within((ledger, first, last), |_, from, to| others.push((from, to)));
+            others.sort_unstable();
+            for (from, to) in others {
+                first = if from == first { to + 1 } else { first };
+            }
+            (first <= last).then(|| Position::new(ledger, first))
+        })
+    }
+
+    /// Places of the entries of `region` after one name and up to another. Of this region itself: what no other region
+    /// published; `ledgers` are those of this copy with their last entries.
+    pub fn between(
+        &self,
+        after: Position,
+        up_to: Position,
+        ledgers: impl IntoIterator<Item = (LedgerId, i64)>,
+    ) -> AckedSet {
+        let (region, mut locals) = (up_to.ledger.region(), AckedSet::default());
+        let clip = |ledger: LedgerId, start: i64, end: i64| {
+            let start = if ledger == after.ledger { start.max(after.entry.0 + 1) } else { start };
+            let end = if ledger == up_to.ledger { end.min(up_to.entry.0) } else { end };
+            (ledger >= after.ledger && ledger <= up_to.ledger && start <= end).then_some((start, end))
+        };
+        if region != self.own {
+            for extent in self.origins.get(&region).into_iter().flatten() {
+                let (ledger, first) = (extent.origin.ledger, extent.origin.entry.0);
+                if let Some((start, end)) = clip(ledger, first, extent.last().0.entry.0) {
+                    let shift = extent.local.entry.0 - first;
+                    locals.insert(extent.local.ledger, start + shift, end + shift);
+                }
+            }
+            return locals;
+        }
+        for (ledger, last) in ledgers.into_iter().take_while(|(ledger, _)| *ledger <= up_to.ledger) {
+            let Some((start, end)) = clip(ledger, 0, last) else { continue };
+            let mut from = start;
+            for (first, last) in self.remote_within((ledger, start, end)) {
+                locals.insert(ledger, from, first - 1);
+                from = from.max(last.saturating_add(1));
+            }
+            locals.insert(ledger, from, end);
+        }
+        locals
+    }
+
+    /// The index as bytes for a checkpoint.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        put(&mut out, FORMAT);
+        put(&mut out, self.origins.len() as u64);
+        for (region, extents) in &self.origins {
+            put(&mut out, u64::from(region.0));
+            put(&mut out, extents.len() as u64);
+            let mut before = (Position::EARLIEST, Position::EARLIEST);
+            for extent in extents {
+                // Two bits say which ledger is the one of the run before: then only what lies between counts.
+                let (same_origin, same_local) =
+                    (extent.origin.ledger == before.0.ledger, extent.local.ledger == before.1.ledger);
+                put(&mut out, u64::from(extent.entries) << 2 | u64::from(same_origin) << 1 | u64::from(same_local));
+                for (at, before, same) in [(extent.origin, before.0, same_origin), (extent.local, before.1, same_local)]
+                {
+                    if !same {
+                        put(&mut out, at.ledger.0);
+                    }
+                    put(&mut out, at.entry.0.abs_diff(if same { before.entry.0 } else { 0 }));
+                }
+                before = extent.last();
+            }
+        }
+        out
+    }
+
+    /// What [`OriginIndex::encode`] wrote in this region.
+    ///
+    /// # Errors
+    /// [`FrameError`] for other bytes.
+    pub fn decode(own: RegionId, mut rest: &[u8]) -> Result<Self, FrameError> {
+        let rest = &mut rest;
+        if take(rest)? != FORMAT {
+            return Err(FrameError::UnknownFormat);
+        }
+        let mut index = Self::new(own);
+        for _ in 0..take_count(rest, 2)? {
+            let region = RegionId(u8::try_from(take(rest)?).map_err(|_| FrameError::OutOfRange)?);
+            let count = take_count(rest, 3)?;
+            let mut extents: Vec<Extent> = Vec::with_capacity(count);
+            for _ in 0..count {
+                let before = extents.last().map_or((Position::EARLIEST, Position::EARLIEST), Extent::last);
+                let head = take(rest)?;
+                let mut position = |same: bool, before: Position| {
+                    let ledger = if same { before.ledger } else { LedgerId(take(rest)?) };
+                    let from = if same { before.entry.0 } else { 0 };
+                    let entry = from.checked_add_unsigned(take(rest)?).filter(|entry| *entry < i64::MAX / 2);
+                    Ok::<_, FrameError>(Position::new(ledger, entry.ok_or(FrameError::OutOfRange)?))
+                };
+                let (origin, local) = (position(head & 2 != 0, before.0)?, position(head & 1 != 0, before.1)?);
+                let entries = u32::try_from(head >> 2).map_err(|_| FrameError::OutOfRange)?;
+                let ascends = extents.is_empty() || origin > before.0 && local > before.1;
+                if origin.ledger.region() != region || !ascends {
+                    return Err(FrameError::OutOfRange); // I1
+                }
+                extents.push(Extent { origin, local, entries });
+            }
+            index.extents += extents.len();
+            if !extents.is_empty() {
+                index.origins.insert(region, extents);
+            }
+        }
+        if rest.is_empty() { Ok(index) } else { Err(FrameError::TrailingBytes(rest.len())) }
+    }
+}
+
+#[cfg(test)]
+#[path = "origin_index_tests.rs"]
+mod tests;

@@ -1,0 +1,277 @@
+//! One region's part of a replicated subscription: what it tells, what it takes over, and since when.
+//!
+//! **What**  The owner has the cursor and shows it as a [`CursorView`]; it reports what became acknowledged, passes frames in both
+//! directions, and applies what [`ReplicatedCursor::take_ready`] gives it. `R` names other regions.
+//!
+//! **Invariants**
+//! - I1  what lies before the place where this region began is not told as acknowledged: another region that began earlier still
+//!   delivers it.
+//! - I2  a later seek elsewhere moves the cursor here before anything of its epoch is taken over.
+
+use crate::ack_sender::{AckSender, CatchUp};
+use crate::inbox::{AckInbox, floor_of};
+use crate::{AckSync, AckSyncReply, AckedSet, EpochState, OriginIndex};
+use base::{LedgerId, Mono, Position, RegionId, earliest};
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// A region that reconnects is sent what it lacks in pages of about this size, one per step.
+const PAGE_WEIGHT: usize = 8_000;
+
+/// The cursor, and the copy of the topic that it stands in.
+pub trait CursorView {
+    fn index(&self) -> &OriginIndex;
+    /// The ledgers from `first` on that hold entries, in order, with their last ones. A topic can have a million.
+    fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)>;
+    /// Everything up to here is acknowledged.
+    fn mark_delete(&self) -> Position;
+    /// What is acknowledged beyond it within `page`; ranges may reach past its end.
+    fn individual_acks(&self, page: Range<Position>) -> AckedSet;
+    /// Where a page from `from` on ends, exclusive, that has about `pieces` pieces; [`Position::LATEST`] if the rest fits.
+    fn page_end(&self, from: Position, pieces: usize) -> Position;
+    /// Whether an entry stands here.
+    fn contains(&self, position: Position) -> bool {
+        last_entry_of(self, position.ledger).is_some_and(|last| position.entry.0 <= last)
+    }
+}
+
+/// What is to be done about a frame.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SyncAction {
+    Reply(AckSyncReply),
+    /// The subscription was moved in another region: the cursor is to be reset so that `first` is the next entry, behind the last
+    /// when there is none, and then [`ReplicatedCursor::begin`] called.
+    Seek {
+        epoch_state: EpochState,
+        first: Option<Position>,
+    },
+    /// There is no room; the other region tells it again.
+    InboxFull,
+}
+
+/// The machine.
+#[derive(Clone, Debug)]
+pub struct ReplicatedCursor<R> {
+    own: RegionId,
+    epoch_state: EpochState,
+    senders: BTreeMap<R, AckSender>,
+    inbox: AckInbox,
+}
+
+pub(crate) fn last_of(view: &impl CursorView) -> Position {
+    view.ledgers_from(LedgerId(0)).next_back().map_or(Position::EARLIEST, |(ledger, last)| Position::new(ledger, last))
+}
+
+/// `None` if the ledger holds no entries here.
+pub(crate) fn last_entry_of(view: &(impl CursorView + ?Sized), ledger: LedgerId) -> Option<i64> {
+    view.ledgers_from(ledger).next().filter(|(id, _)| *id == ledger).map(|(_, last)| last)
+}
+
+/// Where a copy begins that leaves out what the base passes over; `None`: behind its last entry.
+pub fn first_after(base: &[Position], view: &impl CursorView) -> Option<Position> {
+    view.index().first_above(base, last_of(view))
+}
+
+impl<R: Ord + Clone> ReplicatedCursor<R> {
+    /// A subscription in the region `own`, which stands as its cursor's properties say.
+    pub fn new(own: RegionId, epoch_state: EpochState, view: &impl CursorView) -> Self {
+        let mut inbox = AckInbox::default();
+        inbox.reset(&epoch_state, &view.index().floors(view.mark_delete()));
+        Self { own, epoch_state, senders: BTreeMap::new(), inbox }
+    }
+
+    pub(crate) fn own(&self) -> RegionId {
+        self.own
+    }
+
+    pub fn epoch_state(&self) -> &EpochState {
+        &self.epoch_state
+    }
+
+    /// What the subscription keeps when this region moves it to just behind a place.
+    pub fn state_after_seek(&self, to: Position, index: &OriginIndex) -> EpochState {
+        let base = index.floors(to);
+        EpochState { epoch: self.epoch_state.epoch.after(self.own), start: base.clone(), base }
+    }
+
+    /// The cursor was moved and keeps this now: everything told before is void.
+    pub fn start_epoch(&mut self, now: Mono, epoch_state: EpochState, view: &impl CursorView) {
+        self.inbox.reset(&epoch_state, &view.index().floors(view.mark_delete()));
+        self.epoch_state = epoch_state;
+        self.senders.values_mut().filter(|sender| !sender.is_offline()).for_each(|sender| sender.restart(now));
+    }
+
+    // ---- telling ----
+
+    /// There is a (new) link to a region …
+    pub fn link_up(&mut self, now: Mono, region: R) {
+        self.senders.entry(region).or_default().restart(now);
+    }
+
+    /// … or none any more.
+    pub fn link_down(&mut self, region: &R) {
+        self.senders.remove(region);
+    }
+
+    /// Whether anybody has to hear of new acknowledgements.
+    pub fn is_streaming(&self) -> bool {
+        self.senders.values().any(AckSender::is_streaming)
+    }
+
+    /// Whether a region hears of new acknowledgements at once.
+    pub fn is_streaming_to(&self, region: &R) -> bool {
+        self.senders.get(region).is_some_and(AckSender::is_streaming)
+    }
+
+    /// Whether every region that there is a link to has heard everything.
+    pub fn is_confirmed(&self) -> bool {
+        self.senders.values().all(AckSender::is_confirmed)
+    }
+
+    /// Whether this region has heard everything.
+    pub fn is_confirmed_by(&self, region: &R) -> bool {
+        self.senders.get(region).is_some_and(AckSender::is_confirmed)
+    }
+
+    /// Whether this region has everything that was acknowledged when its link opened.
+    pub fn is_synced_with(&self, region: &R) -> bool {
+        self.senders.get(region).is_some_and(AckSender::is_synced)
+    }
+
+    /// Clients of this region acknowledged these places, durably.
+    pub fn add(&mut self, now: Mono, locals: &AckedSet, index: &OriginIndex) {
+        if !self.is_streaming() {
+            return;
+        }
+        let origins = self.after_start(index.to_origin(locals));
+        self.senders.values_mut().for_each(|sender| sender.add(now, &origins));
+    }
+
+    /// I1
+    fn after_start(&self, mut origins: AckedSet) -> AckedSet {
+        for start in &self.epoch_state.start {
+            origins.take_up_to(start.ledger.region(), *start);
+        }
+        origins
+    }
+
+    /// Everything that is acknowledged here and above the floors of another region, but for what this region published up to the
+    /// mark-delete: that goes into every frame as one position. Beyond the mark-delete, only what is in `page`.
+    pub(crate) fn acks_above(&self, floors: &[Position], page: Range<Position>, view: &impl CursorView) -> AckedSet {
+        let (mark_delete, mut origins) = (view.mark_delete(), view.index().to_origin(&view.individual_acks(page)));
+        if mark_delete.ledger.region() == self.own {
+            origins.insert(mark_delete.ledger, mark_delete.entry.0.max(0), mark_delete.entry.0); // So that a frame goes out.
+        }
+        for floor in floors {
+            origins.take_up_to(floor.ledger.region(), *floor);
+        }
+        origins.merge(&view.index().origins_up_to(mark_delete, floors));
+        self.after_start(origins)
+    }
+
+    /// The answer of a region.
+    pub fn handle_reply(&mut self, now: Mono, from: &R, reply: &AckSyncReply, view: &impl CursorView) {
+        let Some(sender) = self.senders.get_mut(from) else { return };
+        match reply.epoch.cmp(&self.epoch_state.epoch) {
+            Ordering::Less => (), // It is being moved there, and answers again then.
+            Ordering::Greater => sender.handle_newer_epoch(now),
+            Ordering::Equal => {
+                if sender.handle_reply(reply.seq, reply.floors.is_some()) {
+                    let floors = reply.floors.clone().unwrap_or_default();
+                    self.add_page(now, from, CatchUp { floors, from: Position::EARLIEST }, view);
+                }
+            }
+        }
+    }
+
+    /// Queues the next page of what a region lacks. Acknowledgements that arrive meanwhile are sent as they arrive, and those that
+    /// the mark-delete passes are covered by every page.
+    fn add_page(&mut self, now: Mono, region: &R, CatchUp { floors, from }: CatchUp, view: &impl CursorView) {
+        let end = view.page_end(from, PAGE_WEIGHT);
+        let missing = self.acks_above(&floors, from..end, view);
+        if let Some(sender) = self.senders.get_mut(region) {
+            sender.add_page(now, &missing, (end < Position::LATEST).then_some(CatchUp { floors, from: end }));
+        }
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        self.senders.values().fold(None, |next, sender| earliest(next, sender.next_deadline()))
+    }
+
+    /// What this region published and has acknowledged without a gap: after the first entry up to the second (I1).
+    pub(crate) fn own_up_to(&self, view: &impl CursorView) -> Option<(Position, Position)> {
+        let up_to = Some(view.mark_delete()).filter(|at| at.ledger.region() == self.own && at.entry.0 >= 0);
+        up_to.map(|up_to| (floor_of(&self.epoch_state.start, self.own), up_to))
+    }
+
+    /// What is to be said now, and to whom.
+    pub fn poll(&mut self, now: Mono, subscription: &str, view: &impl CursorView) -> Vec<(R, AckSync)> {
+        let mut frames = Vec::new();
+        if self.next_deadline().is_none_or(|at| at > now) {
+            return frames;
+        }
+        let due = |(region, sender): (&R, &mut AckSender)| sender.take_due_page(now).map(|page| (region.clone(), page));
+        for (region, page) in self.senders.iter_mut().filter_map(due).collect::<Vec<_>>() {
+            self.add_page(now, &region, page, view);
+        }
+        let up_to = self.own_up_to(view);
+        for (region, sender) in &mut self.senders {
+            while let Some(step) = sender.step(now) {
+                let (subscription, epoch_state) = (subscription.to_owned(), self.epoch_state.clone());
+                let sync = AckSync {
+                    subscription,
+                    epoch_state,
+                    seq: step.seq,
+                    wants_floors: step.wants_floors,
+                    up_to,
+                    acked: step.acked,
+                };
+                frames.push((region.clone(), sync));
+            }
+        }
+        frames
+    }
+
+    // ---- hearing ----
+
+    /// Another region tells what is acknowledged there.
+    pub fn handle_sync(&mut self, sync: &AckSync, view: &impl CursorView) -> SyncAction {
+        let reply = |floors| AckSyncReply {
+            subscription: sync.subscription.clone(),
+            epoch: self.epoch_state.epoch,
+            seq: sync.seq,
+            floors,
+        };
+        match sync.epoch_state.epoch.cmp(&self.epoch_state.epoch) {
+            Ordering::Less => SyncAction::Reply(reply(None)),
+            Ordering::Greater => {
+                let first = first_after(&sync.epoch_state.base, view);
+                SyncAction::Seek { epoch_state: sync.epoch_state.clone(), first } // I2
+            }
+            Ordering::Equal if self.inbox.try_add(&sync.acked) => {
+                let floors = view.index().floors(view.mark_delete());
+                if let Some(up_to) = sync.up_to {
+                    self.inbox.add_range(up_to, &floors);
+                }
+                SyncAction::Reply(reply(sync.wants_floors.then_some(floors)))
+            }
+            Ordering::Equal => SyncAction::InboxFull,
+        }
+    }
+
+    /// Whether something was told that is not taken over yet.
+    pub fn has_pending_acks(&self) -> bool {
+        !self.inbox.is_empty()
+    }
+
+    /// Takes out the places that count as acknowledged from now on.
+    pub fn take_ready(&mut self, view: &impl CursorView) -> AckedSet {
+        self.inbox.take_ready(self.own, view)
+    }
+
+    /// What was taken out could not be applied now.
+    pub fn put_back(&mut self, locals: &AckedSet, index: &OriginIndex) {
+        self.inbox.put_back(&index.to_origin(locals));
+    }
+}

@@ -1,0 +1,265 @@
+//! Brings frames to regions that are not connected with this one, through those that are.
+//!
+//! **What**  Stands between the connections of a region and everybody who speaks with other regions. For these a region is up when
+//! there is a way to it; whatever lies on the way stays unseen, so a link, its acknowledgements, policies and all else are the same
+//! between neighbours and between regions that have none in common. What passes through is not stored on the way: exactness
+//! rests on the two ends of a link. An entry's bytes cross a connection once, though several regions lie behind it (`recent`).
+//!
+//! **Invariants**
+//! - I1  a region is told as up, then its frames, then down; when its way changes, down and up again: frames may have been lost.
+//! - I2  a frame is passed on [`HOPS_MAX`] times at most, and never back to where it came from.
+//!
+//! **Not here**  Which way is taken (`ways`).
+//!
+//! **Tests**  `tests/transit.rs` (several regions, random ways, cuts, losses).
+
+use crate::relay_cache::{ReceivedCache, SentCache};
+use crate::routes::{ROUTE_LEN_MAX, Route, RouteTable};
+use base::RegionName;
+use std::collections::BTreeMap;
+use wire::region::RegionFrame;
+
+/// How often a frame is passed on. Ways change while it travels: a little more than the longest has.
+#[expect(clippy::cast_possible_truncation, reason = "a small constant")]
+pub const HOPS_MAX: u8 = 2 * ROUTE_LEN_MAX as u8;
+/// Regions whose frames came through others lately: as many as there are numbers.
+const RETURN_HOPS_MAX: usize = 255;
+
+/// What is to be done.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RelayEffect {
+    /// A region can be reached, by these regions.
+    Up {
+        region: RegionName,
+        route: Route,
+    },
+    Down {
+        region: RegionName,
+        reason: String,
+    },
+    /// A frame for this region.
+    Frame {
+        from: RegionName,
+        frame: RegionFrame,
+    },
+    /// A frame for a neighbour; those of one group keep their order.
+    Send {
+        to: RegionName,
+        group: u64,
+        frame: RegionFrame,
+    },
+}
+
+/// The machine.
+#[derive(Clone, Debug)]
+pub struct RelayRouter {
+    routes: RouteTable,
+    /// What was told as up, and by which way.
+    up: BTreeMap<RegionName, Route>,
+    /// What neighbours were told last.
+    advertised: BTreeMap<RegionName, Vec<Route>>,
+    /// By which neighbour the frames of a region came last, when not directly. It may have noticed a cut before this region does:
+    /// answers go back by that way.
+    return_hops: BTreeMap<RegionName, RegionName>,
+    /// Entries that went to neighbours on the way to others …
+    sent: BTreeMap<RegionName, SentCache>,
+    /// … and that came from those for whom this region is on the way.
+    received: BTreeMap<RegionName, ReceivedCache>,
+}
+
+/// On its way between two regions that are not connected.
+struct RelayHeader {
+    source: RegionName,
+    to: RegionName,
+    hops: u8,
+    group: u64,
+}
+
+impl RelayRouter {
+    pub fn new(own: RegionName) -> Self {
+        Self {
+            routes: RouteTable::new(own),
+            up: BTreeMap::new(),
+            advertised: BTreeMap::new(),
+            return_hops: BTreeMap::new(),
+            sent: BTreeMap::new(),
+            received: BTreeMap::new(),
+        }
+    }
+
+    /// A region is connected (again).
+    pub fn handle_up(&mut self, region: RegionName, out: &mut Vec<RelayEffect>) {
+        self.reset_neighbour(&region);
+        self.routes.connect(region);
+        self.apply_route_changes("a shorter way was found", out);
+    }
+
+    pub fn handle_down(&mut self, region: &RegionName, reason: &str, out: &mut Vec<RelayEffect>) {
+        self.reset_neighbour(region);
+        self.routes.disconnect(region);
+        self.apply_route_changes(reason, out);
+    }
+
+    /// Another connection with a neighbour begins, or none.
+    fn reset_neighbour(&mut self, region: &RegionName) {
+        self.advertised.remove(region);
+        self.sent.remove(region);
+        self.received.remove(region);
+        self.return_hops.retain(|_, by| by != region);
+    }
+
+    /// A frame came from a neighbour.
+    pub fn handle_frame(&mut self, from: RegionName, frame: RegionFrame, out: &mut Vec<RelayEffect>) {
+        match frame {
+            RegionFrame::Routes { routes } => {
+                self.received.remove(&from); // Perhaps nothing of it passes here any more.
+                self.routes.handle_advertisement(&from, routes);
+                self.apply_route_changes("its way changed", out);
+            }
+            RegionFrame::Relay { from: source, to, hops, group, frame } => {
+                self.handle_relayed(&from, RelayHeader { source, to, hops, group }, *frame, out);
+            }
+            frame => {
+                self.record_return_hop(&from, None);
+                if let (RegionFrame::Entry { position, data, .. }, Some(received)) =
+                    (&frame, self.received.get_mut(&from))
+                {
+                    received.insert(*position, data);
+                }
+                out.push(RelayEffect::Frame { from, frame });
+            }
+        }
+    }
+
+    fn handle_relayed(
+        &mut self,
+        from: &RegionName,
+        header: RelayHeader,
+        frame: RegionFrame,
+        out: &mut Vec<RelayEffect>,
+    ) {
+        let frame = match self.resolve_reference(from, frame) {
+            Ok(frame) => frame,
+            // As if the region that it is for had asked for it: it comes again, whole.
+            Err(again) => {
+                let RelayHeader { source, to, group, .. } = header;
+                let relay = RegionFrame::Relay { from: to, to: source, hops: HOPS_MAX, group, frame: Box::new(again) };
+                return out.push(RelayEffect::Send { to: from.clone(), group, frame: relay });
+            }
+        };
+        if header.to != *self.routes.own() {
+            let next = self.next_hop(&header.to).filter(|next| *next != from).cloned();
+            if let (Some(next), Some(hops)) = (next, header.hops.checked_sub(1)) {
+                let group = header.group;
+                let frame = self.wrap_relay(&next, RelayHeader { hops, ..header }, frame);
+                out.push(RelayEffect::Send { to: next, group, frame }); // I2
+            }
+        } else if header.source != header.to {
+            self.record_return_hop(&header.source, Some(from).filter(|from| **from != header.source));
+            out.push(RelayEffect::Frame { from: header.source, frame });
+        }
+    }
+
+    /// Puts the bytes of an entry in place that the neighbour only named.
+    ///
+    /// # Errors
+    /// What asks for it again: they are not here.
+    fn resolve_reference(&mut self, from: &RegionName, frame: RegionFrame) -> Result<RegionFrame, RegionFrame> {
+        let received = self.received.entry(from.clone()).or_default();
+        match frame {
+            RegionFrame::EntryRef { link, previous, position } => match received.get(position) {
+                Some(data) => Ok(RegionFrame::Entry { link, previous, position, data }),
+                None => Err(RegionFrame::Rewind { link, watermark: Some(previous) }),
+            },
+            RegionFrame::Entry { link, previous, position, data } => {
+                received.insert(position, &data);
+                Ok(RegionFrame::Entry { link, previous, position, data })
+            }
+            frame => Ok(frame),
+        }
+    }
+
+    /// The neighbour that a frame for a region goes to, and how; without a way it goes nowhere.
+    pub fn send(&mut self, to: RegionName, group: u64, frame: RegionFrame) -> Option<(RegionName, u64, RegionFrame)> {
+        let next = self.next_hop(&to)?.clone();
+        if next != to || self.was_relayed_via(&to, &frame) {
+            let source = self.routes.own().clone();
+            let frame = self.wrap_relay(&next, RelayHeader { source, to, hops: HOPS_MAX, group }, frame);
+            return Some((next, group, frame));
+        }
+        if let (RegionFrame::Entry { position, data, .. }, Some(sent)) = (&frame, self.sent.get_mut(&next)) {
+            sent.record(*position, data);
+        }
+        Some((next, group, frame))
+    }
+
+    /// Whether a neighbour has got an entry already, as one on the way to another region.
+    fn was_relayed_via(&self, neighbour: &RegionName, frame: &RegionFrame) -> bool {
+        let RegionFrame::Entry { position, .. } = frame else { return false };
+        self.sent.get(neighbour).is_some_and(|sent| sent.contains(*position))
+    }
+
+    /// Wraps a frame for a neighbour on the way; an entry that went there lately is only named.
+    fn wrap_relay(&mut self, next: &RegionName, header: RelayHeader, frame: RegionFrame) -> RegionFrame {
+        let RelayHeader { source, to, hops, group } = header;
+        let sent = self.sent.entry(next.clone()).or_default();
+        let frame = match frame {
+            RegionFrame::Entry { link, previous, position, .. } if sent.may_reference(position, &to) => {
+                RegionFrame::EntryRef { link, previous, position }
+            }
+            RegionFrame::Entry { position, ref data, .. } => {
+                sent.record(position, data);
+                frame
+            }
+            frame => frame,
+        };
+        RegionFrame::Relay { from: source, to, hops, group, frame: Box::new(frame) }
+    }
+
+    fn next_hop(&self, to: &RegionName) -> Option<&RegionName> {
+        let back = self.return_hops.get(to).filter(|by| self.routes.reaches(by, to));
+        back.or_else(|| self.routes.best().get(to)?.first())
+    }
+
+    fn record_return_hop(&mut self, from: &RegionName, by: Option<&RegionName>) {
+        if self.return_hops.get(from) == by {
+            return;
+        }
+        match by {
+            Some(by) if self.return_hops.len() < RETURN_HOPS_MAX => {
+                self.return_hops.insert(from.clone(), by.clone());
+            }
+            _ => {
+                self.return_hops.remove(from);
+            }
+        }
+    }
+
+    /// Says what changed (I1), and tells neighbours.
+    fn apply_route_changes(&mut self, reason: &str, out: &mut Vec<RelayEffect>) {
+        let best = self.routes.best().clone();
+        for (region, route) in &self.up {
+            if best.get(region) != Some(route) {
+                self.return_hops.remove(region);
+                out.push(RelayEffect::Down { region: region.clone(), reason: reason.to_owned() });
+            }
+        }
+        for (region, route) in &best {
+            if self.up.get(region) != Some(route) {
+                out.push(RelayEffect::Up { region: region.clone(), route: route.clone() });
+            }
+        }
+        let is_relay =
+            |region: &RegionName| best.values().any(|route| route.len() > 1 && route.first() == Some(region));
+        self.sent.retain(|region, _| is_relay(region));
+        self.up = best;
+        for neighbour in self.routes.neighbours() {
+            let routes = self.routes.routes_for(neighbour);
+            if self.advertised.get(neighbour).map(Vec::as_slice).unwrap_or_default() != routes {
+                self.advertised.insert(neighbour.clone(), routes.clone());
+                let frame = RegionFrame::Routes { routes };
+                out.push(RelayEffect::Send { to: neighbour.clone(), group: 0, frame });
+            }
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! What stands in the way of a move: what it is, the rule, and what helps.
+
+use super::Backlog;
+use crate::humanize::{format_bytes, format_duration, pluralize};
+use base::RegionName;
+use std::fmt;
+
+/// Why a namespace stays where it is, or what a move would cost.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MoveBlocker {
+    /// The namespace is not replicated to where it should go.
+    NotReplicated { to: RegionName },
+    /// No other region has anything of it.
+    SingleRegion { primary: RegionName },
+    /// A region that is needed does not answer.
+    Unreachable { region: RegionName, reason: String, is_primary: bool },
+    /// Somebody else moves it elsewhere.
+    ConcurrentMove { by: String, ago_ms: u64, primary: Option<RegionName>, to: Option<RegionName> },
+    /// The old home is not lost.
+    PrimaryAlive { primary: RegionName, to: RegionName, backlog: Backlog },
+    /// Another region has more of it than the one that should take over.
+    Behind { to: RegionName, other: RegionName, topics: u64, first: String },
+    /// Messages were delivered and are not acknowledged.
+    Unacked { primary: RegionName, unacked: u64, waits_for: Vec<String> },
+    /// The other region does not have everything in time.
+    Undrained { primary: RegionName, to: RegionName, messages: u64, unsynced: u64 },
+    /// Topics differ between the regions until an operator acts.
+    Diverged { to: RegionName, topics: u64, first: String },
+    /// The regions do not hold the same.
+    Mismatch { what: String },
+    /// A region refused, in its words.
+    Rejected { region: RegionName, reason: String },
+}
+
+impl MoveBlocker {
+    /// Whether `--accept-loss` passes over it.
+    pub fn is_loss(&self) -> bool {
+        matches!(self, Self::PrimaryAlive { .. } | Self::Behind { .. })
+    }
+
+    /// What helps.
+    pub fn remedy(&self) -> String {
+        match self {
+            Self::NotReplicated { to } => {
+                format!(
+                    "let it be replicated there first: `meridian admin namespaces set-clusters` with {to} among the regions"
+                )
+            }
+            Self::SingleRegion { primary } => {
+                format!(
+                    "let it be replicated first: `meridian admin namespaces set-clusters` with {primary} and others"
+                )
+            }
+            Self::Unreachable { region, is_primary: true, .. } => {
+                format!(
+                    "if {region} is lost, use `meridian geo failover`; if not, say where it answers with --region {region}=URL"
+                )
+            }
+            Self::Unreachable { region, .. } => {
+                format!("start {region}, or say where it answers with --region {region}=URL")
+            }
+            Self::ConcurrentMove { by, .. } => format!("agree with {by}, then run this again"),
+            Self::PrimaryAlive { primary, .. } => format!(
+                "use `meridian geo switchover`, which loses nothing; if {primary} must be given up although it answers, add --accept-loss"
+            ),
+            Self::Behind { other, .. } => format!(
+                "take over in {other}, or wait until it has sent the rest; --accept-loss goes on without that until it comes"
+            ),
+            Self::Unacked { .. } => {
+                "give consumers more time with --pause SECONDS, or add --redeliver: these messages are then \
+                                     delivered again in the new home"
+                    .to_owned()
+            }
+            Self::Undrained { primary, .. } => {
+                format!(
+                    "see what lags with `meridian geo status`, asked in {primary}, and run this again when it has caught up"
+                )
+            }
+            Self::Diverged { .. } => {
+                "apply that remedy, then run this again; `meridian geo status` lists diverged topics".to_owned()
+            }
+            Self::Mismatch { .. } => {
+                "see `meridian geo verify` for all differences and what to do about each".to_owned()
+            }
+            Self::Rejected { .. } => "do what it says, then run this again".to_owned(),
+        }
+    }
+}
+
+fn describe_role(by: &str) -> String {
+    if by.is_empty() { "somebody without a login".to_owned() } else { format!("role {by}") }
+}
+
+impl fmt::Display for MoveBlocker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotReplicated { to } => write!(f, "it is not replicated to region {to}, which has nothing of it"),
+            Self::SingleRegion { primary } => write!(f, "it is replicated nowhere: only region {primary} has it"),
+            Self::Unreachable { region, reason, is_primary: true } => {
+                write!(f, "its home, region {region}, does not answer: {reason}")
+            }
+            Self::Unreachable { region, reason, .. } => write!(f, "region {region} does not answer: {reason}"),
+            Self::ConcurrentMove { by, ago_ms, primary, to } => {
+                let (by, ago) = (describe_role(by), format_duration(*ago_ms));
+                let name = |region: &Option<RegionName>| {
+                    region.as_ref().map_or_else(|| "nowhere".to_owned(), |r| r.to_string())
+                };
+                match to {
+                    Some(to) => write!(f, "{by} began to move it from {} to {to} {ago} ago", name(primary)),
+                    None => write!(f, "{by} has moved it to {} {ago} ago", name(primary)),
+                }
+            }
+            Self::PrimaryAlive { primary, to, backlog } => {
+                write!(f, "its home, region {primary}, is not lost: it answers")?;
+                match backlog.messages {
+                    0 => Ok(()),
+                    messages => {
+                        write!(
+                            f,
+                            ", and has {} ({}) that {to} lacks",
+                            pluralize(messages, "message"),
+                            format_bytes(backlog.bytes)
+                        )
+                    }
+                }
+            }
+            Self::Behind { to, other, topics, first } => {
+                write!(f, "region {to} lacks what region {other} has of {}, first {first}", pluralize(*topics, "topic"))
+            }
+            Self::Unacked { primary, unacked: 0, waits_for } => {
+                write!(f, "region {primary} has not ended in time what was under way")?;
+                waits_for.iter().take(3).try_for_each(|line| write!(f, "\n    {line}"))
+            }
+            Self::Unacked { primary, unacked, waits_for } => {
+                write!(f, "{} delivered in {primary} and not acknowledged in time", pluralize(*unacked, "message"))?;
+                waits_for.iter().take(3).try_for_each(|line| write!(f, "\n    {line}"))
+            }
+            Self::Undrained { primary, to, messages, unsynced } => write!(
+                f,
+                "region {to} still lacks {} and the {} of {primary}",
+                pluralize(*messages, "message"),
+                super::switchover::describe_acks(*unsynced)
+            ),
+            Self::Diverged { to, topics, first } => {
+                write!(f, "{} would not be the same in region {to}, first {first}", pluralize(*topics, "topic"))
+            }
+            Self::Mismatch { what } => write!(f, "the regions do not hold the same: {what}"),
+            Self::Rejected { region, reason } => write!(f, "region {region} says: {reason}"),
+        }
+    }
+}

@@ -1,0 +1,460 @@
+//! One namespace on its way to another region.
+//!
+//! **States**
+//! ```text
+//! switchover          Looking ─▶ (Claiming ─▶) Leaving ─▶ Draining ─▶ Settling ─▶ Spreading ─▶ ended
+//! failback   Shipping ─▶ Proving ─▶ Looking …                └─not in time─▶ Returning ─▶ ended
+//! failover   Hearing ─▶ Taking ─▶ Spreading ─▶ ended
+//! any of them, when an answer was lost or a record is newer than the one seen ─▶ Reading ─▶ from the beginning
+//! ```
+//!
+//! **Invariants**
+//! - M1  the new home is settled only when the old one had nothing under way that the new one lacks; else everything goes back.
+//! - M2  every deed names the record that was seen: of two people who move at once one is refused, and told of the other.
+//! - M3  nobody is left unserved: a move that gives up after leaving writes the old home again, and if that is lost the old home does
+//!   it by itself.
+//! - M4  it ends: answers that are lost or refused are asked for again at most [`TRIES_MAX`] times.
+//!
+//! **Tests**  `tests/moves.rs`.
+
+use super::{
+    DrainStatus, MoveBlocker, MoveKind, MoveOutcome, MovePlan, MoveProgress, MoveRegion, PossibleLoss, ReceivedStatus,
+};
+use base::{Mono, Now, RegionName};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::{PrimaryPhase, PrimaryRecord};
+
+/// Lost answers and newer records that are followed.
+const TRIES_MAX: u32 = 8;
+
+/// What to ask of a region.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MoveRequest {
+    GetRecord,
+    GetDrain,
+    GetReceived,
+    /// Whether all regions hold the same: asked of all of them.
+    Verify,
+    Leave {
+        to: RegionName,
+        seconds: u64,
+        seen: (u64, u64),
+    },
+    SetPrimary {
+        primary: RegionName,
+        seen: (u64, u64),
+    },
+    TakeOver {
+        primary: RegionName,
+        seen: (u64, u64),
+    },
+    PutRecord(Box<PrimaryRecord>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MoveQuery {
+    pub region: RegionName,
+    pub request: MoveRequest,
+}
+
+/// What a region answers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MoveResponse {
+    /// Its record, which is new after a deed.
+    Record(PrimaryRecord),
+    /// The deed was refused because the record is another one than was seen.
+    Conflict(PrimaryRecord),
+    Drain(DrainStatus),
+    Received(BTreeMap<RegionName, ReceivedStatus>),
+    /// In words: the proof, or the first difference.
+    Verified(Result<String, String>),
+    /// No, and why.
+    Rejected(String),
+    /// Nothing came, and why: whether a deed was done is not known.
+    Unreachable(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Stage {
+    Reading,
+    CatchingUp,
+    Verifying,
+    Prechecking,
+    /// A namespace without a home gets the one that it leaves.
+    Claiming(RegionName),
+    Leaving(RegionName),
+    Draining(RegionName),
+    Promoting(RegionName),
+    RollingBack(RegionName, MoveBlocker),
+    AssessingLoss,
+    TakingOver,
+    Propagating,
+}
+
+/// The machine.
+#[derive(Debug)]
+pub struct PrimaryMove {
+    pub(super) plan: MovePlan,
+    pub(super) regions: Vec<MoveRegion>,
+    /// The record that wins.
+    pub(super) latest: PrimaryRecord,
+    pub(super) stage: Stage,
+    responses: BTreeMap<RegionName, MoveResponse>,
+    tries: u32,
+    /// Nobody is served since then.
+    pub(super) paused_since: Option<Mono>,
+    /// The next questions wait until then …
+    delay_until: Option<Mono>,
+    /// … and the ones after them so long.
+    delay: Duration,
+    /// The home when the move began, and the one that it leaves.
+    initial_primary: Option<RegionName>,
+    pub(super) from: Option<RegionName>,
+    /// Whether this move changed the record: if not, it was there already.
+    pub(super) has_moved: bool,
+    pub(super) redelivered: u64,
+    pub(super) missing: Vec<PossibleLoss>,
+    pub(super) accepted: Vec<MoveBlocker>,
+    pub(super) verification: Option<String>,
+    pub(super) waits_for: String,
+    outcome: Option<MoveOutcome>,
+}
+
+impl PrimaryMove {
+    /// `places`: the regions among which the namespace is replicated.
+    pub fn new(now: Now, plan: MovePlan, regions: Vec<MoveRegion>) -> Self {
+        let mut this = Self {
+            plan,
+            regions,
+            latest: PrimaryRecord::default(),
+            stage: Stage::Reading,
+            responses: BTreeMap::new(),
+            tries: 0,
+            paused_since: None,
+            delay_until: None,
+            delay: Duration::ZERO,
+            initial_primary: None,
+            from: None,
+            has_moved: false,
+            redelivered: 0,
+            missing: Vec::new(),
+            accepted: Vec::new(),
+            verification: None,
+            waits_for: String::new(),
+            outcome: None,
+        };
+        this.select_latest();
+        this.initial_primary.clone_from(&this.latest.home);
+        this.decide(now);
+        this
+    }
+
+    pub fn outcome(&self) -> Option<&MoveOutcome> {
+        self.outcome.as_ref()
+    }
+
+    /// What to ask now, one thing of each region. Nothing is left to ask once there is an outcome.
+    pub fn requests(&self) -> Vec<MoveQuery> {
+        if self.outcome.is_some() {
+            return Vec::new();
+        }
+        let unanswered = |query: &MoveQuery| !self.responses.contains_key(&query.region);
+        self.stage_requests().into_iter().filter(unanswered).collect()
+    }
+
+    fn stage_requests(&self) -> Vec<MoveQuery> {
+        let one = |region: &RegionName, request| vec![MoveQuery { region: region.clone(), request }];
+        let each = |request: MoveRequest| -> Vec<MoveQuery> {
+            self.reachable().map(|member| MoveQuery { region: member.name.clone(), request: request.clone() }).collect()
+        };
+        let (to, seen) = (self.plan.to.clone(), (self.latest.term, self.latest.step)); // M2
+        match &self.stage {
+            Stage::Reading => each(MoveRequest::GetRecord),
+            Stage::CatchingUp => each(MoveRequest::GetDrain),
+            Stage::Verifying => one(&to, MoveRequest::Verify),
+            Stage::Prechecking => one(&self.source(), MoveRequest::GetDrain),
+            Stage::Claiming(home) | Stage::RollingBack(home, _) => {
+                one(home, MoveRequest::SetPrimary { primary: home.clone(), seen })
+            }
+            Stage::Leaving(home) => one(home, MoveRequest::Leave { to, seconds: self.leave_seconds(), seen }),
+            Stage::Draining(home) => one(home, MoveRequest::GetDrain),
+            Stage::Promoting(home) => one(home, MoveRequest::SetPrimary { primary: to, seen }),
+            Stage::AssessingLoss => self.assessment_requests(),
+            Stage::TakingOver => one(&to, MoveRequest::TakeOver { primary: to.clone(), seen }),
+            Stage::Propagating => {
+                let behind =
+                    self.reachable().filter(|member| member.record.as_ref().is_ok_and(|home| *home != self.latest));
+                let put = |member: &MoveRegion| MoveQuery {
+                    region: member.name.clone(),
+                    request: MoveRequest::PutRecord(Box::new(self.latest.clone())),
+                };
+                behind.map(put).collect()
+            }
+        }
+    }
+
+    /// How long to wait before the next questions.
+    pub fn delay(&self, now: Mono) -> Duration {
+        self.delay_until.map_or(Duration::ZERO, |until| until.since(now))
+    }
+
+    /// Takes an answer to one of [`PrimaryMove::requests`].
+    pub fn handle_response(&mut self, now: Now, region: &RegionName, response: MoveResponse) {
+        if !self.requests().iter().any(|query| query.region == *region) {
+            return; // It was asked of an earlier time.
+        }
+        self.responses.insert(region.clone(), response);
+        if self.requests().is_empty() {
+            self.delay_until = None;
+            let responses = std::mem::take(&mut self.responses);
+            self.advance(now, responses);
+        }
+    }
+
+    pub fn progress(&self) -> MoveProgress {
+        let step = match &self.stage {
+            Stage::Reading | Stage::Prechecking => "looking",
+            Stage::CatchingUp => "catching up",
+            Stage::Verifying => "comparing",
+            Stage::Claiming(_) | Stage::Leaving(_) => "leaving",
+            Stage::Draining(_) => "draining",
+            Stage::Promoting(_) | Stage::Propagating => "arriving",
+            Stage::RollingBack(..) => "going back",
+            Stage::AssessingLoss => "asking what came",
+            Stage::TakingOver => "taking over",
+        };
+        MoveProgress { step, waits_for: self.waits_for.clone() }
+    }
+
+    // ---- records ----
+
+    pub(super) fn reachable(&self) -> impl Iterator<Item = &MoveRegion> {
+        self.regions.iter().filter(|member| member.record.is_ok())
+    }
+
+    pub(super) fn region(&self, name: &RegionName) -> Option<&MoveRegion> {
+        self.regions.iter().find(|member| member.name == *name)
+    }
+
+    /// Why a region does not answer, if it does not.
+    pub(super) fn unreachable_reason(&self, name: &RegionName) -> Option<String> {
+        match self.region(name).map(|member| &member.record) {
+            Some(Ok(_)) => None,
+            Some(Err(reason)) => Some(reason.clone()),
+            None => Some("the namespace is not replicated there any more".to_owned()),
+        }
+    }
+
+    /// Whether a region serves, as the record says that wins.
+    pub(super) fn is_primary(&self, region: &RegionName) -> bool {
+        self.latest.phase == PrimaryPhase::Settled && self.latest.home.as_ref() == Some(region)
+    }
+
+    /// Finds the record that wins.
+    fn select_latest(&mut self) {
+        let number = |name: &RegionName| self.region(name).map(|member| member.number);
+        let newer = |best: PrimaryRecord, home: &PrimaryRecord| {
+            if home.is_newer_than(&best, number) { home.clone() } else { best }
+        };
+        self.latest =
+            self.reachable().filter_map(|member| member.record.as_ref().ok()).fold(PrimaryRecord::default(), newer);
+    }
+
+    /// A region has this record now.
+    pub(super) fn set_record(&mut self, region: &RegionName, home: PrimaryRecord) {
+        if let Some(member) = self.regions.iter_mut().find(|member| member.name == *region) {
+            member.record = Ok(home);
+        }
+        self.select_latest();
+    }
+
+    pub(super) fn mark_unreachable(&mut self, region: &RegionName, reason: String) {
+        if let Some(member) = self.regions.iter_mut().find(|member| member.name == *region) {
+            member.record = Err(reason);
+        }
+    }
+
+    /// Who wrote the present record, for somebody who is refused because of it.
+    pub(super) fn concurrent_move(&self, now: Now) -> MoveBlocker {
+        MoveBlocker::ConcurrentMove {
+            by: self.latest.by.clone().unwrap_or_default(),
+            ago_ms: now.wall_ms.saturating_sub(self.latest.changed_ms.unwrap_or(now.wall_ms)),
+            primary: self.latest.home.clone(),
+            to: self.latest.to.clone().filter(|_| self.latest.phase == PrimaryPhase::Leaving),
+        }
+    }
+
+    // ---- going on ----
+
+    /// What the records ask for.
+    pub(super) fn decide(&mut self, now: Now) {
+        let to = self.plan.to.clone();
+        if self.region(&to).is_none() {
+            return self.finish(MoveOutcome::Rejected(MoveBlocker::NotReplicated { to }));
+        }
+        if self.regions.len() < 2 {
+            return self.finish(MoveOutcome::Rejected(MoveBlocker::SingleRegion { primary: to }));
+        }
+        if let Some(reason) = self.unreachable_reason(&to) {
+            return self.finish(MoveOutcome::Rejected(MoveBlocker::Unreachable {
+                region: to,
+                reason,
+                is_primary: false,
+            }));
+        }
+        let (is_there, home) = (self.is_primary(&to), &self.latest.home);
+        if !is_there && *home != self.initial_primary && *home != self.from {
+            return self.finish(MoveOutcome::Rejected(self.concurrent_move(now))); // M2
+        }
+        match self.plan.kind {
+            MoveKind::Failback if self.verification.is_none() => self.stage = Stage::CatchingUp,
+            _ if is_there => self.propagate(now),
+            MoveKind::Failover => self.stage = Stage::AssessingLoss,
+            MoveKind::Switchover | MoveKind::Failback => self.begin_switchover(now),
+        }
+    }
+
+    /// Everything that was asked is answered.
+    fn advance(&mut self, now: Now, mut responses: BTreeMap<RegionName, MoveResponse>) {
+        match self.stage.clone() {
+            Stage::Reading => self.handle_records(now, responses),
+            Stage::CatchingUp => self.handle_catch_up(now, responses),
+            Stage::AssessingLoss => self.handle_received(now, responses),
+            Stage::Propagating => self.handle_propagated(now, responses),
+            stage => {
+                let Some((region, response)) = responses.pop_first() else { return };
+                match (stage, response) {
+                    // M3: whatever the answer is. If it is that somebody was faster, or none, the old home has returned or will.
+                    (Stage::RollingBack(_, obstacle), _) => self.finish(MoveOutcome::Rejected(obstacle)),
+                    (_, MoveResponse::Conflict(home)) => {
+                        self.set_record(&region, home);
+                        self.retry(now, &region, "its record changes all the time".to_owned());
+                    }
+                    (Stage::Verifying, MoveResponse::Verified(verification)) => {
+                        self.handle_verification(now, verification)
+                    }
+                    (Stage::Prechecking, MoveResponse::Drain(drain)) => self.handle_precheck(now, &drain),
+                    (Stage::Draining(home), MoveResponse::Drain(drain)) => self.handle_drain(now, home, &drain),
+                    (stage, MoveResponse::Record(home)) => self.handle_written(now, stage, &region, home),
+                    (Stage::Draining(home) | Stage::Promoting(home), MoveResponse::Rejected(reason)) => {
+                        self.stage = Stage::RollingBack(home, MoveBlocker::Rejected { region, reason });
+                    }
+                    (_, MoveResponse::Rejected(reason)) => {
+                        self.finish(MoveOutcome::Rejected(MoveBlocker::Rejected { region, reason }))
+                    }
+                    (_, MoveResponse::Unreachable(reason)) => self.retry(now, &region, reason),
+                    _ => self.retry(now, &region, "it answers something else than it was asked".to_owned()),
+                }
+            }
+        }
+    }
+
+    /// A deed was done.
+    fn handle_written(&mut self, now: Now, stage: Stage, region: &RegionName, home: PrimaryRecord) {
+        self.has_moved = true;
+        self.set_record(region, home);
+        match stage {
+            Stage::Claiming(home) => self.stage = Stage::Leaving(home),
+            Stage::Leaving(home) => self.stage = Stage::Draining(home),
+            _ => self.propagate(now),
+        }
+    }
+
+    /// Reads the records anew, because something is not known or not as it was (M4).
+    pub(super) fn retry(&mut self, now: Now, region: &RegionName, reason: String) {
+        self.tries += 1;
+        if self.tries > TRIES_MAX {
+            let is_primary = self.latest.home.as_ref() == Some(region);
+            return self.finish(MoveOutcome::Rejected(MoveBlocker::Unreachable {
+                region: region.clone(),
+                reason,
+                is_primary,
+            }));
+        }
+        self.stage = Stage::Reading;
+        self.back_off(now, Duration::from_millis(20), Duration::from_millis(500));
+    }
+
+    fn handle_records(&mut self, now: Now, responses: BTreeMap<RegionName, MoveResponse>) {
+        let is_needed = |region: &RegionName| {
+            *region == self.plan.to
+                || self.plan.kind != MoveKind::Failover && self.latest.home.as_ref().is_none_or(|home| home == region)
+        };
+        let lost = responses.iter().find_map(|(region, response)| match response {
+            MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) if is_needed(region) => {
+                Some((region.clone(), reason.clone()))
+            }
+            _ => None,
+        });
+        for (region, response) in responses {
+            match response {
+                MoveResponse::Record(home) | MoveResponse::Conflict(home) => self.set_record(&region, home),
+                // The others decide without it.
+                MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) if lost.is_none() => {
+                    self.mark_unreachable(&region, reason)
+                }
+                _ => (),
+            }
+        }
+        self.select_latest();
+        match lost {
+            Some((region, reason)) => self.retry(now, &region, reason),
+            None => self.decide(now),
+        }
+    }
+
+    /// Lets all regions know the record that wins.
+    pub(super) fn propagate(&mut self, now: Now) {
+        self.stage = Stage::Propagating;
+        if self.stage_requests().is_empty() {
+            self.complete(now);
+        }
+    }
+
+    fn handle_propagated(&mut self, now: Now, responses: BTreeMap<RegionName, MoveResponse>) {
+        let mut lost = None;
+        for (region, response) in responses {
+            match response {
+                MoveResponse::Record(home) | MoveResponse::Conflict(home) => self.set_record(&region, home),
+                MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) if region == self.plan.to => {
+                    lost = Some((region, reason))
+                }
+                // The link tells it when it can.
+                _ => (),
+            }
+        }
+        match lost {
+            Some((region, reason)) => self.retry(now, &region, reason),
+            None if self.is_primary(&self.plan.to) => self.complete(now),
+            None => self.finish(MoveOutcome::Rejected(self.concurrent_move(now))),
+        }
+    }
+
+    /// The new home serves.
+    fn complete(&mut self, now: Now) {
+        let verification = self.verification.take();
+        if !self.has_moved {
+            let (by, since_ms) = (self.latest.by.clone().unwrap_or_default(), self.latest.changed_ms);
+            return self.finish(MoveOutcome::AlreadyPrimary { by, since_ms, verification });
+        }
+        let (missing, accepted) = (std::mem::take(&mut self.missing), std::mem::take(&mut self.accepted));
+        let pause = self.paused_since.map_or(Duration::ZERO, |since| now.mono.since(since));
+        let (from, redelivered) = (self.from.clone(), self.redelivered);
+        self.finish(MoveOutcome::Moved { from, pause, redelivered, missing, accepted, verification });
+    }
+
+    pub(super) fn finish(&mut self, outcome: MoveOutcome) {
+        self.outcome = Some(outcome);
+    }
+
+    /// The next questions wait, longer each time.
+    pub(super) fn back_off(&mut self, now: Now, first: Duration, longest: Duration) {
+        self.delay = (self.delay * 3 / 2).clamp(first, longest);
+        self.delay_until = Some(now.mono + self.delay);
+    }
+
+    pub(super) fn reset_backoff(&mut self) {
+        (self.delay, self.delay_until) = (Duration::ZERO, None);
+    }
+}

@@ -1,0 +1,118 @@
+//! Taking the home of a region that is lost, and saying what may be missing.
+
+use super::driver::{MoveQuery, MoveRequest, MoveResponse, PrimaryMove, Stage};
+use super::{Backlog, DrainStatus, MoveBlocker, MoveOutcome, PossibleLoss, ReceivedStatus};
+use base::{Now, Position, RegionName};
+use std::collections::BTreeMap;
+
+/// What each region has heard of the others.
+type ReceivedByRegion = BTreeMap<RegionName, BTreeMap<RegionName, ReceivedStatus>>;
+
+impl PrimaryMove {
+    /// The old home tells what it still has to send, if it can; the others tell what they got.
+    pub(super) fn assessment_requests(&self) -> Vec<MoveQuery> {
+        let query = |region: &RegionName| {
+            let request = if Some(region) == self.latest.home.as_ref() {
+                MoveRequest::GetDrain
+            } else {
+                MoveRequest::GetReceived
+            };
+            MoveQuery { region: region.clone(), request }
+        };
+        self.reachable().map(|member| query(&member.name)).collect()
+    }
+
+    pub(super) fn handle_received(&mut self, now: Now, responses: BTreeMap<RegionName, MoveResponse>) {
+        let (mut received, mut drain) = (ReceivedByRegion::new(), None);
+        let to = self.plan.to.clone();
+        for (region, response) in responses {
+            match response {
+                MoveResponse::Received(report) => _ = received.insert(region, report),
+                MoveResponse::Drain(report) => drain = Some(report),
+                MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) if region == to => {
+                    return self.retry(now, &region, reason);
+                }
+                MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) => {
+                    self.mark_unreachable(&region, reason)
+                }
+                MoveResponse::Record(_) | MoveResponse::Conflict(_) | MoveResponse::Verified(_) => (),
+            }
+        }
+        self.missing = self.missing_at(&to, &received);
+        let blockers = self.losses(&received, drain.as_ref());
+        self.from = self.latest.home.clone();
+        if self.plan.is_dry_run {
+            let mut steps = vec![format!("region {to} becomes the home at once, whatever the others say")];
+            steps.push("clients that ask another region are sent there, also when a lost one is back".to_owned());
+            let (from, missing) = (self.from.clone(), std::mem::take(&mut self.missing));
+            return self.finish(MoveOutcome::DryRun { from, steps, blockers, missing });
+        }
+        match blockers.first() {
+            Some(first) if !self.plan.accepts_loss => self.finish(MoveOutcome::Rejected(first.clone())),
+            _ => {
+                self.accepted = blockers;
+                self.paused_since = None;
+                self.stage = Stage::TakingOver;
+            }
+        }
+    }
+
+    /// What may be missing of each region that does not answer.
+    fn missing_at(&self, to: &RegionName, received: &ReceivedByRegion) -> Vec<PossibleLoss> {
+        let unreachable = self.regions.iter().filter(|member| member.record.is_err() && member.name != *to);
+        let missing = unreachable.map(|member| {
+            let report = received.get(to).and_then(|report| report.get(&member.name));
+            let topics = report.map(|report| report.topics.iter()).into_iter().flatten();
+            // A region that has just ended is taken for connected a while longer: what it sent last is certain.
+            let last_ms = topics.clone().filter_map(|topic| topic.stored_ms).max();
+            let connected = report.is_some_and(|report| report.connected);
+            let since_ms = report.and_then(|report| report.last_heard_ms);
+            PossibleLoss {
+                from: member.name.clone(),
+                since_ms: if connected { last_ms } else { since_ms },
+                topics: topics.map(|topic| (topic.topic.clone(), topic.up_to.clone(), topic.stored_ms)).collect(),
+            }
+        });
+        missing.collect()
+    }
+
+    /// What is known to be missing: the old home still has it, or another region got more.
+    fn losses(&self, received: &ReceivedByRegion, drain: Option<&DrainStatus>) -> Vec<MoveBlocker> {
+        let to = &self.plan.to;
+        let mut losses = Vec::new();
+        let has_no_primary = self.latest.home.is_none() && self.regions.iter().all(|member| member.record.is_ok());
+        if let Some(primary) = self.latest.home.clone().or_else(|| has_no_primary.then(|| self.source()))
+            && self.unreachable_reason(&primary).is_none()
+        {
+            let backlog = drain.map_or_else(Backlog::default, |drain| drain.behind(to));
+            losses.push(MoveBlocker::PrimaryAlive { primary, to: to.clone(), backlog });
+        }
+        let nothing = BTreeMap::new();
+        let own = received.get(to).unwrap_or(&nothing);
+        for (other, report) in received.iter().filter(|(region, _)| *region != to) {
+            let behind: Vec<&str> = report
+                .iter()
+                .filter(|(origin, _)| *origin != to && self.unreachable_reason(origin).is_some())
+                .flat_map(|(origin, there)| lagging_topics(own.get(origin), there))
+                .collect();
+            if let Some(first) = behind.first() {
+                let (topics, first) = (behind.len() as u64, (*first).to_owned());
+                losses.push(MoveBlocker::Behind { to: to.clone(), other: other.clone(), topics, first });
+            }
+        }
+        losses
+    }
+}
+
+/// The topics of which another region got more from one origin.
+fn lagging_topics<'a>(here: Option<&ReceivedStatus>, there: &'a ReceivedStatus) -> Vec<&'a str> {
+    let known: BTreeMap<&str, Option<Position>> = here
+        .into_iter()
+        .flat_map(|received| &received.topics)
+        .map(|topic| (topic.topic.as_str(), topic.position()))
+        .collect();
+    let is_more = |topic: &&super::ReceivedTopic| {
+        topic.position().is_some() && known.get(topic.topic.as_str()).copied().flatten() < topic.position()
+    };
+    there.topics.iter().filter(is_more).map(|topic| topic.topic.as_str()).collect()
+}

@@ -1,0 +1,150 @@
+//! Leaving a home in order: nothing may be under way that the new one lacks (M1).
+
+use super::driver::{PrimaryMove, Stage};
+use super::{DrainStatus, MoveBlocker, MoveOutcome};
+use base::{Now, RegionName};
+use std::time::Duration;
+use tenancy::{PrimaryPhase, Publishers};
+
+/// What the new home may lack when the old one is left: it is sent while nobody is served.
+const LAG_MESSAGES_MAX: u64 = 20_000;
+const LAG_BYTES_MAX: u64 = 8 << 20;
+/// Of the pause, what settling the new home and the clients' way there take.
+const HANDOVER_TIME: Duration = Duration::from_millis(600);
+/// The old home takes over again so long after the pause should be over, and at most so long after it began.
+const GRACE_SECONDS: u64 = 3;
+const LEAVE_SECONDS_MAX: u64 = 10;
+/// Between two looks at what is under way.
+const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(100));
+
+/// Acknowledgements are counted by subscriptions.
+pub(super) fn describe_acks(unsynced: u64) -> String {
+    format!("acknowledgements of {}", crate::pluralize(unsynced, "subscription"))
+}
+
+impl PrimaryMove {
+    /// Which region is left; without a home, another one that answers.
+    pub(super) fn source(&self) -> RegionName {
+        let to = &self.plan.to;
+        let other = || self.reachable().map(|place| &place.name).find(|name| *name != to);
+        self.latest.home.as_ref().or_else(other).unwrap_or(to).clone()
+    }
+
+    pub(super) fn leave_seconds(&self) -> u64 {
+        (self.plan.pause_max.as_secs() + GRACE_SECONDS).min(LEAVE_SECONDS_MAX)
+    }
+
+    pub(super) fn begin_switchover(&mut self, now: Now) {
+        let (primary, to) = (self.source(), self.plan.to.clone());
+        if let Some(reason) = self.unreachable_reason(&primary) {
+            return self.finish(MoveOutcome::Rejected(MoveBlocker::Unreachable {
+                region: primary,
+                reason,
+                is_primary: true,
+            }));
+        }
+        if self.latest.phase == PrimaryPhase::Settled {
+            self.from = Some(primary);
+            self.reset_backoff();
+            self.stage = Stage::Prechecking;
+        } else if self.latest.to.as_ref() != Some(&to) {
+            self.finish(MoveOutcome::Rejected(self.concurrent_move(now)));
+        } else if self.plan.is_dry_run {
+            let steps = vec![format!("go on with what was begun: region {primary} is being left for {to}")];
+            self.finish(MoveOutcome::DryRun { from: Some(primary), steps, blockers: Vec::new(), missing: Vec::new() });
+        } else {
+            // Somebody was interrupted, or is at it as well: whoever settles first has done it for both.
+            self.from = Some(primary.clone());
+            self.has_moved = true;
+            self.paused_since.get_or_insert(now.mono);
+            self.stage = Stage::Draining(primary);
+        }
+    }
+
+    /// What is under way while everybody is still served.
+    pub(super) fn handle_precheck(&mut self, now: Now, drain: &DrainStatus) {
+        let (primary, to) = (self.source(), self.plan.to.clone());
+        let behind = drain.behind(&to);
+        let lags = behind.messages > LAG_MESSAGES_MAX || behind.bytes > LAG_BYTES_MAX;
+        let undrained = || MoveBlocker::Undrained {
+            primary: primary.clone(),
+            to: to.clone(),
+            messages: behind.messages,
+            unsynced: drain.untold,
+        };
+        let obstacle = drain.divergence(&to).or_else(|| lags.then(undrained));
+        if self.plan.is_dry_run {
+            let blockers = obstacle.into_iter().collect();
+            let steps = self.switchover_steps(&primary, drain);
+            let (from, missing) = (Some(primary), Vec::new());
+            return self.finish(MoveOutcome::DryRun { from, steps, blockers, missing });
+        }
+        if let Some(obstacle) = obstacle {
+            return self.finish(MoveOutcome::Rejected(obstacle));
+        }
+        self.paused_since = Some(now.mono);
+        self.stage = if self.latest.home.is_none() { Stage::Claiming(primary) } else { Stage::Leaving(primary) };
+    }
+
+    fn switchover_steps(&self, primary: &RegionName, drain: &DrainStatus) -> Vec<String> {
+        let to = &self.plan.to;
+        let mut steps = Vec::new();
+        if self.latest.home.is_none() {
+            steps.push(format!("it has no home yet, every region serves it: region {primary} becomes its home"));
+        }
+        let (topics, producers) =
+            (crate::pluralize(drain.topics, "topic"), crate::pluralize(drain.producers, "producer"));
+        let pause = crate::format_duration(u64::try_from(self.plan.pause_max.as_millis()).unwrap_or(u64::MAX));
+        steps.push(format!("{topics} with {producers} pause in {primary}, {pause} at the most"));
+        let (unacked, behind) = (crate::pluralize(drain.unacked, "message"), drain.behind(to).messages);
+        steps.push(format!(
+            "wait for what is under way: {unacked} to be acknowledged, {} and {} to reach {to}",
+            crate::pluralize(behind, "message"),
+            describe_acks(drain.untold)
+        ));
+        steps.push(format!("region {to} becomes the home, and clients are sent there"));
+        steps
+    }
+
+    /// What is under way while nobody is served.
+    pub(super) fn handle_drain(&mut self, now: Now, primary: RegionName, drain: &DrainStatus) {
+        let to = self.plan.to.clone();
+        // A topic that the first look had to load may have heard from the other region only since.
+        if let Some(obstacle) = drain.divergence(&to) {
+            self.reset_backoff();
+            self.stage = Stage::RollingBack(primary, obstacle);
+            return;
+        }
+        // Where everybody may publish messages flow on: what comes later is delivered in the new home.
+        let all_publish = self.latest.publishers == Publishers::Everywhere;
+        let messages = if all_publish { 0 } else { drain.behind(&to).messages };
+        let is_sent = messages == 0 && drain.untold == 0;
+        // A node that has not heard of the move yet still has producers.
+        let is_done = drain.unacked == 0 && (all_publish || drain.publishing == 0 && drain.producers == 0);
+        if is_sent && is_done {
+            self.reset_backoff();
+            self.stage = Stage::Promoting(primary); // M1
+            return;
+        }
+        self.waits_for = drain.waits_for.first().cloned().unwrap_or_else(|| {
+            format!("{} and {} for {to}", crate::pluralize(messages, "message"), describe_acks(drain.untold))
+        });
+        let paused = self.paused_since.map_or(Duration::ZERO, |since| now.mono.since(since));
+        if paused + HANDOVER_TIME < self.plan.pause_max {
+            return self.back_off(now, POLL_INTERVAL.0, POLL_INTERVAL.1);
+        }
+        self.reset_backoff();
+        self.stage = if !is_sent {
+            Stage::RollingBack(
+                primary.clone(),
+                MoveBlocker::Undrained { primary, to, messages, unsynced: drain.untold },
+            )
+        } else if self.plan.redelivers {
+            self.redelivered = drain.unacked;
+            Stage::Promoting(primary)
+        } else {
+            let (unacked, waits_for) = (drain.unacked, drain.waits_for.clone());
+            Stage::RollingBack(primary.clone(), MoveBlocker::Unacked { primary, unacked, waits_for })
+        };
+    }
+}

@@ -1,0 +1,121 @@
+//! One log file on its way to being ready: allocated, then filled with zeros step by step.
+//!
+//! **States**  new-… (allocated) → filled so far → log-… (renamed, durable). Dropped before that, it is removed.
+//!
+//! **Invariants**
+//! - I1  what could not be allocated is written to the end: a log file never grows.
+//! - I2  a file gets its name in the log only when it has its full size, durably.
+
+use crate::direct::{self, AlignedBuffer};
+use crate::log_files::LogFiles;
+use bookie::disk::FileId;
+use rustix::fs::{FallocateFlags, fallocate};
+use rustix::io::retry_on_intr;
+use std::fs::{File, OpenOptions};
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// Zeros are written, and synced, in steps of this many bytes, so that the writer's own syncs stay short.
+const STEP_BYTES: u64 = 256 << 10;
+
+/// A file that is being prepared.
+#[derive(Debug)]
+pub(crate) struct Preallocation {
+    pub(crate) file: FileId,
+    handle: Arc<File>,
+    direct: Option<File>,
+    zeros: AlignedBuffer,
+    path: PathBuf,
+    bytes: u64,
+    zeroed_bytes: u64,
+    allocated: bool,
+    renamed: bool,
+}
+
+impl Preallocation {
+    /// Allocates the file.
+    ///
+    /// # Errors
+    /// Also when there is no room, or no descriptor ([`files::is_zeroed`], [`files::is_out_of_files`]): nothing is left behind then.
+    pub(crate) fn begin(files: &LogFiles, file: FileId) -> io::Result<Self> {
+        let (path, bytes) = (files.new_path(file), files.file_bytes());
+        let made = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path)?;
+        let mut new = Self {
+            file,
+            handle: Arc::new(made),
+            direct: None,
+            zeros: AlignedBuffer::new(),
+            path,
+            bytes,
+            zeroed_bytes: 0,
+            allocated: false,
+            renamed: false,
+        };
+        let allocate = || fallocate(&new.handle, FallocateFlags::empty(), 0, bytes);
+        new.allocated = match retry_on_intr(allocate) {
+            Ok(()) => true,
+            Err(rustix::io::Errno::OPNOTSUPP) => false,
+            Err(error) => return Err(error.into()),
+        };
+        new.direct = match direct::open(&new.path) {
+            Err(error) if files::is_out_of_files(&error) => None, // The zeros go through the page cache then.
+            opened => opened?,
+        };
+        Ok(new)
+    }
+
+    /// Up to where zeros were written.
+    pub(crate) fn zeroed_bytes(&self) -> u64 {
+        self.zeroed_bytes
+    }
+
+    pub(crate) fn is_zeroed(&self) -> bool {
+        self.zeroed_bytes >= self.bytes
+    }
+
+    /// Whether the rest may stay unwritten.
+    pub(crate) fn may_stop(&self) -> bool {
+        self.allocated // I1
+    }
+
+    /// Writes and syncs the next zeros.
+    ///
+    /// # Errors
+    /// Of the file.
+    pub(crate) fn step(&mut self) -> io::Result<()> {
+        let step = usize::try_from((self.bytes - self.zeroed_bytes).min(STEP_BYTES)).unwrap_or(0);
+        let zeros = self.zeros.zeros(step);
+        match self.direct.as_ref().map(|direct| direct.write_all_at(zeros, self.zeroed_bytes)) {
+            Some(Err(error)) if !direct::is_unsupported(&error) => return Err(error),
+            Some(Ok(())) => (),
+            Some(Err(_)) | None => self.handle.write_all_at(zeros, self.zeroed_bytes)?,
+        }
+        self.handle.sync_data()?;
+        self.zeroed_bytes += step as u64;
+        Ok(())
+    }
+
+    /// Gives the file its name in the log, durably.
+    ///
+    /// # Errors
+    /// Of the file and its directory.
+    pub(crate) fn finish(mut self, files: &LogFiles) -> io::Result<Arc<File>> {
+        assert!(self.is_zeroed() || self.may_stop(), "Filling I1: {} of {} bytes", self.zeroed_bytes, self.bytes);
+        self.handle.sync_all()?;
+        std::fs::rename(&self.path, files.log_path(self.file))?; // I2: it has its full size.
+        self.renamed = true;
+        files.sync_dir()?;
+        Ok(Arc::clone(&self.handle))
+    }
+}
+
+impl Drop for Preallocation {
+    fn drop(&mut self) {
+        if !self.renamed {
+            // Best effort: at the next start it is removed as unfinished.
+            let _ = std::fs::remove_file(&self.path);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Which parts of the log were read before.
+//!
+//! **What**  Most of a backlog is read once, and the page cache would cost a page and a copy for nothing. What is read a second
+//! time has several readers, or topics that lie between each other, and will be read a third time.
+//!
+//! **Invariants**
+//! - I1  at most [`FILES_MAX`] files are remembered; the oldest is forgotten first.
+
+use bookie::disk::FileId;
+use std::collections::BTreeMap;
+
+/// Reads are remembered in steps of so many bytes.
+const GRAIN_BYTES: u64 = 64 << 10;
+/// More than a page cache holds.
+const FILES_MAX: usize = 1024;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct ReadHistory(BTreeMap<FileId, Vec<bool>>);
+
+impl ReadHistory {
+    /// Notes a read, and says whether it is the first one there. Its middle decides: the steps of one reader overlap at their ends.
+    pub(crate) fn record_read(&mut self, file: FileId, offset: u64, len: u64) -> bool {
+        if self.0.len() >= FILES_MAX && !self.0.contains_key(&file) {
+            self.0.pop_first(); // I1
+        }
+        let grain = |at: u64| usize::from(u16::try_from(at / GRAIN_BYTES).unwrap_or(u16::MAX));
+        let (read, end) = (self.0.entry(file).or_default(), grain(offset + len));
+        read.resize(read.len().max(end + 1), false);
+        let is_first = !read[grain(offset + len / 2)];
+        read[grain(offset)..end].fill(true);
+        is_first
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_first_read_of_a_range_counts_as_first() {
+        let mut history = ReadHistory::default();
+        assert!((0..20).all(|step| history.record_read(FileId(1), step * 900_000, 1_000_000)));
+        assert!((0..20).all(|step| !history.record_read(FileId(1), 77 + step * 500_000, 500_000)));
+        assert!((0..FILES_MAX as u64).all(|file| history.record_read(FileId(file + 2), 0, 1 << 20)));
+        assert!(history.record_read(FileId(1), 0, 1 << 20) && history.0.len() == FILES_MAX, "I1");
+    }
+}

@@ -1,0 +1,71 @@
+//! Tells bookies to forget ledgers that no metadata names any more.
+//!
+//! **What**  A deletion is sent again until it is answered, a bounded number of times. A bookie that never hears of it
+//! drops the ledger when it next compares what it holds with the metadata.
+
+use crate::ManagedEffect;
+use crate::context::{Context, Fx};
+use base::{LedgerId, Mono, NodeId, Now, RequestId};
+use wire::bookie::BookieRequest;
+
+/// How often one deletion is sent.
+const ATTEMPTS_MAX: u32 = 4;
+
+#[derive(Debug)]
+struct DeleteRequest {
+    id: RequestId,
+    to: NodeId,
+    ledger: LedgerId,
+    due: Mono,
+    sent: u32,
+}
+
+/// Deletions that are not answered yet.
+#[derive(Debug, Default)]
+pub(crate) struct LedgerDeletions {
+    in_flight: Vec<DeleteRequest>,
+}
+
+impl LedgerDeletions {
+    /// Tells these bookies. The ledger's metadata must be durably gone: without it nobody can ask for the entries.
+    pub(crate) fn start(&mut self, now: Now, ledger: LedgerId, bookies: Vec<NodeId>, cx: &mut Context, fx: &mut Fx) {
+        for to in bookies {
+            let mut request = DeleteRequest { id: cx.request_id(), to, ledger, due: now.mono, sent: 0 };
+            request.send(now, cx, fx);
+            self.in_flight.push(request);
+        }
+    }
+
+    pub(crate) fn handle_deleted(&mut self, id: RequestId) {
+        self.in_flight.retain(|request| request.id != id);
+        self.in_flight.shrink_to(8);
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.in_flight.iter().map(|request| request.due).min()
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Now, cx: &Context, fx: &mut Fx) {
+        self.in_flight.retain(|request| request.due > now.mono || request.sent < ATTEMPTS_MAX);
+        self.in_flight.iter_mut().filter(|request| request.due <= now.mono).for_each(|d| d.send(now, cx, fx));
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.in_flight.is_empty()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.in_flight.len()
+    }
+}
+
+impl DeleteRequest {
+    fn send(&mut self, now: Now, cx: &Context, fx: &mut Fx) {
+        self.sent += 1;
+        self.due = now.mono + cx.options.bookie_timeout;
+        fx.push(ManagedEffect::Bookie {
+            to: self.to,
+            request: BookieRequest::Delete { id: self.id, ledger: self.ledger },
+        });
+    }
+}

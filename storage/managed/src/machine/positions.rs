@@ -1,0 +1,120 @@
+//! Questions about the log's shape. All are O(log ledgers).
+
+use super::{ManagedLedger, Phase};
+use crate::{LedgerInfo, ManagedOptions};
+use base::{Epoch, LedgerId, Position};
+
+impl ManagedLedger {
+    /// Whether `Opened` was reported and no end began since.
+    pub fn is_open(&self) -> bool {
+        matches!(self.phase, Phase::Open)
+    }
+
+    pub fn options(&self) -> &ManagedOptions {
+        &self.cx.options
+    }
+
+    /// The epoch under which this owner holds the log.
+    pub fn epoch(&self) -> Epoch {
+        self.store.record().epoch
+    }
+
+    /// The last durable entry ever confirmed, also when it was trimmed since. Before the first entry of all:
+    /// [`Position::EARLIEST`].
+    pub fn last_confirmed(&self) -> Position {
+        self.chain.last()
+    }
+
+    /// The first readable entry, or the position after the last when there is none.
+    pub fn first_position(&self) -> Position {
+        self.chain.first()
+    }
+
+    /// The last entry that is no longer readable. It is ahead of [`Self::trimmed_up_to`] while a trim waits for its commit.
+    pub fn dropped_up_to(&self) -> Position {
+        self.chain.trimmed()
+    }
+
+    /// The last entry whose trim is committed; [`Position::EARLIEST`] while there is none.
+    pub fn trimmed_up_to(&self) -> Position {
+        self.store.record().trimmed
+    }
+
+    /// The last entry of a ledger that is closed and not trimmed.
+    pub fn end_of_closed(&self, ledger: LedgerId) -> Option<Position> {
+        let is_written =
+            self.chain.newest().is_some_and(|newest| newest.ledger == ledger && newest.closed_ms.is_none());
+        self.chain.last_of(ledger).filter(|_| !is_written)
+    }
+
+    /// Whether this entry is durable and not trimmed.
+    pub fn contains(&self, position: Position) -> bool {
+        self.chain.contains(position)
+    }
+
+    /// Readable entries after `position`.
+    pub fn entries_after(&self, position: Position) -> u64 {
+        self.chain.entries_after(position)
+    }
+
+    /// Their bytes, estimated within one ledger by its mean entry size.
+    pub fn bytes_after(&self, position: Position) -> u64 {
+        self.chain.bytes_after(position)
+    }
+
+    /// The first readable entry after `position`; when there is none, the position after the last confirmed entry.
+    pub fn next_position(&self, position: Position) -> Position {
+        self.chain.next(position)
+    }
+
+    /// The last readable entry before `position`; when there is none, a mark-delete just before the first readable one.
+    pub fn previous_position(&self, position: Position) -> Position {
+        self.chain.previous(position)
+    }
+
+    /// The mark-delete nearest to `position`: the last readable entry at or before it, or just before the first one.
+    pub fn clamp_mark_delete(&self, position: Position) -> Position {
+        self.chain.clamp(position)
+    }
+
+    /// The `n`-th readable entry counted from the first one at or after `first` (0 is that one); `None` beyond the end.
+    /// For binary searches.
+    pub fn position_at(&self, first: Position, n: u64) -> Option<Position> {
+        self.chain.at(self.chain.rank_from(first).saturating_add(n))
+    }
+
+    /// Readable entries.
+    pub fn total_entries(&self) -> u64 {
+        self.chain.entries()
+    }
+
+    /// Their bytes.
+    pub fn total_bytes(&self) -> u64 {
+        self.chain.bytes()
+    }
+
+    /// Adds accepted and not yet persisted.
+    pub fn pending_adds(&self) -> usize {
+        self.appender.pending()
+    }
+
+    /// Their bytes.
+    pub fn pending_bytes(&self) -> u64 {
+        self.appender.pending_bytes()
+    }
+
+    /// The chain, oldest first.
+    pub fn ledgers(&self) -> Vec<LedgerInfo> {
+        self.chain.ledgers().collect()
+    }
+
+    /// The ledgers from `first` on, oldest first. Unlike [`Self::ledgers`], it neither copies nor scans the list.
+    pub fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
+        self.chain.ledgers_from(first)
+    }
+
+    /// The cursor ledger, when there is one.
+    pub fn cursor_ledger(&self) -> Option<LedgerId> {
+        self.store.record().cursor_ledger
+    }
+}

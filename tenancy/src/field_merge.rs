@@ -1,0 +1,219 @@
+//! Records that operators change in several regions: merged field by field.
+//!
+//! **What**  Beside its values a record keeps when each of its fields was changed last ([`FieldVersions`]). When two regions meet, of each
+//! field the newer one holds, so that no operator's change is lost because another one changed something else. An entry of a map
+//! and an element of a set (an action that was granted, an administrator) is a field of its own; one that was taken away is
+//! remembered as well, and does not come back with the record of a region that was cut off.
+//!
+//! **Invariants**
+//! - I1  merging is the same in whatever order records come, and however often.
+//! - I2  a record without [`FieldVersions`], as older builds write it, was changed as a whole.
+//! - I3  at most [`FIELDS_MAX`] changes are told apart; of the oldest only the time of the newest of them is kept.
+//!
+//! **Not here**  Which records cross, and where to (`broker::policy_sync`).
+
+use base::RegionName;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Error, Map, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Changes of one record that are told apart.
+const FIELDS_MAX: usize = 4_000;
+
+/// When something was changed: the record's version then, and the region that wrote it. The larger one is the newer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FieldVersion(pub u64, pub Option<RegionName>);
+
+/// When each field of a record was changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FieldVersions {
+    /// Of all that are not named.
+    since: FieldVersion,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    changed: BTreeMap<String, FieldVersion>,
+}
+
+/// How a field of a record is merged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MergeMode {
+    /// As one value.
+    Whole,
+    /// Entry by entry.
+    Map,
+    /// Down to the elements of sets of texts.
+    Sets,
+    /// Not at all: it is each region's own.
+    Local,
+}
+
+/// The shape of the field with this key.
+type MergeModes = fn(&str) -> MergeMode;
+type Leaves = BTreeMap<String, Value>;
+
+impl FieldVersions {
+    /// All was changed at once (I2).
+    pub(crate) fn all(since: FieldVersion) -> Self {
+        Self { since, changed: BTreeMap::new() }
+    }
+
+    fn of(&self, field: &str) -> &FieldVersion {
+        self.changed.get(field).unwrap_or(&self.since)
+    }
+
+    /// The newest change.
+    pub fn newest(&self) -> &FieldVersion {
+        self.changed.values().max().map_or(&self.since, |newest| newest.max(&self.since))
+    }
+
+    /// Whether something holds that this region changed.
+    pub fn any_written_by(&self, region: &RegionName) -> bool {
+        self.changed.values().any(|version| version.1.as_ref() == Some(region))
+    }
+
+    /// Whether nothing is known beyond one time for all.
+    pub(crate) fn is_uniform(&self) -> bool {
+        self.changed.is_empty()
+    }
+
+    fn record(&mut self, field: String, version: FieldVersion) {
+        if version > self.since {
+            self.changed.insert(field, version);
+        }
+    }
+
+    /// I3
+    fn bound(&mut self) {
+        if self.changed.len() <= FIELDS_MAX {
+            return;
+        }
+        let mut versions: Vec<&FieldVersion> = self.changed.values().collect();
+        versions.sort_unstable();
+        let oldest = versions.get(versions.len() - FIELDS_MAX * 3 / 4).map(|version| (*version).clone());
+        self.since = oldest.unwrap_or_default().max(std::mem::take(&mut self.since));
+        let since = &self.since;
+        self.changed.retain(|_, version| *version > *since);
+    }
+
+    /// Notes what is different in `after`.
+    ///
+    /// # Errors
+    /// A record that is no JSON.
+    pub(crate) fn record_changes<T: Serialize>(
+        &mut self,
+        (before, after): (&T, &T),
+        now: &FieldVersion,
+        modes: MergeModes,
+    ) -> Result<(), Error> {
+        let (before, after) = (leaves(before, modes)?, leaves(after, modes)?);
+        for field in names(&before, &after) {
+            if before.get(field) != after.get(field) {
+                self.record(field.clone(), now.clone());
+            }
+        }
+        self.bound();
+        Ok(())
+    }
+}
+
+fn names<'a>(one: &'a Leaves, two: &'a Leaves) -> BTreeSet<&'a String> {
+    one.keys().chain(two.keys()).collect()
+}
+
+/// The newer value of each field, and when it was changed. Fields that are each region's own are left out.
+///
+/// # Errors
+/// A record that is no JSON, or values that do not fit together.
+pub(crate) fn merge<T: Serialize + DeserializeOwned>(
+    (ours, our_fields): (&T, &FieldVersions),
+    (theirs, their_fields): (&T, &FieldVersions),
+    modes: MergeModes,
+) -> Result<(T, FieldVersions), Error> {
+    let (ours, theirs) = (leaves(ours, modes)?, leaves(theirs, modes)?);
+    let mut fields = FieldVersions::all((&our_fields.since).max(&their_fields.since).clone());
+    let mut merged = Map::new();
+    let changed = our_fields.changed.keys().chain(their_fields.changed.keys());
+    for field in names(&ours, &theirs).into_iter().chain(changed).collect::<BTreeSet<_>>() {
+        let (our, their) = (our_fields.of(field), their_fields.of(field));
+        let (version, value) = if their > our { (their, theirs.get(field)) } else { (our, ours.get(field)) };
+        fields.record(field.clone(), version.clone());
+        if let Some(value) = value {
+            put(&mut merged, field, value.clone());
+        }
+    }
+    fields.bound();
+    Ok((serde_json::from_value(Value::Object(merged))?, fields))
+}
+
+/// What can be changed by itself, by its path. What is not set has none.
+fn leaves<T: Serialize>(record: &T, modes: MergeModes) -> Result<Leaves, Error> {
+    let mut found = Leaves::new();
+    if let Value::Object(fields) = serde_json::to_value(record)? {
+        for (key, value) in fields {
+            match modes(&key) {
+                MergeMode::Local => (),
+                MergeMode::Whole => flatten(escape(&key), value, (0, false), &mut found),
+                MergeMode::Map => flatten(escape(&key), value, (1, false), &mut found),
+                MergeMode::Sets => flatten(escape(&key), value, (u8::MAX, true), &mut found),
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// A list whose elements are fields has this behind its name, and is a field itself: an empty list is not the same as none.
+const LIST: &str = "[]";
+
+fn flatten(path: String, value: Value, (levels, lists): (u8, bool), found: &mut Leaves) {
+    match value {
+        Value::Null => (),
+        Value::Object(entries) if levels > 0 => {
+            for (key, value) in entries {
+                flatten(format!("{path}/{}", escape(&key)), value, (levels - 1, lists), found);
+            }
+        }
+        Value::Array(items) if lists => {
+            for item in items.iter().filter_map(Value::as_str) {
+                found.insert(format!("{path}{LIST}/{}", escape(item)), Value::Bool(true));
+            }
+            found.insert(path + LIST, Value::Bool(true));
+        }
+        value => {
+            found.insert(path, value);
+        }
+    }
+}
+
+/// Undoes [`spread`] for one field.
+fn put(into: &mut Map<String, Value>, path: &str, value: Value) {
+    let (first, rest) = path.split_once('/').map_or((path, None), |(first, rest)| (first, Some(rest)));
+    match (first.strip_suffix(LIST), rest) {
+        (Some(name), item) => {
+            let list = into.entry(unescape(name)).or_insert_with(|| Value::Array(Vec::new()));
+            if let (Value::Array(items), Some(item)) = (list, item) {
+                items.push(Value::String(unescape(item)));
+            }
+        }
+        (None, Some(rest)) => {
+            if let Value::Object(inner) = into.entry(unescape(first)).or_insert_with(|| Value::Object(Map::new())) {
+                put(inner, rest, value);
+            }
+        }
+        (None, None) => {
+            into.insert(unescape(first), value);
+        }
+    }
+}
+
+/// Names may hold what separates and marks them.
+fn escape(name: &str) -> String {
+    name.replace('~', "~0").replace('/', "~1").replace('[', "~2")
+}
+
+fn unescape(name: &str) -> String {
+    name.replace("~2", "[").replace("~1", "/").replace("~0", "~")
+}
+
+#[cfg(test)]
+mod tests;
